@@ -288,14 +288,15 @@ void gtm__job_work(void *arg)
     if (!job->config && !saved_is_whole(job, &path))
         return;
     compile(job);
-    if (job->compiled && !job->dry)
-        job->outline = gtm_state_outline(job->intent);
     if (job->config && !job->intent_path && job->previous && job->compiled)
         gtm__job_compare(job);
     if (job->first && !job->strict)
         check_first(job, node);
     else if (job->compiled && job->config && !job->dry)
         keep_intent(job, node);
+    /* Of the intent that it comes to: a start may have gone back to the one that was good last. */
+    if (job->compiled && !job->dry)
+        job->outline = gtm_state_outline(job->intent);
     gtm_geo_release_pages(job->geo);
     /* Seconds of compiling leave holes; what is at rest should be small. */
     malloc_trim(0);
