@@ -14,7 +14,7 @@ def files(root, suffixes=None):
         top = os.path.relpath(folder, root) == "."
         dirs[:] = [d for d in dirs if d not in SKIP_DIRS and not (top and d.startswith("build"))]
         for name in names:
-            if suffixes is None or name.endswith(suffixes):
+            if name != ".git" and (suffixes is None or name.endswith(suffixes)):  # a file in a linked work tree
                 found.append(os.path.relpath(os.path.join(folder, name), root))
     return sorted(found)
 
