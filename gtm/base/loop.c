@@ -11,6 +11,7 @@
  */
 #include "gtm/base/loop.h"
 
+#include "gtm/base/clock.h"
 #include "gtm/base/mem.h"
 
 #include <errno.h>
@@ -69,6 +70,7 @@ struct gtm_timer {
     struct event *ev;
     void (*cb)(void *arg);
     void *arg;
+    uint64_t due_us; /* monotonic; of the last start */
 };
 
 static void queue_init(struct queue *q)
@@ -273,6 +275,17 @@ struct gtm_timer *gtm_timer_new(struct gtm_loop *loop, void (*cb)(void *arg), vo
     return timer;
 }
 
+static uint64_t in_us(uint64_t delay_us)
+{
+    uint64_t now_us = gtm_mono_ns(gtm_clock_system()) / 1000;
+    return delay_us < UINT64_MAX - now_us ? now_us + delay_us : UINT64_MAX;
+}
+
+static uint64_t us_of(uint64_t ms)
+{
+    return ms < UINT64_MAX / 1000 ? ms * 1000 : UINT64_MAX;
+}
+
 void gtm_timer_start_us(struct gtm_timer *timer, uint64_t delay_us)
 {
     uint64_t seconds = delay_us / 1000000;
@@ -283,11 +296,18 @@ void gtm_timer_start_us(struct gtm_timer *timer, uint64_t delay_us)
     /* It can fail only when libevent's heap of timers cannot grow; an earlier start then stays in
      * force. */
     evtimer_add(timer->ev, &tv);
+    timer->due_us = in_us(delay_us);
 }
 
 void gtm_timer_start(struct gtm_timer *timer, uint64_t delay_ms)
 {
-    gtm_timer_start_us(timer, delay_ms < UINT64_MAX / 1000 ? delay_ms * 1000 : UINT64_MAX);
+    gtm_timer_start_us(timer, us_of(delay_ms));
+}
+
+void gtm_timer_soon(struct gtm_timer *timer, uint64_t delay_ms)
+{
+    if (!evtimer_pending(timer->ev, NULL) || timer->due_us > in_us(us_of(delay_ms)))
+        gtm_timer_start(timer, delay_ms);
 }
 
 void gtm_timer_stop(struct gtm_timer *timer)

@@ -35,6 +35,9 @@ int gtm_loop_post(struct gtm_loop *loop, void (*fn)(void *arg), void *arg);
 struct gtm_timer *gtm_timer_new(struct gtm_loop *loop, void (*cb)(void *arg), void *arg);
 void gtm_timer_start(struct gtm_timer *timer, uint64_t delay_ms); /* re-arms */
 void gtm_timer_start_us(struct gtm_timer *timer, uint64_t delay_us);
+/* No later than that: one that fires earlier anyway is left alone. For what is asked for again and
+ * again; re-arming would put it off for as long as that goes on. */
+void gtm_timer_soon(struct gtm_timer *timer, uint64_t delay_ms);
 void gtm_timer_stop(struct gtm_timer *timer);
 void gtm_timer_free(struct gtm_timer *timer); /* NULL is fine */
 

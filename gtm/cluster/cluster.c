@@ -109,7 +109,7 @@ static void on_look(void *arg)
 void gtm_cluster__poke(struct gtm_cluster *cluster)
 {
     if (cluster->look)
-        gtm_timer_start(cluster->look, 0);
+        gtm_timer_soon(cluster->look, 0);
 }
 
 /* --- what it hears --- */

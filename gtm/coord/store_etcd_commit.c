@@ -66,7 +66,7 @@ void etcd__settled(struct etcd__txn *txn, enum etcd__stage stage)
     txn->store->slots[txn->slot].taken = false;
     txn->stage = stage;
     txn->wait_until_ms = gtm_mono_ms(txn->store->clock) + SEE_MS;
-    gtm_timer_start(txn->store->commit_timer, 0);
+    gtm_timer_soon(txn->store->commit_timer, 0);
 }
 
 static void fail(struct etcd__txn *txn, int code, const char *text)
@@ -358,13 +358,13 @@ static void on_tick(void *arg)
         finish(txn);
     start_some(store);
     if (store->flight || store->queue)
-        gtm_timer_start(store->commit_timer, TICK_MS);
+        gtm_timer_soon(store->commit_timer, TICK_MS);
 }
 
 void etcd__commits_go_on(struct etcd__store *store)
 {
     if (store->commit_timer && !store->closing && (store->flight || store->queue))
-        gtm_timer_start(store->commit_timer, 0);
+        gtm_timer_soon(store->commit_timer, 0);
 }
 
 int etcd__commit(struct gtm_store *base, const struct gtm_store_change *changes, size_t count,
@@ -395,7 +395,7 @@ int etcd__commit(struct gtm_store *base, const struct gtm_store_change *changes,
     store->queue_last = &txn->next;
     store->queued++;
     store->queued_bytes += c->bytes;
-    gtm_timer_start(store->commit_timer, 0);
+    gtm_timer_soon(store->commit_timer, 0);
     return GTM_OK;
 }
 

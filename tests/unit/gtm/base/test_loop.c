@@ -289,6 +289,27 @@ static void sure_work_is_done_on_free(void **state)
     assert_false(wrong_thread);
 }
 
+static struct gtm_timer *wanted, *nagging;
+
+static void nag(void *arg)
+{
+    gtm_timer_soon(wanted, 60000);
+    gtm_timer_start(nagging, 0);
+}
+
+static void soon_never_puts_off(void **state)
+{
+    wanted = gtm_timer_new(loop, stop_now, NULL);
+    nagging = gtm_timer_new(loop, nag, NULL);
+    for (int round = 0; round < 2; round++) { /* also when it has fired before */
+        nag(NULL);
+        gtm_timer_soon(wanted, 20);
+        run();
+    }
+    gtm_timer_free(wanted);
+    gtm_timer_free(nagging);
+}
+
 int main(void)
 {
 #define LOOP_TEST(f) cmocka_unit_test_setup_teardown(f, setup, teardown)
@@ -303,6 +324,7 @@ int main(void)
         LOOP_TEST(work_runs_elsewhere_and_is_done_here),
         LOOP_TEST(queued_work_is_bounded_and_finished_on_free),
         LOOP_TEST(sure_work_is_done_on_free),
+        cmocka_unit_test_setup_teardown(soon_never_puts_off, setup, teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
