@@ -92,6 +92,17 @@ out:
     return value_of(root);
 }
 
+int gtm_json_parse_member(const char *text, size_t len, const char *key, struct gtm_json **ret)
+{
+    size_t at = 0, member_len = 0;
+    int rc = base__json_find(text, len, key, &at, &member_len);
+    *ret = NULL;
+    if (rc != GTM_OK || member_len == 0)
+        return rc;
+    *ret = gtm_json_parse(text + at, member_len, NULL);
+    return *ret ? GTM_OK : GTM_ENOMEM;
+}
+
 void gtm_json_free(struct gtm_json *value)
 {
     cJSON_Delete(node(value));

@@ -22,25 +22,13 @@ static bool stays(const char *s, size_t len)
     return c < 0x7f ? c >= 0x20 && c != '"' && c != '\\' : !gtm_utf8_steers(gtm_utf8_code(s, len));
 }
 
-/* How much of s is ASCII that stays as it is: nearly always all of it. */
-static size_t plain_ascii(const char *s, size_t len)
-{
-    size_t i = 0;
-    for (; i < len; i++) {
-        unsigned char c = (unsigned char)s[i];
-        if (c < 0x20 || c >= 0x7f || c == '"' || c == '\\')
-            break;
-    }
-    return i;
-}
-
 /* What would steer a terminal is escaped: it stays the same text for programs. */
 void gtm_json_quote(struct gtm_buf *buf, const char *s, size_t len)
 {
     static const char short_from[] = "\"\\\b\f\n\r\t", short_to[] = "\"\\bfnrt";
     gtm_buf_addc(buf, '"');
     for (size_t i = 0; i < len;) {
-        size_t plain = i + plain_ascii(s + i, len - i), step = 0;
+        size_t plain = i + base__json_plain(s + i, len - i), step = 0;
         while (plain < len && (step = gtm_utf8_len(s + plain, len - plain)) > 0 &&
                stays(s + plain, step))
             plain += step;

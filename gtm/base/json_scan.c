@@ -34,6 +34,8 @@ struct scan {
     struct gtm_buf keys_text; /* keys of the objects that are open now */
     struct key *keys;
     size_t key_count, key_cap;
+    const char *wanted; /* a member of the root; may be NULL */
+    size_t found_at, found_len;
 };
 
 /* The keys seen in one open object. */
@@ -78,7 +80,7 @@ static int peek(const struct scan *s)
 
 static void skip_space(struct scan *s)
 {
-    while (s->pos < s->len && strchr(" \t\r\n", s->text[s->pos]) && s->text[s->pos] != '\0')
+    for (int c; (c = peek(s)) == ' ' || c == '\t' || c == '\r' || c == '\n';)
         s->pos++;
 }
 
@@ -102,7 +104,7 @@ static bool skip_digits(struct scan *s)
 static int note_bigint(struct scan *s, size_t start)
 {
     size_t digits = s->pos - start - (s->text[start] == '-');
-    if (digits <= EXACT_DIGITS)
+    if (digits <= EXACT_DIGITS || !s->big)
         return GTM_OK;
     void *items = s->big->items;
     int rc = gtm_grow(&items, &s->big->cap, s->big->count + 1, sizeof(*s->big->items));
@@ -233,11 +235,40 @@ static int scan_escape(struct scan *s, struct gtm_buf *out)
     return GTM_OK;
 }
 
+/* Eight at a time: the top bit of a byte is set here if it, or one below it, is not plain. */
+static bool all_plain(uint64_t word)
+{
+    const uint64_t ones = UINT64_C(0x0101010101010101);
+    uint64_t high = word | (word + ones), control = word - ones * 0x20;
+    uint64_t quote = (word ^ ones * '"') - ones, escape = (word ^ ones * '\\') - ones;
+    return ((high | control | quote | escape) & ones * 0x80) == 0;
+}
+
+size_t base__json_plain(const char *s, size_t len)
+{
+    size_t i = 0;
+    for (uint64_t word; len - i >= sizeof(word); i += sizeof(word)) {
+        memcpy(&word, s + i, sizeof(word));
+        if (!all_plain(word))
+            break;
+    }
+    for (; i < len; i++) {
+        unsigned char c = (unsigned char)s[i];
+        if (c < 0x20 || c >= 0x7f || c == '"' || c == '\\')
+            break;
+    }
+    return i;
+}
+
 /* A string at its opening quote; its unescaped bytes go to out unless that is NULL. */
 static int scan_string(struct scan *s, struct gtm_buf *out)
 {
     size_t open = s->pos++;
     for (;;) {
+        size_t plain = base__json_plain(s->text + s->pos, s->len - s->pos);
+        if (out)
+            gtm_buf_add(out, s->text + s->pos, plain);
+        s->pos += plain;
         int c = peek(s), rc = GTM_OK;
         if (c < 0)
             return fail_at(s, open, GTM_EPARSE, "string without an end");
@@ -302,7 +333,6 @@ static int scan_key(struct scan *s, struct frame *f)
     int rc = scan_string(s, &s->keys_text);
     if (rc != GTM_OK)
         return rc;
-    gtm_buf_adds(&s->keys_text, ""); /* so that data is there for an empty key too */
     void *keys = s->keys;
     if (!s->keys_text.failed)
         rc = gtm_grow(&keys, &s->key_cap, s->key_count + 1, sizeof(*s->keys));
@@ -344,10 +374,18 @@ static int scan_members(struct scan *s, struct frame *f)
     int more = 1;
     while (more > 0) {
         int rc = scan_key(s, f);
-        if (rc == GTM_OK)
-            rc = scan_value(s);
         if (rc != GTM_OK)
             return rc;
+        size_t start = s->pos;
+        bool wanted = s->depth == 1 && s->wanted &&
+                      !strcmp(s->keys_text.data + s->keys[s->key_count - 1].offset, s->wanted);
+        rc = scan_value(s);
+        if (rc != GTM_OK)
+            return rc;
+        if (wanted) {
+            s->found_at = start;
+            s->found_len = s->pos - start;
+        }
         more = after_item(s, '}');
     }
     return more;
@@ -415,21 +453,34 @@ static int scan_value(struct scan *s)
     }
 }
 
+static int scan_all(struct scan *s)
+{
+    if (s->len > GTM_JSON_MAX_BYTES)
+        return gtm_error_set(s->err, GTM_ELIMIT, "JSON text of more than %u bytes",
+                             (unsigned)GTM_JSON_MAX_BYTES);
+    int rc = scan_value(s);
+    if (rc == GTM_OK) {
+        skip_space(s);
+        if (s->pos < s->len)
+            rc = fail(s, "text after the value");
+    }
+    gtm_buf_fini(&s->keys_text);
+    gtm_free(s->keys);
+    return rc;
+}
+
 int base__json_scan(const char *text, size_t len, struct base__json_bigints *ret_big,
                     struct gtm_error *err)
 {
-    struct scan s = {.text = text, .len = len, .big = ret_big, .err = err};
-    if (len > GTM_JSON_MAX_BYTES)
-        return gtm_error_set(err, GTM_ELIMIT, "JSON text of more than %u bytes",
-                             (unsigned)GTM_JSON_MAX_BYTES);
-    int rc = scan_value(&s);
-    if (rc == GTM_OK) {
-        skip_space(&s);
-        if (s.pos < s.len)
-            rc = fail(&s, "text after the value");
-    }
-    gtm_buf_fini(&s.keys_text);
-    gtm_free(s.keys);
+    return scan_all(&(struct scan){.text = text, .len = len, .big = ret_big, .err = err});
+}
+
+int base__json_find(const char *text, size_t len, const char *key, size_t *ret_at, size_t *ret_len)
+{
+    struct scan s = {.text = text, .len = len, .wanted = key};
+    int rc = scan_all(&s);
+    *ret_at = s.found_at;
+    *ret_len = s.found_len;
     return rc;
 }
 

@@ -29,6 +29,11 @@ struct base__json_bigints {
  * characters). */
 int base__json_scan(const char *text, size_t len, struct base__json_bigints *ret_big,
                     struct gtm_error *err) GTM_MUST_CHECK;
+/* The same, and where the value of the root's member `key` stands; *ret_len 0: it has none. */
+int base__json_find(const char *text, size_t len, const char *key, size_t *ret_at,
+                    size_t *ret_len) GTM_MUST_CHECK;
+/* How much of s is ASCII that stands in a string as it is: nearly always all of it. */
+size_t base__json_plain(const char *s, size_t len);
 void base__json_bigints_fini(struct base__json_bigints *big);
 
 /* For the printer: the digits of an integer that is kept as text, else NULL; and whether an

@@ -71,6 +71,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         return 0;
     memcpy(exact, data, size);
     struct gtm_json *json = gtm_json_parse(exact, size, &err);
+    struct gtm_json *member = NULL;
+    must((gtm_json_parse_member(exact, size, "v", &member) == 0) == (json != NULL));
+    must(same(member, gtm_json_get(json, "v")));
+    gtm_json_free(member);
     free(exact);
     if (!json) {
         must(err.code < 0 && err.text[0] && err.line > 0 && err.col > 0);

@@ -408,6 +408,46 @@ static void quoting(void **state)
     gtm_buf_fini(&buf);
 }
 
+/* Strings are read eight bytes at a time. */
+static void every_byte_counts_at_every_place(void **state)
+{
+    for (size_t at = 1; at <= 20; at++) {
+        for (int c = 0; c < 256; c++) {
+            char text[] = "\"xxxxxxxxxxxxxxxxxxxxx\"";
+            bool good = c >= 0x20 && c < 0x80 && c != '"' && c != '\\';
+            struct gtm_buf quoted = {0};
+            struct gtm_json *none = NULL;
+            text[at] = (char)c;
+            assert_int_equal(gtm_json_parse_member(text, sizeof(text) - 1, "v", &none),
+                             good ? GTM_OK : GTM_EPARSE);
+            gtm_json_quote(&quoted, text + 1, sizeof(text) - 3);
+            assert_int_equal(quoted.len == sizeof(text) - 1, good && c != 0x7f);
+            gtm_buf_fini(&quoted);
+        }
+    }
+}
+
+static void one_member_is_made_and_all_is_checked(void **state)
+{
+    static const struct {
+        const char *text;
+        int code;
+        int64_t v;
+    } cases[] = {{"{\"a\":{\"v\":3}, \"\\u0076\" : 2 ,\"vv\":4}", GTM_OK, 2},
+                 {"{\"v\":1234567890123456789}", GTM_OK, 1234567890123456789},
+                 {"{\"\":1,\"a\":{\"v\":3}}", GTM_OK, -1},
+                 {"[{\"v\":3}]", GTM_OK, -1},
+                 {"{\"v\":1,\"a\":[1,]}", GTM_EPARSE, -1},
+                 {"{\"v\":1,\"v\":2}", GTM_EPARSE, -1}};
+    for (size_t i = 0; i < sizeof(cases) / sizeof(*cases); i++) {
+        struct gtm_json *v = NULL;
+        assert_int_equal(gtm_json_parse_member(cases[i].text, strlen(cases[i].text), "v", &v),
+                         cases[i].code);
+        assert_int_equal(gtm_json_as_i64(v, -1), cases[i].v);
+        gtm_json_free(v);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -425,6 +465,8 @@ int main(void)
         cmocka_unit_test(every_allocation_may_fail_while_building),
         cmocka_unit_test(every_allocation_may_fail_while_parsing),
         cmocka_unit_test(quoting),
+        cmocka_unit_test(every_byte_counts_at_every_place),
+        cmocka_unit_test(one_member_is_made_and_all_is_checked),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
