@@ -4,6 +4,7 @@
  */
 #include "gtm/coord/mirror.h"
 
+#include "gtm/base/assert.h"
 #include "gtm/base/mem.h"
 
 #include <stdlib.h>
@@ -40,10 +41,11 @@ static size_t size_of(const struct coord__item *item)
     return (size_t)item->key_len + item->value_len;
 }
 
-/* The place of key, or where it would be. */
-static size_t find(const struct coord__mirror *mirror, const char *key, bool *ret_there)
+/* The place of key, or where it would be; not before `low`. */
+static size_t find_from(const struct coord__mirror *mirror, size_t low, const char *key,
+                        bool *ret_there)
 {
-    size_t low = 0, high = mirror->count;
+    size_t high = mirror->count;
     while (low < high) {
         size_t mid = low + (high - low) / 2;
         int order = strcmp(mirror->items[mid]->text, key);
@@ -58,6 +60,11 @@ static size_t find(const struct coord__mirror *mirror, const char *key, bool *re
     }
     *ret_there = false;
     return low;
+}
+
+static size_t find(const struct coord__mirror *mirror, const char *key, bool *ret_there)
+{
+    return find_from(mirror, 0, key, ret_there);
 }
 
 int coord__mirror_get(const struct coord__mirror *mirror, const char *key,
@@ -254,7 +261,7 @@ static int make_tombstones(const struct coord__mirror *mirror, int64_t revision,
     return GTM_OK;
 }
 
-static void merge_all(struct merge *m, struct coord__item **tombstones)
+static void merge_listing(struct merge *m, struct coord__item **tombstones)
 {
     struct coord__mirror *mirror = m->mirror;
     size_t i = 0, s = 0, t = 0;
@@ -262,11 +269,31 @@ static void merge_all(struct merge *m, struct coord__item **tombstones)
         struct coord__item *old = i < mirror->count ? mirror->items[i] : NULL;
         struct coord__item *new = s < mirror->staged_count ? mirror->staged[s].item : NULL;
         int order = !old ? 1 : !new ? -1 : strcmp(old->text, new->text);
-        bool gone = order < 0 && mirror->listing;
         merge_one(m, order <= 0 ? old : NULL, order >= 0 ? new : NULL,
-                  gone && tombstones ? tombstones[t++] : NULL);
+                  order < 0 && tombstones ? tombstones[t++] : NULL);
         i += order <= 0;
         s += order >= 0;
+    }
+}
+
+/* A few changes: what lies between them is copied unseen. */
+static void merge_changes(struct merge *m)
+{
+    const struct coord__mirror *mirror = m->mirror;
+    size_t from = 0;
+    m->bytes = mirror->bytes;
+    for (size_t s = 0; s <= mirror->staged_count; s++) {
+        struct coord__item *new = s < mirror->staged_count ? mirror->staged[s].item : NULL;
+        bool there = false;
+        size_t at = new ? find_from(mirror, from, new->text, &there) : mirror->count;
+        if (at > from)
+            memcpy(m->items + m->count, mirror->items + from,
+                   (at - from) * sizeof(struct coord__item *));
+        m->count += at - from;
+        from = at + there;
+        m->bytes -= there ? size_of(mirror->items[at]) : 0;
+        if (new)
+            merge_one(m, there ? mirror->items[at] : NULL, new, NULL);
     }
 }
 
@@ -318,7 +345,12 @@ int coord__mirror_apply(struct coord__mirror *mirror, int64_t revision,
             gtm_free(m.changed.items);
             return GTM_ENOMEM;
         }
-        merge_all(&m, tombstones);
+        if (mirror->listing)
+            merge_listing(&m, tombstones);
+        else
+            merge_changes(&m);
+        gtm_invariant(m.count < cap && m.changed.count <= most,
+                      "a key is in the copy once, and changes once");
         gtm_free(tombstones);
         gtm_free(mirror->items);
         mirror->items = m.items;

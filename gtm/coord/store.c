@@ -12,7 +12,7 @@
 static bool text_ok(const char *s, size_t len, bool allow_control)
 {
     for (size_t i = 0; i < len;) {
-        size_t step = gtm_utf8_len(s + i, len - i);
+        size_t step = (unsigned char)s[i] < 0x80 ? 1 : gtm_utf8_len(s + i, len - i);
         if (step == 0 || s[i] == '\0')
             return false;
         if (!allow_control && ((unsigned char)s[i] < 0x20 || s[i] == 0x7f))

@@ -15,6 +15,10 @@
 #include <unistd.h>
 
 #define SAVE_MS 2000
+/* While more than this comes in that time, a copy would be old before it is on disk, and take the
+ * processor from a storm of verdicts: saving is put off, but only so many times. */
+#define STORM_BYTES (1u << 20)
+#define PUT_OFF_MAX 4
 
 struct etcdc_buf etcd__key(const char *key, char out[COORD__KEY_BYTES])
 {
@@ -101,7 +105,11 @@ static void save_now(struct etcd__store *store)
 static void on_save(void *arg)
 {
     struct etcd__store *store = arg;
-    save(store);
+    bool storm = store->came_bytes > STORM_BYTES && store->put_off < PUT_OFF_MAX;
+    store->put_off = storm ? store->put_off + 1 : 0;
+    store->came_bytes = 0;
+    if (!storm)
+        save(store);
     gtm_timer_start(store->save_timer, SAVE_MS);
 }
 

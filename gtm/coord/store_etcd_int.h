@@ -93,6 +93,8 @@ struct etcd__store {
     struct coord__cache *cache;
     struct gtm_timer *save_timer;
     bool dirty;
+    size_t came_bytes;                     /* of changes, since saving was last due */
+    unsigned put_off;                      /* times in a row */
     char unsaved[GTM_STORE_UNSAVED_BYTES]; /* the last save failed: why */
     int64_t unsaved_since_ms;
 

@@ -61,12 +61,11 @@ bool etcd__value_ok(const char *text, size_t len, const char **ret_why)
         *ret_why = "is larger than 256 KiB";
         return false;
     }
-    struct gtm_json *json = gtm_json_parse(text, len, NULL);
-    if (!json)
+    struct gtm_json *v = NULL;
+    if (gtm_json_parse_member(text, len, "v", &v))
         return false;
-    const struct gtm_json *v = gtm_json_get(json, "v");
     bool good = !v || gtm_json_as_num(v, GTM_STORE_FORMAT + 1.0) <= GTM_STORE_FORMAT;
-    gtm_json_free(json);
+    gtm_json_free(v);
     *ret_why = good ? "" : "is of a newer format";
     return good;
 }
@@ -244,6 +243,7 @@ static void apply(struct etcd__store *store, int64_t revision)
         hold(store, GTM_STORE_AWAY, "a member of etcd gave an older copy than another before");
         return;
     }
+    store->came_bytes += listing ? 0 : store->mirror.staged_bytes;
     if (store->staged_lost || coord__mirror_apply(&store->mirror, revision, &changed) != GTM_OK) {
         gtm_log0(GTM_LOG_ERROR, "store", "out of memory: the copy is made anew");
         hold(store, GTM_STORE_AWAY, "out of memory");

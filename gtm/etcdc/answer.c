@@ -79,20 +79,13 @@ static size_t unbase64(const char *s, size_t len, uint8_t *out)
     if (len % 4 != 0)
         return SIZE_MAX;
     for (size_t i = 0; i < len; i += 4) {
-        unsigned pad = 0;
-        uint32_t v = 0;
-        for (unsigned j = 0; j < 4; j++) {
-            int six = gtm_base64_value(s[i + j]);
-            if (six < 0) {
-                if (s[i + j] != '=' || j < 2 || i + 4 != len)
-                    return SIZE_MAX;
-                pad++;
-                six = 0;
-            } else if (pad) {
-                return SIZE_MAX;
-            }
-            v = v << 6 | (uint32_t)six;
-        }
+        unsigned pad = i + 4 < len || s[i + 3] != '=' ? 0 : s[i + 2] == '=' ? 2 : 1;
+        int a = gtm_base64_value(s[i]), b = gtm_base64_value(s[i + 1]);
+        int c = pad < 2 ? gtm_base64_value(s[i + 2]) : 0;
+        int d = pad < 1 ? gtm_base64_value(s[i + 3]) : 0;
+        if ((a | b | c | d) < 0)
+            return SIZE_MAX;
+        uint32_t v = (uint32_t)a << 18 | (uint32_t)b << 12 | (uint32_t)c << 6 | (uint32_t)d;
         out[n++] = (uint8_t)(v >> 16);
         if (pad < 2)
             out[n++] = (uint8_t)(v >> 8);

@@ -6,6 +6,8 @@
 
 #include "gtm/etcdc/etcdc.h"
 
+#include <string.h>
+
 static bool is_space(char c)
 {
     return c == ' ' || c == '\n' || c == '\r' || c == '\t';
@@ -30,6 +32,18 @@ static bool step(struct etcdc__splitter *s, char c)
     else if (c == '}' || c == ']')
         return --s->depth == 0;
     return false;
+}
+
+#define AHEAD_BYTES 4096 /* a string of escapes is looked through again after each */
+
+/* Inside a string: how many characters mean nothing here. Values are most of a stream. */
+static size_t plain(const char *data, size_t len)
+{
+    len = len < AHEAD_BYTES ? len : AHEAD_BYTES;
+    const char *end = memchr(data, '"', len);
+    len = end ? (size_t)(end - data) : len;
+    end = memchr(data, '\\', len);
+    return end ? (size_t)(end - data) : len;
 }
 
 /* The object's rest has come, `len` bytes at `data`: hands it over, without copying what lies in
@@ -66,6 +80,8 @@ int etcdc__splitter_feed(struct etcdc__splitter *splitter, const char *data, siz
                 return ETCDC_E_PROTOCOL;
             from = i;
         }
+        if (splitter->in_string && !splitter->escaped)
+            i += plain(data + i, len - i - 1);
         bool ends = step(splitter, data[i]);
         if (splitter->buf.len + (i + 1 - from) > splitter->max_bytes)
             return ETCDC_E_OVERFLOW;

@@ -35,6 +35,7 @@ static void watch_free(struct etcdc_watch *w)
 {
     gtm_timer_free(w->retry);
     gtm_timer_free(w->beat);
+    gtm_timer_free(w->go_on);
     etcdc__splitter_fini(&w->splitter);
     etcdc__core_fini(&w->core);
     gtm_free(w->octets);
@@ -243,6 +244,14 @@ static void on_retry(void *arg)
     etcdc__watch_leave(w);
 }
 
+static void go_on(void *arg)
+{
+    struct etcdc_watch *w = arg;
+    w->busy++;
+    etcdc__watch_pump(w);
+    etcdc__watch_leave(w);
+}
+
 /* --- liveness --- */
 
 static void on_checked(void *arg, const struct etcdc_answer *answer)
@@ -368,7 +377,8 @@ static bool set_up(struct etcdc_watch *w, const struct etcdc_watch_opts *opts)
     w->octets = gtm_malloc(opts->key.n + opts->end.n + opts->tick.n);
     w->retry = gtm_timer_new(w->client->loop, on_retry, w);
     w->beat = gtm_timer_new(w->client->loop, on_beat, w);
-    if (!w->octets || !w->retry || !w->beat)
+    w->go_on = gtm_timer_new(w->client->loop, go_on, w);
+    if (!w->octets || !w->retry || !w->beat || !w->go_on)
         return false;
     uint8_t *at = w->octets;
     w->opts = *opts;

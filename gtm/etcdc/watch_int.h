@@ -28,7 +28,7 @@ struct etcdc_watch {
     struct etcdc__core core;
     struct etcdc__life life;
     struct etcdc__splitter splitter;
-    struct gtm_timer *retry, *beat;
+    struct gtm_timer *retry, *beat, *go_on;
 
     struct etcdc__call *stream;
     bool must_list; /* before the next stream */

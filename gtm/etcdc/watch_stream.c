@@ -1,9 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * A watch's stream: bytes → objects → messages → watch_core.h. Objects wait while a listing is
- * under way, or while a helper thread parses a large one before them. See watch_int.h.
+ * under way, while a helper thread parses a large one before them, or for the next turn. See
+ * watch_int.h.
  */
 #include "gtm/base/mem.h"
+#include "gtm/base/turn.h"
 #include "gtm/etcdc/call_int.h"
 #include "gtm/etcdc/watch_int.h"
 
@@ -146,9 +148,20 @@ bool etcdc__watch_backlog(const struct etcdc_watch *w)
     return w->queue || w->job;
 }
 
+/* Then nothing waits for another turn: an overflow would cost a listing of everything. */
+static bool crowded(const struct etcdc_watch *w)
+{
+    return w->queue_bytes > w->opts.queue_bytes / 2;
+}
+
 void etcdc__watch_pump(struct etcdc_watch *w)
 {
+    struct gtm_turn turn = gtm_turn_begin(w->client->clock);
     while (!w->closed && w->queue && !w->listing && !w->job) {
+        if (!gtm_turn_step(&turn) && !crowded(w)) {
+            gtm_timer_soon(w->go_on, 0);
+            return;
+        }
         struct etcdc__queued *object = w->queue;
         w->queue = object->next;
         if (!w->queue)
@@ -181,7 +194,8 @@ static bool on_object(void *arg, const char *text, size_t len)
     *w->queue_end = object;
     w->queue_end = &object->next;
     w->queue_bytes += len;
-    etcdc__watch_pump(w);
+    if (crowded(w))
+        etcdc__watch_pump(w);
     return !w->closed && w->stream == stream;
 }
 
@@ -192,6 +206,7 @@ static bool on_data(void *arg, const char *data, size_t len)
     w->busy++;
     w->heard = true;
     int code = etcdc__splitter_feed(&w->splitter, data, len, on_object, w);
+    etcdc__watch_pump(w);
     if (code && !w->closed && w->stream)
         etcdc__watch_break(w, code, "");
     bool go_on = !w->closed && w->stream == stream;
