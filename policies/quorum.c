@@ -118,6 +118,18 @@ static void say(struct text *t, const char *fmt, ...)
     memcpy(t->out + cut, more, sizeof(more));
 }
 
+/* The same without printf, which was most of the work when thousands fall. */
+static void put(struct text *t, const char *s)
+{
+    size_t len = strlen(s);
+    if (t->full || t->len + len >= POLICY_QUORUM_TEXT) {
+        say(t, "%s", s);
+        return;
+    }
+    memcpy(t->out + t->len, s, len + 1);
+    t->len += len;
+}
+
 /* The first of a region's votes that says down; NULL: none. *ret_voting: how many vote at all. */
 static const struct policy_vote *witness(const struct policy_vote *votes, size_t votes_count,
                                          unsigned region, unsigned *ret_voting)
@@ -210,7 +222,9 @@ const char *policy_quorum_text(const struct policy_quorum *result, const struct 
         for (unsigned r = 0; r < regions && !t.full; r++) {
             if ((int)part_of(&tallies[r]) != part)
                 continue;
-            say(&t, "%s%s%s", lead, title, region_names[r]);
+            put(&t, lead);
+            put(&t, title);
+            put(&t, region_names[r]);
             if (part == PART_DOWN)
                 say_evidence(&t, votes, votes_count, r, next_of(tallies, regions, r));
             lead = ", ";

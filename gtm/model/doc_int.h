@@ -14,6 +14,11 @@ struct gtm__doc_texts {
     char *at, *end;
 };
 
+/* Of a run of entries with the same text so many have it, the rest say "ditto". What falls together
+ * falls for one reason, and etcd's time goes by the byte; small pools stay as older builds read
+ * them. */
+#define GTM__DOC_DITTO_AFTER 16
+
 /* The bytes of s that fit into `room` with the NUL, without cutting a character. s may be NULL. */
 size_t gtm__doc_fit(const char *s, size_t room);
 /* Appends s as a JSON string, at most room - 1 bytes of it also when it is repaired. NULL = "". */

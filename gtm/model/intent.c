@@ -99,6 +99,13 @@ int gtm_pool_endpoint(const struct gtm_pool *pool, const char *name)
     return -1;
 }
 
+int gtm_pool_endpoint_near(const struct gtm_pool *pool, const char *name, size_t guess)
+{
+    if (guess < pool->endpoints_count && !strcmp(pool->endpoints[guess].name, name))
+        return (int)guess;
+    return gtm_pool_endpoint(pool, name);
+}
+
 size_t gtm_pool_checks(const struct gtm_intent *intent, const struct gtm_pool *pool)
 {
     size_t addresses = 0, monitors = 0;

@@ -445,6 +445,8 @@ int gtm_intent_policy(const struct gtm_intent *intent, const char *name);
 int gtm_intent_monitor(const struct gtm_intent *intent, const char *name);
 int gtm_intent_zone(const struct gtm_intent *intent, const char *name);
 int gtm_pool_endpoint(const struct gtm_pool *pool, const char *name);
+/* The same, for who knows where it probably is: another intent seldom reorders. */
+int gtm_pool_endpoint_near(const struct gtm_pool *pool, const char *name, size_t guess);
 /* How many checks the pool needs: every address of its endpoints by every monitor of an active
  * kind.
  */

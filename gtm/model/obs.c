@@ -31,7 +31,10 @@ static const struct gtm_obs_slot **sorted(const struct gtm_obs *obs)
     const struct gtm_obs_slot **slots = gtm_calloc(obs->count + 1, sizeof(*slots));
     for (size_t i = 0; slots && i < obs->count; i++)
         slots[i] = &obs->slots[i];
-    if (slots && obs->count > 1)
+    size_t in_order = 1;
+    while (slots && in_order < obs->count && compare(&slots[in_order - 1], &slots[in_order]) < 0)
+        in_order++;
+    if (slots && in_order < obs->count)
         qsort(slots, obs->count, sizeof(*slots), compare);
     return slots;
 }
@@ -47,6 +50,8 @@ static const struct gtm_obs_slot *twice(const struct gtm_obs_slot *const *slots,
 
 /* --- printing --- */
 
+#define MONITORS ",\"m\":{" /* the last member */
+
 static bool printable(const struct gtm_obs *obs)
 {
     if (!gtm__doc_name_ok(obs->region) || obs->at_ms < 0 || obs->seq > INT64_MAX)
@@ -61,16 +66,16 @@ static bool printable(const struct gtm_obs *obs)
 }
 
 static void print_down(struct gtm_buf *buf, const struct gtm_obs_slot *slot,
-                       enum gtm__doc_detail detail)
+                       enum gtm__doc_detail detail, bool ditto)
 {
     gtm_buf_addc(buf, '[');
     gtm__doc_quote(buf, slot->endpoint, SIZE_MAX);
     gtm_buf_addc(buf, ',');
     gtm_buf_add_i64(buf, detail > GTM__DOC_BARE ? slot->since_ms : 0);
     gtm_buf_addc(buf, ',');
-    gtm__doc_quote(buf, detail > GTM__DOC_BARE ? slot->result : "", GTM_OBS_RESULT);
+    gtm__doc_quote(buf, detail > GTM__DOC_BARE && !ditto ? slot->result : "", GTM_OBS_RESULT);
     gtm_buf_addc(buf, ',');
-    gtm__doc_quote(buf, detail == GTM__DOC_ALL ? slot->evidence : "", GTM_OBS_EVIDENCE);
+    gtm__doc_quote(buf, detail == GTM__DOC_ALL && !ditto ? slot->evidence : "", GTM_OBS_EVIDENCE);
     gtm_buf_adds(buf, slot->content ? ",\"content\"]" : "]");
 }
 
@@ -83,11 +88,21 @@ static enum gtm_health said(const struct gtm_obs_slot *slot)
                : GTM_HEALTH_UNKNOWN;
 }
 
+static bool same_text(const char *a, const char *b)
+{
+    return !strcmp(a ? a : "", b ? b : "");
+}
+
 /* One monitor and family: {"up":[…],"unknown":[…],"down":[…]}, empty lists left out. */
 static void print_group(struct gtm_buf *buf, const struct gtm_obs_slot *const *slots, size_t count,
                         enum gtm__doc_detail detail)
 {
     static const enum gtm_health order[] = {GTM_HEALTH_UP, GTM_HEALTH_UNKNOWN, GTM_HEALTH_DOWN};
+    const struct gtm_obs_slot *above = NULL;
+    size_t run = 0;
+    bool may_ditto = detail > GTM__DOC_BARE, dittos = false;
+    for (size_t i = 0; i < count && may_ditto; i++) /* an empty result would be taken for one */
+        may_ditto = slots[i]->health != GTM_HEALTH_DOWN || !same_text(slots[i]->result, "");
     gtm_buf_addc(buf, '{');
     for (size_t h = 0, lists = 0; h < sizeof(order) / sizeof(order[0]); h++) {
         size_t printed = 0;
@@ -98,15 +113,21 @@ static void print_group(struct gtm_buf *buf, const struct gtm_obs_slot *const *s
                 gtm_buf_addf(buf, "%s\"%s\":[", lists++ ? "," : "", gtm_health_word(order[h]));
             else
                 gtm_buf_addc(buf, ',');
-            if (order[h] == GTM_HEALTH_DOWN)
-                print_down(buf, slots[i], detail);
-            else
+            if (order[h] != GTM_HEALTH_DOWN) {
                 gtm__doc_quote(buf, slots[i]->endpoint, SIZE_MAX);
+                continue;
+            }
+            bool same = may_ditto && above && same_text(above->result, slots[i]->result) &&
+                        same_text(above->evidence, slots[i]->evidence);
+            run = same ? run + 1 : 0;
+            above = slots[i];
+            dittos = dittos || run >= GTM__DOC_DITTO_AFTER;
+            print_down(buf, slots[i], detail, run >= GTM__DOC_DITTO_AFTER);
         }
         if (printed > 0)
             gtm_buf_addc(buf, ']');
     }
-    gtm_buf_addc(buf, '}');
+    gtm_buf_adds(buf, dittos ? ",\"ditto\":true}" : "}");
 }
 
 struct printing {
@@ -123,7 +144,7 @@ static void print_all(struct gtm_buf *buf, const void *arg, enum gtm__doc_detail
     gtm__doc_quote(buf, obs->region, SIZE_MAX);
     gtm__doc_add_i64(buf, "at", obs->at_ms);
     gtm__doc_add_i64(buf, "seq", (int64_t)obs->seq);
-    gtm_buf_adds(buf, ",\"m\":{");
+    gtm_buf_adds(buf, MONITORS);
     for (size_t i = 0, end; i < obs->count; i = end) {
         bool another = i > 0 && strcmp(slots[i - 1]->monitor, slots[i]->monitor) == 0;
         if (i > 0)
@@ -156,6 +177,13 @@ int gtm_obs_print(const struct gtm_obs *obs, struct gtm_buf *ret)
     return rc;
 }
 
+bool gtm_obs_same(const char *a, const char *b)
+{
+    a = strstr(a, MONITORS);
+    b = strstr(b, MONITORS);
+    return a && b && !strcmp(a, b);
+}
+
 /* --- parsing --- */
 
 static const char *const lists[] = {"up", "unknown", "down"};
@@ -165,6 +193,7 @@ enum { LISTS = 3, DOWN_LIST = 2 };
 struct walk {
     int (*each)(struct walk *walk, const struct gtm_json *list, int family, int which);
     const char *monitor; /* whose lists they are; kept in texts once there is room */
+    bool ditto;          /* of the group */
     struct gtm_obs *obs;
     struct gtm__doc_texts texts;
     size_t slots; /* in all lists */
@@ -179,6 +208,7 @@ static int walk_group(struct walk *walk, const struct gtm_json *group)
     if (gtm_json_type(group) != GTM_JSON_OBJECT)
         return gtm_error_set(walk->err, GTM_EPARSE, "monitor \"%.63s\": \"%s\" must be an object",
                              walk->monitor, gtm_json_key(group));
+    walk->ditto = gtm_json_bool(group, "ditto", false);
     for (int i = 0; i < LISTS && rc == GTM_OK; i++) {
         const struct gtm_json *list = NULL;
         rc = gtm__doc_member(group, lists[i], GTM_JSON_ARRAY, &list, walk->err);
@@ -254,6 +284,10 @@ static int read_list(struct walk *walk, const struct gtm_json *list, int family,
         slot->result = slot->evidence = "";
         if (down)
             rc = read_down(walk, item, slot);
+        if (down && walk->ditto && !slot->result[0] && item != gtm_json_first(list)) {
+            slot->result = slot[-1].result;
+            slot->evidence = slot[-1].evidence;
+        }
     }
     return rc;
 }

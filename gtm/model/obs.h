@@ -9,8 +9,9 @@
  *                              ["www-sa",SINCE_MS,"status","got 503","content"]]}}}}
  *
  * seq rises with every writing of that vantage for that pool. "refused" is the word of enum
- * health_result; this file only carries it. A failure of content says so. Monitors, families and
- * endpoints are sorted, so that the same observations are the same text. Unknown members are
+ * health_result; this file only carries it. A failure of content says so. With "ditto":true beside
+ * "down", an empty result stands for result and evidence of the entry before. Monitors, families
+ * and endpoints are sorted, so that the same observations are the same text. Unknown members are
  * ignored (newer minor writers). Pure; any thread.
  */
 #ifndef GTM_MODEL_OBS_H
@@ -53,6 +54,8 @@ struct gtm_obs {
  * or for too many slots; GTM_EINVAL for what no reader would take: a name that is empty, too long
  * or no UTF-8, a negative time, an address seen twice by one monitor. */
 int gtm_obs_print(const struct gtm_obs *obs, struct gtm_buf *ret) GTM_MUST_CHECK;
+/* Do two texts of gtm_obs_print have the same observations, whenever they were made? */
+bool gtm_obs_same(const char *a, const char *b);
 /* GTM_EPARSE, GTM_EUNSUPPORTED (a newer format), GTM_ELIMIT, GTM_ENOMEM; *ret_obs is then empty. */
 int gtm_obs_parse(const char *text, size_t len, struct gtm_obs *ret_obs,
                   struct gtm_error *err) GTM_MUST_CHECK;

@@ -49,14 +49,6 @@ static void carry_sheds(struct gtm_states *to, size_t pool, const struct gtm_sta
     }
 }
 
-/* The position of name in pool; `hint` is where it most likely still is. */
-static int find_endpoint(const struct gtm_pool *pool, const char *name, size_t hint)
-{
-    if (hint < pool->endpoints_count && strcmp(pool->endpoints[hint].name, name) == 0)
-        return (int)hint;
-    return gtm_pool_endpoint(pool, name);
-}
-
 /* The old weights by name; what is new gets its configured weight in the scale of the old ones. */
 static void carry_balance(struct gtm_states *to, size_t policy, const struct gtm_states *from,
                           size_t was)
@@ -74,7 +66,7 @@ static void carry_balance(struct gtm_states *to, size_t policy, const struct gtm
         return;
     double balanced = 0, configured = 0;
     for (size_t e = 0; e < old->endpoints_count; e++) {
-        int at = find_endpoint(now, old->endpoints[e].name, e);
+        int at = gtm_pool_endpoint_near(now, old->endpoints[e].name, e);
         if (at < 0)
             continue;
         weights[at] = from->balance[was][e];
@@ -111,7 +103,7 @@ void gtm_states_carry(struct gtm_states *states, const struct gtm_states *from)
         states->pool_admin[at] = from->pool_admin[p];
         carry_sheds(states, (size_t)at, from, p);
         for (size_t e = 0; e < was->pools[p].endpoints_count; e++) {
-            int to = find_endpoint(pool, was->pools[p].endpoints[e].name, e);
+            int to = gtm_pool_endpoint_near(pool, was->pools[p].endpoints[e].name, e);
             if (to >= 0)
                 carry_endpoint(states, from, (const size_t[4]){(size_t)at, (size_t)to, p, e});
         }

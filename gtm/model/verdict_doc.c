@@ -66,7 +66,22 @@ static void print_number(struct gtm_buf *buf, double value)
     gtm_buf_adds(buf, text);
 }
 
-static void print_address(struct gtm_buf *buf, const struct gtm_verdict_address *a, bool texts)
+struct causes {
+    const char *above;
+    size_t run;
+};
+
+static void print_cause(struct gtm_buf *buf, const char *cause, struct causes *causes)
+{
+    causes->run = strcmp(cause, causes->above) == 0 ? causes->run + 1 : 0;
+    causes->above = cause;
+    gtm_buf_adds(buf, ",\"c\":");
+    gtm__doc_quote(buf, causes->run < GTM__DOC_DITTO_AFTER ? cause : "", GTM_VERDICT_CAUSE);
+}
+
+/* causes NULL: without them. */
+static void print_address(struct gtm_buf *buf, const struct gtm_verdict_address *a,
+                          struct causes *causes)
 {
     gtm_buf_addc(buf, '"');
     gtm_buf_adds(buf, gtm__doc_family(a->family));
@@ -80,10 +95,8 @@ static void print_address(struct gtm_buf *buf, const struct gtm_verdict_address 
         gtm__doc_add_i64(buf, "w", a->share);
     if (a->held)
         gtm_buf_adds(buf, ",\"held\":true");
-    if (texts && a->cause && a->cause[0]) {
-        gtm_buf_adds(buf, ",\"c\":");
-        gtm__doc_quote(buf, a->cause, GTM_VERDICT_CAUSE);
-    }
+    if (causes && a->cause && a->cause[0])
+        print_cause(buf, a->cause, causes);
     for (unsigned i = 0; i < a->recovery_count; i++) {
         gtm_buf_adds(buf, i > 0 ? "," : ",\"r\":[");
         print_number(buf, a->recovery[i]);
@@ -123,6 +136,7 @@ static void print_all(struct gtm_buf *buf, const void *arg, enum gtm__doc_detail
 {
     const struct printing *p = arg;
     const struct gtm_verdict_doc *doc = p->doc;
+    struct causes causes = {.above = ""};
     gtm_buf_addf(buf, "{\"v\":%d", GTM_VERDICT_FORMAT);
     gtm__doc_add_i64(buf, "rev", doc->rev);
     gtm__doc_add_i64(buf, "intent", doc->intent);
@@ -140,7 +154,7 @@ static void print_all(struct gtm_buf *buf, const void *arg, enum gtm__doc_detail
             gtm__doc_quote(buf, p->addresses[i]->endpoint, SIZE_MAX);
             gtm_buf_adds(buf, ":{");
         }
-        print_address(buf, p->addresses[i], detail == GTM__DOC_ALL);
+        print_address(buf, p->addresses[i], detail == GTM__DOC_ALL ? &causes : NULL);
     }
     gtm_buf_adds(buf, doc->count > 0 ? "}}" : "}");
     print_weights(buf, p);
@@ -223,6 +237,7 @@ int gtm_verdict_doc_print(const struct gtm_verdict_doc *doc, struct gtm_buf *ret
 struct reading {
     struct gtm_verdict_doc *doc;
     struct gtm__doc_texts texts;
+    const char *cause; /* the last one */
     struct gtm_error *err;
 };
 
@@ -273,8 +288,10 @@ static int read_address(struct reading *r, const struct gtm_json *in, const char
         .endpoint = endpoint, .family = (uint8_t)family, .share = GTM_SHARE_FULL, .cause = ""};
     if (gtm_json_type(in) != GTM_JSON_OBJECT || (cause && !gtm_json_as_str(cause)))
         return gtm_error_set(r->err, GTM_EPARSE, "an address must be an object, its \"c\" a text");
+    if (cause && gtm_json_as_str(cause)[0])
+        r->cause = gtm__doc_keep(&r->texts, gtm_json_as_str(cause), GTM_VERDICT_CAUSE);
     if (cause)
-        a->cause = gtm__doc_keep(&r->texts, gtm_json_as_str(cause), GTM_VERDICT_CAUSE);
+        a->cause = r->cause;
     int rc = read_word(in, "h", NULL, gtm_health_parse, &a->health, r->err);
     if (rc == GTM_OK)
         rc = read_word(in, "q", quorum_words[0], quorum_parse, &a->quorum, r->err);
@@ -396,7 +413,7 @@ int gtm_verdict_doc_parse(const char *text, size_t len, struct gtm_verdict_doc *
         gtm__doc_parse(text, len, GTM_VERDICT_BYTES_MAX, GTM_VERDICT_FORMAT, "a verdict", &rc, err);
     if (!root)
         return rc;
-    struct reading reading = {.doc = ret_doc, .err = err};
+    struct reading reading = {.doc = ret_doc, .cause = "", .err = err};
     rc = read_all(&reading, root, len);
     gtm_json_free(root);
     if (rc != GTM_OK)

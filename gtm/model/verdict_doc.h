@@ -11,7 +11,8 @@
  *  "shed":{"us-east":250},"balance":{"POLICY":{"www-us":120}},"panic":{"4":false,"6":false}}
  *
  * Defaults are left out ("w" 1000, "q" agreed, "held", "stale", "panic" false, "c" and "r" empty).
- * Unknown members are ignored (newer minor writers). Pure; any thread.
+ * "c":"" stands for the last cause before it. Unknown members are ignored (newer minor writers).
+ * Pure; any thread.
  */
 #ifndef GTM_MODEL_VERDICT_DOC_H
 #define GTM_MODEL_VERDICT_DOC_H

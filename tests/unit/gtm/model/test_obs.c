@@ -267,7 +267,7 @@ static void test_evidence_is_dropped_first(void **state)
                                          .monitor = "web",
                                          .health = GTM_HEALTH_DOWN,
                                          .result = "timeout",
-                                         .evidence = LONG};
+                                         .evidence = &LONG[i % 2]}; /* no run of the same */
     }
     gtm_buf_adds(&buf, "before ");
     assert_int_equal(gtm_obs_print(&obs, &buf), GTM_OK);
@@ -390,6 +390,38 @@ static void test_without_memory(void **state)
     gtm_obs_fini(&obs);
 }
 
+static void test_a_long_run_of_one_evidence_is_said_once(void **state)
+{
+    static struct gtm_obs_slot slots[100];
+    static char names[100][8];
+    struct gtm_obs obs = {.region = "r", .slots = slots, .count = 100}, back;
+    struct gtm_error err;
+    for (unsigned i = 0; i < 100; i++) {
+        snprintf(names[i], sizeof(names[i]), "e%02u", i);
+        slots[i] = (struct gtm_obs_slot){.endpoint = names[i],
+                                         .monitor = "m",
+                                         .health = GTM_HEALTH_DOWN,
+                                         .content = i % 2,
+                                         .since_ms = i,
+                                         .result = "status",
+                                         .evidence = i == 50 ? "got 500" : "got 503"};
+    }
+    for (int round = 0; round < 2; round++) {
+        char *text = print(&obs);
+        assert_non_null(strstr(text, "[\"e15\",15,\"status\",\"got 503\",\"content\"]"));
+        assert_int_equal(strstr(text, "[\"e16\",16,\"\",\"\"]") != NULL, round == 0);
+        assert_int_equal(parse(text, &back, &err), GTM_OK);
+        for (size_t i = 0; i < 100; i++) {
+            assert_string_equal(back.slots[i].result, slots[i].result);
+            assert_string_equal(back.slots[i].evidence, slots[i].evidence);
+            assert_int_equal(back.slots[i].content, slots[i].content);
+        }
+        gtm_free(text);
+        gtm_obs_fini(&back);
+        slots[80].result = slots[80].evidence = ""; /* one that is really empty stays so */
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -402,6 +434,7 @@ int main(void)
         cmocka_unit_test(test_what_cannot_be_written),
         cmocka_unit_test(test_too_much_text),
         cmocka_unit_test(test_without_memory),
+        cmocka_unit_test(test_a_long_run_of_one_evidence_is_said_once),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

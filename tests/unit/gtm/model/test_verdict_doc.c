@@ -316,8 +316,10 @@ static void test_causes_are_dropped_first(void **state)
     cause[sizeof(cause) - 1] = '\0';
     for (size_t i = 0; i < COUNT; i++) {
         snprintf(names[i], 64, "endpoint-%zu", i);
-        a[i] = (struct gtm_verdict_address){
-            .endpoint = names[i], .cause = cause, .since_ms = 1700000000000, .recovery_count = 5};
+        a[i] = (struct gtm_verdict_address){.endpoint = names[i],
+                                            .cause = cause + i % 2, /* no run of the same */
+                                            .since_ms = 1700000000000,
+                                            .recovery_count = 5};
     }
     struct gtm_verdict_doc doc = {.by = "n", .addresses = a, .count = 1}, again;
     struct gtm_error err;
@@ -425,6 +427,32 @@ static void test_without_memory(void **state)
     gtm_verdict_doc_fini(&doc);
 }
 
+static void test_a_long_run_of_one_cause_is_said_once(void **state)
+{
+    static struct gtm_verdict_address all[100];
+    static char names[100][8];
+    struct gtm_verdict_doc doc = {.by = "n", .addresses = all, .count = 100}, back;
+    struct gtm_error err;
+    for (unsigned i = 0; i < 100; i++) {
+        snprintf(names[i], sizeof(names[i]), "e%02u", i);
+        all[i] = (struct gtm_verdict_address){.endpoint = names[i],
+                                              .health = GTM_HEALTH_DOWN,
+                                              .share = GTM_SHARE_FULL,
+                                              .since_ms = i,
+                                              .cause = i == 50   ? "other"
+                                                       : i == 30 ? ""
+                                                                 : "refused"};
+    }
+    char *text = print(&doc);
+    assert_non_null(strstr(text, "\"s\":15,\"c\":\"refused\""));
+    assert_non_null(strstr(text, "\"s\":16,\"c\":\"\""));
+    assert_int_equal(parse(text, &back, &err), GTM_OK);
+    for (size_t i = 0; i < 100; i++)
+        assert_string_equal(back.addresses[i].cause, all[i].cause);
+    gtm_free(text);
+    gtm_verdict_doc_fini(&back);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -437,6 +465,7 @@ int main(void)
         cmocka_unit_test(test_causes_are_dropped_first),
         cmocka_unit_test(test_what_cannot_be_written),
         cmocka_unit_test(test_without_memory),
+        cmocka_unit_test(test_a_long_run_of_one_cause_is_said_once),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
