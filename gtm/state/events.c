@@ -7,11 +7,14 @@
 
 #include "gtm/base/mem.h"
 
-#include <stdio.h>
+#include <string.h>
 
 #define SUBJECT_BYTES 160
 #define WORD_BYTES    24
 #define CAUSE_BYTES   256
+/* Lines a minute about endpoints on their way back: a large region does that in one moment, and the
+ * loop would stand still for its log. */
+#define RECOVERY_LINES 3000
 
 struct record {
     int64_t wall_ms;
@@ -24,6 +27,7 @@ struct record {
 struct gtm_events {
     const struct gtm_clock *clock;
     uint64_t last_id; /* of the newest; the record of id n is at (n - 1) % GTM_EVENTS_MAX */
+    struct gtm_log_limit recoveries;
     struct record ring[GTM_EVENTS_MAX];
 };
 
@@ -49,6 +53,25 @@ void gtm_events_free(struct gtm_events *events)
     gtm_free(events);
 }
 
+static bool may_log_recovery(struct gtm_events *events)
+{
+    if (gtm_log_allow(&events->recoveries, gtm_mono_ms(events->clock), RECOVERY_LINES, NULL))
+        return true;
+    if (events->recoveries.suppressed == 1)
+        gtm_log0(GTM_LOG_INFO, "event",
+                 "more endpoints recover than are logged in a minute: see gtmctl endpoint list");
+    return false;
+}
+
+/* As much as fits; NULL is "". */
+static void keep(char *to, size_t room, const char *text)
+{
+    size_t len = text ? strnlen(text, room - 1) : 0;
+    if (len > 0)
+        memcpy(to, text, len);
+    to[len] = '\0';
+}
+
 void gtm_events_add(struct gtm_events *events, const struct gtm_event *event)
 {
     struct record *r = &events->ring[events->last_id++ % GTM_EVENTS_MAX];
@@ -57,10 +80,12 @@ void gtm_events_add(struct gtm_events *events, const struct gtm_event *event)
     r->level = event->level;
     r->has_from = event->from != NULL;
     r->has_to = event->to != NULL;
-    snprintf(r->subject, sizeof(r->subject), "%s", event->subject);
-    snprintf(r->from, sizeof(r->from), "%s", event->from ? event->from : "");
-    snprintf(r->to, sizeof(r->to), "%s", event->to ? event->to : "");
-    snprintf(r->cause, sizeof(r->cause), "%s", event->cause ? event->cause : "");
+    keep(r->subject, sizeof(r->subject), event->subject);
+    keep(r->from, sizeof(r->from), event->from);
+    keep(r->to, sizeof(r->to), event->to);
+    keep(r->cause, sizeof(r->cause), event->cause);
+    if (event->type == GTM_EVENT_RECOVERY && !may_log_recovery(events))
+        return;
     /* The health engine logs each change itself, with more of its evidence. */
     enum gtm_log_level level =
         event->type == GTM_EVENT_HEALTH_CHANGED ? GTM_LOG_DEBUG : event->level;

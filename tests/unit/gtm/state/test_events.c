@@ -111,12 +111,31 @@ static void fields_and_cut_texts(void **state)
     gtm_events_free(events);
 }
 
+static void a_region_that_comes_back_floods_no_log(void **state)
+{
+    struct gtm_clock_fake clock;
+    gtm_clock_fake_init(&clock);
+    clock.mono_ns = 1000000000;
+    struct gtm_events *events = gtm_events_new(&clock.clock);
+    struct gtm_event event = {.type = GTM_EVENT_RECOVERY, .level = GTM_LOG_INFO, .subject = "e"};
+    logged = 0;
+    for (int i = 0; i < 10000; i++)
+        gtm_events_add(events, &event);
+    assert_int_equal(logged, 3001); /* the last says that there are more */
+    gtm_events_add(events, &(struct gtm_event){.type = GTM_EVENT_PANIC, .subject = "p"});
+    clock.mono_ns += UINT64_C(60000000000);
+    gtm_events_add(events, &event);
+    assert_int_equal(logged, 3003);
+    gtm_events_free(events);
+}
+
 int main(void)
 {
     gtm_log_set_sink(sink, NULL);
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(ring),
         cmocka_unit_test(fields_and_cut_texts),
+        cmocka_unit_test(a_region_that_comes_back_floods_no_log),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
