@@ -3,7 +3,6 @@
  * What a node among others tells its parts, and what they ask it: see cluster.h.
  */
 #include "gtm/base/assert.h"
-#include "gtm/base/log.h"
 #include "gtm/cluster/cluster_int.h"
 
 #include <arpa/inet.h>
@@ -181,9 +180,7 @@ void gtm_cluster_intent_changed(struct gtm_cluster *cluster)
     if (!c->verdicts)
         return; /* starting */
     c->intent_told = gtm_cluster_intent(c);
-    if (gtm_verdicts_intent(c->verdicts, c->opts.now->intent, c->intent_told) != GTM_OK)
-        gtm_log0(GTM_LOG_ERROR, "cluster",
-                 "out of memory: the last verdicts stand until there is some");
+    gtm_verdicts_intent(c->verdicts, c->intent_told);
     set_canaries(c);
     gtm_registry_poke(c->registry); /* the node file may say another api.advertise */
     gtm_cluster__poke(c);

@@ -148,9 +148,10 @@ static void heard(struct gtm_state *state, struct gtm_slot *slot, enum gtm_healt
     size_t at = (now->facts->base[slot->pool] + slot->endpoint) * 2 + slot->family;
     if (note_content(&s, slot->pool, &now->addresses[at]))
         decide_panic(&s, slot->pool, (enum gtm_family)slot->family);
-    char cause[256];
-    snprintf(cause, sizeof(cause), "%s on %s: %s", intent->monitors[slot->monitor].name,
-             slot->family == GTM_FAMILY_V4 ? "ipv4" : "ipv6", change->evidence);
+    char cause[256] = "";
+    if (!state->quiet)
+        snprintf(cause, sizeof(cause), "%s on %s: %s", intent->monitors[slot->monitor].name,
+                 slot->family == GTM_FAMILY_V4 ? "ipv4" : "ipv6", change->evidence);
     settle(&s, slot->pool, slot->endpoint, (enum gtm_family)slot->family, cause);
     gtm_state__save_soon(state);
 }
@@ -202,13 +203,13 @@ static void settle_pool(struct gtm_state *state, struct gtm_state_next *next, si
 static int prepare(struct gtm_state *state, struct gtm_state_next *next)
 {
     int rc = 0;
-    if (!state->now)
+    if (!state->now && state->memory)
         gtm_earlier_recall(state, next);
     for (size_t p = 0; p < next->facts->intent->pools_count; p++)
         settle_pool(state, next, p);
     if (!state->now) {
         rc = gtm_state__boot_orders(state, next);
-        gtm_earlier_recall_last_good(state, next);
+        gtm_earlier_recall_last_good(next);
     }
     if (!rc)
         rc = gtm_state__loads_prepared(state, next);
@@ -312,7 +313,8 @@ void gtm_state_feed(struct gtm_state *state, const struct gtm_state_fed *fed)
                                 .content = fed->content,
                                 .quorum = fed->quorum,
                                 .since_ms = fed->since_ms};
-    snprintf(change.evidence, sizeof(change.evidence), "%s", fed->text ? fed->text : "");
+    if (fed->health == GTM_HEALTH_DOWN)
+        snprintf(change.evidence, sizeof(change.evidence), "%s", fed->why(fed->ctx));
     gtm_state__hear(state, slot, &change);
 }
 
@@ -326,7 +328,8 @@ void gtm_state_fed(struct gtm_state *state)
 
 void gtm_state_take_loads(struct gtm_state *state, const struct gtm_state *from)
 {
-    if (state->now && from->now && state->now->facts->intent == from->now->facts->intent)
+    bool wanted = state->now && state->now->balances_count + state->now->spills_count > 0;
+    if (wanted && from->now && state->now->facts->intent == from->now->facts->intent)
         memcpy(state->now->facts->loads, from->now->facts->loads,
                state->now->facts->endpoints * sizeof(*state->now->facts->loads));
 }

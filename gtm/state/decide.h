@@ -5,9 +5,9 @@
  * follow loads, and full regions shed. Control thread; see live.h for what every state can do.
  *
  * A standalone node: its own probes are the truth, and the store is its memory.
- * The leader of a cluster: gtm_state_seed … → prepare, commit → gtm_state_feed … → gtm_state_fed →
- * flip(touched) → gtm_state_verdict for each of them. It writes nothing, and tells of no health:
- * whoever follows its verdicts does.
+ * The leader of a cluster: outline → gtm_state_seed … → fill, commit → gtm_state_feed … →
+ * gtm_state_fed → flip(touched) → gtm_state_verdict for each of them. It writes nothing, and tells
+ * of no health: whoever follows its verdicts does.
  */
 #ifndef GTM_STATE_DECIDE_H
 #define GTM_STATE_DECIDE_H
@@ -29,9 +29,11 @@ int gtm_state_resume(struct gtm_state *state, size_t pool, size_t endpoint,
 
 /* --- the leader's --- */
 
-/* Before the first prepare, for a pool of the intent that will be prepared: begin with what this
+/* As gtm_state_outline, without the keys of probes, which are most of the work. */
+struct gtm_state_next *gtm_state_leader_outline(const struct gtm_intent *intent);
+/* For a pool of the outline that will be filled first: begin with what this
  * verdict says (health, panic, recovery, balanced weights, sheds). GTM_ENOMEM. */
-int gtm_state_seed(struct gtm_state *state, const struct gtm_intent *intent, size_t pool,
+int gtm_state_seed(struct gtm_state *state, struct gtm_state_next *outline, size_t pool,
                    const struct gtm_verdict_doc *doc) GTM_MUST_CHECK;
 
 /* What vantages agree on for one target. */
@@ -43,7 +45,9 @@ struct gtm_state_fed {
     bool content;
     uint8_t quorum; /* enum policy_quorum_state */
     int64_t since_ms;
-    const char *text; /* copied */
+    /* Why it is down; only asked when that is news. The text is copied. */
+    const char *(*why)(void *ctx);
+    void *ctx;
 };
 void gtm_state_feed(struct gtm_state *state, const struct gtm_state_fed *fed);
 /* Publishes what was fed. */

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * Where a machine that decides begins: with what an earlier run of this node saved (save.c), or
- * with the verdicts of the leader before (gtm_state_seed). Both fill the same maps, which go into
- * what is prepared first. Control thread.
+ * with the verdicts of the leader before (gtm_state_seed). Both go into what is prepared first.
+ * Control thread.
  */
 #include "gtm/base/json.h"
 #include "gtm/base/mem.h"
@@ -142,49 +142,38 @@ int gtm_earlier_restore(struct gtm_state *state)
 
 /* What the monitors of an address must have said for its verdict: the first `good` of them are up,
  * the others down. */
-static int seed_slots(struct gtm_state *state, const struct gtm_intent *intent, size_t pool,
-                      size_t endpoint, const struct gtm_verdict_address *from)
+static void seed_slots(struct gtm_state_next *next, const struct gtm_pool *pool,
+                       const struct gtm_address *address, const struct gtm_verdict_address *from)
 {
-    const struct gtm_pool *p = &intent->pools[pool];
     bool down = from->held || from->health == GTM_HEALTH_DOWN;
     size_t good = down                                  ? 0
-                  : from->health == GTM_HEALTH_DEGRADED ? p->monitors_needed
-                                                        : p->monitors_count;
-    char key[HEALTH_KEY_BYTES];
-    int rc = 0;
-    if (from->health == GTM_HEALTH_UNKNOWN && !from->held)
-        return 0;
-    for (size_t m = 0; m < p->monitors_count && !rc; m++) {
-        struct gtm_saved_health saved = {.health = m < good ? GTM_HEALTH_UP : GTM_HEALTH_DOWN,
-                                         .content = from->held,
-                                         .held = from->held,
-                                         .since_ms = from->since_ms};
-        if (gtm_target_key(intent, pool, endpoint, p->monitors[m], (enum gtm_family)from->family,
-                           key))
-            rc = gtm_earlier_put(state->decide->earlier->healths, key, &saved, sizeof(saved));
+                  : from->health == GTM_HEALTH_DEGRADED ? pool->monitors_needed
+                                                        : pool->monitors_count;
+    for (uint32_t i = address->first; i; i = next->slots[i - 1].next) {
+        struct gtm_slot *slot = &next->slots[i - 1];
+        slot->health = GTM_HEALTH_DOWN;
+        for (size_t m = 0; m < good && m < pool->monitors_count; m++)
+            if (pool->monitors[m] == slot->monitor)
+                slot->health = GTM_HEALTH_UP;
+        slot->content = from->held;
+        slot->since_ms = from->since_ms;
     }
-    return rc;
 }
 
-static int seed_address(struct gtm_state *state, const struct gtm_intent *intent, size_t pool,
-                        size_t endpoint, const struct gtm_verdict_address *from)
+static void seed_address(const struct gtm_state *state, struct gtm_state_next *next, size_t pool,
+                         size_t endpoint, const struct gtm_verdict_address *from)
 {
-    const double *n = from->recovery;
-    char key[GTM_ORDER_KEY_BYTES];
-    int rc = seed_slots(state, intent, pool, endpoint, from);
-    snprintf(key, sizeof(key), "%s/%s/%d", intent->pools[pool].name, from->endpoint,
-             from->family == GTM_FAMILY_V4 ? 4 : 6);
-    if (!rc && from->recovery_count >= 5 && n[0] >= 0 && n[0] < POLICY_RECOVERY_STATES) {
-        struct policy_recovery r = {.state = (enum policy_recovery_state)n[0],
-                                    .since_ms = (uint64_t)n[1],
-                                    .penalty = n[2],
-                                    .penalty_ms = (uint64_t)n[3],
-                                    .falls = (unsigned)n[4]};
-        rc = gtm_earlier_put(state->decide->earlier->recovery, key, &r, sizeof(r));
-    }
-    if (!rc && from->recovery_count >= GTM_STATE_NUMBERS && n[5] == 0)
-        rc = gtm_map_put(state->decide->earlier->not_last_good, key, state, NULL);
-    return rc;
+    struct gtm_facts *facts = next->facts;
+    size_t at = (facts->base[pool] + endpoint) * 2 + from->family;
+    struct gtm_address *address = &next->addresses[at];
+    address->not_last_good = !gtm_state__last_good_of(from);
+    if (!address->first)
+        return; /* nothing checks it */
+    if (from->health != GTM_HEALTH_UNKNOWN || from->held)
+        seed_slots(next, &facts->intent->pools[pool], address, from);
+    facts->recovery[at] = gtm_state__recovery_of(state, from);
+    address->held = from->held;
+    facts->panic[pool * 2 + from->family] |= from->held;
 }
 
 static int seed_weight(struct gtm_state *state, const struct gtm_intent *intent, size_t pool,
@@ -197,26 +186,28 @@ static int seed_weight(struct gtm_state *state, const struct gtm_intent *intent,
         kept.value[1] = -1; /* what its users do is not known yet */
         n = snprintf(key, sizeof(key), "%s/%s", intent->pools[pool].name, w->name);
     } else {
-        for (size_t i = 0; i < intent->policies_count; i++)
-            if (!strcmp(intent->policies[i].name, w->policy))
-                n = snprintf(key, sizeof(key), "%s/%s/%s/%s", w->policy,
-                             gtm_steer_words[intent->policies[i].steer], intent->pools[pool].name,
-                             w->name);
+        int i = gtm_intent_policy(intent, w->policy);
+        if (i >= 0)
+            n = snprintf(key, sizeof(key), "%s/%s/%s/%s", w->policy,
+                         gtm_steer_words[intent->policies[i].steer], intent->pools[pool].name,
+                         w->name);
     }
     return n < 0 || n >= (int)sizeof(key)
                ? 0
                : gtm_earlier_put(state->decide->earlier->balance, key, &kept, sizeof(kept));
 }
 
-int gtm_state_seed(struct gtm_state *state, const struct gtm_intent *intent, size_t pool,
+int gtm_state_seed(struct gtm_state *state, struct gtm_state_next *outline, size_t pool,
                    const struct gtm_verdict_doc *doc)
 {
-    int rc = state->now ? GTM_ESTATE : 0;
-    for (size_t i = 0; i < doc->count && !rc; i++) {
+    const struct gtm_intent *intent = outline->facts->intent;
+    int rc = 0;
+    gtm_invariant(!state->now, "a leader begins once");
+    for (size_t i = 0; i < doc->count; i++) {
         const struct gtm_verdict_address *from = &doc->addresses[i];
-        int e = gtm_pool_endpoint(&intent->pools[pool], from->endpoint);
+        int e = gtm_pool_endpoint_near(&intent->pools[pool], from->endpoint, i);
         if (e >= 0)
-            rc = seed_address(state, intent, pool, (size_t)e, from);
+            seed_address(state, outline, pool, (size_t)e, from);
     }
     for (size_t i = 0; i < doc->weights_count && !rc; i++)
         rc = seed_weight(state, intent, pool, &doc->weights[i]);
@@ -240,8 +231,24 @@ static void recall_recovery(const struct gtm_state *state, const struct gtm_stat
     r->penalty_ms = gtm_state__to_mono(state, saved->penalty_ms);
 }
 
+static void recall_marks(const struct gtm_earlier *earlier, struct gtm_state_next *next)
+{
+    const struct gtm_facts *facts = next->facts;
+    char key[GTM_ORDER_KEY_BYTES];
+    for (size_t p = 0; p < facts->intent->pools_count; p++) {
+        const struct gtm_pool *pool = &facts->intent->pools[p];
+        for (size_t i = 0; i < pool->endpoints_count * 2; i++) {
+            snprintf(key, sizeof(key), "%s/%s/%d", pool->name, pool->endpoints[i / 2].name,
+                     i % 2 == GTM_FAMILY_V4 ? 4 : 6);
+            next->addresses[facts->base[p] * 2 + i].not_last_good =
+                gtm_map_get(earlier->not_last_good, key) != NULL;
+        }
+    }
+}
+
 void gtm_earlier_recall(const struct gtm_state *state, struct gtm_state_next *next)
 {
+    recall_marks(state->decide->earlier, next);
     for (size_t i = 0; i < next->slots_count; i++) {
         struct gtm_slot *slot = &next->slots[i];
         const struct gtm_saved_health *saved =
@@ -259,18 +266,11 @@ void gtm_earlier_recall(const struct gtm_state *state, struct gtm_state_next *ne
     }
 }
 
-void gtm_earlier_recall_last_good(const struct gtm_state *state, struct gtm_state_next *next)
+void gtm_earlier_recall_last_good(struct gtm_state_next *next)
 {
-    const struct gtm_intent *intent = next->facts->intent;
-    char key[GTM_ORDER_KEY_BYTES];
-    for (size_t p = 0; p < intent->pools_count; p++) {
-        for (size_t e = 0; e < intent->pools[p].endpoints_count; e++) {
-            for (unsigned f = 0; f < GTM_FAMILY_COUNT; f++) {
-                snprintf(key, sizeof(key), "%s/%s/%d", intent->pools[p].name,
-                         intent->pools[p].endpoints[e].name, f == GTM_FAMILY_V4 ? 4 : 6);
-                gtm_states_set_last_good(next->facts->states, p, e, f,
-                                         !gtm_map_get(state->decide->earlier->not_last_good, key));
-            }
-        }
-    }
+    const struct gtm_facts *facts = next->facts;
+    for (size_t p = 0; p < facts->intent->pools_count; p++)
+        for (size_t i = 0; i < facts->intent->pools[p].endpoints_count * 2; i++)
+            gtm_states_set_last_good(facts->states, p, i / 2, (enum gtm_family)(i % 2),
+                                     !next->addresses[facts->base[p] * 2 + i].not_last_good);
 }

@@ -33,9 +33,12 @@ struct gtm_facts *gtm_facts_new(const struct gtm_intent *intent)
     facts->pools = gtm_calloc(intent->pools_count + 1, sizeof(*facts->pools));
     facts->regions = gtm_calloc(intent->regions_count + 1, sizeof(*facts->regions));
     facts->shifted = gtm_calloc(intent->regions_count + 1, sizeof(*facts->shifted));
-    if (!facts->base || !facts->states || !facts->since_ms || !facts->panic_held || !facts->loads ||
-        !facts->recovery || !facts->panic || !facts->doubts || !facts->pools || !facts->regions ||
-        !facts->shifted || gtm_orders_init(&facts->orders)) {
+    facts->tallies = gtm_calloc(intent->regions_count + 1, sizeof(*facts->tallies));
+    facts->tallied = gtm_calloc(facts->endpoints + 1, sizeof(*facts->tallied));
+    if (!facts->base || !facts->states || !facts->tallies || !facts->tallied || !facts->since_ms ||
+        !facts->panic_held || !facts->loads || !facts->recovery || !facts->panic ||
+        !facts->doubts || !facts->pools || !facts->regions || !facts->shifted ||
+        gtm_orders_init(&facts->orders)) {
         gtm_facts_free(facts);
         return NULL;
     }
@@ -49,6 +52,8 @@ void gtm_facts_free(struct gtm_facts *facts)
     gtm_orders_fini(&facts->orders);
     gtm_free(facts->regions);
     gtm_free(facts->shifted);
+    gtm_free(facts->tallies);
+    gtm_free(facts->tallied);
     gtm_free(facts->pools);
     gtm_free(facts->panic_held);
     gtm_free(facts->recovery);
@@ -75,6 +80,16 @@ static int copy_overrides(struct gtm_facts *facts, const struct gtm_facts *from)
     return 0;
 }
 
+/* Into a new one. Most endpoints report none, and pages that are never written cost nothing. */
+static void copy_load(struct gtm_endpoint_load *to, const struct gtm_endpoint_load *from)
+{
+    uint64_t any = 0;
+    for (unsigned i = 0; i < GTM_LOAD_COUNT; i++)
+        any |= from->mono_ms[i];
+    if (any)
+        *to = *from;
+}
+
 struct gtm_facts *gtm_facts_clone(const struct gtm_facts *facts)
 {
     struct gtm_facts *copy = gtm_facts_new(facts->intent);
@@ -92,12 +107,15 @@ struct gtm_facts *gtm_facts_clone(const struct gtm_facts *facts)
     memcpy(copy->since_ms, facts->since_ms, facts->endpoints * 2 * sizeof(*facts->since_ms));
     memcpy(copy->panic_held, facts->panic_held, facts->endpoints * 2 * sizeof(*facts->panic_held));
     memcpy(copy->recovery, facts->recovery, facts->endpoints * 2 * sizeof(*facts->recovery));
-    memcpy(copy->loads, facts->loads, facts->endpoints * sizeof(*facts->loads));
+    for (size_t i = 0; i < facts->endpoints; i++)
+        copy_load(&copy->loads[i], &facts->loads[i]);
     memcpy(copy->panic, facts->panic, intent->pools_count * 2 * sizeof(*facts->panic));
     memcpy(copy->doubts, facts->doubts, intent->pools_count * 2 * sizeof(*facts->doubts));
     memcpy(copy->pools, facts->pools, intent->pools_count * sizeof(*facts->pools));
     memcpy(copy->regions, facts->regions, intent->regions_count * sizeof(*facts->regions));
     memcpy(copy->shifted, facts->shifted, intent->regions_count * sizeof(*facts->shifted));
+    memcpy(copy->tallies, facts->tallies, intent->regions_count * sizeof(*facts->tallies));
+    memcpy(copy->tallied, facts->tallied, facts->endpoints * sizeof(*facts->tallied));
     return copy;
 }
 
@@ -107,45 +125,24 @@ static void carry_pool(struct gtm_facts *facts, size_t p, const struct gtm_facts
     const struct gtm_pool *old = &from->intent->pools[q];
     facts->pools[p] = from->pools[q];
     for (size_t e = 0; e < pool->endpoints_count; e++) {
-        const char *name = pool->endpoints[e].name;
-        /* Reloads seldom reorder: the same place first, then a search. */
-        int o = e < old->endpoints_count && !strcmp(old->endpoints[e].name, name)
-                    ? (int)e
-                    : gtm_pool_endpoint(old, name);
+        int o = gtm_pool_endpoint_near(old, pool->endpoints[e].name, e);
         if (o < 0)
             continue;
         size_t to = (facts->base[p] + e) * 2, at = (from->base[q] + (size_t)o) * 2;
         facts->since_ms[to] = from->since_ms[at];
         facts->since_ms[to + 1] = from->since_ms[at + 1];
-        facts->loads[to / 2] = from->loads[at / 2];
+        copy_load(&facts->loads[to / 2], &from->loads[at / 2]);
     }
-}
-
-/* Names of the old intent's pools or regions → index + 1. */
-static struct gtm_map *index_pools(const struct gtm_intent *intent)
-{
-    struct gtm_map *map = gtm_map_new();
-    for (size_t i = 0; map && i < intent->pools_count; i++) {
-        if (gtm_map_put(map, intent->pools[i].name, (void *)(uintptr_t)(i + 1), NULL)) {
-            gtm_map_free(map, NULL);
-            return NULL;
-        }
-    }
-    return map;
 }
 
 int gtm_facts_carry(struct gtm_facts *facts, const struct gtm_facts *from)
 {
-    struct gtm_map *pools = index_pools(from->intent);
-    if (!pools)
-        return GTM_ENOMEM;
     gtm_states_carry(facts->states, from->states);
     for (size_t p = 0; p < facts->intent->pools_count; p++) {
-        uintptr_t q = (uintptr_t)gtm_map_get(pools, facts->intent->pools[p].name);
-        if (q)
-            carry_pool(facts, p, from, (size_t)q - 1);
+        int q = gtm_intent_pool(from->intent, facts->intent->pools[p].name);
+        if (q >= 0)
+            carry_pool(facts, p, from, (size_t)q);
     }
-    gtm_map_free(pools, NULL);
     for (size_t r = 0; r < facts->intent->regions_count; r++) {
         int q = gtm_intent_region(from->intent, facts->intent->regions[r].name);
         if (q >= 0)
@@ -380,6 +377,16 @@ static void move(struct gtm_group_health *group, enum gtm_health health, int64_t
         *group = (struct gtm_group_health){health, now_ms};
 }
 
+static void tally(struct gtm_facts *facts, size_t pool, size_t endpoint, unsigned at)
+{
+    size_t *tallies = facts->tallies[facts->intent->pools[pool].endpoints[endpoint].region];
+    uint8_t *was = &facts->tallied[facts->base[pool] + endpoint];
+    if (*was)
+        tallies[*was - 1]--;
+    tallies[at]++;
+    *was = (uint8_t)(at + 1);
+}
+
 bool gtm_facts_update_pool(struct gtm_facts *facts, size_t pool, int64_t now_ms)
 {
     const struct gtm_pool *p = &facts->intent->pools[pool];
@@ -389,8 +396,10 @@ bool gtm_facts_update_pool(struct gtm_facts *facts, size_t pool, int64_t now_ms)
         enum gtm_admin admin = gtm_states_effective(facts->states, pool, e, GTM_FAMILY_V4).admin;
         serving += serves;
         /* What an operator took out says nothing about the pool's health. */
-        if (admin != GTM_ADMIN_DOWN && admin != GTM_ADMIN_DRAIN)
-            n[gtm_facts_endpoint_health(facts, pool, e)]++;
+        bool out = admin == GTM_ADMIN_DOWN || admin == GTM_ADMIN_DRAIN;
+        enum gtm_health health = gtm_facts_endpoint_health(facts, pool, e);
+        n[health] += !out;
+        tally(facts, pool, e, out ? GTM_HEALTH_COUNT + health : health);
     }
     enum gtm_health health = p->endpoints_count && !serving ? GTM_HEALTH_DOWN : combine(n);
     if (health == GTM_HEALTH_DOWN && serving)
@@ -402,27 +411,13 @@ bool gtm_facts_update_pool(struct gtm_facts *facts, size_t pool, int64_t now_ms)
 
 void gtm_facts_update_regions(struct gtm_facts *facts, int64_t now_ms)
 {
-    const struct gtm_intent *intent = facts->intent;
-    /* [0] what may serve, [1] what an operator took out: that counts only when nothing else is
-     * there */
-    size_t(*n)[2][GTM_HEALTH_COUNT] = gtm_calloc(intent->regions_count + 1, sizeof(*n));
-    if (!n)
-        return; /* the words stay as they were until the next change */
-    for (size_t p = 0; p < intent->pools_count; p++) {
-        for (size_t e = 0; e < intent->pools[p].endpoints_count; e++) {
-            unsigned region = intent->pools[p].endpoints[e].region;
-            enum gtm_admin admin = gtm_states_effective(facts->states, p, e, GTM_FAMILY_V4).admin;
-            bool out = admin == GTM_ADMIN_DOWN || admin == GTM_ADMIN_DRAIN;
-            n[region][out][gtm_facts_endpoint_health(facts, p, e)]++;
-        }
-    }
-    for (size_t r = 0; r < intent->regions_count; r++) {
-        bool out = true;
+    for (size_t r = 0; r < facts->intent->regions_count; r++) {
+        const size_t *n = facts->tallies[r];
+        bool out = true; /* what an operator took out counts only when nothing else is there */
         for (unsigned h = 0; h < GTM_HEALTH_COUNT; h++)
-            out = out && n[r][0][h] == 0;
-        move(&facts->regions[r], combine(n[r][out]), now_ms);
+            out = out && n[h] == 0;
+        move(&facts->regions[r], combine(out ? n + GTM_HEALTH_COUNT : n), now_ms);
     }
-    gtm_free(n);
 }
 
 size_t gtm_facts_region_endpoints(const struct gtm_facts *facts, size_t region, size_t *ret_serving)

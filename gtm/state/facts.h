@@ -109,6 +109,10 @@ struct gtm_facts {
     struct gtm_group_health *pools;   /* by pool */
     struct gtm_group_health *regions; /* by region */
     unsigned *shifted;                /* by region: of 1000 users, those that an order moves away */
+    /* What the health of regions is made of: endpoints by region, by whether an operator took them
+     * out, and by health; and for each endpoint where it is counted, + 1. */
+    size_t (*tallies)[2 * GTM_HEALTH_COUNT];
+    uint8_t *tallied;
     struct gtm_orders orders;
 };
 
@@ -167,8 +171,8 @@ bool gtm_facts_believed(const struct gtm_facts *facts, size_t pool, size_t endpo
 bool gtm_facts_serves(const struct gtm_facts *facts, size_t pool, size_t endpoint,
                       enum gtm_family family);
 
-/* Works out the health of a pool, of all regions; `since` moves when the word changes. Returns
- * whether it did. */
+/* Works out the health of a pool; of all regions, from their pools as they were worked out last.
+ * `since` moves when the word changes. Returns whether it did. */
 bool gtm_facts_update_pool(struct gtm_facts *facts, size_t pool, int64_t now_ms);
 void gtm_facts_update_regions(struct gtm_facts *facts, int64_t now_ms);
 

@@ -26,21 +26,6 @@ void gtm_state__put_health(struct gtm_state *state, size_t pool, size_t endpoint
     gtm_state__tell_health(state, pool, endpoint, old, health, cause);
 }
 
-/* Numbers of a verdict: see gtm_state_verdict. What is not there is as nothing happened. */
-static void put_recovery(const struct gtm_state *state, const struct gtm_verdict_address *from,
-                         struct policy_recovery *to)
-{
-    const double *n = from->recovery;
-    *to = (struct policy_recovery){0};
-    if (from->recovery_count < 5 || n[0] < 0 || n[0] >= POLICY_RECOVERY_STATES)
-        return;
-    *to = (struct policy_recovery){.state = (enum policy_recovery_state)n[0],
-                                   .since_ms = gtm_state__to_mono(state, (uint64_t)n[1]),
-                                   .penalty = n[2],
-                                   .penalty_ms = gtm_state__to_mono(state, (uint64_t)n[3]),
-                                   .falls = (unsigned)n[4]};
-}
-
 static void put_address(struct gtm_state *state, size_t pool, size_t endpoint,
                         const struct gtm_verdict_address *from)
 {
@@ -55,7 +40,7 @@ static void put_address(struct gtm_state *state, size_t pool, size_t endpoint,
     facts->panic_held[at] = from->held;
     gtm_states_set_doubted(facts->states, pool, endpoint, (enum gtm_family)from->family, from->held,
                            &state->now->touched);
-    put_recovery(state, from, &facts->recovery[at]);
+    facts->recovery[at] = gtm_state__recovery_of(state, from);
     gtm_states_set_share(facts->states, pool, endpoint, (enum gtm_family)from->family, from->share,
                          &state->now->touched);
 }
@@ -66,7 +51,7 @@ static void put_last_good(struct gtm_state *state, size_t pool, size_t endpoint,
 {
     struct gtm_states *states = state->now->facts->states;
     enum gtm_family family = (enum gtm_family)from->family;
-    bool good = from->recovery_count < 6 || from->recovery[5] != 0;
+    bool good = gtm_state__last_good_of(from);
     if (gtm_states_last_good(states, pool, endpoint, family) == good)
         return;
     gtm_states_set_last_good(states, pool, endpoint, family, good);
@@ -80,7 +65,7 @@ static void each_address(struct gtm_state *state, size_t pool, const struct gtm_
     const struct gtm_pool *p = &state->now->facts->intent->pools[pool];
     for (size_t i = 0; i < doc->count; i++) {
         const struct gtm_verdict_address *from = &doc->addresses[i];
-        int e = gtm_pool_endpoint(p, from->endpoint);
+        int e = gtm_pool_endpoint_near(p, from->endpoint, i);
         if (e >= 0 && from->family < GTM_FAMILY_COUNT && from->health < GTM_HEALTH_COUNT &&
             gtm_endpoint_has(&p->endpoints[e], (enum gtm_family)from->family))
             put(state, pool, (size_t)e, from);
@@ -209,7 +194,8 @@ void gtm_state_follow_verdict(struct gtm_state *state, size_t pool,
         return;
     each_address(state, pool, doc, put_address);
     put_sheds(state, pool, doc);
-    for (size_t i = 0; i < now->facts->intent->policies_count; i++) {
+    for (uint32_t u = now->first_use[pool]; u; u = now->uses[u - 1].next) {
+        size_t i = now->uses[u - 1].policy;
         const struct gtm_policy *policy = &now->facts->intent->policies[i];
         if (gtm_state__balances(policy) && policy->pool == pool)
             put_balance(state, i, doc);

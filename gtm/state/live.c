@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * What both machines have: targets say something, orders are in force, an intent replaces another,
- * and what was touched is published. See state.h and state_int.h.
+ * What both machines have: targets say something, orders are in force, and what was touched is
+ * published. See state.h and state_int.h.
  */
 #include "gtm/base/log.h"
 #include "gtm/base/loop.h"
@@ -13,6 +13,7 @@
 #include <sys/socket.h>
 
 #define FLIP_RETRY_MS     500
+#define TURN_CHANGES      4096 /* by number, not by time: what falls together is judged together */
 #define LOADS_WAITING_MAX 20000
 
 uint64_t gtm_state__to_mono(const struct gtm_state *state, uint64_t wall_ms)
@@ -94,29 +95,43 @@ void gtm_state__hear(struct gtm_state *state, struct gtm_slot *slot,
     state->machine->heard(state, slot, old, change);
 }
 
+/* The oldest; NULL: none, and the next one posts again. */
+static struct gtm_change *dequeue(struct gtm_state *state)
+{
+    pthread_mutex_lock(&state->mutex);
+    struct gtm_change *change = state->changed;
+    if (change) {
+        state->changed = change->next;
+        state->loads_waiting -= change->is_load;
+    }
+    if (!state->changed)
+        state->changed_last = &state->changed;
+    state->posted = change != NULL;
+    pthread_mutex_unlock(&state->mutex);
+    return change;
+}
+
 static void drain_changes(void *arg)
 {
     struct gtm_state *state = arg;
-    pthread_mutex_lock(&state->mutex);
-    struct gtm_change *change = state->changed;
-    state->changed = NULL;
-    state->changed_last = &state->changed;
-    state->posted = false;
-    state->loads_waiting = 0;
-    pthread_mutex_unlock(&state->mutex);
-    bool any = false;
-    while (change) {
-        struct gtm_change *next = change->next;
+    bool any = false, more = true;
+    for (size_t n = 0; n < TURN_CHANGES;) {
+        struct gtm_change *change = dequeue(state);
+        more = change != NULL;
+        if (!more)
+            break;
         /* A target of an intent that is gone says nothing about this one. */
         uintptr_t i = state->now ? (uintptr_t)gtm_map_get(state->now->by_key, change->key) : 0;
         if (i && change->is_load)
             gtm_state__load(state, &state->now->slots[i - 1], &change->load);
         else if (i)
             gtm_state__hear(state, &state->now->slots[i - 1], change);
+        n += !change->is_load; /* those cost next to nothing, and are bounded */
         any = any || (i && !change->is_load);
         gtm_free(change);
-        change = next;
     }
+    if (more)
+        gtm_timer_soon(state->drain, 0);
     if (any)
         gtm_state__publish(state);
 }
@@ -185,196 +200,7 @@ int gtm_state_order(struct gtm_state *state, const char *key, const char *text, 
     return 0;
 }
 
-/* --- intents --- */
-
-void gtm_state_next_free(struct gtm_state_next *next)
-{
-    if (!next)
-        return;
-    for (size_t i = 0; i < next->slots_count; i++) {
-        gtm_free(next->slots[i].key);
-        gtm_free(next->slots[i].evidence);
-    }
-    gtm_free(next->slots);
-    gtm_map_free(next->by_key, NULL);
-    gtm_free(next->addresses);
-    gtm_free(next->active);
-    gtm_free(next->own);
-    gtm_free(next->serving);
-    gtm_state__loads_free(next);
-    gtm_touched_fini(&next->touched);
-    gtm_facts_free(next->facts);
-    gtm_free(next);
-}
-
-/* What the present run knows of a target and its address goes on over a reload: also a panic and a
- * way back. */
-static void carry(const struct gtm_state *state, struct gtm_state_next *next, struct gtm_slot *slot)
-{
-    struct gtm_address *address =
-        &next->addresses[(next->facts->base[slot->pool] + slot->endpoint) * 2 + slot->family];
-    uintptr_t i = state->now ? (uintptr_t)gtm_map_get(state->now->by_key, slot->key) : 0;
-    if (!i)
-        return;
-    const struct gtm_slot *old = &state->now->slots[i - 1];
-    const struct gtm_facts *facts = state->now->facts;
-    size_t from = (facts->base[old->pool] + old->endpoint) * 2 + old->family;
-    size_t to = (next->facts->base[slot->pool] + slot->endpoint) * 2 + slot->family;
-    slot->health = old->health;
-    slot->since_ms = old->since_ms;
-    slot->content = old->content;
-    slot->quorum = old->quorum;
-    slot->result = old->result;
-    slot->evidence = old->evidence ? gtm_strdup(old->evidence) : NULL; /* NULL is fine */
-    uint32_t first = address->first;
-    *address = state->now->addresses[from];
-    address->first = first;
-    address->listed = false;
-    next->facts->recovery[to] = facts->recovery[from];
-    next->facts->panic_held[to] = facts->panic_held[from];
-    next->facts->panic[slot->pool * 2 + slot->family] = facts->panic[old->pool * 2 + old->family];
-    gtm_states_set_doubted(next->facts->states, slot->pool, slot->endpoint,
-                           (enum gtm_family)slot->family, next->facts->panic_held[to], NULL);
-}
-
-bool gtm_target_key(const struct gtm_intent *intent, size_t pool, size_t endpoint, unsigned monitor,
-                    enum gtm_family family, char ret_key[HEALTH_KEY_BYTES])
-{
-    const struct gtm_pool *p = &intent->pools[pool];
-    int n = snprintf(ret_key, HEALTH_KEY_BYTES, "%s/%s/%s/%d", p->name, p->endpoints[endpoint].name,
-                     intent->monitors[monitor].name, family == GTM_FAMILY_V4 ? 4 : 6);
-    return n > 0 && n < HEALTH_KEY_BYTES;
-}
-
-static int add_slot(struct gtm_state_next *next, struct gtm_slot slot)
-{
-    char key[HEALTH_KEY_BYTES];
-    if (!gtm_target_key(next->facts->intent, slot.pool, slot.endpoint, slot.monitor, slot.family,
-                        key))
-        return GTM_ELIMIT;
-    slot.key = gtm_strdup(key);
-    if (!slot.key)
-        return GTM_ENOMEM;
-    int rc = gtm_grow((void **)&next->slots, &next->slots_cap, next->slots_count + 1,
-                      sizeof(*next->slots));
-    if (!rc)
-        rc = gtm_map_put(next->by_key, slot.key, (void *)(uintptr_t)(next->slots_count + 1), NULL);
-    if (rc) {
-        gtm_free(slot.key);
-        return rc;
-    }
-    gtm_invariant(next->slots_count == 0 || next->slots[next->slots_count - 1].pool <= slot.pool,
-                  "slots are in the order of pools");
-    struct gtm_address *address =
-        &next->addresses[(next->facts->base[slot.pool] + slot.endpoint) * 2 + slot.family];
-    slot.next = address->first;
-    next->slots[next->slots_count++] = slot;
-    address->first = (uint32_t)next->slots_count;
-    return 0;
-}
-
-static int add_endpoint(struct gtm_state_next *next, uint32_t p, uint32_t e)
-{
-    const struct gtm_intent *intent = next->facts->intent;
-    const struct gtm_pool *pool = &intent->pools[p];
-    for (unsigned f = 0; f < GTM_FAMILY_COUNT; f++) {
-        if (!gtm_endpoint_has(&pool->endpoints[e], f))
-            continue;
-        for (size_t m = 0; m < pool->monitors_count; m++) {
-            unsigned monitor = pool->monitors[m];
-            if (!gtm_monitor_kind_active(intent->monitors[monitor].kind))
-                continue;
-            int rc = add_slot(
-                next, (struct gtm_slot){
-                          .pool = p, .endpoint = e, .family = (uint8_t)f, .monitor = monitor});
-            if (rc)
-                return rc;
-        }
-    }
-    return 0;
-}
-
-int gtm_state__boot_orders(const struct gtm_state *state, struct gtm_state_next *next)
-{
-    size_t it = 0;
-    const char *key;
-    void *value;
-    int rc = 0;
-    gtm_invariant(!state->now,
-                  "orders are read before the first commit, and live in facts after it");
-    while (!rc && gtm_map_next(state->boot.map, &it, &key, &value))
-        rc = gtm_orders_put(&next->facts->orders, key, value);
-    return rc;
-}
-
-static int fill(struct gtm_state *state, struct gtm_state_next *next)
-{
-    const struct gtm_intent *intent = next->facts->intent;
-    int rc = state->now ? gtm_facts_carry(next->facts, state->now->facts) : 0;
-    for (size_t i = 0; !rc && state->now && i < next->slots_count; i++)
-        carry(state, next, &next->slots[i]);
-    if (!rc)
-        rc = state->machine->prepare(state, next);
-    if (rc)
-        return rc;
-    gtm_facts_apply_orders(next->facts, NULL); /* also of names that are new */
-    gtm_facts_update_doubts(next->facts, NULL, NULL);
-    int64_t wall = gtm_wall_ms(state->clock);
-    for (size_t p = 0; p < intent->pools_count; p++)
-        gtm_facts_update_pool(next->facts, p, wall);
-    gtm_facts_update_regions(next->facts, wall);
-    return 0;
-}
-
-struct gtm_state_next *gtm_state_outline(const struct gtm_intent *intent)
-{
-    struct gtm_state_next *next = gtm_calloc(1, sizeof(*next));
-    if (!next)
-        return NULL;
-    next->facts = gtm_facts_new(intent);
-    next->by_key = gtm_map_new();
-    if (next->facts)
-        next->addresses = gtm_calloc(next->facts->endpoints * 2 + 1, sizeof(*next->addresses));
-    int rc = !next->facts || !next->by_key || !next->addresses
-                 ? GTM_ENOMEM
-                 : gtm_touched_init(&next->touched, intent->pools_count);
-    for (uint32_t p = 0; !rc && p < intent->pools_count; p++)
-        for (uint32_t e = 0; !rc && e < intent->pools[p].endpoints_count; e++)
-            rc = add_endpoint(next, p, e);
-    if (rc) {
-        gtm_state_next_free(next);
-        return NULL;
-    }
-    return next;
-}
-
-struct gtm_state_next *gtm_state_fill(struct gtm_state *state, struct gtm_state_next *outline)
-{
-    if (!outline || !fill(state, outline))
-        return outline;
-    gtm_state_next_free(outline);
-    return NULL;
-}
-
-struct gtm_state_next *gtm_state_prepare(struct gtm_state *state, const struct gtm_intent *intent)
-{
-    return gtm_state_fill(state, gtm_state_outline(intent));
-}
-
-const struct gtm_states *gtm_state_next_states(const struct gtm_state_next *next)
-{
-    return next->facts->states;
-}
-
-void gtm_state_commit(struct gtm_state *state, struct gtm_state_next *next)
-{
-    gtm_invariant(next && next != state->now, "what is committed was prepared for it");
-    gtm_state_next_free(state->now);
-    state->now = next;
-    state->machine->committed(state);
-    gtm_timer_stop(state->flip_retry);
-    gtm_orders_fini(&state->boot);
-}
+/* --- what others ask --- */
 
 struct health_target *gtm_state_targets(const struct gtm_state *state, size_t *ret_count)
 {
@@ -466,7 +292,8 @@ struct gtm_state *gtm_state__new(const struct gtm_state_opts *opts,
     state->changed_last = &state->changed;
     pthread_mutex_init(&state->mutex, NULL);
     state->flip_retry = gtm_timer_new(opts->loop, on_flip_retry, state);
-    if (!state->flip_retry || gtm_orders_init(&state->boot)) {
+    state->drain = gtm_timer_new(opts->loop, drain_changes, state);
+    if (!state->flip_retry || !state->drain || gtm_orders_init(&state->boot)) {
         gtm_state_free(state);
         return NULL;
     }
@@ -483,6 +310,7 @@ void gtm_state_free(struct gtm_state *state)
         state->changed = next;
     }
     gtm_timer_free(state->flip_retry);
+    gtm_timer_free(state->drain);
     gtm_orders_fini(&state->boot);
     gtm_state_next_free(state->now);
     state->machine->free(state);

@@ -9,6 +9,7 @@
 #include "gtm/state/state_int.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #define STEP_MS      2000
@@ -50,12 +51,17 @@ void gtm_state__loads_free(struct gtm_state_next *next)
     gtm_free(next->spills);
 }
 
-static struct gtm_balance *find_balance(struct gtm_state_next *in, const char *policy)
+static int by_policy(const void *policy, const void *balance)
 {
-    for (size_t i = 0; in && i < in->balances_count; i++)
-        if (!strcmp(in->facts->intent->policies[in->balances[i].policy].name, policy))
-            return &in->balances[i];
-    return NULL;
+    return *(const int *)policy - (int)((const struct gtm_balance *)balance)->policy;
+}
+
+/* They are in the order of their policies. */
+static const struct gtm_balance *balance_of(const struct gtm_state_next *in, int policy)
+{
+    return in && in->balances ? bsearch(&policy, in->balances, in->balances_count,
+                                        sizeof(*in->balances), by_policy)
+                              : NULL;
 }
 
 /* Memory of endpoints that were there before, by name. */
@@ -89,18 +95,26 @@ static int prepare_balance(const struct gtm_state *state, struct gtm_state_next 
     if (!b->endpoints)
         return GTM_ENOMEM;
     next->balances_count++;
-    const struct gtm_balance *old = find_balance(state->now, policy->name);
+    if (!state->now)
+        return gtm_state__recall_balance(state, next, b);
+    const struct gtm_balance *old =
+        balance_of(state->now, gtm_intent_policy(state->now->facts->intent, policy->name));
     if (old)
         carry_balance(state->now, old, pool, b);
-    return state->now ? 0 : gtm_state__recall_balance(state, next, b);
+    return 0;
 }
 
-static struct gtm_spill *find_spill(struct gtm_state_next *in, const char *pool)
+static int by_pool(const void *pool, const void *spill)
 {
-    for (size_t i = 0; in && i < in->spills_count; i++)
-        if (!strcmp(in->facts->intent->pools[in->spills[i].pool].name, pool))
-            return &in->spills[i];
-    return NULL;
+    return *(const int *)pool - (int)((const struct gtm_spill *)spill)->pool;
+}
+
+/* They are in the order of their pools. */
+static const struct gtm_spill *find_spill(const struct gtm_state_next *in, const char *name)
+{
+    int pool = gtm_intent_pool(in->facts->intent, name);
+    return in->spills ? bsearch(&pool, in->spills, in->spills_count, sizeof(*in->spills), by_pool)
+                      : NULL;
 }
 
 /* Memory of regions that were there before, by name. */
@@ -178,13 +192,14 @@ static uint64_t interval_of(const struct gtm_intent *intent, const struct gtm_po
 }
 
 /* The longest TTL of the policies over the pool: so late do users follow at the latest. */
-static uint64_t ttl_of(const struct gtm_intent *intent, size_t pool)
+static uint64_t ttl_of(const struct gtm_state_next *now, size_t pool)
 {
     uint64_t ttl_ms = 0;
-    for (size_t i = 0; i < intent->policies_count; i++)
-        if (intent->policies[i].has_pool && intent->policies[i].pool == pool &&
-            intent->policies[i].ttl_s * UINT64_C(1000) > ttl_ms)
-            ttl_ms = intent->policies[i].ttl_s * UINT64_C(1000);
+    for (uint32_t u = now->first_use[pool]; u; u = now->uses[u - 1].next) {
+        const struct gtm_policy *policy = &now->facts->intent->policies[now->uses[u - 1].policy];
+        if (policy->has_pool && policy->ttl_s * UINT64_C(1000) > ttl_ms)
+            ttl_ms = policy->ttl_s * UINT64_C(1000);
+    }
     return ttl_ms;
 }
 
@@ -206,7 +221,10 @@ static double probed_ms(const struct gtm_state_next *now, struct health_engine *
         const struct gtm_address *a = &now->addresses[(now->facts->base[pool] + endpoint) * 2 + f];
         for (uint32_t i = a->first; i; i = now->slots[i - 1].next) {
             struct health_report report;
-            if (health_engine_report(engine, now->slots[i - 1].key, &report) == GTM_OK &&
+            char key[HEALTH_KEY_BYTES];
+            if (gtm_target_key(now->facts->intent, pool, endpoint, now->slots[i - 1].monitor, f,
+                               key) &&
+                health_engine_report(engine, key, &report) == GTM_OK &&
                 report.health == GTM_HEALTH_UP && report.average_latency_us > 0) {
                 sum += (double)report.average_latency_us / 1000;
                 n++;
@@ -327,7 +345,7 @@ static bool step_spill(struct gtm_state *state, struct gtm_spill *s, uint64_t el
     s->rules = (struct policy_spill_rules){.low = pool->spill_low,
                                            .high = pool->spill_high,
                                            .elapsed_ms = elapsed_ms,
-                                           .lag_ms = ttl_of(facts->intent, s->pool) +
+                                           .lag_ms = ttl_of(state->now, s->pool) +
                                                      interval_of(facts->intent, pool)};
     for (size_t r = 0; r < s->count; r++)
         fill_region(state, s, r, &s->regions[r]);
@@ -392,10 +410,9 @@ uint64_t gtm_state_stale_ms(const struct gtm_intent *intent, size_t pool)
 const char *gtm_state_balance_text(const struct gtm_state *state, size_t policy,
                                    char out[POLICY_BALANCE_TEXT])
 {
-    const struct gtm_state_next *now = state->now;
+    const struct gtm_balance *b = balance_of(state->now, (int)policy);
     out[0] = '\0';
-    for (size_t i = 0; now && i < now->balances_count; i++)
-        if (now->balances[i].policy == policy && now->balances[i].stepped)
-            policy_balance_say(&now->balances[i].last, out);
+    if (b && b->stepped)
+        policy_balance_say(&b->last, out);
     return out;
 }

@@ -112,8 +112,8 @@ static bool last_one(const struct gtm_state_next *now, size_t pool, size_t endpo
     bool serves = gtm_states_serves(now->facts->states, pool, endpoint, family);
     if (!others_in(now, NULL, intent->regions_count, region, serves))
         return true;
-    for (size_t i = 0; i < intent->policies_count; i++) {
-        const struct gtm_policy *policy = &intent->policies[i];
+    for (uint32_t u = now->first_use[pool]; u; u = now->uses[u - 1].next) {
+        const struct gtm_policy *policy = &intent->policies[now->uses[u - 1].policy];
         if (last_target(now->facts, policy, pool, endpoint, family))
             return true;
         if (!policy->has_pool || policy->pool != pool)

@@ -7,9 +7,9 @@
  *                                      it begins; save.c, kept.c: the memory of a standalone node
  *     follow   verdicts ► facts        follow.c; own.c: this node's own checks beside them
  *
- * What both have is struct gtm_state (live.c): slots with what targets said, orders in force, and
- * publishing. Where they differ it calls their struct gtm_machine, and never asks which one it is.
- * panic.c and verdict.c read what both have.
+ * What both have is struct gtm_state (live.c, next.c): slots with what targets said, orders in
+ * force, and publishing. Where they differ it calls their struct gtm_machine, and never asks which
+ * one it is. panic.c and verdict.c read what both have.
  */
 #ifndef GTM_STATE_STATE_INT_H
 #define GTM_STATE_STATE_INT_H
@@ -35,7 +35,7 @@ struct gtm_timer;
 
 /* One probe's target and what is known of it. */
 struct gtm_slot {
-    char *key;
+    char *key; /* NULL in a leader's, which no probe talks to */
     uint32_t pool, endpoint;
     uint8_t family;   /* enum gtm_family */
     unsigned monitor; /* index into the intent's monitors */
@@ -55,11 +55,18 @@ struct gtm_address {
                             later than the machine's by what makes 1 longer ago than any panic */
     bool held;           /* … and that is not believed: panic */
     /* decide */
-    bool listed; /* in `active` */
+    bool listed;        /* in `active` */
+    bool not_last_good; /* as it was before the first commit */
     /* follow */
     uint8_t verdict;         /* enum gtm_health, as the leader has it */
     bool local;              /* taken out by this node's own probes */
     struct policy_wait wait; /* for a word on what they see */
+};
+
+/* A policy that has a pool, or names endpoints of it. */
+struct gtm_use {
+    uint32_t policy;
+    uint32_t next; /* of the same pool: index + 1 */
 };
 
 /* An address that is on its way back. */
@@ -100,6 +107,9 @@ struct gtm_state_next {
     size_t slots_count, slots_cap;
     struct gtm_map *by_key;        /* key → slot index + 1 */
     struct gtm_address *addresses; /* [endpoint * 2 + family] */
+    uint32_t *first_use;           /* by pool: index + 1 */
+    struct gtm_use *uses;
+    size_t uses_count, uses_cap;
     struct gtm_touched touched;
     size_t drains; /* orders that drain gradually: under way (decide), or that ever do (follow) */
     /* decide */
@@ -160,6 +170,7 @@ struct gtm_state {
     struct gtm_orders boot;     /* orders read; until the first commit */
     struct gtm_touched none;    /* offered again after a failed flip */
     struct gtm_timer *flip_retry;
+    struct gtm_timer *drain; /* changes that one turn had no time for */
     uint64_t changes;
 
     pthread_mutex_t mutex; /* everything below */
@@ -183,7 +194,7 @@ struct gtm_follow {
     uint64_t alone_ms;  /* gtm_state_alone's last look; monotonic */
 };
 
-/* --- live.c --- */
+/* --- live.c, next.c --- */
 
 /* NULL: out of memory. The machine's own part is the caller's to set. */
 struct gtm_state *gtm_state__new(const struct gtm_state_opts *opts,
@@ -225,6 +236,10 @@ void gtm_state__doubt_changed(void *state, size_t pool, enum gtm_family family, 
 /* The numbers of an address's "r" in a verdict: state of its recovery, since (Unix time), penalty,
  * as of (Unix time), falls; then 0 when it is not last good. */
 #define GTM_STATE_NUMBERS 6
+/* What they say; what is not there is as if nothing had happened. */
+struct policy_recovery gtm_state__recovery_of(const struct gtm_state *state,
+                                              const struct gtm_verdict_address *address);
+bool gtm_state__last_good_of(const struct gtm_verdict_address *address);
 
 /* --- loads.c --- */
 
@@ -236,7 +251,8 @@ bool gtm_state__balances(const struct gtm_policy *policy);
 
 /* ================ decide ================ */
 
-/* What was known before the first commit: by an earlier run, or by the leader before. */
+/* What was known before the first commit: by an earlier run; `balance` also by the leader before.
+ */
 struct gtm_earlier {
     struct gtm_map *healths;       /* key → struct gtm_saved_health */
     struct gtm_map *not_last_good; /* "pool/endpoint/4" → 1 */
@@ -266,7 +282,7 @@ int gtm_earlier_restore(struct gtm_state *state) GTM_MUST_CHECK;
 void gtm_earlier_recall(const struct gtm_state *state, struct gtm_state_next *next);
 /* The marks of the earlier run instead of those worked out by setting healths one after the other.
  */
-void gtm_earlier_recall_last_good(const struct gtm_state *state, struct gtm_state_next *next);
+void gtm_earlier_recall_last_good(struct gtm_state_next *next);
 
 /* --- shares.c --- */
 

@@ -13,14 +13,14 @@
 
 /* --- verdicts --- */
 
+/* offset_ms: from the monotonic clock to Unix time. */
 static void describe(const struct gtm_state *state, size_t pool, size_t endpoint, unsigned family,
-                     struct gtm_verdict_address *to)
+                     int64_t offset_ms, struct gtm_verdict_address *to)
 {
     const struct gtm_state_next *now = state->now;
     const struct gtm_facts *facts = now->facts;
     size_t at = (facts->base[pool] + endpoint) * 2 + family;
     const struct policy_recovery *r = &facts->recovery[at];
-    int64_t offset = gtm_wall_ms(state->clock) - (int64_t)gtm_mono_ms(state->clock);
     bool good = gtm_states_last_good(facts->states, pool, endpoint, family);
     *to = (struct gtm_verdict_address){
         .endpoint = facts->intent->pools[pool].endpoints[endpoint].name,
@@ -39,12 +39,30 @@ static void describe(const struct gtm_state *state, size_t pool, size_t endpoint
     if (r->state == POLICY_RECOVERY_SERVING && r->penalty <= 0 && good)
         return; /* nothing to go on with */
     to->recovery[0] = r->state;
-    to->recovery[1] = (double)((int64_t)r->since_ms + offset);
+    to->recovery[1] = (double)((int64_t)r->since_ms + offset_ms);
     to->recovery[2] = r->penalty;
-    to->recovery[3] = (double)((int64_t)r->penalty_ms + offset);
+    to->recovery[3] = (double)((int64_t)r->penalty_ms + offset_ms);
     to->recovery[4] = r->falls;
     to->recovery[5] = good;
     to->recovery_count = GTM_STATE_NUMBERS;
+}
+
+struct policy_recovery gtm_state__recovery_of(const struct gtm_state *state,
+                                              const struct gtm_verdict_address *address)
+{
+    const double *n = address->recovery;
+    if (address->recovery_count < 5 || n[0] < 0 || n[0] >= POLICY_RECOVERY_STATES)
+        return (struct policy_recovery){0};
+    return (struct policy_recovery){.state = (enum policy_recovery_state)n[0],
+                                    .since_ms = gtm_state__to_mono(state, (uint64_t)n[1]),
+                                    .penalty = n[2],
+                                    .penalty_ms = gtm_state__to_mono(state, (uint64_t)n[3]),
+                                    .falls = (unsigned)n[4]};
+}
+
+bool gtm_state__last_good_of(const struct gtm_verdict_address *address)
+{
+    return address->recovery_count < GTM_STATE_NUMBERS || address->recovery[5] != 0;
 }
 
 static size_t balanced(const struct gtm_state *state, size_t pool, struct gtm_verdict_weight *to)
@@ -52,7 +70,8 @@ static size_t balanced(const struct gtm_state *state, size_t pool, struct gtm_ve
     const struct gtm_facts *facts = state->now->facts;
     const struct gtm_pool *p = &facts->intent->pools[pool];
     size_t n = 0;
-    for (size_t policy = 0; policy < facts->intent->policies_count; policy++) {
+    for (uint32_t u = state->now->first_use[pool]; u; u = state->now->uses[u - 1].next) {
+        size_t policy = state->now->uses[u - 1].policy;
         const uint32_t *weights = gtm_states_balance(facts->states, policy);
         if (!gtm_state__balances(&facts->intent->policies[policy]) ||
             facts->intent->policies[policy].pool != pool || !weights)
@@ -95,6 +114,7 @@ int gtm_state_verdict(const struct gtm_state *state, size_t pool, struct gtm_ver
         gtm_state_verdict_free(ret_doc);
         return GTM_ENOMEM;
     }
+    int64_t offset_ms = gtm_wall_ms(state->clock) - (int64_t)gtm_mono_ms(state->clock);
     ret_doc->count = 0;
     ret_doc->stale = false;
     for (size_t e = 0; e < p->endpoints_count; e++) {
@@ -102,7 +122,7 @@ int gtm_state_verdict(const struct gtm_state *state, size_t pool, struct gtm_ver
             if (!gtm_endpoint_has(&p->endpoints[e], f))
                 continue;
             struct gtm_verdict_address *to = &ret_doc->addresses[ret_doc->count++];
-            describe(state, pool, e, f, to);
+            describe(state, pool, e, f, offset_ms, to);
             ret_doc->stale = ret_doc->stale || to->quorum == POLICY_STALE;
         }
     }

@@ -1,11 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * See conductor.h. The pipeline: when there is one, what it is fed, where its verdicts go.
+ * See conductor.h. Modes: when there is a pipeline, and when a merge is over.
  */
 #include "gtm/verdicts/conductor.h"
 
 #include "gtm/base/assert.h"
-#include "gtm/base/log.h"
 #include "gtm/base/loop.h"
 #include "gtm/base/mem.h"
 #include "gtm/verdicts/conductor_int.h"
@@ -13,208 +12,16 @@
 #include <stdio.h>
 #include <string.h>
 
-#define SAME_INTENT "the conductor goes by the indexes of the table's intent"
-
-/* --- out of the pipeline --- */
-
-/* Only health counts: a leader that is there and agrees on it is in charge of ramps and holds. */
-static void note_differs(struct gtm_conductor *c, size_t pool, const struct conductor__print *print)
-{
-    bool differs = print->health != c->pools[pool].stored.health;
-    if (differs == c->pools[pool].differs)
-        return;
-    gtm_invariant(differs || c->differing > 0, "pools that differ are counted");
-    c->pools[pool].differs = differs;
-    c->differing += differs ? 1 : (size_t)-1;
-    if (c->differing == 0 && c->opts.poke)
-        c->opts.poke(c->opts.ctx);
-}
-
-/* Puts the pipeline's verdict on a pool in force here, unpublished. */
-static void put_in_force(struct gtm_conductor *c, size_t pool)
-{
-    struct gtm_verdict_doc doc = {0};
-    if (gtm_state_verdict(c->pipe, pool, &doc)) {
-        gtm_log(GTM_LOG_ERROR, "conductor", "out of memory: a merge waits for the next change",
-                gtm_kv_str("pool", c->intent->pools[pool].name));
-        return;
-    }
-    gtm_state_follow_verdict(c->opts.state, pool, &doc);
-    struct conductor__print print = conductor__print_of(&doc);
-    note_differs(c, pool, &print);
-    gtm_state_verdict_free(&doc);
-    c->info.merged++;
-}
-
-static int on_flip(void *ctx, const struct gtm_states *states, const struct gtm_touched *touched)
-{
-    struct gtm_conductor *c = ctx;
-    (void)states;
-    for (size_t i = 0; i < touched->count; i++) {
-        conductor__mark(c, touched->pools[i]);
-        if (c->merging && !c->starting)
-            put_in_force(c, touched->pools[i]);
-    }
-    if (c->merging && !c->starting)
-        gtm_state_followed(c->opts.state);
-    if (c->mode == POLICY_ROLE_LEAD && !c->starting)
-        conductor__write(c);
-    return 0;
-}
-
-/* What differs from the verdicts in the store, which were in force so far. */
-static void put_differing(struct gtm_conductor *c)
-{
-    for (size_t p = 0; p < c->intent->pools_count; p++) {
-        struct gtm_verdict_doc doc = {0};
-        if (gtm_state_verdict(c->pipe, p, &doc))
-            continue; /* out of memory: with its next change */
-        struct conductor__print print = conductor__print_of(&doc);
-        if (print.full != c->pools[p].stored.full) {
-            gtm_state_follow_verdict(c->opts.state, p, &doc);
-            c->info.merged++;
-        }
-        note_differs(c, p, &print);
-        gtm_state_verdict_free(&doc);
-    }
-    gtm_state_followed(c->opts.state);
-}
-
-/* --- into the pipeline --- */
-
-static void feed(void *ctx, const struct gtm_quorum_target *target,
-                 const struct gtm_quorum_view *view)
-{
-    const struct gtm_conductor *c = ctx;
-    char text[POLICY_QUORUM_TEXT] = "";
-    if (!view->known || view->result.health == GTM_HEALTH_UNKNOWN)
-        return;
-    if (view->result.health == GTM_HEALTH_DOWN)
-        gtm_quorum_table_text(c->opts.table, target, text);
-    gtm_state_feed(c->pipe, &(struct gtm_state_fed){.pool = target->pool,
-                                                    .endpoint = target->endpoint,
-                                                    .monitor = target->monitor,
-                                                    .family = target->family,
-                                                    .health = view->result.health,
-                                                    .content = view->result.content,
-                                                    .quorum = (uint8_t)view->result.state,
-                                                    .since_ms = view->since_ms,
-                                                    .text = text});
-}
-
-static void feed_good(void *ctx, const struct gtm_quorum_target *target,
-                      const struct gtm_quorum_view *view)
-{
-    if (view->result.health != GTM_HEALTH_DOWN)
-        feed(ctx, target, view);
-}
-
-/* What is good first: a verdict does not say which monitor of a degraded address fails, and none
- * may seem down only because the others are not fed yet. */
-static void feed_all(struct gtm_conductor *c)
-{
-    for (size_t p = 0; p < c->intent->pools_count; p++) {
-        gtm_quorum_table_each(c->opts.table, p, feed_good, c);
-        gtm_quorum_table_each(c->opts.table, p, feed, c);
-    }
-    gtm_state_fed(c->pipe);
-}
-
-static void drop_pipe(struct gtm_conductor *c)
-{
-    gtm_state_free(c->pipe);
-    c->pipe = NULL;
-    c->kept = false;
-}
-
-static int prepare(struct gtm_conductor *c)
-{
-    struct gtm_state_next *next = gtm_state_prepare(c->pipe, c->intent);
-    if (!next)
-        return GTM_ENOMEM;
-    gtm_state_commit(c->pipe, next);
-    return 0;
-}
-
-static void mark_all(struct gtm_conductor *c)
-{
-    for (size_t p = 0; p < c->intent->pools_count; p++)
-        conductor__mark(c, p); /* those that are as in the store cost a look */
-}
-
-/* A pipeline that goes on where the verdicts in the store are. */
-static int start_pipe(struct gtm_conductor *c)
-{
-    c->pipe = gtm_state_new_leader(&(struct gtm_state_opts){.loop = c->opts.loop,
-                                                            .clock = c->clock,
-                                                            .store = c->opts.store,
-                                                            .events = c->opts.events,
-                                                            .flip = on_flip,
-                                                            .ctx = c});
-    int rc = c->pipe ? gtm_state_restore(c->pipe) : GTM_ENOMEM;
-    c->starting = true;
-    if (!rc)
-        rc = conductor__load(c, true);
-    if (!rc)
-        rc = prepare(c);
-    if (!rc)
-        feed_all(c);
-    c->starting = false;
-    if (rc) {
-        gtm_log(GTM_LOG_ERROR, "conductor", "this node cannot decide now; it tries again",
-                gtm_kv_str("error", gtm_err_text(rc)));
-        drop_pipe(c);
-        return rc;
-    }
-    mark_all(c);
-    return 0;
-}
-
-static void note_change(void *ctx, const struct gtm_quorum_target *target,
-                        const struct gtm_quorum_view *view)
-{
-    struct gtm_conductor *c = ctx;
-    (void)view;
-    c->pools[target->pool].look = true;
-}
-
-void gtm_conductor_changed(struct gtm_conductor *c)
-{
-    if (!c->intent)
-        return;
-    gtm_invariant(gtm_quorum_table_judges_by(c->opts.table, c->intent), SAME_INTENT);
-    if (!c->pipe) {
-        gtm_quorum_table_each_changed(c->opts.table, note_change, c);
-        conductor__disputes(c);
-        return;
-    }
-    gtm_quorum_table_each_changed(c->opts.table, feed, c);
-    gtm_state_fed(c->pipe);
-}
-
-void gtm_conductor_order(struct gtm_conductor *c, const char *key, const char *text, size_t len)
-{
-    int rc = c->pipe ? gtm_state_order(c->pipe, key, text, len) : 0;
-    if (rc)
-        gtm_log(GTM_LOG_ERROR, "conductor", "an order is not obeyed by who decides",
-                gtm_kv_str("key", key), gtm_kv_str("error", gtm_err_text(rc)));
-}
-
 /* --- modes --- */
 
 static void lead(struct gtm_conductor *c, bool goes_on)
 {
-    int64_t revision = 0;
-    /* A leader that fell may have left half of its news there. */
-    bool moved = c->pipe && !goes_on && conductor__stored_view(c, &revision) != c->merging_rev;
-    int rc = !c->pipe ? start_pipe(c) : moved ? conductor__load(c, false) : 0;
-    if (!c->pipe)
+    if (c->pipe && !goes_on)
+        conductor__take_stock(c); /* a leader that fell may have left half of its news there */
+    if (!conductor__start(c))
         return;
-    if (rc) /* what was not read is written */
-        gtm_log(GTM_LOG_ERROR, "conductor", "not all verdicts in the store can be read",
-                gtm_kv_str("error", gtm_err_text(rc)));
-    mark_all(c);
-    c->takeover = true;
+    conductor__mark_all(c);
+    c->view_due = true;
     c->second_ms = gtm_mono_ms(c->clock);
     conductor__resumes(c);
     conductor__write(c);
@@ -230,18 +37,36 @@ static uint64_t disputed_since_ms(const struct gtm_conductor *c)
 static void merge(struct gtm_conductor *c)
 {
     int64_t revision = 0;
-    if (!c->pipe && start_pipe(c))
+    if (!conductor__start(c))
         return;
     if (!c->merging) {
         c->merging_rev = conductor__stored_view(c, &revision);
+        c->judge_at = 0;
         uint64_t disputed_ms = disputed_since_ms(c);
         c->merging_ms = disputed_ms ? disputed_ms : gtm_mono_ms(c->clock) + 1;
     }
     c->merging = true;
-    put_differing(c);
+    conductor__put_all(c);
 }
 
-/* The store is in sight again. A pipeline costs much to build, and the loop stands still meanwhile:
+static void go_on(void *arg)
+{
+    struct gtm_conductor *c = arg;
+    if (!c->pipe && c->mode == POLICY_ROLE_LEAD)
+        lead(c, false);
+    else if (!c->pipe)
+        merge(c);
+    else if (c->merging)
+        conductor__put_some(c);
+}
+
+/* Merging: is what it made of health what the store has? */
+static bool as_stored(const struct gtm_conductor *c)
+{
+    return c->differing == 0 && c->unput == 0;
+}
+
+/* The store is in sight again. A pipeline costs much to build, and nothing is decided meanwhile:
  * true when the leader goes on with the one it has, since nobody else has written. */
 static bool take_up(struct gtm_conductor *c, enum policy_role_mode mode)
 {
@@ -250,7 +75,7 @@ static bool take_up(struct gtm_conductor *c, enum policy_role_mode mode)
         c->kept = false;
         return true;
     }
-    drop_pipe(c);
+    conductor__drop_pipe(c);
     gtm_conductor_look(c); /* what it heard meanwhile may be for others to answer */
     return false;
 }
@@ -265,7 +90,7 @@ static void change_mode(struct gtm_conductor *c, enum policy_role_mode before)
     enum policy_role_mode mode = c->mode;
     bool goes_on = c->kept && mode != POLICY_ROLE_ISOLATED && take_up(c, mode);
     bool decides = decides_in(mode);
-    bool over = c->merging && mode == POLICY_ROLE_FOLLOW && c->differing == 0;
+    bool over = c->merging && mode == POLICY_ROLE_FOLLOW && as_stored(c);
     if (before == mode && (c->pipe || !decides) && !over)
         return;
     if (mode == POLICY_ROLE_LEAD)
@@ -274,11 +99,10 @@ static void change_mode(struct gtm_conductor *c, enum policy_role_mode before)
         merge(c);
     else if (c->pipe && before == POLICY_ROLE_LEAD && mode == POLICY_ROLE_ISOLATED && !c->merging)
         c->kept = true;
-    else if (c->pipe && !c->kept &&
-             (!c->merging || mode == POLICY_ROLE_ISOLATED || mode == POLICY_ROLE_HELD))
-        drop_pipe(c); /* else: until the new leader has written … */
+    else if (!c->kept && (!c->merging || mode == POLICY_ROLE_ISOLATED || mode == POLICY_ROLE_HELD))
+        conductor__drop_pipe(c); /* else: until the new leader has written … */
     else if (over) {
-        drop_pipe(c); /* … or has nothing to write, since its verdicts say the same */
+        conductor__drop_pipe(c); /* … or has nothing to write, since its verdicts say the same */
         c->merging = false;
     }
 }
@@ -302,7 +126,7 @@ static void end_merge(struct gtm_conductor *c)
 {
     c->merging = false;
     if (c->mode != POLICY_ROLE_LEAD) {
-        drop_pipe(c);
+        conductor__drop_pipe(c);
         c->mode = POLICY_ROLE_FOLLOW; /* who wrote it is alive */
     }
     for (size_t p = 0; p < c->intent->pools_count; p++)
@@ -316,20 +140,23 @@ static void end_merge(struct gtm_conductor *c)
 static void outlive(struct gtm_conductor *c, int64_t rev)
 {
     c->merging_rev = rev;
-    if (c->pipe && conductor__load(c, false))
-        gtm_log0(GTM_LOG_ERROR, "conductor", "not all verdicts in the store can be read");
+    conductor__take_stock(c);
     merge(c); /* also when it was isolated meanwhile, and has no pipeline */
 }
 
-void gtm_conductor_view(struct gtm_conductor *c, int64_t rev, bool more)
+bool gtm_conductor_view(struct gtm_conductor *c, int64_t rev, bool more)
 {
     if (rev != c->view_rev)
         c->view_ms = gtm_mono_ms(c->clock);
     c->view_rev = rev;
     if (c->merging && rev > c->merging_rev && !more) {
-        if (c->mode == POLICY_ROLE_LEAD || !conductor__denied(c)) {
+        enum conductor__denial denial =
+            c->mode == POLICY_ROLE_LEAD ? CONDUCTOR__AGREES : conductor__denied(c);
+        if (denial == CONDUCTOR__ASK_AGAIN)
+            return false;
+        if (denial == CONDUCTOR__AGREES) {
             end_merge(c);
-            return;
+            return true;
         }
         outlive(c, rev);
     }
@@ -337,6 +164,7 @@ void gtm_conductor_view(struct gtm_conductor *c, int64_t rev, bool more)
         conductor__disputes(c);
     if (c->intent)
         conductor__disputes_again(c);
+    return true;
 }
 
 void gtm_conductor_look(struct gtm_conductor *c)
@@ -352,7 +180,7 @@ void gtm_conductor_look(struct gtm_conductor *c)
 static void begin_again(struct gtm_conductor *c)
 {
     enum policy_role_mode mode = c->mode;
-    drop_pipe(c);
+    conductor__drop_pipe(c);
     c->mode = POLICY_ROLE_START;
     gtm_conductor_mode(c, mode);
 }
@@ -360,9 +188,11 @@ static void begin_again(struct gtm_conductor *c)
 void gtm_conductor_restored(struct gtm_conductor *c)
 {
     c->merging_rev = 0;
+    for (size_t p = 0; c->intent && p < c->intent->pools_count; p++)
+        c->pools[p].stored.revision = 0; /* the same one may be another verdict's now */
     if (c->kept)
-        drop_pipe(c);
-    else if (c->pipe && c->mode == POLICY_ROLE_LEAD)
+        conductor__drop_pipe(c);
+    else if (c->start.pipe || (c->pipe && c->mode == POLICY_ROLE_LEAD))
         begin_again(c);
 }
 
@@ -379,13 +209,13 @@ const struct gtm_state *gtm_conductor_pipeline(const struct gtm_conductor *c)
 /* Indexes into one intent mean nothing in another. */
 static void forget_intent(struct gtm_conductor *c)
 {
-    drop_pipe(c);
+    conductor__drop_pipe(c);
     gtm_free(c->pools);
     gtm_intent_unref((struct gtm_intent *)c->intent);
     c->pools = NULL;
     c->intent = NULL;
     c->merging = false;
-    c->dirty = c->differing = 0;
+    c->dirty = c->differing = c->unput = c->judge_at = 0;
     c->unanswered_ms = 0;
     c->generation++;
 }
@@ -398,42 +228,37 @@ int gtm_conductor_intent(struct gtm_conductor *c, const struct gtm_intent *inten
         forget_intent(c);
         return intent ? GTM_ENOMEM : 0;
     }
-    gtm_invariant(gtm_quorum_table_judges_by(c->opts.table, intent), SAME_INTENT);
+    gtm_invariant(gtm_quorum_table_judges_by(c->opts.table, intent),
+                  "the conductor goes by the indexes of the table's intent");
     for (size_t p = 0; p < intent->pools_count; p++) {
         int old = c->intent ? gtm_intent_pool(c->intent, intent->pools[p].name) : -1;
         pools[p].look = true;
-        pools[p].disputed_ms = old >= 0 ? c->pools[old].disputed_ms : 0;
+        if (old < 0)
+            continue;
+        pools[p].disputed_ms = c->pools[old].disputed_ms;
+        pools[p].stored = c->pools[old].stored;
     }
     gtm_free(c->pools);
     gtm_intent_unref((struct gtm_intent *)c->intent);
     c->intent = gtm_intent_ref(intent);
     c->intent_rev = revision;
     c->pools = pools;
-    c->dirty = c->differing = 0;
+    c->dirty = c->differing = c->unput = c->judge_at = 0;
     c->generation++;
-    enum policy_role_mode mode = c->mode;
     if (!c->pipe) {
         conductor__disputes(c);
-        c->mode = POLICY_ROLE_START; /* whoever must decide begins now */
-        gtm_conductor_mode(c, mode);
+        begin_again(c); /* whoever must decide begins now */
         return 0;
     }
-    c->starting = true;
-    int rc = conductor__load(c, false);
-    /* Of a leader that had this intent before, or of a restored store. */
-    bool news = c->news && (mode == POLICY_ROLE_LEAD || mode == POLICY_ROLE_MERGE);
-    if (!rc && !news)
-        rc = prepare(c);
-    if (!rc && !news)
-        feed_all(c);
-    c->starting = false;
-    if (rc || news) {
+    conductor__take_stock(c);
+    /* News are of a leader that had this intent before, or of a restored store. */
+    if ((decides_in(c->mode) && conductor__news(c)) || conductor__refill(c)) {
         begin_again(c);
         return 0;
     }
-    mark_all(c);
+    conductor__mark_all(c);
     if (c->merging)
-        put_differing(c);
+        conductor__put_all(c);
     conductor__write(c);
     return 0;
 }
@@ -448,7 +273,7 @@ void gtm_conductor_second(struct gtm_conductor *c, struct health_engine *engine)
         return;
     /* Who stood still for so long is merged around: a view says that this is over. */
     uint64_t now_ms = gtm_mono_ms(c->clock);
-    c->takeover = c->takeover || now_ms - c->second_ms >= POLICY_LEADERLESS_MS;
+    c->view_due = c->view_due || now_ms - c->second_ms >= POLICY_LEADERLESS_MS;
     c->second_ms = now_ms;
     gtm_state_take_loads(c->pipe, c->opts.state);
     gtm_state_balance(c->pipe, engine);
@@ -459,7 +284,7 @@ void gtm_conductor_second(struct gtm_conductor *c, struct health_engine *engine)
 uint64_t gtm_conductor_unanswered_ms(const struct gtm_conductor *c)
 {
     if (c->merging)
-        return c->differing ? c->merging_ms : 0; /* what it made is in no view yet */
+        return as_stored(c) ? 0 : c->merging_ms; /* what it made is in no view yet */
     return c->pipe ? 0 : disputed_since_ms(c);
 }
 
@@ -481,7 +306,8 @@ struct gtm_conductor *gtm_conductor_new(const struct gtm_conductor_opts *opts)
     snprintf(c->node, sizeof(c->node), "%s", opts->node);
     c->timer = gtm_timer_new(opts->loop, conductor__write, c);
     c->resumes = gtm_store_watch(opts->store, "resume/", conductor__on_resume, c);
-    if (!c->timer || !c->resumes) {
+    c->go_on = gtm_timer_new(opts->loop, go_on, c);
+    if (!c->timer || !c->go_on || !c->resumes) {
         gtm_conductor_free(c);
         return NULL;
     }
@@ -495,7 +321,8 @@ void gtm_conductor_free(struct gtm_conductor *c)
     conductor__let_go(c);
     gtm_store_unwatch(c->opts.store, c->resumes);
     gtm_timer_free(c->timer);
-    gtm_state_free(c->pipe);
+    conductor__drop_pipe(c);
+    gtm_timer_free(c->go_on);
     for (size_t i = 0; i < c->gone_count; i++)
         gtm_free(c->gone[i]);
     gtm_free(c->gone);

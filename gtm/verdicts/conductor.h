@@ -12,9 +12,9 @@
  * go straight into the followed state, with the number of the last view, until a leader writes a
  * new one that does not deny what vantages agree on (also when the mode is FOLLOW again already),
  * or the mode is FOLLOW again and what it made is what the verdicts in the store say anyway.
- * Otherwise there is no pipeline. Starting one costs what the verdicts in the store cost to read;
- * so a leader that loses sight of the store keeps its own, idle, and goes on with it if it leads
- * again and nobody else has written.
+ * Otherwise there is no pipeline. Starting one takes as many turns as the verdicts in the store
+ * take to read; so a leader that loses sight of the store keeps its own, idle, and goes on with it
+ * if it leads again and nobody else has written.
  *
  * Failure modes: a transaction that fails is tried again while this node still leads, with what is
  * true then; a conflict only after the copy has caught up.
@@ -59,8 +59,9 @@ void gtm_conductor_changed(struct gtm_conductor *conductor);
 /* What is in force has changed by another way than a view: own checks took something out, or do so
  * no more. */
 void gtm_conductor_look(struct gtm_conductor *conductor);
-/* A new view was followed: follower.h tells. */
-void gtm_conductor_view(struct gtm_conductor *conductor, int64_t rev, bool more);
+/* A new view was followed: follower.h tells. False: it merges, and needs another turn to see
+ * whether this view ends that; tell it again. */
+bool gtm_conductor_view(struct gtm_conductor *conductor, int64_t rev, bool more);
 /* The store was restored: its views are numbered anew. */
 void gtm_conductor_restored(struct gtm_conductor *conductor);
 /* override/KEY changed (text NULL: it is gone): follower.h tells. */

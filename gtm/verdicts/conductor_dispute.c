@@ -7,9 +7,6 @@
 #include "gtm/verdicts/conductor_int.h"
 #include "policies/merge.h"
 
-#include <stdio.h>
-#include <string.h>
-
 struct counting {
     unsigned (*counts)[GTM_HEALTH_COUNT]; /* [endpoint * 2 + family] */
 };
@@ -84,34 +81,36 @@ static bool denies(const struct gtm_pool *pool, const struct gtm_verdict_doc *do
     return false;
 }
 
-bool conductor__denied(const struct gtm_conductor *c)
+/* A later view knows no less than the one that the first turns looked at. */
+enum conductor__denial conductor__denied(struct gtm_conductor *c)
 {
+    struct gtm_turn turn = gtm_turn_begin(c->clock);
     bool any = false;
-    for (size_t p = 0; p < c->intent->pools_count && !any; p++) {
-        char key[GTM_NAME_MAX + 16];
-        struct gtm_store_entry entry;
-        struct gtm_verdict_doc doc = {0};
-        struct gtm_error err = {0};
-        snprintf(key, sizeof(key), "verdict/%s", c->intent->pools[p].name);
-        if (!c->pools[p].differs || gtm_store_get(c->opts.store, key, &entry) ||
-            gtm_verdict_doc_parse(entry.value, entry.value_len, &doc, &err))
+    for (; c->judge_at < c->intent->pools_count && !any; c->judge_at++) {
+        size_t p = c->judge_at;
+        struct gtm_verdict_doc doc;
+        if (!c->pools[p].differs && !c->pools[p].unput)
+            continue;
+        if (conductor__behind(c) || !gtm_turn_step(&turn))
+            return CONDUCTOR__ASK_AGAIN;
+        if (conductor__read(c, p, &doc))
             continue; /* what cannot be read changes nothing either */
         enum gtm_health *agreed = agreed_on(c, p);
         any = agreed && denies(&c->intent->pools[p], &doc, agreed);
         gtm_free(agreed);
         gtm_verdict_doc_fini(&doc);
     }
-    return any;
+    c->judge_at = 0;
+    return any ? CONDUCTOR__DENIES : CONDUCTOR__AGREES;
 }
 
-/* The two seconds that a leader has begin when this node saw it: a store that was away meanwhile is
+/* The time that a leader has begins when this node saw it: a store that was away meanwhile is
  * no excuse, since a leader that is there answers as soon as observations arrive. */
 static void look(struct gtm_conductor *c, size_t pool)
 {
-    const struct gtm_facts *facts = gtm_state_facts(c->opts.state);
     uint64_t *since = &c->pools[pool].disputed_ms, seen_ms = 0, now_ms = gtm_mono_ms(c->clock) + 1;
-    if (!facts || facts->intent != c->intent)
-        return; /* in the middle of a change: gtm_conductor_intent comes */
+    if (conductor__behind(c))
+        return;
     if (!disputed(c, pool, &seen_ms)) {
         *since = 0;
     } else if (*since == 0) {

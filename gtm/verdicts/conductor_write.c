@@ -7,14 +7,12 @@
 #include "gtm/base/log.h"
 #include "gtm/base/loop.h"
 #include "gtm/base/mem.h"
-#include "gtm/base/rand.h"
 #include "gtm/model/revision/manifest.h"
 #include "gtm/verdicts/conductor_int.h"
 
 #include <stdio.h>
 #include <string.h>
 
-#define VIEW_KEY    "view/rev"
 #define POOLS_MAX   100u
 #define BYTES_MAX   (1u << 20) /* of one transaction; etcd takes 1.5 MiB */
 #define NEED_MS     500u       /* what one takes at the worst */
@@ -24,183 +22,18 @@
 #define KEY_BYTES   (GTM_NAME_MAX + 16)
 #define CHANGES_MAX (POOLS_MAX + 2)
 
-/* --- are two the same? --- */
-
-static void mix(uint64_t *hash, const void *data, size_t len)
-{
-    const unsigned char *at = data;
-    for (size_t i = 0; i < len; i++)
-        *hash = (*hash ^ at[i]) * UINT64_C(0x100000001b3);
-}
-
-static void mix_text(uint64_t *hash, const char *text)
-{
-    mix(hash, text, strlen(text) + 1);
-}
-
-static void mix_int(uint64_t *hash, uint64_t value)
-{
-    mix(hash, &value, sizeof(value));
-}
-
-#define HASH_START UINT64_C(0xcbf29ce484222325)
-
-/* Times and causes follow from these, but for what a clock adds. Documents are sorted, states are
- * not: the sum of the parts is the same. Each part is scattered first: FNV carries a changed low
- * bit on as plus or minus one fixed number, so that in a plain sum one of two changes can cancel
- * the other, and the verdict on two servers that died together would never be written. */
-static void mix_address(struct conductor__print *print, const struct gtm_verdict_address *a)
-{
-    bool goes_on = a->recovery_count >= 6;
-    uint64_t hash = HASH_START, health = HASH_START;
-    mix_text(&health, a->endpoint);
-    mix_int(&health, a->family | (unsigned)a->health << 8 | (unsigned)a->held << 16);
-    print->health += gtm_scatter64(health);
-    mix_text(&hash, a->endpoint);
-    mix_int(&hash, a->family | (unsigned)a->health << 8 | (unsigned)a->quorum << 16 |
-                       (unsigned)a->held << 24);
-    mix_int(&hash, goes_on ? (uint64_t)a->recovery[0] : 0);
-    mix_int(&hash, goes_on ? (uint64_t)a->recovery[4] : 0);
-    mix_int(&hash, goes_on ? a->recovery[5] != 0 : 1);
-    print->core += gtm_scatter64(hash);
-    mix_int(&hash, a->share);
-    print->full += gtm_scatter64(hash);
-}
-
-struct conductor__print conductor__print_of(const struct gtm_verdict_doc *doc)
-{
-    struct conductor__print print = {HASH_START, HASH_START, HASH_START};
-    for (size_t i = 0; i < doc->count; i++)
-        mix_address(&print, &doc->addresses[i]);
-    mix_int(&print.health, doc->panic[0] | (unsigned)doc->panic[1] << 1);
-    mix_int(&print.core, doc->panic[0] | (unsigned)doc->panic[1] << 1 | (unsigned)doc->stale << 2);
-    for (size_t i = 0; i < doc->weights_count; i++) {
-        const struct gtm_verdict_weight *w = &doc->weights[i];
-        uint64_t hash = HASH_START;
-        mix_text(&hash, w->policy ? w->policy : "");
-        mix_text(&hash, w->name);
-        mix_int(&hash, w->value);
-        print.full += gtm_scatter64(hash);
-    }
-    mix_int(&print.full, print.core);
-    return print;
-}
-
-/* --- what the store has --- */
-
-int64_t conductor__stored_view(const struct gtm_conductor *c, int64_t *ret_revision)
-{
-    struct gtm_store_entry entry;
-    *ret_revision = GTM_STORE_ABSENT;
-    if (gtm_store_get(c->opts.store, VIEW_KEY, &entry))
-        return 0;
-    *ret_revision = entry.revision;
-    struct gtm_json *root = gtm_json_parse(entry.value, entry.value_len, NULL);
-    int64_t rev = gtm_json_i64(root, "rev", 0);
-    gtm_json_free(root);
-    return rev;
-}
-
-/* What cannot be agreed on by the table stays as the verdict has it. */
-static void seed_table(struct gtm_conductor *c, size_t pool, const struct gtm_verdict_doc *doc)
-{
-    const struct gtm_pool *p = &c->intent->pools[pool];
-    for (size_t i = 0; i < doc->count; i++) {
-        const struct gtm_verdict_address *a = &doc->addresses[i];
-        enum gtm_health health = a->held ? GTM_HEALTH_DOWN : (enum gtm_health)a->health;
-        int e = gtm_pool_endpoint(p, a->endpoint);
-        if (e < 0 || health == GTM_HEALTH_DEGRADED)
-            continue; /* degraded: which of the monitors it was is not known */
-        for (size_t m = 0; m < p->monitors_count; m++)
-            gtm_quorum_table_before(c->opts.table,
-                                    &(struct gtm_quorum_target){pool, (size_t)e, p->monitors[m],
-                                                                (enum gtm_family)a->family},
-                                    health);
-    }
-}
-
-/* Does it say how an endpoint is that the pipeline, with its intent, does not know? */
-static bool has_news(const struct gtm_conductor *c, size_t pool, const struct gtm_verdict_doc *doc)
-{
-    const struct gtm_facts *facts = c->pipe ? gtm_state_facts(c->pipe) : NULL;
-    const struct gtm_pool *p = &c->intent->pools[pool];
-    int before = facts ? gtm_intent_pool(facts->intent, p->name) : -1;
-    for (size_t i = 0; facts && i < doc->count; i++) {
-        const struct gtm_verdict_address *a = &doc->addresses[i];
-        bool known =
-            before >= 0 && gtm_pool_endpoint(&facts->intent->pools[before], a->endpoint) >= 0;
-        if (!known && (a->health != GTM_HEALTH_UNKNOWN || a->held) &&
-            gtm_pool_endpoint(p, a->endpoint) >= 0)
-            return true;
-    }
-    return false;
-}
-
-/* The verdict in the store; when it cannot be read, the one in force here. */
-static int load_pool(struct gtm_conductor *c, size_t pool, const struct gtm_store_entry *entry,
-                     bool seed)
-{
-    struct gtm_verdict_doc doc = {0};
-    struct gtm_error err = {0};
-    int rc = gtm_verdict_doc_parse(entry->value, entry->value_len, &doc, &err);
-    if (rc) {
-        gtm_log_error(GTM_LOG_ERROR, "conductor", "a verdict in the store is written anew", &err);
-        struct gtm_verdict_doc own = {0};
-        rc = seed ? gtm_state_verdict(c->opts.state, pool, &own) : 0;
-        if (!rc && seed)
-            rc = gtm_state_seed(c->pipe, c->intent, pool, &own);
-        gtm_state_verdict_free(&own);
-        return rc;
-    }
-    c->pools[pool].stored = conductor__print_of(&doc);
-    c->news = c->news || has_news(c, pool, &doc);
-    if (seed) {
-        rc = gtm_state_seed(c->pipe, c->intent, pool, &doc);
-        seed_table(c, pool, &doc);
-    }
-    gtm_verdict_doc_fini(&doc);
-    return rc;
-}
-
-struct loading {
-    struct gtm_conductor *c;
-    bool seed;
-};
-
-static int visit_verdict(void *arg, const struct gtm_store_entry *entry)
-{
-    struct loading *l = arg;
-    const char *name = entry->key + strlen("verdict/");
-    int pool = gtm_intent_pool(l->c->intent, name);
-    if (pool >= 0)
-        return load_pool(l->c, (size_t)pool, entry, l->seed);
-    void *list = l->c->gone;
-    int rc = gtm_grow(&list, &l->c->gone_cap, l->c->gone_count + 1, sizeof(char *));
-    l->c->gone = list;
-    char *copy = rc ? NULL : gtm_strdup(name);
-    if (copy)
-        l->c->gone[l->c->gone_count++] = copy;
-    return copy ? 0 : GTM_ENOMEM;
-}
-
-int conductor__load(struct gtm_conductor *c, bool seed)
-{
-    c->generation++; /* what a transaction under way says of these lists is over */
-    for (size_t i = 0; i < c->gone_count; i++)
-        gtm_free(c->gone[i]);
-    c->gone_count = 0;
-    c->news = false;
-    for (size_t p = 0; p < c->intent->pools_count; p++)
-        c->pools[p].stored = (struct conductor__print){0};
-    return gtm_store_list(c->opts.store, "verdict/", visit_verdict, &(struct loading){c, seed});
-}
-
-/* --- writing --- */
-
 void conductor__mark(struct gtm_conductor *c, size_t pool)
 {
     c->dirty += !c->pools[pool].dirty;
     c->pools[pool].dirty = true;
+    c->marked = true;
+}
+
+void conductor__mark_all(struct gtm_conductor *c)
+{
+    for (size_t p = 0; p < c->intent->pools_count; p++)
+        conductor__mark(c, p); /* those that are as in the store cost a look */
+    c->write_at = 0;
 }
 
 /* A transaction under way: outlives a conductor that is freed meanwhile. */
@@ -209,6 +42,7 @@ struct conductor__flight {
     uint64_t generation;
     int64_t rev, fence;
     size_t count, bytes, gone;
+    bool more; /* than there was room or time for */
     uint32_t pools[POOLS_MAX];
     struct conductor__print prints[POOLS_MAX];
 };
@@ -218,7 +52,6 @@ struct batch {
     char keys[CHANGES_MAX][KEY_BYTES];
     struct gtm_buf texts[CHANGES_MAX];
     size_t count;
-    bool more;        /* than there was room for */
     uint64_t wait_ms; /* until shares may be written; 0 = none wait */
 };
 
@@ -241,7 +74,7 @@ static bool shares_wait(const struct gtm_conductor *c, size_t pool,
 {
     const struct conductor__pool *p = &c->pools[pool];
     uint64_t now = gtm_mono_ms(c->clock), at = p->written_ms + SHARES_MS;
-    if (print->core != p->stored.core || !p->written_ms || now >= at)
+    if (print->core != p->stored.print.core || !p->written_ms || now >= at)
         return false;
     if (!batch->wait_ms || at - now < batch->wait_ms)
         batch->wait_ms = at - now;
@@ -260,7 +93,7 @@ static int add_pool(struct gtm_conductor *c, struct conductor__flight *flight, s
     if (rc)
         return rc;
     struct conductor__print print = conductor__print_of(&doc);
-    bool same = print.full == c->pools[pool].stored.full;
+    bool same = print.full == conductor__stored_print(c, pool)->full;
     if (!same && shares_wait(c, pool, &print, batch)) {
         gtm_state_verdict_free(&doc);
         return 0;
@@ -299,13 +132,20 @@ static bool intent_is_current(const struct gtm_conductor *c)
            rev == c->intent_rev;
 }
 
+/* Goes on where the last transaction ended: pools that change all the time keep no others waiting.
+ */
 static void collect(struct gtm_conductor *c, struct conductor__flight *flight, struct batch *batch)
 {
-    for (size_t p = 0; c->dirty > 0 && p < c->intent->pools_count; p++) {
+    struct gtm_turn turn = gtm_turn_begin(c->clock);
+    size_t from = c->write_at;
+    c->marked = c->marked && from > 0;
+    c->write_at = 0;
+    for (size_t p = from; c->dirty > 0 && p < c->intent->pools_count; p++) {
         if (!c->pools[p].dirty)
             continue;
-        if (flight->count == POOLS_MAX || flight->bytes >= BYTES_MAX) {
-            batch->more = true;
+        if (flight->count == POOLS_MAX || flight->bytes >= BYTES_MAX || !gtm_turn_step(&turn)) {
+            c->write_at = p;
+            flight->more = true;
             break;
         }
         int rc = add_pool(c, flight, batch, p);
@@ -329,8 +169,8 @@ static void add_view(struct gtm_conductor *c, const struct conductor__flight *fl
     gtm_buf_addf(&text, "{\"v\":1,\"rev\":%lld,\"by\":", (long long)flight->rev);
     gtm_json_quote(&text, c->node, strlen(c->node));
     gtm_buf_addf(&text, ",\"fence\":%lld,\"at\":%lld%s}", (long long)flight->fence,
-                 (long long)gtm_wall_ms(c->clock), batch->more ? ",\"more\":true" : "");
-    batch_add(batch, VIEW_KEY, &text, view_revision);
+                 (long long)gtm_wall_ms(c->clock), flight->more ? ",\"more\":true" : "");
+    batch_add(batch, CONDUCTOR__VIEW_KEY, &text, view_revision);
 }
 
 static void again(struct gtm_conductor *c, uint64_t wait_ms)
@@ -344,20 +184,23 @@ static void put_back(struct gtm_conductor *c, const struct conductor__flight *fl
         return; /* another intent: all are due anyway */
     for (size_t i = 0; i < flight->count; i++)
         conductor__mark(c, flight->pools[i]);
+    c->write_at = 0;
 }
 
-static void settle(struct gtm_conductor *c, const struct conductor__flight *flight)
+static void settle(struct gtm_conductor *c, const struct conductor__flight *flight,
+                   int64_t revision)
 {
     c->info.writes++;
     c->info.objects += flight->count;
     c->info.bytes += flight->bytes;
     c->info.rev = flight->rev;
-    c->takeover = c->takeover && flight->fence != c->opts.lead.fence(c->opts.lead.ctx);
+    c->view_due =
+        flight->more || (c->view_due && flight->fence != c->opts.lead.fence(c->opts.lead.ctx));
     if (flight->generation != c->generation)
         return;
     for (size_t i = 0; i < flight->count; i++) {
         struct conductor__pool *pool = &c->pools[flight->pools[i]];
-        pool->stored = flight->prints[i];
+        pool->stored = (struct conductor__stored){.print = flight->prints[i], .revision = revision};
         pool->written_ms = gtm_mono_ms(c->clock) + 1;
     }
     gtm_invariant(flight->gone <= c->gone_count, "a list that was read anew is another generation");
@@ -389,7 +232,7 @@ static void on_written(void *arg, const struct gtm_store_result *result)
         c->refused += refused && c->refused < DOUBLES_MAX;
     } else {
         c->refused = 0;
-        settle(c, flight);
+        settle(c, flight, result->revision);
         conductor__write(c);
     }
     gtm_free(flight);
@@ -425,7 +268,7 @@ void conductor__write(void *arg)
 {
     struct gtm_conductor *c = arg;
     if (c->flight || c->mode != POLICY_ROLE_LEAD || !c->pipe ||
-        (c->dirty == 0 && !c->takeover && c->gone_count == 0))
+        (c->dirty == 0 && !c->view_due && c->gone_count == 0))
         return;
     if (!c->opts.lead.valid(c->opts.lead.ctx, NEED_MS)) {
         again(c, RETRY_MS);
@@ -442,9 +285,11 @@ void conductor__write(void *arg)
     }
     if (!flight || !batch)
         again(c, RETRY_MS);
-    else if (batch->count > 0 || c->takeover) {
+    else if (batch->count > 0 || (c->view_due && !flight->more)) {
         commit(c, flight, batch, view_revision);
         flight = NULL;
+    } else if (flight->more || c->marked) {
+        again(c, 0);
     } else if (batch->wait_ms) {
         again(c, batch->wait_ms);
     }

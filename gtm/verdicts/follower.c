@@ -9,12 +9,11 @@
 #include "gtm/base/loop.h"
 #include "gtm/base/map.h"
 #include "gtm/base/mem.h"
+#include "gtm/base/turn.h"
 #include "gtm/verdicts/conductor.h"
 
 #include <stdio.h>
 #include <string.h>
-
-#define TURN_MS 20
 
 /* Why an object could not be taken, and since when. */
 struct bad {
@@ -37,6 +36,8 @@ struct gtm_follower {
     struct gtm_map *bad;     /* key → struct bad */
     int64_t view, epoch;
     bool view_due, all_due;
+    bool all_anew;   /* all pools are due, or were */
+    bool begun;      /* it has had an intent */
     const char *why; /* own checks may remove nothing */
     bool alone;      /* with something that they see down */
 };
@@ -49,7 +50,7 @@ static void note_bad(struct gtm_follower *f, const char *key, const char *why)
     if (!bad) {
         bad = gtm_calloc(1, sizeof(*bad));
         if (bad)
-            bad->since_ms = gtm_wall_ms(gtm_clock_system());
+            bad->since_ms = gtm_wall_ms(f->opts.clock);
         if (bad && gtm_map_put(f->bad, key, bad, NULL)) {
             gtm_free(bad);
             bad = NULL;
@@ -132,23 +133,27 @@ static void take(struct gtm_follower *f, const struct gtm_store_entry *entry)
 
 static int visit_verdict(void *arg, const struct gtm_store_entry *entry)
 {
-    take(arg, entry);
+    struct gtm_follower *f = arg;
+    if (gtm_map_put(f->due, entry->key + strlen("verdict/"), f, NULL))
+        take(f, entry);
     return 0;
 }
 
-static void take_all(struct gtm_follower *f)
+static void make_all_due(struct gtm_follower *f)
 {
-    if (gtm_store_list(f->opts.store, "verdict/", visit_verdict, f)) {
+    f->all_anew = true;
+    f->all_due = gtm_store_list(f->opts.store, "verdict/", visit_verdict, f) != 0;
+    if (f->all_due) {
         gtm_log0(GTM_LOG_ERROR, "follower", "out of memory: verdicts are taken again soon");
-        f->all_due = true;
-        gtm_timer_start(f->timer, 1000);
+        gtm_timer_soon(f->timer, 1000);
     }
 }
 
-/* For so long, then the loop has its turn; false: there is more. */
+/* False: there is more than one turn takes. The first answers go by all that was saved. */
 static bool take_due(struct gtm_follower *f)
 {
-    uint64_t until_ms = gtm_mono_ms(gtm_clock_system()) + TURN_MS;
+    struct gtm_turn turn =
+        f->begun ? gtm_turn_begin(f->opts.clock) : gtm_turn_endless(f->opts.clock);
     size_t it = 0;
     const char *name;
     void *value;
@@ -156,7 +161,7 @@ static bool take_due(struct gtm_follower *f)
         char key[GTM_NAME_MAX + 16];
         struct gtm_store_entry entry;
         snprintf(key, sizeof(key), "verdict/%s", name);
-        if (gtm_mono_ms(gtm_clock_system()) > until_ms)
+        if (!gtm_turn_step(&turn))
             return false;
         if (!gtm_store_get(f->opts.store, key, &entry))
             take(f, &entry);
@@ -193,20 +198,21 @@ static void on_timer(void *arg)
     bool merging = f->conductor && gtm_conductor_merging(f->conductor);
     f->view_due = false;
     if (merging && view && rev > f->view) {
-        gtm_conductor_view(f->conductor, rev, more);
+        f->view_due = !gtm_conductor_view(f->conductor, rev, more);
+        if (f->view_due)
+            gtm_timer_soon(f->timer, 0);
         merging = gtm_conductor_merging(f->conductor);
         f->all_due = f->all_due || !merging; /* what the merge made is over, too */
     }
     if (merging)
         return; /* the merge stands until the next whole view */
     if (f->all_due)
-        take_all(f);
-    f->all_due = false;
+        make_all_due(f);
     bool whole = take_due(f);
     gtm_state_followed(f->opts.state);
     if (!whole) { /* the view is in force when all that came with it is */
         f->view_due = view;
-        gtm_timer_start(f->timer, 0);
+        gtm_timer_soon(f->timer, 0);
         return;
     }
     if (view && rev > f->view) {
@@ -216,6 +222,9 @@ static void on_timer(void *arg)
     }
     if (view && f->conductor)
         gtm_conductor_view(f->conductor, rev, more);
+    if (f->all_anew && f->conductor)
+        gtm_conductor_look(f->conductor); /* between the turns it saw only a part of them */
+    f->all_anew = false;
 }
 
 static void on_verdict(void *arg, const struct gtm_store_entry *entry)
@@ -230,7 +239,7 @@ static void on_verdict(void *arg, const struct gtm_store_entry *entry)
     }
     if (gtm_map_put(f->due, name, f, NULL))
         f->all_due = true;
-    gtm_timer_start(f->timer, 0);
+    gtm_timer_soon(f->timer, 0);
 }
 
 static void on_view(void *arg, const struct gtm_store_entry *entry)
@@ -238,7 +247,7 @@ static void on_view(void *arg, const struct gtm_store_entry *entry)
     struct gtm_follower *f = arg;
     (void)entry;
     f->view_due = true;
-    gtm_timer_start(f->timer, 0);
+    gtm_timer_soon(f->timer, 0);
 }
 
 /* Another epoch: what is in the store is the truth, though its revisions may be lower. */
@@ -261,13 +270,14 @@ static void on_identity(void *arg, const struct gtm_store_entry *entry)
         gtm_conductor_restored(f->conductor);
     f->view = 0;
     f->all_due = f->view_due = true;
-    gtm_timer_start(f->timer, 0);
+    gtm_timer_soon(f->timer, 0);
 }
 
 void gtm_follower_intent(struct gtm_follower *f)
 {
     f->all_due = f->view_due = true;
     on_timer(f);
+    f->begun = true;
 }
 
 void gtm_follower_mode(struct gtm_follower *f, enum policy_role_mode mode)
@@ -369,6 +379,7 @@ struct gtm_follower *gtm_follower_new(const struct gtm_follower_opts *opts)
     if (!f)
         return NULL;
     f->opts = *opts;
+    f->opts.clock = opts->clock ? opts->clock : gtm_clock_system();
     f->why = "";
     f->due = gtm_map_new();
     f->applied = gtm_map_new();

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * Verdicts and orders from the store's copy into the followed state: all verdicts of one revision
- * together, then one publish. At the start it takes what the saved copy has (static stability). A
- * pool never goes back to an older revision of its verdict. Control thread.
+ * together, then one publish, or one for each turn that they take. At the start it takes what the
+ * saved copy has (static stability). A pool never goes back to an older revision of its verdict.
+ * Control thread.
  *
  * Failure modes: a document that is damaged or newer keeps the last one in force and is a problem
  * (gtm_follower_bad). What no verdict comes of is its own checks' to take out, see
@@ -21,6 +22,7 @@ struct gtm_follower;
 
 struct gtm_follower_opts {
     struct gtm_loop *loop;
+    const struct gtm_clock *clock; /* NULL = the system's */
     struct gtm_store *store;
     struct gtm_state *state; /* that follows */
     /* A new view is in force; may be NULL. */
@@ -32,7 +34,8 @@ void gtm_follower_free(struct gtm_follower *follower);                       /* 
 /* Told of views and orders, asked whether it merges; NULL: nobody. */
 void gtm_follower_conductor(struct gtm_follower *follower, struct gtm_conductor *conductor);
 
-/* After the first commit of the state, and after each later one: takes all verdicts of the copy. */
+/* After the first commit of the state, and after each later one: takes all verdicts of the copy,
+ * the first time at once, later in turns. */
 void gtm_follower_intent(struct gtm_follower *follower);
 /* Tells the conductor, which must be there, its mode: when that ends a merge, the store's verdicts
  * are in force again, all of them. */

@@ -9,6 +9,7 @@
 #include "gtm/base/loop.h"
 #include "gtm/base/map.h"
 #include "gtm/base/mem.h"
+#include "gtm/base/turn.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -25,7 +26,9 @@
 struct written {
     bool dirty, there; /* there: the store may have it */
     uint64_t seq;
-    uint64_t at_ms; /* monotonic, of the last writing */
+    uint64_t at_ms;   /* monotonic, of the last writing, or of finding that none was needed */
+    int64_t revision; /* of the last writing; 0 = the store may have another */
+    int64_t lease;    /* likewise */
 };
 
 /* The commit under way: outlives an observer that is freed meanwhile. */
@@ -38,6 +41,7 @@ struct gtm_observer {
     const struct gtm_clock *clock;
     char node[64], region[64];
     int64_t lease;
+    uint64_t wrote_ms;       /* anything; monotonic */
     struct gtm_map *pools;   /* name → struct written */
     struct gtm_map *prompts; /* key of a target → monotonic time of the last prompt, as a number */
     struct gtm_timer *timer, *refresh;
@@ -68,7 +72,7 @@ static struct written *written_of(struct gtm_observer *observer, const char *poo
 static void soon(struct gtm_observer *observer, uint64_t wait_ms)
 {
     if (!observer->flight)
-        gtm_timer_start(observer->timer, wait_ms);
+        gtm_timer_soon(observer->timer, wait_ms);
 }
 
 static void mark(struct gtm_observer *observer, const char *pool)
@@ -120,6 +124,19 @@ static int print_pool(struct gtm_observer *observer, const char *name, struct wr
     return rc;
 }
 
+/* What did not change is not written again. But for one object a minute: a store that takes
+ * nothing any more is only noticed by writing. */
+static bool needless(const struct gtm_observer *observer, const struct batch *batch,
+                     const struct written *w, const struct gtm_buf *text)
+{
+    struct gtm_store_entry entry;
+    if (batch->count == 0 && gtm_mono_ms(observer->clock) >= observer->wrote_ms + REFRESH_MS)
+        return false;
+    return text->data && w->lease == observer->lease &&
+           !gtm_store_get(observer->opts.store, batch->keys[batch->count], &entry) &&
+           entry.revision == w->revision && gtm_obs_same(entry.value, text->data);
+}
+
 /* Adds the pool's object, or its end. */
 static int batch_add(struct gtm_observer *observer, struct batch *batch, const char *name,
                      struct written *w)
@@ -127,7 +144,9 @@ static int batch_add(struct gtm_observer *observer, struct batch *batch, const c
     size_t i = batch->count;
     struct gtm_buf text = {0};
     int rc = print_pool(observer, name, w, &text);
-    if (rc || (!text.data && !w->there)) {
+    snprintf(batch->keys[i], KEY_BYTES, "obs/%s/%s", observer->node, name);
+    if (rc || (!text.data && !w->there) || needless(observer, batch, w, &text)) {
+        w->at_ms = gtm_mono_ms(observer->clock);
         gtm_buf_fini(&text);
         return rc;
     }
@@ -135,7 +154,8 @@ static int batch_add(struct gtm_observer *observer, struct batch *batch, const c
         gtm_buf_fini(&text);
         return GTM_ENOMEM;
     }
-    snprintf(batch->keys[i], KEY_BYTES, "obs/%s/%s", observer->node, name);
+    w->revision = 0;
+    w->lease = observer->lease;
     batch->texts[i] = text;
     batch->changes[i] =
         (struct gtm_store_change){.kind = text.data ? GTM_STORE_PUT : GTM_STORE_DELETE,
@@ -161,7 +181,7 @@ static void put_back(struct gtm_observer *observer)
     }
 }
 
-static void settle(struct gtm_observer *observer)
+static void settle(struct gtm_observer *observer, int64_t revision)
 {
     size_t it = 0;
     const char *name;
@@ -170,7 +190,8 @@ static void settle(struct gtm_observer *observer)
     while (gtm_map_next(observer->in_flight, &it, &name, &value)) {
         struct written *w = value;
         w->there = intent && gtm_intent_pool(intent, name) >= 0;
-        w->at_ms = gtm_mono_ms(observer->clock);
+        w->at_ms = observer->wrote_ms = gtm_mono_ms(observer->clock);
+        w->revision = revision;
         if (!w->there && !w->dirty)
             gtm_free(gtm_map_remove(observer->pools, name));
         gtm_map_remove(observer->in_flight, name);
@@ -191,7 +212,7 @@ static void on_written(void *arg, const struct gtm_store_result *result)
         soon(observer, RETRY_MS);
         return;
     }
-    settle(observer);
+    settle(observer, result->revision);
     if (observer->info.waiting > 0)
         soon(observer, 0);
 }
@@ -201,11 +222,14 @@ static void collect(struct gtm_observer *observer, struct batch *batch)
     size_t it = 0;
     const char *name;
     void *value;
+    struct gtm_turn turn = gtm_turn_begin(observer->clock);
     while (batch->count < OBJECTS_MAX && batch->bytes < BYTES_MAX &&
            gtm_map_next(observer->pools, &it, &name, &value)) {
         struct written *w = value;
         if (!w->dirty)
             continue;
+        if (!gtm_turn_step(&turn))
+            return;
         gtm_invariant(observer->info.waiting > 0, "pools that wait are counted");
         w->dirty = false;
         observer->info.waiting--;
@@ -243,6 +267,8 @@ static void on_timer(void *arg)
             put_back(observer);
             soon(observer, RETRY_MS);
         }
+    } else if (observer->info.waiting > 0) {
+        soon(observer, 0);
     }
     if (!observer->flight)
         gtm_free(flight);
@@ -330,18 +356,20 @@ static void forget_prompts(struct gtm_observer *observer, uint64_t now)
             gtm_map_remove(observer->prompts, key);
 }
 
-/* A slow sign of life, spread: what was written a minute ago. */
+/* Does the store still have what was written a minute ago? */
 static void on_refresh(void *arg)
 {
     struct gtm_observer *observer = arg;
     uint64_t now = gtm_mono_ms(observer->clock);
+    bool silent = observer->info.waiting == 0 && observer->wrote_ms + REFRESH_MS <= now;
     size_t it = 0, most = OBJECTS_MAX;
     const char *name;
     void *value;
     while (most > 0 && gtm_map_next(observer->pools, &it, &name, &value)) {
         const struct written *w = value;
-        if (w->dirty || !w->there || w->at_ms + REFRESH_MS > now)
+        if (w->dirty || !w->there || (w->at_ms + REFRESH_MS > now && !silent))
             continue;
+        silent = false;
         mark(observer, name);
         most--;
     }

@@ -38,7 +38,7 @@ void gtm_observer_free(struct gtm_observer *observer);                       /* 
 void gtm_observer_touched(struct gtm_observer *observer, size_t pool);
 /* The session's lease, 0 = none: with another one everything is written again. */
 void gtm_observer_session(struct gtm_observer *observer, int64_t lease);
-/* Another intent is in force: writes every pool again, removes those that are gone. */
+/* Another intent is in force: writes the pools that differ by it, removes those that are gone. */
 void gtm_observer_intent(struct gtm_observer *observer);
 /* Another vantage sees this target so now: a probe of our own if we see it otherwise, at most one
  * per half interval. */

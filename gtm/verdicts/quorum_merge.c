@@ -5,6 +5,7 @@
 #include "gtm/base/assert.h"
 #include "gtm/base/loop.h"
 #include "gtm/base/mem.h"
+#include "gtm/base/turn.h"
 #include "gtm/verdicts/quorum_table_int.h"
 
 #include <string.h>
@@ -72,59 +73,17 @@ void quorum__pools_free(struct quorum__pool *pools, size_t count)
     gtm_free(pools);
 }
 
-/* --- over another intent --- */
-
-static int old_monitor(const struct gtm_intent *from, const struct gtm_pool *pool, const char *name)
-{
-    for (size_t m = 0; m < pool->monitors_count; m++)
-        if (!strcmp(from->monitors[pool->monitors[m]].name, name))
-            return (int)m;
-    return -1;
-}
-
-static void carry_pool(const struct gtm_quorum_table *table, size_t old,
-                       const struct gtm_intent *intent, size_t pool, struct quorum__pool *to)
-{
-    const struct gtm_pool *p = &intent->pools[pool], *was = &table->intent->pools[old];
-    const struct quorum__pool *from = &table->pools[old];
-    for (size_t e = 0; e < p->endpoints_count; e++) {
-        const char *name = p->endpoints[e].name;
-        int o = e < was->endpoints_count && !strcmp(was->endpoints[e].name, name)
-                    ? (int)e
-                    : gtm_pool_endpoint(was, name);
-        for (size_t m = 0; o >= 0 && m < p->monitors_count; m++) {
-            int n = old_monitor(table->intent, was, intent->monitors[p->monitors[m]].name);
-            for (size_t f = 0; n >= 0 && f < 2; f++) {
-                size_t at = (e * 2 + f) * to->monitors + m;
-                size_t then = ((size_t)o * 2 + f) * from->monitors + (size_t)n;
-                to->results[at] = from->results[then];
-                to->since_ms[at] = from->since_ms[then];
-            }
-        }
-    }
-}
-
-void quorum__carry(const struct gtm_quorum_table *table, const struct gtm_intent *intent,
-                   struct quorum__pool *pools)
-{
-    for (size_t p = 0; table->intent && p < intent->pools_count; p++) {
-        int old = gtm_intent_pool(table->intent, intent->pools[p].name);
-        if (old >= 0)
-            carry_pool(table, (size_t)old, intent, p, &pools[p]);
-    }
-}
-
 /* --- what is due --- */
 
 static void list_pool(struct gtm_quorum_table *table, size_t pool)
 {
-    if (!table->pools[pool].is_due) {
-        gtm_invariant(table->due_count < table->intent->pools_count, "a pool is due once");
-        table->due[table->due_count++] = (uint32_t)pool;
-    }
+    if (table->pools[pool].is_due)
+        return;
+    gtm_invariant(table->due_count < table->intent->pools_count, "a pool is due once");
+    table->due[table->due_count++] = (uint32_t)pool;
     table->pools[pool].is_due = true;
     if (table->due_count == 1)
-        gtm_timer_start(table->timer, 0);
+        gtm_timer_soon(table->timer, 0);
 }
 
 void quorum__mark(struct gtm_quorum_table *table, size_t pool, size_t target)
@@ -174,13 +133,14 @@ static const struct quorum__down *down_of(const struct quorum__seen *seen, size_
     return low < seen->downs_count && seen->downs[low].target == target ? &seen->downs[low] : NULL;
 }
 
-/* Fills `votes` (room for one of each vantage) and returns how many; *ret_since_ms: the earliest
- * that one of them says it is down, 0 = none. */
+/* Fills `votes` (room for one of each vantage) and returns how many. With ret_since_ms also their
+ * evidence, and the earliest that one of them says it is down, 0 = none. */
 static size_t votes_on(const struct gtm_quorum_table *table, size_t pool, size_t target,
-                       bool with_texts, int64_t *ret_since_ms)
+                       int64_t *ret_since_ms)
 {
     size_t n = 0;
-    *ret_since_ms = 0;
+    if (ret_since_ms)
+        *ret_since_ms = 0;
     for (size_t v = 0; v < table->vantages_count; v++) {
         const struct quorum__vantage *vantage = table->vantages[v];
         const struct quorum__seen *seen = &vantage->pools[pool];
@@ -193,10 +153,10 @@ static size_t votes_on(const struct gtm_quorum_table *table, size_t pool, size_t
                                                .content = vote & QUORUM__CONTENT,
                                                .vantage = vantage->name};
         bool down = (vote & QUORUM__HEALTH) == GTM_HEALTH_DOWN;
-        const struct quorum__down *why = down ? down_of(seen, target) : NULL;
+        const struct quorum__down *why = down && ret_since_ms ? down_of(seen, target) : NULL;
         if (why && vantage->fit && (!*ret_since_ms || why->since_ms < *ret_since_ms))
             *ret_since_ms = why->since_ms;
-        if (why && with_texts)
+        if (why)
             table->votes[n].evidence = why->text;
         n++;
     }
@@ -215,7 +175,7 @@ static void merge_target(struct gtm_quorum_table *table, size_t pool, size_t tar
     struct quorum__pool *to = &table->pools[pool];
     uint8_t before = to->results[target];
     int64_t since_ms = 0;
-    size_t votes = votes_on(table, pool, target, false, &since_ms);
+    size_t votes = votes_on(table, pool, target, NULL);
     struct policy_quorum q = decide(table, votes, (enum gtm_health)(before & QUORUM__HEALTH));
     bool known = q.health != GTM_HEALTH_UNKNOWN || q.up + q.down > 0;
     /* What stays by lack of agreement stays for the same reason. */
@@ -228,8 +188,11 @@ static void merge_target(struct gtm_quorum_table *table, size_t pool, size_t tar
     table->merged++;
     if (now == before)
         return;
-    if ((now & QUORUM__HEALTH) != (before & QUORUM__HEALTH))
-        to->since_ms[target] = down && since_ms ? since_ms : gtm_wall_ms(table->clock);
+    if ((now & QUORUM__HEALTH) != (before & QUORUM__HEALTH)) {
+        if (down)
+            votes_on(table, pool, target, &since_ms);
+        to->since_ms[target] = since_ms ? since_ms : gtm_wall_ms(table->clock);
+    }
     to->results[target] = now;
     to->changed[target / 64] |= UINT64_C(1) << target % 64;
     if (!to->is_changed) {
@@ -281,10 +244,10 @@ void gtm_quorum_table_each_changed(struct gtm_quorum_table *table, gtm_quorum_vi
                                    void *ctx)
 {
     quorum__merge_due(table);
-    size_t count = table->changed_count;
-    table->changed_count = 0;
-    for (size_t i = 0; i < count; i++) {
-        size_t pool = table->changed[i];
+    struct gtm_turn turn = gtm_turn_begin(table->clock);
+    size_t done = 0;
+    while (done < table->changed_count && gtm_turn_step(&turn)) {
+        size_t pool = table->changed[done++];
         struct quorum__pool *p = &table->pools[pool];
         p->is_changed = false;
         for (size_t w = 0; w < words(p->count); w++) {
@@ -298,6 +261,11 @@ void gtm_quorum_table_each_changed(struct gtm_quorum_table *table, gtm_quorum_vi
             }
         }
     }
+    table->changed_count -= done;
+    if (table->changed_count == 0)
+        return;
+    memmove(table->changed, table->changed + done, table->changed_count * sizeof(*table->changed));
+    gtm_timer_soon(table->timer, 0);
 }
 
 void gtm_quorum_table_each(struct gtm_quorum_table *table, size_t pool, gtm_quorum_visit_fn *visit,
@@ -307,9 +275,10 @@ void gtm_quorum_table_each(struct gtm_quorum_table *table, size_t pool, gtm_quor
     for (size_t t = 0;
          table->intent && pool < table->intent->pools_count && t < table->pools[pool].count; t++) {
         struct gtm_quorum_view view = view_of(table, pool, t);
+        if (!view.known)
+            continue;
         struct gtm_quorum_target at = quorum__target(table, pool, t);
-        if (view.known)
-            visit(ctx, &at, &view);
+        visit(ctx, &at, &view);
     }
 }
 
@@ -353,7 +322,7 @@ const char *gtm_quorum_table_text(const struct gtm_quorum_table *table,
     const char *names[POLICY_VANTAGE_REGIONS_MAX] = {NULL};
     for (size_t r = 0; r < table->intent->vantages_count && r < POLICY_VANTAGE_REGIONS_MAX; r++)
         names[r] = table->intent->regions[table->intent->vantages[r]].name;
-    size_t votes = votes_on(table, target->pool, t, true, &since_ms);
+    size_t votes = votes_on(table, target->pool, t, &since_ms);
     uint8_t now = table->pools[target->pool].results[t];
     struct policy_quorum q = decide(table, votes, (enum gtm_health)(now & QUORUM__HEALTH));
     return policy_quorum_text(&q, table->votes, votes, names, out);

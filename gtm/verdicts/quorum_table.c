@@ -10,6 +10,7 @@
 #include "gtm/base/log.h"
 #include "gtm/base/loop.h"
 #include "gtm/base/mem.h"
+#include "gtm/base/turn.h"
 #include "gtm/model/obs.h"
 #include "gtm/state/state.h"
 #include "gtm/verdicts/quorum_table_int.h"
@@ -20,7 +21,6 @@
 
 #define VANTAGES_MAX 1000
 #define AGAIN_MS     1000
-#define TURN_MS      20 /* of reading, then the loop has its turn: thousands may come at once */
 
 /* --- what could not be read --- */
 
@@ -170,23 +170,29 @@ static void read_node(struct gtm_quorum_table *table, const struct gtm_store_ent
 
 /* From names to the target's number; SIZE_MAX: not of the intent. */
 static size_t locate(const struct gtm_quorum_table *table, size_t pool,
-                     const struct gtm_obs_slot *slot)
+                     const struct gtm_obs_slot *slot, size_t guess)
 {
     const struct gtm_pool *p = &table->intent->pools[pool];
-    size_t m = 0;
-    while (m < p->monitors_count &&
-           strcmp(table->intent->monitors[p->monitors[m]].name, slot->monitor) != 0)
-        m++;
-    if (m == p->monitors_count || slot->family >= GTM_FAMILY_COUNT)
+    int m = quorum__monitor(table->intent, p, slot->monitor);
+    if (m < 0 || slot->family >= GTM_FAMILY_COUNT)
         return SIZE_MAX;
-    int e = gtm_pool_endpoint(p, slot->endpoint);
-    return e < 0 ? SIZE_MAX : ((size_t)e * 2 + slot->family) * p->monitors_count + m;
+    int e = gtm_pool_endpoint_near(p, slot->endpoint, guess);
+    return e < 0 ? SIZE_MAX : ((size_t)e * 2 + slot->family) * p->monitors_count + (size_t)m;
 }
 
 static int by_target(const void *a, const void *b)
 {
     const struct quorum__down *x = a, *y = b;
     return x->target < y->target ? -1 : x->target > y->target;
+}
+
+void quorum__sort_downs(struct quorum__seen *seen)
+{
+    size_t i = 1;
+    while (i < seen->downs_count && seen->downs[i - 1].target < seen->downs[i].target)
+        i++;
+    if (i < seen->downs_count)
+        qsort(seen->downs, seen->downs_count, sizeof(*seen->downs), by_target);
 }
 
 static size_t text_bytes(const struct gtm_obs_slot *slot)
@@ -222,7 +228,7 @@ static int seen_fill(const struct gtm_quorum_table *table, size_t pool, const st
     char *text = seen->texts;
     for (size_t i = 0; i < obs->count && !rc; i++) {
         const struct gtm_obs_slot *slot = &obs->slots[i];
-        size_t t = locate(table, pool, slot);
+        size_t t = locate(table, pool, slot, i);
         bool down = slot->health == GTM_HEALTH_DOWN;
         if (t == SIZE_MAX)
             continue;
@@ -232,11 +238,12 @@ static int seen_fill(const struct gtm_quorum_table *table, size_t pool, const st
         if (!down)
             continue;
         seen->downs[seen->downs_count++] = (struct quorum__down){(uint32_t)t, slot->since_ms, text};
-        text += 1 + snprintf(text, text_bytes(slot), "%s%s%s", slot->result,
-                             slot->evidence[0] ? ": " : "", slot->evidence);
+        text = mempcpy(text, slot->result, strlen(slot->result));
+        if (slot->evidence[0])
+            text = mempcpy(mempcpy(text, ": ", 2), slot->evidence, strlen(slot->evidence));
+        *text++ = '\0';
     }
-    if (!rc && seen->downs_count > 1)
-        qsort(seen->downs, seen->downs_count, sizeof(*seen->downs), by_target);
+    quorum__sort_downs(seen);
     return rc;
 }
 
@@ -310,10 +317,15 @@ static void read_obs(struct gtm_quorum_table *table, const struct gtm_store_entr
 
 /* --- the store --- */
 
-static int visit_obs(void *arg, const struct gtm_store_entry *entry)
+/* Unless its votes came along from the intent before. */
+static int owe(void *arg, const struct gtm_store_entry *entry)
 {
-    read_obs(arg, entry);
-    return 0;
+    struct gtm_quorum_table *table = arg;
+    char node[64];
+    int pool = split_key(table, entry->key, node);
+    if (pool >= 0 && table->pools[pool].same && !gtm_map_get(table->bad, entry->key))
+        return 0;
+    return gtm_map_put(table->owed, entry->key, table, NULL);
 }
 
 static int visit_node(void *arg, const struct gtm_store_entry *entry)
@@ -331,26 +343,31 @@ static void on_obs(void *arg, const struct gtm_store_entry *entry)
     if (gtm_map_put(table->unread, entry->key, table, NULL))
         read_obs(table, entry);
     else
-        gtm_timer_start(table->timer, 0);
+        gtm_timer_soon(table->timer, 0);
 }
 
-/* What came and was not read yet, for so long; false: there is more. */
-static bool read_unread(struct gtm_quorum_table *table)
+static void read_some(struct gtm_quorum_table *table, struct gtm_map *keys, struct gtm_turn turn)
 {
-    uint64_t until_ms = gtm_mono_ms(table->clock) + TURN_MS;
     size_t it = 0;
     const char *key;
-    void *value;
-    while (gtm_map_next(table->unread, &it, &key, &value)) {
-        struct gtm_store_entry entry = {.key = key};
-        if (gtm_mono_ms(table->clock) > until_ms)
-            return false;
+    while (gtm_map_next(keys, &it, &key, NULL) && gtm_turn_step(&turn)) {
+        struct gtm_store_entry entry;
         if (gtm_store_get(table->opts.store, key, &entry))
             entry = (struct gtm_store_entry){.key = key}; /* gone */
         read_obs(table, &entry);
-        gtm_map_remove(table->unread, key);
+        gtm_map_remove(keys, key);
     }
-    return true;
+    if (gtm_map_count(keys) > 0)
+        gtm_timer_soon(table->timer, 0);
+}
+
+static void read_owed(struct gtm_quorum_table *table, struct gtm_turn turn)
+{
+    table->quiet = true;
+    read_some(table, table->owed, turn);
+    table->quiet = false;
+    if (table->again)
+        gtm_timer_soon(table->timer, AGAIN_MS);
 }
 
 static void on_node(void *arg, const struct gtm_store_entry *entry)
@@ -360,30 +377,27 @@ static void on_node(void *arg, const struct gtm_store_entry *entry)
         read_node(table, entry);
 }
 
-/* What there is no memory for is read again in a second. */
-static void reread(struct gtm_quorum_table *table)
+/* Reads who is there, and notes which observations are owed: after a lack of memory, all. */
+static void look_again(struct gtm_quorum_table *table)
 {
-    table->quiet = true;
+    for (size_t p = 0; table->again && p < table->intent->pools_count; p++)
+        table->pools[p].same = false;
     table->again = false;
     if (gtm_store_list(table->opts.store, "node/", visit_node, table) ||
-        gtm_store_list(table->opts.store, "obs/", visit_obs, table))
+        gtm_store_list(table->opts.store, "obs/", owe, table))
         table->again = true;
-    table->quiet = false;
     for (size_t v = table->vantages_count; v > 0; v--)
         forget_if_gone(table, table->vantages[v - 1]);
-    if (table->again)
-        gtm_timer_start(table->timer, AGAIN_MS);
 }
 
 static void on_timer(void *arg)
 {
     struct gtm_quorum_table *table = arg;
-    bool all = read_unread(table);
-    if (table->again)
-        reread(table);
+    read_some(table, table->unread, gtm_turn_begin(table->clock));
+    if (table->again && gtm_quorum_table_whole(table))
+        look_again(table);
+    read_owed(table, gtm_turn_begin(table->clock));
     quorum__merge_due(table);
-    if (!all)
-        gtm_timer_start(table->timer, 0);
     if (table->changed_count > 0 && table->opts.on_change)
         table->opts.on_change(table->opts.ctx);
 }
@@ -399,6 +413,8 @@ int gtm_quorum_table_intent(struct gtm_quorum_table *table, const struct gtm_int
     int rc = due && changed && seen ? quorum__pools_new(intent, &pools) : GTM_ENOMEM;
     for (size_t v = 0; v < table->vantages_count && !rc; v++)
         rc = (seen[v] = gtm_calloc(intent->pools_count + 1, sizeof(**seen))) ? 0 : GTM_ENOMEM;
+    if (!rc && table->intent)
+        rc = quorum__carry(table, intent, pools, seen);
     if (rc) {
         for (size_t v = 0; seen && v < table->vantages_count; v++)
             gtm_free(seen[v]);
@@ -408,11 +424,13 @@ int gtm_quorum_table_intent(struct gtm_quorum_table *table, const struct gtm_int
         gtm_free(seen);
         return rc;
     }
-    quorum__carry(table, intent, pools);
+    bool first = !table->intent, same_rules = !first && quorum__same_rules(table->intent, intent);
     size_t old = table->intent ? table->intent->pools_count : 0;
     for (size_t v = 0; v < table->vantages_count; v++) {
         forget_all(table->vantages[v], old);
         table->vantages[v]->pools = seen[v];
+        for (size_t p = 0; p < intent->pools_count; p++)
+            table->vantages[v]->spoken += seen[v][p].votes != NULL;
     }
     quorum__pools_free(table->pools, old);
     gtm_free(table->due);
@@ -426,9 +444,16 @@ int gtm_quorum_table_intent(struct gtm_quorum_table *table, const struct gtm_int
     table->intent = gtm_intent_ref(intent);
     for (size_t v = 0; v < table->vantages_count; v++)
         table->vantages[v]->region = region_of(intent, table->vantages[v]->region_name);
-    reread(table);
-    quorum__mark_all(table);
+    look_again(table);
+    read_owed(table, first ? gtm_turn_endless(table->clock) : gtm_turn_begin(table->clock));
+    if (!same_rules)
+        quorum__mark_all(table);
     return 0;
+}
+
+bool gtm_quorum_table_whole(const struct gtm_quorum_table *table)
+{
+    return gtm_map_count(table->owed) == 0;
 }
 
 bool gtm_quorum_table_judges_by(const struct gtm_quorum_table *table,
@@ -450,11 +475,12 @@ struct gtm_quorum_table *gtm_quorum_table_new(const struct gtm_quorum_table_opts
     table->by_name = gtm_map_new();
     table->bad = gtm_map_new();
     table->unread = gtm_map_new();
+    table->owed = gtm_map_new();
     table->timer = gtm_timer_new(opts->loop, on_timer, table);
     table->watch_obs = gtm_store_watch(opts->store, "obs/", on_obs, table);
     table->watch_node = gtm_store_watch(opts->store, "node/", on_node, table);
-    if (!table->by_name || !table->bad || !table->unread || !table->timer || !table->watch_obs ||
-        !table->watch_node) {
+    if (!table->by_name || !table->bad || !table->unread || !table->owed || !table->timer ||
+        !table->watch_obs || !table->watch_node) {
         gtm_quorum_table_free(table);
         return NULL;
     }
@@ -479,6 +505,7 @@ void gtm_quorum_table_free(struct gtm_quorum_table *table)
     gtm_map_free(table->by_name, NULL);
     gtm_map_free(table->bad, gtm_free);
     gtm_map_free(table->unread, NULL);
+    gtm_map_free(table->owed, NULL);
     gtm_intent_unref((struct gtm_intent *)table->intent);
     gtm_free(table);
 }

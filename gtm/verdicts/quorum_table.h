@@ -51,11 +51,14 @@ struct gtm_quorum_table_opts {
 struct gtm_quorum_table *gtm_quorum_table_new(const struct gtm_quorum_table_opts *opts);
 void gtm_quorum_table_free(struct gtm_quorum_table *table); /* NULL is fine */
 
-/* Makes this the intent (takes a reference) and reads everything from the store's copy again; what
- * was agreed on is kept by name where the pool is the same. GTM_ENOMEM: as it was. */
+/* Makes this the intent (takes a reference). Votes and what was agreed on are kept by name;
+ * observations of pools that have other targets now are read again, in turns, but for the first
+ * intent. GTM_ENOMEM: as it was. */
 int gtm_quorum_table_intent(struct gtm_quorum_table *table,
                             const struct gtm_intent *intent) GTM_MUST_CHECK;
 
+/* Has it read all that was in the store when its intent came? */
+bool gtm_quorum_table_whole(const struct gtm_quorum_table *table);
 /* Is it the intent whose indexes the table gives? */
 bool gtm_quorum_table_judges_by(const struct gtm_quorum_table *table,
                                 const struct gtm_intent *intent);
@@ -64,7 +67,8 @@ bool gtm_quorum_table_judges_by(const struct gtm_quorum_table *table,
 void gtm_quorum_table_before(struct gtm_quorum_table *table, const struct gtm_quorum_target *target,
                              enum gtm_health health);
 
-/* Merges what is due and visits the targets whose result changed since the last call. */
+/* Merges what is due and visits the targets whose result changed since the last call: whole pools,
+ * for one turn; on_change tells of the rest. */
 typedef void gtm_quorum_visit_fn(void *ctx, const struct gtm_quorum_target *target,
                                  const struct gtm_quorum_view *view);
 void gtm_quorum_table_each_changed(struct gtm_quorum_table *table, gtm_quorum_visit_fn *visit,

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * What the two halves of the quorum table share: reading (quorum_table.c) and merging
- * (quorum_merge.c).
+ * What the units of the quorum table share: reading (quorum_table.c), merging
+ * (quorum_merge.c) and going over to another intent (quorum_carry.c).
  */
 #ifndef GTM_VERDICTS_QUORUM_TABLE_INT_H
 #define GTM_VERDICTS_QUORUM_TABLE_INT_H
@@ -49,6 +49,7 @@ struct quorum__pool {
     int64_t *since_ms;
     uint64_t *due, *changed; /* bits */
     bool is_due, is_changed; /* listed */
+    bool same;               /* its targets are those of the intent before */
 };
 
 struct gtm_quorum_table {
@@ -64,21 +65,32 @@ struct gtm_quorum_table {
     struct gtm_map *by_name; /* → vantage */
     struct gtm_map *bad;     /* key of an object → why it could not be read */
     struct gtm_map *unread;  /* keys of observations that came → 1 */
+    struct gtm_map *owed;    /* … and of those that were there before this intent */
     struct policy_vote *votes;
     size_t votes_cap;
     struct gtm_store_watch *watch_obs, *watch_node;
     struct gtm_timer *timer;
     bool again; /* not everything could be read */
-    bool quiet; /* all is read again: nobody is told of single observations */
+    bool quiet; /* what is read is no news: nobody is told */
     uint64_t objects, merged;
 };
+
+/* quorum_table.c */
+void quorum__sort_downs(struct quorum__seen *seen);
+
+/* quorum_carry.c */
+/* Its place among the monitors of the pool; -1: none. */
+int quorum__monitor(const struct gtm_intent *intent, const struct gtm_pool *pool, const char *name);
+/* Do the same votes come to the same results by both? */
+bool quorum__same_rules(const struct gtm_intent *a, const struct gtm_intent *b);
+/* Copies what was agreed on into `pools`, and moves the votes into `seen` (by vantage and pool).
+ * GTM_ENOMEM: nothing has changed. */
+int quorum__carry(struct gtm_quorum_table *table, const struct gtm_intent *intent,
+                  struct quorum__pool *pools, struct quorum__seen **seen) GTM_MUST_CHECK;
 
 /* quorum_merge.c */
 int quorum__pools_new(const struct gtm_intent *intent, struct quorum__pool **ret) GTM_MUST_CHECK;
 void quorum__pools_free(struct quorum__pool *pools, size_t count);
-/* What was agreed on, by name. */
-void quorum__carry(const struct gtm_quorum_table *table, const struct gtm_intent *intent,
-                   struct quorum__pool *pools);
 void quorum__mark(struct gtm_quorum_table *table, size_t pool, size_t target);
 /* All that the vantage speaks of; its vote begins or ends to count. */
 void quorum__mark_vantage(struct gtm_quorum_table *table, const struct quorum__vantage *vantage);

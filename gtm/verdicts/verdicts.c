@@ -5,8 +5,16 @@
 #include "gtm/verdicts/verdicts.h"
 
 #include "gtm/base/json.h"
+#include "gtm/base/log.h"
+#include "gtm/base/loop.h"
 #include "gtm/base/mem.h"
 #include "gtm/verdicts/verdicts_int.h"
+
+/* An intent comes into force, the table takes it, the conductor takes it: three long steps. What
+ * has waited for one is done before the next. */
+#define BREATH_MS 5
+
+static void on_breath(void *arg);
 
 /* --- what the parts tell each other --- */
 
@@ -67,13 +75,16 @@ struct gtm_verdicts *gtm_verdicts_new(const struct gtm_verdicts_opts *opts)
                                                                     .seen = on_seen,
                                                                     .ctx = v});
     v->follower = gtm_follower_new(&(struct gtm_follower_opts){.loop = opts->loop,
+                                                               .clock = opts->clock,
                                                                .store = opts->store,
                                                                .state = opts->state,
                                                                .on_view = opts->on_view,
                                                                .ctx = opts->ctx});
     v->conductor = v->table ? make_conductor(v, opts) : NULL;
     v->observer = opts->observes ? make_observer(opts) : NULL;
-    if (!v->table || !v->follower || !v->conductor || (opts->observes && !v->observer)) {
+    v->timer = gtm_timer_new(opts->loop, on_breath, v);
+    if (!v->timer || !v->table || !v->follower || !v->conductor ||
+        (opts->observes && !v->observer)) {
         gtm_verdicts_free(v);
         return NULL;
     }
@@ -85,6 +96,7 @@ void gtm_verdicts_free(struct gtm_verdicts *verdicts)
 {
     if (!verdicts)
         return;
+    gtm_timer_free(verdicts->timer);
     gtm_observer_free(verdicts->observer);
     if (verdicts->follower)
         gtm_follower_conductor(verdicts->follower, NULL);
@@ -97,23 +109,42 @@ void gtm_verdicts_free(struct gtm_verdicts *verdicts)
 /* --- what they are told --- */
 
 /* Both or neither: the conductor takes what the table agrees on by its indexes. */
-static int take_intent(struct gtm_verdicts *v, const struct gtm_intent *intent)
+void gtm_verdicts__take_intent(struct gtm_verdicts *v, bool in_steps)
 {
-    int rc = gtm_quorum_table_intent(v->table, intent);
+    const struct gtm_intent *intent = gtm_state_facts(v->state)->intent;
+    bool merging = gtm_conductor_merging(v->conductor);
+    bool had = gtm_quorum_table_judges_by(v->table, intent);
+    int rc = had ? 0 : gtm_quorum_table_intent(v->table, intent);
+    if (!had && !rc && in_steps) {
+        gtm_timer_start(v->timer, BREATH_MS);
+        return;
+    }
+    gtm_timer_stop(v->timer);
     int rc2 = gtm_conductor_intent(v->conductor, rc ? NULL : intent, v->revision);
-    v->owed = rc || rc2;
-    return rc ? rc : rc2;
+    v->owed = v->failed = rc || rc2;
+    if (v->failed)
+        gtm_log0(GTM_LOG_ERROR, "verdicts",
+                 "out of memory: the last verdicts stand until there is some");
+    if (merging)
+        gtm_follower_intent(v->follower); /* that may be over */
 }
 
-int gtm_verdicts_intent(struct gtm_verdicts *verdicts, const struct gtm_intent *intent,
-                        int64_t revision)
+static void on_breath(void *arg)
+{
+    gtm_verdicts__take_intent(arg, true);
+}
+
+void gtm_verdicts_intent(struct gtm_verdicts *verdicts, int64_t revision)
 {
     verdicts->revision = revision;
-    int rc = take_intent(verdicts, intent);
+    verdicts->owed = true;
+    if (gtm_quorum_table_judges_by(verdicts->table, NULL))
+        gtm_verdicts__take_intent(verdicts, false); /* the first: nothing waits yet */
     gtm_follower_intent(verdicts->follower);
     if (verdicts->observer)
         gtm_observer_intent(verdicts->observer);
-    return rc;
+    if (verdicts->owed)
+        gtm_timer_start(verdicts->timer, BREATH_MS);
 }
 
 void gtm_verdicts_session(struct gtm_verdicts *verdicts, int64_t lease)
@@ -140,8 +171,8 @@ void gtm_verdicts_observed(struct gtm_verdicts *verdicts, size_t pool)
 
 void gtm_verdicts_second(struct gtm_verdicts *verdicts, struct health_engine *engine)
 {
-    if (verdicts->owed && !take_intent(verdicts, gtm_state_facts(verdicts->state)->intent))
-        gtm_follower_intent(verdicts->follower);
+    if (verdicts->failed)
+        gtm_verdicts__take_intent(verdicts, false);
     gtm_conductor_second(verdicts->conductor, engine);
 }
 
@@ -157,8 +188,12 @@ static bool answered(void *ctx, size_t pool, size_t endpoint, unsigned monitor,
 
 struct gtm_state_alone gtm_verdicts_alone(struct gtm_verdicts *verdicts, bool heard)
 {
+    if (verdicts->owed && !verdicts->failed)
+        return verdicts->alone; /* the table's indexes are another intent's, for a moment */
     bool table_hears = heard && !verdicts->owed;
-    return gtm_follower_alone(verdicts->follower, table_hears ? answered : NULL, verdicts);
+    verdicts->alone =
+        gtm_follower_alone(verdicts->follower, table_hears ? answered : NULL, verdicts);
+    return verdicts->alone;
 }
 
 void gtm_verdicts_own_checks(struct gtm_verdicts *verdicts, const struct gtm_follower_own *own)
@@ -175,7 +210,7 @@ uint64_t gtm_verdicts_unanswered_ms(const struct gtm_verdicts *verdicts)
 
 bool gtm_verdicts_caught_up(const struct gtm_verdicts *verdicts)
 {
-    return (!verdicts->observer || gtm_observer_told(verdicts->observer)) &&
+    return !verdicts->owed && (!verdicts->observer || gtm_observer_told(verdicts->observer)) &&
            gtm_verdicts_unanswered_ms(verdicts) == 0;
 }
 

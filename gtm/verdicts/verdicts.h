@@ -55,11 +55,10 @@ struct gtm_verdicts *gtm_verdicts_new(const struct gtm_verdicts_opts *opts); /* 
 /* Before the store is closed. NULL is fine. */
 void gtm_verdicts_free(struct gtm_verdicts *verdicts);
 
-/* Another intent is in force, after the state's commit, or only another revision of it. GTM_ENOMEM:
- * the last verdicts stand, and nothing is decided here until gtm_verdicts_second has found memory.
- */
-int gtm_verdicts_intent(struct gtm_verdicts *verdicts, const struct gtm_intent *intent,
-                        int64_t revision) GTM_MUST_CHECK;
+/* The state has committed another intent, or it is only another revision of it. Deciding goes by it
+ * a few milliseconds later. Without memory the last verdicts stand, and nothing is decided here
+ * until gtm_verdicts_second has found some. */
+void gtm_verdicts_intent(struct gtm_verdicts *verdicts, int64_t revision);
 /* The lease of what this node says; 0 = it has no vote. */
 void gtm_verdicts_session(struct gtm_verdicts *verdicts, int64_t lease);
 /* policy_role's duty, also when it is the same. */

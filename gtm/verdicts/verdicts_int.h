@@ -17,7 +17,13 @@ struct gtm_verdicts {
     struct gtm_conductor *conductor;
     struct gtm_follower *follower;
     int64_t revision; /* of the intent in force */
-    bool owed;        /* table or conductor had no memory for that one */
+    bool owed;        /* table and conductor have yet to take that one */
+    bool failed;      /* they had no memory for it */
+    struct gtm_timer *timer;
+    struct gtm_state_alone alone; /* as found last */
 };
+
+/* Table and conductor take the intent that is owed. */
+void gtm_verdicts__take_intent(struct gtm_verdicts *v, bool in_steps);
 
 #endif

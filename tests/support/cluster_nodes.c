@@ -121,7 +121,7 @@ static void use_intent(struct cluster_node *n)
     struct gtm_state_next *next = gtm_state_prepare(n->state, n->w->intent);
     assert_non_null(next);
     gtm_state_commit(n->state, next);
-    assert_int_equal(gtm_verdicts_intent(n->verdicts, n->w->intent, 1), 0);
+    gtm_verdicts_intent(n->verdicts, 1);
 }
 
 void cluster_node_start(struct cluster *w, size_t node)
@@ -200,7 +200,7 @@ void cluster_close(struct cluster *w)
     assert_int_equal(test_temp_dir_remove(w->dir), 0);
 }
 
-void cluster_intent(struct cluster *w, const char *text)
+void cluster_install(struct cluster *w, const char *text)
 {
     struct gtm_intent *old = w->intent;
     w->intent = cluster_parse(text);
@@ -208,6 +208,13 @@ void cluster_intent(struct cluster *w, const char *text)
         if (w->nodes[i].state)
             use_intent(&w->nodes[i]);
     gtm_intent_unref(old);
+}
+
+void cluster_intent(struct cluster *w, const char *text)
+{
+    cluster_install(w, text);
+    for (size_t i = 0; i < w->count; i++)
+        CLUSTER_UNTIL(w, !w->nodes[i].state || !w->nodes[i].verdicts->owed);
     cluster_settle(w);
 }
 
@@ -307,7 +314,7 @@ void cluster_mode(struct cluster *w, size_t node, enum policy_role_mode mode)
     gtm_follower_mode(w->nodes[node].follower, mode);
 }
 
-void cluster_lead(struct cluster *w, size_t node)
+void cluster_elect(struct cluster *w, size_t node)
 {
     char text[64];
     struct gtm_store_entry entry;
@@ -321,6 +328,11 @@ void cluster_lead(struct cluster *w, size_t node)
             cluster_mode(w, i, POLICY_ROLE_FOLLOW);
     }
     cluster_mode(w, node, POLICY_ROLE_LEAD);
+}
+
+void cluster_lead(struct cluster *w, size_t node)
+{
+    cluster_elect(w, node);
     cluster_settle(w);
 }
 

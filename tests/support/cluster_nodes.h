@@ -48,6 +48,7 @@ void cluster_node_start(struct cluster *w, size_t node);
 void cluster_node_stop(struct cluster *w, size_t node);
 /* Another intent, on every node. */
 void cluster_intent(struct cluster *w, const char *text);
+void cluster_install(struct cluster *w, const char *text); /* without waiting */
 
 /* One turn of the loop, without waiting. */
 void cluster_turn(struct cluster *w);
@@ -73,6 +74,7 @@ void cluster_see_all(struct cluster *w, const char *key, enum gtm_health health,
                      enum health_result result);
 /* This node leads from now on, the others follow. */
 void cluster_lead(struct cluster *w, size_t node);
+void cluster_elect(struct cluster *w, size_t node); /* without waiting */
 void cluster_mode(struct cluster *w, size_t node, enum policy_role_mode mode);
 /* As gtmd does every second with a store that is heard: what the node's own checks see down and no
  * verdict comes of is theirs to take out. Its canaries answer, or not. Returns how many addresses

@@ -244,7 +244,7 @@ static void a_leader_that_stood_still_says_that_it_is_back(void **state)
     }
     cluster_settle(w);
     int64_t view = cluster_view(w);
-    cluster_pass(w, 1500); /* late, but not so late */
+    cluster_pass(w, POLICY_LEADERLESS_MS - 100); /* late, but not so late */
     gtm_conductor_second(w->nodes[0].conductor, NULL);
     cluster_settle(w);
     assert_int_equal(cluster_view(w), view);

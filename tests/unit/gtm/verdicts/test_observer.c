@@ -181,6 +181,24 @@ static void a_free_in_the_middle_of_a_commit_is_fine(void **state)
     assert_non_null(cluster_get(w, "obs/n0/p0"));
 }
 
+static void what_did_not_change_is_not_written_again(void **state)
+{
+    struct cluster *w = *state;
+    cluster_see(w, 0, "p0/e/m/4", UP);
+    cluster_see(w, 0, "p1/e/m/4", REFUSED);
+    cluster_settle(w);
+    cluster_intent(w, world(3));
+    assert_int_equal(info(w, 0).objects, 2);
+    cluster_pass(w, 61000); /* one sign of life */
+    CLUSTER_UNTIL(w, info(w, 0).objects > 2);
+    cluster_settle(w);
+    assert_int_equal(info(w, 0).objects, 3);
+    cluster_put(w, "obs/n0/p0", NULL); /* and whatever the store has lost */
+    cluster_put(w, "obs/n0/p1", NULL);
+    cluster_pass(w, 61000);
+    CLUSTER_UNTIL(w, cluster_get(w, "obs/n0/p0") && cluster_get(w, "obs/n0/p1"));
+}
+
 int main(void)
 {
     gtm_log_set_sink(sink, NULL);
@@ -191,6 +209,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(pools_that_are_gone_are_removed, setup, teardown),
         cmocka_unit_test_setup_teardown(another_vantage_prompts_a_look_once, setup, teardown),
         cmocka_unit_test_setup_teardown(a_free_in_the_middle_of_a_commit_is_fine, setup, teardown),
+        cmocka_unit_test_setup_teardown(what_did_not_change_is_not_written_again, setup, teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -42,18 +42,11 @@ static int take(struct cluster_node *n, const struct gtm_intent *intent, uint64_
     struct gtm_state_next *next = gtm_state_prepare(n->state, intent);
     assert_non_null(next);
     gtm_state_commit(n->state, next);
+    gtm_verdicts_intent(n->verdicts, 2);
     gtm_mem_fail_at(fails, 0);
-    int rc = gtm_verdicts_intent(n->verdicts, intent, 2);
+    gtm_verdicts__take_intent(n->verdicts, false);
     gtm_mem_fail_at(0, 0);
-    return rc;
-}
-
-/* How many the table needs: the next one is the conductor's. */
-static uint64_t needed_by_table(struct cluster_node *n, const struct gtm_intent *intent)
-{
-    uint64_t before = gtm_mem_count();
-    assert_int_equal(gtm_quorum_table_intent(n->table, intent), 0);
-    return gtm_mem_count() - before;
+    return n->verdicts->failed ? GTM_ENOMEM : 0;
 }
 
 static void without_memory_for_an_intent_nothing_is_decided(void **state)
@@ -62,10 +55,12 @@ static void without_memory_for_an_intent_nothing_is_decided(void **state)
     struct cluster_node *n = &w->nodes[0];
     struct gtm_intent *more = cluster_parse(more_text);
     cluster_lead(w, 0);
-    const uint64_t fails[] = {1, 2, 5, needed_by_table(n, w->intent) + 1};
+    const uint64_t fails[] = {1, 2, 5, 1};
     for (size_t i = 0; i < sizeof(fails) / sizeof(*fails); i++) {
         assert_int_equal(take(n, more, 0), 0);
         assert_non_null(gtm_conductor_pipeline(n->conductor));
+        if (i == 3) /* the table has it: the first allocation is the conductor's */
+            assert_int_equal(gtm_quorum_table_intent(n->table, w->intent), 0);
         assert_int_equal(take(n, w->intent, fails[i]), GTM_ENOMEM);
         assert_int_equal(gtm_quorum_table_judges_by(n->table, w->intent), i == 3);
         assert_null(gtm_conductor_pipeline(n->conductor));
@@ -106,7 +101,7 @@ static void who_does_not_observe_follows(void **state)
     n->table = n->verdicts->table;
     n->conductor = n->verdicts->conductor;
     n->follower = n->verdicts->follower;
-    assert_int_equal(gtm_verdicts_intent(n->verdicts, w->intent, 1), 0);
+    gtm_verdicts_intent(n->verdicts, 1);
     gtm_verdicts_session(n->verdicts, 5);
     cluster_put(w, "obs/n2/a", NULL);
     cluster_lead(w, 0);
