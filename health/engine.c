@@ -182,60 +182,34 @@ static int submit(struct health_engine *engine, struct health_command *command)
     return rc;
 }
 
-static int check_unique(const struct health_target *targets, size_t count, struct gtm_error *err)
+int health_engine_take(struct health_engine *engine, struct health_set *set, struct gtm_error *err)
 {
-    struct gtm_map *seen = gtm_map_new();
-    void *old = NULL;
-    int rc = seen ? GTM_OK : gtm_error_set(err, GTM_ENOMEM, "out of memory");
-    for (size_t i = 0; rc == GTM_OK && i < count; i++) {
-        if (gtm_map_put(seen, targets[i].key, seen, &old) != GTM_OK)
-            rc = gtm_error_set(err, GTM_ENOMEM, "out of memory");
-        else if (old)
-            rc = gtm_error_set(err, GTM_EEXIST, "%s: the target is there twice", targets[i].key);
-    }
-    gtm_map_free(seen, NULL);
-    return rc;
+    struct health_command *command = gtm_calloc(1, sizeof(*command));
+    if (command)
+        command->specs = health__set_take(set, &command->count);
+    health_set_free(set);
+    if (!command)
+        return gtm_error_set(err, GTM_ENOMEM, "out of memory");
+    int rc = submit(engine, command);
+    return rc == GTM_OK ? rc : gtm_error_set(err, rc, "the targets cannot be handed over");
 }
 
 int health_engine_apply(struct health_engine *engine, const struct health_target *targets,
                         size_t count, struct gtm_error *err)
 {
-    struct gtm_error local = {0};
-    err = err ? err : &local;
-    if (count > HEALTH_TARGETS_MAX)
-        return gtm_error_set(err, GTM_ELIMIT, "%zu targets, at most %d can be checked", count,
-                             HEALTH_TARGETS_MAX);
-    struct health_command *command = gtm_calloc(1, sizeof(*command));
-    if (command)
-        command->specs = gtm_calloc(count, sizeof(struct health_spec *));
-    if (!command || !command->specs) {
-        command_free(command);
-        return gtm_error_set(err, GTM_ENOMEM, "out of memory");
-    }
-    command->count = count;
-    int rc = GTM_OK;
-    for (size_t i = 0; rc == GTM_OK && i < count; i++) {
-        command->specs[i] = health_spec_new(&targets[i], err);
-        rc = command->specs[i] ? GTM_OK : err->code;
-    }
+    struct health_set *set = NULL;
+    int rc = health_set_new(count, &set, err);
+    for (size_t i = 0; rc == GTM_OK && i < count; i++)
+        rc = health_set_add(set, &targets[i], err);
     if (rc == GTM_OK)
-        rc = check_unique(targets, count, err);
-    if (rc != GTM_OK) {
-        command_free(command);
-        return rc;
-    }
-    rc = submit(engine, command);
-    return rc == GTM_OK ? rc : gtm_error_set(err, rc, "the targets cannot be handed over");
+        return health_engine_take(engine, set, err);
+    health_set_free(set);
+    return rc;
 }
 
-int health_target_check(const struct health_target *target, struct gtm_error *err)
+void health_engine_rota(struct health_engine *engine, uint16_t place, uint16_t places)
 {
-    struct gtm_error local = {0};
-    err = err ? err : &local;
-    struct health_spec *spec = health_spec_new(target, err);
-    int rc = spec ? GTM_OK : err->code;
-    health_spec_free(spec);
-    return rc;
+    __atomic_store_n(&engine->rota, (uint32_t)place << 16 | places, __ATOMIC_RELAXED);
 }
 
 bool health_engine_behind(struct health_engine *engine)

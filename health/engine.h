@@ -72,6 +72,7 @@ struct health_item {
     struct health_public pub;      /* [lock] */
     struct health_member *members; /* [lock] */
     unsigned members_count;        /* [lock] */
+    uint64_t offset;               /* of the rota; the same in every engine */
     uint64_t load_told_ns;         /* when on_load was called last; 0 = never */
     bool load_complained;          /* a report that could not be read was logged */
     uint64_t beat_ns, silent_ns;   /* push: the last heartbeat; when the next silence counts */
@@ -102,7 +103,8 @@ struct health_engine {
     uint64_t stalled_ns; /* [lock] how long this process did not run when it wanted to */
     uint32_t lag_us;     /* moving average of how late the tick comes */
     unsigned in_flight;
-    bool deaf; /* atomic: no heartbeat can come in */
+    uint32_t rota; /* atomic: place << 16 | places */
+    bool deaf;     /* atomic: no heartbeat can come in */
     struct health_io io;
     struct health_queue queue;
     struct gtm_log_limit local_limit;
@@ -170,5 +172,8 @@ void health__push_beat(struct health_item *item, const struct health_command *co
 /* Fills a report; under the lock. */
 void health__report_fill(const struct health_member *member, struct health_report *ret_report);
 void health__histogram_add(struct health_histogram *histogram, uint64_t us);
+
+/* set.c: its specs, which are the caller's from now on. */
+struct health_spec **health__set_take(struct health_set *set, size_t *ret_count);
 
 #endif

@@ -92,8 +92,21 @@ void health_engine_free(struct health_engine *engine);
  * stay as they were, and health_engine_behind says so. */
 int health_engine_apply(struct health_engine *engine, const struct health_target *targets,
                         size_t count, struct gtm_error *err) GTM_MUST_CHECK;
-/* Would an engine take this target? GTM_OK, or as above. Pure, any thread. */
-int health_target_check(const struct health_target *target, struct gtm_error *err) GTM_MUST_CHECK;
+/* The same in steps, for who has many targets, or goes on without those that are wrong: one that is
+ * refused leaves the set as it was. Codes as above. health_engine_take takes the set in any case.
+ */
+struct health_set;
+int health_set_new(size_t room, struct health_set **ret, struct gtm_error *err) GTM_MUST_CHECK;
+int health_set_add(struct health_set *set, const struct health_target *target,
+                   struct gtm_error *err) GTM_MUST_CHECK;
+void health_set_free(struct health_set *set); /* NULL is fine */
+int health_engine_take(struct health_engine *engine, struct health_set *set,
+                       struct gtm_error *err) GTM_MUST_CHECK;
+/* Engines that check the same targets share each interval: this one's regular probes come at
+ * `place` of `places` even parts of it, by the calendar. So the first of them looks soon after any
+ * moment, and engines of one place say the same at the same time. Clocks that differ, or fewer than
+ * two places (as at first): as by chance. Any thread. */
+void health_engine_rota(struct health_engine *engine, uint16_t place, uint16_t places);
 /* Did the last apply fail after it had returned? Any thread. */
 bool health_engine_behind(struct health_engine *engine);
 

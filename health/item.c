@@ -93,11 +93,35 @@ void health__item_inherit(struct health_item *item, const struct health_item *ol
     item->pub.last_wall_ms = old->pub.last_wall_ms;
 }
 
+static uint64_t mix(uint64_t hash, const char *text)
+{
+    for (; text && *text; text++)
+        hash = gtm_scatter64(hash + (unsigned char)*text);
+    return hash;
+}
+
+/* Asked again and again: stalls move the engine's time against the calendar. */
+static void keep_rota(struct health_item *item)
+{
+    const struct health_engine *engine = item->engine;
+    uint32_t rota = __atomic_load_n(&engine->rota, __ATOMIC_RELAXED), places = rota & 0xffff;
+    if (places < 2)
+        return;
+    uint64_t interval_ms = item->schedule.rules.interval_ms;
+    uint64_t at_ms = item->offset % interval_ms + interval_ms * (rota >> 16) / places;
+    uint64_t now_ms = (uint64_t)gtm_wall_ms(engine->clock) % interval_ms;
+    health_schedule_phase(&item->schedule, health__now_ns(engine),
+                          (unsigned)((at_ms + interval_ms - now_ms) % interval_ms));
+}
+
 void health__item_begin(struct health_item *item, enum gtm_health known, unsigned first_ms)
 {
     uint64_t now_ns = health__now_ns(item->engine);
     health_schedule_init(&item->schedule, &item->spec->rules, known, now_ns, first_ms,
                          &item->engine->rand);
+    const struct health_spec *spec = item->spec;
+    item->offset =
+        mix(mix(mix(mix(0, spec->monitor), spec->authority), spec->pool), spec->endpoint);
     if (!item->ops)
         health__push_begin(item, now_ns);
 }
@@ -319,6 +343,8 @@ void health__item_run(struct health_item *item, uint64_t now_ns)
         return;
     }
     item->schedule.slack_us = item->engine->lag_us * LAG_FACTOR;
+    if (now_ns >= item->schedule.due_ns)
+        keep_rota(item);
     while ((step = health_schedule_step(&item->schedule, now_ns, &slot, &changed)) !=
            HEALTH_STEP_NONE) {
         if (step == HEALTH_STEP_START)

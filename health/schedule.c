@@ -48,6 +48,16 @@ void health_schedule_init(struct health_schedule *s, const struct health_rules *
     s->last_start_ns = now_ns;
 }
 
+void health_schedule_phase(struct health_schedule *s, uint64_t now_ns, unsigned in_ms)
+{
+    uint64_t interval = ms(s->rules.interval_ms), at_ns = now_ns + ms(in_ms);
+    uint64_t off = (at_ns + interval - s->phase_ns % interval) % interval;
+    if (off < ms(HEALTH_PHASE_SLACK_MS) || interval - off < ms(HEALTH_PHASE_SLACK_MS))
+        return;
+    bool early = s->next_seq > 0 && ms(in_ms) < interval / 2;
+    s->phase_ns = early ? at_ns + interval : at_ns;
+}
+
 static struct health_flight *oldest(struct health_schedule *s, unsigned *ret_slot)
 {
     struct health_flight *found = NULL;

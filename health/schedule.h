@@ -31,6 +31,7 @@
 #define HEALTH_CONFIRM_GAP_MS 50  /* between starts, from the second confirmation on */
 #define HEALTH_RISE_MS        250 /* between probes of a target that is coming back */
 #define HEALTH_FIRST_MS       200 /* the first probe starts within this, or within the interval */
+#define HEALTH_PHASE_SLACK_MS 10  /* a phase that is off by less is left alone */
 #define HEALTH_NEVER          UINT64_MAX
 
 enum health_outcome_kind { HEALTH_VOID = 0 /* could not be made here */, HEALTH_PASS, HEALTH_FAIL };
@@ -79,6 +80,11 @@ enum health_step {
 void health_schedule_init(struct health_schedule *schedule, const struct health_rules *rules,
                           enum gtm_health known, uint64_t now_ns, unsigned first_ms,
                           struct gtm_rand *rand);
+
+/* After the one that is due, regular probes come in_ms (less than an interval) from now, and every
+ * interval from there. Nothing changes when they nearly do; and no probe comes much early for it.
+ */
+void health_schedule_phase(struct health_schedule *schedule, uint64_t now_ns, unsigned in_ms);
 
 /* The next thing to do at now_ns; *ret_slot names the flight. Call until it says NONE. After COUNT,
  * *ret_changed tells whether the health changed. */

@@ -81,6 +81,7 @@ struct gtmd {
     struct gtm_takeover *takeover;       /* while starting in the place of another process */
     struct health_engine *health;        /* NULL without the role */
     pthread_mutex_t health_mutex;        /* held by who uses it on another thread */
+    struct gtmd_probing *probing;        /* it is being told what to check; else NULL */
     bool probes_due;                     /* it could not be told what to check */
     struct gtm_push *push;               /* NULL without push.listen or the role */
     struct dns_server *dns;              /* NULL without the role */

@@ -5,6 +5,7 @@
  * can take, and the rest is a fault, because what is not checked is never seen down.
  */
 #include "gtm/base/mem.h"
+#include "gtm/base/turn.h"
 #include "gtm/daemon/daemon.h"
 
 #include <stdio.h>
@@ -30,71 +31,120 @@ static void tell_left_out(struct gtmd *d, const struct health_target *first, siz
     tell(d, "health", detail, "take out monitors or endpoints, then gtmctl apply or reload");
 }
 
-/* Moves those that can be checked to the front and returns how many there are. One fault a monitor:
- * its endpoints have the same one. */
-static size_t drop_wrong(struct gtmd *d, struct health_target *targets, size_t count)
+/* Targets on their way to the engine, in turns. */
+struct gtmd_probing {
+    struct gtm_timer *timer;
+    struct health_target *targets; /* of the state in force: its next commit begins anew */
+    size_t count, done;
+    struct health_set *set;
+};
+
+static void drop(struct gtmd *d)
 {
-    size_t good = 0;
-    for (size_t i = 0; i < count; i++) {
-        struct gtm_error err = {0};
-        char subject[GTM_NAME_MAX + 16], detail[GTM_ERROR_TEXT_BYTES + 96];
-        if (health_target_check(&targets[i], &err) == GTM_OK) {
-            targets[good++] = targets[i];
-            continue;
-        }
-        snprintf(subject, sizeof(subject), "monitor/%s", targets[i].monitor->name);
-        snprintf(detail, sizeof(detail),
-                 "what only it checks stays in the answers when it dies: %s", err.text);
-        if (i == 0 || targets[i - 1].monitor != targets[i].monitor)
-            tell(d, subject, detail, "correct the monitor, then gtmctl apply or reload");
+    if (d->probing) {
+        gtm_timer_free(d->probing->timer);
+        gtm_free(d->probing->targets);
+        health_set_free(d->probing->set);
     }
-    return good;
+    gtm_free(d->probing);
+    d->probing = NULL;
 }
 
-/* All that the engine takes; targets are there. */
-static int apply(struct gtmd *d, struct health_target *targets, size_t count, struct gtm_error *err)
+/* One fault a monitor: its endpoints have the same one. */
+static int add(struct gtmd *d, size_t i, struct gtm_error *err)
 {
-    if (count > HEALTH_TARGETS_MAX) {
-        tell_left_out(d, &targets[HEALTH_TARGETS_MAX], count);
-        count = HEALTH_TARGETS_MAX;
-    }
-    int rc = health_engine_apply(d->health, targets, count, err);
+    const struct health_target *targets = d->probing->targets;
+    char subject[GTM_NAME_MAX + 16], detail[GTM_ERROR_TEXT_BYTES + 96];
+    int rc = health_set_add(d->probing->set, &targets[i], err);
     if (rc != GTM_EINVAL && rc != GTM_ELIMIT)
         return rc;
-    count = drop_wrong(d, targets, count);
-    return health_engine_apply(d->health, targets, count, err);
+    snprintf(subject, sizeof(subject), "monitor/%s", targets[i].monitor->name);
+    snprintf(detail, sizeof(detail), "what only it checks stays in the answers when it dies: %s",
+             err->text);
+    if (i == 0 || targets[i - 1].monitor != targets[i].monitor)
+        tell(d, subject, detail, "correct the monitor, then gtmctl apply or reload");
+    return GTM_OK;
+}
+
+/* why: NULL when the engine has them. */
+static void finish(struct gtmd *d, const char *why)
+{
+    d->probes_due = why != NULL;
+    if (why) {
+        char detail[GTM_ERROR_TEXT_BYTES + 96];
+        snprintf(detail, sizeof(detail), "the checks stay as they were before the last change: %s",
+                 why);
+        tell(d, "health", detail, "tried again every second");
+    }
+    gtm_faults_end(d->faults, FAULT);
+    drop(d);
+}
+
+static void go_on(void *arg)
+{
+    struct gtmd *d = arg;
+    struct gtmd_probing *p = d->probing;
+    /* The first come before the loop runs: whoever finds a node ready finds it checking. */
+    struct gtm_turn turn = d->now.compiled ? gtm_turn_begin(d->clock) : gtm_turn_endless(d->clock);
+    struct gtm_error err = {0};
+    int rc = GTM_OK;
+    while (!rc && p->done < p->count && gtm_turn_step(&turn))
+        rc = add(d, p->done++, &err);
+    if (!rc && p->done < p->count) {
+        gtm_timer_start(p->timer, 0);
+        return;
+    }
+    bool behind = health_engine_behind(d->health); /* another try follows, which clears the fault */
+    if (!rc) {
+        rc = health_engine_take(d->health, p->set, &err);
+        p->set = NULL;
+    }
+    finish(d, rc ? err.text : behind ? gtm_err_text(GTM_ENOMEM) : NULL);
+}
+
+static bool begin(struct gtmd *d)
+{
+    struct gtmd_probing *p = d->probing = gtm_calloc(1, sizeof(*p));
+    if (!p)
+        return false;
+    p->timer = gtm_timer_new(d->loop, go_on, d);
+    p->targets = gtm_state_targets(d->state, &p->count);
+    if (!p->timer || (!p->targets && p->count > 0))
+        return false;
+    if (p->count > HEALTH_TARGETS_MAX) {
+        tell_left_out(d, &p->targets[HEALTH_TARGETS_MAX], p->count);
+        p->count = HEALTH_TARGETS_MAX;
+    }
+    return health_set_new(p->count, &p->set, NULL) == GTM_OK;
+}
+
+/* A region has one vote, so its nodes look together; regions look one after the other. */
+static void take_place(const struct gtmd *d)
+{
+    const struct gtm_intent *intent = d->now.intent;
+    size_t place = 0, places = d->cluster ? intent->vantages_count : 0;
+    while (place < places &&
+           strcmp(intent->regions[intent->vantages[place]].name, d->now.node->region) != 0)
+        place++;
+    health_engine_rota(d->health, (uint16_t)place, place < places ? (uint16_t)places : 0);
 }
 
 void gtmd_probe(struct gtmd *d)
 {
     if (!d->health)
         return;
-    size_t count = 0;
-    struct health_target *targets = gtm_state_targets(d->state, &count);
-    struct gtm_error err = {0};
-    bool behind = health_engine_behind(d->health); /* another try follows, which clears the fault */
-    int rc = GTM_OK;
+    drop(d);
+    take_place(d);
     gtm_faults_begin(d->faults, FAULT);
-    if (targets)
-        rc = apply(d, targets, count, &err);
-    else if (count > 0)
-        rc = gtm_error_set(&err, GTM_ENOMEM, "out of memory");
+    if (begin(d))
+        go_on(d);
     else
-        rc = health_engine_apply(d->health, NULL, 0, &err);
-    d->probes_due = rc != GTM_OK || behind;
-    if (d->probes_due) {
-        char detail[GTM_ERROR_TEXT_BYTES + 96];
-        snprintf(detail, sizeof(detail), "the checks stay as they were before the last change: %s",
-                 rc != GTM_OK ? err.text : gtm_err_text(GTM_ENOMEM));
-        tell(d, "health", detail, "tried again every second");
-    }
-    gtm_faults_end(d->faults, FAULT);
-    gtm_free(targets);
+        finish(d, gtm_err_text(GTM_ENOMEM));
 }
 
 void gtmd_probe_again(struct gtmd *d)
 {
-    if (d->health && (d->probes_due || health_engine_behind(d->health)))
+    if (d->health && !d->probing && (d->probes_due || health_engine_behind(d->health)))
         gtmd_probe(d);
 }
 
@@ -115,5 +165,6 @@ void gtmd__end_health(struct gtmd *d)
     struct health_engine *engine = d->health;
     d->health = NULL;
     pthread_mutex_unlock(&d->health_mutex);
+    drop(d);
     health_engine_free(engine);
 }

@@ -238,6 +238,8 @@ static void bad_targets_are_refused_whole(void **state)
     struct health_target *t = world_add(&w, "a", 80);
     struct gtm_monitor *m = world_monitor(&w, "a"), good = *m;
     struct gtm_monitor bad[] = {good, good, good, good, good, good, good, good, good, good, good};
+    struct health_set *set = NULL; /* what it refuses takes no room */
+    assert_int_equal(health_set_new(1, &set, &err), GTM_OK);
     bad[0].kind = GTM_MONITOR_PROMETHEUS;
     bad[1].port = 0;
     bad[2].interval_ms = 0;
@@ -253,7 +255,7 @@ static void bad_targets_are_refused_whole(void **state)
         *m = bad[i];
         if (apply_one(&w, &err) != GTM_EINVAL)
             fail_msg("bad monitor %zu was taken", i);
-        assert_int_equal(health_target_check(t, &err), GTM_EINVAL);
+        assert_int_equal(health_set_add(set, t, &err), GTM_EINVAL);
         assert_true(err.text[0] != '\0');
     }
     *m = good;
@@ -272,7 +274,8 @@ static void bad_targets_are_refused_whole(void **state)
     assert_int_equal(apply_one(&w, &err), GTM_EINVAL);
     t->monitor = m;
     *m = good;
-    assert_int_equal(health_target_check(t, &err), GTM_OK);
+    assert_int_equal(health_set_add(set, t, &err), GTM_OK);
+    health_set_free(set);
     assert_false(health_engine_behind(w.engine));
     world_add(&w, "a", 81);
     assert_int_equal(apply_one(&w, &err), GTM_EEXIST);
