@@ -24,7 +24,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#define POLICY_LEADERLESS_MS 2000u
+#define POLICY_LEADERLESS_MS 1500u
 
 enum policy_role_mode {
     POLICY_ROLE_START = 0, /* nothing known yet: as FOLLOW */
