@@ -8,10 +8,12 @@ leader    the leading gtmd is killed → the next one has written a view
 rest      memory and processor time of a node, etcd's writes, when nothing happens
 """
 import base64
+import collections
 import http.client
 import json
 import os
 import random
+import re
 import selectors
 import signal
 import socket
@@ -26,7 +28,7 @@ sys.path.insert(0, str(ROOT / "tests" / "e2e"))
 
 NAME = "first.example.com"
 ORDER = ("us-east", "eu-west", "ap-south")
-BARS = {"killed": (0.4, 0.8), "hung": (1.0, 1.6)}
+BARS = {"killed": (0.15, 0.8), "hung": (0.9, 1.6)}
 LITERATURE = ("Measured elsewhere on this kind of machine, one server each (median / max): killed: PowerDNS at its fastest, "
               "undamped, 0.40 / 0.76 s; gdnsd at its fastest 1.50 / 2.86 s. Hung: PowerDNS 1.54 / 1.84 s; gdnsd "
               "2.14 / 3.42 s.")
@@ -159,7 +161,26 @@ def verdicts(c, start):
         con.close()
 
 
+def metrics_of(member):
+    con = http.client.HTTPConnection(member.address, 2379, timeout=10)
+    try:
+        con.request("GET", "/metrics")
+        return con.getresponse().read().decode()
+    finally:
+        con.close()
+
+
+def fsyncs(c):
+    """How many of the members' writes to their logs took at most so many ms: a verdict waits for those of a majority."""
+    counts = collections.Counter()
+    for member in c.etcd.members:
+        for bound, count in re.findall(r'wal_fsync_duration_seconds_bucket{le="(.*)"} (.*)', metrics_of(member)):
+            counts[float(bound) * 1000] += float(count)
+    return counts
+
+
 def decisions(c, options, report):
+    synced = fsyncs(c)
     start = revision(c) + 1
     flips = []
     for _ in range(10 if options.quick else 100):
@@ -168,6 +189,8 @@ def decisions(c, options, report):
             c.webs["us-east"].set(behaviour)
             flips.append((began, "down" if behaviour == "stopped" else "up",
                           Watcher(c.nodes).until(c.place.web(region))))
+    synced = fsyncs(c) - synced
+    disk = [min(bound for bound, count in synced.items() if count >= part * max(synced.values())) for part in (0.5, 0.99, 1)]
     made = verdicts(c, start)
     ms = []
     for began, health, seen in flips:
@@ -177,10 +200,12 @@ def decisions(c, options, report):
     if len(ms) < len(flips):
         raise common.Unable("the verdicts of most flips were not found")
     p50, p99 = common.percentile(ms, 50), common.percentile(ms, 99)
-    report.json(bench="cluster", event="verdict", flips=len(flips), answers=len(ms), p50_ms=p50, p99_ms=p99, max_ms=max(ms))
+    report.json(bench="cluster", event="verdict", flips=len(flips), answers=len(ms), p50_ms=p50, p99_ms=p99, max_ms=max(ms),
+                fsync_p99_ms=disk[1])
     report.bar("verdict in the leader → new answer on each node, through etcd", f"p99 {p99:.1f} ms", p99 <= 50, "≤ 50 ms")
     report.table("From the leader's verdict to the new answer, over all nodes", ["", "answers", "p50 ms", "p99 ms", "max ms"],
-                 [["verdict → answer", len(ms), f"{p50:.1f}", f"{p99:.1f}", f"{max(ms):.1f}"]])
+                 [["verdict → answer", len(ms), f"{p50:.1f}", f"{p99:.1f}", f"{max(ms):.1f}"],
+                  ["of that: etcd's fsync", "", *(f"≤ {bound:.0f}" for bound in disk)]])
 
 
 def view(c):
@@ -225,6 +250,7 @@ def lost_regions(c, options, report, text):
     s = common.spread(times)
     rows.append(["region with both leaders lost", len(times), "", f"{s['median']:.2f}", f"{s['max']:.2f}"])
     report.json(bench="cluster", event="region", rounds=len(times), median_s=s["median"], max_s=s["max"])
+    report.bar("region with both leaders lost, median", f"{s['median']:.2f} s", s["median"] <= 2, "≤ 2 s")
     return rows
 
 

@@ -179,7 +179,7 @@ class Report:
 
     def finish(self):
         if self.bars:
-            self.table("Bars of DESIGN section 12 (* not named there)", ["", "what", "figure", "bar"],
+            self.table("Bars", ["", "what", "figure", "bar"],
                        [["✓" if met else "✗", what, figure, want] for met, what, figure, want in self.bars])
         if not self.path:
             print()

@@ -108,7 +108,7 @@ def api_flips(options, report, scratch, net):
             report.json(bench="flip", way=way, names=names, count=len(ms), p50_ms=p50, p99_ms=p99, max_ms=max(ms))
         downs = [x["down_ms"] for x in found]
         # the bar's 10,000 pools are bench_scale's; here all names share one pool
-        report.bar(f"flip of one pool with {names:,} names, on the wire *",
+        report.bar(f"flip of one pool with {names:,} names, on the wire",
                    f"p99 {common.percentile(downs, 99):.1f} ms", common.percentile(downs, 99) <= 100, "≤ 100 ms")
     report.table("From an order through the API to the first new answer (UDP)",
                  ["order", "times", "p50 ms", "p99 ms", "max ms"], rows)

@@ -185,7 +185,7 @@ def show_restart(report, server, took, seen, rows):
     report.json(bench="handover", server=server.name, version=server.version(), restarts=len(took), answers_after_s=answers,
                 old_gone_after_s=gone, **seen)
     if server.name == "gtmd":
-        report.bar(f"restart, {len(took)} times: queries lost *", str(lost), lost == 0, "0")
+        report.bar(f"restart, {len(took)} times: queries lost", str(lost), lost == 0, "0")
 
 
 class Wide(Gtmd):
@@ -243,7 +243,7 @@ def reloads(options, report, scratch, net, data, source):
                    f"{max(seen['slowest_ms'], seen['load_slowest_ms']):.1f}", f"{seen['p999_ms']:.1f}", f"{seen['gap_ms']:.1f}",
                    f"{s['median']:.2f} ({s['min']:.2f}–{s['max']:.2f})"]])
     report.json(bench="reload", names=RELOAD_NAMES, reloads=times, reload_s=s, **seen)
-    report.bar(f"reload under full load, {times} times: queries lost *", str(lost), lost == 0, "0")
+    report.bar(f"reload under full load, {times} times: queries lost", str(lost), lost == 0, "0")
 
 
 def run(options, report, scratch, net):

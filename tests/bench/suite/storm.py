@@ -6,6 +6,7 @@ rest      etcd's writes and the leader's processor time while nothing happens
 storm     all endpoints fall in one moment and come back, likewise spread over an interval, and those of one region
 """
 import base64
+import contextlib
 import http.client
 import json
 import select
@@ -28,29 +29,30 @@ def names():
     return ["us-east", "eu-west", *(f"region-{r:02}" for r in range(2, REGIONS))]
 
 
-def intent():
-    """A pool in each region with a name of its own."""
+def intent(pools=REGIONS, endpoints=ENDPOINTS):
+    """A name for each pool. As many pools as regions have one each; more of them are spread over the regions."""
     regions = names()
     seen_by = ", ".join(regions[2:2 + VANTAGES])
     lines = ["rules: [{name: none, kind: answers_left, min: 0}]", "regions:"]
     lines += [f"  - {{name: {name}, location: [{r % 90}, {r}]}}" for r, name in enumerate(regions)]
     lines += [f"health: {{vantages: [{seen_by}]}}", "monitors: [{name: web, kind: tcp, port: 80}]", "pools:"]
-    for p, region in enumerate(regions):
+    for p in range(pools):
         lines += [f"  - name: pool-{p:02}", "    monitors: [web]", "    flap: {half_life: 0s}", "    endpoints:"]
-        lines += [f"      - {{name: endpoint-{e:03}, region: {region}, addresses: [10.{p}.{e // 250}.{e % 250 + 1}]}}"
-                  for e in range(ENDPOINTS)]
-    lines += ["policies:", *(f"  - {{name: near-{p:02}, pool: pool-{p:02}, steer: nearest}}" for p in range(REGIONS))]
+        for e in range(endpoints):
+            region, n = regions[p if pools == REGIONS else (p + e) % REGIONS], p * endpoints + e
+            lines += [f"      - {{name: endpoint-{e:03}, region: {region}, addresses: [127.{220 + n // 62500}.{n // 250 % 250}.{n % 250 + 1}]}}"]
+    lines += ["policies:", *(f"  - {{name: near-{p:02}, pool: pool-{p:02}, steer: nearest}}" for p in range(pools))]
     lines += ["zones:", "  - name: example.com", "    file: example.com.zone", "    names:"]
-    lines += [f"      - {{name: s{p:02}, types: [A], policy: near-{p:02}}}" for p in range(REGIONS)]
+    lines += [f"      - {{name: s{p:02}, types: [A], policy: near-{p:02}}}" for p in range(pools)]
     return "\n".join(lines) + "\n"
 
 
 class Vantages:
     """The program that plays them."""
 
-    def __init__(self, members, port, folder):
-        config = {"members": members, "port": port, "regions": names()[2:2 + VANTAGES], "endpoints": ENDPOINTS,
-                  "pools": [f"pool-{p:02}" for p in range(REGIONS)], "monitor": "web"}
+    def __init__(self, members, port, folder, pools, endpoints):
+        config = {"members": members, "port": port, "regions": names()[2:2 + VANTAGES], "endpoints": endpoints,
+                  "pools": [f"pool-{p:02}" for p in range(pools)], "monitor": "web"}
         self.pools = config["pools"]
         self.log = open(folder / "vantages.log", "wb")
         self.popen = subprocess.Popen(["setpriv", "--pdeathsig", "KILL", sys.executable,
@@ -66,11 +68,11 @@ class Vantages:
         self.popen.wait()
         self.log.close()
 
-    def phase(self, health, pools, spread_s):
+    def phase(self, health, pools, spread_s, content=False):
         """What telling it took, once all vantages have."""
         self.phases += 1
         self.popen.stdin.write(json.dumps({"health": health, "pools": pools, "spread_s": spread_s,
-                                           "seed": self.phases}) + "\n")
+                                           "seed": self.phases, "content": content}) + "\n")
         self.popen.stdin.flush()
         ready, _, _ = select.select([self.popen.stdout], [], [], LONGEST_S)
         line = self.popen.stdout.readline() if ready else ""
@@ -103,6 +105,10 @@ class Sampler(threading.Thread):
     def view(self):
         return self.samples[-1][2] if self.samples else 0
 
+    def still(self):
+        """It has served one view for two seconds."""
+        return bool(self.samples) and self.reached(self.view()) < time.monotonic() - 2.0
+
     def reached(self, rev):
         """When it first served this view or a later one; None: not yet."""
         return next((at for at, _, view, _ in self.samples if view >= rev), None)
@@ -114,14 +120,8 @@ class Sampler(threading.Thread):
 
 def etcd_sums(member):
     """A member's counters, summed over labels."""
-    con = http.client.HTTPConnection(member.address, 2379, timeout=10)
-    try:
-        con.request("GET", "/metrics")
-        text = con.getresponse().read().decode()
-    finally:
-        con.close()
     sums = {}
-    for line in text.splitlines():
+    for line in cluster.metrics_of(member).splitlines():
         if line and line[0] != "#":
             name, value = line.rsplit(" ", 1)
             name = name.split("{", 1)[0]
@@ -199,6 +199,9 @@ def settled(c, samplers, start, pools, health):
     member, found, seen, end = c.etcd.members[0], [], start, time.monotonic() + LONGEST_S
     documents, quiet = {}, 0
     while time.monotonic() < end:
+        if not all(s.still() for s in samplers):  # reading megabytes of verdicts would slow down what is measured
+            time.sleep(0.1)
+            continue
         newest = last_verdict(member)
         if newest > seen:
             quiet = 0
@@ -208,7 +211,7 @@ def settled(c, samplers, start, pools, health):
             seen = newest
         elif not wrong_pools(documents, pools, health):
             quiet += 1
-            if quiet == 10:
+            if quiet == 2:
                 break
         time.sleep(0.1)
     else:
@@ -259,6 +262,8 @@ def storm(c, vantages, report, what, health, pools, spread_s=0.0):
         "leader_mib": common.status_kb(leader.process.pid, "VmRSS") / 1024,
         "leader_most_mib": common.status_kb(leader.process.pid, "VmHWM") / 1024}
     report.json(bench="cluster", event="storm", phase=what, spread_s=spread_s, **figures)
+    if what == "all down at once":
+        report.bar("100,000 endpoints down → last verdict served everywhere", f"{last_s:.1f} s", last_s <= 5, "≤ 5 s")
     return [what, f"{figures['first_s']:.2f}", f"{last_s:.2f}", f"{told['told_s']:.2f}", f"{figures['leader_cpu_s']:.2f}",
             f"{told['commits']}", f"{told['bytes'] / 1e6:.1f}", figures["verdict_transactions"],
             f"{figures['verdict_bytes'] / 1e6:.1f}", f"{figures['transactions_per_s']:.0f}", f"{figures['api_slowest_s']:.2f}"]
@@ -293,29 +298,36 @@ def in_memory(report):
     report.table("100 pools × 1,000 endpoints × 5 vantages at once, in the leader", ["", *head], rows)
 
 
-def apply(c, report):
-    """The intent of 100,000 endpoints; on a busy machine etcd may be too slow for the first try."""
+def apply(c, text):
+    """An intent of 100,000 endpoints, and how many seconds it took; on a busy machine etcd may be too slow for the first try."""
     for last in (False, False, True):
         began = time.monotonic()
         try:
-            c.apply(intent())
+            c.apply(text)
             break
         except AssertionError as e:
             if last or "did not answer in time" not in str(e):
                 raise common.Unable(f"the intent could not be applied: {e}") from e
-    report.json(bench="cluster", event="storm-apply", seconds=time.monotonic() - began)
+    return time.monotonic() - began
+
+
+@contextlib.contextmanager
+def world(options, scratch, pools=REGIONS, endpoints=ENDPOINTS):
+    """The cluster, without an intent, and its vantages."""
+    harness, _ = cluster.world(options)
+    etcd, regions = harness.Etcd(3), harness.REGIONS[:2]
+    with etcd, harness.Cluster(nodes=1, regions=regions, etcd=etcd, roles=dict.fromkeys(regions, ["controller", "dns"])) as c, \
+            Vantages([m.address for m in etcd.members], harness.CLIENT_PORT, scratch, pools, endpoints) as vantages:
+        yield c, vantages
 
 
 def run(options, report, scratch, net):  # pylint: disable=unused-argument
     in_memory(report)
-    harness, _ = cluster.world(options)
-    etcd, regions = harness.Etcd(3), harness.REGIONS[:2]
-    with etcd, harness.Cluster(nodes=1, regions=regions, etcd=etcd, roles=dict.fromkeys(regions, ["controller", "dns"])) as c, \
-            Vantages([m.address for m in etcd.members], harness.CLIENT_PORT, scratch) as vantages:
-        apply(c, report)
+    with world(options, scratch) as (c, vantages):
+        report.json(bench="cluster", event="storm-apply", seconds=apply(c, intent()))
         c.wait_leader()
         rows = [storm(c, vantages, report, "all seen first", "up", vantages.pools)]
-        at_rest(c, report, 20 if options.quick else 65)  # an observer writes all of it again once a minute
+        at_rest(c, report, 20 if options.quick else 65)  # an observer writes one object a minute
         rows += [storm(c, vantages, report, "all down at once", "down", vantages.pools),
                  storm(c, vantages, report, "all up at once", "up", vantages.pools),
                  storm(c, vantages, report, "one region down", "down", vantages.pools[50:51]),

@@ -5,16 +5,18 @@ them, but no probes. A program of its own, so that it does not slow down what me
 
     vantages.py CONFIG     JSON: {"members":[ADDRESS],"port":N,"regions":[R],"pools":[P],"endpoints":N,"monitor":M}
 
-A line of JSON on standard input begins a phase: {"health":"down"|"up","pools":[P],"spread_s":S,"seed":N}. When every
-vantage has told all of it, a line with what it took comes back. The end of the input ends the program and its leases.
+A line of JSON on standard input begins a phase: {"health":"down"|"up","pools":[P],"spread_s":S,"seed":N}, with
+"content":true for failures of content. When every vantage has told all of it, a line with what it took comes back.
+The end of the input ends the program and its leases.
 
 The rules are those of gtm/verdicts/observer.c: what changes within 2 ms goes together, whole pools in the intent's order,
-at most 100 objects or 1 MiB a transaction, one transaction at a time, always with the newest state; what was not
-written for a minute is written again; "acts/<node>/0" moves with every transaction. An endpoint changes at the same
+at most 100 objects or 1 MiB a transaction, one transaction at a time, always with the newest state; after a minute
+of silence one object is written again; "acts/<node>/0" moves with every transaction. An endpoint changes at the same
 moment for all vantages, for they prompt each other.
 """
 import base64
 import bisect
+import functools
 import http.client
 import json
 import random
@@ -26,10 +28,20 @@ PREFIX = "/gtm/v1/"
 COALESCE_S, RETRY_S, REFRESH_S = 0.002, 1.0, 60.0
 OBJECTS_MAX, BYTES_MAX = 100, 1 << 20
 TTL_S = 5
+DITTO_AFTER, DITTO = 16, '"",""'  # as gtm/model/obs.c
 
 
 def b64(text):
     return base64.b64encode(text.encode()).decode()
+
+
+@functools.lru_cache(maxsize=256)
+def lists(count, down, why, kind):
+    """Of ((endpoint's number, since), …). All vantages say the same, and Python is slow to print it."""
+    down = dict(sorted(down))
+    up = ",".join([f'"endpoint-{i:03}"' for i in range(count) if i not in down])
+    bad = ",".join([f'["endpoint-{i:03}",{since},{why if n < DITTO_AFTER else DITTO}{kind}]' for n, (i, since) in enumerate(down.items())])
+    return f'"up":[{up}],"unknown":[],"down":[{bad}]' + (',"ditto":true' if len(down) > DITTO_AFTER else "")
 
 
 class Gateway:
@@ -67,6 +79,7 @@ class Phase:
 
     def __init__(self, order, endpoints):
         self.health, self.pools = order["health"], set(order["pools"])
+        self.why, self.kind = ('"status","got 503"', ',"content"') if order.get("content") else ('"refused","connection refused"', "")
         draw = random.Random(order["seed"])
         self.moments = {}  # pool → when each of its endpoints changes, seconds after the start
         for pool in order["pools"]:
@@ -90,7 +103,7 @@ class Vantage(threading.Thread):
         self.gateway = Gateway(members, config["port"], 10.0)
         self.keeper = Gateway(members, config["port"], 1.0)  # keep-alives do not wait behind transactions
         self.started_ms, self.seq = int(time.time() * 1000), int(time.time() * 1000)
-        self.endpoints = [f"endpoint-{i:03}" for i in range(config["endpoints"])]
+        self.endpoints = config["endpoints"]
         self.down = {pool: {} for pool in config["pools"]}  # pool → {endpoint's number: since}
         self.written = dict.fromkeys(config["pools"], time.monotonic())  # pool → when its object was
         self.told = {}  # pool → how many changes of the phase the store knows
@@ -161,16 +174,17 @@ class Vantage(threading.Thread):
                     else:
                         down.setdefault(i, phase.began_ms + int(moment * 1000))
         self.seq += 1
-        up = ",".join([f'"{name}"' for i, name in enumerate(self.endpoints) if i not in down])
-        bad = ",".join([f'["{self.endpoints[i]}",{since},"refused","connection refused"]' for i, since in sorted(down.items())])
+        seen = lists(self.endpoints, tuple(down.items()), phase and phase.why, phase and phase.kind)
         return (f'{{"v":1,"region":"{self.region}","at":{int(time.time() * 1000)},"seq":{self.seq},'
-                f'"m":{{"{self.config["monitor"]}":{{"4":{{"up":[{up}],"unknown":[],"down":[{bad}]}}}}}}}}')
+                f'"m":{{"{self.config["monitor"]}":{{"4":{{{seen}}}}}}}}}')
 
     def waiting(self, phase, now):
         """The pools that are to be written, as the observer walks them."""
+        silent = now - max(self.written.values()) > REFRESH_S
         for pool, written in self.written.items():
             if (phase is not None and pool in phase.pools and phase.due(pool, now) > self.told[pool]) or \
-                    now - written > REFRESH_S:
+                    silent or not written:
+                silent = False
                 yield pool
 
     def commit(self):
@@ -220,7 +234,7 @@ class Vantage(threading.Thread):
             busy = self.commit()
             phase = self.phase
             if phase is not None and not self.done.is_set() and all(
-                    count == len(self.endpoints) for count in self.told.values()):
+                    count == self.endpoints for count in self.told.values()):
                 self.figures["told_s"] = time.monotonic() - phase.began
                 self.done.set()
             if not busy:
