@@ -51,7 +51,7 @@ int gtm_earlier_put(struct gtm_map *map, const char *key, const void *value, siz
 
 /* --- an earlier run --- */
 
-static int read_verdicts(void *arg, const struct gtm_store_entry *entry)
+static int read_healths(void *arg, const struct gtm_store_entry *entry)
 {
     struct gtm_state *state = arg;
     struct gtm_json *root = gtm_json_parse(entry->value, entry->value_len, NULL);
@@ -75,6 +75,16 @@ static int read_verdicts(void *arg, const struct gtm_store_entry *entry)
     gtm_json_free(root);
     state->memory->shards_stored++;
     return rc;
+}
+
+/* Where both are there, the first release has run since this was written. */
+static int read_healths_unless_outdated(void *arg, const struct gtm_store_entry *entry)
+{
+    const struct gtm_state *state = arg;
+    struct gtm_store_entry newer;
+    char key[32];
+    snprintf(key, sizeof(key), "verdict/%.16s", entry->key + strlen("health/"));
+    return gtm_store_get(state->opts.store, key, &newer) ? read_healths(arg, entry) : 0;
 }
 
 static int read_marks(void *arg, const struct gtm_store_entry *entry)
@@ -124,7 +134,9 @@ int gtm_earlier_restore(struct gtm_state *state)
 {
     if (!state->memory)
         return 0; /* a leader goes on where the verdicts are: gtm_state_seed */
-    int rc = gtm_store_list(state->opts.store, "verdict/", read_verdicts, state);
+    int rc = gtm_store_list(state->opts.store, "health/", read_healths_unless_outdated, state);
+    if (!rc)
+        rc = gtm_store_list(state->opts.store, "verdict/", read_healths, state);
     if (!rc)
         rc = gtm_store_list(state->opts.store, "lastgood/", read_marks, state);
     if (!rc)

@@ -4,9 +4,10 @@
  * most once a second, in shards so that a change costs what it touches.
  *
  *     override/KEY    one order
- *     verdict/NNNN    {"pool/endpoint/monitor/4": ["down", since_ms, "content", "held"], …} of
+ *     health/NNNN     {"pool/endpoint/monitor/4": ["down", since_ms, "content", "held"], …} of
  *                     known healths; "content" only when a failure of content took it down, "held"
  *                     only when that is not believed
+ *     verdict/NNNN    the same as the first release had it; goes when health/NNNN is written
  *     lastgood/NNNN   ["pool/endpoint/4", …] of those that are not last good
  *     recovery/NNNN   [["pool/endpoint/4", "hold", since_ms, penalty, penalty_ms, falls], …]
  *     balance/NNNN    see kept.c
@@ -304,14 +305,15 @@ static void save_shards(struct gtm_state *state, struct commit *commit)
     for (size_t i = 0; i < last && i < GTM_STATE_SHARDS_MAX; i++) {
         if (!m->dirty[i] && !m->all_dirty)
             continue;
-        /* At most 100 a turn: marks have room in the same commit as a rule, else the next one. */
+        /* What has no room in this commit goes into the next one. */
         char *text = i < shards ? print_shard(state->now, i) : NULL;
         if (i < shards && !text)
             continue; /* out of memory: stays dirty */
-        commit_differing(state, commit, "verdict", i, text);
+        commit_differing(state, commit, "health", i, text);
+        commit_differing(state, commit, "verdict", i, NULL);
         m->dirty[i] = false;
     }
-    m->shards_stored = shards;
+    m->shards_stored = commit->full ? last : shards;
     m->all_dirty = false;
 }
 

@@ -542,15 +542,35 @@ static void shards_come_and_go(void **state)
             assert_int_equal(health(w, p, e, GTM_FAMILY_V4),
                              e % 2 ? GTM_HEALTH_DOWN : GTM_HEALTH_UP);
     struct gtm_store_entry entry;
-    assert_int_equal(gtm_store_get(w->store, "verdict/0002", &entry), 0);
+    assert_int_equal(gtm_store_get(w->store, "health/0002", &entry), 0);
     w->intent = small;
     next = gtm_state_prepare(w->state, small);
     gtm_state_commit(w->state, next);
     halt(w);
     boot(w);
-    assert_int_equal(gtm_store_get(w->store, "verdict/0002", &entry), GTM_ENOTFOUND);
+    assert_int_equal(gtm_store_get(w->store, "health/0002", &entry), GTM_ENOTFOUND);
     assert_int_equal(gtm_store_get(w->store, "lastgood/0000", &entry), GTM_ENOTFOUND);
     gtm_intent_unref(big);
+}
+
+static void healths_of_the_first_release_move_to_their_key(void **state)
+{
+    static const char text[] = "{\"b/b1/m1/4\":[\"down\",5]}";
+    const struct gtm_store_change old = {.kind = GTM_STORE_PUT,
+                                         .key = "verdict/0000",
+                                         .value = text,
+                                         .value_len = sizeof(text) - 1,
+                                         .expect = GTM_STORE_ANY};
+    struct world *w = *state;
+    report(w, "b/b1/m1/4", GTM_HEALTH_UP); /* before that release ran once more */
+    turn(w);
+    assert_int_equal(gtm_store_commit(w->store, &old, 1, NULL, NULL), 0);
+    for (int starts = 0; starts < 2; starts++) {
+        halt(w);
+        boot(w);
+        assert_int_equal(health(w, 1, 0, GTM_FAMILY_V4), GTM_HEALTH_DOWN);
+    }
+    assert_int_equal(gtm_store_get(w->store, old.key, &(struct gtm_store_entry){0}), GTM_ENOTFOUND);
 }
 
 #define TEST(f) cmocka_unit_test_setup_teardown(f, setup, teardown)
@@ -571,6 +591,7 @@ int main(void)
         TEST(a_failed_flip_is_tried_again),
         TEST(prepare_survives_every_failed_allocation),
         TEST(shards_come_and_go),
+        TEST(healths_of_the_first_release_move_to_their_key),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
