@@ -46,6 +46,9 @@ endif()
 if(GTM_FUZZ)
   list(APPEND GTM_SAN_FLAGS -fsanitize=fuzzer-no-link)
 endif()
+if(GTM_SAN_FLAGS OR CMAKE_BUILD_TYPE STREQUAL "Debug")
+  add_compile_definitions(GTM_CHECK_ANSWERS=1) # gtm_invariant_debug
+endif()
 add_compile_options(${GTM_SAN_FLAGS})
 add_link_options(${GTM_SAN_FLAGS})
 

@@ -4,6 +4,7 @@
  */
 #include "health/queue.h"
 
+#include "gtm/base/assert.h"
 #include "gtm/base/mem.h"
 
 int health_queue_reserve(struct health_queue *queue, size_t need)
@@ -45,6 +46,8 @@ void health_queue_set(struct health_queue *queue, struct health_queue_node *node
     uint64_t old_ns = node->at_ns;
     node->at_ns = at_ns;
     if (node->place == 0) {
+        gtm_invariant(queue->count < queue->cap,
+                      "room in the queue is reserved before it is needed");
         put(queue, queue->count, node);
         sift_up(queue, queue->count++);
     } else if (at_ns < old_ns) {
@@ -59,6 +62,7 @@ void health_queue_remove(struct health_queue *queue, struct health_queue_node *n
     if (node->place == 0)
         return;
     size_t i = node->place - 1;
+    gtm_invariant(i < queue->count && queue->items[i] == node, "a node knows its place");
     struct health_queue_node *last = queue->items[--queue->count];
     node->place = 0;
     if (last == node)

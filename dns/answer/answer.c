@@ -8,6 +8,7 @@
 
 #include "dns/answer/extra.h"
 #include "dns/answer/xfer_int.h"
+#include "gtm/base/assert.h"
 
 #define POINTED_MAX 0x3fffu /* offset that a compression pointer can hold */
 #define HOSTS_MAX   8       /* whose addresses are added to an answer */
@@ -471,7 +472,9 @@ size_t dns_query_answer(struct dns_answerer *a, struct dns_query *q, const struc
     }
     if (__builtin_expect(c.settings->rate_limit != 0, 0) && !dns__limit_answer(&c))
         return 0;
-    return dns__finish(&c, room);
+    size_t octets = dns__finish(&c, room);
+    gtm_invariant_debug(octets <= out_bytes, "an answer fits its buffer");
+    return octets;
 }
 
 size_t dns_answer(struct dns_answerer *a, const struct dns_view *view,

@@ -8,6 +8,7 @@
 #include "dns/answer/answer_int.h"
 
 #include "dns/answer/leaf.h"
+#include "gtm/base/assert.h"
 
 #define ANSWERS_MAX 64 /* records of an option of which only some are wanted */
 
@@ -236,6 +237,8 @@ static inline __attribute__((always_inline)) bool put_set(struct dns__compose *c
     if (k->slots == NULL) /* not what the publisher makes, but nothing to fall over */
         return put_unusual(c, NULL, 0, owner);
     uint32_t leaf = find_leaf(c, steer);
+    gtm_invariant_debug(k->slots[DNS_LEAF_CLASS(leaf)] < k->choices_count,
+                        "every class of clients has a choice");
     const struct dns_choice *choice = k->choices[k->slots[DNS_LEAF_CLASS(leaf)]];
     if (choice->form != DNS__FORM_PLAIN)
         return put_unusual(c, choice, leaf, owner);

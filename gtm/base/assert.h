@@ -7,7 +7,8 @@
  *
  *     gtm_invariant(next->fence >= now->fence, "a fence never goes back");
  *
- * The path from a query to its answer uses gtm_invariant_debug, which costs nothing in a release.
+ * The path from a query to its answer uses gtm_invariant_debug, which is checked only in builds of
+ * type Debug, with sanitizers and for fuzzing.
  */
 #ifndef GTM_BASE_ASSERT_H
 #define GTM_BASE_ASSERT_H
@@ -15,7 +16,7 @@
 #define gtm_invariant(holds, words) \
     ((holds) ? (void)0 : gtm_invariant_broken((words), #holds, __FILE__, __LINE__))
 
-#ifdef NDEBUG
+#ifndef GTM_CHECK_ANSWERS
 #define gtm_invariant_debug(holds, words) ((void)sizeof(!(holds)))
 #else
 #define gtm_invariant_debug(holds, words) gtm_invariant(holds, words)

@@ -9,6 +9,7 @@
  */
 #include "gtm/coord/store_etcd_txn.h"
 
+#include "gtm/base/assert.h"
 #include "gtm/base/log.h"
 #include "gtm/base/mem.h"
 
@@ -229,6 +230,8 @@ static void send(struct etcd__txn *txn)
         fail(txn, GTM_ESTATE, "this node has no session with etcd");
         return;
     }
+    gtm_invariant(store->slots[txn->slot].taken,
+                  "a commit under way has a slot that tells its outcome");
     struct etcdc_txn *out = build(txn);
     txn->stage = ETCD__SENT;
     int rc = out ? etcdc_commit(store->client, out, 0, on_commit, txn) : ETCDC_E_NOMEM;
@@ -263,6 +266,8 @@ static void start_some(struct etcd__store *store)
             store->queue_last = &store->queue;
         store->queued--;
         store->queued_bytes -= txn->commit->bytes;
+        gtm_invariant((store->queued == 0) == (store->queue == NULL),
+                      "commits that wait are counted");
         txn->next = store->flight;
         store->flight = txn;
         mark(txn, true);

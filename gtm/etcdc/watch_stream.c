@@ -4,6 +4,7 @@
  * under way, while a helper thread parses a large one before them, or for the next turn. See
  * watch_int.h.
  */
+#include "gtm/base/assert.h"
 #include "gtm/base/mem.h"
 #include "gtm/base/turn.h"
 #include "gtm/etcdc/call_int.h"
@@ -166,6 +167,7 @@ void etcdc__watch_pump(struct etcdc_watch *w)
         w->queue = object->next;
         if (!w->queue)
             w->queue_end = &w->queue;
+        gtm_invariant(w->queue_bytes >= object->len, "messages that wait are counted");
         w->queue_bytes -= object->len;
         if (object->len > INLINE_BYTES && start_job(w, object))
             return;

@@ -9,6 +9,7 @@
  */
 #include "gtm/publish/publisher.h"
 
+#include "gtm/base/assert.h"
 #include "gtm/base/mem.h"
 #include "gtm/publish/publish_int.h"
 #include "gtm/publish/settings.h"
@@ -116,6 +117,7 @@ static struct gtm__serving *state_new(struct gtm_publisher *pub, struct gtm_comp
 
 static void mark(struct gtm__serving *s, uint32_t table)
 {
+    gtm_invariant(table < s->compiled->tables_count, "pools name tables of their own compile");
     if (s->dirty[table])
         return;
     s->dirty[table] = 1;
@@ -159,6 +161,8 @@ static struct dns_view *view_new(struct gtm__serving *s, const struct gtm_settin
 
 static void take_view(struct gtm_publisher *pub, struct dns_view *view)
 {
+    gtm_invariant(dns_view_revision(view) == pub->info.revision + 1,
+                  "views are published one after the other");
     dns_view_unref(pub->view);
     pub->view = view;
     pub->view_stale = false;
