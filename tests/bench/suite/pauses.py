@@ -1,12 +1,14 @@
 # SPDX-License-Identifier: Apache-2.0
 """The longest pause of a control loop with 100,000 endpoints, whatever is asked or happens.
 
-As few large pools and as many small ones; in a cluster before played vantages (storm.py), and on a standalone node. Own
-checks are of kind push: nobody sends a heartbeat, so all of them fall within moments, and probes cost nothing. etcd and the
-vantages stand for other machines and run with a lower priority; part storm has the pauses when they do not.
+As few large pools and as many small ones: in a cluster before played vantages (storm.py), on a leader that is the only
+vantage itself, and on a standalone node. Own checks are of kind push: nobody sends a heartbeat, so all of them fall within
+moments, and probes cost nothing. etcd and played vantages stand for other machines and run with a lower priority; part
+storm has the pauses when they do not.
 """
 import contextlib
 import os
+import re
 import subprocess
 import sys
 import time
@@ -125,11 +127,36 @@ def in_cluster(options, scratch, shape):
         return pauses.found
 
 
-def standalone(shape):
+def unheard(scratch, shape):
+    """An intent whose endpoints are to send heartbeats."""
+    token = scratch / "token"
+    token.write_text(os.urandom(16).hex())
+    token.chmod(0o600)
+    return storm.intent(*shape).replace("kind: tcp, port: 80", f"kind: push, token: {{file: {token}}}, interval: 5s, fall: 1")
+
+
+def checking(options, scratch, shape):
+    from cluster_harness import REGIONS, Cluster
+    text = re.sub(r"vantages: \[.*\]", "vantages: [us-east]", unheard(scratch, shape))
+    with Cluster(nodes=1, regions=REGIONS[:1]) as c, contextlib.closing(Pauses(c.nodes)) as pauses:
+        step_back([c.etcd.members[0].process.pid])
+        with pauses.during("all go down"):
+            storm.apply(c, text)
+            wait_for_regions(c.nodes, "down")
+        with pauses.during("every pool changes"):
+            storm.apply(c, another(text))
+        with pauses.during("etcd is lost, and comes back"):
+            c.etcd.members[0].kill()
+            common.wait_for(lambda: c.nodes[0].mode() == "isolated", "the node is isolated", every_s=0.5)
+            c.etcd.members[0].start()
+            common.wait_for(c.leader, "it leads again", every_s=0.5)
+        return pauses.found
+
+
+def standalone(options, scratch, shape):
     from harness import ZONE, Gtmd
-    text = storm.intent(*shape).replace("kind: tcp, port: 80", "kind: push, token: {file: token}, interval: 5s, fall: 1")
-    node = Gtmd(text, {"example.com.zone": ZONE, "token": os.urandom(16).hex()})
-    (node.dir / "token").chmod(0o600)
+    text = unheard(scratch, shape)
+    node = Gtmd(text, {"example.com.zone": ZONE})
     with contextlib.closing(node), contextlib.closing(Pauses([node.start()])) as pauses:
         with pauses.during("all go down"):
             wait_for_regions([node], "down")
@@ -146,10 +173,10 @@ def standalone(shape):
 def run(options, report, scratch, net):
     columns = {}
     for shape in SHAPES[:1] if options.quick else SHAPES:
-        for kind in ("cluster", "standalone"):
+        for kind, measure in (("cluster", in_cluster), ("checking leader", checking), ("standalone", standalone)):
             title = f"{kind}, {shape[0]:,} × {shape[1]:,}"
             common.say(title)
-            columns[title] = in_cluster(options, scratch, shape) if kind == "cluster" else standalone(shape)
+            columns[title] = measure(options, scratch, shape)
             for event, seconds in columns[title].items():
                 report.json(bench="pauses", kind=kind, pools=shape[0], endpoints=shape[1], event=event, longest_s=seconds)
     events = dict.fromkeys(event for found in columns.values() for event in found)
