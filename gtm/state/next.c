@@ -10,6 +10,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#define FREED_HERE_SLOTS 2000 /* of more a helper thread gets rid */
+
 void gtm_state_next_free(struct gtm_state_next *next)
 {
     if (!next)
@@ -172,7 +174,7 @@ static void carry_slot(const struct gtm_state *state, struct gtm_state_next *nex
     slot->content = old->content;
     slot->quorum = old->quorum;
     slot->result = old->result;
-    slot->evidence = old->evidence ? gtm_strdup(old->evidence) : NULL; /* NULL is fine */
+    slot->before = (uint32_t)(old - state->now->slots) + 1;
     uint32_t first = address->first;
     *address = state->now->addresses[from];
     address->first = first;
@@ -266,10 +268,34 @@ const struct gtm_states *gtm_state_next_states(const struct gtm_state_next *next
     return next->facts->states;
 }
 
+static void free_elsewhere(void *next)
+{
+    gtm_state_next_free(next);
+}
+
+/* What is in force gives way to `next`. */
+static void retire(struct gtm_state *state, struct gtm_state_next *next)
+{
+    struct gtm_state_next *old = state->now;
+    for (size_t i = 0; i < next->slots_count; i++) {
+        struct gtm_slot *slot = &next->slots[i];
+        if (!slot->before)
+            continue;
+        gtm_invariant(slot->before <= old->slots_count,
+                      "what is committed was filled from what is in force");
+        slot->evidence = old->slots[slot->before - 1].evidence;
+        old->slots[slot->before - 1].evidence = NULL;
+    }
+    if (old->slots_count <= FREED_HERE_SLOTS ||
+        gtm_loop_work(state->opts.loop, free_elsewhere, NULL, old))
+        gtm_state_next_free(old);
+}
+
 void gtm_state_commit(struct gtm_state *state, struct gtm_state_next *next)
 {
     gtm_invariant(next && next != state->now, "what is committed was prepared for it");
-    gtm_state_next_free(state->now);
+    if (state->now)
+        retire(state, next);
     state->now = next;
     state->machine->committed(state);
     gtm_timer_stop(state->flip_retry);

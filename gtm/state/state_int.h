@@ -45,7 +45,8 @@ struct gtm_slot {
     uint8_t result; /* enum health_result, of the probe that decided */
     char *evidence; /* why it is down; NULL = it is not, or nothing is known */
     int64_t since_ms;
-    uint32_t next; /* of the same endpoint and family: index + 1 */
+    uint32_t next;   /* of the same endpoint and family: index + 1 */
+    uint32_t before; /* in the state in force, whose evidence comes with the commit: index + 1 */
 };
 
 /* One address of one endpoint. */

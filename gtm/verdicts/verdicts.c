@@ -12,7 +12,7 @@
 
 /* An intent comes into force, the table takes it, the conductor takes it: three long steps. What
  * has waited for one is done before the next. */
-#define BREATH_MS 5
+#define BREATH_TURNS 4 /* of the loop: a request is accepted, read, handled and answered */
 
 static void on_breath(void *arg);
 
@@ -108,6 +108,12 @@ void gtm_verdicts_free(struct gtm_verdicts *verdicts)
 
 /* --- what they are told --- */
 
+static void breathe(struct gtm_verdicts *v)
+{
+    v->breath_turns = BREATH_TURNS;
+    gtm_timer_start(v->timer, 0);
+}
+
 /* Both or neither: the conductor takes what the table agrees on by its indexes. */
 void gtm_verdicts__take_intent(struct gtm_verdicts *v, bool in_steps)
 {
@@ -116,7 +122,7 @@ void gtm_verdicts__take_intent(struct gtm_verdicts *v, bool in_steps)
     bool had = gtm_quorum_table_judges_by(v->table, intent);
     int rc = had ? 0 : gtm_quorum_table_intent(v->table, intent);
     if (!had && !rc && in_steps) {
-        gtm_timer_start(v->timer, BREATH_MS);
+        breathe(v);
         return;
     }
     gtm_timer_stop(v->timer);
@@ -131,7 +137,11 @@ void gtm_verdicts__take_intent(struct gtm_verdicts *v, bool in_steps)
 
 static void on_breath(void *arg)
 {
-    gtm_verdicts__take_intent(arg, true);
+    struct gtm_verdicts *v = arg;
+    if (--v->breath_turns > 0)
+        gtm_timer_start(v->timer, 0);
+    else
+        gtm_verdicts__take_intent(v, true);
 }
 
 void gtm_verdicts_intent(struct gtm_verdicts *verdicts, int64_t revision)
@@ -144,7 +154,7 @@ void gtm_verdicts_intent(struct gtm_verdicts *verdicts, int64_t revision)
     if (verdicts->observer)
         gtm_observer_intent(verdicts->observer);
     if (verdicts->owed)
-        gtm_timer_start(verdicts->timer, BREATH_MS);
+        breathe(verdicts);
 }
 
 void gtm_verdicts_session(struct gtm_verdicts *verdicts, int64_t lease)

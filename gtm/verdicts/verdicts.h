@@ -56,8 +56,8 @@ struct gtm_verdicts *gtm_verdicts_new(const struct gtm_verdicts_opts *opts); /* 
 void gtm_verdicts_free(struct gtm_verdicts *verdicts);
 
 /* The state has committed another intent, or it is only another revision of it. Deciding goes by it
- * a few milliseconds later. Without memory the last verdicts stand, and nothing is decided here
- * until gtm_verdicts_second has found some. */
+ * a few turns of the loop later. Without memory the last verdicts stand, and nothing is decided
+ * here until gtm_verdicts_second has found some. */
 void gtm_verdicts_intent(struct gtm_verdicts *verdicts, int64_t revision);
 /* The lease of what this node says; 0 = it has no vote. */
 void gtm_verdicts_session(struct gtm_verdicts *verdicts, int64_t lease);

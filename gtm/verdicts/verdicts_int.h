@@ -20,6 +20,7 @@ struct gtm_verdicts {
     bool owed;        /* table and conductor have yet to take that one */
     bool failed;      /* they had no memory for it */
     struct gtm_timer *timer;
+    unsigned breath_turns;        /* until its next step */
     struct gtm_state_alone alone; /* as found last */
 };
 
