@@ -19,12 +19,21 @@ void gtm_problems_begin(struct gtm_problem_list *c, int64_t now_ms)
         c->lists[s] = gtm_json_array();
 }
 
+bool gtm_problems_room(const struct gtm_problem_list *c, enum gtm_problem_severity severity)
+{
+    size_t before = 0;
+    for (unsigned s = 0; s <= severity; s++)
+        before += c->counts[s];
+    return before < GTM_PROBLEMS_MAX;
+}
+
 void gtm_problem_add(struct gtm_problem_list *c, const struct gtm_problem *finding, const char *fmt,
                      ...)
 {
     static const char *const words[GTM_PROBLEM_SEVERITIES] = {"critical", "warning", "note"};
+    bool listed = gtm_problems_room(c, finding->severity);
     c->counts[finding->severity]++;
-    if (c->kept++ >= GTM_PROBLEMS_MAX)
+    if (!listed)
         return;
     char detail[1024];
     va_list ap;
@@ -65,8 +74,10 @@ void gtm_problem_add_certificate(struct gtm_problem_list *c, const char *subject
 struct gtm_json *gtm_problems_end(struct gtm_problem_list *c, struct gtm_problem_counts *ret_counts)
 {
     struct gtm_json *all = gtm_json_array();
+    size_t listed = 0;
     for (int s = 0; s < GTM_PROBLEM_SEVERITIES; s++) {
-        for (struct gtm_json *one = gtm_json_first(c->lists[s]); one; one = gtm_json_next(one))
+        for (struct gtm_json *one = gtm_json_first(c->lists[s]); one && listed++ < GTM_PROBLEMS_MAX;
+             one = gtm_json_next(one))
             gtm_json_append(all, gtm_json_copy(one));
         gtm_json_free(c->lists[s]);
         c->lists[s] = NULL;

@@ -12,7 +12,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#define GTM_PROBLEMS_MAX      1000 /* listed; further ones are only counted */
+#define GTM_PROBLEMS_MAX      1000 /* listed, the worst first; further ones are only counted */
 #define GTM_PROBLEM_SOON_DAYS 14   /* a certificate that ends so soon is a problem */
 
 enum gtm_problem_severity {
@@ -29,7 +29,7 @@ struct gtm_problem_counts {
 /* What is being collected. */
 struct gtm_problem_list {
     struct gtm_json *lists[GTM_PROBLEM_SEVERITIES];
-    size_t counts[GTM_PROBLEM_SEVERITIES], kept;
+    size_t counts[GTM_PROBLEM_SEVERITIES];
     int64_t now_ms;               /* Unix time */
     const char *node;             /* whose the next ones are; NULL: every node sees them alike */
     const struct gtm_json *nodes; /* or a list of names */
@@ -43,6 +43,8 @@ struct gtm_problem {
 };
 
 void gtm_problems_begin(struct gtm_problem_list *list, int64_t now_ms);
+/* Could one more of this severity be listed? If not, its detail need not be worked out. */
+bool gtm_problems_room(const struct gtm_problem_list *list, enum gtm_problem_severity severity);
 void gtm_problem_add(struct gtm_problem_list *list, const struct gtm_problem *problem,
                      const char *fmt, ...) GTM_PRINTF(3, 4);
 /* Unless it is good for long enough. 0 = unknown: nothing. */

@@ -171,7 +171,8 @@ static void check_pool(struct gtm_problem_list *c, const struct gtm_facts *facts
         return;
     struct names down = {.len = 0};
     char one[GTM_NAME_MAX + 16], away[480];
-    for (size_t e = 0; e < pool->endpoints_count; e++) {
+    bool listed = gtm_problems_room(c, GTM_PROBLEM_WARNING);
+    for (size_t e = 0; listed && e < pool->endpoints_count; e++) {
         enum gtm_health word = gtm_facts_endpoint_health(facts, p, e);
         if (word != GTM_HEALTH_DOWN && word != GTM_HEALTH_DEGRADED)
             continue;
@@ -184,7 +185,7 @@ static void check_pool(struct gtm_problem_list *c, const struct gtm_facts *facts
                               "gtmctl health list --pool shows the evidence of every check",
                               facts->pools[p].since_ms},
         "%zu of %zu endpoints are not well: %s%s", down.count, pool->endpoints_count,
-        names_end(&down), elsewhere(facts, p, marks, away));
+        names_end(&down), listed ? elsewhere(facts, p, marks, away) : "");
 }
 
 /* --- endpoints that are well and get no users --- */
