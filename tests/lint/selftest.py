@@ -62,6 +62,7 @@ UNFINISHED = "/* TO" + "DO: later */\n"
 
 RED = [
     ("layers", "dns/x.c", includes('"policies/steer.h"'), "dns must not include policies"),
+    ("layers", "dns/zone/x.c", includes('"policies/steer.h"'), "dns/zone must not include policies"),  # in order, but a wing
     ("layers", "gtm/base/x.c", includes('"gtm/model/m.h"'), "gtm/base must not include gtm/model"),
     ("layers", "policies/x.c", includes('"dns/wire/name.h"'), "policies must not include dns"),
     ("layers", "gtm/ctl/x.c", includes('"gtm/daemon/wire.h"'), "gtm/ctl must not include gtm/daemon"),
