@@ -51,11 +51,11 @@ static void drop(struct gtmd *d)
 }
 
 /* One fault a monitor: its endpoints have the same one. */
-static int add(struct gtmd *d, size_t i, struct gtm_error *err)
+static int add(struct gtmd *d, struct health_set *set, size_t i, struct gtm_error *err)
 {
     const struct health_target *targets = d->probing->targets;
     char subject[GTM_NAME_MAX + 16], detail[GTM_ERROR_TEXT_BYTES + 96];
-    int rc = health_set_add(d->probing->set, &targets[i], err);
+    int rc = health_set_add(set, &targets[i], err);
     if (rc != GTM_EINVAL && rc != GTM_ELIMIT)
         return rc;
     snprintf(subject, sizeof(subject), "monitor/%s", targets[i].monitor->name);
@@ -89,7 +89,7 @@ static void go_on(void *arg)
     struct gtm_error err = {0};
     int rc = GTM_OK;
     while (!rc && p->done < p->count && gtm_turn_step(&turn))
-        rc = add(d, p->done++, &err);
+        rc = add(d, p->set, p->done++, &err);
     if (!rc && p->done < p->count) {
         gtm_timer_start(p->timer, 0);
         return;
@@ -100,6 +100,29 @@ static void go_on(void *arg)
         p->set = NULL;
     }
     finish(d, rc ? err.text : behind ? gtm_err_text(GTM_ENOMEM) : NULL);
+}
+
+/* Whoever reloaded looks at the problems right away, before the last turn: one target of each
+ * monitor tells what they will be. False: no memory. */
+static bool try_monitors(struct gtmd *d)
+{
+    const struct gtm_intent *intent = gtm_state_facts(d->state)->intent;
+    const struct gtmd_probing *p = d->probing;
+    struct health_set *trial = NULL;
+    struct gtm_error err = {0};
+    bool *tried = gtm_calloc(intent->monitors_count, sizeof(*tried));
+    int rc = tried ? health_set_new(p->count, &trial, &err) : GTM_ENOMEM;
+    for (size_t i = 0; !rc && i < p->count; i++) {
+        ptrdiff_t monitor = p->targets[i].monitor - intent->monitors;
+        if (!tried[monitor])
+            rc = add(d, trial, i, &err);
+        tried[monitor] = true;
+    }
+    health_set_free(trial);
+    gtm_free(tried);
+    if (!rc && !d->probes_due) /* that the last try failed holds until this one is through */
+        gtm_faults_end(d->faults, FAULT);
+    return !rc;
 }
 
 static bool begin(struct gtmd *d)
@@ -115,7 +138,7 @@ static bool begin(struct gtmd *d)
         tell_left_out(d, &p->targets[HEALTH_TARGETS_MAX], p->count);
         p->count = HEALTH_TARGETS_MAX;
     }
-    return health_set_new(p->count, &p->set, NULL) == GTM_OK;
+    return try_monitors(d) && health_set_new(p->count, &p->set, NULL) == GTM_OK;
 }
 
 /* A region has one vote, so its nodes look together; regions look one after the other. */
