@@ -25,7 +25,8 @@ def readyz(node):
 def test_a_node_of_its_own():
     with contextlib.closing(Gtmd(cluster(), zones={"example.com.zone": ZONE})) as node, Manager(node.dir) as manager:
         node.start()
-        assert manager.ready() and manager.status() == "serving"
+        wait_for(manager.ready, "the manager has read that it is ready")
+        assert manager.status() == "serving"
         assert readyz(node) == (200, "ok\n")
         node.write("cluster.yaml", "zones: nothing\n")
         assert node.post("/reload").status == 422
