@@ -74,6 +74,10 @@ struct gtm_store_etcd_opts {
     gtm_store_link_fn *on_link; /* may be NULL */
     void *arg;
     uint64_t stale_ms; /* 0 = 3,000 */
+    /* NULL: all. Else the copy has only these (NULL-terminated, none within another; copied), and
+     * data_dir is NULL: nothing is saved. A transaction is seen whole within each prefix. `node`
+     * must differ from that of every other store that is open. */
+    const char *const *prefixes;
 };
 /* The saved copy (if any) is there at the return; a damaged one is moved aside (ret_damage). Locks
  * data_dir as the standalone store does: GTM_ESTATE; what it cannot lock, read or write is no

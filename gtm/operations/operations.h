@@ -25,7 +25,9 @@
 
 #include "gtm/base/clock.h"
 #include "gtm/coord/leader.h"
+#include "gtm/operations/executor.h"
 #include "gtm/operations/gate.h"
+#include "gtm/operations/journal.h"
 #include "gtm/operations/orders.h"
 #include "gtm/state/state.h"
 

@@ -1,0 +1,47 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * The executor of a controller: a thread with a loop, an etcd client and a small copy of the store
+ * of its own, because a lost region is also a storm of verdicts. It watches the primaries from this
+ * region (vantage.h), asks replication/core what is next for each group, and commits that. It needs
+ * no leader.
+ *
+ * The functions here belong to the control thread, and never wait for the other one, but the last.
+ */
+#ifndef GTM_OPERATIONS_EXECUTOR_H
+#define GTM_OPERATIONS_EXECUTOR_H
+
+#include "gtm/model/tables/node.h"
+#include "replication/store/table.h"
+
+struct gtm_executor;
+
+/* What only the control thread knows. */
+struct gtm_executor_orders {
+    int64_t head; /* the revision of "head/orders" that the next two were read at; 0 = absent */
+    bool paused;
+    char forbidden[REPL_TEXT_BYTES]; /* why the rules refuse an unplanned move; "" = they do not */
+    bool vantage;                    /* this node's word on a primary counts */
+};
+
+/* Copies what it needs of node. NULL with err. */
+struct gtm_executor *gtm_executor_new(const struct gtm_node *node,
+                                      const struct gtm_executor_orders *orders,
+                                      struct gtm_error *err);
+void gtm_executor_orders(struct gtm_executor *executor, const struct gtm_executor_orders *orders);
+/* This node's names of that group answer by this ACTIVE epoch now. */
+void gtm_executor_named(struct gtm_executor *executor, const char *group, int64_t epoch);
+void gtm_executor_free(struct gtm_executor *executor); /* NULL is fine */
+
+/* A change of a group, with its operation and audit entry, into any store, on that store's thread:
+ * the executor's own, and operators' words. Errors and done as in gtm_store_commit. */
+struct gtm_group_write {
+    const struct repl_group *group;
+    const struct repl_change *change;
+    int64_t op_revision;                    /* as it was read; not of one that begins */
+    int64_t orders_head;                    /* of one that begins */
+    const char *who, *role, *node, *reason; /* for the audit; reason may be NULL */
+};
+int gtm_group_commit(struct gtm_store *store, const struct gtm_group_write *write,
+                     gtm_store_done_fn *done, void *arg) GTM_MUST_CHECK;
+
+#endif

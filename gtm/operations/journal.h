@@ -1,0 +1,43 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * The journal: operations (gtm/model/operation.h) in a store. It holds nothing itself, so it works
+ * on any store, on that store's thread. Whoever has read an operation may write it: of two who read
+ * the same revision one gets GTM_ECONFLICT, and reads again.
+ *
+ *     operation/<id>    the document
+ *     run/<subject>     {"v":1,"operation":ID}: made only when absent, and deleted with the end
+ */
+#ifndef GTM_OPERATIONS_JOURNAL_H
+#define GTM_OPERATIONS_JOURNAL_H
+
+#include "gtm/coord/audit.h"
+#include "gtm/coord/store.h"
+#include "gtm/model/operation.h"
+
+#define GTM_JOURNAL_KEEP     200 /* operations that have ended; the audit chain has the older */
+#define GTM_JOURNAL_MORE_MAX 16
+
+/* GTM_ENOTFOUND, GTM_EPARSE, GTM_ENOMEM. err may be NULL. */
+int gtm_journal_get(const struct gtm_store *store, const char *id, struct gtm_operation *ret,
+                    int64_t *ret_revision, struct gtm_error *err) GTM_MUST_CHECK;
+/* The id of the one that has this subject now; false: none has. */
+bool gtm_journal_running(const struct gtm_store *store, const char *subject,
+                         char ret_id[GTM_OPERATION_ID_BYTES]);
+
+/* Everything is copied. */
+struct gtm_journal_write {
+    const struct gtm_operation *op;
+    int64_t
+        revision; /* as it was read; GTM_STORE_ABSENT: it begins, and its subject must be free */
+    const struct gtm_audit_entry *entry; /* NULL: a step, which the audit chain does not get */
+    const struct gtm_store_change *more; /* what its steps gathered, and what they rested on */
+    size_t more_count;
+};
+/* One commit; errors and done as in gtm_store_commit. */
+int gtm_journal_commit(struct gtm_store *store, const struct gtm_journal_write *write,
+                       gtm_store_done_fn *done, void *arg) GTM_MUST_CHECK;
+
+/* Deletes some of the oldest that have ended, beyond GTM_JOURNAL_KEEP. */
+void gtm_journal_prune(struct gtm_store *store);
+
+#endif

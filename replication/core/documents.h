@@ -1,0 +1,38 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * The structs of group.h and member.h as JSON texts, each with "v":1. Members go by name, states
+ * by their words, positions as PostgreSQL writes them. Pure; any thread.
+ *
+ * Printing returns a new text (gtm_free), NULL when out of memory. Parsing passes over unknown
+ * members of objects; GTM_EPARSE (err says what), GTM_ENOMEM. What parses is safe to decide on:
+ * every index is one of the spec's or stands for nobody where it may, and no quorum has more acks
+ * than voters. `own` and `sync` with a name that the spec lacks do not parse; a report does, and
+ * such an upstream is REPL_STRANGER.
+ */
+#ifndef GTM_REPLICATION_CORE_DOCUMENTS_H
+#define GTM_REPLICATION_CORE_DOCUMENTS_H
+
+#include "replication/core/group.h"
+#include "replication/core/member.h"
+
+char *repl_spec_print(const struct repl_spec *spec);
+char *repl_own_print(const struct repl_spec *spec, const struct repl_own *own);
+char *repl_sync_print(const struct repl_spec *spec, const struct repl_sync *sync);
+char *repl_report_print(const struct repl_spec *spec, const struct repl_report *report);
+char *repl_sighting_print(const struct repl_sighting *sighting);
+char *repl_memory_print(const struct repl_memory *memory);
+
+int repl_spec_parse(const char *text, size_t len, struct repl_spec *ret,
+                    struct gtm_error *err) GTM_MUST_CHECK;
+int repl_own_parse(const struct repl_spec *spec, const char *text, size_t len, struct repl_own *ret,
+                   struct gtm_error *err) GTM_MUST_CHECK;
+int repl_sync_parse(const struct repl_spec *spec, const char *text, size_t len,
+                    struct repl_sync *ret, struct gtm_error *err) GTM_MUST_CHECK;
+int repl_report_parse(const struct repl_spec *spec, const char *text, size_t len,
+                      struct repl_report *ret, struct gtm_error *err) GTM_MUST_CHECK;
+int repl_sighting_parse(const char *text, size_t len, struct repl_sighting *ret,
+                        struct gtm_error *err) GTM_MUST_CHECK;
+int repl_memory_parse(const char *text, size_t len, struct repl_memory *ret,
+                      struct gtm_error *err) GTM_MUST_CHECK;
+
+#endif

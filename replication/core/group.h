@@ -1,0 +1,275 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * The words of a replicated group, as they stand under "group/<name>/" in the store:
+ *
+ *     spec             what the intent says of it          written by controllers
+ *     own              who may write, and what is going on   "
+ *     sync             who must hold a write                 "
+ *     lineage/<epoch>  `own` as that epoch became ACTIVE     "
+ *     seen/<region>    whether that region reaches the primary
+ *     member/<name>    what its agent finds                written by that agent
+ *     secret           the password of replication, sealed written by the first agent
+ *
+ * There are no commands: `own` and `sync` are the state that every agent works towards.
+ *
+ * A member is its index in the spec here, and its name in the documents (documents.h). Plain data.
+ */
+#ifndef GTM_REPLICATION_CORE_GROUP_H
+#define GTM_REPLICATION_CORE_GROUP_H
+
+#include "gtm/model/operation.h"
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#define REPL_PREFIX      "group/"
+#define REPL_MEMBERS_MAX 32 /* a set of members is a uint32_t */
+#define REPL_HISTORY_MAX 32 /* timelines; a member that is further back is rebuilt */
+#define REPL_NAME_BYTES  64
+#define REPL_HOST_BYTES  256
+#define REPL_DSN_BYTES   512
+#define REPL_TEXT_BYTES  GTM_OPERATION_TEXT_BYTES
+#define REPL_NOBODY      (-1)
+#define REPL_STRANGER    (-2) /* an upstream that the agent has not set, or not as it would now */
+
+#define REPL_REPORT_MS 1000u /* an agent reports, and a region repeats "down", so often */
+#define REPL_FRESH_MS  3000u /* an older word is that of somebody who is silent */
+#define REPL_SILENT_MS 1200u /* a stream without a message for so long does not move */
+
+static inline uint32_t repl_bit(int member)
+{
+    return member < 0 ? 0 : UINT32_C(1) << member;
+}
+static inline unsigned repl_count(uint32_t set)
+{
+    return (unsigned)__builtin_popcount(set);
+}
+
+/* --- spec --- */
+
+struct repl_member {
+    char name[REPL_NAME_BYTES], region[REPL_NAME_BYTES];
+    char host[REPL_HOST_BYTES];    /* where other members reach it: its dsn's, else `address` */
+    char address[REPL_NAME_BYTES]; /* the first of those for clients, numeric; "" = none */
+    uint16_t port;
+    char dsn[REPL_DSN_BYTES]; /* as configured, for its further options (TLS); "" = none */
+    bool async;               /* never a voter; primary only when an operator names it */
+    bool leaving;             /* not in the intent any more, but `own` or `sync` still name it */
+    uint32_t successors;      /* members that failover.pairs lets take over from it */
+};
+struct repl_spec {
+    char name[REPL_NAME_BYTES];
+    int64_t intent; /* the revision that it was made of: an older one never replaces it */
+    unsigned acks;
+    bool go_on_alone; /* when_no_voter: continue */
+    bool automatic;   /* failover.mode: auto, and the placement allows it */
+    uint64_t cooldown_ms;
+    unsigned vantages; /* how many regions judge */
+    int members_count;
+    struct repl_member members[REPL_MEMBERS_MAX];
+};
+
+/* --- positions --- */
+
+/* The end of a member's last whole record, and that record's timeline. Timeline numbers are handed
+ * out by `own`, each once and rising, so positions compare as those of Raft's logs do. */
+struct repl_position {
+    uint32_t timeline; /* 0 = unknown */
+    uint64_t lsn;
+};
+/* Where each ancestor of a timeline was left, the oldest first. */
+struct repl_history {
+    unsigned count;
+    struct repl_position ends[REPL_HISTORY_MAX];
+};
+
+/* --- own --- */
+
+/* In the order in which one epoch goes through them. */
+enum repl_state {
+    REPL_HANDING = 0, /* planned: `member` stops, and sends all that it has */
+    REPL_SEALING,     /* nobody follows `member` any more; all say what they hold */
+    REPL_PROMOTING,   /* `member` is the new one, and may take writes at any moment */
+    REPL_ACTIVE,
+    REPL_STATES
+};
+struct repl_own {
+    int64_t epoch; /* 0 = there is no such key: the group is not founded */
+    enum repl_state state;
+    int member;
+    int named;   /* whom the writer's name answers: the last one that was ACTIVE */
+    bool parked; /* nobody can write, and the operation stands: that name answers SERVFAIL */
+    int next;    /* who is to take over, or REPL_NOBODY. While ACTIVE: `member` gets ready */
+    int source;  /* SEALING: `next` catches up from this sealed member; or REPL_NOBODY */
+    unsigned promotions;                    /* that the present operation has begun */
+    char operation[GTM_OPERATION_ID_BYTES]; /* "" = none */
+    uint64_t system_id;
+    uint32_t timeline;           /* that `member` writes, or is to begin */
+    struct repl_position floor;  /* all that earlier primaries acknowledged lies within it */
+    struct repl_history history; /* of the last timeline that was ACTIVE */
+    uint32_t history_timeline;   /* that one */
+    int64_t since_ms;            /* Unix time of the last change of state */
+    int64_t cool_since_ms;       /* … of the last automatic promotion; 0 = none */
+};
+
+/* --- sync --- */
+
+struct repl_quorum {
+    unsigned acks; /* W; 0 = a write waits for nobody */
+    uint32_t voters;
+};
+struct repl_sync {
+    struct repl_quorum seal;     /* what a failover may rely on: it needs N - W + 1 of these */
+    struct repl_quorum database; /* what the primary is to be set to */
+    int64_t version;             /* rises with each change of `database`, over all epochs */
+    bool untouched; /* newly founded: the primary keeps the setting that it came with */
+};
+
+/* --- what a driver sees --- */
+
+enum repl_role {
+    REPL_UNKNOWN = 0, /* it runs and does not answer, or its folder cannot be read: not "down" */
+    REPL_EMPTY,       /* no data */
+    REPL_STOPPED,
+    REPL_STARTING, /* or stopping: it runs, and says that it takes no connections */
+    REPL_STANDBY,
+    REPL_PRIMARY,
+    REPL_ROLES
+};
+/* A standby as its primary sees it. Lags are the age, by the primary's clock, of the oldest write
+ * that it lacks; they go on growing while it is away, for one never seen from the first look on. */
+struct repl_follower {
+    bool connected; /* streams, once, under its name */
+    uint32_t flush_lag_ms, replay_lag_ms;
+    uint64_t flush_lag_bytes, replay_lag_bytes;
+};
+struct repl_database {
+    enum repl_role role;
+    uint64_t system_id; /* 0 = unknown */
+    /* PRIMARY: flushed. STANDBY: replayed. STOPPED and `clean`: one past the beginning of its last
+     * record. Else unknown. */
+    struct repl_position position;
+    uint32_t newest_timeline; /* the highest that it has heard of */
+    bool writer;              /* it runs as a primary, or would come up as one */
+    bool clean;               /* STOPPED: it was a primary, and wrote its last checkpoint */
+    bool torn;                /* a rewind or rebuild was begun and not finished */
+    bool can_rewind;
+    bool set_up; /* running: REPL_DO_SET_UP has nothing to do */
+
+    /* STANDBY */
+    int upstream;   /* REPL_NOBODY only when nothing comes in, nor would after a reload or start */
+    bool streaming; /* from its upstream, with a message within REPL_SILENT_MS */
+    bool still;     /* without upstream, and all that it has is replayed: `position` is final */
+    bool wal_gone;  /* its upstream no longer has what it needs next */
+    bool delayed;   /* replays late on purpose: no voter, no candidate */
+
+    /* PRIMARY */
+    int64_t stamped_epoch; /* the newest in its table of epochs */
+    bool quorum_known;     /* it is set as REPL_DO_ARM sets it, and would be after a reload */
+    struct repl_quorum quorum;
+    bool settled; /* that quorum holds everything that was acknowledged under an earlier one */
+    struct repl_history history;
+    struct repl_follower followers[REPL_MEMBERS_MAX];
+};
+
+/* --- member --- */
+
+enum repl_action_kind {
+    REPL_DO_NOTHING = 0,
+    REPL_DO_REMEMBER, /* the agent's own: its memory goes to disk. All others are a driver's */
+    REPL_DO_SET_UP,
+    REPL_DO_STAMP,
+    REPL_DO_ARM,
+    REPL_DO_CHECKPOINT,
+    REPL_DO_STOP,
+    REPL_DO_KILL,
+    REPL_DO_START_SEALED,
+    REPL_DO_START_PRIMARY,
+    REPL_DO_SEAL,
+    REPL_DO_FOLLOW,
+    REPL_DO_PROMOTE,
+    REPL_DO_REWIND,
+    REPL_DO_REBUILD,
+    REPL_ACTIONS
+};
+
+/* What a member had written that the group does not have; kept before a rewind or rebuild. */
+struct repl_tail {
+    int64_t kept_ms; /* Unix time; 0 = there is none */
+    uint64_t bytes, transactions;
+    char tables[160]; /* "orders, items" */
+    char folder[REPL_HOST_BYTES];
+};
+struct repl_report {
+    /* The newest that its agent has on disk, and obeys. */
+    int64_t epoch;
+    enum repl_state state;
+    int64_t sync_version;
+    bool sound;       /* its data is the group's: not foreign, torn, or written by itself */
+    bool sealed;      /* it acknowledges nothing of earlier epochs, and its position is final */
+    bool armed;       /* primary: `database` of sync_version is in force, and settled */
+    uint32_t down_ms; /* own.member: for so long it is known not to serve; 0 = it is not */
+    char prepared[GTM_OPERATION_ID_BYTES]; /* the operation that it made a checkpoint for */
+    struct repl_database db;
+    char trouble[REPL_TEXT_BYTES]; /* what fails or is refused, and what to do; "" = nothing */
+
+    /* For people only; the agent fills them in. */
+    char node[REPL_NAME_BYTES];
+    int64_t at_ms;                /* Unix time */
+    enum repl_action_kind doing;  /* for more than a moment */
+    unsigned percent;             /* of that */
+    char advice[REPL_TEXT_BYTES]; /* settings that cost something; "" = none */
+    struct repl_tail tail;
+};
+
+/* --- seen --- */
+
+struct repl_sighting {
+    char region[REPL_NAME_BYTES];
+    int64_t epoch;
+    bool down; /* the primary of that epoch does not answer, and another member does */
+    char why[REPL_NAME_BYTES];
+    uint64_t heard_ms; /* not in the document: as in struct repl_view */
+};
+
+/* --- all of it, as one process knows it; perhaps late, but of one revision --- */
+
+struct repl_view {
+    const struct repl_spec *spec;
+    const struct repl_own *own;                          /* never NULL */
+    const struct repl_sync *sync;                        /* the same */
+    const struct repl_report *reports[REPL_MEMBERS_MAX]; /* NULL = none */
+    /* When each was seen to change; 0 = it was not: it is of unknown age. This, and all times here
+     * but wall_ms, by the process's own monotonic clock, which is never 0. */
+    uint64_t heard_ms[REPL_MEMBERS_MAX];
+    const struct repl_sighting *sightings;
+    size_t sightings_count;
+    uint64_t linked_ms; /* since when the store is heard without a break; 0 = it is not */
+    uint64_t now_ms;
+    int64_t wall_ms;
+};
+
+extern const char *const repl_state_words[REPL_STATES];   /* "HANDING", … */
+extern const char *const repl_role_words[REPL_ROLES];     /* "unknown", … */
+extern const char *const repl_action_words[REPL_ACTIONS]; /* "nothing", … "start_sealed" */
+extern const struct repl_own repl_own_none;               /* of a group that is not founded */
+
+/* REPL_NOBODY: none has that name. */
+int repl_member_find(const struct repl_spec *spec, const char *name);
+/* "nobody" for what is no member. */
+const char *repl_member_name(const struct repl_spec *spec, int member);
+/* "pg-eu and pg-ap", "nobody". Returns out. */
+#define REPL_SET_BYTES 128
+const char *repl_set_text(const struct repl_spec *spec, uint32_t set, char out[REPL_SET_BYTES]);
+/* "0/3000148 on timeline 2". Returns out. */
+#define REPL_POSITION_BYTES 48
+const char *repl_position_text(struct repl_position position, char out[REPL_POSITION_BYTES]);
+/* <0, 0, >0 */
+int repl_position_compare(struct repl_position a, struct repl_position b);
+/* Its report, unless its agent is silent. */
+const struct repl_report *repl_fresh(const struct repl_view *view, int member);
+/* Members that `own` or `sync` name: a new spec must keep them, if only as `leaving`. */
+uint32_t repl_members_in_use(const struct repl_view *view);
+
+#endif

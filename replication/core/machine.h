@@ -1,0 +1,128 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * What a controller does next for a group: found it, keep its voters, begin a failover, take the
+ * next steps of one. Pure. Any number of controllers may do so at once, from copies of any age:
+ * a change is committed only if `spec`, `own`, `sync` and the operation are still as they were
+ * read.
+ *
+ *   failover     confirm ► gate ► claim ► seal ► elect ─┬► promote ► activate ► cutover ► verify
+ *   switchover   gate ► prepare ► claim ► handover ─────┘
+ *
+ * Why nothing acknowledged is lost: a write is on W of N voters, a seal has N - W + 1, so one of
+ * the sealed has it, and the old primary can never find W again. No proof rests on a clock.
+ */
+#ifndef GTM_REPLICATION_CORE_MACHINE_H
+#define GTM_REPLICATION_CORE_MACHINE_H
+
+#include "replication/core/group.h"
+
+extern const struct gtm_machine repl_failover, repl_switchover;
+
+/* A controller that is not an operation's owner lets a change be due for so long before it commits
+ * it, and is the owner from then on. */
+#define REPL_TAKE_OVER_MS 500u
+
+/* What a decision rests on besides the view. */
+struct repl_world {
+    const struct repl_view *view;
+    const struct gtm_operation *op; /* that `own` names; NULL: none, or it has not arrived yet */
+    uint64_t op_heard_ms;           /* when that revision of it was first seen */
+    const char *node;               /* who decides */
+    uint32_t chance;                /* for a new operation's id */
+    int64_t named_epoch;            /* the ACTIVE epoch that this node's names answer by */
+    bool paused;                    /* an operator has paused all automation */
+    const char *forbidden; /* why the safety rules refuse this move now; NULL or "" = they do not */
+};
+
+/* What is to be committed, all or nothing. Only what is flagged is filled in. */
+struct repl_change {
+    bool has_own, has_sync, has_op;
+    bool has_lineage; /* `own` also goes to lineage/<epoch> */
+    bool begins;      /* op is new; and the orders behind `paused` and `forbidden` must stand */
+    const char *verb; /* for the audit chain; static. NULL: it gets no entry */
+    char text[REPL_TEXT_BYTES]; /* what happens; without a change: what is waited for, or "" */
+    struct repl_own own;
+    struct repl_sync sync;
+    struct gtm_operation op;
+};
+
+/* True: there is a change. To be asked when anything has changed, and ten times a second. */
+bool repl_decide(const struct repl_world *world, struct repl_change *ret);
+
+/* --- an operator's word --- */
+
+struct repl_request {
+    const struct gtm_machine *machine;
+    const char *to; /* a member, else a region; NULL or "" = the best */
+    const char *by, *reason;
+    bool force;       /* failover: although the primary is not confirmed lost */
+    bool accept_loss; /* failover: although the seal cannot be had */
+    bool automatic;   /* gtm's own: mode, pause and cool-down are gates too */
+};
+
+enum repl_gate_word { REPL_GATE_OK = 0, REPL_GATE_WARNED, REPL_GATE_OVERRIDDEN, REPL_GATE_BLOCKED };
+struct repl_gate {
+    const char *name; /* static */
+    enum repl_gate_word word;
+    char text[REPL_TEXT_BYTES]; /* the evidence, and how to go on */
+};
+#define REPL_GATES_MAX 12
+#define REPL_STEPS_MAX 12
+struct repl_plan {
+    bool blocked;
+    size_t gates_count;
+    struct repl_gate gates[REPL_GATES_MAX];
+    int from, to;  /* `to` as things stand; either may be REPL_NOBODY */
+    bool lossless; /* no acknowledged write can be lost */
+    /* Else what `to` lacked at the primary's last report; more may have come since. -1 = unknown */
+    int64_t loss_bytes;
+    size_t steps_count;
+    struct {
+        const struct gtm_step_kind *kind;
+        uint32_t forecast_ms;
+    } steps[REPL_STEPS_MAX];
+    uint32_t outage_ms; /* forecast: from the claim until writes are acknowledged again */
+};
+/* Every gate with its evidence; changes nothing. */
+void repl_plan(const struct repl_world *world, const struct repl_request *request,
+               struct repl_plan *ret);
+/* The same, and unless it is blocked (false) the change with which it begins. */
+bool repl_begin(const struct repl_world *world, const struct repl_request *request,
+                struct repl_plan *ret_plan, struct repl_change *ret);
+
+enum repl_verb {
+    REPL_RESUME = 0, /* PARKED: tries the step again */
+    REPL_ABORT,      /* before a promotion: the old primary goes on */
+    REPL_RESOLVE,    /* PARKED: goes on without what is missed, and accepts the loss */
+    REPL_VERBS
+};
+extern const char *const repl_verb_words[REPL_VERBS]; /* "resume", … */
+/* On world->op. ret->text says what it costs, so that asking without committing lists the ways
+ * out. GTM_ESTATE, with err: not now. */
+int repl_say(const struct repl_world *world, enum repl_verb verb, const char *by,
+             struct repl_change *ret, struct gtm_error *err) GTM_MUST_CHECK;
+
+/* --- for those who show a group --- */
+
+/* Is the primary of an ACTIVE group confirmed lost? The evidence either way; out may be NULL. */
+bool repl_lost(const struct repl_view *view, char out[REPL_TEXT_BYTES]);
+/* "pg-eu and pg-ap", "2 of a, b and c": whom a failover needs now. False: nobody can vouch for the
+ * acknowledged writes but the primary. */
+bool repl_needs(const struct repl_view *view, char out[REPL_TEXT_BYTES]);
+/* A member whose agent obeys something newer than the store has (etcd was restored), or
+ * REPL_NOBODY. The group is then founded anew; repl_decide says what that waits for. */
+int repl_ahead(const struct repl_view *view);
+
+/* Whom the group's names answer. By the documents alone, not by their age: without the store the
+ * answers stay. */
+#define REPL_NO_READER UINT32_MAX
+struct repl_names {
+    int writer;  /* REPL_NOBODY: SERVFAIL */
+    bool moving; /* an operation runs: no TTL above 1 s */
+    /* Standbys, or REPL_NO_READER. A reader's name that finds none within its max_lag answers the
+     * writer. */
+    uint32_t lag_ms[REPL_MEMBERS_MAX];
+};
+void repl_names(const struct repl_view *view, struct repl_names *ret);
+
+#endif

@@ -1,0 +1,65 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * What an agent does next for its member. Pure: the agent and the simulator run the same round,
+ *
+ *     the driver looks ► repl_member_next ► report ► the action is carried out ► repl_member_did
+ *
+ * one at a time, so that a look is always younger than the last action. After an action that went
+ * well the next round follows at once, else after repl_member_pause_ms or when `own` or `sync`
+ * change. What each action must achieve is in replication/driver/driver.h.
+ */
+#ifndef GTM_REPLICATION_CORE_MEMBER_H
+#define GTM_REPLICATION_CORE_MEMBER_H
+
+#include "replication/core/group.h"
+
+/* On the agent's disk before anything is done on the strength of it. All zero at first. */
+struct repl_memory {
+    int64_t epoch; /* with state and sync_version: nothing older is obeyed */
+    enum repl_state state;
+    int64_t sync_version;
+    uint32_t led;   /* the timeline that it was given to write; 0 = it has followed since */
+    bool promoting; /* a promotion may still happen, whatever the server answered */
+    bool tainted;   /* it was a writer without leave: its timeline may have a twin */
+};
+
+struct repl_action {
+    enum repl_action_kind kind;
+    int member;                /* FOLLOW, REWIND, REBUILD: from whom */
+    int64_t epoch;             /* own.epoch */
+    uint32_t timeline;         /* own.timeline: PROMOTE begins it; REWIND, REBUILD: the source's */
+    struct repl_quorum quorum; /* ARM, PROMOTE */
+    struct repl_position fork; /* REWIND, REBUILD: where its own tail begins; may be unknown */
+    struct repl_memory memory; /* REMEMBER */
+    char operation[GTM_OPERATION_ID_BYTES]; /* own.operation */
+};
+
+/* An agent's mind on one member. At a start: zero, with `memory` from the disk. */
+struct repl_mind {
+    struct repl_memory memory;
+    uint64_t down_since_ms;
+    char prepared[GTM_OPERATION_ID_BYTES];
+    bool rebuilt;                 /* since it was tainted */
+    enum repl_action_kind failed; /* the last action, if it did */
+    unsigned failures;            /* in a row */
+    uint64_t failed_ms;
+    char failure[REPL_TEXT_BYTES];
+};
+
+/* Fills ret_report up to `trouble`, and leaves the rest of it. */
+void repl_member_next(struct repl_mind *mind, const struct repl_view *view, int me,
+                      const struct repl_database *db, struct repl_action *ret_action,
+                      struct repl_report *ret_report);
+/* failure NULL: it went well. */
+void repl_member_did(struct repl_mind *mind, const struct repl_action *action, const char *failure,
+                     uint64_t now_ms);
+/* Until the next look, when nothing was done. */
+uint32_t repl_member_pause_ms(const struct repl_view *view, int me,
+                              const struct repl_report *report);
+/* Is the action that runs of no use any more, so that it should be broken off? */
+bool repl_member_overtaken(const struct repl_view *view, const struct repl_action *action);
+/* Does somebody wait for this? Then it is written at once, else REPL_REPORT_MS after the last. */
+bool repl_report_is_news(const struct repl_view *view, int me, const struct repl_report *written,
+                         const struct repl_report *report);
+
+#endif

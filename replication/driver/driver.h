@@ -1,0 +1,76 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * A database on this host, as its agent looks at it and acts on it. A driver decides nothing
+ * (replication/core/member.h does). Calls block, each within a bound of its own, and come from one
+ * thread at a time. An action may be repeated, and the process may die at any point of it.
+ *
+ *   SET_UP         lets the other members in, and sets what replication needs; on a primary also
+ *                  makes the role and the tables. Needs no restart, and waits for no voter
+ *   STAMP          primary: writes the epoch into its table of epochs; waits for no voter
+ *   ARM            primary: writes wait for `quorum` from now on
+ *   CHECKPOINT     primary: so that a STOP is short
+ *   STOP           ends all sessions and stops cleanly. Done when the last record is written, even
+ *                  if it is still being sent. Whoever starts it next gets a standby without
+ * upstream KILL           the same at once, without a last record, however it hangs; no process is
+ * left START_SEALED   as a standby without upstream; a promotion that was asked for is forgotten
+ *   START_PRIMARY  as a writer on the timeline that it wrote last, with the quorum that it had.
+ *                  Neither start waits for recovery: the next looks say STARTING
+ *   SEAL           standby: takes in nothing more, by stream or archive, also after a restart
+ *   FOLLOW         standby: streams from `member`, which may be a standby yet. Were it promoted by
+ *                  hand, it would acknowledge nothing
+ *   PROMOTE        standby: ARM first, then begins exactly `timeline` (fails if it has heard of
+ *                  that one or a later one), STAMP, and forgets its upstream. After a failure it
+ *                  may still become a primary
+ *   REWIND         stops it, keeps its tail, takes that back, and starts it following `member`
+ *   REBUILD        the same by a whole copy. Both touch nothing unless `member` answers as the
+ *                  primary of `timeline` with the group's system id; from their first change until
+ *                  the server is a consistent standby again the member is `torn`
+ */
+#ifndef GTM_REPLICATION_DRIVER_DRIVER_H
+#define GTM_REPLICATION_DRIVER_DRIVER_H
+
+#include "gtm/base/err.h"
+#include "replication/core/member.h"
+
+#include <stdatomic.h>
+
+/* Borrowed for a call. Indexes may mean other members in the next one. */
+struct repl_call {
+    const struct repl_spec *spec;
+    int me;
+    uint64_t system_id;   /* the group's; 0 = it is not founded */
+    const char *password; /* of replication; NULL = not known yet */
+    bool leads; /* it is the primary by right: looks write the heartbeat. Else they write nothing */
+    const atomic_bool *cancel; /* set by another thread: end soon, as a failure */
+    atomic_uint *percent;      /* of a long action, for that thread */
+};
+
+/* What a look finds for people. */
+struct repl_findings {
+    char trouble[REPL_TEXT_BYTES]; /* why it is UNKNOWN, does not start, or does not stream */
+    char advice[REPL_TEXT_BYTES];
+    struct repl_tail tail; /* the last that was kept */
+};
+
+struct repl_driver;
+struct repl_driver_ops {
+    void (*look)(struct repl_driver *driver, const struct repl_call *call,
+                 struct repl_database *ret, struct repl_findings *ret_findings);
+    /* 0, or a code with err: what failed, and what to do. */
+    int (*act)(struct repl_driver *driver, const struct repl_call *call,
+               const struct repl_action *action, struct gtm_error *err);
+    void (*close)(struct repl_driver *driver); /* the database runs on */
+};
+struct repl_driver {
+    const struct repl_driver_ops *ops;
+};
+
+/* Copied. */
+struct repl_driver_opts {
+    const char *data;  /* the database's folder */
+    const char *state; /* a folder of the driver's own, outside that one; it exists */
+};
+/* Touches nothing yet. NULL: out of memory. */
+struct repl_driver *repl_postgresql_open(const struct repl_driver_opts *opts);
+
+#endif
