@@ -15,6 +15,7 @@
 #include "gtm/base/problems.h"
 #include "gtm/cluster/cluster.h"
 #include "gtm/config/config.h"
+#include "gtm/groups/groups.h"
 #include "gtm/heartbeat/heartbeat.h"
 #include "gtm/httpd/httpd.h"
 #include "gtm/operations/operations.h"
@@ -73,6 +74,7 @@ struct gtm_api_parts {
     struct gtm_lost *lost;
     struct gtm_state *state;
     struct gtm_operations *operations;
+    struct gtm_groups *groups;
     struct gtm_publisher *publisher;
     struct gtm_reload *reload;
     struct gtm_secondary *secondary;

@@ -10,7 +10,6 @@
 #include "gtm/base/assert.h"
 #include "gtm/base/map.h"
 #include "gtm/base/mem.h"
-#include "gtm/model/intent_later.h"
 #include "gtm/model/schema/schema_zone.h"
 
 #include <ldns/ldns.h>
@@ -33,14 +32,6 @@ static void type_word(uint16_t type, char out[24])
 
 /* --- zones --- */
 
-static const char *group_name(const struct gtm_intent *intent, unsigned index)
-{
-    const struct gtm_json *group = gtm_json_first(gtm_intent_section(intent, "groups"));
-    for (; group && index > 0; index--)
-        group = gtm_json_next(group);
-    return gtm_json_str(group, "name", NULL);
-}
-
 static void add_name(struct gtm_json *list, const struct gtm_intent *intent,
                      const struct gtm_dynamic_name *name)
 {
@@ -53,7 +44,7 @@ static void add_name(struct gtm_json *list, const struct gtm_intent *intent,
         gtm_json_append_str(types, word);
     }
     gtm_json_add_str(one, "policy", name->has_policy ? intent->policies[name->policy].name : NULL);
-    gtm_json_add_str(one, "group", name->has_group ? group_name(intent, name->group) : NULL);
+    gtm_json_add_str(one, "group", name->has_group ? intent->groups[name->group].name : NULL);
     if (name->has_ttl)
         gtm_json_add_i64(one, "ttl_seconds", name->ttl_s);
     else

@@ -22,7 +22,7 @@ static bool is_away(const struct etcdc_status *status)
 
 static void on_status(void *arg, const struct etcdc_status *status)
 {
-    struct gtm_member *member = arg;
+    struct gtm_etcd_member *member = arg;
     bool cut_off = status->code == ETCDC_OK && !status->leader;
     member->asking = false;
     if (status->code == ETCDC_OK)
@@ -47,7 +47,7 @@ static void on_timer(void *arg)
 {
     struct gtm_members *members = arg;
     size_t i = members->next;
-    struct gtm_member *member = &members->members[i];
+    struct gtm_etcd_member *member = &members->members[i];
     members->next = (i + 1) % members->count;
     if (!member->asking) {
         member->asking = true;
@@ -80,8 +80,8 @@ void gtm_members_stop(struct gtm_members *members)
     members->timer = NULL;
 }
 
-const struct gtm_member *gtm_members_away(const struct gtm_members *members, size_t endpoint)
+const struct gtm_etcd_member *gtm_members_away(const struct gtm_members *members, size_t endpoint)
 {
-    const struct gtm_member *member = &members->members[endpoint];
+    const struct gtm_etcd_member *member = &members->members[endpoint];
     return endpoint < members->count && member->failures >= FAILURES_BAD ? member : NULL;
 }

@@ -19,7 +19,7 @@ struct gtm_loop;
 struct gtm_timer;
 struct gtm_members;
 
-struct gtm_member {
+struct gtm_etcd_member {
     struct gtm_members *all;
     bool asking;
     unsigned failures; /* in a row */
@@ -34,7 +34,7 @@ struct gtm_members {
     const struct gtm_clock *clock;
     struct gtm_timer *timer;
     size_t count, next;
-    struct gtm_member members[ETCDC_ENDPOINTS_MAX];
+    struct gtm_etcd_member members[ETCDC_ENDPOINTS_MAX];
 };
 
 int gtm_members_start(struct gtm_members *members, struct gtm_loop *loop, struct etcdc *client,
@@ -42,6 +42,6 @@ int gtm_members_start(struct gtm_members *members, struct gtm_loop *loop, struct
 void gtm_members_stop(struct gtm_members *members);
 /* Has not answered twice in a row? Borrowed until the loop goes on; NULL: it is well, or not known
  * yet. */
-const struct gtm_member *gtm_members_away(const struct gtm_members *members, size_t endpoint);
+const struct gtm_etcd_member *gtm_members_away(const struct gtm_members *members, size_t endpoint);
 
 #endif

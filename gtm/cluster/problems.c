@@ -91,7 +91,7 @@ static void check_members(struct gtm_problem_list *list, const struct gtm_cluste
     size_t count = etcdc_endpoints(c->client, info, ETCDC_ENDPOINTS_MAX), away = 0, first = 0;
     int64_t db_bytes = 0, since_ms = 0;
     for (size_t i = 0; i < count && i < ETCDC_ENDPOINTS_MAX; i++) {
-        const struct gtm_member *member = gtm_members_away(&c->members, i);
+        const struct gtm_etcd_member *member = gtm_members_away(&c->members, i);
         if (c->members.members[i].db_bytes > db_bytes)
             db_bytes = c->members.members[i].db_bytes;
         if (!member)

@@ -5,7 +5,7 @@
  *
  * {"v":1,"node","region","roles":["dns",…],"build","api":"HOST:PORT"|null,"dns":["ADDR:PORT",…],
  *  "started":MS,"mode":"follow","view":N,"intent":N,"vantage":{"fit":bool,"why":""},
- *  "state":"starting|serving|draining","problems":{…}}    (told.c)
+ *  "state":"starting|serving|draining","can":["groups","journal"],"problems":{…}}    (told.c)
  *
  * Written when something of it changes, at most once a second, and whenever the lease is another.
  *
@@ -32,11 +32,15 @@ struct gtm_registry;
 struct gtm_store;
 struct gtm_store_entry;
 
+/* What a node's version can do, of the things that older ones cannot. */
+enum gtm_node_can { GTM_CAN_GROUPS = 1, GTM_CAN_JOURNAL = 2 };
+
 /* An entry, parsed; texts cut to fit. */
 struct gtm_node_entry {
     char name[64], region[64], api[128], build[32], mode[16], state[16], why[160], started_by[40];
     bool dns, health, controller, witness;
-    bool fit; /* as a vantage */
+    bool fit;     /* as a vantage */
+    unsigned can; /* bits of enum gtm_node_can */
     int64_t started_ms, view, intent;
     int64_t critical, warning; /* problems of its own; -1: it does not say */
 };
@@ -46,6 +50,8 @@ int gtm_node_entry_parse(const struct gtm_store_entry *entry,
 /* Every node in the store's copy, by name. */
 void gtm_nodes_each(const struct gtm_store *store,
                     void (*visit)(void *arg, const struct gtm_node_entry *node), void *arg);
+/* Is a node registered that cannot do this? Then the first by name. Parses every entry. */
+bool gtm_nodes_older(const struct gtm_store *store, enum gtm_node_can can, char ret_name[64]);
 
 /* What "process" says of one that runs with this folder: the same until the machine starts again,
  * and never the same as with another folder or on another machine. Without the kernel's word

@@ -21,6 +21,11 @@ bool gtm_steer_active(enum gtm_steer steer)
     return steer < GTM_STEER_COUNT;
 }
 
+bool gtm_group_active(const struct gtm_group *group)
+{
+    return group->driver == GTM_DRIVER_POSTGRESQL && group->mode == GTM_GROUP_SYNCHRONOUS;
+}
+
 /* --- references --- */
 
 struct gtm_intent *gtm_intent_ref(const struct gtm_intent *intent)
@@ -69,6 +74,20 @@ int gtm_intent_monitor(const struct gtm_intent *intent, const char *name)
 int gtm_intent_zone(const struct gtm_intent *intent, const char *name)
 {
     return gtm_intent_find(intent, GTM_REF_ZONE, name);
+}
+
+int gtm_intent_group(const struct gtm_intent *intent, const char *name)
+{
+    return gtm_intent_find(intent, GTM_REF_GROUP, name);
+}
+
+int gtm_group_member(const struct gtm_group *group, const char *name)
+{
+    for (size_t i = 0; i < group->members_count; i++) {
+        if (strcmp(group->members[i].name, name) == 0)
+            return (int)i;
+    }
+    return -1;
 }
 
 static int find_endpoint(const struct gtm_pool *pool, const char *name)

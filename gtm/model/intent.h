@@ -283,7 +283,7 @@ struct gtm_dynamic_name {
     size_t alpn_count;
     bool has_policy;
     unsigned policy;
-    bool has_group; /* group names are not active yet: they answer SERVFAIL with the reason */
+    bool has_group;
     unsigned group;
     bool reader;         /* of a group: any member close enough; else only the writer */
     unsigned max_lag_ms; /* with reader, 0 = no bound */
@@ -340,6 +340,58 @@ struct gtm_zone_conf {
     size_t names_count;
     struct gtm_srcpos pos;
 };
+
+/* One copy of a group's data. */
+#define GTM_MEMBER_ADDRESSES_MAX 2
+struct gtm_member {
+    char *name;
+    unsigned region;               /* index into regions */
+    struct gtm_network *addresses; /* whole ones, of any family: where clients reach it */
+    size_t addresses_count;        /* may be 0 */
+    char *dsn;                     /* as written, or NULL */
+    bool async;
+    struct gtm_srcpos pos;
+};
+
+enum gtm_group_driver {
+    GTM_DRIVER_POSTGRESQL = 0,
+    GTM_DRIVER_REDIS,
+    GTM_DRIVER_KV,
+    GTM_DRIVER_EXEC,
+    GTM_DRIVER_PATRONI,
+    GTM_DRIVER_COUNT
+};
+enum gtm_group_mode { GTM_GROUP_SYNCHRONOUS = 0, GTM_GROUP_ASYNCHRONOUS };
+enum gtm_no_voter { GTM_NO_VOTER_BLOCK = 0, GTM_NO_VOTER_CONTINUE };
+enum gtm_failover_mode { GTM_FAILOVER_AUTO = 0, GTM_FAILOVER_APPROVE, GTM_FAILOVER_MANUAL };
+enum gtm_store_loss { GTM_STORE_LOSS_PROMISE = 0, GTM_STORE_LOSS_KEEP, GTM_STORE_LOSS_FENCE };
+extern const char *const gtm_group_driver_words[GTM_DRIVER_COUNT];
+extern const char *const gtm_group_mode_words[2];
+extern const char *const gtm_no_voter_words[2];
+extern const char *const gtm_failover_mode_words[3];
+extern const char *const gtm_store_loss_words[3];
+
+/* A replicated data set. */
+struct gtm_group {
+    char *name;
+    enum gtm_group_driver driver;
+    enum gtm_group_mode mode;
+    unsigned acks; /* standbys that must hold a write; 0 when asynchronous */
+    enum gtm_no_voter when_no_voter;
+    struct gtm_member *members;
+    size_t members_count;
+    bool has_rpo, has_rto;
+    uint64_t rpo_ms, rto_ms;
+    enum gtm_failover_mode failover_mode; /* auto is refused where the placement forbids it */
+    uint64_t cooldown_ms;
+    bool has_pairs;       /* else the writer may move between all regions */
+    unsigned (*pairs)[2]; /* regions; either way */
+    size_t pairs_count;
+    enum gtm_store_loss on_store_loss;
+    struct gtm_srcpos pos;
+};
+/* True when this build runs such a group; the others are accepted and shown as not active yet. */
+bool gtm_group_active(const struct gtm_group *group);
 
 /* A safety rule: what an order must leave behind. */
 enum gtm_rule_kind {
@@ -400,13 +452,15 @@ struct gtm_intent {
     enum gtm_quorum quorum;
     struct gtm_canary *canaries;
     size_t canaries_count;
+    struct gtm_group *groups;
+    size_t groups_count;
     struct gtm_rule *rules; /* as given: see gtm_intent_rules */
     size_t rules_count;
     struct gtm_inactive *inactive;
     size_t inactive_count;
     char *path;                     /* of the file it came from */
     char sha256[65];                /* of its text, hex */
-    struct gtm_intent_later *later; /* groups, rules, plans, …: see intent_later.h */
+    struct gtm_intent_later *later; /* plans, drills, …: see intent_later.h */
     int refs;
     void (*fini)(struct gtm_intent *intent); /* by whoever made it: frees all that it holds */
 };
@@ -444,6 +498,8 @@ int gtm_intent_pool(const struct gtm_intent *intent, const char *name);
 int gtm_intent_policy(const struct gtm_intent *intent, const char *name);
 int gtm_intent_monitor(const struct gtm_intent *intent, const char *name);
 int gtm_intent_zone(const struct gtm_intent *intent, const char *name);
+int gtm_intent_group(const struct gtm_intent *intent, const char *name);
+int gtm_group_member(const struct gtm_group *group, const char *name);
 int gtm_pool_endpoint(const struct gtm_pool *pool, const char *name);
 /* The same, for who knows where it probably is: another intent seldom reorders. */
 int gtm_pool_endpoint_near(const struct gtm_pool *pool, const char *name, size_t guess);

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Checks of the kinds whose engine comes later, made on the YAML tree because nothing of them is
- * stored in C. See intent_tables.h.
+ * Checks of groups, and of the kinds whose engine comes later, made on the YAML tree.
+ * See intent_tables.h.
  */
 #include "gtm/base/mem.h"
 #include "gtm/model/tables/intent_tables.h"
@@ -32,9 +32,19 @@ void gtm_check_member(struct gtm_parse *p, const struct gtm_yaml_node *member, v
                            text_of(member, "name"));
 }
 
+/* Defaults that depend on the mode. */
+static void complete_group(const struct gtm_yaml_node *node, struct gtm_group *group)
+{
+    if (group->mode == GTM_GROUP_SYNCHRONOUS && group->acks == 0)
+        group->acks = 1;
+    if (group->mode == GTM_GROUP_ASYNCHRONOUS && !gtm_yaml_get(node, "on_store_loss"))
+        group->on_store_loss = GTM_STORE_LOSS_KEEP;
+}
+
 void gtm_check_group(struct gtm_parse *p, const struct gtm_yaml_node *node, void *obj)
 {
-    (void)obj;
+    if (obj)
+        complete_group(node, obj);
     const struct gtm_yaml_node *members = gtm_yaml_get(node, "members");
     const struct gtm_yaml_node *sync = gtm_yaml_get(node, "sync");
     const struct gtm_yaml_node *acks = gtm_yaml_get(sync, "acks");
@@ -60,6 +70,34 @@ void gtm_check_group(struct gtm_parse *p, const struct gtm_yaml_node *node, void
     for (const struct gtm_yaml_node *n = pairs ? pairs->first : NULL; n; n = n->next) {
         if (strcmp(n->first->text, n->first->next->text) == 0)
             gtm_parse_error(p, n, "group '%s': a pair needs two different regions", name);
+    }
+}
+
+static void resolve_pairs(struct gtm_parse *p, const struct gtm_yaml_node *pairs,
+                          struct gtm_group *group)
+{
+    const struct gtm_registry *regions = &p->registries[GTM_REF_REGION];
+    group->pairs = gtm_calloc(pairs->count, sizeof(*group->pairs));
+    p->nomem |= group->pairs == NULL;
+    for (const struct gtm_yaml_node *n = pairs->first; n && group->pairs; n = n->next) {
+        const struct gtm_yaml_node *a = n->first, *b = a ? a->next : NULL;
+        if (!b || a->kind != GTM_YAML_SCALAR || b->kind != GTM_YAML_SCALAR)
+            continue; /* reported */
+        unsigned *pair = group->pairs[group->pairs_count++];
+        pair[0] = (unsigned)gtm_registry_find(regions, a->text);
+        pair[1] = (unsigned)gtm_registry_find(regions, b->text);
+    }
+}
+
+void gtm_intent_resolve_pairs(struct gtm_parse *p, struct gtm_intent *intent,
+                              const struct gtm_yaml_node *root)
+{
+    const struct gtm_yaml_node *groups = gtm_yaml_get(root, "groups");
+    const struct gtm_yaml_node *g = groups ? groups->first : NULL;
+    for (size_t i = 0; g && i < intent->groups_count; i++, g = g->next) {
+        const struct gtm_yaml_node *pairs = gtm_yaml_get(gtm_yaml_get(g, "failover"), "pairs");
+        if (pairs && pairs->kind == GTM_YAML_LIST)
+            resolve_pairs(p, pairs, &intent->groups[i]);
     }
 }
 

@@ -228,10 +228,7 @@ static void add_name(struct gtm_json *list, const struct gtm_intent *intent,
     if (name->has_policy)
         gtm_json_add_str(out, "policy", intent->policies[name->policy].name);
     if (name->has_group) {
-        const struct gtm_json *group = gtm_json_first(gtm_intent_section(intent, "groups"));
-        for (unsigned i = 0; group && i < name->group; i++)
-            group = gtm_json_next(group);
-        gtm_json_add_str(out, "group", gtm_json_str(group, "name", NULL));
+        gtm_json_add_str(out, "group", intent->groups[name->group].name);
         gtm_json_add_str(out, "role", name->reader ? "reader" : "writer");
         if (name->reader && name->max_lag_ms > 0)
             add_duration(out, "max_lag", name->max_lag_ms);

@@ -26,6 +26,8 @@ static void fini(struct gtm_intent *intent)
 {
     for (size_t i = 0; i < intent->pools_count; i++)
         gtm_free(intent->pools[i].by_name);
+    for (size_t i = 0; i < intent->groups_count; i++)
+        gtm_free(intent->groups[i].pairs);
     gtm_schema_fini(&gtm_intent_table, intent);
     for (size_t i = 0; i < intent->inactive_count; i++)
         gtm_free(intent->inactive[i].name);
@@ -94,6 +96,8 @@ static void parse_root(struct gtm_parse *p, struct gtm_intent *intent,
         gtm_schema_resolve(p);
     if (!p->nomem)
         gtm_intent_resolve_paths(p, intent);
+    if (!p->nomem)
+        gtm_intent_resolve_pairs(p, intent, root);
     if (!p->nomem)
         gtm_check_intent(p, intent);
     if (!p->nomem)
@@ -195,7 +199,7 @@ static void add_inactive(struct inactive_list *list, const char *kind, const cha
 
 static void add_sections(struct inactive_list *list, const struct gtm_yaml_node *root)
 {
-    static const char *const sections[] = {"groups",    "plans",  "drills", "signals",
+    static const char *const sections[] = {"plans",     "drills", "signals",
                                            "calendars", "fleets", "alerts"};
     for (size_t i = 0; i < sizeof(sections) / sizeof(sections[0]); i++) {
         const struct gtm_yaml_node *section = gtm_yaml_get(root, sections[i]);
@@ -218,7 +222,8 @@ static void add_groups_names(struct inactive_list *list, const struct gtm_zone_c
 {
     for (size_t i = 0; i < zone->names_count && !list->failed; i++) {
         const struct gtm_dynamic_name *name = &zone->names[i];
-        if (name->has_group && name->name)
+        if (name->has_group && name->name && name->group < list->intent->groups_count &&
+            !gtm_group_active(&list->intent->groups[name->group]))
             add_inactive(list, "name of a group", name->name, name->pos);
     }
 }
@@ -237,6 +242,11 @@ bool gtm_intent_list_inactive(struct gtm_intent *intent, const struct gtm_yaml_n
     }
     for (size_t i = 0; i < intent->zones_count && !list.failed; i++)
         add_groups_names(&list, &intent->zones[i]);
+    for (size_t i = 0; i < intent->groups_count && !list.failed; i++) {
+        const struct gtm_group *g = &intent->groups[i];
+        if (!gtm_group_active(g) && g->name)
+            add_inactive(&list, "groups", g->name, g->pos);
+    }
     add_sections(&list, root);
     return !list.failed;
 }

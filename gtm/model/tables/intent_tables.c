@@ -219,7 +219,14 @@ static const struct gtm_field intent_fields[] = {
      GTM_LIST_AT(struct gtm_intent, zones, zones_count),
      .item = &zone_elem,
      .max = GTM_ZONES_MAX},
-    LATER("groups", GTM_REF_GROUP, group_elem, "replicated data sets and who may write"),
+    {.key = "groups",
+     .doc = "replicated data sets and who may write",
+     .type = GTM_T_LIST,
+     .flags = GTM_F_NAMED | GTM_F_KEEP,
+     GTM_LIST_AT(struct gtm_intent, groups, groups_count),
+     .item = &group_elem,
+     .ref = GTM_REF_GROUP,
+     .max = GTM_LATER_MAX},
     {.key = "rules",
      .doc =
          "what an order must leave behind, else it is refused; without any, those of gtm.yaml(5) "

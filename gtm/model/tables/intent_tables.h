@@ -20,14 +20,15 @@ extern const struct gtm_table gtm_intent_table;
 extern const struct gtm_table gtm_node_table;
 
 /* Elements of its sections. */
-extern const struct gtm_table gtm_monitor_table, gtm_pool_table, gtm_policy_table, gtm_zone_table;
+extern const struct gtm_table gtm_monitor_table, gtm_pool_table, gtm_policy_table, gtm_zone_table,
+    gtm_group_table;
 
 extern const char *const gtm_http_version_words[GTM_HTTP_VERSION_COUNT];
 extern const char *const gtm_rcode_words[GTM_RCODE_WORDS]; /* of the codes 0 to 10 */
 
 /* Sections whose engine comes later. */
-extern const struct gtm_table gtm_group_table, gtm_rule_table, gtm_plan_table, gtm_drill_table,
-    gtm_signal_table, gtm_calendar_table, gtm_fleet_table, gtm_capacity_table, gtm_alert_table;
+extern const struct gtm_table gtm_rule_table, gtm_plan_table, gtm_drill_table, gtm_signal_table,
+    gtm_calendar_table, gtm_fleet_table, gtm_capacity_table, gtm_alert_table;
 
 /* Checks of one object that a table cannot express; see struct gtm_table. */
 void gtm_check_monitor(struct gtm_parse *p, const struct gtm_yaml_node *node, void *obj);
@@ -63,6 +64,9 @@ void gtm_check_intent(struct gtm_parse *p, struct gtm_intent *intent);
 void gtm_check_policies(struct gtm_parse *p, struct gtm_intent *intent);
 void gtm_check_graph(struct gtm_parse *p, const struct gtm_intent *intent);
 void gtm_check_aliases(struct gtm_parse *p, const struct gtm_intent *intent);
+/* The failover.pairs of groups: a table cannot store a list of lists. */
+void gtm_intent_resolve_pairs(struct gtm_parse *p, struct gtm_intent *intent,
+                              const struct gtm_yaml_node *root);
 /* Policies whose users go elsewhere by IPv6: warnings. */
 void gtm_check_families(struct gtm_parse *p, const struct gtm_intent *intent);
 /* Vantages and failure domains: what the loss of one leaves. */

@@ -1,80 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * The tables of groups, plans, drills, signals and calendars: checked in full, kept as JSON
+ * The tables of plans, drills, signals and calendars: checked in full, kept as JSON
  * (their engines come later), so nothing here has an offset. See gtm/model/schema/schema.h.
  */
 #include "gtm/model/schema/schema_forms.h"
 #include "gtm/model/tables/intent_tables.h"
 #include "gtm/model/tables/later_fields.h"
 
-static const struct gtm_field address_item = {.type = GTM_T_FORM, .form = &gtm_form_address};
 static const struct gtm_field name_item = {.type = GTM_T_FORM, .form = &gtm_form_name};
 static const struct gtm_field text_item = {.type = GTM_T_STRING};
-static const struct gtm_field region_item = {.type = GTM_T_REF, .ref = GTM_REF_REGION};
 static const struct gtm_field group_item = {
     .type = GTM_T_REF, .ref = GTM_REF_GROUP, .flags = GTM_F_PARAM};
 static const struct gtm_field percent_item = {.type = GTM_T_UINT, .min = 1, .max = 100};
-
-/* --- groups --- */
-
-static const char *const driver_words[] = {"postgresql", "redis", "kv", "exec", "patroni"};
-static const char *const sync_words[] = {"synchronous", "asynchronous"};
-static const char *const no_voter_words[] = {"block", "continue"};
-static const char *const automation_words[] = {"auto", "approve", "manual"};
-static const char *const by_hand_words[] = {"manual"};
-static const char *const store_loss_words[] = {"promise", "keep", "fence"};
-
-static const struct gtm_field sync_fields[] = {
-    UINT("acks", 0, 1, 100, "1", "standbys that must hold a write besides the primary"),
-    ENUM("when_no_voter", 0, no_voter_words, "block",
-         "without enough standbys: stop writes, or go on and record the lost protection"),
-};
-static const struct gtm_table sync_table = {.title = "sync", GTM_FIELDS(sync_fields)};
-
-static const struct gtm_field member_fields[] = {
-    NAMED("the member's name, unique in its group"),
-    REF("region", GTM_F_REQUIRED, GTM_REF_REGION, "the region it stands in"),
-    LIST("addresses", GTM_F_SINGLE, address_item, 1, 2, "where clients reach it"),
-    TEXT("dsn", 0, 4096, "how to connect, without the password"),
-    {.key = "password", .doc = "the file with its password", .type = GTM_T_SECRET},
-    {.key = "async",
-     .doc = "takes the member out of the voters of a synchronous group",
-     .type = GTM_T_BOOL,
-     .def = "false"},
-};
-static const struct gtm_table member_table = {
-    .title = "member", GTM_FIELDS(member_fields), .check = gtm_check_member};
-static const struct gtm_field member_item = OBJECT_ITEM(member_table);
-
-static const struct gtm_field target_fields[] = {
-    DURATION("rpo", 0, 0, 30 * DAY, NULL, "how much written data may be lost"),
-    DURATION("rto", 0, 0, 30 * DAY, NULL, "how long writes may be away"),
-};
-static const struct gtm_table target_table = {.title = "targets", GTM_FIELDS(target_fields)};
-
-static const struct gtm_field pair_item = {
-    .type = GTM_T_LIST, .item = &region_item, .min = 2, .max = 2};
-static const struct gtm_field failover_fields[] = {
-    ENUM("mode", 0, automation_words, "approve", "who decides: the leader, or an operator"),
-    DURATION("cooldown", 0, 0, 30 * DAY, "1h", "the time between two automatic failovers"),
-    LIST("pairs", 0, pair_item, 0, 1000, "between which regions; default: all"),
-};
-static const struct gtm_table failover_table = {.title = "failover", GTM_FIELDS(failover_fields)};
-
-static const struct gtm_field group_fields[] = {
-    NAMED("the group's name"),
-    ENUM("driver", GTM_F_REQUIRED, driver_words, NULL, "what holds the data"),
-    ENUM("mode", GTM_F_REQUIRED, sync_words, NULL, "whether a write waits for other members"),
-    OBJECT("sync", 0, sync_table, "synchronous groups: who must hold a write"),
-    LIST("members", GTM_F_REQUIRED | GTM_F_NAMED, member_item, 1, 100, "who holds the data"),
-    OBJECT("targets", 0, target_table, "what a failover is measured against"),
-    OBJECT("failover", GTM_F_DEFAULTS, failover_table, "when the writer moves"),
-    ENUM("failback", 0, by_hand_words, "manual", "groups go back by an operator's word"),
-    ENUM("on_store_loss", 0, store_loss_words, NULL,
-         "what the primary does without the store; default: promise for synchronous, else keep"),
-};
-const struct gtm_table gtm_group_table = {
-    .title = "group", GTM_FIELDS(group_fields), .check = gtm_check_group};
 
 /* --- plans --- */
 

@@ -1,0 +1,88 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * The tables of groups and their members. See gtm/model/schema/schema.h.
+ */
+#include "gtm/model/schema/schema_forms.h"
+#include "gtm/model/tables/intent_tables.h"
+#include "gtm/model/tables/later_fields.h"
+
+static const struct gtm_field address_item = {.type = GTM_T_FORM, .form = &gtm_form_address};
+static const struct gtm_field region_item = {.type = GTM_T_REF, .ref = GTM_REF_REGION};
+
+const char *const gtm_group_driver_words[GTM_DRIVER_COUNT] = {"postgresql", "redis", "kv", "exec",
+                                                              "patroni"};
+const char *const gtm_group_mode_words[2] = {"synchronous", "asynchronous"};
+const char *const gtm_no_voter_words[2] = {"block", "continue"};
+const char *const gtm_failover_mode_words[3] = {"auto", "approve", "manual"};
+static const char *const by_hand_words[] = {"manual"};
+const char *const gtm_store_loss_words[3] = {"promise", "keep", "fence"};
+
+static const struct gtm_field sync_fields[] = {
+    UINT("acks", 0, 1, 100, "1", "standbys that must hold a write besides the primary",
+         GTM_AT(struct gtm_group, acks)),
+    ENUM("when_no_voter", 0, gtm_no_voter_words, "block",
+         "without enough standbys: stop writes, or go on and record the lost protection",
+         GTM_AT(struct gtm_group, when_no_voter)),
+};
+static const struct gtm_table sync_table = {.title = "sync", GTM_FIELDS(sync_fields)};
+
+static const struct gtm_field member_fields[] = {
+    NAMED("the member's name, unique in its group", GTM_AT(struct gtm_member, name)),
+    REF("region", GTM_F_REQUIRED, GTM_REF_REGION, "the region it stands in",
+        GTM_AT(struct gtm_member, region)),
+    LIST("addresses", GTM_F_SINGLE, address_item, 1, GTM_MEMBER_ADDRESSES_MAX,
+         "where clients reach it", GTM_LIST_AT(struct gtm_member, addresses, addresses_count)),
+    TEXT("dsn", 0, 4096, "how to connect, without the password", GTM_AT(struct gtm_member, dsn)),
+    {.key = "password", .doc = "the file with its password", .type = GTM_T_SECRET},
+    {.key = "async",
+     .doc = "takes the member out of the voters of a synchronous group",
+     GTM_AT(struct gtm_member, async),
+     .type = GTM_T_BOOL,
+     .def = "false"},
+};
+static const struct gtm_table member_table = {.title = "member",
+                                              GTM_FIELDS(member_fields),
+                                              .pos_offset = offsetof(struct gtm_member, pos),
+                                              .check = gtm_check_member};
+static const struct gtm_field member_item = OBJECT_ITEM(member_table);
+
+static const struct gtm_field target_fields[] = {
+    DURATION("rpo", 0, 0, 30 * DAY, NULL, "how much written data may be lost",
+             GTM_AT(struct gtm_group, rpo_ms), .has_offset = offsetof(struct gtm_group, has_rpo)),
+    DURATION("rto", 0, 0, 30 * DAY, NULL, "how long writes may be away",
+             GTM_AT(struct gtm_group, rto_ms), .has_offset = offsetof(struct gtm_group, has_rto)),
+};
+static const struct gtm_table target_table = {.title = "targets", GTM_FIELDS(target_fields)};
+
+static const struct gtm_field pair_item = {
+    .type = GTM_T_LIST, .item = &region_item, .min = 2, .max = 2};
+static const struct gtm_field failover_fields[] = {
+    ENUM("mode", 0, gtm_failover_mode_words, "approve", "who decides: the leader, or an operator",
+         GTM_AT(struct gtm_group, failover_mode)),
+    DURATION("cooldown", 0, 0, 30 * DAY, "1h", "the time between two automatic failovers",
+             GTM_AT(struct gtm_group, cooldown_ms)),
+    LIST("pairs", 0, pair_item, 0, 1000, "between which regions; default: all",
+         .has_offset = offsetof(struct gtm_group, has_pairs)),
+};
+static const struct gtm_table failover_table = {.title = "failover", GTM_FIELDS(failover_fields)};
+
+static const struct gtm_field group_fields[] = {
+    NAMED("the group's name", GTM_AT(struct gtm_group, name)),
+    ENUM("driver", GTM_F_REQUIRED, gtm_group_driver_words, NULL, "what holds the data",
+         GTM_AT(struct gtm_group, driver)),
+    ENUM("mode", GTM_F_REQUIRED, gtm_group_mode_words, NULL,
+         "whether a write waits for other members", GTM_AT(struct gtm_group, mode)),
+    OBJECT("sync", 0, sync_table, "synchronous groups: who must hold a write", GTM_INLINE),
+    LIST("members", GTM_F_REQUIRED | GTM_F_NAMED, member_item, 1, 100, "who holds the data",
+         GTM_LIST_AT(struct gtm_group, members, members_count)),
+    OBJECT("targets", 0, target_table, "what a failover is measured against", GTM_INLINE),
+    OBJECT("failover", GTM_F_DEFAULTS, failover_table, "when the writer moves", GTM_INLINE),
+    ENUM("failback", 0, by_hand_words, "manual", "groups go back by an operator's word"),
+    ENUM("on_store_loss", 0, gtm_store_loss_words, NULL,
+         "what the primary does without the store; default: promise for synchronous, else keep",
+         GTM_AT(struct gtm_group, on_store_loss)),
+};
+const struct gtm_table gtm_group_table = {.title = "group",
+                                          GTM_FIELDS(group_fields),
+                                          .pos_offset = offsetof(struct gtm_group, pos),
+                                          .check = gtm_check_group};
