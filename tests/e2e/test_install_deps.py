@@ -21,6 +21,7 @@ for p; do grep -qxF "$p" "$STATE/missing" || echo "installed $p"; done
 APT = """#!/bin/sh
 echo "apt-get $*" >>"$STATE/calls"
 cp "$POLICY" "$STATE/policy-seen" 2>/dev/null
+cat "$GTM_CREATECLUSTER_D"/*.conf >"$STATE/createcluster-seen" 2>/dev/null
 case "$*" in *install*)
     if [ -e "$STATE/hang" ]; then touch "$STATE/hanging"; sleep 60; fi
     if [ -e "$STATE/fail" ]; then echo "E: stand-in failure"; exit 100; fi
@@ -49,7 +50,8 @@ class Box:
         self.root(True)
         self.missing("jq")
         self.env = {"PATH": str(self.bin), "STATE": str(self.state), "POLICY": str(self.policy), "TMPDIR": str(tmp),
-                    "GTM_POLICY_RC_D": str(self.policy), "GTM_INSTALL_DEPS_LOCK": str(tmp / "lock/it")}
+                    "GTM_POLICY_RC_D": str(self.policy), "GTM_INSTALL_DEPS_LOCK": str(tmp / "lock/it"),
+                    "GTM_CREATECLUSTER_D": str(tmp / "createcluster.d")}
 
     def program(self, name, text):
         (self.bin / name).write_text(text)
@@ -92,6 +94,16 @@ def test_it_installs_only_what_is_missing_and_forbids_services_meanwhile(box):
     seen = (box.state / "policy-seen").read_text()
     assert MARK in seen and "exit 101" in seen
     assert not box.policy.exists()
+
+
+@pytest.mark.parametrize("fails", [False, True])
+def test_postgresql_comes_without_a_cluster_and_later_ones_are_made_as_ever(box, fails):
+    box.missing("postgresql-15")
+    if fails:
+        (box.state / "fail").touch()
+    assert box.run()[0] == int(fails)
+    assert "create_main_cluster = false\n" in (box.state / "createcluster-seen").read_text()
+    assert not os.listdir(box.env["GTM_CREATECLUSTER_D"])
 
 
 def test_bench_packages_only_on_demand(box):
