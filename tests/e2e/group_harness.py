@@ -1,0 +1,307 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A replicated group on a cluster of cluster_harness.py: a PostgreSQL server and an agent in each region.
+
+    with gtm_group() as group, group.writer() as writer:
+        group.kill_region(group.primary().region)
+        writer.wait()
+        check_writers(group.primary(), writer)
+"""
+import contextlib
+import functools
+import http.client
+import json
+import re
+import secrets
+import shutil
+import signal
+import subprocess
+import sys
+
+from cluster_harness import REGIONS, Cluster, OverWan
+from group_servers import AS_OWNER, ENV, PG_PORT, Server, give, shared_folder, signal_family
+from group_writer import Writer, check_writers
+from harness import BUILD, DEADLINE_S, ROOT, address, cluster, wait_for
+
+GROUP = "orders"
+WRITER, READER = "writer.orders.example.com", "reader.orders.example.com"
+NAMES = """\
+      - {name: writer.orders, types: [A], group: orders, role: writer}
+      - {name: reader.orders, types: [A], group: orders, role: reader, max_lag: 2s}
+"""
+AUTO, MANUAL = "{mode: auto, cooldown: 0s}", "{mode: manual}"
+WHOLE_S = 3 * DEADLINE_S  # a rebuild on a busy machine
+SANITIZER = re.compile(r"(ERROR|WARNING): \w+Sanitizer|: runtime error: ")
+
+
+@functools.cache
+def agent_program():
+    """gtmd and its environment for the databases' owner, who may be unable to read the checkout."""
+    suppressions = ROOT / "tests" / "support" / "tsan.supp"
+    program, copy = (give(shutil.copy(path, shared_folder())) for path in (BUILD / "bin" / "gtmd", suppressions))
+    return program, {**ENV, "TSAN_OPTIONS": re.sub("suppressions=[^:]*", f"suppressions={copy}", ENV.get("TSAN_OPTIONS", ""))}
+
+
+class Agent:
+    """A crash, an end that nobody asked for, or a sanitizer's report fails the test when the agent is ended."""
+
+    def __init__(self, host, urls, secret):
+        self.host, self.process = host, None
+        self.log, self.state, self.config = host.dir / "agent.log", host.dir / "agent", host.dir / "db.yaml"
+        self.config.write_text(
+            f"node: {{name: db-{host.name}, region: {host.region}}}\nroles: [agent]\ndata_dir: {self.state}\n"
+            f"etcd: {{endpoints: {json.dumps(urls)}}}\nsecret_key: {{file: secret.key}}\n"
+            f"agent: {{members: [{{group: {GROUP}, member: {host.name}, data: {host.data}}}]}}\n")
+        (host.dir / "secret.key").write_text(secret)
+        for path in (self.config, host.dir / "secret.key"):
+            give(path).chmod(0o600)
+
+    def start(self):
+        """Unless it runs."""
+        if self.process is None:
+            program, env = agent_program()
+            with open(self.log, "ab") as log:
+                self.process = subprocess.Popen([*self.host.prefix, *AS_OWNER, program, "--config", str(self.config)], env=env,
+                                                cwd=self.host.dir, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+
+    def log_text(self):
+        return self.log.read_text(errors="replace") if self.log.exists() else ""
+
+    def check(self):
+        assert self.process is None or self.process.poll() is None, f"the agent of {self.host} has ended:\n{self.log_text()[-4000:]}"
+
+    def stop(self, signum=signal.SIGTERM):
+        """The agent alone: its server runs on."""
+        if self.process is None:
+            return
+        self.signal(signum)
+        self.signal(signal.SIGCONT)
+        process, self.process = self.process, None
+        try:
+            code = process.wait(DEADLINE_S)
+        finally:
+            process.kill()
+        text = self.log_text()
+        assert code in (0, -signum) and not SANITIZER.search(text), f"the agent of {self.host} ended with {code}:\n{text[-8000:]}"
+
+    def signal(self, signum):
+        if self.process is not None:
+            self.process.send_signal(signum)
+
+    def kill(self):
+        self.stop(signal.SIGKILL)
+
+
+class Host(Server):
+    """A member: kill(), stop(), start() and signal() are its server's, the same of .agent its agent's."""
+
+    def __init__(self, name, region, at, urls, secret, **kw):
+        super().__init__(at, **kw)
+        self.name, self.region = name, region
+        self.agent = Agent(self, urls, secret)
+
+    def __repr__(self):
+        return self.name
+
+    def signal_host(self, signum):
+        """Server, agent and what that has started. The agent sees nothing of it."""
+        self.agent.signal(signal.SIGSTOP)
+        self.signal(signum)
+        if self.agent.process is not None and self.agent.process.poll() is None:
+            signal_family(self.agent.process.pid, signum)
+
+    def kill_host(self):
+        self.signal_host(signal.SIGKILL)
+        self.agent.kill()
+
+    def start_host(self):
+        """The agent starts the server."""
+        self.agent.start()
+
+
+class Group:
+    """Use as a context inside a Cluster's: pg-us, the primary, pg-eu and pg-ap run then; found() hands them to gtm.
+    spare: also pg-spare, an asynchronous standby. settings: more lines of postgresql.conf."""
+
+    def __init__(self, world, spare=False, settings=""):
+        self.world, self.etcd, self.hosts = world, world.etcd, []
+        self.wan = world.place.wan if isinstance(world.place, OverWan) else None
+        self.stack = contextlib.ExitStack()
+        secret, urls = secrets.token_hex(32) + "\n", world.etcd.urls
+        for i, (name, region) in enumerate([("pg-" + r[:2], r) for r in REGIONS] + [("pg-spare", REGIONS[-1])] * spare):
+            near = REGIONS.index(region) % len(urls)
+            host = Host(name, region, self.wan.address(region, 15 + i) if self.wan else address(31 + i), urls[near:] + urls[:near],
+                        secret, prefix=world.place.prefix(region), settings=settings)
+            self.hosts.append(host)
+            self.stack.callback(host.close)
+            self.stack.callback(host.agent.stop)  # sanitizers report leaks at a clean end
+
+    def __enter__(self):
+        with self.stack:
+            self.hosts[0].create().start()
+            for host in self.hosts[1:]:
+                host.create(self.hosts[0]).start()
+            self.stack = self.stack.pop_all()
+        return self
+
+    def __exit__(self, kind, *exc):
+        with self.stack:
+            if kind is not None:
+                self.tell()
+
+    def __getitem__(self, name):
+        """By name, region or address."""
+        return next(h for h in self.hosts if name in (h.name, h.region, h.address))
+
+    def tell(self):
+        """What helps to understand a failure, to standard error."""
+        for host in self.hosts:
+            for log in (host.agent.log, host.log, *host.agent.state.rglob("*.log")):
+                with contextlib.suppress(OSError):
+                    sys.stderr.write(f"--- {host} {log.name}\n{log.read_text(errors='replace')[-4000:]}\n")
+        for words in (("replication", "show"), ("failover", "why"), ("operation", "show")):
+            sys.stderr.write(self.ctl(*words, GROUP, "--timeout", "2s").out if self.world.running() else "")
+
+    # --- as an operator
+
+    def intent(self, failover=AUTO, more=""):
+        """cluster.yaml; more: further lines of the group."""
+        members = "".join(f"      - {{name: {h.name}, region: {h.region}, addresses: [{h.address}], dsn: \"port={h.port}\", "
+                          f"async: {json.dumps(h.name == 'pg-spare')}}}\n" for h in self.hosts)
+        text = cluster(addresses=[self.world.place.web(r) for r in REGIONS], extra=(
+            f"{NAMES}groups:\n  - name: {GROUP}\n    driver: postgresql\n    mode: synchronous\n    failover: {failover}\n"
+            f"    members:\n{members}{more}"))
+        return text.replace("interval: 200ms, timeout: 150ms", "interval: 1s, timeout: 900ms")
+
+    def apply(self, failover=AUTO, more=""):
+        self.world.apply(self.intent(failover, more))
+        self.wait(lambda g: g["automatic"] == ("auto" in failover), f"the group has failover: {failover}")
+
+    def found(self, **kw):
+        for host in self.hosts:
+            host.agent.start()
+        self.apply(**kw)
+        return self.wait_whole()
+
+    def ctl(self, *args, node=None):
+        return (node or self.world.running()[0]).ctl(*args)
+
+    def run(self, kind, *args, node=None):
+        """A switchover or failover to its end, DONE; returns the operation."""
+        ran = self.ctl(kind, "run", GROUP, *args, "--yes", "-o", "json", node=node)
+        assert ran.code == 0, ran.out + ran.err
+        return json.loads(ran.out)["item"]
+
+    def show(self, node=None):
+        """GET /groups/orders, with its members by name; None when the node does not say."""
+        try:
+            item = (node or self.world.running()[0]).get(f"/groups/{GROUP}", timeout=5).json.get("item")
+        except (OSError, http.client.HTTPException):
+            return None
+        return item and {**item, "members": {m["name"]: m for m in item["members"]}}
+
+    def operations(self, node=None):
+        """The newest first."""
+        return (node or self.world.running()[0]).get(f"/operations?subject=group/{GROUP}&limit=200").items
+
+    def wait(self, good, what, node=None, deadline_s=DEADLINE_S):
+        """Until good(show()); returns what was shown."""
+        def look():
+            for host in self.hosts:
+                host.agent.check()
+            shown = self.show(node)
+            return shown if shown and good(shown) else None
+        return wait_for(look, what, deadline_s, every_s=0.05)
+
+    def primary(self, but=None, node=None):
+        """Waits until there is one, and no operation runs."""
+        return self[self.wait(lambda g: g["writer"] and self[g["writer"]] is not but and not g["operation"],
+                              f"there is a primary other than {but}", node)["writer"]]
+
+    def standbys(self):
+        """Those that may be voters."""
+        primary = self.primary()
+        return [h for h in self.hosts[:len(REGIONS)] if h is not primary]
+
+    def wait_whole(self, deadline_s=WHOLE_S):
+        """Every standby streams and votes, by the word of every node and of the primary, which is returned."""
+        def whole(g):
+            return (g["health"] == "up" and g["settled"] and not g["operation"] and len(g["voters"]) == len(REGIONS) - 1 and
+                    self[g["writer"]].value("SELECT count(*) FROM pg_stat_replication WHERE state = 'streaming'") == len(self.hosts) - 1)
+        for node in self.world.running():
+            shown = self.wait(whole, f"{node.name} says that the group is whole", node, deadline_s)
+        return self[shown["writer"]]
+
+    # --- as a client
+
+    def writer(self, by_name=False, region=None, **kw):
+        """With all members in its DSN, or asking a node for every connection. region: where it lives, over a WAN."""
+        def resolve():
+            nodes = [n for n in self.world.running() if region in (None, n.region)]
+            return secrets.choice(nodes).answers(WRITER) if nodes else []
+        return Writer(resolve if by_name else [h.address for h in self.hosts],
+                      netns=self.wan.names[region] if self.wan and region else None, **kw)
+
+    def wait_same_rows(self):
+        """When nobody writes."""
+        def same():
+            sums = {h.value("SELECT (count(*), sum(hashtext(writer || n)))::text FROM orders") for h in self.hosts}
+            return len(sums) == 1 and None not in sums
+        wait_for(same, "all members hold the same rows", every_s=0.1)
+
+    # --- regions
+
+    def kill_region(self, region):
+        """Databases, agents, gtmd, web server and etcd member; none sees another go."""
+        hosts = [h for h in self.hosts if h.region == region]
+        for part in (*self.world.region(region), self.etcd.members[REGIONS.index(region)], *(h.agent for h in hosts)):
+            part.signal(signal.SIGKILL if not isinstance(part, Agent) else signal.SIGSTOP)
+        for host in hosts:
+            host.kill_host()
+        self.world.kill_region(region)
+
+    def signal_region(self, region, signum):
+        for part in (*self.world.region(region), self.etcd.members[REGIONS.index(region)]):
+            part.signal(signum)
+        for host in self.hosts:
+            if host.region == region:
+                host.signal_host(signum)
+
+    def start_region(self, region):
+        self.world.start_region(region)
+        for host in self.hosts:
+            if host.region == region:
+                host.start_host()
+
+    def gather_leaders(self):
+        """Brings the primary and etcd's leader into the region of gtm's leader; returns the primary."""
+        region = self.world.wait_leader().region
+        if self.primary().region != region:
+            self.run("switchover", "--to", self[region].name)
+        member = self.etcd.members[REGIONS.index(region)]
+        self.etcd.ctl("move-leader", f"{int(member.status()['header']['member_id']):x}")
+        wait_for(lambda: self.etcd.leader() is member, f"etcd's leader is in {region}")
+        return self.wait_whole()
+
+    def heal(self):
+        """Starts and wakes all that was killed or stopped, and does nothing else; returns the primary of the whole group."""
+        if self.wan:
+            self.wan.heal()
+        for member in self.etcd.members:
+            if member.process is None:
+                member.start()
+        for region in REGIONS:
+            self.signal_region(region, signal.SIGCONT)
+        for region in REGIONS:
+            self.start_region(region)
+        return self.wait_whole()
+
+
+@contextlib.contextmanager
+def gtm_group(nodes=1, spare=False, settings="", failover=AUTO, **kw):
+    """A whole group on a cluster of its own; kw as of Cluster."""
+    with Cluster(nodes=nodes, **kw) as world, Group(world, spare, settings) as group:
+        group.found(failover=failover)
+        yield group
+
+
+__all__ = ["AUTO", "GROUP", "Group", "MANUAL", "PG_PORT", "READER", "WRITER", "Writer", "check_writers", "gtm_group"]

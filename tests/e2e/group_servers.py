@@ -1,0 +1,210 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Small PostgreSQL servers, set up as their owners would before they know of gtm. As root they run as user postgres."""
+import atexit
+import contextlib
+import ctypes
+import functools
+import os
+import pathlib
+import pwd
+import shutil
+import signal
+import subprocess
+import tempfile
+import threading
+
+import psycopg2
+
+from harness import wait_for
+
+PG_BIN = pathlib.Path("/usr/lib/postgresql/15/bin")
+PG_PORT = 15432
+OWNER = pwd.getpwnam("postgres") if os.geteuid() == 0 else pwd.getpwuid(os.geteuid())
+AS_OWNER = ["setpriv", f"--reuid={OWNER.pw_uid}", f"--regid={OWNER.pw_gid}", "--clear-groups"] if os.geteuid() == 0 else []
+ENV = {**{k: v for k, v in os.environ.items() if not k.startswith("PG") and k != "TMPDIR"}, "HOME": "/nonexistent", "LC_ALL": "C"}
+IPC_RMID = 0
+
+# Processes are killed here, never the kernel: what was written stays without fsync. Nothing goes to /dev/shm.
+SETTINGS = """\
+shared_buffers = 8MB
+max_connections = 40
+dynamic_shared_memory_type = mmap
+fsync = off
+autovacuum = off
+jit = off
+max_logical_replication_workers = 0
+"""
+HBA = """\
+local all tester trust
+local all all peer
+host postgres app all trust
+host replication copier all trust
+"""
+SCHEMA = """\
+CREATE ROLE tester LOGIN SUPERUSER
+CREATE ROLE copier LOGIN REPLICATION
+CREATE ROLE app LOGIN
+CREATE TABLE orders (writer text, n bigint, PRIMARY KEY (writer, n))
+GRANT ALL ON orders TO app
+"""
+
+
+def give(path):
+    """To the databases' owner."""
+    if AS_OWNER:
+        os.chown(path, OWNER.pw_uid, OWNER.pw_gid)
+    return path
+
+
+def owned_folder():
+    """Root's TMPDIR may be closed to others."""
+    return give(pathlib.Path(tempfile.mkdtemp(prefix="gtm-pg-", dir="/tmp" if AS_OWNER else None)))
+
+
+def as_owner(*args, prefix=(), stdin=""):
+    done = subprocess.run([*prefix, *AS_OWNER, *map(str, args)], input=stdin, capture_output=True, text=True, timeout=120,
+                          check=False, env=ENV, cwd="/")
+    assert done.returncode == 0, f"{args}: {done.stdout}{done.stderr}"
+    return done.stdout
+
+
+def initdb(data):
+    """A database with a system identifier of its own."""
+    assert (PG_BIN / "initdb").exists(), "PostgreSQL 15 is missing: run deploy/install-deps"
+    as_owner(PG_BIN / "initdb", "-D", data, "--no-sync", "--data-checksums", "--wal-segsize=1", "--no-locale", "-E", "UTF8")
+    (data / "pg_hba.conf").write_text(HBA)
+    as_owner(PG_BIN / "postgres", "--single", "-F", "-c", "exit_on_error=on", "-D", data, "postgres", stdin=SCHEMA)
+
+
+@functools.cache
+def shared_folder():
+    """Until this process ends."""
+    folder = owned_folder()
+    atexit.register(shutil.rmtree, folder, ignore_errors=True)
+    return folder
+
+
+@functools.cache
+def template():
+    initdb(shared_folder() / "template")
+    return shared_folder() / "template"
+
+
+def proc(pid, name):
+    try:
+        return pathlib.Path(f"/proc/{pid}/{name}").read_text(errors="replace")
+    except OSError:
+        return ""
+
+
+def alive(pid):
+    return proc(pid, "stat").rpartition(") ")[2][:1] not in ("", "Z", "X")
+
+
+def send(pids, signum):
+    for pid in pids:
+        with contextlib.suppress(ProcessLookupError):
+            os.kill(pid, signum)
+
+
+def signal_family(root, signum):
+    """A process and its descendants, whatever their sessions; returns them. Each is stopped before its children are listed."""
+    family, last = [], [root] if root else []
+    while last:
+        send(last, signal.SIGSTOP)
+        family += last
+        stats = {int(p): proc(p, "stat").rpartition(") ")[2].split() for p in os.listdir("/proc") if p.isdigit()}
+        last = [pid for pid, stat in stats.items() if stat and int(stat[1]) in family and pid not in family]
+    send(family, signum)
+    if signum == signal.SIGKILL:
+        wait_for(lambda: not any(map(alive, family)), f"{family} have ended", every_s=0.005)
+    return family
+
+
+class Server:
+    """One server in a folder of its own, whoever has started it. settings: more lines of postgresql.conf."""
+
+    def __init__(self, address, port=PG_PORT, prefix=(), settings=""):
+        self.address, self.port, self.prefix, self.settings = address, port, list(prefix), settings
+        self.dir = owned_folder()
+        self.data, self.log = self.dir / "data", self.dir / "postgres.log"
+        self.memory_keys = set()
+
+    def create(self, source=None, foreign=False):
+        """A primary, or a standby of source; foreign: of another system identifier than all others."""
+        if source:
+            as_owner(PG_BIN / "pg_basebackup", "-D", self.data, "-R", "--no-sync", "--no-manifest", "-c", "fast", "-h", source.address,
+                     "-p", source.port, "-U", "copier", prefix=source.prefix)
+        elif foreign:
+            initdb(self.data)
+        else:
+            as_owner("cp", "-a", template(), self.data)
+        (self.data / "postgresql.conf").write_text(
+            f"{SETTINGS}listen_addresses = '{self.address}'\nport = {self.port}\nunix_socket_directories = '{self.dir}'\n"
+            f"wal_keep_size = 16MB\n{self.settings}\n")
+        return self
+
+    def start(self):
+        """By hand."""
+        with open(self.log, "ab") as log:
+            process = subprocess.Popen([*self.prefix, *AS_OWNER, str(PG_BIN / "postgres"), "-D", str(self.data)], env=ENV, cwd="/",
+                                       stdin=subprocess.DEVNULL, stdout=log, stderr=log, start_new_session=True)
+        threading.Thread(target=process.wait, daemon=True).start()  # a zombie would keep the lock file alive
+        wait_for(lambda: self.role() or process.returncode is not None, f"PostgreSQL on {self.address} answers", every_s=0.05)
+        assert process.returncode is None, self.log.read_text(errors="replace")[-2000:]
+        return self
+
+    def pid(self):
+        """Of the postmaster, or None."""
+        try:
+            lines = (self.data / "postmaster.pid").read_text().splitlines()
+            pid = abs(int(lines[0]))
+        except (OSError, ValueError, IndexError):
+            return None
+        self.memory_keys.update(" ".join(lines[6:7]).split()[:1])
+        return pid if str(self.data) in proc(pid, "cmdline") else None
+
+    def signal(self, signum):
+        signal_family(self.pid(), signum)
+
+    def kill(self):
+        self.signal(signal.SIGKILL)
+
+    def stop(self):
+        """Cleanly."""
+        pid = self.pid()
+        if pid:
+            send([pid], signal.SIGINT)
+            wait_for(lambda: not alive(pid), f"PostgreSQL on {self.address} has stopped")
+
+    def sql(self, text, *args):
+        """Rows, as a superuser whose commits wait for no standby."""
+        with contextlib.closing(psycopg2.connect(host=str(self.dir), port=self.port, user="tester", dbname="postgres", connect_timeout=10,
+                                                 options="-c synchronous_commit=local")) as con:
+            con.autocommit = True
+            cursor = con.cursor()
+            cursor.execute(text, args or None)
+            return cursor.fetchall() if cursor.description else []
+
+    def value(self, text, *args):
+        """Of the first row; None when there is none, or the server does not answer."""
+        try:
+            return next((row[0] for row in self.sql(text, *args)), None)
+        except psycopg2.OperationalError:
+            return None
+
+    def role(self):
+        return self.value("SELECT CASE WHEN pg_is_in_recovery() THEN 'standby' ELSE 'primary' END")
+
+    def close(self):
+        self.kill()
+        # A server without its lock file yet, or a copy whose agent was killed: only ours name this folder.
+        for pid in filter(str.isdigit, os.listdir("/proc")):
+            line = proc(pid, "cmdline")
+            if line.startswith(str(PG_BIN)) and f"{self.dir}/" in line:
+                signal_family(int(pid), signal.SIGKILL)
+        for line in pathlib.Path("/proc/sysvipc/shm").read_text().splitlines()[1:]:
+            key, segment, _, _, _, _, attached, *_ = line.split()
+            if key in self.memory_keys and attached == "0":
+                ctypes.CDLL(None).shmctl(int(segment), IPC_RMID, None)
+        shutil.rmtree(self.dir, ignore_errors=True)
