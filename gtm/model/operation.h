@@ -78,8 +78,9 @@ struct gtm_look {
 /* ctx is the machine's own: the world as it is known, and the writes that are being gathered. */
 struct gtm_step_kind {
     const char *name;
-    const char *does;  /* a sentence for operators */
-    const char *next;  /* names that look may give, space between; the usual one first. "" = none */
+    const char *does; /* a sentence for operators */
+    /* Names that look may give, space between, the usual one first; "end" for NULL. */
+    const char *next;
     uint32_t bound_ms; /* still WAIT after so long: PARKED. 0 = look bounds itself */
     /* Gathers the writes with which it begins. NULL: it only looks. */
     void (*act)(void *ctx, struct gtm_operation *op);

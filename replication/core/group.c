@@ -4,7 +4,10 @@
  */
 #include "replication/core/group.h"
 
+#include "replication/core/core_int.h"
+
 #include <inttypes.h>
+#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -76,4 +79,21 @@ uint32_t repl_members_in_use(const struct repl_view *view)
     const struct repl_own *own = view->own;
     return repl_bit(own->member) | repl_bit(own->named) | repl_bit(own->next) |
            repl_bit(own->source) | view->sync->seal.voters | view->sync->database.voters;
+}
+
+bool repl__silent(const struct repl_view *view, int member, uint32_t for_ms)
+{
+    uint64_t heard_ms = view->heard_ms[member];
+    return view->linked_ms &&
+           view->now_ms - (heard_ms > view->linked_ms ? heard_ms : view->linked_ms) > for_ms;
+}
+
+void repl__say(char out[REPL_TEXT_BYTES], const char *fmt, ...)
+{
+    va_list args;
+    if (!out)
+        return;
+    va_start(args, fmt);
+    vsnprintf(out, REPL_TEXT_BYTES, fmt, args);
+    va_end(args);
 }

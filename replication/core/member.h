@@ -39,11 +39,11 @@ struct repl_mind {
     struct repl_memory memory;
     uint64_t down_since_ms;
     char prepared[GTM_OPERATION_ID_BYTES];
-    bool rebuilt;                 /* since it was tainted */
-    enum repl_action_kind failed; /* the last action, if it did */
-    unsigned failures;            /* in a row */
-    uint64_t failed_ms;
-    char failure[REPL_TEXT_BYTES];
+    bool rebuilt;               /* since it was tainted */
+    enum repl_action_kind last; /* tried; the same again waits longer each time */
+    unsigned tries;
+    uint64_t tried_ms;
+    char failure[REPL_TEXT_BYTES]; /* of that; "" = none */
 };
 
 /* Fills ret_report up to `trouble`, and leaves the rest of it. */

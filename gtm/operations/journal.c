@@ -1,0 +1,116 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * See journal.h.
+ */
+#include "gtm/operations/journal.h"
+
+#include "gtm/base/log.h"
+#include "gtm/base/mem.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#define KEY_BYTES 96
+#define PRUNE_MAX 64 /* in one commit */
+
+int gtm_journal_get(const struct gtm_store *store, const char *id, struct gtm_operation *ret,
+                    int64_t *ret_revision, struct gtm_error *err)
+{
+    char key[KEY_BYTES];
+    struct gtm_store_entry entry;
+    snprintf(key, sizeof(key), GTM_OPERATION_PREFIX "%.64s", id);
+    if (gtm_store_get(store, key, &entry))
+        return gtm_error_set(err, GTM_ENOTFOUND,
+                             "there is no operation '%.64s': gtmctl operation list", id);
+    *ret_revision = entry.revision;
+    return gtm_operation_parse(entry.value, entry.value_len, ret, err);
+}
+
+bool gtm_journal_running(const struct gtm_store *store, const char *subject,
+                         char ret_id[GTM_OPERATION_ID_BYTES])
+{
+    char key[KEY_BYTES];
+    struct gtm_store_entry entry;
+    snprintf(key, sizeof(key), GTM_RUN_PREFIX "%.80s", subject);
+    if (gtm_store_get(store, key, &entry))
+        return false;
+    struct gtm_json *root = gtm_json_parse(entry.value, entry.value_len, NULL);
+    snprintf(ret_id, GTM_OPERATION_ID_BYTES, "%s", gtm_json_str(root, "operation", ""));
+    gtm_json_free(root);
+    return true;
+}
+
+int gtm_journal_commit(struct gtm_store *store, const struct gtm_journal_write *write,
+                       gtm_store_done_fn *done, void *arg)
+{
+    const struct gtm_operation *op = write->op;
+    struct gtm_store_change changes[GTM_JOURNAL_MORE_MAX + 2];
+    char key[KEY_BYTES], run_key[KEY_BYTES], run[KEY_BYTES];
+    size_t count = 0;
+    if (write->more_count > GTM_JOURNAL_MORE_MAX)
+        return GTM_EINVAL;
+    char *text = gtm_operation_print(op);
+    if (!text)
+        return GTM_ENOMEM;
+    snprintf(key, sizeof(key), GTM_OPERATION_PREFIX "%s", op->id);
+    snprintf(run_key, sizeof(run_key), GTM_RUN_PREFIX "%s", op->subject);
+    snprintf(run, sizeof(run), "{\"v\":1,\"operation\":\"%s\"}", op->id);
+    for (; count < write->more_count; count++)
+        changes[count] = write->more[count];
+    changes[count++] =
+        (struct gtm_store_change){GTM_STORE_PUT, key, text, strlen(text), write->revision, false};
+    bool begins = write->revision == GTM_STORE_ABSENT;
+    if (gtm_operation_ended(op))
+        changes[count++] =
+            (struct gtm_store_change){.kind = GTM_STORE_DELETE,
+                                      .key = run_key,
+                                      .expect = begins ? GTM_STORE_ABSENT : GTM_STORE_ANY};
+    else if (begins)
+        changes[count++] = (struct gtm_store_change){GTM_STORE_PUT, run_key,          run,
+                                                     strlen(run),   GTM_STORE_ABSENT, false};
+    int rc = write->entry ? gtm_audit_commit(store, write->entry, changes, count, done, arg)
+                          : gtm_store_commit(store, changes, count, done, arg);
+    gtm_free(text);
+    return rc;
+}
+
+/* --- pruning --- */
+
+struct pruning {
+    size_t wanted, count;
+    struct gtm_store_change changes[PRUNE_MAX];
+};
+
+static int count_key(void *arg, const struct gtm_store_entry *entry)
+{
+    (void)entry;
+    ++*(size_t *)arg;
+    return 0;
+}
+
+static int take_ended(void *arg, const struct gtm_store_entry *entry)
+{
+    struct pruning *p = arg;
+    struct gtm_operation op;
+    if (gtm_operation_parse(entry->value, entry->value_len, &op, NULL) == GTM_OK &&
+        gtm_operation_ended(&op))
+        p->changes[p->count++] = (struct gtm_store_change){
+            .kind = GTM_STORE_DELETE, .key = entry->key, .expect = entry->revision};
+    return p->count == p->wanted || p->count == PRUNE_MAX;
+}
+
+void gtm_journal_prune(struct gtm_store *store)
+{
+    size_t all = 0, running = 0;
+    if (gtm_store_list(store, GTM_OPERATION_PREFIX, count_key, &all) ||
+        gtm_store_list(store, GTM_RUN_PREFIX, count_key, &running) ||
+        all <= running + GTM_JOURNAL_KEEP)
+        return;
+    struct pruning p = {.wanted = all - running - GTM_JOURNAL_KEEP};
+    if (gtm_store_list(store, GTM_OPERATION_PREFIX, take_ended, &p) < 0 || !p.count)
+        return;
+    int rc = gtm_store_commit(store, p.changes, p.count, NULL, NULL);
+    if (rc)
+        gtm_log(GTM_LOG_WARN, "journal", "old operations stay until the next try",
+                gtm_kv_str("why", gtm_err_text(rc)));
+}

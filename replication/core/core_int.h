@@ -1,0 +1,62 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * What the files of this folder share. A controller: machine.c begins and moves operations through
+ * the table of steps.c, which asks seal.c for proofs; gate.c says whether one may begin; found.c
+ * gives a group its first epoch. An agent: member.c, which asks lineage.c.
+ */
+#ifndef GTM_REPLICATION_CORE_CORE_INT_H
+#define GTM_REPLICATION_CORE_CORE_INT_H
+
+#include "replication/core/machine.h"
+#include "replication/core/voters.h"
+
+#define REPL_RESTART_MS 1000u /* that a primary's agent has to bring it back in place */
+
+/* group.c. Cuts what does not fit; out may be NULL. */
+void repl__say(char out[REPL_TEXT_BYTES], const char *fmt, ...) GTM_PRINTF(2, 3);
+/* Epoch and state as one number, which only rises. */
+static inline int64_t repl__mark(int64_t epoch, enum repl_state state)
+{
+    return epoch * REPL_STATES + (int64_t)state;
+}
+/* Nothing of it has been heard for so long, though the store was. */
+bool repl__silent(const struct repl_view *view, int member, uint32_t for_ms);
+
+/* steps.c: the ctx of both machines. change->own and ->sync are as the steps so far left them. */
+struct repl__turn {
+    const struct repl_world *world;
+    const struct repl_view *view;
+    struct repl_change *change;
+    const struct repl_plan *plan; /* while it begins, and for forecasts */
+    int chosen, source;           /* from a look to the next step's act */
+};
+
+/* seal.c */
+struct repl__proof {
+    uint32_t sealed;           /* members that are, in own's epoch */
+    bool whole;                /* nothing more can be acknowledged, and `need` is known */
+    struct repl_position need; /* who has this has every acknowledged write */
+};
+struct repl__proof repl__prove(const struct repl_view *view, const struct repl_own *own);
+/* Members whose agents are there, with the group's data: they would seal. */
+uint32_t repl__present(const struct repl_view *view);
+/* Would these be enough for a proof? */
+bool repl__would_prove(const struct repl_view *view, uint32_t members);
+/* Who is missed for that, and since when. */
+void repl__say_missed(const struct repl_view *view, uint32_t members, char out[REPL_TEXT_BYTES]);
+/* Who may take over from that member without being named by an operator. */
+uint32_t repl__candidates(const struct repl_view *view, int from);
+/* Of members that have reports; REPL_NOBODY of none. */
+int repl__furthest(const struct repl_view *view, uint32_t members);
+/* struct repl_plan's loss_bytes, and a sentence on it. */
+int64_t repl__loss(const struct repl_view *view, int to, char out[REPL_TEXT_BYTES]);
+
+/* found.c */
+bool repl__found(const struct repl_view *view, struct repl_change *ret);
+
+/* lineage.c: is all that a member holds part of that timeline? */
+enum repl__lineage { REPL__UNTOLD = 0, REPL__WITHIN, REPL__DIVERGED };
+enum repl__lineage repl__lineage(const struct repl_own *own, uint32_t timeline,
+                                 struct repl_position held, struct repl_position *ret_fork);
+
+#endif

@@ -1,0 +1,111 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * A group's first epoch, and its next one after the store has gone back: the member that is the
+ * primary stays it. Nothing is guessed: every agent must speak, and exactly one must have a writer.
+ */
+#include "replication/core/core_int.h"
+
+int repl_ahead(const struct repl_view *view)
+{
+    int64_t mark = repl__mark(view->own->epoch, view->own->state);
+    for (int m = 0; m < view->spec->members_count; m++) {
+        const struct repl_report *report = view->reports[m];
+        if (report && (repl__mark(report->epoch, report->state) > mark ||
+                       report->sync_version > view->sync->version))
+            return m;
+    }
+    return REPL_NOBODY;
+}
+
+/* Who writes is the same in the last two states of an epoch. */
+static int64_t reign(const struct repl_report *report)
+{
+    return repl__mark(report->epoch, report->state == REPL_ACTIVE ? REPL_PROMOTING : report->state);
+}
+
+/* False, with out: somebody has not said what it is. */
+static bool all_speak(const struct repl_view *view, char out[REPL_TEXT_BYTES])
+{
+    uint32_t silent = 0;
+    char set[REPL_SET_BYTES];
+    for (int m = 0; m < view->spec->members_count; m++) {
+        const struct repl_report *report = repl_fresh(view, m);
+        if (view->spec->members[m].leaving)
+            continue;
+        if (report && report->db.role == REPL_UNKNOWN) {
+            repl__say(out, "%s cannot be looked at: %s", view->spec->members[m].name,
+                      report->trouble);
+            return false;
+        }
+        silent |= report ? 0 : repl_bit(m);
+    }
+    if (silent)
+        repl__say(out,
+                  "no agent reports for %s: start gtm-agent there, or take the member out of the "
+                  "group",
+                  repl_set_text(view->spec, silent, set));
+    return !silent;
+}
+
+/* REPL_NOBODY, with out. A writer that has missed a later promotion was deposed. */
+static int only_writer(const struct repl_view *view, char out[REPL_TEXT_BYTES])
+{
+    int64_t newest = 0;
+    uint32_t writers = 0;
+    char set[REPL_SET_BYTES];
+    for (int m = 0; m < view->spec->members_count; m++)
+        if (view->reports[m] && reign(view->reports[m]) > newest)
+            newest = reign(view->reports[m]);
+    for (int m = 0; m < view->spec->members_count; m++) {
+        const struct repl_report *report = repl_fresh(view, m);
+        if (report && report->db.writer && report->sound && reign(report) == newest)
+            writers |= repl_bit(m);
+    }
+    if (repl_count(writers) > 1) {
+        repl__say(out,
+                  "%s are each a primary: keep one, stop the others and move their data away; "
+                  "their agents then copy the one",
+                  repl_set_text(view->spec, writers, set));
+        return REPL_NOBODY;
+    }
+    int writer = writers ? __builtin_ctz(writers) : REPL_NOBODY;
+    if (writer >= 0 && view->reports[writer]->db.role == REPL_PRIMARY)
+        return writer;
+    if (writer >= 0)
+        repl__say(out, "the primary, %s, does not run: start it", view->spec->members[writer].name);
+    else
+        repl__say(out, "no member is a primary: start or promote the one that is furthest");
+    return REPL_NOBODY;
+}
+
+bool repl__found(const struct repl_view *view, struct repl_change *ret)
+{
+    int writer = all_speak(view, ret->text) ? only_writer(view, ret->text) : REPL_NOBODY;
+    if (writer < 0)
+        return false;
+    int64_t epoch = view->own->epoch, version = view->sync->version;
+    for (int m = 0; m < view->spec->members_count; m++) {
+        const struct repl_report *report = view->reports[m];
+        epoch = report && report->epoch > epoch ? report->epoch : epoch;
+        version = report && report->sync_version > version ? report->sync_version : version;
+    }
+    const struct repl_database *db = &view->reports[writer]->db;
+    ret->own = (struct repl_own){.epoch = epoch + 1,
+                                 .state = REPL_ACTIVE,
+                                 .member = writer,
+                                 .named = writer,
+                                 .next = REPL_NOBODY,
+                                 .source = REPL_NOBODY,
+                                 .system_id = db->system_id,
+                                 .timeline = db->position.timeline,
+                                 .floor = db->position,
+                                 .history = db->history,
+                                 .history_timeline = db->position.timeline,
+                                 .since_ms = view->wall_ms};
+    ret->sync = (struct repl_sync){.version = version + 1, .untouched = true};
+    ret->has_own = ret->has_sync = ret->has_lineage = true;
+    ret->verb = "replication found";
+    repl__say(ret->text, "%s is the primary%s", view->spec->members[writer].name,
+              epoch ? "; the store was behind the agents" : "");
+    return true;
+}

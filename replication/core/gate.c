@@ -1,0 +1,328 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * May an operation begin, and what would it do? Each gate says its evidence, also when it is open.
+ * See machine.h.
+ */
+#include "replication/core/core_int.h"
+
+#include "gtm/base/assert.h"
+
+#include <inttypes.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+
+#define VETO_MS (2 * REPL_REPORT_MS) /* a standby that was lost with it vetoes no longer */
+
+/* --- is it lost? --- */
+
+static uint32_t still_streaming(const struct repl_view *view)
+{
+    uint32_t set = 0;
+    for (int m = 0; m < view->spec->members_count; m++) {
+        const struct repl_report *report = repl_fresh(view, m);
+        if (report && view->now_ms - view->heard_ms[m] <= VETO_MS &&
+            report->db.role == REPL_STANDBY && report->db.streaming &&
+            report->db.upstream == view->own->member)
+            set |= repl_bit(m);
+    }
+    return set;
+}
+
+static unsigned regions_down(const struct repl_view *view, const char **ret_why)
+{
+    unsigned down = 0;
+    for (size_t i = 0; i < view->sightings_count; i++) {
+        const struct repl_sighting *seen = &view->sightings[i];
+        if (!seen->down || seen->epoch != view->own->epoch || !seen->heard_ms ||
+            view->now_ms - seen->heard_ms > REPL_FRESH_MS)
+            continue;
+        *ret_why = seen->why;
+        down++;
+    }
+    return down;
+}
+
+bool repl_lost(const struct repl_view *view, char out[REPL_TEXT_BYTES])
+{
+    const struct repl_report *report = repl_fresh(view, view->own->member);
+    const char *name = repl_member_name(view->spec, view->own->member), *why = "";
+    uint32_t down_ms = report && report->epoch == view->own->epoch ? report->down_ms : 0;
+    unsigned down = regions_down(view, &why), vantages = view->spec->vantages;
+    char set[REPL_SET_BYTES];
+    if (down_ms && view->now_ms - view->heard_ms[view->own->member] + down_ms < REPL_RESTART_MS) {
+        repl__say(out, "the agent of %s is starting it again", name);
+        return false;
+    }
+    if (down_ms < REPL_RESTART_MS && down * 2 <= vantages) {
+        repl__say(out, "%u of %u regions cannot reach %s; it takes %u", down, vantages, name,
+                  vantages / 2 + 1);
+        return false;
+    }
+    uint32_t streaming = still_streaming(view);
+    if (streaming)
+        repl__say(out, "%s still sends to %s", name, repl_set_text(view->spec, streaming, set));
+    else if (down_ms >= REPL_RESTART_MS)
+        repl__say(out, "%s has not served for %.1f s, says its agent (%s)", name, down_ms / 1000.0,
+                  report->trouble[0] ? report->trouble : repl_role_words[report->db.role]);
+    else
+        repl__say(out, "%u of %u regions cannot reach %s (%s), and no standby hears from it", down,
+                  vantages, name, why);
+    return !streaming;
+}
+
+/* --- gates --- */
+
+static GTM_PRINTF(4, 5) void gate(struct repl_plan *plan, const char *name,
+                                  enum repl_gate_word word, const char *fmt, ...)
+{
+    va_list args;
+    gtm_invariant(plan->gates_count < REPL_GATES_MAX, "a plan has room for every gate");
+    struct repl_gate *g = &plan->gates[plan->gates_count++];
+    g->name = name;
+    g->word = word;
+    va_start(args, fmt);
+    vsnprintf(g->text, sizeof(g->text), fmt, args);
+    va_end(args);
+    plan->blocked |= word == REPL_GATE_BLOCKED;
+}
+
+/* False: the others have nothing to look at. */
+static bool gate_group(const struct repl_view *view, struct repl_plan *plan)
+{
+    const struct repl_own *own = view->own;
+    const char *group = view->spec->name;
+    int ahead = repl_ahead(view);
+    if (!view->linked_ms)
+        gate(plan, "group", REPL_GATE_BLOCKED, "this node does not hear etcd: ask another one");
+    else if (ahead >= 0)
+        gate(plan, "group", REPL_GATE_BLOCKED,
+             "the agent of %s knows a later state than etcd, which was restored: gtmctl "
+             "replication show %s",
+             repl_member_name(view->spec, ahead), group);
+    else if (!own->epoch)
+        gate(plan, "group", REPL_GATE_BLOCKED, "it has no primary yet: gtmctl replication show %s",
+             group);
+    else if (own->operation[0] || own->state != REPL_ACTIVE)
+        gate(plan, "group", REPL_GATE_BLOCKED, "another operation has it: gtmctl operation show %s",
+             own->operation);
+    else
+        gate(plan, "group", REPL_GATE_OK, "%s holds epoch %" PRId64 ", and no operation runs",
+             repl_member_name(view->spec, own->member), own->epoch);
+    return !plan->blocked;
+}
+
+static void gate_automatic(const struct repl_world *world, struct repl_plan *plan)
+{
+    const struct repl_view *view = world->view;
+    const char *group = view->spec->name;
+    /* Either way round: a clock that was stepped back must not hold it for ever. */
+    int64_t ago_ms = view->wall_ms - view->own->cool_since_ms;
+    uint64_t apart_ms = (uint64_t)(ago_ms < 0 ? -ago_ms : ago_ms);
+    if (!view->spec->automatic)
+        gate(plan, "mode", REPL_GATE_BLOCKED,
+             "an operator decides (failover.mode, or fewer than three failure domains): gtmctl "
+             "failover run %s",
+             group);
+    else if (world->paused)
+        gate(plan, "mode", REPL_GATE_BLOCKED, "automation is paused: gtmctl failover run %s",
+             group);
+    else
+        gate(plan, "mode", REPL_GATE_OK, "auto");
+    if (view->own->cool_since_ms && apart_ms < view->spec->cooldown_ms)
+        gate(plan, "cooldown", REPL_GATE_BLOCKED,
+             "the last automatic failover was %" PRIu64 " s ago, failover.cooldown is %" PRIu64
+             " s: gtmctl failover run %s",
+             apart_ms / 1000, view->spec->cooldown_ms / 1000, group);
+    else
+        gate(plan, "cooldown", REPL_GATE_OK, "no automatic failover in the last %" PRIu64 " s",
+             view->spec->cooldown_ms / 1000);
+}
+
+static void gate_lost(const struct repl_view *view, const struct repl_request *request,
+                      struct repl_plan *plan)
+{
+    char why[REPL_TEXT_BYTES];
+    if (repl_lost(view, why))
+        gate(plan, "lost", REPL_GATE_OK, "%s", why);
+    else if (request->force || request->automatic)
+        gate(plan, "lost", request->force ? REPL_GATE_OVERRIDDEN : REPL_GATE_BLOCKED, "%s", why);
+    else
+        gate(plan, "lost", REPL_GATE_BLOCKED,
+             "%s. A primary that works is moved by gtmctl switchover run %s; else add --force", why,
+             view->spec->name);
+}
+
+static void gate_primary(const struct repl_view *view, struct repl_plan *plan)
+{
+    const struct repl_report *report = repl_fresh(view, plan->from);
+    const char *name = repl_member_name(view->spec, plan->from);
+    if (!report)
+        gate(plan, "primary", REPL_GATE_BLOCKED,
+             "the agent of %s is silent: start it, or gtmctl failover run %s", name,
+             view->spec->name);
+    else if (report->db.role != REPL_PRIMARY || !report->sound)
+        gate(plan, "primary", REPL_GATE_BLOCKED, "%s is %s: gtmctl failover run %s", name,
+             repl_role_words[report->db.role], view->spec->name);
+    else if (report->advice[0])
+        gate(plan, "primary", REPL_GATE_WARNED, "%s: %s", name, report->advice);
+    else
+        gate(plan, "primary", REPL_GATE_OK, "%s works, and its agent can stop it", name);
+}
+
+/* Why that member cannot take over; NULL: it can. */
+static const char *unfit(const struct repl_view *view, int member, bool planned)
+{
+    int from = view->own->member;
+    const struct repl_report *report = repl_fresh(view, member), *primary = view->reports[from];
+    struct repl_position fork;
+    if (member == from)
+        return "is the primary now";
+    if (view->spec->members[member].leaving)
+        return "is leaving the group";
+    if (!(view->spec->members[from].successors & repl_bit(member)))
+        return "is in a region that failover.pairs does not pair with the primary's";
+    if (!report)
+        return "has a silent agent";
+    if (!report->sound || report->db.role != REPL_STANDBY)
+        return "is no standby of the group now";
+    if (report->db.delayed)
+        return "replays late on purpose";
+    if (repl__lineage(view->own, view->own->timeline, report->db.position, &fork) != REPL__WITHIN)
+        return "has diverged from the primary";
+    if (planned && primary && !primary->db.followers[member].connected)
+        return "does not stream from the primary";
+    if (planned && primary && primary->db.followers[member].replay_lag_ms >= REPL_AWAY_MS)
+        return "is more than 5 s behind";
+    return NULL;
+}
+
+/* The members that `to` can mean. */
+static uint32_t meant(const struct repl_view *view, const char *to)
+{
+    uint32_t set = 0;
+    if (!to || !to[0])
+        return repl__candidates(view, view->own->member);
+    int named = repl_member_find(view->spec, to);
+    for (int m = 0; named < 0 && m < view->spec->members_count; m++)
+        if (strcmp(view->spec->members[m].region, to) == 0)
+            set |= repl_bit(m);
+    return set | repl_bit(named);
+}
+
+static void gate_target(const struct repl_view *view, const struct repl_request *request,
+                        struct repl_plan *plan)
+{
+    const struct repl_spec *spec = view->spec;
+    bool planned = request->machine == &repl_switchover;
+    uint32_t asked = meant(view, request->to), fit = 0;
+    for (int m = 0; m < spec->members_count; m++)
+        if ((asked & repl_bit(m)) && !unfit(view, m, planned))
+            fit |= repl_bit(m);
+    uint32_t usual = fit & repl__candidates(view, plan->from);
+    plan->to = repl__furthest(view, usual ? usual : fit);
+    if (plan->to >= 0)
+        gate(plan, "target", REPL_GATE_OK, "%s in %s can take over", spec->members[plan->to].name,
+             spec->members[plan->to].region);
+    else if (asked)
+        gate(plan, "target", REPL_GATE_BLOCKED, "%s %s%s: gtmctl replication show %s",
+             spec->members[__builtin_ctz(asked)].name, unfit(view, __builtin_ctz(asked), planned),
+             repl_count(asked) > 1 ? ", and no other can take over" : "", spec->name);
+    else if (request->to && request->to[0])
+        gate(plan, "target", REPL_GATE_BLOCKED,
+             "'%.64s' is neither a member nor the region of one: gtmctl replication show %s",
+             request->to, spec->name);
+    else
+        gate(plan, "target", REPL_GATE_BLOCKED,
+             "every other member is async, or outside failover.pairs: name one with --to");
+}
+
+static void gate_seal(const struct repl_view *view, const struct repl_request *request,
+                      struct repl_plan *plan)
+{
+    uint32_t present = repl__present(view);
+    char text[REPL_TEXT_BYTES], loss[REPL_TEXT_BYTES];
+    if (repl__would_prove(view, present & ~repl_bit(plan->from))) {
+        repl_needs(view, text);
+        gate(plan, "seal", REPL_GATE_OK, "it needs %s: there", text);
+        return;
+    }
+    repl__say_missed(view, present, text);
+    if (repl__would_prove(view, present) && !request->accept_loss) {
+        gate(plan, "seal", REPL_GATE_WARNED, "%s. %s is stopped and read instead", text,
+             repl_member_name(view->spec, plan->from));
+        return;
+    }
+    plan->lossless = false;
+    plan->loss_bytes =
+        repl__loss(view, repl__furthest(view, present & ~repl_bit(plan->from)), loss);
+    if (request->accept_loss)
+        gate(plan, "seal", REPL_GATE_OVERRIDDEN, "%s. %s", text, loss);
+    else
+        gate(plan, "seal", REPL_GATE_BLOCKED, "%s. Bring it back, or add --accept-loss: %s", text,
+             loss);
+}
+
+static void gate_voters(const struct repl_view *view, bool planned, struct repl_plan *plan)
+{
+    uint32_t present = repl__present(view);
+    struct repl_quorum then = repl_quorum_of(view->spec, plan->to, present);
+    unsigned there = repl_count(then.voters & present);
+    char set[REPL_SET_BYTES];
+    repl_set_text(view->spec, then.voters, set);
+    if (there < then.acks)
+        gate(plan, "voters", planned ? REPL_GATE_BLOCKED : REPL_GATE_WARNED,
+             "writes will wait until %u of %s are there (when_no_voter: block); now %u are",
+             then.acks, set, there);
+    else if (then.acks < view->spec->acks)
+        gate(plan, "voters", REPL_GATE_WARNED,
+             "writes will go on with %u of %u acks (when_no_voter: continue)", then.acks,
+             view->spec->acks);
+    else
+        gate(plan, "voters", REPL_GATE_OK, "%u of %s will hold each write", then.acks, set);
+}
+
+/* --- the plan --- */
+
+static void forecast(const struct repl_world *world, const struct gtm_machine *machine,
+                     struct repl_plan *plan)
+{
+    const struct repl__turn turn = {.world = world, .view = world->view, .plan = plan};
+    bool claimed = false;
+    for (const struct gtm_step_kind *step = gtm_machine_step(machine, machine->first);
+         step && plan->steps_count < REPL_STEPS_MAX; step = gtm_machine_after(machine, step)) {
+        uint32_t ms = step->forecast_ms ? step->forecast_ms(&turn) : 0;
+        claimed |= strcmp(step->name, "claim") == 0;
+        plan->outage_ms += claimed ? ms : 0;
+        plan->steps[plan->steps_count].kind = step;
+        plan->steps[plan->steps_count++].forecast_ms = ms;
+    }
+}
+
+void repl_plan(const struct repl_world *world, const struct repl_request *request,
+               struct repl_plan *ret)
+{
+    const struct repl_view *view = world->view;
+    bool planned = request->machine == &repl_switchover;
+    *ret = (struct repl_plan){.from = view->own->member, .to = REPL_NOBODY, .loss_bytes = -1};
+    if (!gate_group(view, ret))
+        return;
+    ret->lossless = true;
+    ret->loss_bytes = 0;
+    if (planned)
+        gate_primary(view, ret);
+    else
+        gate_lost(view, request, ret);
+    if (request->automatic)
+        gate_automatic(world, ret);
+    if (world->forbidden && world->forbidden[0])
+        gate(ret, "rules", REPL_GATE_BLOCKED, "%s", world->forbidden);
+    else
+        gate(ret, "rules", REPL_GATE_OK, "no safety rule is against it");
+    gate_target(view, request, ret);
+    if (!planned)
+        gate_seal(view, request, ret);
+    if (ret->to >= 0)
+        gate_voters(view, planned, ret);
+    forecast(world, request->machine, ret);
+}

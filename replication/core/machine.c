@@ -1,0 +1,237 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * See machine.h.
+ */
+#include "replication/core/machine.h"
+
+#include "replication/core/core_int.h"
+
+#include <stdio.h>
+#include <string.h>
+
+const char *const repl_verb_words[REPL_VERBS] = {"resume", "abort", "resolve"};
+
+static void no_change(struct repl_change *change)
+{
+    memset(change, 0, offsetof(struct repl_change, text) + 1);
+}
+
+/* NULL: of a newer version. */
+static const struct gtm_machine *machine_of(const struct gtm_operation *op)
+{
+    if (strcmp(op->kind, repl_failover.kind) == 0)
+        return &repl_failover;
+    return strcmp(op->kind, repl_switchover.kind) == 0 ? &repl_switchover : NULL;
+}
+
+static struct gtm_operation_turn open_turn(const struct repl_world *world,
+                                           const struct gtm_machine *machine,
+                                           struct repl_change *change, struct repl__turn *ctx)
+{
+    const struct repl_view *view = world->view;
+    /* No bound runs out while nobody could be heard. */
+    uint64_t since_ms = world->op_heard_ms > view->linked_ms ? world->op_heard_ms : view->linked_ms;
+    change->own = *view->own;
+    change->sync = *view->sync;
+    *ctx = (struct repl__turn){world, view, change, NULL, REPL_NOBODY, REPL_NOBODY};
+    return (struct gtm_operation_turn){machine, ctx, view->wall_ms, view->now_ms - since_ms};
+}
+
+/* `own` is written with every change of its operation. The two arrive apart, and a decision on a
+ * pair that never stood together then fails its commit. */
+static void close_turn(const struct repl_world *world, struct repl_change *change)
+{
+    struct repl_own *own = &change->own;
+    change->has_op = change->has_own = true;
+    snprintf(change->op.owner, sizeof(change->op.owner), "%s", world->node);
+    own->parked = change->op.state == GTM_OPERATION_PARKED && own->state != REPL_ACTIVE;
+    if (!gtm_operation_ended(&change->op))
+        return;
+    own->operation[0] = '\0';
+    own->next = own->source = REPL_NOBODY;
+    own->promotions = 0;
+}
+
+bool repl_begin(const struct repl_world *world, const struct repl_request *request,
+                struct repl_plan *ret_plan, struct repl_change *ret)
+{
+    const struct repl_spec *spec = world->view->spec;
+    struct gtm_operation *op = &ret->op;
+    struct repl__turn ctx;
+    no_change(ret);
+    repl_plan(world, request, ret_plan);
+    if (ret_plan->blocked)
+        return false;
+    struct gtm_operation_turn turn = open_turn(world, request->machine, ret, &ctx);
+    bool planned = request->machine == &repl_switchover;
+    ctx.plan = ret_plan;
+    memset(op, 0, offsetof(struct gtm_operation, steps));
+    gtm_operation_id(turn.now_ms, world->chance, op->id);
+    snprintf(op->subject, sizeof(op->subject), REPL_PREFIX "%s", spec->name);
+    snprintf(op->by, sizeof(op->by), "%s", request->by ? request->by : "");
+    snprintf(op->from, sizeof(op->from), "%s", repl_member_name(spec, ret_plan->from));
+    repl__say(op->reason, "%s", request->reason ? request->reason : "");
+    op->automatic = request->automatic;
+    op->accept_loss = !ret_plan->lossless; /* only a loss that the plan has shown */
+    if (planned || (request->to && request->to[0])) {
+        ret->own.next = ret_plan->to;
+        snprintf(op->to, sizeof(op->to), "%s", repl_member_name(spec, ret_plan->to));
+    }
+    memcpy(ret->own.operation, op->id, sizeof(op->id));
+    gtm_operation_begin(op, &turn);
+    close_turn(world, ret);
+    ret->begins = true;
+    ret->verb = planned ? "switchover run" : "failover run";
+    repl__say(ret->text, "%s %s begins: %s", op->kind, op->id, op->steps[0].found);
+    return true;
+}
+
+static bool advance(const struct repl_world *world, struct repl_change *ret)
+{
+    static const char *const verbs[GTM_OPERATION_STATES] = {NULL, "operation parked",
+                                                            "operation done", "operation aborted"};
+    const struct gtm_operation *op = world->op;
+    struct repl__turn ctx;
+    if (!op || !machine_of(op)) {
+        repl__say(ret->text, "this node cannot read operation %s", world->view->own->operation);
+        return false;
+    }
+    /* What an operator began waits for an operator, who may be at work on it by hand. What gtm
+     * began goes on when that which it missed is back; so does one that has only to be verified. */
+    if (op->state == GTM_OPERATION_PARKED && !op->automatic &&
+        world->view->own->state != REPL_ACTIVE) {
+        repl__say(ret->text, "%s", op->why);
+        return false;
+    }
+    struct gtm_operation_turn turn = open_turn(world, machine_of(op), ret, &ctx);
+    if (!gtm_operation_advance(op, &turn, &ret->op)) {
+        memcpy(ret->text, ret->op.why, sizeof(ret->text));
+        return false;
+    }
+    close_turn(world, ret);
+    op = &ret->op;
+    if (op->state == GTM_OPERATION_RUNNING) {
+        repl__say(ret->text, "%s %s: %s", op->kind, op->id, gtm_operation_step(op));
+        return true;
+    }
+    ret->verb = verbs[op->state];
+    repl__say(ret->text, "%s %s is %s: %s", op->kind, op->id, gtm_operation_state_words[op->state],
+              op->why[0] ? op->why : op->steps[op->steps_count - 1].found);
+    return true;
+}
+
+static bool found(const struct repl_world *world, struct repl_change *ret)
+{
+    if ((world->view->own->operation[0] && !world->op) || !repl__found(world->view, ret))
+        return false;
+    if (!world->op)
+        return true;
+    gtm_operation_copy(&ret->op, world->op);
+    ret->op.state = GTM_OPERATION_ABORTED;
+    ret->op.ended_ms = ret->op.steps[ret->op.steps_count - 1].ended_ms = world->view->wall_ms;
+    repl__say(ret->op.why, "the store was restored while it ran");
+    close_turn(world, ret);
+    return true;
+}
+
+static bool fail_over(const struct repl_world *world, struct repl_change *ret)
+{
+    static const struct repl_request request = {.machine = &repl_failover,
+                                                .by = "gtmd",
+                                                .reason = "the primary is lost",
+                                                .automatic = true};
+    struct repl_plan plan;
+    if (repl_begin(world, &request, &plan, ret))
+        return true;
+    for (size_t i = 0; i < plan.gates_count && !ret->text[0]; i++)
+        if (plan.gates[i].word == REPL_GATE_BLOCKED)
+            repl__say(ret->text, "the primary is lost, but %s", plan.gates[i].text);
+    return false;
+}
+
+static bool keep_voters(const struct repl_view *view, struct repl_change *ret)
+{
+    char set[REPL_SET_BYTES];
+    if (!repl_voters_next(view, &ret->sync))
+        return false;
+    bool database = ret->sync.version != view->sync->version;
+    struct repl_quorum quorum = database ? ret->sync.database : ret->sync.seal;
+    ret->has_sync = true;
+    if (ret->sync.seal.acks != view->sync->seal.acks) /* protection is lost, or won */
+        ret->verb = "replication acks";
+    repl__say(ret->text, "%s %u of %s", database ? "writes are to wait for" : "writes are held by",
+              quorum.acks, repl_set_text(view->spec, quorum.voters, set));
+    return true;
+}
+
+bool repl_decide(const struct repl_world *world, struct repl_change *ret)
+{
+    const struct repl_view *view = world->view;
+    no_change(ret);
+    if (!view->linked_ms) {
+        repl__say(ret->text, "this node does not hear etcd");
+        return false;
+    }
+    if (!view->own->epoch || repl_ahead(view) >= 0)
+        return found(world, ret);
+    if (view->own->operation[0])
+        return advance(world, ret) || keep_voters(view, ret);
+    return repl_lost(view, NULL) ? fail_over(world, ret) : keep_voters(view, ret);
+}
+
+/* --- verbs --- */
+
+static int resolve(const struct repl_view *view, struct repl_change *ret, struct gtm_error *err)
+{
+    int to = repl__furthest(view, repl__present(view) & ~repl_bit(view->own->member));
+    char loss[REPL_TEXT_BYTES];
+    if (view->own->state == REPL_ACTIVE && !repl_lost(view, NULL))
+        return gtm_error_set(err, GTM_ESTATE,
+                             "%s is the primary, and nothing is lost: bring a voter back, or apply "
+                             "when_no_voter: continue",
+                             ret->op.to);
+    if (to < 0)
+        return gtm_error_set(err, GTM_ESTATE, "no member is there to go on with: start one");
+    repl__loss(view, to, loss);
+    ret->op.accept_loss = true;
+    repl__say(ret->text, "goes on with who is there, and may lose acknowledged writes: %s", loss);
+    return GTM_OK;
+}
+
+int repl_say(const struct repl_world *world, enum repl_verb verb, const char *by,
+             struct repl_change *ret, struct gtm_error *err)
+{
+    static const char *const verbs[REPL_VERBS] = {"operation resume", "operation abort",
+                                                  "operation resolve"};
+    const struct gtm_operation *op = world->op;
+    struct repl__turn ctx;
+    int rc = GTM_OK;
+    no_change(ret);
+    if (!op || !machine_of(op) || repl_ahead(world->view) >= 0)
+        return gtm_error_set(err, GTM_ESTATE,
+                             "no operation of this group can be moved: gtmctl replication show %s",
+                             world->view->spec->name);
+    if (verb != REPL_ABORT && op->state != GTM_OPERATION_PARKED)
+        return gtm_error_set(err, GTM_ESTATE, "operation %s is %s, not PARKED", op->id,
+                             gtm_operation_state_words[op->state]);
+    struct gtm_operation_turn turn = open_turn(world, machine_of(op), ret, &ctx);
+    gtm_operation_copy(&ret->op, op);
+    if (verb == REPL_ABORT) {
+        repl__say(ret->text, "aborted by %s", by);
+        rc = gtm_operation_abort(&ret->op, &turn, ret->text, err);
+        repl__say(ret->text,
+                  "%s stays the primary: nothing is lost, but nobody writes unless it runs",
+                  op->from);
+    } else {
+        ret->op.state = GTM_OPERATION_RUNNING;
+        ret->op.why[0] = '\0';
+        ret->own.promotions = ret->own.promotions ? 1 : 0; /* new tries; still no way back */
+        repl__say(ret->text, "tries the step %s again: nothing is lost", gtm_operation_step(op));
+        rc = verb == REPL_RESOLVE ? resolve(world->view, ret, err) : GTM_OK;
+    }
+    if (rc)
+        return rc;
+    close_turn(world, ret);
+    ret->verb = verbs[verb];
+    return GTM_OK;
+}

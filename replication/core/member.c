@@ -1,0 +1,401 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * See member.h. In this order: may the store be obeyed at all; is that on disk; then the member
+ * works towards being the writer, or towards being none.
+ */
+#include "replication/core/member.h"
+
+#include "replication/core/core_int.h"
+
+#include <inttypes.h>
+#include <string.h>
+
+#define LOOK_MS       100u
+#define LOOK_QUICK_MS 5u
+#define AGAIN_MS      25u /* doubles with each try */
+#define DOUBLINGS_MAX 8u
+#define COPY_AGAIN    10u /* times as long for what reads a whole database */
+
+struct round {
+    struct repl_mind *mind;
+    const struct repl_view *view;
+    const struct repl_own *own;
+    int me;
+    const struct repl_database *db;
+    struct repl_action *action;
+    char *trouble;
+};
+
+static bool runs(const struct repl_database *db)
+{
+    return db->role == REPL_STANDBY || db->role == REPL_PRIMARY;
+}
+
+static bool leads(const struct round *r)
+{
+    return r->own->member == r->me && r->own->state >= REPL_PROMOTING;
+}
+
+/* --- what is not touched --- */
+
+static bool store_is_behind(const struct round *r)
+{
+    const struct repl_memory *memory = &r->mind->memory;
+    return repl__mark(memory->epoch, memory->state) > repl__mark(r->own->epoch, r->own->state) ||
+           memory->sync_version > r->view->sync->version;
+}
+
+/* Data that may be somebody's only copy of something else. */
+static bool not_ours(const struct round *r)
+{
+    const struct repl_database *db = r->db;
+    if (!r->own->epoch)
+        return false;
+    if (db->system_id && db->system_id != r->own->system_id) {
+        repl__say(r->trouble,
+                  "its folder holds another database (system identifier %" PRIu64
+                  ", the group's is %" PRIu64 "), which is left alone: correct `data`, or stop it "
+                  "and move it away to get a copy",
+                  db->system_id, r->own->system_id);
+        return true;
+    }
+    if (!r->mind->memory.epoch && db->writer && db->role != REPL_EMPTY && r->own->member != r->me) {
+        repl__say(r->trouble, "it came to the group as a primary of its own, and is left alone: "
+                              "stop it and move its data away to get a copy");
+        return true;
+    }
+    return false;
+}
+
+/* --- memory --- */
+
+static struct repl_memory learn(const struct round *r)
+{
+    const struct repl_database *db = r->db;
+    struct repl_memory memory = r->mind->memory;
+    bool primary = db->role == REPL_PRIMARY;
+    if (r->own->member == r->me && !memory.tainted && db->writer &&
+        (!memory.epoch ||
+         (primary && r->own->state == REPL_ACTIVE && db->position.timeline == r->own->timeline)))
+        memory.led = r->own->timeline; /* the group was founded on it */
+    if (primary ? db->position.timeline != memory.led
+                : db->role == REPL_STOPPED && db->writer && !db->torn && !memory.led)
+        memory.tainted = true;
+    if (primary || db->role == REPL_STOPPED || db->role == REPL_EMPTY)
+        memory.promoting = false;
+    if (r->mind->rebuilt && !db->writer)
+        memory.tainted = false;
+    memory.epoch = r->own->epoch;
+    memory.state = r->own->state;
+    memory.sync_version = r->view->sync->version;
+    return memory;
+}
+
+static bool same_memory(const struct repl_memory *a, const struct repl_memory *b)
+{
+    return a->epoch == b->epoch && a->state == b->state && a->sync_version == b->sync_version &&
+           a->led == b->led && a->promoting == b->promoting && a->tainted == b->tainted;
+}
+
+/* --- the writer --- */
+
+static bool set_as_wanted(const struct round *r)
+{
+    return r->db->quorum_known && repl_quorum_same(r->db->quorum, r->view->sync->database);
+}
+
+static enum repl_action_kind serve(const struct round *r)
+{
+    if (!r->view->sync->untouched && !set_as_wanted(r))
+        return REPL_DO_ARM;
+    if (!r->db->set_up)
+        return REPL_DO_SET_UP;
+    if (r->db->stamped_epoch < r->own->epoch)
+        return REPL_DO_STAMP;
+    if (r->own->next >= 0 && strcmp(r->mind->prepared, r->own->operation) != 0)
+        return REPL_DO_CHECKPOINT;
+    return REPL_DO_NOTHING;
+}
+
+static enum repl_action_kind lead(const struct round *r, struct repl_memory *memory)
+{
+    const struct repl_database *db = r->db;
+    const struct repl_own *own = r->own;
+    bool mine = memory->led == own->timeline;
+    if (db->role == REPL_PRIMARY)
+        return db->position.timeline == own->timeline ? serve(r) : REPL_DO_KILL;
+    if (db->role == REPL_STOPPED && mine && (own->state == REPL_ACTIVE || db->writer))
+        return REPL_DO_START_PRIMARY;
+    if (db->role == REPL_STOPPED)
+        return REPL_DO_START_SEALED;
+    if (db->role != REPL_STANDBY)
+        return REPL_DO_NOTHING;
+    if (own->state == REPL_ACTIVE && mine)
+        return REPL_DO_STOP; /* it was sealed, and that was taken back */
+    if (own->state == REPL_PROMOTING && db->position.timeline < own->timeline &&
+        repl_position_compare(db->position, own->floor) >= 0) {
+        memory->led = own->timeline;
+        memory->promoting = true;
+        return REPL_DO_PROMOTE;
+    }
+    if (db->still || db->upstream != REPL_NOBODY)
+        repl__say(r->trouble, "it is a standby, and not where it was when it was chosen");
+    return REPL_DO_NOTHING;
+}
+
+/* --- everybody else --- */
+
+/* The primary's report, if a copy can be taken from it now. */
+static const struct repl_report *source_of_copies(const struct round *r)
+{
+    const struct repl_report *primary = repl_fresh(r->view, r->own->member);
+    bool ready = r->own->state == REPL_ACTIVE && primary && primary->sound &&
+                 primary->epoch == r->own->epoch && primary->db.role == REPL_PRIMARY &&
+                 primary->db.set_up;
+    return ready && r->own->member != r->me ? primary : NULL;
+}
+
+static enum repl_action_kind rebuild(const struct round *r, const char *why)
+{
+    const struct repl_report *primary = source_of_copies(r);
+    unsigned whole = 1, needed = r->view->spec->acks + 1;
+    if (!primary) {
+        repl__say(r->trouble, "%s; it is rebuilt when another member is the primary", why);
+        return REPL_DO_NOTHING;
+    }
+    for (int m = 0; m < r->view->spec->members_count; m++) {
+        const struct repl_report *report = repl_fresh(r->view, m);
+        const struct repl_follower *follower = &primary->db.followers[m];
+        whole += m != r->me && report && report->sound && report->db.role == REPL_STANDBY &&
+                 report->db.position.timeline == r->own->timeline && follower->connected &&
+                 follower->flush_lag_ms < REPL_CAUGHT_UP_MS;
+    }
+    if (whole >= needed || r->db->role == REPL_EMPTY)
+        return REPL_DO_REBUILD;
+    repl__say(r->trouble,
+              "%s; it is rebuilt when %u other members are whole, now %u. Or stop its agent and "
+              "server, move its data away, and start the agent",
+              why, needed, whole);
+    return REPL_DO_NOTHING;
+}
+
+/* Whom a standby is to stream from, and that one's timeline. */
+static int upstream(const struct round *r, uint32_t *ret_timeline)
+{
+    const struct repl_own *own = r->own;
+    *ret_timeline = own->timeline;
+    if (own->state != REPL_SEALING)
+        return own->member == r->me ? REPL_NOBODY : own->member;
+    const struct repl_report *source = own->source < 0 ? NULL : r->view->reports[own->source];
+    if (own->next != r->me || !source || !source->sealed)
+        return REPL_NOBODY;
+    *ret_timeline = source->db.position.timeline;
+    return own->source;
+}
+
+static enum repl_action_kind stand_by(const struct round *r)
+{
+    const struct repl_database *db = r->db;
+    const struct repl_report *primary = r->view->reports[r->own->member];
+    uint32_t timeline;
+    int from = upstream(r, &timeline);
+    /* A standby that was handed over keeps its stream until ours would be let in. */
+    if (db->upstream == REPL_STRANGER && r->own->state == REPL_ACTIVE &&
+        !(primary && primary->db.set_up))
+        return REPL_DO_NOTHING;
+    if (db->upstream != REPL_NOBODY && db->upstream != from)
+        return REPL_DO_SEAL;
+    if (from < 0 || (db->upstream != from && !db->still && !db->delayed))
+        return REPL_DO_NOTHING;
+    r->action->member = from;
+    enum repl__lineage lineage = repl__lineage(r->own, timeline, db->position, &r->action->fork);
+    if (lineage == REPL__DIVERGED && db->upstream == from)
+        return REPL_DO_SEAL;
+    if (lineage == REPL__DIVERGED && !db->can_rewind)
+        return rebuild(r, "it has writes that the group has not, and neither checksums nor "
+                          "wal_log_hints to take them back");
+    if (lineage == REPL__DIVERGED)
+        return source_of_copies(r) ? REPL_DO_REWIND : REPL_DO_NOTHING;
+    if (db->upstream != from)
+        return lineage == REPL__WITHIN ? REPL_DO_FOLLOW : REPL_DO_NOTHING;
+    if (db->wal_gone)
+        return rebuild(r, "the primary no longer has the log that it needs");
+    return db->set_up ? REPL_DO_NOTHING : REPL_DO_SET_UP;
+}
+
+static enum repl_action_kind choose(const struct round *r, struct repl_memory *memory)
+{
+    const struct repl_database *db = r->db;
+    bool hands = r->own->member == r->me && r->own->state == REPL_HANDING;
+    if (db->role == REPL_EMPTY)
+        return rebuild(r, "its folder is empty");
+    if (leads(r) && !memory->tainted && !db->torn)
+        return lead(r, memory);
+    if (hands && db->role == REPL_PRIMARY && !memory->tainted)
+        return REPL_DO_STOP;
+    /* Whether it has leave is seen once it has come up, or gone down; killing it would hide that.
+     */
+    if (db->writer && !memory->led && !memory->tainted && !db->torn)
+        return REPL_DO_NOTHING;
+    if ((db->writer && !db->torn) || memory->promoting ||
+        (db->torn ? db->role == REPL_PRIMARY : memory->tainted && runs(db)))
+        return REPL_DO_KILL;
+    if (db->torn)
+        return rebuild(r, "a rewind or rebuild was cut off");
+    if (memory->tainted)
+        return rebuild(r, "it was made a primary by hand, and was stopped");
+    if (db->role == REPL_STOPPED)
+        return hands ? REPL_DO_NOTHING : REPL_DO_START_SEALED;
+    return db->role == REPL_STANDBY ? stand_by(r) : REPL_DO_NOTHING;
+}
+
+static enum repl_action_kind obey(const struct round *r)
+{
+    struct repl_memory *memory = &r->action->memory;
+    *memory = learn(r);
+    enum repl_action_kind kind = choose(r, memory);
+    if (kind == REPL_DO_FOLLOW || kind == REPL_DO_REWIND || kind == REPL_DO_REBUILD)
+        memory->led = 0;
+    return same_memory(memory, &r->mind->memory) ? kind : REPL_DO_REMEMBER;
+}
+
+/* --- the round --- */
+
+/* What fails, or goes well without helping, is not hammered. */
+static enum repl_action_kind pace(const struct round *r, enum repl_action_kind kind)
+{
+    struct repl_mind *mind = r->mind;
+    if (kind == REPL_DO_NOTHING && runs(r->db))
+        mind->last = REPL_DO_NOTHING;
+    if (kind == REPL_DO_NOTHING || kind != mind->last)
+        return kind;
+    if (mind->failure[0])
+        repl__say(r->trouble, "%s: %s", repl_action_words[kind], mind->failure);
+    uint64_t wait_ms = AGAIN_MS << (mind->tries < DOUBLINGS_MAX ? mind->tries : DOUBLINGS_MAX);
+    if (kind == REPL_DO_REWIND || kind == REPL_DO_REBUILD)
+        wait_ms *= COPY_AGAIN;
+    return r->view->now_ms - mind->tried_ms < wait_ms ? REPL_DO_NOTHING : kind;
+}
+
+static uint32_t down_ms(const struct round *r, bool sound)
+{
+    struct repl_mind *mind = r->mind;
+    bool down = leads(r) && r->own->state == REPL_ACTIVE && mind->memory.epoch == r->own->epoch &&
+                r->db->role != REPL_UNKNOWN && (r->db->role != REPL_PRIMARY || !sound);
+    if (!down || !mind->down_since_ms)
+        mind->down_since_ms = down ? r->view->now_ms : 0;
+    uint64_t ms = down ? r->view->now_ms - mind->down_since_ms + 1 : 0;
+    return ms < UINT32_MAX ? (uint32_t)ms : UINT32_MAX;
+}
+
+void repl_member_next(struct repl_mind *mind, const struct repl_view *view, int me,
+                      const struct repl_database *db, struct repl_action *ret_action,
+                      struct repl_report *ret_report)
+{
+    const struct repl_own *own = view->own;
+    const struct repl_memory *memory = &mind->memory;
+    const struct round r = {mind, view, own, me, db, ret_action, ret_report->trouble};
+    *ret_action = (struct repl_action){.member = own->member,
+                                       .epoch = own->epoch,
+                                       .timeline = own->timeline,
+                                       .quorum = view->sync->database,
+                                       .memory = *memory};
+    memcpy(ret_action->operation, own->operation, sizeof(own->operation));
+    r.trouble[0] = '\0';
+    bool behind = store_is_behind(&r), strange = !behind && not_ours(&r);
+    /* A newcomer joins when it is known what it is. */
+    bool obeys = own->epoch && !behind && !strange && (memory->epoch || db->role != REPL_UNKNOWN);
+    if (behind)
+        repl__say(r.trouble,
+                  "its agent knows a later state (epoch %" PRId64 ") than etcd, and does nothing "
+                  "until the group is founded anew",
+                  memory->epoch);
+    if (obeys)
+        ret_action->kind = pace(&r, obey(&r));
+    bool told = obeys && same_memory(memory, &ret_action->memory);
+    bool sound = !strange && !db->torn && db->role != REPL_EMPTY && !memory->tainted &&
+                 !ret_action->memory.tainted;
+    ret_report->epoch = memory->epoch;
+    ret_report->state = memory->state;
+    ret_report->sync_version = memory->sync_version;
+    ret_report->sound = sound;
+    ret_report->sealed = told && sound && own->state == REPL_SEALING && !memory->promoting &&
+                         db->role == REPL_STANDBY && !db->writer && db->upstream == REPL_NOBODY &&
+                         db->still;
+    ret_report->armed =
+        told && sound && leads(&r) && db->role == REPL_PRIMARY && set_as_wanted(&r) && db->settled;
+    ret_report->down_ms = down_ms(&r, sound);
+    memcpy(ret_report->prepared, mind->prepared, sizeof(mind->prepared));
+    ret_report->db = *db;
+}
+
+void repl_member_did(struct repl_mind *mind, const struct repl_action *action, const char *failure,
+                     uint64_t now_ms)
+{
+    if (action->kind == REPL_DO_NOTHING)
+        return;
+    mind->tries = action->kind == mind->last ? mind->tries + 1 : 0;
+    mind->last = action->kind;
+    mind->tried_ms = now_ms;
+    mind->failure[0] = '\0';
+    if (failure) {
+        repl__say(mind->failure, "%s", failure);
+    } else if (action->kind == REPL_DO_REMEMBER) {
+        mind->memory = action->memory;
+        mind->rebuilt = false;
+        mind->last = REPL_DO_NOTHING;
+    } else if (action->kind == REPL_DO_REBUILD) {
+        mind->rebuilt = mind->memory.tainted;
+    } else if (action->kind == REPL_DO_CHECKPOINT) {
+        memcpy(mind->prepared, action->operation, sizeof(mind->prepared));
+    }
+}
+
+uint32_t repl_member_pause_ms(const struct repl_view *view, int me,
+                              const struct repl_report *report)
+{
+    const struct repl_own *own = view->own;
+    bool awaited = own->state != REPL_ACTIVE ? !own->parked && !report->sealed
+                   : own->member == me       ? !report->armed
+                                             : !report->db.streaming;
+    if (own->operation[0] && awaited && !report->trouble[0])
+        return LOOK_QUICK_MS;
+    return report->db.role == REPL_STARTING ? LOOK_MS / 4 : LOOK_MS;
+}
+
+bool repl_member_overtaken(const struct repl_view *view, const struct repl_action *action)
+{
+    const struct repl_own *own = view->own;
+    switch (action->kind) {
+    case REPL_DO_CHECKPOINT:
+        return strcmp(action->operation, own->operation) != 0;
+    case REPL_DO_STOP:
+        return own->state == REPL_SEALING;
+    case REPL_DO_PROMOTE:
+        return action->epoch != own->epoch;
+    case REPL_DO_REWIND:
+    case REPL_DO_REBUILD:
+        return action->timeline != own->timeline;
+    default:
+        return false;
+    }
+}
+
+bool repl_report_is_news(const struct repl_view *view, int me, const struct repl_report *written,
+                         const struct repl_report *report)
+{
+    const struct repl_database *was = &written->db, *is = &report->db;
+    bool watched = report->sealed || (view->own->state != REPL_ACTIVE && view->own->next == me);
+    for (int m = 0; is->role == REPL_PRIMARY && m < view->spec->members_count; m++)
+        if (was->followers[m].connected != is->followers[m].connected)
+            return true;
+    return written->epoch != report->epoch || written->sound != report->sound ||
+           written->sealed != report->sealed || written->armed != report->armed ||
+           (report->armed && written->sync_version != report->sync_version) ||
+           (written->down_ms < REPL_RESTART_MS && report->down_ms >= REPL_RESTART_MS) ||
+           strcmp(written->prepared, report->prepared) != 0 || was->role != is->role ||
+           was->writer != is->writer || was->streaming != is->streaming ||
+           was->set_up != is->set_up || was->stamped_epoch != is->stamped_epoch ||
+           was->position.timeline != is->position.timeline ||
+           (watched && was->position.lsn != is->position.lsn);
+}

@@ -1,0 +1,129 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * What the members' reports prove. See core_int.h.
+ */
+#include "replication/core/core_int.h"
+
+#include <inttypes.h>
+
+int repl__furthest(const struct repl_view *view, uint32_t members)
+{
+    int best = REPL_NOBODY;
+    for (int m = 0; m < view->spec->members_count; m++) {
+        if (!(members & repl_bit(m)) || !view->reports[m])
+            continue;
+        if (best < 0 || repl_position_compare(view->reports[m]->db.position,
+                                              view->reports[best]->db.position) > 0)
+            best = m;
+    }
+    return best;
+}
+
+static bool enough_voters(const struct repl_view *view, uint32_t members)
+{
+    return repl_count(members & view->sync->seal.voters) >= repl_seal_size(view->sync->seal);
+}
+
+bool repl__would_prove(const struct repl_view *view, uint32_t members)
+{
+    return enough_voters(view, members) || (members & repl_bit(view->own->member));
+}
+
+struct repl__proof repl__prove(const struct repl_view *view, const struct repl_own *own)
+{
+    struct repl__proof proof = {.need = own->floor};
+    for (int m = 0; m < view->spec->members_count; m++) {
+        const struct repl_report *report = view->reports[m];
+        if (report && report->sealed && report->epoch == own->epoch &&
+            report->state == REPL_SEALING)
+            proof.sealed |= repl_bit(m);
+    }
+    /* The old primary, stopped and read to its end, vouches for everything by itself; but it asks
+     * for more than was acknowledged, so the voters' word is taken when there is one. */
+    uint32_t witnesses = view->sync->seal.voters;
+    if (!enough_voters(view, proof.sealed))
+        witnesses |= repl_bit(own->member);
+    int furthest = repl__furthest(view, proof.sealed & witnesses);
+    if (furthest < 0 || !repl__would_prove(view, proof.sealed))
+        return proof;
+    proof.whole = true;
+    if (repl_position_compare(view->reports[furthest]->db.position, proof.need) > 0)
+        proof.need = view->reports[furthest]->db.position;
+    return proof;
+}
+
+uint32_t repl__present(const struct repl_view *view)
+{
+    uint32_t present = 0;
+    for (int m = 0; m < view->spec->members_count; m++) {
+        const struct repl_report *report = repl_fresh(view, m);
+        /* A primary that hangs is killed and read by its agent; a standby that does is left. */
+        if (report && report->sound && !report->db.delayed &&
+            (report->db.role != REPL_UNKNOWN || m == view->own->member))
+            present |= repl_bit(m);
+    }
+    return present;
+}
+
+uint32_t repl__candidates(const struct repl_view *view, int from)
+{
+    uint32_t candidates = view->spec->members[from].successors & ~repl_bit(from);
+    for (int m = 0; m < view->spec->members_count; m++)
+        if (view->spec->members[m].async || view->spec->members[m].leaving)
+            candidates &= ~repl_bit(m);
+    return candidates;
+}
+
+bool repl_needs(const struct repl_view *view, char out[REPL_TEXT_BYTES])
+{
+    struct repl_quorum seal = view->sync->seal;
+    char set[REPL_SET_BYTES];
+    if (!seal.acks)
+        repl__say(out, "%s itself, since no voter is sure to hold its writes",
+                  repl_member_name(view->spec, view->own->member));
+    else if (seal.acks == 1)
+        repl__say(out, "%s", repl_set_text(view->spec, seal.voters, set));
+    else
+        repl__say(out, "%u of %s", repl_seal_size(seal),
+                  repl_set_text(view->spec, seal.voters, set));
+    return seal.acks > 0;
+}
+
+void repl__say_missed(const struct repl_view *view, uint32_t members, char out[REPL_TEXT_BYTES])
+{
+    uint32_t missed = view->sync->seal.voters & ~members;
+    int first = missed ? __builtin_ctz(missed) : view->own->member;
+    const struct repl_report *report = repl_fresh(view, first);
+    const char *name = repl_member_name(view->spec, first);
+    char needs[REPL_TEXT_BYTES];
+    repl_needs(view, needs);
+    if (report && report->trouble[0])
+        repl__say(out, "the seal needs %s; %s: %s", needs, name, report->trouble);
+    else if (report)
+        repl__say(out, "the seal needs %s; %s (%s) has not said yet what it holds", needs, name,
+                  repl_role_words[report->db.role]);
+    else if (view->heard_ms[first])
+        repl__say(out, "the seal needs %s; the agent of %s has been silent for %" PRIu64 " s",
+                  needs, name, (view->now_ms - view->heard_ms[first]) / 1000);
+    else
+        repl__say(out, "the seal needs %s; the agent of %s is silent", needs, name);
+}
+
+int64_t repl__loss(const struct repl_view *view, int to, char out[REPL_TEXT_BYTES])
+{
+    int from = view->own->member;
+    const struct repl_report *old = view->reports[from], *next = to < 0 ? NULL : view->reports[to];
+    const char *name = repl_member_name(view->spec, from);
+    if (!old || !next || !old->db.position.timeline ||
+        old->db.position.timeline != next->db.position.timeline) {
+        repl__say(out, "nobody knows how much is lost; make sure that %s is off", name);
+        return -1;
+    }
+    uint64_t had = old->db.position.lsn, has = next->db.position.lsn;
+    int64_t bytes = had > has ? (int64_t)((had - has) & INT64_MAX) : 0;
+    repl__say(out,
+              "%s lacks %" PRId64 " bytes of what %s last reported, and may lack what came after; "
+              "make sure that %s is off",
+              repl_member_name(view->spec, to), bytes, name, name);
+    return bytes;
+}

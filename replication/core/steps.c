@@ -1,0 +1,506 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * The steps of a failover and of a switchover; the tables are at the end. An act only writes `own`
+ * and `sync`, and a look only reads reports of the epoch that `own` has by then. Times here decide
+ * when another way is tried, never whether one is safe.
+ */
+#include "replication/core/core_int.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#define PREPARE_MS     600000u /* a checkpoint; nothing is closed meanwhile */
+#define HANDOVER_MS    10000u
+#define MISSED_MS      15000u  /* for somebody who is not there */
+#define REPLAY_MS      600000u /* for somebody who is, and works */
+#define LATECOMER_MS   5000u   /* for somebody who is wished for, but not needed */
+#define CATCH_UP_MS    60000u
+#define PROMOTE_MS     60000u
+#define VERIFY_MS      30000u
+#define CATCH_UPS_MAX  2u /* of one epoch */
+#define PROMOTIONS_MAX 3u
+
+static const char *name_of(const struct repl__turn *t, int member)
+{
+    return repl_member_name(t->view->spec, member);
+}
+
+/* Its report, if that is of the present epoch and of the group's data. */
+static const struct repl_report *current(const struct repl__turn *t, int member)
+{
+    const struct repl_report *report = repl_fresh(t->view, member);
+    return report && report->sound && report->epoch == t->change->own.epoch ? report : NULL;
+}
+
+static bool gone(const struct repl__turn *t, int member)
+{
+    return member < 0 || repl__silent(t->view, member, REPL_FRESH_MS);
+}
+
+static struct repl_own *enter(struct repl__turn *t, enum repl_state state)
+{
+    struct repl_own *own = &t->change->own;
+    if (own->state != state)
+        own->since_ms = t->view->wall_ms;
+    own->state = state;
+    t->change->has_own = true;
+    return own;
+}
+
+static enum gtm_look_word done(struct gtm_look *look, const char *next)
+{
+    look->next = next;
+    return GTM_LOOK_DONE;
+}
+
+static bool planned(const struct gtm_operation *op)
+{
+    return strcmp(op->kind, repl_switchover.kind) == 0;
+}
+
+/* --- before anything is closed --- */
+
+static enum gtm_look_word look_confirm(void *ctx, const struct gtm_operation *op,
+                                       struct gtm_look *look)
+{
+    const struct repl__turn *t = ctx;
+    char why[REPL_TEXT_BYTES];
+    if (repl_lost(t->view, why))
+        repl__say(look->text, "%s", why);
+    else
+        repl__say(look->text, "forced by %s: %s", op->by, why);
+    return done(look, "gate");
+}
+
+static enum gtm_look_word look_gate(void *ctx, const struct gtm_operation *op,
+                                    struct gtm_look *look)
+{
+    const struct repl__turn *t = ctx;
+    enum repl_gate_word worst = REPL_GATE_OK;
+    repl__say(look->text, "every gate is open");
+    for (size_t i = 0; t->plan && i < t->plan->gates_count; i++) {
+        const struct repl_gate *gate = &t->plan->gates[i];
+        if (gate->word == REPL_GATE_OK || gate->word < worst)
+            continue;
+        worst = gate->word;
+        repl__say(look->text, "%s, %s: %s", gate->name,
+                  worst == REPL_GATE_WARNED ? "a warning" : "overridden", gate->text);
+    }
+    return done(look, planned(op) ? "prepare" : "claim");
+}
+
+static enum gtm_look_word look_prepare(void *ctx, const struct gtm_operation *op,
+                                       struct gtm_look *look)
+{
+    const struct repl__turn *t = ctx;
+    const struct repl_own *own = &t->change->own;
+    const struct repl_report *old = current(t, own->member);
+    const char *from = name_of(t, own->member), *to = name_of(t, own->next);
+    if (repl_lost(t->view, look->text))
+        return GTM_LOOK_GIVE_UP; /* the group is free for a failover */
+    if (gone(t, own->member) || gone(t, own->next)) {
+        repl__say(look->text, "the agent of %s is silent; nothing was changed",
+                  gone(t, own->member) ? from : to);
+        return GTM_LOOK_GIVE_UP;
+    }
+    if (!old || old->db.role != REPL_PRIMARY || strcmp(old->prepared, op->id) != 0) {
+        repl__say(look->text, "%s has not finished its checkpoint", from);
+        return look->waited_ms > PREPARE_MS ? GTM_LOOK_GIVE_UP : GTM_LOOK_WAIT;
+    }
+    const struct repl_follower *follower = &old->db.followers[own->next];
+    repl__say(look->text, "%s has made a checkpoint; %s is %" PRIu32 " ms behind", from, to,
+              follower->replay_lag_ms);
+    if (current(t, own->next) && follower->connected && follower->replay_lag_ms < REPL_CAUGHT_UP_MS)
+        return done(look, "claim");
+    return follower->replay_lag_ms > REPL_AWAY_MS || look->waited_ms > PREPARE_MS ? GTM_LOOK_GIVE_UP
+                                                                                  : GTM_LOOK_WAIT;
+}
+
+/* --- the old epoch ends --- */
+
+static void act_claim(void *ctx, struct gtm_operation *op)
+{
+    struct repl__turn *t = ctx;
+    enter(t, planned(op) && !t->change->own.promotions ? REPL_HANDING : REPL_SEALING)->epoch++;
+    t->change->verb = "operation claim";
+}
+
+static enum gtm_look_word look_claim(void *ctx, const struct gtm_operation *op,
+                                     struct gtm_look *look)
+{
+    const struct repl_own *own = &((const struct repl__turn *)ctx)->change->own;
+    (void)op;
+    repl__say(look->text, "epoch %" PRId64, own->epoch);
+    return done(look, own->state == REPL_HANDING ? "handover" : "seal");
+}
+
+static bool undo(void *ctx, const struct gtm_operation *op)
+{
+    struct repl__turn *t = ctx;
+    (void)op;
+    if (t->change->own.promotions)
+        return false;
+    if (t->change->own.state != REPL_ACTIVE) {
+        enter(t, REPL_ACTIVE)->epoch++;
+        t->change->has_lineage = true;
+    }
+    return true;
+}
+
+static enum gtm_look_word look_handover(void *ctx, const struct gtm_operation *op,
+                                        struct gtm_look *look)
+{
+    struct repl__turn *t = ctx;
+    const struct repl_own *own = &t->change->own;
+    const struct repl_report *old = current(t, own->member), *next = current(t, own->next);
+    const char *from = name_of(t, own->member), *to = name_of(t, own->next);
+    bool closed = old && !old->db.writer && old->db.role != REPL_STARTING;
+    bool clean = closed && old->db.role == REPL_STOPPED && old->db.clean &&
+                 old->db.position.timeline == own->timeline;
+    char at[REPL_POSITION_BYTES];
+    (void)op;
+    if (clean && next && next->db.role == REPL_STANDBY &&
+        next->db.position.timeline == own->timeline &&
+        next->db.position.lsn >= old->db.position.lsn) {
+        t->chosen = own->next;
+        repl__say(look->text, "%s has stopped, and %s has its last record: %s", from, to,
+                  repl_position_text(next->db.position, at));
+        return done(look, "promote");
+    }
+    if (clean)
+        repl__say(look->text, "%s lacks the last record of %s", to, from);
+    else
+        repl__say(look->text, "%s has not stopped cleanly", from);
+    if ((closed && !clean) || gone(t, own->member) || gone(t, own->next) ||
+        look->waited_ms > HANDOVER_MS)
+        return done(look, "seal");
+    return GTM_LOOK_WAIT;
+}
+
+static void act_seal(void *ctx, struct gtm_operation *op)
+{
+    (void)op;
+    enter(ctx, REPL_SEALING)->source = REPL_NOBODY;
+}
+
+static enum gtm_look_word look_seal(void *ctx, const struct gtm_operation *op,
+                                    struct gtm_look *look)
+{
+    const struct repl__turn *t = ctx;
+    struct repl__proof proof = repl__prove(t->view, &t->change->own);
+    uint32_t present = repl__present(t->view);
+    char set[REPL_SET_BYTES], at[REPL_POSITION_BYTES];
+    if (proof.whole) {
+        repl__say(look->text, "sealed: %s; nothing beyond %s was acknowledged",
+                  repl_set_text(t->view->spec, proof.sealed, set),
+                  repl_position_text(proof.need, at));
+        return done(look, "elect");
+    }
+    if (op->accept_loss && proof.sealed &&
+        (!(present & ~proof.sealed) || look->waited_ms > LATECOMER_MS)) {
+        repl__say(look->text, "sealed: only %s; the loss was accepted",
+                  repl_set_text(t->view->spec, proof.sealed, set));
+        return done(look, "elect");
+    }
+    uint32_t working = proof.sealed;
+    for (int m = 0; m < t->view->spec->members_count; m++)
+        if ((present & repl_bit(m)) && !t->view->reports[m]->trouble[0])
+            working |= repl_bit(m);
+    bool coming = repl__would_prove(t->view, working);
+    repl__say_missed(t->view, coming ? proof.sealed : working, look->text);
+    return coming || look->waited_ms <= MISSED_MS ? GTM_LOOK_WAIT : GTM_LOOK_STUCK;
+}
+
+/* --- who is next --- */
+
+static unsigned catch_ups(const struct gtm_operation *op)
+{
+    unsigned count = 0;
+    for (unsigned i = op->steps_count; i > 0 && strcmp(op->steps[i - 1].name, "claim") != 0; i--)
+        count += strcmp(op->steps[i - 1].name, "catchup") == 0;
+    return count;
+}
+
+/* Of the members that are sealed and there: those that may be promoted as they are. */
+static uint32_t complete(const struct repl__turn *t, const struct gtm_operation *op,
+                         const struct repl__proof *proof, uint32_t ready)
+{
+    int furthest = repl__furthest(t->view, ready);
+    if (furthest < 0 || (!proof->whole && !op->accept_loss))
+        return 0;
+    struct repl_position most = t->view->reports[furthest]->db.position, need = proof->need;
+    if (op->accept_loss && (!proof->whole || repl_position_compare(most, need) < 0))
+        need = most;
+    uint32_t set = 0;
+    for (int m = 0; m < t->view->spec->members_count; m++)
+        if ((ready & repl_bit(m)) &&
+            repl_position_compare(t->view->reports[m]->db.position, need) >= 0)
+            set |= repl_bit(m);
+    return set;
+}
+
+static enum gtm_look_word look_elect(void *ctx, const struct gtm_operation *op,
+                                     struct gtm_look *look)
+{
+    struct repl__turn *t = ctx;
+    const struct repl_own *own = &t->change->own;
+    struct repl__proof proof = repl__prove(t->view, own);
+    uint32_t present = repl__present(t->view), ready = proof.sealed & present;
+    uint32_t whole = complete(t, op, &proof, ready);
+    uint32_t former = repl_bit(own->member) | repl_bit(own->named);
+    /* Who was asked for, else a standby, else whoever wrote before. */
+    const uint32_t ranks[] = {repl_bit(own->next), repl__candidates(t->view, own->named) & ~former,
+                              former};
+    char set[REPL_SET_BYTES], at[REPL_POSITION_BYTES];
+    for (size_t i = 0; whole && i < sizeof(ranks) / sizeof(ranks[0]); i++) {
+        t->chosen = repl__furthest(t->view, ranks[i] & ready);
+        t->source = repl__furthest(t->view, whole);
+        if (t->chosen >= 0 && (whole & repl_bit(t->chosen))) {
+            repl__say(look->text, "%s, at %s", name_of(t, t->chosen),
+                      repl_position_text(t->view->reports[t->chosen]->db.position, at));
+            return done(look, "promote");
+        }
+        if (t->chosen >= 0 && ranks[i] != former && catch_ups(op) < CATCH_UPS_MAX) {
+            repl__say(look->text, "%s, which is behind %s", name_of(t, t->chosen),
+                      name_of(t, t->source));
+            return done(look, "catchup");
+        }
+        if ((ranks[i] & present & ~ready) && look->waited_ms <= LATECOMER_MS) {
+            repl__say(look->text, "not sealed yet: %s",
+                      repl_set_text(t->view->spec, ranks[i] & present & ~ready, set));
+            return GTM_LOOK_WAIT;
+        }
+    }
+    if (whole)
+        repl__say(look->text, "only %s has every write, and is async or outside failover.pairs",
+                  repl_set_text(t->view->spec, whole, set));
+    else if (proof.whole)
+        repl__say(
+            look->text,
+            "writes up to %s may have been acknowledged, and nobody who is there (%s) has them",
+            repl_position_text(proof.need, at), repl_set_text(t->view->spec, ready, set));
+    else
+        repl__say_missed(t->view, proof.sealed, look->text);
+    return GTM_LOOK_WAIT;
+}
+
+static void act_catch_up(void *ctx, struct gtm_operation *op)
+{
+    struct repl__turn *t = ctx;
+    struct repl_own *own = enter(t, REPL_SEALING);
+    (void)op;
+    own->next = t->chosen;
+    own->source = t->source;
+}
+
+static enum gtm_look_word look_catch_up(void *ctx, const struct gtm_operation *op,
+                                        struct gtm_look *look)
+{
+    const struct repl__turn *t = ctx;
+    const struct repl_own *own = &t->change->own;
+    const struct repl_report *next = current(t, own->next), *source = current(t, own->source);
+    bool level = next && source && source->sealed &&
+                 repl_position_compare(next->db.position, source->db.position) >= 0;
+    (void)op;
+    repl__say(look->text, "%s has %s with %s", name_of(t, own->next),
+              level ? "caught up" : "not caught up", name_of(t, own->source));
+    uint32_t bound_ms = next && next->db.streaming ? CATCH_UP_MS : REPL_FRESH_MS;
+    return level || look->waited_ms > bound_ms ? done(look, "seal") : GTM_LOOK_WAIT;
+}
+
+/* --- the new epoch begins --- */
+
+/* From this commit on the chosen one counts as the primary, with these voters, whether or not it
+ * ever hears of it: who wants another must seal them. */
+static void act_promote(void *ctx, struct gtm_operation *op)
+{
+    struct repl__turn *t = ctx;
+    const struct repl_view *view = t->view;
+    struct repl_own *own = enter(t, REPL_PROMOTING);
+    /* The last word of a primary that was lost a moment ago still looks fresh. */
+    uint32_t well = repl__present(view) & ~(current(t, own->member) ? 0 : repl_bit(own->member));
+    for (int m = 0; m < view->spec->members_count; m++) {
+        const struct repl_report *report = view->reports[m];
+        if (report && report->db.system_id == own->system_id &&
+            report->db.newest_timeline > own->timeline)
+            own->timeline = report->db.newest_timeline;
+    }
+    own->timeline++;
+    own->member = t->chosen;
+    own->floor = view->reports[t->chosen]->db.position;
+    own->next = own->source = REPL_NOBODY;
+    own->promotions++;
+    if (op->automatic)
+        own->cool_since_ms = view->wall_ms;
+    struct repl_quorum quorum = repl_quorum_of(view->spec, t->chosen, well);
+    t->change->sync = (struct repl_sync){quorum, quorum, t->change->sync.version + 1, false};
+    t->change->has_sync = true;
+    snprintf(op->to, sizeof(op->to), "%s", name_of(t, t->chosen));
+    if (op->accept_loss) /* that word was not about what the new one will acknowledge */
+        repl__say(op->with, "a loss was accepted in epoch %" PRId64, own->epoch);
+    op->accept_loss = false;
+}
+
+/* The new primary has failed too, as look->text says. */
+static enum gtm_look_word once_more(const struct repl__turn *t, const struct gtm_operation *op,
+                                    struct gtm_look *look)
+{
+    if (t->change->has_own) /* the view is of before this turn's acts */
+        return GTM_LOOK_WAIT;
+    if (t->change->own.promotions >= PROMOTIONS_MAX)
+        return GTM_LOOK_STUCK;
+    if (op->accept_loss || repl__would_prove(t->view, repl__present(t->view)))
+        return done(look, "claim");
+    char why[REPL_TEXT_BYTES], missed[REPL_TEXT_BYTES];
+    memcpy(why, look->text, sizeof(why));
+    repl__say_missed(t->view, repl__present(t->view), missed);
+    repl__say(look->text, "%s; to try another, %s", why, missed);
+    return look->waited_ms > MISSED_MS ? GTM_LOOK_STUCK : GTM_LOOK_WAIT;
+}
+
+static enum gtm_look_word look_promote(void *ctx, const struct gtm_operation *op,
+                                       struct gtm_look *look)
+{
+    const struct repl__turn *t = ctx;
+    const struct repl_own *own = &t->change->own;
+    const struct repl_report *report = repl_fresh(t->view, own->member);
+    const char *name = name_of(t, own->member);
+    if (report && current(t, own->member) && report->db.role == REPL_PRIMARY &&
+        report->db.position.timeline == own->timeline && report->db.stamped_epoch == own->epoch) {
+        repl__say(look->text, "%s writes timeline %" PRIu32, name, own->timeline);
+        return done(look, "activate");
+    }
+    bool fails = report && report->trouble[0];
+    repl__say(look->text, "%s: %s", name,
+              !report ? "its agent is silent"
+              : fails ? report->trouble
+                      : "not a primary yet");
+    if (gone(t, own->member) || look->waited_ms > (fails ? LATECOMER_MS : PROMOTE_MS))
+        return once_more(t, op, look);
+    return GTM_LOOK_WAIT;
+}
+
+static void act_activate(void *ctx, struct gtm_operation *op)
+{
+    struct repl__turn *t = ctx;
+    struct repl_own *own = enter(t, REPL_ACTIVE);
+    (void)op;
+    own->named = own->member;
+    own->history = t->view->reports[own->member]->db.history;
+    own->history_timeline = own->timeline;
+    t->change->has_lineage = true;
+}
+
+static enum gtm_look_word look_activate(void *ctx, const struct gtm_operation *op,
+                                        struct gtm_look *look)
+{
+    const struct repl__turn *t = ctx;
+    repl__say(look->text, "%s holds epoch %" PRId64, op->to, t->change->own.epoch);
+    return done(look, "cutover");
+}
+
+static enum gtm_look_word look_cutover(void *ctx, const struct gtm_operation *op,
+                                       struct gtm_look *look)
+{
+    const struct repl__turn *t = ctx;
+    bool named = t->world->named_epoch >= t->change->own.epoch;
+    if (!named && repl_lost(t->view, look->text))
+        return once_more(t, op, look);
+    repl__say(look->text, "%s %s %s", t->world->node, named ? "answers" : "does not yet answer",
+              op->to);
+    return named ? done(look, "verify") : GTM_LOOK_WAIT;
+}
+
+static enum gtm_look_word look_verify(void *ctx, const struct gtm_operation *op,
+                                      struct gtm_look *look)
+{
+    const struct repl__turn *t = ctx;
+    const struct repl_report *report = current(t, t->change->own.member);
+    struct repl_quorum quorum = t->change->sync.database;
+    bool armed = report && report->armed && report->sync_version == t->change->sync.version;
+    char set[REPL_SET_BYTES];
+    if (!armed && repl_lost(t->view, look->text))
+        return once_more(t, op, look);
+    if (armed && planned(op) && strcmp(op->from, op->to) == 0) {
+        repl__say(look->text, "nobody could take over: %s is the primary again", op->to);
+        return GTM_LOOK_GIVE_UP;
+    }
+    if (!report)
+        repl__say(look->text, "the agent of %s is silent", op->to);
+    else if (!quorum.acks)
+        repl__say(look->text, "writes go on without a voter");
+    else
+        repl__say(look->text, "writes %s %u of %s", armed ? "are held by" : "wait for", quorum.acks,
+                  repl_set_text(t->view->spec, quorum.voters, set));
+    return armed ? done(look, NULL) : GTM_LOOK_WAIT;
+}
+
+/* --- forecasts: the work on one host with a fast disk, and the target's lag; no round trips --- */
+
+static uint32_t forecast_commit(const void *ctx)
+{
+    (void)ctx;
+    return 10;
+}
+
+static uint32_t forecast_server(const void *ctx)
+{
+    (void)ctx;
+    return 60;
+}
+
+static uint32_t forecast_replay(const void *ctx)
+{
+    const struct repl__turn *t = ctx;
+    const struct repl_report *primary = t->view->reports[t->plan->from];
+    uint32_t lag_ms =
+        primary && t->plan->to >= 0 ? primary->db.followers[t->plan->to].replay_lag_ms : 0;
+    return forecast_server(ctx) + (lag_ms < REPLAY_MS ? lag_ms : REPLAY_MS);
+}
+
+/* --- the tables --- */
+
+/* clang-format off */
+#define SHARED_STEPS \
+    {"seal", "Standbys drop the old primary, and say what they hold. With N - W + 1 voters sealed it can acknowledge nothing more.", \
+     "elect", REPLAY_MS, act_seal, look_seal, undo, forecast_replay}, \
+    {"elect", "Chooses a member that holds every acknowledged write: the one asked for, else the furthest.", \
+     "promote catchup", MISSED_MS, NULL, look_elect, undo, NULL}, \
+    {"catchup", "The chosen member fetches what it lacks from a sealed one, for a minute at most.", \
+     "seal", 0, act_catch_up, look_catch_up, undo, NULL}, \
+    {"promote", "The chosen member gets its voters, then a timeline of its own; the others follow it. No way back from here: if it fails, the next epoch seals it.", \
+     "activate claim", 2 * PROMOTE_MS, act_promote, look_promote, NULL, forecast_server}, \
+    {"activate", "The epoch and its history go into the lineage.", \
+     "cutover", 0, act_activate, look_activate, NULL, NULL}, \
+    {"cutover", "Each node answers the writer's name with the new primary; the first that does ends the step.", \
+     "verify claim", VERIFY_MS, NULL, look_cutover, NULL, forecast_commit}, \
+    {"verify", "The voters hold the new primary's first write.", \
+     "end claim", VERIFY_MS, NULL, look_verify, NULL, forecast_server}
+
+static const struct gtm_step_kind failover_steps[] = {
+    {"confirm", "Most regions, or its own agent, find the primary down, and no standby hears from it.",
+     "gate", 0, NULL, look_confirm, undo, NULL},
+    {"gate", "Rules, mode and cool-down allow it; a target is there, and the voters that the seal needs.",
+     "claim", 0, NULL, look_gate, undo, NULL},
+    {"claim", "Takes the next epoch, if all that the gate read still stands.",
+     "seal", 0, act_claim, look_claim, undo, forecast_commit},
+    SHARED_STEPS,
+};
+static const struct gtm_step_kind switchover_steps[] = {
+    {"gate", "The rules allow it, the primary works, and the target streams from it.",
+     "prepare", 0, NULL, look_gate, undo, NULL},
+    {"prepare", "The primary makes a checkpoint and the target catches up, while writes go on. Gives up after ten minutes.",
+     "claim", 0, NULL, look_prepare, undo, forecast_replay},
+    {"claim", "Takes the next epoch.",
+     "handover seal", 0, act_claim, look_claim, undo, forecast_commit},
+    {"handover", "The primary ends its sessions and stops, and the target gets its last record. After ten seconds the seal does it instead.",
+     "promote seal", 0, NULL, look_handover, undo, forecast_server},
+    SHARED_STEPS,
+};
+/* clang-format on */
+
+const struct gtm_machine repl_failover = {"failover", "confirm", failover_steps,
+                                          sizeof(failover_steps) / sizeof(failover_steps[0])};
+const struct gtm_machine repl_switchover = {"switchover", "gate", switchover_steps,
+                                            sizeof(switchover_steps) / sizeof(switchover_steps[0])};

@@ -1,0 +1,111 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * See voters.h.
+ */
+#include "replication/core/voters.h"
+
+#include "replication/core/core_int.h"
+
+#include <string.h>
+
+bool repl_quorum_same(struct repl_quorum a, struct repl_quorum b)
+{
+    return a.acks == b.acks && a.voters == b.voters;
+}
+
+unsigned repl_seal_size(struct repl_quorum seal)
+{
+    return repl_count(seal.voters) - seal.acks + 1;
+}
+
+/* The narrowest seal that meets whoever acknowledges under either. */
+static struct repl_quorum cover(struct repl_quorum a, struct repl_quorum b)
+{
+    unsigned acks = a.acks < b.acks ? a.acks : b.acks;
+    return (struct repl_quorum){acks, acks ? a.voters | b.voters : 0};
+}
+
+bool repl_sync_next(const struct repl_sync *now, bool armed, struct repl_quorum wanted,
+                    struct repl_sync *ret)
+{
+    struct repl_sync next = *now;
+    if (!now->untouched && repl_quorum_same(now->database, wanted)) {
+        if (!armed || repl_quorum_same(now->seal, wanted))
+            return false;
+        next.seal = wanted;
+    } else if (!repl_quorum_same(now->seal, cover(now->seal, wanted))) {
+        next.seal = cover(now->seal, wanted);
+    } else {
+        next.database = wanted;
+        next.version++;
+        next.untouched = false;
+    }
+    *ret = next;
+    return true;
+}
+
+struct repl_quorum repl_quorum_of(const struct repl_spec *spec, int primary, uint32_t well)
+{
+    uint32_t all = 0, far = 0;
+    for (int m = 0; m < spec->members_count; m++) {
+        const struct repl_member *member = &spec->members[m];
+        if (m == primary || member->async || member->leaving)
+            continue;
+        all |= repl_bit(m);
+        if (strcmp(member->region, spec->members[primary].region) != 0)
+            far |= repl_bit(m);
+    }
+    /* A voter beside the primary is lost with it, and the seal with both. */
+    uint32_t voters = repl_count(well & far) >= spec->acks ? well & far : well & all;
+    if (repl_count(voters) < spec->acks && !spec->go_on_alone)
+        voters = all; /* writes wait for whoever comes back first */
+    unsigned count = repl_count(voters);
+    return (struct repl_quorum){count < spec->acks ? count : spec->acks, voters};
+}
+
+/* Of the primary's standbys: who keeps up; *ret_attended: and has an agent that could seal. */
+static uint32_t keeping_up(const struct repl_view *view, const struct repl_report *primary,
+                           uint32_t *ret_attended)
+{
+    uint32_t well = 0;
+    *ret_attended = 0;
+    for (int m = 0; m < view->spec->members_count; m++) {
+        const struct repl_follower *follower = &primary->db.followers[m];
+        const struct repl_report *report = view->reports[m];
+        bool votes = view->sync->database.voters & repl_bit(m);
+        bool close = votes ? follower->flush_lag_ms < REPL_AWAY_MS
+                           : follower->connected && follower->flush_lag_ms < REPL_CAUGHT_UP_MS;
+        if (m == view->own->member || !close || !report || report->db.delayed ||
+            (!votes && !report->sound))
+            continue;
+        well |= repl_bit(m);
+        if (votes ? !repl__silent(view, m, REPL_AWAY_MS) : repl_fresh(view, m) != NULL)
+            *ret_attended |= repl_bit(m);
+    }
+    return well;
+}
+
+bool repl_voters_next(const struct repl_view *view, struct repl_sync *ret)
+{
+    const struct repl_own *own = view->own;
+    const struct repl_sync *sync = view->sync;
+    const struct repl_report *primary = repl_fresh(view, own->member);
+    if (own->state != REPL_ACTIVE || !primary || primary->epoch != own->epoch || !primary->sound ||
+        primary->db.role != REPL_PRIMARY)
+        return false;
+    uint32_t attended, well = keeping_up(view, primary, &attended);
+    struct repl_quorum wanted = repl_quorum_of(view->spec, own->member, attended);
+    /* A copy without an agent is better than none. */
+    if (wanted.acks < view->spec->acks || (wanted.voters & ~attended))
+        wanted = repl_quorum_of(view->spec, own->member, well);
+    /* Too few are well. A database that was just handed over is not stopped for that; and one that
+     * waits already is not given voters who are away too, whom a failover would then need. */
+    bool too_few = (wanted.voters & ~well) || !wanted.acks;
+    uint32_t kept = wanted.voters & (sync->database.voters | well);
+    if (too_few && sync->untouched)
+        return false;
+    if (too_few && repl_count(kept) >= wanted.acks)
+        wanted.voters = kept;
+    return repl_sync_next(sync, primary->armed && primary->sync_version == sync->version, wanted,
+                          ret);
+}
