@@ -17,7 +17,6 @@
 
 #define LEAD_NEED_MS 500u /* of its session's time, to act as the leader */
 #define LOOK_MS      1000u
-#define CALL_MS      1000u /* a proposal that its leader took along into death is never answered */
 
 /* --- the mode --- */
 
@@ -190,25 +189,6 @@ static void on_canaries(void *arg)
 
 /* --- life --- */
 
-static struct etcdc *make_client(struct gtm_cluster *c, struct gtm_error *err)
-{
-    const struct gtm_node_etcd *etcd = &c->opts.now->node->etcd;
-    /* With an intent to serve it is as if etcd were away, until the files are right. */
-    return etcdc_new(
-        &(struct etcdc_opts){.loop = c->opts.loop,
-                             .files_later = !gtm_intent_source_empty(c->opts.now->intent),
-                             .clock = c->opts.clock,
-                             .endpoints = (const char *const *)etcd->endpoints,
-                             .endpoints_count = etcd->endpoints_count,
-                             .ca = etcd->ca,
-                             .cert = etcd->cert,
-                             .key = etcd->key,
-                             .call_ms = CALL_MS,
-                             .user = etcd->user,
-                             .password_file = etcd->password_file},
-        err);
-}
-
 int gtm_cluster_open(const struct gtm_cluster_opts *opts, int lock_fd, struct gtm_cluster **ret,
                      struct gtm_error *err)
 {
@@ -219,7 +199,9 @@ int gtm_cluster_open(const struct gtm_cluster_opts *opts, int lock_fd, struct gt
     c->opts = *opts;
     c->why = "starting";
     c->mode_since_ms = opts->started_ms;
-    c->client = make_client(c, err);
+    /* With an intent to serve it is as if etcd were away, until the files are right. */
+    c->client = gtm_store_etcd_client(&opts->now->node->etcd, opts->loop, opts->clock,
+                                      !gtm_intent_source_empty(opts->now->intent), err);
     int rc = c->client ? gtm_store_etcd_open(
                              &(struct gtm_store_etcd_opts){.loop = opts->loop,
                                                            .clock = opts->clock,

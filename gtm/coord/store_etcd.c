@@ -96,6 +96,8 @@ static void save(struct etcd__store *store)
 
 static void save_now(struct etcd__store *store)
 {
+    if (store->narrow)
+        return;
     coord__cache_wait(store->cache);
     save(store);
     coord__cache_wait(store->cache);
@@ -155,17 +157,16 @@ static void etcd_status(const struct gtm_store *base, struct gtm_store_status *r
 void gtm_store_etcd_info(const struct gtm_store *base, struct gtm_store_etcd_info *ret_info)
 {
     const struct etcd__store *store = etcd__cof(base);
-    *ret_info = (struct gtm_store_etcd_info){
-        .link = store->link,
-        .since_ms = store->since_ms,
-        .age_ms = store->watch ? etcdc_watch_age_ms(store->watch) : UINT64_MAX,
-        .saved_copy = !store->seen,
-        .cluster_id = store->known.cluster_id,
-        .epoch = store->known.epoch,
-        .revision = store->mirror.revision,
-        .doubted = store->doubt.since_ms != 0,
-        .adopted = store->adopted,
-        .alien = gtm_map_count(store->aliens)};
+    *ret_info = (struct gtm_store_etcd_info){.link = store->link,
+                                             .since_ms = store->since_ms,
+                                             .age_ms = etcd__feeds_age_ms(store),
+                                             .saved_copy = !store->seen,
+                                             .cluster_id = store->known.cluster_id,
+                                             .epoch = store->known.epoch,
+                                             .revision = store->mirror.revision,
+                                             .doubted = store->doubt.since_ms != 0,
+                                             .adopted = store->adopted,
+                                             .alien = gtm_map_count(store->aliens)};
     snprintf(ret_info->why, sizeof(ret_info->why), "%s", store->why);
     snprintf(ret_info->unwritable, sizeof(ret_info->unwritable), "%s", store->unwritable);
     ret_info->unwritable_code = store->unwritable_code;
@@ -182,6 +183,11 @@ void gtm_store_etcd_info(const struct gtm_store *base, struct gtm_store_etcd_inf
     snprintf(ret_info->alien_why, sizeof(ret_info->alien_why), "%s", (const char *)why);
 }
 
+uint64_t gtm_store_etcd_linked_ms(const struct gtm_store *base)
+{
+    return etcd__cof(base)->linked_ms;
+}
+
 /* --- opening and closing --- */
 
 static void free_store(struct etcd__store *store)
@@ -190,6 +196,7 @@ static void free_store(struct etcd__store *store)
     gtm_timer_free(store->save_timer);
     gtm_timer_free(store->ask_timer);
     gtm_timer_free(store->commit_timer);
+    etcd__feeds_free(store);
     coord__watches_fini(&store->watches);
     coord__mirror_fini(&store->mirror);
     gtm_map_free(store->aliens, NULL);
@@ -217,7 +224,7 @@ int gtm_store_etcd_pause(struct gtm_store *base)
     if (!store->paused)
         save_now(store);
     store->paused = true;
-    return coord__dir_lock(&store->dir);
+    return store->narrow ? -1 : coord__dir_lock(&store->dir);
 }
 
 void gtm_store_etcd_resume(struct gtm_store *base)
@@ -277,6 +284,7 @@ static struct etcd__store *make_store(const struct gtm_store_etcd_opts *opts, in
                                   .stale_ms = opts->stale_ms ? opts->stale_ms : 3000,
                                   .dir.lock_fd = lock_fd,
                                   .paused = lock_fd >= 0,
+                                  .narrow = opts->prefixes != NULL,
                                   .staged_epoch = -1,
                                   .aliens = gtm_map_new(),
                                   .busy = gtm_map_new()};
@@ -285,7 +293,8 @@ static struct etcd__store *make_store(const struct gtm_store_etcd_opts *opts, in
     store->started_ms = gtm_mono_ms(store->clock);
     store->save_timer = gtm_timer_new(opts->loop, on_save, store);
     bool lucky = gtm_rand_secure(&store->last_id, sizeof(store->last_id)) == 0;
-    if (store->node && store->aliens && store->busy && store->save_timer && lucky)
+    if (store->node && store->aliens && store->busy && store->save_timer && lucky &&
+        etcd__feeds_new(store, opts->prefixes) == GTM_OK)
         return store;
     free_store(store);
     return NULL;
@@ -299,14 +308,15 @@ int gtm_store_etcd_open(const struct gtm_store_etcd_opts *opts, int lock_fd,
     struct etcd__store *store = make_store(opts, lock_fd);
     if (!store)
         return no_memory(err);
-    int rc = open_dir(store, opts->data_dir, lock_fd, ret_damage, err);
+    int rc = store->narrow ? GTM_OK : open_dir(store, opts->data_dir, lock_fd, ret_damage, err);
     if (rc == GTM_OK && etcd__link_start(store) != GTM_OK)
         rc = no_memory(err);
     if (rc != GTM_OK) {
         free_store(store);
         return rc;
     }
-    gtm_timer_start(store->save_timer, SAVE_MS);
+    if (!store->narrow)
+        gtm_timer_start(store->save_timer, SAVE_MS);
     *ret_store = &store->base;
     return GTM_OK;
 }

@@ -25,6 +25,8 @@
 #include "gtm/coord/store.h"
 #include "gtm/etcdc/etcdc.h"
 
+struct gtm_node_etcd;
+
 #define GTM_STORE_PREFIX     "/gtm/v1/"
 #define GTM_STORE_FORMAT     1
 #define GTM_STORE_ID_KEY     "store/id" /* {"v":1,"id":HEX,"epoch":N,"made":…,"by":…,"reason":…} */
@@ -76,9 +78,17 @@ struct gtm_store_etcd_opts {
     uint64_t stale_ms; /* 0 = 3,000 */
     /* NULL: all. Else the copy has only these (NULL-terminated, none within another; copied), and
      * data_dir is NULL: nothing is saved. A transaction is seen whole within each prefix. `node`
-     * must differ from that of every other store that is open. */
+     * must differ from that of every other store that is open. Such a store never writes
+     * store/id, and its commits get GTM_ECONFLICT when that has changed unseen: of a restore or a
+     * wipe it may show a part before it is REFUSED, but writes nothing on the strength of it. In
+     * etcd it needs its prefixes and "acts/<node>/", and reads store/id; with "head/" also "audit/"
+     * and view/rev. */
     const char *const *prefixes;
 };
+/* A client as a store wants it. files_later: see struct etcdc_opts. NULL with err. */
+struct etcdc *gtm_store_etcd_client(const struct gtm_node_etcd *etcd, struct gtm_loop *loop,
+                                    const struct gtm_clock *clock, bool files_later,
+                                    struct gtm_error *err);
 /* The saved copy (if any) is there at the return; a damaged one is moved aside (ret_damage). Locks
  * data_dir as the standalone store does: GTM_ESTATE; what it cannot lock, read or write is no
  * reason not to open, and `unsaved` says so. lock_fd >= 0: the lock that another process sent
@@ -87,6 +97,8 @@ int gtm_store_etcd_open(const struct gtm_store_etcd_opts *opts, int lock_fd,
                         struct gtm_store **ret_store, struct gtm_error *ret_damage,
                         struct gtm_error *err) GTM_MUST_CHECK;
 void gtm_store_etcd_info(const struct gtm_store *store, struct gtm_store_etcd_info *ret_info);
+/* Since when it is FRESH, by the monotonic clock; 0 = it is not. */
+uint64_t gtm_store_etcd_linked_ms(const struct gtm_store *store);
 /* The lease of commits with `leased` from now on; 0 = none. */
 void gtm_store_etcd_lease(struct gtm_store *store, int64_t lease);
 /* No lease can be had: enum etcdc_code. Told as other writes that fail are. */

@@ -20,6 +20,7 @@
 #define COMMIT_MS        3000  /* from gtm_store_commit on */
 #define GIVE_UP_MS       10000 /* until nobody knows */
 #define AGAIN_MS         100
+#define COPY_MS          200 /* without an answer, until it is sent once more */
 #define SEE_MS           1000
 #define TICK_MS          50
 #define SLOT_TRIES       3
@@ -108,47 +109,44 @@ static struct etcdc_txn *build(const struct etcd__txn *txn)
     return out;
 }
 
-static bool mirrored(const char *key)
+void etcd__happened(struct etcd__txn *txn, int64_t revision)
 {
-    return strcmp(key, GTM_STORE_MIRROR_FROM) >= 0;
-}
-
-/* What the copy must show before the commit is done: any one of what it writes will do, for they
- * come together. */
-static void wait_for_commit(struct etcd__txn *txn)
-{
+    txn->store->slots[txn->slot].revision = txn->commit->revision = txn->as_of = revision;
     for (size_t i = 0; i < txn->commit->count; i++) {
         const struct gtm_store_change *ch = &txn->commit->changes[i];
-        struct gtm_store_entry entry;
-        bool there =
-            mirrored(ch->key) && coord__mirror_get(&txn->store->mirror, ch->key, &entry) == GTM_OK;
-        if (!mirrored(ch->key) || !writes(ch) || (ch->kind == GTM_STORE_DELETE && !there))
-            continue;
-        txn->see_key = ch->key;
-        txn->see_revision = ch->kind == GTM_STORE_PUT ? txn->commit->revision : 0;
-        return;
+        txn->see[i] = !writes(ch)                 ? GTM_STORE_ANY
+                      : ch->kind == GTM_STORE_PUT ? revision
+                                                  : GTM_STORE_ABSENT;
     }
+    etcd__settled(txn, ETCD__WAIT);
 }
 
 static bool seen(const struct etcd__txn *txn)
 {
-    struct gtm_store_entry entry;
-    int64_t copy = txn->store->mirror.revision, own = txn->commit->revision;
-    if (!txn->see_key || (own && copy >= own))
-        return true;
-    bool there = coord__mirror_get(&txn->store->mirror, txn->see_key, &entry) == GTM_OK;
-    return txn->see_revision ? there && entry.revision >= txn->see_revision : !there;
+    for (size_t i = 0; i < txn->commit->count; i++) {
+        const char *key = txn->commit->changes[i].key;
+        const struct etcd__feed *feed = etcd__feed_of(txn->store, key);
+        if (txn->see[i] == GTM_STORE_ANY || !feed || feed->revision >= txn->as_of)
+            continue;
+        struct gtm_store_entry entry;
+        bool there = coord__mirror_get(&txn->store->mirror, key, &entry) == GTM_OK;
+        if (txn->see[i] ? !there || entry.revision < txn->see[i] : there)
+            return false;
+    }
+    return true;
 }
 
 /* Which guard did not hold, from the other branch's answers (one for each guard, then the slot).
- * False: none of the caller's. Of several the first is named, and one that the copy can show is
+ * False: none of the caller's. Of several the first is named, and all that the copy can show are
  * waited for, so that who tries again tries with what is there now. */
 static bool find_conflict(struct etcd__txn *txn, const struct etcdc_answer *answer)
 {
     size_t part = 0;
     bool found = false;
+    txn->as_of = answer->header.revision;
     for (size_t i = 0; i < txn->commit->count; i++) {
         const struct gtm_store_change *ch = &txn->commit->changes[i];
+        txn->see[i] = GTM_STORE_ANY;
         if (ch->expect == GTM_STORE_ANY)
             continue;
         const struct etcdc_part *p = part < answer->parts_count ? &answer->parts[part] : NULL;
@@ -161,25 +159,41 @@ static bool find_conflict(struct etcd__txn *txn, const struct etcdc_answer *answ
                           "%.200s is at revision %" PRId64 ", expected %" PRId64, ch->key, now,
                           ch->expect);
         found = true;
-        if (mirrored(ch->key)) {
-            txn->see_key = ch->key;
-            txn->see_revision = now;
-        }
+        txn->see[i] = now;
+        if (ch->expect != GTM_STORE_ABSENT) /* a revision never comes again */
+            txn->maybe = false;
     }
     return found;
 }
 
+static void look_next(struct etcd__txn *txn)
+{
+    txn->commit->err = (struct gtm_error){0};
+    txn->stage = ETCD__LOOK;
+    txn->next_ms = 0;
+}
+
 static void on_refused(struct etcd__txn *txn, const struct etcdc_answer *answer)
 {
+    const struct etcdc_part *last =
+        answer->parts_count ? &answer->parts[answer->parts_count - 1] : NULL;
+    const struct etcdc_kv *slot = last && last->kvs_count ? &last->kvs[0] : NULL;
+    int64_t at = slot ? slot->mod_revision : 0;
+    if (etcd__slot_says(txn, slot, "op")) { /* by another copy */
+        etcd__happened(txn, at);
+        return;
+    }
     if (find_conflict(txn, answer)) {
-        etcd__settled(txn, ETCD__WAIT);
+        /* A key may be absent again when a late copy arrives: that one is shut out first. */
+        txn->single = txn->maybe && at == txn->store->slots[txn->slot].revision;
+        if (txn->single)
+            look_next(txn);
+        else
+            etcd__settled(txn, ETCD__WAIT);
         return;
     }
     /* The slot's key is not where it was thought to be: a run before this one moved it, or it is a
      * store from before. */
-    const struct etcdc_part *last =
-        answer->parts_count ? &answer->parts[answer->parts_count - 1] : NULL;
-    int64_t at = last && last->kvs_count ? last->kvs[0].mod_revision : 0;
     if (at < txn->store->slots[txn->slot].revision)
         etcd__suspect(txn->store);
     txn->store->slots[txn->slot].revision = at;
@@ -189,22 +203,35 @@ static void on_refused(struct etcd__txn *txn, const struct etcdc_answer *answer)
         fail(txn, GTM_ECONFLICT, "another node commits under this node's name");
 }
 
+static bool may_copy(const struct etcd__txn *txn, uint64_t now)
+{
+    return txn->store->narrow && !txn->single && now < txn->late_ms;
+}
+
 static void on_commit(void *arg, const struct etcdc_answer *answer)
 {
     struct etcd__txn *txn = arg;
     struct etcd__store *store = txn->store;
     uint64_t now = gtm_mono_ms(store->clock);
     etcd__wrote(store, txn->leased, answer->code, answer->text);
+    txn->unanswered--;
+    txn->maybe =
+        txn->maybe || (answer->code != ETCDC_OK && etcdc_class(answer->code) == ETCDC_AMBIGUOUS);
+    if (txn->unanswered && answer->code != ETCDC_OK)
+        return;
+    if (txn->unanswered) {
+        etcdc_cancel(store->client, txn);
+        txn->unanswered = 0;
+        txn->maybe = true;
+    }
     if (answer->code == ETCDC_OK && answer->succeeded) {
-        store->slots[txn->slot].revision = answer->header.revision;
-        txn->commit->revision = answer->header.revision;
-        wait_for_commit(txn);
-        etcd__settled(txn, ETCD__WAIT);
+        etcd__happened(txn, answer->header.revision);
     } else if (answer->code == ETCDC_OK) {
         on_refused(txn, answer);
-    } else if (etcdc_class(answer->code) == ETCDC_AMBIGUOUS) {
-        txn->stage = ETCD__LOOK;
-        txn->next_ms = 0;
+    } else if (txn->maybe && may_copy(txn, now)) {
+        return; /* the next copy tells */
+    } else if (txn->maybe) {
+        look_next(txn);
     } else if (etcdc_class(answer->code) == ETCDC_RETRY_SAFE && now + AGAIN_MS < txn->late_ms) {
         txn->stage = ETCD__SEND;
         txn->next_ms = now + AGAIN_MS;
@@ -223,6 +250,15 @@ static bool needs_lease(const struct coord__commit *c)
     return false;
 }
 
+static int send_copy(struct etcd__txn *txn)
+{
+    struct etcdc_txn *out = build(txn);
+    int rc = out ? etcdc_commit(txn->store->client, out, 0, on_commit, txn) : ETCDC_E_NOMEM;
+    txn->unanswered += rc == ETCDC_OK;
+    txn->next_ms = gtm_mono_ms(txn->store->clock) + COPY_MS;
+    return rc;
+}
+
 static void send(struct etcd__txn *txn)
 {
     struct etcd__store *store = txn->store;
@@ -232,9 +268,9 @@ static void send(struct etcd__txn *txn)
     }
     gtm_invariant(store->slots[txn->slot].taken,
                   "a commit under way has a slot that tells its outcome");
-    struct etcdc_txn *out = build(txn);
     txn->stage = ETCD__SENT;
-    int rc = out ? etcdc_commit(store->client, out, 0, on_commit, txn) : ETCDC_E_NOMEM;
+    txn->maybe = false;
+    int rc = send_copy(txn);
     if (rc == ETCDC_OK)
         return;
     etcd__error(rc, rc == ETCDC_E_ARG ? "too large for one transaction" : "", &txn->commit->err);
@@ -341,6 +377,10 @@ static void go_on(struct etcd__txn *txn, uint64_t now)
     bool may = etcd__may_write(store) && now >= txn->next_ms;
     if (txn->stage == ETCD__SEND && may)
         send(txn);
+    else if (txn->stage == ETCD__SENT && may && may_copy(txn, now))
+        txn->single = send_copy(txn) != ETCDC_OK;
+    else if (txn->stage == ETCD__SENT && !txn->unanswered && !may_copy(txn, now))
+        look_next(txn);
     else if (txn->stage == ETCD__LOOK && may)
         etcd__look(txn);
     else if (txn->stage == ETCD__SEND && !store->paused && !etcd__may_write(store) &&
@@ -372,6 +412,21 @@ void etcd__commits_go_on(struct etcd__store *store)
         gtm_timer_soon(store->commit_timer, 0);
 }
 
+/* With several feeds what a restore writes may come before the word that it is one. */
+static struct coord__commit *copy_commit(const struct etcd__store *store,
+                                         const struct gtm_store_change *changes, size_t count,
+                                         gtm_store_done_fn *done, void *arg)
+{
+    struct gtm_store_change all[GTM_STORE_CHANGES_MAX + 1];
+    struct gtm_store_entry id;
+    if (!store->narrow || coord__mirror_get(&store->mirror, GTM_STORE_ID_KEY, &id) != GTM_OK)
+        return coord__commit_copy(changes, count, done, arg);
+    memcpy(all, changes, count * sizeof(*all));
+    all[count] = (struct gtm_store_change){
+        .kind = GTM_STORE_CHECK, .key = GTM_STORE_ID_KEY, .expect = id.revision};
+    return coord__commit_copy(all, count + 1, done, arg);
+}
+
 int etcd__commit(struct gtm_store *base, const struct gtm_store_change *changes, size_t count,
                  gtm_store_done_fn *done, void *arg)
 {
@@ -380,10 +435,10 @@ int etcd__commit(struct gtm_store *base, const struct gtm_store_change *changes,
         return GTM_ESTATE;
     if (store->queued >= GTM_STORE_PENDING_MAX)
         return GTM_ELIMIT;
-    struct etcd__txn *txn = gtm_calloc(1, sizeof(*txn));
+    struct etcd__txn *txn = gtm_calloc(1, sizeof(*txn) + (count + 1) * sizeof(txn->see[0]));
     if (!store->commit_timer)
         store->commit_timer = gtm_timer_new(store->loop, on_tick, store);
-    struct coord__commit *c = coord__commit_copy(changes, count, done, arg);
+    struct coord__commit *c = copy_commit(store, changes, count, done, arg);
     bool full = c && store->queued_bytes + c->bytes > QUEUED_BYTES_MAX;
     if (!txn || !store->commit_timer || !c || full) {
         coord__commit_free(c);

@@ -5,6 +5,7 @@
  *   store_etcd.c           opening, closing, reads, the saved copy
  *   store_etcd_question.c  what etcd has of what tells stores apart
  *   store_etcd_link.c      whose store it is, the watch, and what is heard
+ *   store_etcd_feeds.c     the ranges that are watched
  *   store_etcd_commit.c    commits: their order, their outcome
  *   store_etcd_writes.c    whether writes go well at all
  *   store_etcd_outcome.c   what became of a commit whose answer was lost
@@ -41,6 +42,19 @@ struct etcd__question {
     struct gtm_error err;
 };
 
+/* A range that is watched. Each gives whole transactions without a pause, so they take turns in
+ * staging. */
+struct etcd__feed {
+    struct etcd__store *store;
+    char *prefix; /* "" = all from GTM_STORE_MIRROR_FROM on */
+    struct etcdc_watch *watch;
+    int64_t revision; /* the copy has all of it up to this; until it is listed: the least to be */
+    bool judged;      /* what the watch lists first; it has not come yet */
+    bool listing;     /* what is staged is all of it */
+    bool stale;       /* the watch's last word: what it brings may be of long ago */
+    bool failed;      /* the same: it is not allowed */
+};
+
 struct etcd__store {
     struct gtm_store base;
     struct gtm_loop *loop;
@@ -52,23 +66,23 @@ struct etcd__store {
     uint64_t stale_ms;
     struct coord__dir dir; /* the cache's while it is busy */
     bool closing, paused, locked;
+    bool narrow; /* of a few prefixes: it has no dir and no cache */
 
     /* link */
     enum gtm_store_link link;
     int64_t since_ms;
-    uint64_t started_ms;
+    uint64_t started_ms, linked_ms;
     char why[COORD__WHY_BYTES];
     struct coord__identity known; /* revision: the copy's, from the newest one ever seen */
     bool open;                    /* judged to be ours: the watch runs, commits go */
     bool seen;                    /* a listing was complete in this run */
-    bool stale;                   /* the watch's last word: what it brings may be of long ago */
-    bool judged;                  /* what the watch lists first; it has not come yet */
     bool lost;                    /* the watch cannot go on: it is not what was followed */
     struct etcd__question question;
     struct coord__doubt doubt; /* what etcd has looks older: nothing is written meanwhile */
     uint64_t stranger;         /* the other cluster that was refused last; 0 = none */
     bool look_for_ours;        /* this question is not for the stranger */
-    struct etcdc_watch *watch;
+    struct etcd__feed *feeds;
+    size_t feeds_count;
     struct gtm_timer *ask_timer;
     unsigned adopted;     /* struct gtm_store_etcd_info */
     int64_t staged_epoch; /* of store/id in what is staged; -1 = it is not there */
@@ -138,6 +152,19 @@ bool etcd__rel_key(struct etcdc_buf full, char out[GTM_STORE_KEY_MAX + 1]);
 int etcd__error(int code, const char *text, struct gtm_error *err);
 /* Whether text is a value that this version can have in its copy; *ret_why is a static text. */
 bool etcd__value_ok(const char *text, size_t len, const char **ret_why);
+
+int etcd__feeds_new(struct etcd__store *store, const char *const *prefixes) GTM_MUST_CHECK;
+void etcd__feeds_free(struct etcd__store *store);
+/* All or none. cb gets the feed. */
+bool etcd__feeds_open(struct etcd__store *store, etcdc_watch_fn *cb);
+void etcd__feeds_close(struct etcd__store *store);
+/* NULL: the copy does not have such keys. */
+const struct etcd__feed *etcd__feed_of(const struct etcd__store *store, const char *key);
+/* What is staged next is all that the feed has. GTM_ENOMEM. */
+int etcd__feed_begin_listing(struct etcd__feed *feed, int64_t revision) GTM_MUST_CHECK;
+bool etcd__feeds_fresh(const struct etcd__store *store);      /* all are listed and heard */
+bool etcd__feeds_stale(const struct etcd__store *store);      /* etcd counts as away */
+uint64_t etcd__feeds_age_ms(const struct etcd__store *store); /* of the oldest */
 
 void etcd__set_link(struct etcd__store *store, enum gtm_store_link link, const char *why);
 int etcd__link_start(struct etcd__store *store) GTM_MUST_CHECK;

@@ -41,6 +41,7 @@ void etcd__set_link(struct etcd__store *store, enum gtm_store_link link, const c
             gtm_kv_str("was", words[store->link]), gtm_kv_str("is", words[link]),
             gtm_kv_str("why", store->why), gtm_kv_int("revision", store->mirror.revision));
     store->link = link;
+    store->linked_ms = link == GTM_STORE_FRESH ? gtm_mono_ms(store->clock) : 0;
     store->since_ms = gtm_wall_ms(store->clock);
     if (store->on_link)
         store->on_link(store->arg, link);
@@ -133,11 +134,12 @@ static void stage(struct etcd__store *store, const struct etcdc_event *event)
     set_alien(store, key, good && rc != GTM_ELIMIT ? NULL : why);
 }
 
-static void forget_aliens(struct etcd__store *store)
+static void forget_aliens(struct etcd__store *store, const char *prefix)
 {
     const char *key;
     for (size_t it = 0; gtm_map_next(store->aliens, &it, &key, NULL);)
-        gtm_map_remove(store->aliens, key);
+        if (strncmp(key, prefix, strlen(prefix)) == 0)
+            gtm_map_remove(store->aliens, key);
 }
 
 static void notify(struct etcd__store *store, const struct coord__changed *changed)
@@ -154,8 +156,7 @@ static void notify(struct etcd__store *store, const struct coord__changed *chang
 /* The watch ends, the copy stays, and the question whose store it is comes anew. */
 static void hold(struct etcd__store *store, enum gtm_store_link link, const char *why)
 {
-    etcdc_watch_close(store->watch);
-    store->watch = NULL;
+    etcd__feeds_close(store);
     store->open = store->lost = false;
     coord__mirror_drop(&store->mirror);
     etcd__set_link(store, link, why);
@@ -190,7 +191,8 @@ static void on_made_id(void *arg, const struct gtm_store_result *result)
 /* The store is ours and has no store/id: it gets one. Guarded, so one node's is the first. */
 static void make_id(struct etcd__store *store)
 {
-    if (store->known.epoch > 0 || store->making_id || store->link != GTM_STORE_FRESH)
+    if (store->narrow || store->known.epoch > 0 || store->making_id ||
+        store->link != GTM_STORE_FRESH)
         return;
     char *text = coord__identity_print(1, false, gtm_wall_ms(store->clock), store->node, NULL,
                                        "the store had none");
@@ -205,11 +207,11 @@ static void make_id(struct etcd__store *store)
 /* What a watch brings may be another store than it began with: etcd restored from a backup, and
  * grown meanwhile, tells the difference as if it were news. The copy keeps what it has until that
  * is asked; then the watch begins again. */
-static bool looks_older(struct etcd__store *store)
+static bool looks_older(struct etcd__store *store, const struct etcd__feed *feed)
 {
     const struct coord__marks *staged = &store->staged_marks;
     struct coord__marks now = {0};
-    if (store->judged)
+    if (feed->judged)
         return false;
     if (store->staged_epoch <= store->known.epoch && (staged->audit || staged->view))
         now = etcd__marks(store);
@@ -217,32 +219,39 @@ static bool looks_older(struct etcd__store *store)
                  (staged->audit && staged->audit == now.audit &&
                   strcmp(staged->audit_hash, now.audit_hash) != 0) ||
                  (staged->view && staged->view < now.view);
+    /* Other feeds may bring what an operator has put back only after the word that allows it. */
+    older =
+        older || (store->narrow && store->known.epoch && store->staged_epoch > store->known.epoch);
     if (older)
         etcd__suspect(store);
     return older || store->doubt.since_ms;
 }
 
-static void apply(struct etcd__store *store, int64_t revision)
+static void apply(struct etcd__feed *feed, int64_t revision)
 {
+    struct etcd__store *store = feed->store;
     struct coord__changed changed = {0};
     int64_t epoch = store->staged_epoch;
-    bool listing = store->mirror.listing;
+    bool listing = feed->listing;
     const char *refusal = staged_refusal(store);
     if (refusal) {
         hold(store, GTM_STORE_REFUSED, refusal);
         return;
     }
-    if (store->lost || looks_older(store)) {
+    if (store->lost || looks_older(store, feed)) {
         store->lost = true;
         coord__mirror_drop(&store->mirror);
         return;
     }
-    store->judged = false;
+    feed->judged = feed->listing = false;
     store->staged_marks = (struct coord__marks){0};
-    if (revision < store->known.revision) { /* a listing, by a member that lags */
+    if (revision < feed->revision) { /* a listing, by a member that lags */
         hold(store, GTM_STORE_AWAY, "a member of etcd gave an older copy than another before");
         return;
     }
+    feed->revision = revision;
+    if (revision < store->known.revision) /* another feed is further */
+        revision = store->known.revision;
     store->came_bytes += listing ? 0 : store->mirror.staged_bytes;
     if (store->staged_lost || coord__mirror_apply(&store->mirror, revision, &changed) != GTM_OK) {
         gtm_log0(GTM_LOG_ERROR, "store", "out of memory: the copy is made anew");
@@ -258,35 +267,41 @@ static void apply(struct etcd__store *store, int64_t revision)
     store->seen = true;
     notify(store, &changed);
     coord__changed_fini(&changed);
-    if (!store->stale) /* the watch says so once: it would stay forgotten */
+    if (etcd__feeds_fresh(store)) /* the watch says so once: it would stay forgotten */
         etcd__set_link(store, GTM_STORE_FRESH, "");
     if (listing)
         make_id(store);
     etcd__commits_go_on(store);
 }
 
-static void failed(struct etcd__store *store, const struct etcdc_event *event)
+static void failed(struct etcd__feed *feed, const struct etcdc_event *event)
 {
+    struct etcd__store *store = feed->store;
     struct gtm_error err = {0};
     etcd__error(event->code, event->text, &err);
     if (event->code == ETCDC_E_CLUSTER_CHANGED) { /* or its revision went back: which? */
         store->lost = true;
         etcd__suspect(store);
     } else {
+        feed->failed = store->narrow; /* or the next word of another feed would hide it */
+        if (store->narrow)
+            gtm_error_wrap(&err, GTM_STORE_PREFIX "%s", feed->prefix);
         etcd__set_link(store, GTM_STORE_AWAY, err.text);
     }
 }
 
 static void on_watch(void *arg, const struct etcdc_event *event)
 {
-    struct etcd__store *store = arg;
+    struct etcd__feed *feed = arg;
+    struct etcd__store *store = feed->store;
     switch (event->type) {
     case ETCDC_SNAPSHOT:
-        coord__mirror_begin_listing(&store->mirror);
-        forget_aliens(store);
-        store->staged_epoch = 0; /* unless it comes */
+        store->staged_lost = etcd__feed_begin_listing(feed, event->revision) != GTM_OK;
+        forget_aliens(store, feed->prefix);
+        if (feed == etcd__feed_of(store, GTM_STORE_ID_KEY))
+            store->staged_epoch = 0; /* unless it comes */
         store->staged_id[0] = '\0';
-        store->staged_restoring = store->staged_lost = false;
+        store->staged_restoring = false;
         store->staged_marks = (struct coord__marks){0};
         break;
     case ETCDC_PUT:
@@ -294,37 +309,30 @@ static void on_watch(void *arg, const struct etcdc_event *event)
         stage(store, event);
         break;
     case ETCDC_REVISION:
-        apply(store, event->revision);
+        apply(feed, event->revision);
         break;
     case ETCDC_STALE:
-        store->stale = true;
-        etcd__set_link(store, GTM_STORE_AWAY, "nothing was heard from a quorum of etcd");
+        feed->stale = true;
+        if (etcd__feeds_stale(store))
+            etcd__set_link(store, GTM_STORE_AWAY, "nothing was heard from a quorum of etcd");
         break;
     case ETCDC_FRESH:
-        store->stale = false;
-        if (store->seen && store->open)
+        feed->stale = feed->failed = false;
+        if (store->open && etcd__feeds_fresh(store))
             etcd__set_link(store, GTM_STORE_FRESH, "");
         break;
     case ETCDC_FAILED:
-        failed(store, event);
+        failed(feed, event);
         break;
     }
 }
 
 static void open_watch(struct etcd__store *store)
 {
-    static const char from[] = GTM_STORE_PREFIX GTM_STORE_MIRROR_FROM;
-    uint8_t end[sizeof(GTM_STORE_PREFIX)];
-    struct etcdc_watch_opts opts = {
-        .key = etcdc_str(from),
-        .end = etcdc_prefix_end(etcdc_str(GTM_STORE_PREFIX), end),
-        .stale_ms = (unsigned)store->stale_ms,
-    };
     store->staged_epoch = -1;
     store->staged_marks = (struct coord__marks){0};
-    store->staged_restoring = store->staged_lost = store->stale = false;
-    store->watch = etcdc_watch(store->client, &opts, on_watch, store);
-    store->open = store->judged = store->watch != NULL;
+    store->staged_restoring = store->staged_lost = false;
+    store->open = etcd__feeds_open(store, on_watch);
 }
 
 /* --- whose store is it? --- */
@@ -365,7 +373,7 @@ static void accept(struct etcd__store *store, const struct coord__identity *foun
         make_id(store);
         return;
     }
-    etcdc_watch_close(store->watch);
+    etcd__feeds_close(store);
     coord__mirror_drop(&store->mirror);
     /* Nothing is saved until the first listing is here: the copy is still the other one's. */
     store->dirty = false;
@@ -452,8 +460,7 @@ int etcd__link_start(struct etcd__store *store)
 void etcd__link_stop(struct etcd__store *store)
 {
     gtm_timer_stop(store->ask_timer);
-    etcdc_watch_close(store->watch);
-    store->watch = NULL;
+    etcd__feeds_close(store);
     store->open = false;
     etcdc_cancel(store->client, store);
 }

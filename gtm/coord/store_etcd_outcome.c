@@ -36,9 +36,11 @@ void etcd__nobody_knows(struct etcd__txn *txn, const char *why)
     etcd__settled(txn, ETCD__DONE);
 }
 
-static bool holds(const struct etcdc_kv *kv, const char *text)
+bool etcd__slot_says(const struct etcd__txn *txn, const struct etcdc_kv *kv, const char *word)
 {
-    return kv->value.n == strlen(text) && memcmp(kv->value.p, text, kv->value.n) == 0;
+    char text[64];
+    etcd__slot_value(txn, word, text);
+    return kv && kv->value.n == strlen(text) && memcmp(kv->value.p, text, kv->value.n) == 0;
 }
 
 static void on_look(void *arg, const struct etcdc_answer *answer)
@@ -47,9 +49,6 @@ static void on_look(void *arg, const struct etcdc_answer *answer)
     struct etcd__store *store = txn->store;
     uint64_t now = gtm_mono_ms(store->clock);
     const struct etcdc_kv *kv = etcd__kv(answer);
-    char ours[64], void_text[64];
-    etcd__slot_value(txn, "op", ours);
-    etcd__slot_value(txn, "void", void_text);
     etcd__wrote(store, txn->leased, answer->code, answer->text);
     if (answer->code != ETCDC_OK) {
         if (now >= txn->give_up_ms || etcdc_class(answer->code) == ETCDC_PERMANENT) {
@@ -58,16 +57,14 @@ static void on_look(void *arg, const struct etcdc_answer *answer)
         }
         txn->stage = ETCD__LOOK;
         txn->next_ms = now + LOOK_MS;
-    } else if (!answer->succeeded && kv && holds(kv, ours)) {
-        store->slots[txn->slot].revision = kv->mod_revision;
-        txn->commit->revision = kv->mod_revision;
-        etcd__settled(txn, ETCD__WAIT);
-    } else if (answer->succeeded || (kv && holds(kv, void_text))) {
+    } else if (!answer->succeeded && kv && etcd__slot_says(txn, kv, "op")) {
+        etcd__happened(txn, kv->mod_revision);
+    } else if (answer->succeeded || (kv && etcd__slot_says(txn, kv, "void"))) {
         store->slots[txn->slot].revision =
             answer->succeeded ? answer->header.revision : kv->mod_revision;
         if (now + LOOK_MS < txn->late_ms) { /* nothing has happened for sure: so again */
             txn->stage = ETCD__SEND;
-            txn->next_ms = now + LOOK_MS;
+            txn->next_ms = store->narrow ? 0 : now + LOOK_MS;
             etcd__commits_go_on(store);
             return;
         }

@@ -5,7 +5,9 @@
  * Every commit also moves a key of this node's own, "acts/<node>/<slot>", from the revision that it
  * is known to have to a value that no other commit writes. So when an answer is lost, what is there
  * tells whether the commit happened; and where it has not, moving the key once more makes sure that
- * it never will.
+ * it never will. For the same reason it may be sent several times over, and happens once at most: a
+ * store of a few prefixes does so while no answer comes, since what a leader of etcd took along
+ * into death is never answered.
  */
 #ifndef GTM_COORD_STORE_ETCD_TXN_H
 #define GTM_COORD_STORE_ETCD_TXN_H
@@ -29,10 +31,13 @@ struct etcd__txn {
     unsigned slot, slot_tries;
     uint64_t id;
     uint64_t next_ms, late_ms, give_up_ms, wait_until_ms;
-    bool marked;          /* its keys, in store->busy */
-    bool leased;          /* it writes something with this node's lease */
-    const char *see_key;  /* WAIT: of the commit's; until the copy has this key... */
-    int64_t see_revision; /* ...at this revision or a later one; 0 = gone */
+    bool marked;         /* its keys, in store->busy */
+    bool leased;         /* it writes something with this node's lease */
+    unsigned unanswered; /* SENT: copies of it */
+    bool maybe;          /* one of them may have happened, or may yet */
+    bool single;         /* no more copies */
+    int64_t as_of;       /* WAIT: until the copy is of this revision, or shows: */
+    int64_t see[];       /* each change's key at this revision or a later one, ABSENT, or as ANY */
 };
 
 struct etcdc_buf etcd__slot_key(const struct etcd__store *store, unsigned slot,
@@ -40,6 +45,10 @@ struct etcdc_buf etcd__slot_key(const struct etcd__store *store, unsigned slot,
 void etcd__slot_value(const struct etcd__txn *txn, const char *word, char out[64]);
 /* The outcome is known (commit->err and ->revision say it): frees the slot and the keys. */
 void etcd__settled(struct etcd__txn *txn, enum etcd__stage stage);
+/* It has happened, with this revision. */
+void etcd__happened(struct etcd__txn *txn, int64_t revision);
+/* Does the slot's key (may be NULL) have that word of this commit? */
+bool etcd__slot_says(const struct etcd__txn *txn, const struct etcdc_kv *kv, const char *word);
 /* Ends it with "may have happened". */
 void etcd__nobody_knows(struct etcd__txn *txn, const char *why);
 /* Looks what became of it. */

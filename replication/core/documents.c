@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * See documents.h. A new field is a line in its struct's table (gtm/model/fields.h).
+ * See documents.h. A new field is a line in its struct's table (gtm/model/codec.h).
  */
 #include "replication/core/documents.h"
 
-#include "gtm/model/fields.h"
+#include "gtm/model/codec.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -28,8 +28,8 @@ static int no_member(struct gtm_error *err)
     return gtm_error_set(err, GTM_EPARSE, "names a member that the group's spec lacks");
 }
 
-static void print_member(struct gtm_json *object, const struct gtm_field *field, const void *at,
-                         const void *spec)
+static void print_member(struct gtm_json *object, const struct gtm_codec_field *field,
+                         const void *at, const void *spec)
 {
     int member = *(const int *)at;
     if (member != REPL_NOBODY)
@@ -37,7 +37,7 @@ static void print_member(struct gtm_json *object, const struct gtm_field *field,
                          member == REPL_STRANGER ? STRANGER : repl_member_name(spec, member));
 }
 
-static int parse_member(const struct gtm_json *value, const struct gtm_field *field, void *at,
+static int parse_member(const struct gtm_json *value, const struct gtm_codec_field *field, void *at,
                         const void *spec, struct gtm_error *err)
 {
     (void)field;
@@ -45,8 +45,8 @@ static int parse_member(const struct gtm_json *value, const struct gtm_field *fi
     return value && *(int *)at == REPL_NOBODY ? no_member(err) : GTM_OK;
 }
 
-static int parse_upstream(const struct gtm_json *value, const struct gtm_field *field, void *at,
-                          const void *spec, struct gtm_error *err)
+static int parse_upstream(const struct gtm_json *value, const struct gtm_codec_field *field,
+                          void *at, const void *spec, struct gtm_error *err)
 {
     (void)err;
     if (parse_member(value, field, at, spec, NULL) != GTM_OK)
@@ -54,7 +54,7 @@ static int parse_upstream(const struct gtm_json *value, const struct gtm_field *
     return GTM_OK;
 }
 
-static void print_set(struct gtm_json *object, const struct gtm_field *field, const void *at,
+static void print_set(struct gtm_json *object, const struct gtm_codec_field *field, const void *at,
                       const void *spec)
 {
     struct gtm_json *list = gtm_json_add_array(object, field->key);
@@ -63,7 +63,7 @@ static void print_set(struct gtm_json *object, const struct gtm_field *field, co
             gtm_json_append_str(list, repl_member_name(spec, m));
 }
 
-static int parse_set(const struct gtm_json *value, const struct gtm_field *field, void *at,
+static int parse_set(const struct gtm_json *value, const struct gtm_codec_field *field, void *at,
                      const void *spec, struct gtm_error *err)
 {
     (void)field;
@@ -78,13 +78,13 @@ static int parse_set(const struct gtm_json *value, const struct gtm_field *field
     return GTM_OK;
 }
 
-static const struct gtm_field_kind member_kind = {print_member, parse_member, true};
-static const struct gtm_field_kind upstream_kind = {print_member, parse_upstream, true};
-static const struct gtm_field_kind set_kind = {print_set, parse_set, false};
+static const struct gtm_codec_kind member_kind = {print_member, parse_member, true};
+static const struct gtm_codec_kind upstream_kind = {print_member, parse_upstream, true};
+static const struct gtm_codec_kind set_kind = {print_set, parse_set, false};
 
 /* --- numbers of 64 bits, as texts --- */
 
-static void print_lsn(struct gtm_json *object, const struct gtm_field *field, const void *at,
+static void print_lsn(struct gtm_json *object, const struct gtm_codec_field *field, const void *at,
                       const void *spec)
 {
     (void)spec;
@@ -94,7 +94,7 @@ static void print_lsn(struct gtm_json *object, const struct gtm_field *field, co
     gtm_json_add_str(object, field->key, text);
 }
 
-static int parse_lsn(const struct gtm_json *value, const struct gtm_field *field, void *at,
+static int parse_lsn(const struct gtm_json *value, const struct gtm_codec_field *field, void *at,
                      const void *spec, struct gtm_error *err)
 {
     (void)field, (void)spec;
@@ -107,7 +107,7 @@ static int parse_lsn(const struct gtm_json *value, const struct gtm_field *field
     return GTM_OK;
 }
 
-static void print_id(struct gtm_json *object, const struct gtm_field *field, const void *at,
+static void print_id(struct gtm_json *object, const struct gtm_codec_field *field, const void *at,
                      const void *spec)
 {
     (void)spec;
@@ -116,7 +116,7 @@ static void print_id(struct gtm_json *object, const struct gtm_field *field, con
     gtm_json_add_str(object, field->key, text);
 }
 
-static int parse_id(const struct gtm_json *value, const struct gtm_field *field, void *at,
+static int parse_id(const struct gtm_json *value, const struct gtm_codec_field *field, void *at,
                     const void *spec, struct gtm_error *err)
 {
     (void)field, (void)spec;
@@ -128,68 +128,68 @@ static int parse_id(const struct gtm_json *value, const struct gtm_field *field,
     return errno ? gtm_error_set(err, GTM_EPARSE, "has more than 64 bits") : GTM_OK;
 }
 
-static const struct gtm_field_kind lsn_kind = {print_lsn, parse_lsn, false};
-static const struct gtm_field_kind id_kind = {print_id, parse_id, false};
+static const struct gtm_codec_kind lsn_kind = {print_lsn, parse_lsn, false};
+static const struct gtm_codec_kind id_kind = {print_id, parse_id, false};
 
-static const struct gtm_field position_fields[] = {
-    {GTM_FIELD(repl_position, timeline, gtm_field_number), .required = true},
-    {GTM_FIELD(repl_position, lsn, lsn_kind), .required = true},
+static const struct gtm_codec_field position_fields[] = {
+    {GTM_CODEC(repl_position, timeline, gtm_codec_number), .required = true},
+    {GTM_CODEC(repl_position, lsn, lsn_kind), .required = true},
     {0},
 };
 
-static const struct gtm_field history_fields[] = {
-    {GTM_FIELD_LIST(repl_history, ends, count, position_fields)},
+static const struct gtm_codec_field history_fields[] = {
+    {GTM_CODEC_LIST(repl_history, ends, count, position_fields)},
     {0},
 };
 
 /* --- spec --- */
 
-static const struct gtm_field member_fields[] = {
-    {GTM_FIELD(repl_member, name, gtm_field_name), .required = true},
-    {GTM_FIELD(repl_member, region, gtm_field_name)},
-    {GTM_FIELD(repl_member, host, gtm_field_name)},
-    {GTM_FIELD(repl_member, address, gtm_field_name)},
-    {GTM_FIELD(repl_member, port, gtm_field_number)},
-    {GTM_FIELD(repl_member, dsn, gtm_field_name)},
-    {GTM_FIELD(repl_member, async, gtm_field_bool)},
-    {GTM_FIELD(repl_member, leaving, gtm_field_bool)},
-    {GTM_FIELD(repl_member, successors, set_kind)},
+static const struct gtm_codec_field member_fields[] = {
+    {GTM_CODEC(repl_member, name, gtm_codec_name), .required = true},
+    {GTM_CODEC(repl_member, region, gtm_codec_name)},
+    {GTM_CODEC(repl_member, host, gtm_codec_name)},
+    {GTM_CODEC(repl_member, address, gtm_codec_name)},
+    {GTM_CODEC(repl_member, port, gtm_codec_number)},
+    {GTM_CODEC(repl_member, dsn, gtm_codec_name)},
+    {GTM_CODEC(repl_member, async, gtm_codec_bool)},
+    {GTM_CODEC(repl_member, leaving, gtm_codec_bool)},
+    {GTM_CODEC(repl_member, successors, set_kind)},
     {0},
 };
 
-static const struct gtm_field spec_fields[] = {
-    {GTM_FIELD(repl_spec, name, gtm_field_name), .required = true},
-    {GTM_FIELD(repl_spec, intent, gtm_field_number)},
-    {GTM_FIELD(repl_spec, acks, gtm_field_number), .required = true},
-    {GTM_FIELD(repl_spec, go_on_alone, gtm_field_bool)},
-    {GTM_FIELD(repl_spec, automatic, gtm_field_bool)},
-    {GTM_FIELD(repl_spec, cooldown_ms, gtm_field_number)},
-    {GTM_FIELD(repl_spec, vantages, gtm_field_number)},
-    {GTM_FIELD_LIST(repl_spec, members, members_count, member_fields), .required = true},
+static const struct gtm_codec_field spec_fields[] = {
+    {GTM_CODEC(repl_spec, name, gtm_codec_name), .required = true},
+    {GTM_CODEC(repl_spec, intent, gtm_codec_number)},
+    {GTM_CODEC(repl_spec, acks, gtm_codec_number), .required = true},
+    {GTM_CODEC(repl_spec, go_on_alone, gtm_codec_bool)},
+    {GTM_CODEC(repl_spec, automatic, gtm_codec_bool)},
+    {GTM_CODEC(repl_spec, cooldown_ms, gtm_codec_number)},
+    {GTM_CODEC(repl_spec, vantages, gtm_codec_number)},
+    {GTM_CODEC_LIST(repl_spec, members, members_count, member_fields), .required = true},
     {0},
 };
 
 /* Read first: a member's successors may stand after it. */
-static const struct gtm_field name_fields[] = {
-    {GTM_FIELD(repl_member, name, gtm_field_name), .required = true},
+static const struct gtm_codec_field name_fields[] = {
+    {GTM_CODEC(repl_member, name, gtm_codec_name), .required = true},
     {0},
 };
-static const struct gtm_field names_fields[] = {
-    {GTM_FIELD_LIST(repl_spec, members, members_count, name_fields), .required = true},
+static const struct gtm_codec_field names_fields[] = {
+    {GTM_CODEC_LIST(repl_spec, members, members_count, name_fields), .required = true},
     {0},
 };
 
 char *repl_spec_print(const struct repl_spec *spec)
 {
-    return gtm_fields_print(spec_fields, spec, spec);
+    return gtm_codec_print(spec_fields, spec, spec);
 }
 
 int repl_spec_parse(const char *text, size_t len, struct repl_spec *ret, struct gtm_error *err)
 {
     memset(ret, 0, sizeof(*ret));
-    int rc = gtm_fields_parse(names_fields, text, len, ret, NULL, err);
+    int rc = gtm_codec_parse(names_fields, text, len, ret, NULL, err);
     if (rc == GTM_OK)
-        rc = gtm_fields_parse(spec_fields, text, len, ret, ret, err);
+        rc = gtm_codec_parse(spec_fields, text, len, ret, ret, err);
     for (int m = 0; rc == GTM_OK && m < ret->members_count; m++)
         if (repl_member_find(ret, ret->members[m].name) != m)
             rc = gtm_error_set(err, GTM_EPARSE, "members: two have the same name");
@@ -198,36 +198,36 @@ int repl_spec_parse(const char *text, size_t len, struct repl_spec *ret, struct 
 
 /* --- own --- */
 
-static const struct gtm_field own_fields[] = {
-    {GTM_FIELD(repl_own, epoch, gtm_field_number), .required = true},
-    {GTM_FIELD_WORD(repl_own, state, repl_state_words), .required = true},
-    {GTM_FIELD(repl_own, member, member_kind), .required = true},
-    {GTM_FIELD(repl_own, named, member_kind)},
-    {GTM_FIELD(repl_own, parked, gtm_field_bool)},
-    {GTM_FIELD(repl_own, next, member_kind)},
-    {GTM_FIELD(repl_own, source, member_kind)},
-    {GTM_FIELD(repl_own, promotions, gtm_field_number)},
-    {GTM_FIELD(repl_own, operation, gtm_field_name)},
-    {GTM_FIELD(repl_own, system_id, id_kind)},
-    {GTM_FIELD(repl_own, timeline, gtm_field_number)},
-    {GTM_FIELD_OBJECT(repl_own, floor, position_fields)},
-    {GTM_FIELD_OBJECT(repl_own, history, history_fields)},
-    {GTM_FIELD(repl_own, history_timeline, gtm_field_number)},
-    {GTM_FIELD(repl_own, since_ms, gtm_field_time)},
-    {GTM_FIELD(repl_own, cool_since_ms, gtm_field_time)},
+static const struct gtm_codec_field own_fields[] = {
+    {GTM_CODEC(repl_own, epoch, gtm_codec_number), .required = true},
+    {GTM_CODEC_WORD(repl_own, state, repl_state_words), .required = true},
+    {GTM_CODEC(repl_own, member, member_kind), .required = true},
+    {GTM_CODEC(repl_own, named, member_kind)},
+    {GTM_CODEC(repl_own, parked, gtm_codec_bool)},
+    {GTM_CODEC(repl_own, next, member_kind)},
+    {GTM_CODEC(repl_own, source, member_kind)},
+    {GTM_CODEC(repl_own, promotions, gtm_codec_number)},
+    {GTM_CODEC(repl_own, operation, gtm_codec_name)},
+    {GTM_CODEC(repl_own, system_id, id_kind)},
+    {GTM_CODEC(repl_own, timeline, gtm_codec_number)},
+    {GTM_CODEC_OBJECT(repl_own, floor, position_fields)},
+    {GTM_CODEC_OBJECT(repl_own, history, history_fields)},
+    {GTM_CODEC(repl_own, history_timeline, gtm_codec_number)},
+    {GTM_CODEC(repl_own, since_ms, gtm_codec_time)},
+    {GTM_CODEC(repl_own, cool_since_ms, gtm_codec_time)},
     {0},
 };
 
 char *repl_own_print(const struct repl_spec *spec, const struct repl_own *own)
 {
-    return gtm_fields_print(own_fields, own, spec);
+    return gtm_codec_print(own_fields, own, spec);
 }
 
 int repl_own_parse(const struct repl_spec *spec, const char *text, size_t len, struct repl_own *ret,
                    struct gtm_error *err)
 {
     memset(ret, 0, sizeof(*ret));
-    int rc = gtm_fields_parse(own_fields, text, len, ret, spec, err);
+    int rc = gtm_codec_parse(own_fields, text, len, ret, spec, err);
     if (rc == GTM_OK && !ret->epoch)
         return gtm_error_set(err, GTM_EPARSE, "epoch: is 0");
     return rc;
@@ -235,74 +235,74 @@ int repl_own_parse(const struct repl_spec *spec, const char *text, size_t len, s
 
 /* --- sync --- */
 
-static const struct gtm_field quorum_fields[] = {
-    {GTM_FIELD(repl_quorum, acks, gtm_field_number), .required = true},
-    {GTM_FIELD(repl_quorum, voters, set_kind), .required = true},
+static const struct gtm_codec_field quorum_fields[] = {
+    {GTM_CODEC(repl_quorum, acks, gtm_codec_number), .required = true},
+    {GTM_CODEC(repl_quorum, voters, set_kind), .required = true},
     {0},
 };
 
-static void print_quorum(struct gtm_json *object, const struct gtm_field *field, const void *at,
-                         const void *spec)
+static void print_quorum(struct gtm_json *object, const struct gtm_codec_field *field,
+                         const void *at, const void *spec)
 {
-    gtm_fields_add(gtm_json_add_object(object, field->key), quorum_fields, at, spec);
+    gtm_codec_add(gtm_json_add_object(object, field->key), quorum_fields, at, spec);
 }
 
-static int parse_quorum(const struct gtm_json *value, const struct gtm_field *field, void *at,
+static int parse_quorum(const struct gtm_json *value, const struct gtm_codec_field *field, void *at,
                         const void *spec, struct gtm_error *err)
 {
     (void)field;
     struct repl_quorum *quorum = at;
-    int rc = gtm_fields_read(value, quorum_fields, quorum, spec, err);
+    int rc = gtm_codec_read(value, quorum_fields, quorum, spec, err);
     if (rc == GTM_OK && quorum->acks > repl_count(quorum->voters))
         return gtm_error_set(err, GTM_EPARSE, "has more acks than voters");
     return rc;
 }
 
-static const struct gtm_field_kind quorum_kind = {print_quorum, parse_quorum, false};
+static const struct gtm_codec_kind quorum_kind = {print_quorum, parse_quorum, false};
 
-static const struct gtm_field sync_fields[] = {
-    {GTM_FIELD(repl_sync, version, gtm_field_number), .required = true},
-    {GTM_FIELD(repl_sync, seal, quorum_kind), .required = true},
-    {GTM_FIELD(repl_sync, database, quorum_kind), .required = true},
-    {GTM_FIELD(repl_sync, untouched, gtm_field_bool)},
+static const struct gtm_codec_field sync_fields[] = {
+    {GTM_CODEC(repl_sync, version, gtm_codec_number), .required = true},
+    {GTM_CODEC(repl_sync, seal, quorum_kind), .required = true},
+    {GTM_CODEC(repl_sync, database, quorum_kind), .required = true},
+    {GTM_CODEC(repl_sync, untouched, gtm_codec_bool)},
     {0},
 };
 
 char *repl_sync_print(const struct repl_spec *spec, const struct repl_sync *sync)
 {
-    return gtm_fields_print(sync_fields, sync, spec);
+    return gtm_codec_print(sync_fields, sync, spec);
 }
 
 int repl_sync_parse(const struct repl_spec *spec, const char *text, size_t len,
                     struct repl_sync *ret, struct gtm_error *err)
 {
     memset(ret, 0, sizeof(*ret));
-    return gtm_fields_parse(sync_fields, text, len, ret, spec, err);
+    return gtm_codec_parse(sync_fields, text, len, ret, spec, err);
 }
 
 /* --- a member's report --- */
 
-static const struct gtm_field follower_fields[] = {
-    {GTM_FIELD(repl_follower, connected, gtm_field_bool)},
-    {GTM_FIELD(repl_follower, flush_lag_ms, gtm_field_number)},
-    {GTM_FIELD(repl_follower, replay_lag_ms, gtm_field_number)},
-    {GTM_FIELD(repl_follower, flush_lag_bytes, gtm_field_number)},
-    {GTM_FIELD(repl_follower, replay_lag_bytes, gtm_field_number)},
+static const struct gtm_codec_field follower_fields[] = {
+    {GTM_CODEC(repl_follower, connected, gtm_codec_bool)},
+    {GTM_CODEC(repl_follower, flush_lag_ms, gtm_codec_number)},
+    {GTM_CODEC(repl_follower, replay_lag_ms, gtm_codec_number)},
+    {GTM_CODEC(repl_follower, flush_lag_bytes, gtm_codec_number)},
+    {GTM_CODEC(repl_follower, replay_lag_bytes, gtm_codec_number)},
     {0},
 };
 
-static void print_followers(struct gtm_json *object, const struct gtm_field *field, const void *at,
-                            const void *spec)
+static void print_followers(struct gtm_json *object, const struct gtm_codec_field *field,
+                            const void *at, const void *spec)
 {
     const struct repl_follower *followers = at;
     struct gtm_json *all = gtm_json_add_object(object, field->key);
     for (int m = 0; m < ((const struct repl_spec *)spec)->members_count; m++)
-        gtm_fields_add(gtm_json_add_object(all, repl_member_name(spec, m)), follower_fields,
-                       &followers[m], spec);
+        gtm_codec_add(gtm_json_add_object(all, repl_member_name(spec, m)), follower_fields,
+                      &followers[m], spec);
 }
 
-static int parse_followers(const struct gtm_json *value, const struct gtm_field *field, void *at,
-                           const void *spec, struct gtm_error *err)
+static int parse_followers(const struct gtm_json *value, const struct gtm_codec_field *field,
+                           void *at, const void *spec, struct gtm_error *err)
 {
     (void)field;
     struct repl_follower *followers = at;
@@ -312,15 +312,15 @@ static int parse_followers(const struct gtm_json *value, const struct gtm_field 
     for (const struct gtm_json *one = gtm_json_first(value); one && !rc; one = gtm_json_next(one)) {
         int member = repl_member_find(spec, gtm_json_key(one));
         if (member != REPL_NOBODY)
-            rc = gtm_fields_read(one, follower_fields, &followers[member], spec, err);
+            rc = gtm_codec_read(one, follower_fields, &followers[member], spec, err);
     }
     return rc;
 }
 
 /* A report may be older than the spec. What is left of such a quorum is not the one in force:
  * it is marked by an ack without voters, for repl_report_parse. */
-static int parse_found_quorum(const struct gtm_json *value, const struct gtm_field *field, void *at,
-                              const void *spec, struct gtm_error *err)
+static int parse_found_quorum(const struct gtm_json *value, const struct gtm_codec_field *field,
+                              void *at, const void *spec, struct gtm_error *err)
 {
     (void)err;
     if (parse_quorum(value, field, at, spec, NULL) != GTM_OK)
@@ -328,72 +328,72 @@ static int parse_found_quorum(const struct gtm_json *value, const struct gtm_fie
     return GTM_OK;
 }
 
-static const struct gtm_field_kind followers_kind = {print_followers, parse_followers, false};
-static const struct gtm_field_kind found_quorum_kind = {print_quorum, parse_found_quorum, false};
+static const struct gtm_codec_kind followers_kind = {print_followers, parse_followers, false};
+static const struct gtm_codec_kind found_quorum_kind = {print_quorum, parse_found_quorum, false};
 
-static const struct gtm_field database_fields[] = {
-    {GTM_FIELD_WORD(repl_database, role, repl_role_words), .required = true},
-    {GTM_FIELD(repl_database, system_id, id_kind)},
-    {GTM_FIELD_OBJECT(repl_database, position, position_fields)},
-    {GTM_FIELD(repl_database, newest_timeline, gtm_field_number)},
-    {GTM_FIELD(repl_database, writer, gtm_field_bool)},
-    {GTM_FIELD(repl_database, clean, gtm_field_bool)},
-    {GTM_FIELD(repl_database, torn, gtm_field_bool)},
-    {GTM_FIELD(repl_database, can_rewind, gtm_field_bool)},
-    {GTM_FIELD(repl_database, set_up, gtm_field_bool)},
-    {GTM_FIELD(repl_database, upstream, upstream_kind)},
-    {GTM_FIELD(repl_database, streaming, gtm_field_bool)},
-    {GTM_FIELD(repl_database, still, gtm_field_bool)},
-    {GTM_FIELD(repl_database, wal_gone, gtm_field_bool)},
-    {GTM_FIELD(repl_database, delayed, gtm_field_bool)},
-    {GTM_FIELD(repl_database, stamped_epoch, gtm_field_number)},
-    {GTM_FIELD(repl_database, quorum_known, gtm_field_bool)},
-    {GTM_FIELD(repl_database, quorum, found_quorum_kind)},
-    {GTM_FIELD(repl_database, settled, gtm_field_bool)},
-    {GTM_FIELD_OBJECT(repl_database, history, history_fields)},
-    {GTM_FIELD(repl_database, followers, followers_kind)},
+static const struct gtm_codec_field database_fields[] = {
+    {GTM_CODEC_WORD(repl_database, role, repl_role_words), .required = true},
+    {GTM_CODEC(repl_database, system_id, id_kind)},
+    {GTM_CODEC_OBJECT(repl_database, position, position_fields)},
+    {GTM_CODEC(repl_database, newest_timeline, gtm_codec_number)},
+    {GTM_CODEC(repl_database, writer, gtm_codec_bool)},
+    {GTM_CODEC(repl_database, clean, gtm_codec_bool)},
+    {GTM_CODEC(repl_database, torn, gtm_codec_bool)},
+    {GTM_CODEC(repl_database, can_rewind, gtm_codec_bool)},
+    {GTM_CODEC(repl_database, set_up, gtm_codec_bool)},
+    {GTM_CODEC(repl_database, upstream, upstream_kind)},
+    {GTM_CODEC(repl_database, streaming, gtm_codec_bool)},
+    {GTM_CODEC(repl_database, still, gtm_codec_bool)},
+    {GTM_CODEC(repl_database, wal_gone, gtm_codec_bool)},
+    {GTM_CODEC(repl_database, delayed, gtm_codec_bool)},
+    {GTM_CODEC(repl_database, stamped_epoch, gtm_codec_number)},
+    {GTM_CODEC(repl_database, quorum_known, gtm_codec_bool)},
+    {GTM_CODEC(repl_database, quorum, found_quorum_kind)},
+    {GTM_CODEC(repl_database, settled, gtm_codec_bool)},
+    {GTM_CODEC_OBJECT(repl_database, history, history_fields)},
+    {GTM_CODEC(repl_database, followers, followers_kind)},
     {0},
 };
 
-static const struct gtm_field tail_fields[] = {
-    {GTM_FIELD(repl_tail, kept_ms, gtm_field_time)},
-    {GTM_FIELD(repl_tail, bytes, gtm_field_number)},
-    {GTM_FIELD(repl_tail, transactions, gtm_field_number)},
-    {GTM_FIELD(repl_tail, tables, gtm_field_text)},
-    {GTM_FIELD(repl_tail, folder, gtm_field_text)},
+static const struct gtm_codec_field tail_fields[] = {
+    {GTM_CODEC(repl_tail, kept_ms, gtm_codec_time)},
+    {GTM_CODEC(repl_tail, bytes, gtm_codec_number)},
+    {GTM_CODEC(repl_tail, transactions, gtm_codec_number)},
+    {GTM_CODEC(repl_tail, tables, gtm_codec_text)},
+    {GTM_CODEC(repl_tail, folder, gtm_codec_text)},
     {0},
 };
 
-static const struct gtm_field report_fields[] = {
-    {GTM_FIELD(repl_report, node, gtm_field_text)},
-    {GTM_FIELD(repl_report, at_ms, gtm_field_time)},
-    {GTM_FIELD(repl_report, epoch, gtm_field_number)},
-    {GTM_FIELD_WORD(repl_report, state, repl_state_words), .required = true},
-    {GTM_FIELD(repl_report, sync_version, gtm_field_number)},
-    {GTM_FIELD(repl_report, sound, gtm_field_bool)},
-    {GTM_FIELD(repl_report, sealed, gtm_field_bool)},
-    {GTM_FIELD(repl_report, armed, gtm_field_bool)},
-    {GTM_FIELD(repl_report, down_ms, gtm_field_number)},
-    {GTM_FIELD(repl_report, prepared, gtm_field_name)},
-    {GTM_FIELD_OBJECT(repl_report, db, database_fields), .required = true},
-    {GTM_FIELD(repl_report, trouble, gtm_field_text)},
-    {GTM_FIELD_WORD(repl_report, doing, repl_action_words)},
-    {GTM_FIELD(repl_report, percent, gtm_field_number)},
-    {GTM_FIELD(repl_report, advice, gtm_field_text)},
-    {GTM_FIELD_OBJECT(repl_report, tail, tail_fields)},
+static const struct gtm_codec_field report_fields[] = {
+    {GTM_CODEC(repl_report, node, gtm_codec_text)},
+    {GTM_CODEC(repl_report, at_ms, gtm_codec_time)},
+    {GTM_CODEC(repl_report, epoch, gtm_codec_number)},
+    {GTM_CODEC_WORD(repl_report, state, repl_state_words), .required = true},
+    {GTM_CODEC(repl_report, sync_version, gtm_codec_number)},
+    {GTM_CODEC(repl_report, sound, gtm_codec_bool)},
+    {GTM_CODEC(repl_report, sealed, gtm_codec_bool)},
+    {GTM_CODEC(repl_report, armed, gtm_codec_bool)},
+    {GTM_CODEC(repl_report, down_ms, gtm_codec_number)},
+    {GTM_CODEC(repl_report, prepared, gtm_codec_name)},
+    {GTM_CODEC_OBJECT(repl_report, db, database_fields), .required = true},
+    {GTM_CODEC(repl_report, trouble, gtm_codec_text)},
+    {GTM_CODEC_WORD(repl_report, doing, repl_action_words)},
+    {GTM_CODEC(repl_report, percent, gtm_codec_number)},
+    {GTM_CODEC(repl_report, advice, gtm_codec_text)},
+    {GTM_CODEC_OBJECT(repl_report, tail, tail_fields)},
     {0},
 };
 
 char *repl_report_print(const struct repl_spec *spec, const struct repl_report *report)
 {
-    return gtm_fields_print(report_fields, report, spec);
+    return gtm_codec_print(report_fields, report, spec);
 }
 
 int repl_report_parse(const struct repl_spec *spec, const char *text, size_t len,
                       struct repl_report *ret, struct gtm_error *err)
 {
     memset(ret, 0, sizeof(*ret));
-    int rc = gtm_fields_parse(report_fields, text, len, ret, spec, err);
+    int rc = gtm_codec_parse(report_fields, text, len, ret, spec, err);
     if (ret->db.quorum.acks && !ret->db.quorum.voters) {
         ret->db.quorum.acks = 0;
         ret->db.quorum_known = ret->db.settled = ret->armed = false;
@@ -403,44 +403,44 @@ int repl_report_parse(const struct repl_spec *spec, const char *text, size_t len
 
 /* --- a region's sighting, an agent's memory --- */
 
-static const struct gtm_field sighting_fields[] = {
-    {GTM_FIELD(repl_sighting, region, gtm_field_name), .required = true},
-    {GTM_FIELD(repl_sighting, epoch, gtm_field_number), .required = true},
-    {GTM_FIELD(repl_sighting, down, gtm_field_bool), .required = true},
-    {GTM_FIELD(repl_sighting, why, gtm_field_text)},
+static const struct gtm_codec_field sighting_fields[] = {
+    {GTM_CODEC(repl_sighting, region, gtm_codec_name), .required = true},
+    {GTM_CODEC(repl_sighting, epoch, gtm_codec_number), .required = true},
+    {GTM_CODEC(repl_sighting, down, gtm_codec_bool), .required = true},
+    {GTM_CODEC(repl_sighting, why, gtm_codec_text)},
     {0},
 };
 
 char *repl_sighting_print(const struct repl_sighting *sighting)
 {
-    return gtm_fields_print(sighting_fields, sighting, NULL);
+    return gtm_codec_print(sighting_fields, sighting, NULL);
 }
 
 int repl_sighting_parse(const char *text, size_t len, struct repl_sighting *ret,
                         struct gtm_error *err)
 {
     memset(ret, 0, sizeof(*ret));
-    return gtm_fields_parse(sighting_fields, text, len, ret, NULL, err);
+    return gtm_codec_parse(sighting_fields, text, len, ret, NULL, err);
 }
 
 /* All required: a key that damage has changed must not read as "nothing to remember". */
-static const struct gtm_field memory_fields[] = {
-    {GTM_FIELD(repl_memory, epoch, gtm_field_number), .required = true},
-    {GTM_FIELD_WORD(repl_memory, state, repl_state_words), .required = true},
-    {GTM_FIELD(repl_memory, sync_version, gtm_field_number), .required = true},
-    {GTM_FIELD(repl_memory, led, gtm_field_number), .required = true},
-    {GTM_FIELD(repl_memory, promoting, gtm_field_bool), .required = true},
-    {GTM_FIELD(repl_memory, tainted, gtm_field_bool), .required = true},
+static const struct gtm_codec_field memory_fields[] = {
+    {GTM_CODEC(repl_memory, epoch, gtm_codec_number), .required = true},
+    {GTM_CODEC_WORD(repl_memory, state, repl_state_words), .required = true},
+    {GTM_CODEC(repl_memory, sync_version, gtm_codec_number), .required = true},
+    {GTM_CODEC(repl_memory, led, gtm_codec_number), .required = true},
+    {GTM_CODEC(repl_memory, promoting, gtm_codec_bool), .required = true},
+    {GTM_CODEC(repl_memory, tainted, gtm_codec_bool), .required = true},
     {0},
 };
 
 char *repl_memory_print(const struct repl_memory *memory)
 {
-    return gtm_fields_print(memory_fields, memory, NULL);
+    return gtm_codec_print(memory_fields, memory, NULL);
 }
 
 int repl_memory_parse(const char *text, size_t len, struct repl_memory *ret, struct gtm_error *err)
 {
     memset(ret, 0, sizeof(*ret));
-    return gtm_fields_parse(memory_fields, text, len, ret, NULL, err);
+    return gtm_codec_parse(memory_fields, text, len, ret, NULL, err);
 }

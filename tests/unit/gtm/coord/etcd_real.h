@@ -31,6 +31,7 @@
 
 struct node {
     char dir[TEST_TEMP_DIR_BYTES], name[16];
+    const char *const *prefixes; /* NULL = all */
     struct etcdc *client;
     struct gtm_store *store;
     struct gtm_leader *leader;
@@ -77,12 +78,18 @@ static inline void open_node(struct node *node)
     const char *urls[ETCD_MEMBERS_MAX];
     for (unsigned i = 0; i < members; i++)
         urls[i] = etcd_server_url(server, i);
-    struct etcdc_opts opts = {.loop = loop, .endpoints = urls, .endpoints_count = members};
+    struct etcdc_opts opts = {.loop = loop,
+                              .endpoints = urls,
+                              .endpoints_count = members,
+                              .call_ms = node->prefixes ? 1000 : 0};
     node->client = etcdc_new(&opts, &err);
     if (!node->client)
         fail_msg("%s", err.text);
-    struct gtm_store_etcd_opts store = {
-        .loop = loop, .client = node->client, .data_dir = node->dir, .node = node->name};
+    struct gtm_store_etcd_opts store = {.loop = loop,
+                                        .client = node->client,
+                                        .data_dir = node->prefixes ? NULL : node->dir,
+                                        .prefixes = node->prefixes,
+                                        .node = node->name};
     if (gtm_store_etcd_open(&store, -1, &node->store, &damage, &err) != 0)
         fail_msg("%s", err.text);
     assert_int_equal(damage.code, 0);

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * See fields.h.
+ * See codec.h.
  */
-#include "gtm/model/fields.h"
+#include "gtm/model/codec.h"
 
 #include "gtm/model/doc_int.h"
 
@@ -13,14 +13,14 @@
 #define BYTES_MAX  (256u << 10)
 #define NUMBER_MAX (INT64_C(1) << 62) /* so that counting on from it cannot overflow */
 
-static void print_bool(struct gtm_json *object, const struct gtm_field *field, const void *at,
+static void print_bool(struct gtm_json *object, const struct gtm_codec_field *field, const void *at,
                        const void *ctx)
 {
     (void)ctx;
     gtm_json_add_bool(object, field->key, *(const bool *)at);
 }
 
-static int parse_bool(const struct gtm_json *value, const struct gtm_field *field, void *at,
+static int parse_bool(const struct gtm_json *value, const struct gtm_codec_field *field, void *at,
                       const void *ctx, struct gtm_error *err)
 {
     (void)field, (void)ctx;
@@ -30,19 +30,19 @@ static int parse_bool(const struct gtm_json *value, const struct gtm_field *fiel
     return GTM_OK;
 }
 
-static void print_number(struct gtm_json *object, const struct gtm_field *field, const void *at,
-                         const void *ctx)
+static void print_number(struct gtm_json *object, const struct gtm_codec_field *field,
+                         const void *at, const void *ctx)
 {
     (void)ctx;
     uint64_t n = field->bytes == 2   ? *(const uint16_t *)at
                  : field->bytes == 4 ? *(const uint32_t *)at
                                      : *(const uint64_t *)at;
-    if (field->kind == &gtm_field_time && n > INT64_MAX)
+    if (field->kind == &gtm_codec_time && n > INT64_MAX)
         n = 0;
     gtm_json_add_i64(object, field->key, n > NUMBER_MAX ? NUMBER_MAX : (int64_t)n);
 }
 
-static int parse_number(const struct gtm_json *value, const struct gtm_field *field, void *at,
+static int parse_number(const struct gtm_json *value, const struct gtm_codec_field *field, void *at,
                         const void *ctx, struct gtm_error *err)
 {
     (void)ctx;
@@ -59,14 +59,14 @@ static int parse_number(const struct gtm_json *value, const struct gtm_field *fi
     return GTM_OK;
 }
 
-static void print_text(struct gtm_json *object, const struct gtm_field *field, const void *at,
+static void print_text(struct gtm_json *object, const struct gtm_codec_field *field, const void *at,
                        const void *ctx)
 {
     (void)ctx;
     gtm_json_add_str(object, field->key, at);
 }
 
-static int parse_text(const struct gtm_json *value, const struct gtm_field *field, void *at,
+static int parse_text(const struct gtm_json *value, const struct gtm_codec_field *field, void *at,
                       const void *ctx, struct gtm_error *err)
 {
     (void)ctx;
@@ -74,13 +74,13 @@ static int parse_text(const struct gtm_json *value, const struct gtm_field *fiel
     if (!text)
         return gtm_error_set(err, GTM_EPARSE, "is no text");
     size_t len = gtm__doc_fit(text, field->bytes);
-    if (field->kind == &gtm_field_name && (text[len] || (field->required && !len)))
+    if (field->kind == &gtm_codec_name && (text[len] || (field->required && !len)))
         return gtm_error_set(err, GTM_EPARSE, "is not of 1 to %zu bytes", field->bytes - 1);
     memcpy(at, text, len);
     return GTM_OK;
 }
 
-static void print_word(struct gtm_json *object, const struct gtm_field *field, const void *at,
+static void print_word(struct gtm_json *object, const struct gtm_codec_field *field, const void *at,
                        const void *ctx)
 {
     (void)ctx;
@@ -88,7 +88,7 @@ static void print_word(struct gtm_json *object, const struct gtm_field *field, c
     gtm_json_add_str(object, field->key, word < field->count ? field->words[word] : NULL);
 }
 
-static int parse_word(const struct gtm_json *value, const struct gtm_field *field, void *at,
+static int parse_word(const struct gtm_json *value, const struct gtm_codec_field *field, void *at,
                       const void *ctx, struct gtm_error *err)
 {
     (void)ctx;
@@ -104,19 +104,19 @@ static int parse_word(const struct gtm_json *value, const struct gtm_field *fiel
     return gtm_error_set(err, GTM_EPARSE, "is no word that this version knows");
 }
 
-static void print_object(struct gtm_json *object, const struct gtm_field *field, const void *at,
-                         const void *ctx)
+static void print_object(struct gtm_json *object, const struct gtm_codec_field *field,
+                         const void *at, const void *ctx)
 {
-    gtm_fields_add(gtm_json_add_object(object, field->key), field->fields, at, ctx);
+    gtm_codec_add(gtm_json_add_object(object, field->key), field->fields, at, ctx);
 }
 
-static int parse_object(const struct gtm_json *value, const struct gtm_field *field, void *at,
+static int parse_object(const struct gtm_json *value, const struct gtm_codec_field *field, void *at,
                         const void *ctx, struct gtm_error *err)
 {
-    return gtm_fields_read(value, field->fields, at, ctx, err);
+    return gtm_codec_read(value, field->fields, at, ctx, err);
 }
 
-static void print_list(struct gtm_json *object, const struct gtm_field *field, const void *at,
+static void print_list(struct gtm_json *object, const struct gtm_codec_field *field, const void *at,
                        const void *ctx)
 {
     const char *first = at;
@@ -124,11 +124,11 @@ static void print_list(struct gtm_json *object, const struct gtm_field *field, c
     memcpy(&count, first - field->offset + field->count_offset, sizeof(count));
     struct gtm_json *list = gtm_json_add_array(object, field->key);
     for (size_t i = 0; i < count && i < field->count; i++)
-        gtm_fields_add(gtm_json_append_object(list), field->fields,
-                       first + i * (field->bytes / field->count), ctx);
+        gtm_codec_add(gtm_json_append_object(list), field->fields,
+                      first + i * (field->bytes / field->count), ctx);
 }
 
-static int parse_list(const struct gtm_json *value, const struct gtm_field *field, void *at,
+static int parse_list(const struct gtm_json *value, const struct gtm_codec_field *field, void *at,
                       const void *ctx, struct gtm_error *err)
 {
     char *place = at;
@@ -139,7 +139,7 @@ static int parse_list(const struct gtm_json *value, const struct gtm_field *fiel
                              field->count);
     memcpy(place - field->offset + field->count_offset, &count, sizeof(count));
     for (const struct gtm_json *one = gtm_json_first(value); one; one = gtm_json_next(one)) {
-        int rc = gtm_fields_read(one, field->fields, place, ctx, err);
+        int rc = gtm_codec_read(one, field->fields, place, ctx, err);
         if (rc != GTM_OK)
             return rc;
         place += field->bytes / field->count;
@@ -147,37 +147,37 @@ static int parse_list(const struct gtm_json *value, const struct gtm_field *fiel
     return GTM_OK;
 }
 
-const struct gtm_field_kind gtm_field_bool = {print_bool, parse_bool, false};
-const struct gtm_field_kind gtm_field_number = {print_number, parse_number, false};
-const struct gtm_field_kind gtm_field_time = {print_number, parse_number, false};
-const struct gtm_field_kind gtm_field_name = {print_text, parse_text, false};
-const struct gtm_field_kind gtm_field_text = {print_text, parse_text, false};
-const struct gtm_field_kind gtm_field_word = {print_word, parse_word, false};
-const struct gtm_field_kind gtm_field_object = {print_object, parse_object, false};
-const struct gtm_field_kind gtm_field_list = {print_list, parse_list, false};
+const struct gtm_codec_kind gtm_codec_bool = {print_bool, parse_bool, false};
+const struct gtm_codec_kind gtm_codec_number = {print_number, parse_number, false};
+const struct gtm_codec_kind gtm_codec_time = {print_number, parse_number, false};
+const struct gtm_codec_kind gtm_codec_name = {print_text, parse_text, false};
+const struct gtm_codec_kind gtm_codec_text = {print_text, parse_text, false};
+const struct gtm_codec_kind gtm_codec_word = {print_word, parse_word, false};
+const struct gtm_codec_kind gtm_codec_object = {print_object, parse_object, false};
+const struct gtm_codec_kind gtm_codec_list = {print_list, parse_list, false};
 
-static bool is_zero(const struct gtm_field *field, const char *at)
+static bool is_zero(const struct gtm_codec_field *field, const char *at)
 {
     return !at[0] &&
            (field->kind->print == print_text || memcmp(at, at + 1, field->bytes - 1) == 0);
 }
 
-void gtm_fields_add(struct gtm_json *object, const struct gtm_field *fields, const void *from,
-                    const void *ctx)
+void gtm_codec_add(struct gtm_json *object, const struct gtm_codec_field *fields, const void *from,
+                   const void *ctx)
 {
-    for (const struct gtm_field *field = fields; field->key; field++) {
+    for (const struct gtm_codec_field *field = fields; field->key; field++) {
         const char *at = (const char *)from + field->offset;
         if (field->required || field->kind->own_default || !is_zero(field, at))
             field->kind->print(object, field, at, ctx);
     }
 }
 
-int gtm_fields_read(const struct gtm_json *object, const struct gtm_field *fields, void *to,
-                    const void *ctx, struct gtm_error *err)
+int gtm_codec_read(const struct gtm_json *object, const struct gtm_codec_field *fields, void *to,
+                   const void *ctx, struct gtm_error *err)
 {
     if (gtm_json_type(object) != GTM_JSON_OBJECT)
         return gtm_error_set(err, GTM_EPARSE, "is no object");
-    for (const struct gtm_field *field = fields; field->key; field++) {
+    for (const struct gtm_codec_field *field = fields; field->key; field++) {
         const struct gtm_json *value = gtm_json_get(object, field->key);
         if (gtm_json_type(value) == GTM_JSON_NULL)
             value = NULL;
@@ -195,25 +195,25 @@ int gtm_fields_read(const struct gtm_json *object, const struct gtm_field *field
     return GTM_OK;
 }
 
-char *gtm_fields_print(const struct gtm_field *fields, const void *from, const void *ctx)
+char *gtm_codec_print(const struct gtm_codec_field *fields, const void *from, const void *ctx)
 {
     struct gtm_json *json = gtm_json_object();
     gtm_json_add_i64(json, "v", FORMAT);
-    gtm_fields_add(json, fields, from, ctx);
+    gtm_codec_add(json, fields, from, ctx);
     char *text = gtm_json_print(json, false);
     gtm_json_free(json);
     return text;
 }
 
-int gtm_fields_parse(const struct gtm_field *fields, const char *text, size_t len, void *to,
-                     const void *ctx, struct gtm_error *err)
+int gtm_codec_parse(const struct gtm_codec_field *fields, const char *text, size_t len, void *to,
+                    const void *ctx, struct gtm_error *err)
 {
     struct gtm_error why = {0};
     int rc = GTM_OK;
     struct gtm_json *json = gtm__doc_parse(text, len, BYTES_MAX, FORMAT, "the document", &rc, &why);
     if (!json)
         return gtm_error_set(err, rc == GTM_ENOMEM ? rc : GTM_EPARSE, "%s", why.text);
-    rc = gtm_fields_read(json, fields, to, ctx, err);
+    rc = gtm_codec_read(json, fields, to, ctx, err);
     gtm_json_free(json);
     return rc;
 }

@@ -1,0 +1,71 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * A struct of plain data as a JSON document with "v":1, by a table of its fields. A field that is
+ * zero is left out unless it is required, and what is left out reads as zero: so one that is added
+ * later must not be required. Unknown members are passed over. Pure; any thread.
+ */
+#ifndef GTM_MODEL_CODEC_H
+#define GTM_MODEL_CODEC_H
+
+#include "gtm/base/json.h"
+
+struct gtm_codec_field;
+
+/* `at` is where the field is; ctx is the caller's, for kinds of its own. */
+struct gtm_codec_kind {
+    void (*print)(struct gtm_json *object, const struct gtm_codec_field *field, const void *at,
+                  const void *ctx);
+    /* GTM_EPARSE; the key is put before err's text. */
+    int (*parse)(const struct gtm_json *value, const struct gtm_codec_field *field, void *at,
+                 const void *ctx, struct gtm_error *err);
+    bool own_default; /* zero is not "nothing": it is always asked, also with a NULL value */
+};
+
+/* A table ends with {0}. */
+struct gtm_codec_field {
+    const char *key;
+    size_t offset, bytes;
+    const struct gtm_codec_kind *kind;
+    bool required;
+    const char *const *words;             /* word */
+    const struct gtm_codec_field *fields; /* object, list */
+    size_t count;                         /* of words; of a list's places */
+    size_t count_offset;                  /* list: of the int or unsigned that counts it */
+};
+
+extern const struct gtm_codec_kind gtm_codec_bool;
+extern const struct gtm_codec_kind gtm_codec_number; /* of 2, 4 or 8 bytes; from 0 to 2^62 */
+extern const struct gtm_codec_kind gtm_codec_time;   /* int64_t; before 1970 is written as 0 */
+extern const struct gtm_codec_kind gtm_codec_name;   /* char[]; must fit; required: not empty */
+extern const struct gtm_codec_kind gtm_codec_text;   /* char[]; is cut to fit */
+extern const struct gtm_codec_kind gtm_codec_word;   /* enum; unless required, unknown ones are 0 */
+extern const struct gtm_codec_kind gtm_codec_object;
+extern const struct gtm_codec_kind gtm_codec_list; /* of objects; required: not empty */
+
+/* The beginning of an entry: {GTM_CODEC(gtm_step, name, gtm_codec_name), .required = true} */
+#define GTM_CODEC(type, member, its_kind)                    \
+    .key = #member, .offset = offsetof(struct type, member), \
+    .bytes = sizeof(((struct type *)0)->member), .kind = &(its_kind)
+#define GTM_CODEC_WORD(type, member, its_words)                    \
+    GTM_CODEC(type, member, gtm_codec_word), .words = (its_words), \
+                                             .count = sizeof(its_words) / sizeof(*(its_words))
+#define GTM_CODEC_OBJECT(type, member, table) \
+    GTM_CODEC(type, member, gtm_codec_object), .fields = (table)
+#define GTM_CODEC_LIST(type, member, counter, table)                       \
+    GTM_CODEC(type, member, gtm_codec_list),                               \
+        .fields = (table), .count_offset = offsetof(struct type, counter), \
+        .count = sizeof(((struct type *)0)->member) / sizeof(*((struct type *)0)->member)
+
+/* A new text (gtm_free); NULL: out of memory. */
+char *gtm_codec_print(const struct gtm_codec_field *fields, const void *from, const void *ctx);
+/* Into a struct that is zero. GTM_EPARSE, GTM_ENOMEM; err may be NULL. */
+int gtm_codec_parse(const struct gtm_codec_field *fields, const char *text, size_t len, void *to,
+                    const void *ctx, struct gtm_error *err) GTM_MUST_CHECK;
+
+/* The same for one object within a document. */
+void gtm_codec_add(struct gtm_json *object, const struct gtm_codec_field *fields, const void *from,
+                   const void *ctx);
+int gtm_codec_read(const struct gtm_json *object, const struct gtm_codec_field *fields, void *to,
+                   const void *ctx, struct gtm_error *err) GTM_MUST_CHECK;
+
+#endif

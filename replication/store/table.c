@@ -1,0 +1,374 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * See table.h. Every reading compares what is parsed with the store's copy, so it is of one
+ * revision also when another watch of the same store asks before ours is told.
+ */
+#include "replication/store/table.h"
+
+#include "gtm/base/map.h"
+#include "gtm/base/mem.h"
+#include "gtm/coord/store_etcd.h"
+#include "replication/core/documents.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#define SIGHTINGS_MAX 256
+
+enum kind { SPEC, OWN, SYNC, REPORT, SIGHTING };
+
+struct doc {
+    int64_t revision; /* that was parsed; 0 = none */
+    uint64_t serial;  /* of that parsing: who is below the spec's has other indexes */
+    uint64_t heard_ms;
+    void *parsed;
+    char *unread;                    /* key and why; NULL = it parses */
+    struct repl_sighting *sightings; /* a spec's: room for the view */
+    size_t sightings_cap;
+};
+
+struct repl_table {
+    struct repl_table_opts opts;
+    struct gtm_store_watch *watch;
+    struct gtm_timer *timer;
+    struct gtm_map *docs;    /* by key */
+    struct gtm_map *changed; /* names of groups that are to be told of */
+    bool tell_all;
+    uint64_t serial;
+};
+
+/* One repl_table_get. */
+struct reading {
+    struct repl_table *table;
+    struct repl_group *group;
+    const char *name;
+    struct doc *spec;
+    bool no_memory;
+};
+
+const char *repl_key(const char *group, const char *what, const char *name,
+                     char out[REPL_KEY_BYTES])
+{
+    snprintf(out, REPL_KEY_BYTES, REPL_PREFIX "%s/%s%s%s", group, what, name ? "/" : "",
+             name ? name : "");
+    return out;
+}
+
+/* What follows the group's name in a key under REPL_PREFIX; NULL: it is no group's. */
+static const char *split(const char *key, char ret_group[REPL_NAME_BYTES])
+{
+    const char *name = key + strlen(REPL_PREFIX);
+    size_t len = strcspn(name, "/");
+    if (!len || len >= REPL_NAME_BYTES || !name[len])
+        return NULL;
+    memcpy(ret_group, name, len);
+    ret_group[len] = '\0';
+    return name + len + 1;
+}
+
+/* --- documents --- */
+
+static void free_doc(void *arg)
+{
+    struct doc *doc = arg;
+    if (!doc)
+        return;
+    gtm_free(doc->parsed);
+    gtm_free(doc->unread);
+    gtm_free(doc->sightings);
+    gtm_free(doc);
+}
+
+static struct doc *doc_of(struct repl_table *table, const char *key)
+{
+    struct doc *doc = gtm_map_get(table->docs, key);
+    if (doc)
+        return doc;
+    doc = gtm_calloc(1, sizeof(*doc));
+    if (doc && gtm_map_put(table->docs, key, doc, NULL) == GTM_OK)
+        return doc;
+    gtm_free(doc);
+    return NULL;
+}
+
+static int parse(enum kind kind, const struct repl_spec *spec, const struct gtm_store_entry *entry,
+                 struct doc *doc, struct gtm_error *err)
+{
+    static const size_t bytes[] = {sizeof(struct repl_spec), sizeof(struct repl_own),
+                                   sizeof(struct repl_sync), sizeof(struct repl_report),
+                                   sizeof(struct repl_sighting)};
+    if (!doc->parsed)
+        doc->parsed = gtm_malloc(bytes[kind]);
+    if (!doc->parsed)
+        return GTM_ENOMEM;
+    switch (kind) {
+    case SPEC:
+        return repl_spec_parse(entry->value, entry->value_len, doc->parsed, err);
+    case OWN:
+        return repl_own_parse(spec, entry->value, entry->value_len, doc->parsed, err);
+    case SYNC:
+        return repl_sync_parse(spec, entry->value, entry->value_len, doc->parsed, err);
+    case REPORT:
+        return repl_report_parse(spec, entry->value, entry->value_len, doc->parsed, err);
+    default:
+        return repl_sighting_parse(entry->value, entry->value_len, doc->parsed, err);
+    }
+}
+
+/* NULL: out of memory. */
+static struct doc *read_entry(struct reading *r, enum kind kind,
+                              const struct gtm_store_entry *entry)
+{
+    struct doc *doc = doc_of(r->table, entry->key);
+    if (doc && doc->revision == entry->revision && (!r->spec || doc->serial > r->spec->serial))
+        return doc;
+    struct gtm_error err = {0};
+    int rc = doc ? parse(kind, r->group->view.spec, entry, doc, &err) : GTM_ENOMEM;
+    if (rc != GTM_OK)
+        gtm_error_wrap(&err, "%s", entry->key);
+    char *unread = rc == GTM_EPARSE ? gtm_strdup(err.text) : NULL;
+    if (rc != GTM_OK && !unread) {
+        r->no_memory = true;
+        return NULL;
+    }
+    gtm_free(doc->unread);
+    doc->unread = unread;
+    doc->revision = entry->revision;
+    doc->serial = ++r->table->serial;
+    return doc;
+}
+
+/* NULL also when it is absent. */
+static struct doc *read_key(struct reading *r, enum kind kind, const char *what, const char *name)
+{
+    char key[REPL_KEY_BYTES];
+    struct gtm_store_entry entry;
+    if (gtm_store_get(r->table->opts.store, repl_key(r->name, what, name, key), &entry) != GTM_OK)
+        return NULL;
+    return read_entry(r, kind, &entry);
+}
+
+/* --- reading a group --- */
+
+static int read_sighting(void *arg, const struct gtm_store_entry *entry)
+{
+    struct reading *r = arg;
+    struct repl_view *view = &r->group->view;
+    const struct doc *doc = read_entry(r, SIGHTING, entry);
+    if (!doc)
+        return GTM_ENOMEM;
+    const struct repl_sighting *sighting = doc->parsed;
+    /* Under another region's key it would be a second vote. */
+    if (doc->unread || view->sightings_count == SIGHTINGS_MAX ||
+        strcmp(sighting->region, strrchr(entry->key, '/') + 1) != 0) {
+        r->group->unread = doc->unread ? doc->unread : entry->key;
+        return GTM_OK;
+    }
+    if (gtm_grow((void **)&r->spec->sightings, &r->spec->sightings_cap, view->sightings_count + 1,
+                 sizeof(*sighting)) != GTM_OK)
+        return GTM_ENOMEM;
+    r->spec->sightings[view->sightings_count] = *sighting;
+    r->spec->sightings[view->sightings_count++].heard_ms = doc->heard_ms;
+    view->sightings = r->spec->sightings;
+    return GTM_OK;
+}
+
+static void read_words(struct reading *r)
+{
+    struct repl_view *view = &r->group->view;
+    char prefix[REPL_KEY_BYTES];
+    for (int m = 0; m < view->spec->members_count; m++) {
+        const struct doc *doc = read_key(r, REPORT, "member", view->spec->members[m].name);
+        if (doc && doc->unread) {
+            r->group->unread = doc->unread;
+        } else if (doc) {
+            view->reports[m] = doc->parsed;
+            view->heard_ms[m] = doc->heard_ms;
+        }
+    }
+    if (gtm_store_list(r->table->opts.store, repl_key(r->name, "seen", "", prefix), read_sighting,
+                       r) != GTM_OK)
+        r->no_memory = true;
+}
+
+static int read_group(struct reading *r, struct gtm_error *err)
+{
+    struct repl_group *group = r->group;
+    if (strlen(r->name) < REPL_NAME_BYTES && !strchr(r->name, '/'))
+        r->spec = read_key(r, SPEC, "spec", NULL);
+    if (!r->spec)
+        return gtm_error_set(err, GTM_ENOTFOUND, "the store has no group %s", r->name);
+    group->spec_revision = r->spec->revision;
+    if (r->spec->unread)
+        return gtm_error_set(err, GTM_EPARSE, "%s", r->spec->unread);
+    const struct repl_spec *spec = r->spec->parsed;
+    if (strcmp(spec->name, r->name) != 0)
+        return gtm_error_set(err, GTM_EPARSE, REPL_PREFIX "%s/spec is another group's", r->name);
+    group->view.spec = spec;
+    const struct doc *own = read_key(r, OWN, "own", NULL), *sync = read_key(r, SYNC, "sync", NULL);
+    group->own_revision = own ? own->revision : 0;
+    group->sync_revision = sync ? sync->revision : 0;
+    if (own && sync) {
+        if (own->unread || sync->unread)
+            return gtm_error_set(err, GTM_EPARSE, "%s", own->unread ? own->unread : sync->unread);
+        group->view.own = own->parsed;
+        group->view.sync = sync->parsed;
+    } else if (own || sync) {
+        return gtm_error_set(err, GTM_EPARSE, REPL_PREFIX "%s/%s is missing", r->name,
+                             own ? "sync" : "own");
+    }
+    read_words(r);
+    return GTM_OK;
+}
+
+int repl_table_get(struct repl_table *table, const char *group, struct repl_group *ret,
+                   struct gtm_error *err)
+{
+    static const struct repl_sync no_sync;
+    *ret = (struct repl_group){.view = {.own = &repl_own_none,
+                                        .sync = &no_sync,
+                                        .linked_ms = gtm_store_etcd_linked_ms(table->opts.store),
+                                        .now_ms = gtm_mono_ms(table->opts.clock),
+                                        .wall_ms = gtm_wall_ms(table->opts.clock)}};
+    struct reading r = {.table = table, .group = ret, .name = group};
+    int rc = read_group(&r, err);
+    return r.no_memory ? gtm_error_set(err, GTM_EPARSE, "out of memory") : rc;
+}
+
+struct walk {
+    void (*visit)(void *arg, const char *group);
+    void *arg;
+};
+
+static int visit_spec(void *arg, const struct gtm_store_entry *entry)
+{
+    const struct walk *walk = arg;
+    char group[REPL_NAME_BYTES];
+    const char *what = split(entry->key, group);
+    if (what && strcmp(what, "spec") == 0)
+        walk->visit(walk->arg, group);
+    return GTM_OK;
+}
+
+void repl_table_each(struct repl_table *table, void (*visit)(void *arg, const char *group),
+                     void *arg)
+{
+    /* A store over etcd lists without allocating. */
+    (void)!gtm_store_list(table->opts.store, REPL_PREFIX, visit_spec, &(struct walk){visit, arg});
+}
+
+/* --- changes --- */
+
+static void on_change(void *arg, const struct gtm_store_entry *entry)
+{
+    struct repl_table *table = arg;
+    char group[REPL_NAME_BYTES];
+    if (!split(entry->key, group))
+        return;
+    struct doc *doc = entry->value ? doc_of(table, entry->key) : NULL;
+    if (doc) {
+        doc->revision = 0; /* a restored store may have another text at the same revision */
+        doc->heard_ms =
+            gtm_store_etcd_linked_ms(table->opts.store) ? gtm_mono_ms(table->opts.clock) : 0;
+    } else {
+        free_doc(gtm_map_remove(table->docs, entry->key));
+    }
+    if (!table->opts.changed)
+        return;
+    if (gtm_map_put(table->changed, group, table, NULL) != GTM_OK)
+        table->tell_all = true;
+    gtm_timer_soon(table->timer, 0);
+}
+
+static void tell(void *arg)
+{
+    struct repl_table *table = arg;
+    const char *group;
+    if (table->tell_all)
+        repl_table_each(table, table->opts.changed, table->opts.ctx);
+    table->tell_all = false;
+    for (size_t it = 0; gtm_map_next(table->changed, &it, &group, NULL);) {
+        table->opts.changed(table->opts.ctx, group);
+        gtm_map_remove(table->changed, group);
+    }
+}
+
+struct repl_table *repl_table_new(const struct repl_table_opts *opts)
+{
+    struct repl_table *table = gtm_calloc(1, sizeof(*table));
+    if (!table)
+        return NULL;
+    *table =
+        (struct repl_table){.opts = *opts,
+                            .watch = gtm_store_watch(opts->store, REPL_PREFIX, on_change, table),
+                            .timer = gtm_timer_new(opts->loop, tell, table),
+                            .docs = gtm_map_new(),
+                            .changed = gtm_map_new(),
+                            .tell_all = true};
+    if (!table->watch || !table->timer || !table->docs || !table->changed) {
+        repl_table_free(table);
+        return NULL;
+    }
+    if (!opts->clock)
+        table->opts.clock = gtm_clock_system();
+    if (opts->changed)
+        gtm_timer_start(table->timer, 0);
+    return table;
+}
+
+void repl_table_free(struct repl_table *table)
+{
+    if (!table)
+        return;
+    gtm_store_unwatch(table->opts.store, table->watch);
+    gtm_timer_free(table->timer);
+    gtm_map_free(table->docs, free_doc);
+    gtm_map_free(table->changed, NULL);
+    gtm_free(table);
+}
+
+/* --- writing --- */
+
+/* text NULL: it is only compared. */
+static void add_step(struct repl_writes *writes, const char *group, const char *what,
+                     const char *text, int64_t expect)
+{
+    size_t n = writes->count++;
+    writes->changes[n] =
+        (struct gtm_store_change){.kind = text ? GTM_STORE_PUT : GTM_STORE_CHECK,
+                                  .key = repl_key(group, what, NULL, writes->keys[n]),
+                                  .value = text,
+                                  .value_len = text ? strlen(text) : 0,
+                                  .expect = expect};
+}
+
+int repl_writes(const struct repl_group *group, const struct repl_change *change,
+                struct repl_writes *ret)
+{
+    const struct repl_spec *spec = group->view.spec;
+    *ret = (struct repl_writes){.own = change->has_own ? repl_own_print(spec, &change->own) : NULL,
+                                .sync =
+                                    change->has_sync ? repl_sync_print(spec, &change->sync) : NULL};
+    if ((change->has_own && !ret->own) || (change->has_sync && !ret->sync)) {
+        repl_writes_fini(ret);
+        return GTM_ENOMEM;
+    }
+    add_step(ret, spec->name, "spec", NULL, group->spec_revision);
+    add_step(ret, spec->name, "own", ret->own, group->own_revision);
+    add_step(ret, spec->name, "sync", ret->sync, group->sync_revision);
+    if (change->has_own && change->has_lineage) {
+        char what[32];
+        snprintf(what, sizeof(what), "lineage/%" PRId64, change->own.epoch);
+        add_step(ret, spec->name, what, ret->own, GTM_STORE_ANY);
+    }
+    return GTM_OK;
+}
+
+void repl_writes_fini(struct repl_writes *writes)
+{
+    gtm_free(writes->own);
+    gtm_free(writes->sync);
+    writes->own = writes->sync = NULL;
+    writes->count = 0;
+}
