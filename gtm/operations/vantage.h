@@ -1,0 +1,23 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * Does this node reach a group's primary? It connects, closes its own side, and waits for the
+ * server to close the other: that takes a server that runs, where a handshake takes only a kernel,
+ * and it needs no account. "Down" is said only while another member answers, so that a node behind
+ * a firewall has no vote. The executor's thread.
+ */
+#ifndef GTM_OPERATIONS_VANTAGE_H
+#define GTM_OPERATIONS_VANTAGE_H
+
+#include "gtm/base/loop.h"
+#include "replication/core/group.h"
+
+struct gtm_vantage;
+
+/* region is copied. NULL: out of memory. */
+struct gtm_vantage *gtm_vantage_new(struct gtm_loop *loop, const char *region);
+void gtm_vantage_free(struct gtm_vantage *vantage); /* NULL is fine */
+/* Ten times a second: starts and ends probes. True: *ret is to be written under seen/<region>. */
+bool gtm_vantage_look(struct gtm_vantage *vantage, const struct repl_view *view,
+                      struct repl_sighting *ret);
+
+#endif
