@@ -105,8 +105,6 @@ struct policy_shift {
 };
 /* Of 1000 users, those that are moved away now. */
 unsigned policy_shift_now(const struct policy_shift *shift);
-/* When the next step is due; 0 = never (held, or all are taken). */
-int64_t policy_shift_due_ms(const struct policy_shift *shift);
 /* "10,50,100" → steps; GTM_EINVAL with a reason. */
 int policy_shift_parse(const char *text, struct policy_shift *ret,
                        struct gtm_error *err) GTM_MUST_CHECK;

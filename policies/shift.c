@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Moving users away in steps: what is gone now, and when the next step is due. Pure; see rules.h.
+ * Moving users away in steps: what is gone now, and the steps as text. Pure; see rules.h.
  */
 #include "policies/rules.h"
 
@@ -10,14 +10,6 @@
 unsigned policy_shift_now(const struct policy_shift *shift)
 {
     return shift->done > 0 && shift->done <= shift->count ? shift->steps[shift->done - 1] * 10u : 0;
-}
-
-int64_t policy_shift_due_ms(const struct policy_shift *shift)
-{
-    if (shift->held || shift->done >= shift->count)
-        return 0;
-    int64_t due = shift->since_ms + (shift->done > 0 ? (int64_t)shift->pause_ms : 0);
-    return due > 0 ? due : 1;
 }
 
 int policy_shift_parse(const char *text, struct policy_shift *ret, struct gtm_error *err)

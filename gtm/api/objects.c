@@ -6,6 +6,7 @@
 
 #include "gtm/httpd/httpd.h"
 #include "gtm/state/state.h"
+#include "policies/shift_machine.h"
 
 #include <arpa/inet.h>
 

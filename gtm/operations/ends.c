@@ -32,7 +32,7 @@ void gtm_operations__carry_out(struct gtm_operations *ops, const struct gtm_orde
 
 /* --- in a cluster --- */
 
-void gtm_operations__end(struct gtm_operations *ops, const char *key, const struct gtm_order *now)
+static void end_for_all(struct gtm_operations *ops, const char *key, const struct gtm_order *now)
 {
     struct gtm_order_change gone = {.clear = true, .role = "gtmd", .guarded = true, .ended = true};
     struct gtm_order_plan plan;
@@ -44,6 +44,23 @@ void gtm_operations__end(struct gtm_operations *ops, const char *key, const stru
     snprintf(gone.put.reason, sizeof(gone.put.reason), "its time is over");
     if (gtm_operations_plan(ops, &gone, &plan, &err) == GTM_OK)
         gtm_operations__carry_out(ops, &gone, &plan);
+}
+
+void gtm_operations__end_orders(struct gtm_operations *ops)
+{
+    const struct gtm_orders *all = &gtm_state_facts(ops->opts.state)->orders;
+    int64_t now = gtm_wall_ms(ops->opts.clock);
+    size_t it = 0, count = 0;
+    const char *key;
+    void *value;
+    /* The map stays as it is: here an order goes when the store says so. */
+    while (count < GTM_ORDERS_A_SECOND && gtm_map_next(all->map, &it, &key, &value)) {
+        const struct gtm_order *order = value;
+        if (order->until_ms && order->until_ms <= now) {
+            end_for_all(ops, key, order);
+            count++;
+        }
+    }
 }
 
 /* --- on a standalone node --- */
@@ -71,7 +88,8 @@ static int end_here(struct gtm_operations *ops, const char *key, const struct gt
                                           .who = "gtmd",
                                           .verb = "order ended",
                                           .subject = key};
-    const struct gtm_order_write none = {.key = key, .entry = &entry};
+    const struct gtm_order_write none = {
+        .key = key, .entry = &entry, .before = order, .ended = true};
     int rc = gtm_operations__write(ops, &none, NULL, NULL);
     if (rc == GTM_OK)
         gtm_events_add(ops->opts.events,

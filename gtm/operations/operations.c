@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * The life of the room: see operations.h.
+ * The life of the room, and its second: see operations.h.
  */
 #include "gtm/operations/operations.h"
 
@@ -10,6 +10,9 @@
 #include "gtm/operations/operations_int.h"
 
 #include <stdio.h>
+
+#define NEED_MS  1000 /* to make a commit in */
+#define PRUNE_MS 60000
 
 struct gtm_operations *gtm_operations_new(const struct gtm_operations_opts *opts)
 {
@@ -36,4 +39,27 @@ void gtm_operations_free(struct gtm_operations *ops)
     if (ops)
         gtm_timer_free(ops->end_timer);
     gtm_free(ops);
+}
+
+/* May this node take steps? */
+static bool decides(const struct gtm_operations *ops)
+{
+    const struct gtm_operations_opts *opts = &ops->opts;
+    return opts->lead.valid(opts->lead.ctx, NEED_MS) &&
+           (!opts->knows_the_time || opts->knows_the_time(opts->ctx));
+}
+
+void gtm_operations_second(struct gtm_operations *ops)
+{
+    uint64_t now_ms = gtm_mono_ms(ops->opts.clock);
+    gtm_operations__follow_shifts(ops);
+    if (!gtm_state_facts(ops->opts.state) || !decides(ops))
+        return;
+    if (ops->opts.cluster)
+        gtm_operations__end_orders(ops);
+    gtm_operations__turn_shifts(ops);
+    if (now_ms >= ops->prune_from_ms) {
+        ops->prune_from_ms = now_ms + PRUNE_MS;
+        gtm_journal_prune(ops->opts.store);
+    }
 }

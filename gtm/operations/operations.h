@@ -17,6 +17,10 @@
  * A standalone node begins at the other end: an order is in force at once, and saved after it, so
  * that a full disk stops no order.
  *
+ * An order says what is wanted now. What takes several steps is also an operation, in journal.h: a
+ * shift, whose operation changes in the commit of its order, and the moves of databases, which
+ * executor.h runs on a thread of its own.
+ *
  * Control thread. Errors are codes of gtm/base/err.h; what a call asks for is in force or on its
  * way only when it returns GTM_OK.
  */
@@ -52,7 +56,8 @@ void gtm_operations_free(struct gtm_operations *ops);
 
 /* Every second while the node serves. On the node that decides: the next steps of shifts that are
  * due (a step that the rules forbid, or an endpoint elsewhere that went down, holds the shift),
- * and, in a cluster, the end of orders whose time is over. */
+ * in a cluster the end of orders whose time is over, and now and then the pruning of the journal.
+ * On every node: the journal follows shifts whose orders changed without it. */
 void gtm_operations_second(struct gtm_operations *ops);
 
 #endif

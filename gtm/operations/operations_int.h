@@ -1,21 +1,26 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * What the files of this room share: gate.c looks, orders.c writes; what follows by itself are
- * the steps of shifts.c and the ends of ends.c.
+ * the steps of shift_gate.c and the ends of ends.c.
  */
 #ifndef GTM_OPERATIONS_OPERATIONS_INT_H
 #define GTM_OPERATIONS_OPERATIONS_INT_H
 
 #include "gtm/operations/operations.h"
+#include "policies/shift_machine.h"
 
 /* Moves with every order of a cluster. */
 #define GTM_ORDERS_HEAD "head/orders"
+/* Ends, and steps of shifts: each is planned on a copy of the facts. */
+#define GTM_ORDERS_A_SECOND 16
 
 struct gtm_timer;
 struct gtm_operations {
     struct gtm_operations_opts opts;
     char node[GTM_NAME_MAX + 1];
     struct gtm_timer *end_timer; /* standalone */
+    bool following;              /* a commit of gtm_operations__follow_shifts is on its way */
+    uint64_t follow_from_ms, prune_from_ms; /* not before; monotonic */
 };
 
 /* orders.c. The key that says when the users of a region were moved last: other regions then get
@@ -32,6 +37,8 @@ struct gtm_order_write {
     const struct gtm_audit_entry *entry; /* without before and after */
     const struct gtm_store_change *more; /* in the same commit */
     size_t more_count;
+    const struct gtm_order *before; /* what was in force; NULL = nothing */
+    bool ended;                     /* it goes because its time is over */
 };
 /* As gtm_operations_commit; done may be NULL. */
 int gtm_operations__write(struct gtm_operations *ops, const struct gtm_order_write *put,
@@ -40,11 +47,26 @@ int gtm_operations__write(struct gtm_operations *ops, const struct gtm_order_wri
 /* ends.c. Commits what nobody waits for: logs what fails, and frees the plan. */
 void gtm_operations__carry_out(struct gtm_operations *ops, const struct gtm_order_change *change,
                                struct gtm_order_plan *plan);
-/* Cluster: the time of this order is over. */
-void gtm_operations__end(struct gtm_operations *ops, const char *key,
-                         const struct gtm_order *order);
+/* Cluster: those whose time is over. */
+void gtm_operations__end_orders(struct gtm_operations *ops);
 /* Standalone: after an order changed; and the timer. */
 void gtm_operations__arm_end(struct gtm_operations *ops);
 void gtm_operations__on_end(void *ops);
+
+/* shift_gate.c. The shifts whose pause is over take a step, or hold. */
+void gtm_operations__turn_shifts(struct gtm_operations *ops);
+
+/* shift_journal.c. order may be NULL. */
+bool gtm_operations__is_shift(const char *key, const struct gtm_order *order);
+/* The operation of a shift, as far as its order has come; made anew where the journal has none
+ * that fits. True: the journal is to be told. */
+bool gtm_operations__shift(const struct gtm_operations *ops, const char *key,
+                           const struct gtm_order *order, struct gtm_operation *ret);
+/* Commits put->more, which has the order's own change too, with put->entry and the operation.
+ * Errors as in gtm_store_commit; GTM_ENOTFOUND: no operation changes, and nothing was done. */
+int gtm_operations__commit_shift(struct gtm_operations *ops, const struct gtm_order_write *put,
+                                 gtm_store_done_fn *done, void *arg) GTM_MUST_CHECK;
+/* Brings one operation up to its order, if that changed without it. Takes no step. */
+void gtm_operations__follow_shifts(struct gtm_operations *ops);
 
 #endif

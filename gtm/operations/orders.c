@@ -90,7 +90,13 @@ static int store(struct gtm_operations *ops, const struct gtm_order_write *put, 
     if (gtm_store_get(ops->opts.store, key, &old) == GTM_OK)
         entry.before = old.value;
     entry.after = text;
-    int rc = gtm_audit_commit(ops->opts.store, &entry, changes, 1 + put->more_count, on_stored, s);
+    struct gtm_order_write all = *put;
+    all.entry = &entry;
+    all.more = changes;
+    all.more_count++;
+    int rc = gtm_operations__commit_shift(ops, &all, on_stored, s);
+    if (rc) /* nothing for the journal, or it follows later */
+        rc = gtm_audit_commit(ops->opts.store, &entry, changes, all.more_count, on_stored, s);
     if (rc)
         gtm_free(s);
     return rc;
@@ -164,7 +170,12 @@ int gtm_operations_commit(struct gtm_operations *ops, const struct gtm_order_cha
                                           .subject = change->key,
                                           .why = why[0] ? why : NULL};
     note(ops, change, plan);
-    const struct gtm_order_write put = {change->key, change->clear ? NULL : &change->put, &entry,
-                                        more, count};
+    const struct gtm_order_write put = {.key = change->key,
+                                        .order = change->clear ? NULL : &change->put,
+                                        .entry = &entry,
+                                        .more = more,
+                                        .more_count = count,
+                                        .before = plan->had_before ? &plan->before : NULL,
+                                        .ended = change->ended};
     return gtm_operations__write(ops, &put, done, arg);
 }

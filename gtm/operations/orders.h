@@ -10,6 +10,7 @@
 #ifndef GTM_OPERATIONS_ORDERS_H
 #define GTM_OPERATIONS_ORDERS_H
 
+#include "gtm/model/operation.h"
 #include "gtm/operations/gate.h"
 
 /* Carries out what was planned in this turn of the loop (also when it is blocked: that is the
@@ -33,5 +34,9 @@ int gtm_operations_resume(struct gtm_operations *ops, size_t pool, size_t endpoi
 /* Of the endpoints outside the region that its pools have: how many are down now? A shift that
  * finds more than at its beginning holds. */
 unsigned gtm_operations_unwell(const struct gtm_facts *facts, size_t region);
+
+/* The id of the operation of the shift that is ordered under key. */
+void gtm_operations_shift_id(const char *key, const struct gtm_order *order,
+                             char out[GTM_OPERATION_ID_BYTES]);
 
 #endif

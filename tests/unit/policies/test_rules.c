@@ -8,6 +8,7 @@
 #include "gtm/base/mem.h"
 #include "gtm/base/rand.h"
 #include "policies/policy.h"
+#include "policies/shift_machine.h"
 #include "tests/support/build_intent.h"
 #include "tests/support/policy_show.h"
 
