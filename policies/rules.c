@@ -438,6 +438,19 @@ static void gate(const struct policy_order *order, struct policy_ruling *v)
             rule->switch_name, gtm_switch_words[rule->allow]);
 }
 
+void policy_gate(const struct gtm_rule *rule, enum gtm_switch position, bool planned,
+                 struct policy_ruling *ret)
+{
+    const char *name = rule->switch_name;
+    ret->rule = rule;
+    gate(&(struct policy_order){.switches_on = &name,
+                                .switches_on_count = position == GTM_SWITCH_ON,
+                                .moves = true},
+         ret);
+    if (ret->word == POLICY_RULE_BLOCKED && rule->when == GTM_RULE_PLANNED && !planned)
+        ret->word = POLICY_RULE_WARNED;
+}
+
 static void cooldown(const struct gtm_intent *intent, const struct policy_order *order,
                      struct policy_ruling *v)
 {

@@ -79,6 +79,9 @@ struct policy_ruling {
  * them. Both states are of `intent`. NULL: out of memory. */
 struct policy_ruling *policy_rules(const struct gtm_intent *intent,
                                    const struct policy_order *order, size_t *ret_count);
+/* One rule of kind gate, on a move that is no order: that of a group's writer. */
+void policy_gate(const struct gtm_rule *rule, enum gtm_switch position, bool planned,
+                 struct policy_ruling *ret);
 /* What an order takes from the answers, whatever the rules say. */
 struct policy_taken {
     int policy; /* one that names ask for and that nothing is left of, in a family; -1 = none */

@@ -10,6 +10,7 @@
 #include "gtm/base/mem.h"
 #include "gtm/config/apply_int.h"
 #include "gtm/coord/audit.h"
+#include "replication/store/table.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -45,7 +46,8 @@ static void finish(struct apply *a)
                                          .diff = a->diff,
                                          .mass = a->mass,
                                          .summary = a->summary,
-                                         .again = a->again};
+                                         .again = a->again,
+                                         .begins = a->changed ? a->begins : NULL};
     if (a->sync)
         gtm_intent_sync__leave(a->sync, a);
     a->done(a->arg, &outcome);
@@ -136,7 +138,7 @@ static void commit(struct apply *a)
 {
     struct gtm_store_change changes[3 + DROP_REVISIONS_MAX];
     char key[GTM_MANIFEST_KEY_BYTES];
-    char *cur = gtm_intent_cur_print(a->next->rev, a->sha256);
+    char *cur = gtm_intent_cur_print(a->next->rev, a->sha256, a->next_groups);
     size_t count = 0;
     changes[count++] = (struct gtm_store_change){.kind = GTM_STORE_PUT,
                                                  .key = gtm_manifest_key(a->next->rev, key),
@@ -292,11 +294,29 @@ static void keep_findings(struct apply *a, const struct gtm_diags *diags)
     }
 }
 
+/* Groups that the store does not have yet. */
+static void list_begins(struct apply *a, const struct gtm_intent *intent)
+{
+    a->begins = gtm_json_array();
+    for (size_t i = 0; a->sync && a->next_groups && intent && i < intent->groups_count; i++) {
+        const struct gtm_group *group = &intent->groups[i];
+        struct gtm_store_entry spec;
+        char key[REPL_KEY_BYTES];
+        if (!gtm_group_active(group) ||
+            gtm_store_get(a->opts.store, repl_key(group->name, "spec", NULL, key), &spec) == GTM_OK)
+            continue;
+        struct gtm_json *one = gtm_json_append_object(a->begins);
+        gtm_json_add_str(one, "kind", "group");
+        gtm_json_add_str(one, "name", group->name);
+    }
+}
+
 static void on_checked(void *arg, const struct gtm_reload_result *result)
 {
     struct apply *a = arg;
     keep_findings(a, result->diags);
     if (!result->code) {
+        list_begins(a, result->intent);
         next_work(a, apply__work_compare, compared);
         return;
     }
@@ -380,7 +400,10 @@ static int read_base(struct apply *a)
         if (rc)
             return rc;
         a->base_revision = entry.revision;
+        a->base_groups = gtm_intent_cur_has_groups(entry.value, entry.value_len);
     }
+    /* Who rolls back or deletes after an upgrade does not mean to start anything. */
+    a->next_groups = a->base_groups || a->want.files;
     if (a->want.has_expect && a->want.expect_rev != a->base_rev)
         return gtm_error_set(&a->err, GTM_ECONFLICT,
                              "revision %lld is in force, and this was based on revision %lld: "

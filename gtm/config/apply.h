@@ -51,12 +51,13 @@ struct gtm_intent_outcome {
                               GTM_EINVAL, GTM_ENOTFOUND, GTM_EUNREACHABLE, … */
     const char *text;      /* why, when code is not 0 */
     int64_t base_rev, rev; /* rev 0: none was made (a dry run, no differences, a failure) */
-    bool changed;          /* the proposal differs from base */
+    bool changed;          /* the proposal differs from base, or something begins */
     const struct gtm_diags *findings;
     struct gtm_json *diff, *mass, *summary; /* or NULL; taken by setting them to NULL */
     /* The same: the files are those of an earlier revision, and what came after it is undone:
      * {"rev":1,"undoes":[{"rev":2,"who":…,"reason":…,"time":…}]}, newest first. */
     struct gtm_json *again;
+    const struct gtm_json *begins; /* [{"kind":"group","name":…}]: what gtm runs from now on */
 };
 typedef void gtm_intent_outcome_fn(void *arg, struct gtm_intent_outcome *outcome);
 

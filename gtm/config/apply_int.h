@@ -32,7 +32,8 @@ struct apply {
     struct gtm_manifest *base, *next; /* base NULL: the first apply; borrowed from history */
     char *next_folder;
     struct gtm_diags findings; /* their files as the operator names them */
-    struct gtm_json *diff, *mass, *summary, *again;
+    struct gtm_json *diff, *mass, *summary, *again, *begins;
+    bool base_groups, next_groups; /* may its groups begin? */
     char *manifest_text;
     char sha256[GTM_SHA256_HEX_BYTES]; /* of manifest_text */
     struct gtm_map *known;             /* chunks of manifests in the store */

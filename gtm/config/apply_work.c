@@ -43,6 +43,7 @@ void apply__free(struct apply *a)
     gtm_json_free(a->mass);
     gtm_json_free(a->summary);
     gtm_json_free(a->again);
+    gtm_json_free(a->begins);
     gtm_map_free(a->known, NULL);
     gtm_free(a->puts);
     gtm_free(a->manifest_text);
@@ -364,6 +365,7 @@ void apply__work_compare(void *arg)
     a->changed = gtm_json_bool(a->diff, "changed", true);
     if (a->changed)
         find_again(a);
+    a->changed = a->changed || (!a->base_groups && gtm_json_count(a->begins) > 0);
     a->mass = gtm_intent_diff_mass(a->diff);
     a->code = a->mass ? print_manifest(a) : nomem(a);
     if (!a->code)

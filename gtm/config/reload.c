@@ -35,6 +35,7 @@ static void answer_waiters(struct gtm__job *job, int code, bool changed)
                                        .changed = changed,
                                        .diags = &job->diags,
                                        .sha256 = job->intent ? job->intent->sha256 : "",
+                                       .intent = job->intent,
                                        .diff = job->diff,
                                        .mass = job->mass};
     while (job->waiters) {

@@ -97,10 +97,11 @@ struct gtm_reload_parts {
 /* --- what comes of it --- */
 
 struct gtm_reload_result {
-    int code;                      /* 0 = installed (or would be), GTM_EPARSE = findings, … */
-    bool changed;                  /* the intent differs from the one before */
-    const struct gtm_diags *diags; /* all findings */
-    const char *sha256;            /* of the intent read; "" when it could not be */
+    int code;                        /* 0 = installed (or would be), GTM_EPARSE = findings, … */
+    bool changed;                    /* the intent differs from the one before */
+    const struct gtm_diags *diags;   /* all findings */
+    const char *sha256;              /* of the intent read; "" when it could not be */
+    const struct gtm_intent *intent; /* that one, borrowed; or NULL */
     /* Of an operator's reload: what differs (gtm_intent_compare, with what zones and tables lost),
      * and of that what needs `allow`: then the code is GTM_EBLOCKED unless it is dry. Borrowed. */
     const struct gtm_json *diff, *mass;

@@ -438,6 +438,12 @@ void gtm_intent_sync__leave(struct gtm_intent_sync *sync, const struct apply *ap
     sync->applies[i] = NULL;
 }
 
+bool gtm_intent_sync_serves(const struct gtm_intent_sync *sync, int64_t rev, const char *sha256)
+{
+    return !sync->run && !sync->problem[0] && sync->served_rev == rev &&
+           (!sync->served_sha256[0] || strcmp(sync->served_sha256, sha256) == 0);
+}
+
 void gtm_intent_sync_status(const struct gtm_intent_sync *sync, struct gtm_intent_status *ret)
 {
     *ret = (struct gtm_intent_status){.problem = ""};

@@ -50,6 +50,8 @@ void gtm_intent_sync_free(struct gtm_intent_sync *sync);
 
 /* For node/<name>, the status, problems. sync NULL: all zero, with served_rev 0. */
 void gtm_intent_sync_status(const struct gtm_intent_sync *sync, struct gtm_intent_status *ret);
+/* Is that revision, whose manifest has this hash, in force here, and no other on its way? */
+bool gtm_intent_sync_serves(const struct gtm_intent_sync *sync, int64_t rev, const char *sha256);
 /* A revision that is wanted and cannot be served here. */
 void gtm_intent_sync_problems(const struct gtm_intent_sync *sync, struct gtm_problem_list *list);
 /* gtm_intent_revision, gtm_intent_wanted_revision, gtm_intent_sync_failures_total. */

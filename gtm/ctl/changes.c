@@ -85,6 +85,12 @@ void ctl_add_changes(struct gtm_buf *out, const struct gtm_json *item, const cha
     out->failed = out->failed || text.failed;
     gtm_buf_fini(&text);
     add_again(out, gtm_json_get(item, "again"));
+    for (const struct gtm_json *b = gtm_json_first(gtm_json_get(item, "begins")); b != NULL;
+         b = gtm_json_next(b))
+        ctl_addf(
+            out,
+            "%s %s begins: gtm takes charge of it, or gtmctl problems says what it waits for\n",
+            gtm_json_str(b, "kind", "?"), gtm_json_str(b, "name", "?"));
 }
 
 void ctl_tell_changes(const struct gtm_json *item, const char *seen_by)

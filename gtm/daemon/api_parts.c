@@ -42,6 +42,7 @@ static void renew(struct gtm_api_parts *parts)
         .lost = &d->lost,
         .state = d->state,
         .operations = d->operations,
+        .groups = d->groups,
         .publisher = d->publisher,
         .reload = d->reload,
         .secondary = d->secondary,

@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * A node among others: gtm/cluster/cluster.h joined with what follows and cleans up the cluster's
- * intent. See daemon.h.
+ * intent, and with its groups. See daemon.h.
  */
 #include "gtm/cluster/cluster.h"
+#include "gtm/base/log.h"
 #include "gtm/config/config.h"
 #include "gtm/daemon/daemon.h"
 
@@ -30,6 +31,29 @@ static bool copy_whole(void *ctx)
     struct gtm_store_etcd_info info;
     gtm_store_etcd_info(d->store, &info);
     return info.link == GTM_STORE_FRESH && info.alien == 0;
+}
+
+static int publish_groups(void *ctx)
+{
+    const struct gtmd *d = ctx;
+    struct gtm_error err = {0};
+    int rc = gtm_publisher_flip(d->publisher, gtm_state_facts(d->state)->states,
+                                &(struct gtm_touched){0}, &err);
+    if (rc)
+        gtm_log_error(GTM_LOG_ERROR, "publish", "names of groups stay; trying again", &err);
+    return rc;
+}
+
+static bool serves_revision(void *ctx, int64_t rev, const char *sha256)
+{
+    const struct gtmd *d = ctx;
+    return gtm_intent_sync_serves(d->intent_sync, rev, sha256);
+}
+
+static bool older_than_groups(void *ctx, char ret_node[REPL_NAME_BYTES])
+{
+    const struct gtmd *d = ctx;
+    return gtm_nodes_older(d->store, GTM_CAN_GROUPS, ret_node);
 }
 
 /* --- life --- */
@@ -70,7 +94,17 @@ int gtmd__start_cluster(struct gtmd *d)
                                             .lead = gtm_cluster_lead(d->cluster),
                                             .whole = copy_whole,
                                             .ctx = d});
-    bool ok = d->intent_sync && d->collector &&
+    d->groups = gtm_groups_new(&(struct gtm_groups_opts){.loop = d->loop,
+                                                         .clock = d->clock,
+                                                         .common = &d->common,
+                                                         .store = d->store,
+                                                         .now = &d->now,
+                                                         .publisher = d->publisher,
+                                                         .publish = publish_groups,
+                                                         .serves = serves_revision,
+                                                         .older = older_than_groups,
+                                                         .ctx = d});
+    bool ok = d->intent_sync && d->groups && d->collector &&
               gtm_cluster_start(d->cluster, d->state, d->events) == GTM_OK;
     return ok ? GTMD_OK : gtmd__say(GTMD_FAILED, "out of memory");
 }
@@ -107,16 +141,36 @@ void gtmd__serve_soon(struct gtmd *d)
     gtm_timer_start(d->catch_up, CATCH_UP_LOOK_MS);
 }
 
+void gtmd__serve_cluster(struct gtmd *d)
+{
+    if (!d->cluster)
+        return;
+    gtm_intent_sync_start(d->intent_sync);
+    gtm_cluster_serve(d->cluster);
+    gtm_groups_act(d->groups, true);
+}
+
+void gtmd__pause_cluster(struct gtmd *d, bool paused)
+{
+    if (!d->cluster)
+        return;
+    gtm_cluster_pause(d->cluster, paused);
+    gtm_groups_act(d->groups, !paused);
+}
+
 void gtmd__cluster_second(struct gtmd *d)
 {
     struct gtm_lead lead = gtm_cluster_lead(d->cluster);
     gtm_cluster_second(d->cluster, d->health);
+    gtm_groups_second(d->groups);
     if (lead.valid(lead.ctx, 0))
         gtm_chunks_collector_second(d->collector);
 }
 
 void gtmd__stop_cluster(struct gtmd *d)
 {
+    gtm_groups_free(d->groups);
+    d->groups = NULL;
     gtm_cluster_stop(d->cluster);
     gtm_chunks_collector_free(d->collector);
     gtm_intent_sync_free(d->intent_sync);

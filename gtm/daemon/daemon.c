@@ -164,8 +164,7 @@ static void resume_store(struct gtmd *d)
 int gtmd_freeze(struct gtmd *d)
 {
     d->phase = GTMD_FROZEN;
-    if (d->cluster)
-        gtm_cluster_pause(d->cluster, true);
+    gtmd__pause_cluster(d, true);
     gtm_secondary_pause(d->secondary, true);
     gtm_state_flush(d->state);
     gtm_api_close(d->api);
@@ -179,8 +178,7 @@ void gtmd_thaw(struct gtmd *d)
     if (d->phase != GTMD_FROZEN)
         return;
     d->phase = GTMD_SERVING;
-    if (d->cluster)
-        gtm_cluster_pause(d->cluster, false);
+    gtmd__pause_cluster(d, false);
     resume_store(d);
     gtm_secondary_pause(d->secondary, false);
     gtm_reload_resume(d->reload);
@@ -224,10 +222,7 @@ void gtmd_serve(struct gtmd *d)
         on_watchdog(d);
     open_handover(d);
     gtm_secondary_start(d->secondary);
-    if (d->cluster) {
-        gtm_intent_sync_start(d->intent_sync);
-        gtm_cluster_serve(d->cluster);
-    }
+    gtmd__serve_cluster(d);
     char cause[96];
     snprintf(cause, sizeof(cause), "version %s, ready after %llu ms", GTM_VERSION,
              (unsigned long long)(gtm_mono_ms(d->clock) - d->started_mono_ms));

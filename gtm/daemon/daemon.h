@@ -89,6 +89,7 @@ struct gtmd {
     struct gtm_api_parts api_parts;
     struct gtm_cluster *cluster;            /* NULL: standalone */
     struct gtm_chunks_collector *collector; /* the same */
+    struct gtm_groups *groups;              /* the same */
     struct gtm_shared_cookie *cookie; /* NULL without secret_key, or with a secret of its own */
     struct gtm_cookie_secrets shared_cookies; /* what it said last */
     struct gtm_peers *peers;                  /* NULL without api.listen */
@@ -122,6 +123,10 @@ int gtmd_check(const char *node_path);
 int gtmd__open_cluster(struct gtmd *d, int lock_fd);
 /* The rest, once d->state is there; standalone: nothing. */
 int gtmd__start_cluster(struct gtmd *d);
+/* Answers are served; standalone: nothing. */
+void gtmd__serve_cluster(struct gtmd *d);
+/* For a hand-over; standalone: nothing. */
+void gtmd__pause_cluster(struct gtmd *d, bool paused);
 /* Every second while it serves. */
 void gtmd__cluster_second(struct gtmd *d);
 /* Before the store is closed. */

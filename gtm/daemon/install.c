@@ -68,6 +68,8 @@ static void installed(void *ctx, enum gtm_reload_news news)
         gtmd_probe(d);
         if (d->cluster)
             gtm_cluster_intent_changed(d->cluster);
+        if (d->groups)
+            gtm_groups_intent_changed(d->groups);
     }
     gtm_notifier_zones(d->notifier);
     gtm_secondary_follow(d->secondary);

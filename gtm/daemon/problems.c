@@ -81,6 +81,7 @@ static void collect_own(struct gtm_problem_list *c, const struct gtmd *d,
     gtm_reload_problems(d->reload, &d->now, c);
     gtm_faults_problems(d->faults, c);
     gtm_cluster_problems_own(d->cluster, c);
+    gtm_groups_problems_own(d->groups, c);
     gtm_intent_sync_problems(d->intent_sync, c);
     gtm_peers_problems(d->peers, d->now.node->name, c);
     gtm_shared_cookie_problems(d->cookie, c);
@@ -111,6 +112,7 @@ static struct gtm_json *collect(const struct gtmd *d, struct gtm_problem_counts 
     c.node = NULL;
     if (!own_only) {
         gtm_cluster_problems(d->cluster, &c);
+        gtm_groups_problems(d->groups, d->now.intent, &c);
         gtm_in_force_problems(&d->now, &c);
         check_zones(&c, d);
         gtm_state_problems(&age, &c);

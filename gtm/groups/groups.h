@@ -11,9 +11,42 @@
 #ifndef GTM_GROUPS_GROUPS_H
 #define GTM_GROUPS_GROUPS_H
 
+#include "gtm/base/metrics.h"
+#include "gtm/base/problems.h"
 #include "gtm/operations/operations.h"
+#include "gtm/publish/publish.h"
 
 struct gtm_groups;
+
+struct gtm_groups_opts {
+    struct gtm_loop *loop; /* borrowed, as all here */
+    const struct gtm_clock *clock;
+    const struct gtm_clock *common; /* its time of day is that of most nodes: orders end by it */
+    struct gtm_store *store;        /* over etcd */
+    const struct gtm_in_force *now;
+    struct gtm_publisher *publisher;
+    /* gtm_publisher_flip. What fails is asked for again within a second. */
+    int (*publish)(void *ctx);
+    /* Is now->intent the revision that intent/cur names so? */
+    bool (*serves)(void *ctx, int64_t rev, const char *sha256);
+    /* Is a node registered whose version knows no groups? */
+    bool (*older)(void *ctx, char ret_node[REPL_NAME_BYTES]);
+    void *ctx;
+};
+/* The publisher knows the groups of the store's copy at the return. NULL: out of memory. */
+struct gtm_groups *gtm_groups_new(const struct gtm_groups_opts *opts);
+void gtm_groups_free(struct gtm_groups *groups); /* before the store is closed; NULL is fine */
+/* True while the node serves. Else (at first, and frozen for a successor) names follow the store,
+ * but nothing is written and no executor runs. */
+void gtm_groups_act(struct gtm_groups *groups, bool acts);
+void gtm_groups_intent_changed(struct gtm_groups *groups);
+void gtm_groups_second(struct gtm_groups *groups); /* every second while the node serves */
+
+/* What all nodes see alike, and this node's own. groups NULL: a standalone node. */
+void gtm_groups_problems(const struct gtm_groups *groups, const struct gtm_intent *intent,
+                         struct gtm_problem_list *list);
+void gtm_groups_problems_own(const struct gtm_groups *groups, struct gtm_problem_list *list);
+void gtm_groups_metrics(const struct gtm_groups *groups, struct gtm_metrics *m);
 
 /* Borrowed. */
 struct repl_table *gtm_groups_table(const struct gtm_groups *groups);

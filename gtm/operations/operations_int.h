@@ -9,8 +9,6 @@
 #include "gtm/operations/operations.h"
 #include "policies/shift_machine.h"
 
-/* Moves with every order of a cluster. */
-#define GTM_ORDERS_HEAD "head/orders"
 /* Ends, and steps of shifts: each is planned on a copy of the facts. */
 #define GTM_ORDERS_A_SECOND 16
 

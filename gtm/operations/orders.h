@@ -13,6 +13,9 @@
 #include "gtm/model/operation.h"
 #include "gtm/operations/gate.h"
 
+/* Moves with every order of a cluster. */
+#define GTM_ORDERS_HEAD "head/orders"
+
 /* Carries out what was planned in this turn of the loop (also when it is blocked: that is the
  * caller's to look at), and says it among the events. done(arg) comes later, once. Standalone: the
  * order is in force when this returns, and a code other than 0 says why it is not saved yet.

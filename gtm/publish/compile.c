@@ -8,7 +8,7 @@
 
 #include <string.h>
 
-#define GROUP_TTL_S 5 /* of a group's name that says nothing else */
+#define GROUP_TTL_S 1 /* of a group's name that says nothing else */
 
 static bool policy_fine(struct gtm__work *w, unsigned policy)
 {
@@ -31,7 +31,8 @@ static void key_text(struct gtm_buf *key, const char *text)
 /* All that makes two names share a table, as bytes. */
 static void table_key(const struct gtm__table *t, struct gtm_buf *key)
 {
-    uint32_t head[] = {t->of, t->index, t->ttl_s, t->kinds, t->alone, t->service != NULL};
+    uint32_t head[] = {t->of,    t->index,  t->ttl_s,      t->kinds,
+                       t->alone, t->reader, t->max_lag_ms, t->service != NULL};
     gtm_buf_clear(key);
     gtm_buf_add(key, head, sizeof(head));
     if (t->service) {
@@ -91,6 +92,8 @@ static int add_table(struct gtm__work *w, const struct gtm_dynamic_name *name, u
 {
     struct gtm__table table = {.of = name->has_policy ? GTM__TABLE_POLICY : GTM__TABLE_GROUP,
                                .index = name->has_policy ? name->policy : name->group,
+                               .reader = name->reader,
+                               .max_lag_ms = name->max_lag_ms,
                                .kinds = kinds_of(name)};
     table.alone = is_alone(w->out->intent, name, table.kinds);
     if ((table.kinds & GTM__KINDS_ADDRESS) != 0)

@@ -340,10 +340,9 @@ static int add_table(struct gtm__explain *x, uint32_t table, uint16_t type, stru
         gtm_json_append_str(steps, sentence);
         return GTM_OK;
     }
-    const char *group = gtm__group_name(c->intent, t->index);
-    gtm_json_add_str(x->root, "group", group);
-    snprintf(sentence, sizeof(sentence), "group %s is not active yet: SERVFAIL", group);
-    gtm_json_append_str(steps, sentence);
+    struct gtm__group_answer answer;
+    gtm_json_add_str(x->root, "group", c->intent->groups[t->index].name);
+    gtm__group_answer(x->pub->state, t, (enum dns_kind)dns_kind_of(type), steps, &answer);
     return GTM_OK;
 }
 

@@ -17,6 +17,7 @@
 #include "gtm/publish/copies.h"
 #include "gtm/publish/geo.h"
 #include "gtm/publish/good.h"
+#include "gtm/publish/group_names.h"
 #include "gtm/publish/in_force.h"
 #include "gtm/publish/publisher.h"
 #include "gtm/publish/settings.h"

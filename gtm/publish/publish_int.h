@@ -10,6 +10,7 @@
 #include "dns/geo/classmap.h"
 #include "dns/zone/alias.h"
 #include "gtm/base/buf.h"
+#include "gtm/publish/group_names.h"
 #include "gtm/publish/intern.h"
 #include "gtm/publish/publisher.h"
 #include "policies/policy.h"
@@ -61,6 +62,8 @@ struct gtm__table {
     uint32_t ttl_s;
     uint32_t kinds;                         /* bit n: enum dns_kind n; A and AAAA always together */
     bool alone;                             /* only one of these two was asked for */
+    bool reader;                            /* of a group */
+    uint32_t max_lag_ms;                    /* with reader; 0 = no bound */
     uint32_t map;                           /* into maps */
     const struct gtm_dynamic_name *service; /* whose port, priority and ALPN; NULL for addresses and
                                                CNAME. The intent's */
@@ -269,6 +272,8 @@ struct gtm__serving {
     struct dns_steer **slots; /* all zones' slots after one another */
     uint32_t *slot_tables;    /* their tables */
     size_t slots_count;
+    const struct gtm_map *groups;       /* the publisher's */
+    uint32_t *group_first, *group_next; /* a group's tables, each + 1: by group, then by table */
     /* scratch, kept between builds */
     struct policy_choice choice;
     uint32_t *spec;
@@ -286,6 +291,7 @@ struct gtm_publisher {
     void *ctx;
     struct gtm__serving *state;
     struct gtm_settings *settings, *next_settings; /* in force, with the next install; or NULL */
+    struct gtm_map *groups;                        /* name → struct gtm_group_names */
     struct dns_view *view;
     bool view_stale; /* tables are newer than the view: building it failed */
     struct gtm_publisher_info info;
@@ -296,6 +302,8 @@ struct gtm_publisher {
  */
 void gtm__publisher_lay_out(struct gtm__serving *state, const struct gtm_settings *settings,
                             const struct dns_view_zone *old);
+/* The next flip rebuilds it. */
+void gtm__table_mark(struct gtm__serving *s, uint32_t table);
 /* Builds and publishes a view of what is there. */
 int gtm__publisher_view(struct gtm_publisher *pub, struct gtm_error *err) GTM_MUST_CHECK;
 
@@ -308,8 +316,18 @@ struct gtm__picks *gtm__picks_get(struct gtm__serving *state, const struct gtm__
 void gtm__picks_put(struct gtm__serving *state, struct gtm__picks *picks);
 void gtm__picks_fini(struct gtm__picks_cache *cache);
 
-/* A group's name, for messages. */
-const char *gtm__group_name(const struct gtm_intent *intent, unsigned group);
+/* group_names.c */
+struct gtm__group_answer {
+    uint32_t ttl_s;
+    uint32_t count; /* 0: NODATA or, with why, SERVFAIL */
+    char why[DNS_EDE_TEXT_MAX + GTM_NAME_MAX + 1];
+    uint8_t rdata[REPL_MEMBERS_MAX * GTM_MEMBER_ADDRESSES_MAX * 16];
+};
+/* Of a group's table, for A or AAAA. steps: an array that gets the reasons, or NULL. */
+void gtm__group_answer(const struct gtm__serving *s, const struct gtm__table *table,
+                       enum dns_kind kind, struct gtm_json *steps, struct gtm__group_answer *ret);
+/* Makes group_first and group_next. False: out of memory. */
+bool gtm__groups_index(struct gtm__serving *s);
 
 /* The family whose endpoints answer a kind: names of hosts stand for both. */
 static inline enum gtm_family gtm__family_of(int kind)

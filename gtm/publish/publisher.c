@@ -10,6 +10,7 @@
 #include "gtm/publish/publisher.h"
 
 #include "gtm/base/assert.h"
+#include "gtm/base/map.h"
 #include "gtm/base/mem.h"
 #include "gtm/publish/publish_int.h"
 #include "gtm/publish/settings.h"
@@ -17,11 +18,15 @@
 struct gtm_publisher *gtm_publisher_new(gtm_publish_fn publish, void *ctx)
 {
     struct gtm_publisher *pub = gtm_calloc(1, sizeof(*pub));
-    if (pub) {
-        pub->publish = publish;
-        pub->ctx = ctx;
-    }
-    return pub;
+    if (!pub)
+        return NULL;
+    pub->publish = publish;
+    pub->ctx = ctx;
+    pub->groups = gtm_map_new();
+    if (pub->groups)
+        return pub;
+    gtm_free(pub);
+    return NULL;
 }
 
 static void state_free(struct gtm__serving *s)
@@ -37,6 +42,8 @@ static void state_free(struct gtm__serving *s)
     gtm_free(s->view_zones);
     gtm_free(s->slots);
     gtm_free(s->slot_tables);
+    gtm_free(s->group_first);
+    gtm_free(s->group_next);
     policy_choice_fini(&s->choice);
     gtm_free(s->spec);
     gtm_buf_fini(&s->rdata);
@@ -52,6 +59,7 @@ void gtm_publisher_free(struct gtm_publisher *pub)
     if (!pub)
         return;
     state_free(pub->state);
+    gtm_map_free(pub->groups, gtm_free);
     dns_view_unref(pub->view);
     gtm_settings_unref(pub->settings);
     gtm_settings_unref(pub->next_settings);
@@ -95,6 +103,7 @@ static struct gtm__serving *state_new(struct gtm_publisher *pub, struct gtm_comp
     if (!s)
         return NULL;
     s->compiled = gtm_compiled_ref(compiled);
+    s->groups = pub->groups;
     s->info = &pub->info;
     for (size_t z = 0; z < compiled->zones_count; z++)
         s->slots_count += compiled->zones[z].slot_count;
@@ -105,7 +114,7 @@ static struct gtm__serving *state_new(struct gtm_publisher *pub, struct gtm_comp
     s->slots = gtm_calloc(s->slots_count, sizeof(struct dns_steer *));
     s->slot_tables = gtm_calloc(s->slots_count, sizeof(*s->slot_tables));
     if (!s->tables || !s->dirty || !s->dirty_list || !s->view_zones || !s->slots ||
-        !s->slot_tables) {
+        !s->slot_tables || !gtm__groups_index(s)) {
         state_free(s);
         return NULL;
     }
@@ -115,7 +124,7 @@ static struct gtm__serving *state_new(struct gtm_publisher *pub, struct gtm_comp
     return s;
 }
 
-static void mark(struct gtm__serving *s, uint32_t table)
+void gtm__table_mark(struct gtm__serving *s, uint32_t table)
 {
     gtm_invariant(table < s->compiled->tables_count, "pools name tables of their own compile");
     if (s->dirty[table])
@@ -214,7 +223,7 @@ int gtm_publisher_install(struct gtm_publisher *pub, struct gtm_compiled *compil
     }
     pub->info.fail_open = pub->info.fail_closed = 0;
     for (size_t t = 0; t < compiled->tables_count; t++)
-        mark(s, (uint32_t)t);
+        gtm__table_mark(s, (uint32_t)t);
     int rc = rebuild(s, states, &changed, &why);
     const struct gtm_settings *settings = pub->next_settings ? pub->next_settings : pub->settings;
     struct dns_view *view =
@@ -271,7 +280,7 @@ int gtm_publisher_flip(struct gtm_publisher *pub, const struct gtm_states *state
         if (touched->pools[i] < c->intent->pools_count)
             for (uint32_t k = c->pool_first[touched->pools[i]];
                  k < c->pool_first[touched->pools[i] + 1]; k++)
-                mark(s, c->pool_tables[k]);
+                gtm__table_mark(s, c->pool_tables[k]);
     int rc = rebuild(s, states, &changed, &why);
     pub->view_stale |= changed;
     if (pub->view_stale) {

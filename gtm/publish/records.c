@@ -268,6 +268,22 @@ static int spec_silent(struct gtm__spec *x, enum dns_outcome outcome, bool stick
     return GTM_OK;
 }
 
+/* The same addresses for everybody: `answers` of `count`. */
+static int spec_addresses(struct gtm__spec *x, uint32_t ttl_s, const uint8_t *rdata, uint32_t count,
+                          uint32_t answers)
+{
+    struct spec_head head = {DNS_OUTCOME_ANSWER, ttl_s, 1, false};
+    struct spec_option o = {.weight = 1,
+                            .answers = answers,
+                            .count = count,
+                            .rdata_bytes = count * (x->kind == DNS_KIND_A ? 4u : 16u)};
+    x->state->spec_words = 0;
+    return spec_add(x->state, &head, sizeof(head)) && spec_add(x->state, &o, sizeof(o)) &&
+                   spec_add(x->state, rdata, o.rdata_bytes)
+               ? GTM_OK
+               : GTM_ENOMEM;
+}
+
 static int spec_fixed(struct gtm__spec *x)
 {
     const struct gtm__fixed *f = x->table->fixed;
@@ -276,16 +292,18 @@ static int spec_fixed(struct gtm__spec *x)
         snprintf(x->reason, sizeof(x->reason), "%s", f->why);
         return spec_silent(x, f->why[0] ? DNS_OUTCOME_SERVFAIL : DNS_OUTCOME_NODATA, false);
     }
-    struct spec_head head = {DNS_OUTCOME_ANSWER, x->table->ttl_s, 1, false};
-    struct spec_option o = {.weight = 1,
-                            .answers = f->count,
-                            .count = f->count,
-                            .rdata_bytes = f->count * (f->type == DNS_TYPE_A ? 4u : 16u)};
-    x->state->spec_words = 0;
-    return spec_add(x->state, &head, sizeof(head)) && spec_add(x->state, &o, sizeof(o)) &&
-                   spec_add(x->state, f->rdata, o.rdata_bytes)
-               ? GTM_OK
-               : GTM_ENOMEM;
+    return spec_addresses(x, x->table->ttl_s, f->rdata, f->count, f->count);
+}
+
+static int spec_group(struct gtm__spec *x)
+{
+    struct gtm__group_answer a;
+    gtm__group_answer(x->state, x->table, x->kind, NULL, &a);
+    if (a.count > 0)
+        return spec_addresses(x, a.ttl_s, a.rdata, a.count,
+                              a.count < GTM_ANSWERS_MAX ? a.count : GTM_ANSWERS_MAX);
+    snprintf(x->reason, sizeof(x->reason), "%s", a.why);
+    return spec_silent(x, a.why[0] ? DNS_OUTCOME_SERVFAIL : DNS_OUTCOME_NODATA, false);
 }
 
 int gtm__spec_write(struct gtm__spec *x)
@@ -293,8 +311,9 @@ int gtm__spec_write(struct gtm__spec *x)
     const struct policy_choice *c = &x->state->choice;
     if (x->table->of == GTM__TABLE_FIXED)
         return spec_fixed(x);
-    bool sticky = x->table->of == GTM__TABLE_POLICY &&
-                  x->env->intent->policies[x->table->index].steer == GTM_STEER_STICKY;
+    if (x->table->of == GTM__TABLE_GROUP)
+        return spec_group(x);
+    bool sticky = x->env->intent->policies[x->table->index].steer == GTM_STEER_STICKY;
     enum dns_outcome outcome = outcome_of(c->mode);
     if (outcome != DNS_OUTCOME_ANSWER)
         return spec_silent(x, outcome, sticky);

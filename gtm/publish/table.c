@@ -4,7 +4,6 @@
  * choice that comes out as before is the same object as before, a table too. Control thread.
  */
 #include "gtm/base/mem.h"
-#include "gtm/model/intent_later.h"
 #include "gtm/publish/publish_int.h"
 
 #include <stdio.h>
@@ -74,23 +73,12 @@ static struct gtm__choice *choice_get(struct build *b, struct gtm_error *err)
     return c;
 }
 
-const char *gtm__group_name(const struct gtm_intent *intent, unsigned group)
-{
-    const struct gtm_json *g = gtm_json_first(gtm_intent_section(intent, "groups"));
-    for (unsigned i = 0; g && i < group; i++)
-        g = gtm_json_next(g);
-    return gtm_json_str(g, "name", "?");
-}
-
 static void set_reason(struct build *b)
 {
     const struct gtm_intent *intent = b->env.intent;
     char *reason = b->spec.reason;
     size_t room = sizeof(b->spec.reason);
-    if (b->table->of == GTM__TABLE_GROUP)
-        snprintf(reason, room, "group %s is not active yet",
-                 gtm__group_name(intent, b->table->index));
-    else if (b->table->of == GTM__TABLE_POLICY && b->state->choice.mode == POLICY_FAIL_CLOSED)
+    if (b->table->of == GTM__TABLE_POLICY && b->state->choice.mode == POLICY_FAIL_CLOSED)
         snprintf(reason, room, "all endpoints of %s are down (fail_closed)",
                  intent->policies[b->table->index].name);
     else if (b->table->of == GTM__TABLE_POLICY)
@@ -134,7 +122,7 @@ static int choose(struct build *b, size_t slot, struct gtm_error *err)
 static int build_kind(struct build *b, struct gtm_error *err)
 {
     struct policy_look look;
-    look.mode = b->table->of == GTM__TABLE_FIXED ? POLICY_NORMAL : POLICY_INACTIVE;
+    look.mode = POLICY_NORMAL;
     if (b->table->of == GTM__TABLE_POLICY)
         policy_look(&b->env, b->table->index, b->parts, &look);
     b->now.mode = look.mode;

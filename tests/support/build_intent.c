@@ -100,6 +100,9 @@ void build_free(struct gtm_intent *intent)
         gtm_free(intent->zones[i].name);
         gtm_free(intent->zones[i].file);
     }
+    for (size_t i = 0; i < intent->groups_count; i++)
+        gtm_free(intent->groups[i].name);
+    gtm_free(intent->groups);
     gtm_free(intent->regions);
     gtm_free(intent->pools);
     gtm_free(intent->policies);
@@ -256,6 +259,9 @@ void build_name(struct gtm_intent *intent, unsigned zone, const char *name, int 
         *ADD(n->types, n->types_count) = GTM_TYPE_AAAA;
     n->has_policy = policy >= 0;
     n->has_group = policy < 0;
+    if (n->has_group && intent->groups_count == 0)
+        *ADD(intent->groups, intent->groups_count) =
+            (struct gtm_group){.name = copy_of("cache"), .driver = GTM_DRIVER_REDIS};
     n->policy = policy >= 0 ? (unsigned)policy : 0;
 }
 

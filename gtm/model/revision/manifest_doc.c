@@ -56,9 +56,18 @@ const char *gtm_manifest_key(int64_t rev, char out[GTM_MANIFEST_KEY_BYTES])
     return out;
 }
 
-char *gtm_intent_cur_print(int64_t rev, const char *sha256)
+char *gtm_intent_cur_print(int64_t rev, const char *sha256, bool groups)
 {
-    return gtm_asprintf("{\"v\":1,\"rev\":%lld,\"sha256\":\"%s\"}", (long long)rev, sha256);
+    return gtm_asprintf("{\"v\":1,\"rev\":%lld,\"sha256\":\"%s\"%s}", (long long)rev, sha256,
+                        groups ? ",\"groups\":true" : "");
+}
+
+bool gtm_intent_cur_has_groups(const char *text, size_t len)
+{
+    struct gtm_json *root = gtm_json_parse(text, len, NULL);
+    bool groups = gtm_json_bool(root, "groups", false);
+    gtm_json_free(root);
+    return groups;
 }
 
 /* --- reading --- */

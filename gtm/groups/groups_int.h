@@ -1,0 +1,74 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * What the files of this room share and nobody else includes.
+ */
+#ifndef GTM_GROUPS_GROUPS_INT_H
+#define GTM_GROUPS_GROUPS_INT_H
+
+#include "gtm/base/map.h"
+#include "gtm/groups/groups.h"
+
+#define GTM__LINEAGE_KEEP 100
+
+/* A group of the intent, or of the store. */
+struct gtm__group {
+    bool stored;                                        /* it has a spec */
+    int64_t spec_revision, own_revision, sync_revision; /* as seen last */
+    uint64_t spec_ms;          /* when the spec was seen to change; monotonic */
+    bool untold;               /* the publisher lacks its last change */
+    int64_t active_epoch;      /* that the publisher was told */
+    int64_t named_epoch;       /* that is published */
+    bool due, again;           /* its spec is to be compared with the intent: now; in a second */
+    bool by_design;            /* `why` is nothing that went wrong */
+    char why[REPL_TEXT_BYTES]; /* the spec is not what the intent says; "" = it is, or soon */
+};
+
+struct gtm__groups_commit;
+struct gtm_groups {
+    struct gtm_groups_opts opts;
+    struct repl_table *table;
+    struct gtm_map *all; /* name → struct gtm__group */
+    size_t stored;       /* of them */
+    bool incomplete;     /* there was no memory for one */
+    bool acts;
+    struct gtm_timer *names_timer, *specs_timer, *orders_timer;
+    struct gtm_store_watch *head_watch;
+    struct gtm__groups_commit *commit; /* under way; one at a time */
+    uint64_t sweep_ms;                 /* when the next is due; monotonic */
+    struct gtm_executor *executor;
+    struct gtm_error executor_error; /* why it cannot be started */
+};
+
+static inline bool gtm_groups__controls(const struct gtm_groups *groups)
+{
+    return groups->acts && (groups->opts.now->node->roles & GTM_ROLE_CONTROLLER);
+}
+
+/* spec.c; pure. The spec of a group of the intent, but for its `intent`. GTM_EINVAL: err says what
+ * the engine cannot take, and what to do. */
+struct gtm__spec_source {
+    const struct gtm_intent *intent;
+    const struct gtm_group *group;
+    bool named;                  /* a name leads to it */
+    const struct repl_spec *old; /* may be NULL */
+    uint32_t in_use;             /* members of that one */
+};
+int gtm_groups__spec(const struct gtm__spec_source *source, struct repl_spec *ret,
+                     struct gtm_error *err) GTM_MUST_CHECK;
+
+/* specs.c. The timer: looks at the groups that are due. */
+void gtm_groups__on_specs(void *arg);
+/* Does this node write now, and is no commit under way? */
+bool gtm_groups__may_commit(const struct gtm_groups *groups);
+/* A failure becomes the `why` of that group; "" = of none. */
+void gtm_groups__commit(struct gtm_groups *groups, const char *group,
+                        const struct gtm_store_change *changes, size_t count);
+void gtm_groups__forget_commit(struct gtm_groups *groups);
+
+/* sweep.c: if it is due. */
+void gtm_groups__sweep(struct gtm_groups *groups);
+
+/* orders.c: as the store has them now. */
+void gtm_groups__orders(const struct gtm_groups *groups, struct gtm_executor_orders *ret);
+
+#endif

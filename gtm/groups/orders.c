@@ -1,0 +1,128 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * What operators' orders and the safety rules say to a move of a writer. Orders are read from the
+ * store's copy, not from the state that follows it, so that they are those of "head/orders".
+ */
+#include "gtm/base/rand.h"
+#include "gtm/groups/groups_int.h"
+#include "policies/rules.h"
+
+#include <stdio.h>
+#include <string.h>
+
+static bool get_order(const struct gtm_groups *groups, const char *kind, const char *name,
+                      struct gtm_order *ret)
+{
+    char key[GTM_ORDER_KEY_BYTES + 16];
+    struct gtm_store_entry entry;
+    snprintf(key, sizeof(key), "override/%s%s", kind, name);
+    /* Only a leader deletes an order whose time is over, and a failover waits for none. */
+    return gtm_store_get(groups->opts.store, key, &entry) == GTM_OK &&
+           gtm_order_parse(entry.value, entry.value_len, ret) == GTM_OK &&
+           (!ret->until_ms || ret->until_ms > gtm_wall_ms(groups->opts.common));
+}
+
+static int64_t head(const struct gtm_groups *groups)
+{
+    struct gtm_store_entry entry;
+    return gtm_store_get(groups->opts.store, GTM_ORDERS_HEAD, &entry) ? 0 : entry.revision;
+}
+
+static bool paused(const struct gtm_groups *groups)
+{
+    struct gtm_order order;
+    return get_order(groups, GTM_AUTOMATION_KEY, "", &order) && order.kind == GTM_ORDER_PAUSE;
+}
+
+static bool is_vantage(const struct gtm_groups *groups)
+{
+    const struct gtm_in_force *now = groups->opts.now;
+    int region = gtm_intent_region(now->intent, now->node->region);
+    struct gtm_order order;
+    if (get_order(groups, "node/", now->node->name, &order) && order.admin == GTM_ADMIN_DRAIN)
+        return false;
+    for (size_t i = 0; i < now->intent->vantages_count; i++)
+        if ((int)now->intent->vantages[i] == region)
+            return true;
+    return false;
+}
+
+/* --- rules --- */
+
+/* "a,b" → by rule. */
+static int find_rules(const struct gtm_intent *intent, const char *list, bool ret[POLICY_RULES_MAX],
+                      struct gtm_error *err)
+{
+    size_t count;
+    const struct gtm_rule *rules = gtm_intent_rules(intent, &count);
+    while (list && *list) {
+        size_t len = strcspn(list, ","), i = 0;
+        while (i < count && (strncmp(rules[i].name, list, len) != 0 || rules[i].name[len]))
+            i++;
+        if (i == count)
+            return gtm_error_set(err, GTM_EINVAL,
+                                 "there is no rule '%.*s' to override: gtmctl rule list",
+                                 (int)(len > GTM_NAME_MAX ? GTM_NAME_MAX : len), list);
+        ret[i] = true;
+        list += len + (list[len] == ',');
+    }
+    return GTM_OK;
+}
+
+/* The first that refuses. Rules of other kinds count endpoints and their users, which stay. */
+static void ask_gates(const struct gtm_groups *groups, bool planned, const bool *overridden,
+                      char out[REPL_TEXT_BYTES])
+{
+    size_t count;
+    const struct gtm_rule *rules = gtm_intent_rules(groups->opts.now->intent, &count);
+    out[0] = '\0';
+    for (size_t i = 0; i < count && !out[0]; i++) {
+        struct gtm_order order;
+        struct policy_ruling ruling;
+        if (rules[i].kind != GTM_RULE_GATE || (overridden && overridden[i]))
+            continue;
+        bool set = get_order(groups, "switch/", rules[i].switch_name, &order) &&
+                   order.kind == GTM_ORDER_SWITCH;
+        policy_gate(&rules[i], set ? order.on : GTM_SWITCH_OFF, planned, &ruling);
+        if (ruling.word == POLICY_RULE_BLOCKED)
+            snprintf(out, REPL_TEXT_BYTES, "rule %.63s: %.240s", rules[i].name, ruling.text);
+    }
+}
+
+/* --- for those who decide --- */
+
+void gtm_groups__orders(const struct gtm_groups *groups, struct gtm_executor_orders *ret)
+{
+    *ret = (struct gtm_executor_orders){
+        .head = head(groups), .paused = paused(groups), .vantage = is_vantage(groups)};
+    ask_gates(groups, false, NULL, ret->forbidden);
+}
+
+int gtm_groups_now(const struct gtm_groups *groups, const char *group, bool planned,
+                   const char *overridden, struct gtm_group_now *ret, struct gtm_error *err)
+{
+    const struct gtm__group *g = gtm_map_get(groups->all, group);
+    bool broken[POLICY_RULES_MAX] = {0};
+    struct gtm_rand rand;
+    int rc = repl_table_get(groups->table, group, &ret->group, err);
+    if (!rc)
+        rc = find_rules(groups->opts.now->intent, overridden, broken, err);
+    if (rc)
+        return rc;
+    const struct repl_view *view = &ret->group.view;
+    ask_gates(groups, planned, broken, ret->forbidden);
+    gtm_rand_seed_os(&rand);
+    ret->orders_head = head(groups);
+    ret->op_revision = 0;
+    ret->world = (struct repl_world){.view = view,
+                                     .op_heard_ms = view->now_ms,
+                                     .node = groups->opts.now->node->name,
+                                     .chance = (uint32_t)gtm_rand_next(&rand),
+                                     .named_epoch = g ? g->named_epoch : 0,
+                                     .paused = paused(groups),
+                                     .forbidden = ret->forbidden};
+    if (view->own->operation[0] && !gtm_journal_get(groups->opts.store, view->own->operation,
+                                                    &ret->op, &ret->op_revision, NULL))
+        ret->world.op = &ret->op;
+    return GTM_OK;
+}

@@ -1,0 +1,292 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * What is wrong with groups, in the words of the code that decides. See groups.h.
+ */
+#include "gtm/base/buf.h"
+#include "gtm/coord/store_etcd.h"
+#include "gtm/groups/groups_int.h"
+
+#include <inttypes.h>
+#include <stdarg.h>
+#include <stdio.h>
+
+struct check {
+    const struct gtm_groups *groups;
+    struct gtm_problem_list *list;
+    const char *name;
+    const struct repl_view *view;
+    bool listened; /* for long enough to tell who is silent */
+    struct gtm_problem problem;
+    char subject[2 * REPL_NAME_BYTES + 8], hint[2 * REPL_TEXT_BYTES];
+};
+
+/* A problem of the present subject; fmt makes its hint. Good until the next call. */
+static GTM_PRINTF(4, 5) struct gtm_problem *problem(struct check *c,
+                                                    enum gtm_problem_severity severity,
+                                                    const char *name, const char *fmt, ...)
+{
+    va_list args;
+    va_start(args, fmt);
+    vsnprintf(c->hint, sizeof(c->hint), fmt, args);
+    va_end(args);
+    c->problem = (struct gtm_problem){severity, name, c->subject, c->hint, 0};
+    return &c->problem;
+}
+
+static void turn_to(struct check *c, const char *group)
+{
+    c->name = group;
+    snprintf(c->subject, sizeof(c->subject), REPL_PREFIX "%s", group);
+}
+
+/* --- the writer --- */
+
+static void check_founding(struct check *c, const struct repl_world *world)
+{
+    struct repl_change change;
+    int ahead = repl_ahead(c->view);
+    const char *waits =
+        repl_decide(world, &change) ? "all is ready for a controller to do it" : change.text;
+    if (ahead >= 0)
+        gtm_problem_add(c->list,
+                        problem(c, GTM_PROBLEM_CRITICAL, "GroupStoreBehind",
+                                "gtmctl replication show %s", c->name),
+                        "the agent of %s obeys something newer than etcd has, so nothing fails "
+                        "over until the group is founded anew: %s",
+                        repl_member_name(c->view->spec, ahead), waits);
+    else
+        gtm_problem_add(c->list,
+                        problem(c, GTM_PROBLEM_WARNING, "GroupNotFounded",
+                                "gtmctl replication show %s", c->name),
+                        "its names answer SERVFAIL until it is founded: %s", waits);
+}
+
+static void check_operation(struct check *c, const struct gtm_operation *op)
+{
+    const char *id = c->view->own->operation;
+    if (!op)
+        gtm_problem_add(
+            c->list,
+            problem(c, GTM_PROBLEM_CRITICAL, "GroupUnreadable", "gtmctl operation show %s", id),
+            "its operation %s is missing in the store or cannot be read, so it does not go on", id);
+    else if (op->state == GTM_OPERATION_PARKED)
+        gtm_problem_add(c->list,
+                        problem(c, GTM_PROBLEM_CRITICAL, "OperationParked",
+                                "gtmctl operation show %s lists the ways out, and what each costs",
+                                id),
+                        "the %s stands at step %s%s: %s", op->kind, gtm_operation_step(op),
+                        c->view->own->parked ? ", and nobody can write" : "", op->why);
+}
+
+static void check_lost(struct check *c, const struct repl_world *world)
+{
+    const struct repl_request request = {
+        .machine = &repl_failover, .by = world->node, .reason = "", .automatic = true};
+    char evidence[REPL_TEXT_BYTES];
+    struct repl_plan plan;
+    struct gtm_buf why = {0};
+    repl_lost(c->view, evidence);
+    repl_plan(world, &request, &plan);
+    for (size_t i = 0; i < plan.gates_count; i++)
+        if (plan.gates[i].word == REPL_GATE_BLOCKED)
+            gtm_buf_addf(&why, "%s%s", why.len ? "; " : "", plan.gates[i].text);
+    gtm_problem_add(
+        c->list,
+        problem(c, GTM_PROBLEM_CRITICAL, "PrimaryLost",
+                "gtmctl failover run %s --dry-run shows every gate; without --dry-run it begins",
+                c->name),
+        "%s. No failover runs: %s", evidence,
+        why.data ? why.data : "no controller has begun it yet");
+    gtm_buf_fini(&why);
+}
+
+/* False: there is no more to say of its voters. */
+static bool check_writer(struct check *c)
+{
+    const struct repl_own *own = c->view->own;
+    bool founded = own->epoch > 0 && repl_ahead(c->view) < 0;
+    struct gtm_error err = {0};
+    struct gtm_group_now now;
+    if (founded && !own->operation[0] && !repl_lost(c->view, NULL))
+        return true;
+    if (gtm_groups_now(c->groups, c->name, false, NULL, &now, &err) != GTM_OK)
+        return false;
+    if (!founded)
+        check_founding(c, &now.world);
+    else if (own->operation[0])
+        check_operation(c, now.world.op);
+    else
+        check_lost(c, &now.world);
+    return false;
+}
+
+/* --- voters --- */
+
+static void check_voters(struct check *c)
+{
+    const struct repl_view *view = c->view;
+    const struct repl_report *primary = repl_fresh(view, view->own->member);
+    char needs[REPL_TEXT_BYTES], set[REPL_SET_BYTES];
+    if (!repl_needs(view, needs))
+        gtm_problem_add(c->list,
+                        problem(c, GTM_PROBLEM_CRITICAL, "GroupUnprotected",
+                                "bring a standby back: gtmctl replication show %s", c->name),
+                        "a failover without loss needs %s", needs);
+    else if (view->sync->database.acks < view->spec->acks)
+        gtm_problem_add(c->list,
+                        problem(c, GTM_PROBLEM_WARNING, "GroupUnprotected",
+                                "bring a standby back: gtmctl replication show %s", c->name),
+                        "a write waits for %u of the %u standbys that sync.acks asks for",
+                        view->sync->database.acks, view->spec->acks);
+    if (!primary || primary->db.role != REPL_PRIMARY || !primary->db.quorum_known)
+        return;
+    struct repl_quorum quorum = primary->db.quorum;
+    uint32_t answer = 0;
+    for (int m = 0; m < view->spec->members_count; m++)
+        if (primary->db.followers[m].connected &&
+            primary->db.followers[m].flush_lag_ms < REPL_FRESH_MS)
+            answer |= repl_bit(m) & quorum.voters;
+    if (repl_count(answer) < quorum.acks)
+        gtm_problem_add(c->list,
+                        problem(c, GTM_PROBLEM_CRITICAL, "WritesWait",
+                                "bring a voter back (gtmctl replication show %s), or apply sync: "
+                                "{when_no_voter: continue}",
+                                c->name),
+                        "commits on %s hang: it has %u of the %u acknowledgements that it needs, "
+                        "and none from %s",
+                        repl_member_name(view->spec, view->own->member), repl_count(answer),
+                        quorum.acks, repl_set_text(view->spec, quorum.voters & ~answer, set));
+}
+
+/* --- members --- */
+
+static void check_silent(struct check *c, int m)
+{
+    const struct repl_report *last = c->view->reports[m];
+    struct gtm_problem *silent =
+        problem(c, GTM_PROBLEM_WARNING, "AgentSilent", "on %s: systemctl status gtm-agent",
+                c->view->spec->members[m].host);
+    silent->since_ms = last ? last->at_ms : 0;
+    gtm_problem_add(c->list, silent, "its agent %s: %s",
+                    last ? "reports no more" : "has not reported",
+                    m == c->view->own->member
+                        ? "the primary's voters cannot be changed, and it cannot hand over"
+                        : "the member can be neither sealed nor promoted");
+}
+
+static void check_member(struct check *c, int m)
+{
+    const struct repl_member *member = &c->view->spec->members[m];
+    const struct repl_report *report = repl_fresh(c->view, m);
+    snprintf(c->subject, sizeof(c->subject), REPL_PREFIX "%s/%s", c->name, member->name);
+    if (member->leaving && m == c->view->own->member)
+        gtm_problem_add(
+            c->list,
+            problem(c, GTM_PROBLEM_WARNING, "PrimaryLeaving",
+                    "gtmctl switchover run %s --to MEMBER", c->name),
+            "it is not in the intent any more, and stays the primary until the writer is moved");
+    if (!report && c->listened && c->view->own->epoch > 0)
+        check_silent(c, m);
+    if (!report)
+        return;
+    if (report->trouble[0])
+        gtm_problem_add(c->list,
+                        problem(c, GTM_PROBLEM_WARNING, "MemberTrouble",
+                                "gtmctl replication show %s; on %s: journalctl -u gtm-agent",
+                                c->name, member->host),
+                        "%s", report->trouble);
+    if (report->advice[0])
+        gtm_problem_add(c->list,
+                        problem(c, GTM_PROBLEM_NOTE, "MemberAdvice",
+                                "change it on %s when it suits you: gtmctl replication show %s",
+                                member->host, c->name),
+                        "%s", report->advice);
+    const struct repl_tail *tail = &report->tail;
+    if (!tail->kept_ms)
+        return;
+    struct gtm_problem *kept =
+        problem(c, GTM_PROBLEM_NOTE, "TailKept", "on %s: read %s with pg_waldump, then remove it",
+                member->host, tail->folder);
+    kept->since_ms = tail->kept_ms;
+    gtm_problem_add(c->list, kept,
+                    "it had written %" PRIu64
+                    " bytes that the group does not have; transactions: %" PRIu64 "%s%s",
+                    tail->bytes, tail->transactions, tail->tables[0] ? ", tables: " : "",
+                    tail->tables);
+}
+
+/* --- groups --- */
+
+static void check_stored(struct check *c, const struct gtm__group *g)
+{
+    struct gtm_error err = {0};
+    struct repl_group group;
+    int rc = repl_table_get(c->groups->table, c->name, &group, &err);
+    if (rc == GTM_EPARSE)
+        gtm_problem_add(
+            c->list,
+            problem(c, GTM_PROBLEM_CRITICAL, "GroupUnreadable",
+                    "put the key back; or delete own and sync under " GTM_STORE_PREFIX REPL_PREFIX
+                    "%s/ with etcdctl del, and the group is founded anew from its agents",
+                    c->name),
+            "%s: nothing fails over, and its names do not change", err.text);
+    if (rc)
+        return;
+    if (group.unread)
+        gtm_problem_add(c->list,
+                        problem(c, GTM_PROBLEM_WARNING, "GroupUnreadable",
+                                "delete it under " GTM_STORE_PREFIX
+                                " with etcdctl del: it is written anew"),
+                        "%s: it is left out", group.unread);
+    if (g->why[0])
+        gtm_problem_add(
+            c->list,
+            problem(c, GTM_PROBLEM_WARNING, "GroupWaits", "gtmctl replication show %s", c->name),
+            "it goes on as it was configured before: %s", g->why);
+    c->view = &group.view;
+    /* The agent of a new member needs a moment, too. */
+    uint64_t since_ms = group.view.linked_ms > g->spec_ms ? group.view.linked_ms : g->spec_ms;
+    c->listened = group.view.linked_ms && group.view.now_ms - since_ms > REPL_FRESH_MS;
+    if (check_writer(c))
+        check_voters(c);
+    for (int m = 0; m < group.view.spec->members_count; m++)
+        check_member(c, m);
+    c->view = NULL;
+}
+
+void gtm_groups_problems(const struct gtm_groups *groups, const struct gtm_intent *intent,
+                         struct gtm_problem_list *list)
+{
+    struct check c = {.groups = groups, .list = list};
+    const char *name;
+    void *value;
+    for (size_t i = 0; i < intent->groups_count; i++) {
+        char why[REPL_TEXT_BYTES];
+        name = intent->groups[i].name;
+        if (!gtm_group_active(&intent->groups[i]) || !gtm_groups_waits(groups, intent, name, why))
+            continue;
+        /* Where it was only a note before the upgrade, it alerts nobody after it. */
+        const struct gtm__group *g = groups ? gtm_map_get(groups->all, name) : NULL;
+        bool note = !g || g->by_design || (g->due && !g->why[0]);
+        turn_to(&c, name);
+        gtm_problem_add(list,
+                        problem(&c, note ? GTM_PROBLEM_NOTE : GTM_PROBLEM_WARNING, "GroupWaits",
+                                "gtmctl replication show %s", name),
+                        "it has not begun: %s", why);
+    }
+    for (size_t it = 0; groups && gtm_map_next(groups->all, &it, &name, &value);) {
+        turn_to(&c, name);
+        check_stored(&c, value);
+    }
+}
+
+void gtm_groups_problems_own(const struct gtm_groups *groups, struct gtm_problem_list *list)
+{
+    if (groups && groups->executor_error.code)
+        gtm_problem_add(list,
+                        &(struct gtm_problem){GTM_PROBLEM_CRITICAL, "ExecutorNotRunning", "groups",
+                                              "remove the cause: it is tried again every second",
+                                              0},
+                        "this controller watches no primary and runs no failover: %s",
+                        groups->executor_error.text);
+}

@@ -1,0 +1,185 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * See group_names.h. Answers and their explanations come from the same function.
+ */
+#include "gtm/publish/group_names.h"
+
+#include "gtm/base/map.h"
+#include "gtm/base/mem.h"
+#include "gtm/publish/publish_int.h"
+
+#include <arpa/inet.h>
+#include <inttypes.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+
+#define MOVING_TTL_S 1u
+
+/* --- which tables hang on a group --- */
+
+bool gtm__groups_index(struct gtm__serving *s)
+{
+    const struct gtm_compiled *c = s->compiled;
+    s->group_first = gtm_calloc(c->intent->groups_count, sizeof(*s->group_first));
+    s->group_next = gtm_calloc(c->tables_count, sizeof(*s->group_next));
+    if (!s->group_first || !s->group_next)
+        return false;
+    for (uint32_t t = 0; t < c->tables_count; t++) {
+        if (c->tables[t].of != GTM__TABLE_GROUP)
+            continue;
+        s->group_next[t] = s->group_first[c->tables[t].index];
+        s->group_first[c->tables[t].index] = t + 1;
+    }
+    return true;
+}
+
+static uint32_t first_table(const struct gtm_publisher *pub, const char *group)
+{
+    if (!pub->state)
+        return 0;
+    int index = gtm_intent_group(pub->state->compiled->intent, group);
+    return index < 0 ? 0 : pub->state->group_first[index];
+}
+
+bool gtm_publisher_names_group(const struct gtm_publisher *pub, const char *group)
+{
+    return first_table(pub, group) != 0;
+}
+
+int gtm_publisher_group(struct gtm_publisher *pub, const char *group,
+                        const struct gtm_group_names *names)
+{
+    struct gtm_group_names *kept = gtm_map_get(pub->groups, group);
+    if (!names) {
+        gtm_free(gtm_map_remove(pub->groups, group));
+    } else if (kept) {
+        *kept = *names;
+    } else {
+        kept = gtm_memdup(names, sizeof(*names));
+        if (!kept || gtm_map_put(pub->groups, group, kept, NULL) != GTM_OK) {
+            gtm_free(kept);
+            return GTM_ENOMEM;
+        }
+    }
+    for (uint32_t t = first_table(pub, group); t != 0; t = pub->state->group_next[t - 1])
+        gtm__table_mark(pub->state, t - 1);
+    return GTM_OK;
+}
+
+/* --- the answer --- */
+
+struct choosing {
+    const struct gtm_group *group;
+    const struct gtm_group_names *names;
+    uint8_t family;
+    struct gtm_json *steps; /* NULL: nobody asks why */
+    struct gtm__group_answer *answer;
+};
+
+static void say(const struct choosing *c, const char *fmt, ...) GTM_PRINTF(2, 3);
+static void say(const struct choosing *c, const char *fmt, ...)
+{
+    char sentence[REPL_TEXT_BYTES];
+    va_list args;
+    if (!c->steps)
+        return;
+    va_start(args, fmt);
+    vsnprintf(sentence, sizeof(sentence), fmt, args);
+    va_end(args);
+    gtm_json_append_str(c->steps, sentence);
+}
+
+static void fail(const struct choosing *c, const char *why)
+{
+    snprintf(c->answer->why, sizeof(c->answer->why), "group %s %s", c->group->name, why);
+    say(c, "%s: SERVFAIL", c->answer->why);
+}
+
+/* Each once: members may share a host (RFC 2181 5). */
+static void add_address(const struct choosing *c, const uint8_t *addr)
+{
+    struct gtm__group_answer *a = c->answer;
+    size_t octets = c->family == 4 ? 4 : 16;
+    for (size_t i = 0; i < a->count; i++)
+        if (memcmp(&a->rdata[i * octets], addr, octets) == 0)
+            return;
+    memcpy(&a->rdata[a->count++ * octets], addr, octets);
+}
+
+/* False: the intent has no address of it, in any family. */
+static bool add_member(const struct choosing *c, const char *name)
+{
+    int index = gtm_group_member(c->group, name);
+    if (index < 0)
+        return false;
+    const struct gtm_member *member = &c->group->members[index];
+    for (size_t i = 0; i < member->addresses_count; i++)
+        if (member->addresses[i].family == c->family)
+            add_address(c, member->addresses[i].addr);
+    return member->addresses_count > 0;
+}
+
+static void add_standbys(const struct choosing *c, uint32_t max_lag_ms)
+{
+    for (size_t i = 0; i < c->names->standbys_count; i++) {
+        const char *name = c->names->standbys[i].name;
+        uint32_t lag_ms = c->names->standbys[i].lag_ms;
+        if (max_lag_ms > 0 && lag_ms > max_lag_ms)
+            say(c, "standby %s lags %u ms, more than max_lag (%u ms): left out", name, lag_ms,
+                max_lag_ms);
+        else if (add_member(c, name))
+            say(c, "standby %s lags %u ms: it takes readers", name, lag_ms);
+        else
+            say(c, "standby %s has no address in the intent: left out", name);
+    }
+    if (c->answer->count == 0)
+        say(c, "no standby with an IPv%u address can take readers: they go to the writer",
+            c->family);
+}
+
+static void add_writer(const struct choosing *c)
+{
+    const struct gtm_group_names *names = c->names;
+    uint8_t addr[16];
+    if (!names->writer[0]) {
+        fail(c, names->why);
+        return;
+    }
+    if (!add_member(c, names->writer)) {
+        if (!names->address[0]) {
+            fail(c, "has a writer without an address");
+            return;
+        }
+        say(c, "the intent has no address of %s: the group knows it as %s", names->writer,
+            names->address);
+        if (inet_pton(c->family == 4 ? AF_INET : AF_INET6, names->address, addr) == 1)
+            add_address(c, addr);
+    }
+    if (c->answer->count == 0)
+        say(c, "%s has no IPv%u address: NODATA", names->writer, c->family);
+}
+
+void gtm__group_answer(const struct gtm__serving *s, const struct gtm__table *table,
+                       enum dns_kind kind, struct gtm_json *steps, struct gtm__group_answer *ret)
+{
+    const struct gtm_group *group = &s->compiled->intent->groups[table->index];
+    const struct gtm_group_names *names = gtm_map_get(s->groups, group->name);
+    const struct choosing c = {group, names, kind == DNS_KIND_A ? 4 : 6, steps, ret};
+    *ret = (struct gtm__group_answer){.ttl_s = table->ttl_s};
+    if (!names) {
+        fail(&c, gtm_group_active(group) ? "has not begun: gtmctl problems" : "is not active yet");
+        return;
+    }
+    if (names->epoch > 0)
+        say(&c, "group %s, epoch %" PRId64 ": the writer is %s", group->name, names->epoch,
+            names->writer[0] ? names->writer : "nobody");
+    if (names->moving) {
+        ret->ttl_s = ret->ttl_s < MOVING_TTL_S ? ret->ttl_s : MOVING_TTL_S;
+        say(&c, "an operation moves the writer: TTL %u s", ret->ttl_s);
+    }
+    if (table->reader)
+        add_standbys(&c, table->max_lag_ms);
+    if (ret->count == 0)
+        add_writer(&c);
+}
