@@ -14,7 +14,8 @@ info:
     role is too low is answered 403 with code "denied" and a detail that names both roles. GET /routes says which role each
     route needs. Every reply is an envelope: {apiVersion, kind, revision, items: […]} for lists,
     {apiVersion, kind, revision, item: {…}} for one object. Errors are RFC 9457 problem+json. Times are RFC 3339 in UTC,
-    durations are numbers of seconds in fields that end in _seconds, words of enumerations are lower case. Fields are only ever added.
+    durations are numbers of seconds in fields that end in _seconds, words of enumerations are lower case, but for the
+    states of groups and operations. Fields are only ever added.
     Long lists are best read in pages (?limit=N, then &after=NEXT). Large answers are made one at a time, and who asks for the
     same while one is being made gets the next one together: many readers delay neither checks nor DNS, but wait for each other.
     Mutations take ?dryRun=true (all checks, no effect) and the header If-Match: "REVISION" (412 when it is not the present one).
@@ -235,6 +236,65 @@ paths:
       parameters: [{$ref: "#/components/parameters/dryRun"}]
       requestBody: {$ref: "#/components/requestBodies/Automation"}
       responses: {"200": {$ref: "#/components/responses/AdminChange"}, "400": {$ref: "#/components/responses/Problem"}}
+  /groups:
+    get:
+      summary: "Replicated groups with their members"
+      responses: {"200": {$ref: "#/components/responses/GroupList"}}
+  /groups/{group}:
+    parameters: [{$ref: "#/components/parameters/group"}]
+    get:
+      summary: "One group with its lineage"
+      responses: {"200": {$ref: "#/components/responses/Group"}, "404": {$ref: "#/components/responses/Problem"}}
+  /groups/{group}/why:
+    parameters: [{$ref: "#/components/parameters/group"}]
+    get:
+      summary: "Every gate of an automatic failover now"
+      responses: {"200": {$ref: "#/components/responses/GroupPlan"}, "404": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}}
+  /groups/{group}/failover:
+    parameters: [{$ref: "#/components/parameters/group"}]
+    post:
+      summary: "Replace a primary that is lost"
+      parameters: [{$ref: "#/components/parameters/dryRun"}]
+      requestBody: {$ref: "#/components/requestBodies/Failover"}
+      responses: {"200": {$ref: "#/components/responses/GroupPlan"}, "202": {$ref: "#/components/responses/GroupPlan"}, "400": {$ref: "#/components/responses/Problem"}, "403": {$ref: "#/components/responses/Problem"}, "404": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
+  /groups/{group}/switchover:
+    parameters: [{$ref: "#/components/parameters/group"}]
+    post:
+      summary: "Let a primary that is well hand over"
+      parameters: [{$ref: "#/components/parameters/dryRun"}]
+      requestBody: {$ref: "#/components/requestBodies/Switchover"}
+      responses: {"200": {$ref: "#/components/responses/GroupPlan"}, "202": {$ref: "#/components/responses/GroupPlan"}, "400": {$ref: "#/components/responses/Problem"}, "403": {$ref: "#/components/responses/Problem"}, "404": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
+  /operations:
+    get:
+      summary: "The journal: what has not ended, then the newest"
+      parameters: [{name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 1000}}, {name: subject, in: query, description: "group/orders, region/eu-west", schema: {type: string}}]
+      responses: {"200": {$ref: "#/components/responses/OperationList"}}
+  /operations/{operation}:
+    parameters: [{$ref: "#/components/parameters/operation"}]
+    get:
+      summary: "One operation with its steps and ways out"
+      responses: {"200": {$ref: "#/components/responses/Operation"}, "404": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
+  /operations/{operation}/resume:
+    parameters: [{$ref: "#/components/parameters/operation"}]
+    post:
+      summary: "Try the step of a PARKED operation again"
+      parameters: [{$ref: "#/components/parameters/dryRun"}]
+      requestBody: {$ref: "#/components/requestBodies/Reason"}
+      responses: {"200": {$ref: "#/components/responses/OperationChange"}, "400": {$ref: "#/components/responses/Problem"}, "403": {$ref: "#/components/responses/Problem"}, "404": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
+  /operations/{operation}/abort:
+    parameters: [{$ref: "#/components/parameters/operation"}]
+    post:
+      summary: "Take an operation back"
+      parameters: [{$ref: "#/components/parameters/dryRun"}]
+      requestBody: {$ref: "#/components/requestBodies/Reason"}
+      responses: {"200": {$ref: "#/components/responses/OperationChange"}, "400": {$ref: "#/components/responses/Problem"}, "403": {$ref: "#/components/responses/Problem"}, "404": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
+  /operations/{operation}/resolve:
+    parameters: [{$ref: "#/components/parameters/operation"}]
+    post:
+      summary: "Go on without what is missed, and accept the loss"
+      parameters: [{$ref: "#/components/parameters/dryRun"}]
+      requestBody: {$ref: "#/components/requestBodies/Resolve"}
+      responses: {"200": {$ref: "#/components/responses/OperationChange"}, "400": {$ref: "#/components/responses/Problem"}, "403": {$ref: "#/components/responses/Problem"}, "404": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
   /geo:
     get: {summary: Geography databases and class maps, responses: {"200": {$ref: "#/components/responses/Geo"}}}
   /geo/lookup:
@@ -326,10 +386,58 @@ components:
     endpoint: {name: endpoint, in: path, required: true, schema: {type: string}}
     region: {name: region, in: path, required: true, schema: {type: string}}
     zone: {name: zone, in: path, required: true, schema: {type: string}}
+    group: {name: group, in: path, required: true, schema: {type: string}}
+    operation: {name: operation, in: path, required: true, description: "its id, or a group for its present or last one", schema: {type: string}}
     dryRun: {name: dryRun, in: query, schema: {type: boolean}}
     limit: {name: limit, in: query, description: a page of at most so many items instead of the whole list, schema: {type: integer, minimum: 1, maximum: 10000}}
     after: {name: after, in: query, description: the `next` of the page before, schema: {type: integer, minimum: 0}}
   requestBodies:
+    Failover:
+      required: true
+      content:
+        application/json:
+          schema:
+            type: object
+            additionalProperties: false
+            properties:
+              reason: {type: [string, "null"], maxLength: 319}
+              to: {type: [string, "null"], minLength: 1, maxLength: 63, description: "a member, else a region; null = the best"}
+              epoch: {type: [integer, "null"], minimum: 1, description: "of the dry run: 409 conflict when another operation came first"}
+              override_rules: {type: [array, "null"], items: {type: string}, description: "safety rules that may be broken: role breakglass, and a reason"}
+              force: {type: [boolean, "null"], description: although the primary is not confirmed lost}
+              accept_loss: {type: [boolean, "null"], description: although acknowledged writes may be lost}
+    Switchover:
+      required: true
+      content:
+        application/json:
+          schema:
+            type: object
+            additionalProperties: false
+            properties:
+              reason: {type: [string, "null"], maxLength: 319}
+              to: {type: [string, "null"], minLength: 1, maxLength: 63, description: "a member, else a region; null = the best"}
+              epoch: {type: [integer, "null"], minimum: 1, description: "of the dry run: 409 conflict when another operation came first"}
+              override_rules: {type: [array, "null"], items: {type: string}, description: "safety rules that may be broken: role breakglass, and a reason"}
+    Reason:
+      required: true
+      content:
+        application/json:
+          schema:
+            type: object
+            additionalProperties: false
+            properties:
+              reason: {type: [string, "null"], maxLength: 319}
+    Resolve:
+      required: true
+      content:
+        application/json:
+          schema:
+            type: object
+            additionalProperties: false
+            properties:
+              reason: {type: [string, "null"], maxLength: 319}
+              accept_loss: {type: [boolean, "null"], description: "must be true, but for a dry run"}
+              step: {type: [string, "null"], description: "of the dry run: 409 conflict when it stands at another"}
     Admin:
       required: true
       content:
@@ -403,6 +511,12 @@ components:
     AuditCheck: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: AuditCheck}, item: {type: object, required: [sound, first, last, hash, error], properties: {hash: {type: [string, "null"], description: "of the newest entry: kept elsewhere it shows that nobody made the chain anew"}}}}}]}}}}
     Snapshot: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: Snapshot}, item: {$ref: "#/components/schemas/Snapshot"}}}]}}}}
     TrafficList: {description: list, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ListEnvelope"}, {properties: {kind: {const: TrafficList}, items: {items: {$ref: "#/components/schemas/Traffic"}}}}]}}}}
+    GroupList: {description: list, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ListEnvelope"}, {properties: {kind: {const: GroupList}, items: {items: {$ref: "#/components/schemas/Group"}}}}]}}}}
+    Group: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: Group}, item: {allOf: [{$ref: "#/components/schemas/Group"}, {required: [lineage]}]}}}]}}}}
+    GroupPlan: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: GroupPlan}, item: {$ref: "#/components/schemas/GroupPlan"}}}]}}}}
+    OperationList: {description: list, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ListEnvelope"}, {properties: {kind: {const: OperationList}, items: {items: {oneOf: [{$ref: "#/components/schemas/Operation"}, {type: object, required: [id, state, why], properties: {state: {const: UNREADABLE}}}]}}}}]}}}}
+    Operation: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: Operation}, item: {allOf: [{$ref: "#/components/schemas/Operation"}, {required: [steps_dropped, steps, waits_for, ways_out]}]}}}]}}}}
+    OperationChange: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: OperationChange}, item: {$ref: "#/components/schemas/OperationChange"}}}]}}}}
     OverrideList: {description: list, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ListEnvelope"}, {properties: {kind: {const: OverrideList}, items: {items: {$ref: "#/components/schemas/Override"}}}}]}}}}
     RuleList: {description: list, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ListEnvelope"}, {properties: {kind: {const: RuleList}, items: {items: {$ref: "#/components/schemas/Rule"}}}}]}}}}
     Automation: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: Automation}, item: {$ref: "#/components/schemas/Automation"}}}]}}}}
@@ -437,7 +551,8 @@ components:
         code: {type: string, description: "stable word: notfound, badrequest, method, mediatype, toolarge, conflict, blocked, denied, invalid, standalone, starting, busy, unavailable, internal"}
         errors: {type: array, items: {$ref: "#/components/schemas/Diagnostic"}}
         hint: {type: string, description: what to do}
-        blockedBy: {type: array, items: {type: string}, description: "with code blocked: the safety rules that refuse"}
+        blockedBy: {type: array, items: {type: string}, description: "with code blocked: the safety rules, or gates, that refuse"}
+        gates: {type: array, items: {$ref: "#/components/schemas/Gate"}}
         rules: {type: array, items: {$ref: "#/components/schemas/Verdict"}}
     Diagnostic:
       type: object
@@ -478,6 +593,7 @@ components:
         endpoints: {$ref: "#/components/schemas/EndpointCounts"}
         pools: {$ref: "#/components/schemas/HealthCounts"}
         regions: {$ref: "#/components/schemas/HealthCounts"}
+        groups: {allOf: [{$ref: "#/components/schemas/HealthCounts"}, {required: [operations], properties: {operations: {type: integer, description: that run or are PARKED}}}]}
         zones: {type: integer}
         secondaries: {type: object, required: [total, not_fresh], properties: {total: {type: integer}, not_fresh: {type: integer, description: "no copy yet, expired, or no primary answered last"}}}
         problems: {type: object, description: "those of /problems, with other nodes'", required: [critical, warning, note, total], properties: {critical: {type: integer}, warning: {type: integer}, note: {type: integer}, total: {type: integer}}}
@@ -487,6 +603,173 @@ components:
           properties: {queries_total: {type: integer}, queries_per_second: {type: number, description: mean of the last ten seconds}, dropped_total: {type: integer}, truncated_total: {type: integer}, servfail_total: {type: integer}, tcp_clients: {type: integer}, rate_limited_per_second: {type: number}, listen: {type: array, items: {type: string}}, tls_listen: {type: array, items: {type: string}}}
         geo: {type: object, required: [loaded, databases, built_at, age_seconds, error], properties: {loaded: {type: boolean}, databases: {type: integer}, built_at: {$ref: "#/components/schemas/Time"}, age_seconds: {type: [number, "null"]}, error: {type: [string, "null"]}}}
         memory: {type: object, required: [rss_bytes], properties: {rss_bytes: {type: integer}}}
+    Group:
+      type: object
+      required: [name, state, health, why, epoch, timeline, since, writer, named, automatic, acks, voters, seal, settled, failover_needs, lossless, operation, members]
+      properties:
+        name: {type: string}
+        state: {enum: [ACTIVE, HANDING, SEALING, PROMOTING, WAITING, UNREADABLE], description: "WAITING: not in the store, or not founded"}
+        health: {enum: [up, degraded, down, unknown], description: "down: no write is acknowledged"}
+        why: {type: [string, "null"], description: "it is not up"}
+        epoch: {type: [integer, "null"]}
+        timeline: {type: [integer, "null"]}
+        since: {$ref: "#/components/schemas/Time"}
+        writer: {type: [string, "null"], description: "null unless ACTIVE"}
+        named: {type: [string, "null"], description: "whom the writer's name answers"}
+        automatic: {type: boolean}
+        acks: {type: [integer, "null"], description: "how many of the voters a write waits for"}
+        voters: {type: array, items: {type: string}}
+        seal: {$ref: "#/components/schemas/Quorum", description: "what a failover relies on"}
+        settled: {type: boolean, description: "the primary is set to acks and voters, and the seal is the same"}
+        failover_needs: {type: string}
+        lossless: {type: boolean, description: "a failover that has what it needs loses nothing"}
+        operation: {type: [string, "null"]}
+        members: {type: array, items: {$ref: "#/components/schemas/Member"}}
+        lineage: {type: array, items: {$ref: "#/components/schemas/Epoch"}, description: "of the last 20 epochs, oldest first"}
+    Quorum:
+      type: object
+      required: [acks, voters]
+      properties:
+        acks: {type: [integer, "null"]}
+        voters: {type: array, items: {type: string}}
+    Member:
+      type: object
+      required: [name, region, node, agent, reported, role, last_role, last_position, voter, async, leaving, sound, sealed, timeline, position, upstream, stream, connected, lag_seconds, lag_bytes, flush_lag_seconds, flush_lag_bytes, doing, percent, trouble, advice, tail]
+      properties:
+        name: {type: string}
+        region: {type: string}
+        node: {type: [string, "null"], description: "of its agent"}
+        agent: {enum: [heard, silent, never, unknown], description: "unknown: this node does not hear etcd"}
+        reported: {$ref: "#/components/schemas/Time"}
+        role: {enum: [primary, standby, stopped, starting, empty, unknown], description: "unknown unless its agent is heard"}
+        last_role: {type: [string, "null"], description: "of its last report, however old"}
+        last_position: {type: [string, "null"], description: "the same"}
+        voter: {type: boolean}
+        async: {type: boolean}
+        leaving: {type: boolean}
+        sound: {type: [boolean, "null"], description: "its data is the group's"}
+        sealed: {type: [boolean, "null"]}
+        timeline: {type: [integer, "null"]}
+        position: {type: [string, "null"], description: "0/3000148"}
+        upstream: {type: [string, "null"]}
+        stream: {enum: [streaming, stalled, sealed, none, unknown, null], description: "null of a primary"}
+        connected: {type: [boolean, "null"], description: "as the primary says; when false, the lags are lower bounds"}
+        lag_seconds: {type: [number, "null"], description: "age of the oldest write that it has not replayed; null = unknown"}
+        lag_bytes: {type: [number, "null"]}
+        flush_lag_seconds: {type: [number, "null"], description: "the same of what is not on its disk"}
+        flush_lag_bytes: {type: [number, "null"]}
+        doing: {type: [string, "null"], description: "rewind, rebuild, …"}
+        percent: {type: [integer, "null"]}
+        trouble: {type: [string, "null"], description: "of its last report, as advice and tail"}
+        advice: {type: [string, "null"]}
+        tail: {oneOf: [{$ref: "#/components/schemas/Tail"}, {type: "null"}], description: "what it had written that the group does not have"}
+    Tail:
+      type: object
+      required: [kept, bytes, transactions, tables, folder]
+      properties:
+        kept: {$ref: "#/components/schemas/Time"}
+        bytes: {type: integer}
+        transactions: {type: integer}
+        tables: {type: [string, "null"]}
+        folder: {type: [string, "null"], description: "on the host of its agent"}
+    Epoch:
+      type: object
+      required: [epoch, member, timeline, floor, since, operation]
+      properties:
+        epoch: {type: integer}
+        member: {type: [string, "null"]}
+        timeline: {type: [integer, "null"]}
+        floor: {type: [string, "null"], description: "all that was acknowledged before lies within it"}
+        since: {$ref: "#/components/schemas/Time"}
+        operation: {type: [string, "null"]}
+    Gate:
+      type: object
+      required: [name, state, text]
+      properties:
+        name: {type: string}
+        state: {enum: [ok, warned, overridden, blocked]}
+        text: {type: string}
+    GroupPlan:
+      type: object
+      required: [group, kind, dry_run, epoch, from, to, gates, blocked_by, steps, forecast, failover_needs, operation]
+      properties:
+        group: {type: string}
+        kind: {enum: [failover, switchover]}
+        dry_run: {type: boolean}
+        epoch: {type: [integer, "null"], description: "before it"}
+        from: {type: [string, "null"]}
+        to: {type: [string, "null"], description: "as things stand"}
+        gates: {type: array, items: {$ref: "#/components/schemas/Gate"}}
+        blocked_by: {type: array, items: {type: string}}
+        steps: {type: array, items: {$ref: "#/components/schemas/PlannedStep"}}
+        forecast: {$ref: "#/components/schemas/Forecast"}
+        failover_needs: {type: string}
+        operation: {type: [string, "null"], description: "that was begun"}
+    PlannedStep:
+      type: object
+      required: [name, does, forecast_seconds]
+      properties:
+        name: {type: string}
+        does: {type: string}
+        forecast_seconds: {type: number}
+    Forecast:
+      type: object
+      required: [outage_seconds, lossless, loss_bytes]
+      properties:
+        outage_seconds: {type: [number, "null"], description: "from the claim until writes are acknowledged"}
+        lossless: {type: boolean}
+        loss_bytes: {type: [number, "null"], description: "at the primary's last report; null = unknown"}
+    Operation:
+      type: object
+      required: [id, kind, subject, state, step, by, reason, automatic, accept_loss, owner, from, to, why, began, ended, seconds]
+      properties:
+        id: {type: string}
+        kind: {type: string, description: "failover, switchover, shift; later versions may have others"}
+        subject: {type: string}
+        state: {enum: [RUNNING, PARKED, DONE, ABORTED]}
+        step: {type: string, description: "the present, or last, one"}
+        by: {type: [string, "null"]}
+        reason: {type: [string, "null"]}
+        automatic: {type: boolean}
+        accept_loss: {type: boolean}
+        owner: {type: [string, "null"], description: "the node that moved it last"}
+        from: {type: [string, "null"]}
+        to: {type: [string, "null"]}
+        why: {type: [string, "null"], description: "it is PARKED or ABORTED"}
+        began: {$ref: "#/components/schemas/Time"}
+        ended: {$ref: "#/components/schemas/Time"}
+        seconds: {type: number}
+        steps_dropped: {type: integer}
+        steps: {type: array, items: {$ref: "#/components/schemas/Step"}}
+        waits_for: {type: [string, "null"]}
+        ways_out: {type: array, items: {$ref: "#/components/schemas/WayOut"}, description: "of one that is PARKED"}
+    Step:
+      type: object
+      required: [name, does, began, ended, seconds, found]
+      properties:
+        name: {type: string}
+        does: {type: [string, "null"]}
+        began: {$ref: "#/components/schemas/Time"}
+        ended: {$ref: "#/components/schemas/Time"}
+        seconds: {type: number}
+        found: {type: [string, "null"], description: "the evidence on which it ended"}
+    WayOut:
+      type: object
+      required: [verb, possible, text]
+      properties:
+        verb: {enum: [resume, abort, resolve]}
+        possible: {type: boolean}
+        text: {type: string, description: "what it costs, or why it is not possible"}
+    OperationChange:
+      type: object
+      required: [operation, subject, step, verb, dry_run, cost]
+      properties:
+        operation: {type: string}
+        subject: {type: string}
+        step: {type: string}
+        verb: {enum: [resume, abort, resolve]}
+        dry_run: {type: boolean}
+        cost: {type: string}
     EndpointCounts:
       type: object
       required: [total, serving, up, degraded, down, unknown, overridden, held, partial]

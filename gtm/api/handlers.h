@@ -65,6 +65,19 @@ void gtm_api_get_rules(struct gtm_api_req *req);
 void gtm_api_put_switch(struct gtm_api_req *req);
 void gtm_api_get_automation(struct gtm_api_req *req);
 void gtm_api_put_automation(struct gtm_api_req *req);
+/* groups.c */
+void gtm_api_get_groups(struct gtm_api_req *req);
+void gtm_api_get_group(struct gtm_api_req *req);
+/* operations.c */
+void gtm_api_get_operations(struct gtm_api_req *req);
+void gtm_api_get_operation(struct gtm_api_req *req);
+/* moves.c */
+void gtm_api_get_group_why(struct gtm_api_req *req);
+void gtm_api_post_failover(struct gtm_api_req *req);
+void gtm_api_post_switchover(struct gtm_api_req *req);
+void gtm_api_post_operation_resume(struct gtm_api_req *req);
+void gtm_api_post_operation_abort(struct gtm_api_req *req);
+void gtm_api_post_operation_resolve(struct gtm_api_req *req);
 /* health.c */
 void gtm_api_get_health(struct gtm_api_req *req);
 void gtm_api_post_health_check(struct gtm_api_req *req);

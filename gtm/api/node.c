@@ -3,6 +3,7 @@
  * /routes, /status, /events, /version, /node. See deploy/openapi.yaml.
  */
 #include "dns/server/server.h"
+#include "gtm/api/groups.h"
 #include "gtm/api/handlers.h"
 #include "gtm/base/log.h"
 #include "gtm/base/mem.h"
@@ -206,6 +207,7 @@ void gtm_api_get_status(struct gtm_api_req *req)
     add_group_counts(item, "regions", facts->regions, facts->intent->regions_count);
     gtm_json_add_i64(item, "zones", (int64_t)d->now->intent->zones_count);
     add_secondaries(item, d);
+    gtm_api_groups_status(d, item);
     struct gtm_problem_counts counts;
     gtm_json_free(d->problems(d->ctx, GTM_API_PROBLEMS_ALL, &counts));
     struct gtm_json *problems = gtm_json_add_object(item, "problems");

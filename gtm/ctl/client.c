@@ -108,6 +108,7 @@ static int tell_problem(const struct ctl *ctl, const struct reply *r)
     else
         ctl_error("gtmd answered HTTP %ld", r->status);
     ctl_tell_rules(gtm_json_get(root, "rules"));
+    ctl_tell_gates(gtm_json_get(root, "gates"));
     if (hint != NULL)
         ctl_hint("%s", hint);
     int code = ctl_exit_of(r->status, root);
@@ -354,6 +355,20 @@ int ctl_request(struct ctl *ctl, const char *method, char *path, const char *bod
                 struct gtm_json **ret_json)
 {
     return request(ctl, method, path, body, NULL, ret_json);
+}
+
+int ctl_post(struct ctl *ctl, char *path, struct gtm_json *body, struct gtm_json **ret_json)
+{
+    char *text = gtm_json_print(body, false);
+
+    gtm_json_free(body);
+    if (text == NULL) {
+        gtm_free(path);
+        path = NULL;
+    }
+    int rc = ctl_request(ctl, "POST", path, text, ret_json);
+    gtm_free(text);
+    return rc;
 }
 
 int ctl_try(struct ctl *ctl, char *path, bool *ret_refused, struct gtm_json **ret_json)

@@ -16,6 +16,9 @@
  * the reason was said and the exit code is returned. */
 int ctl_request(struct ctl *ctl, const char *method, char *path, const char *body,
                 struct gtm_json **ret_json) GTM_MUST_CHECK;
+/* POST of body, which is taken. */
+int ctl_post(struct ctl *ctl, char *path, struct gtm_json *body,
+             struct gtm_json **ret_json) GTM_MUST_CHECK;
 /* GET that is JSON. */
 int ctl_get(struct ctl *ctl, char *path, struct gtm_json **ret_json) GTM_MUST_CHECK;
 /* The same for what an older gtmd may not know: when it refuses the request as such (HTTP 400),

@@ -36,7 +36,7 @@ static void add_verbs(struct gtm_buf *out, const char *noun)
         }
 }
 
-static void add_options(struct gtm_buf *out, unsigned bits)
+static void add_options(struct gtm_buf *out, uint64_t bits)
 {
     bool first = true;
 
@@ -62,6 +62,10 @@ static const struct {
     {"ZONE", "$(_gtmctl_names zone '{print $1}')"},
     {"POLICY", "$(_gtmctl_names policy '{print $1}')"},
     {"REGION", "$(_gtmctl_names region '{print $1}')"},
+    {"GROUP", "$(_gtmctl_names replication '/^[^ ]/ {print $1}')"},
+    {"[GROUP]", "$(_gtmctl_names replication '/^[^ ]/ {print $1}')"},
+    {"ID", "$(_gtmctl_names operation '/^[^ ]/ {print $1}')"},
+    {"[ID]", "$(_gtmctl_names operation '/^[^ ]/ {print $1}')"},
     {"[intent|node]", "intent node"},
     {"bash|zsh|fish", "bash zsh fish"},
     {"KIND NAME", CTL_KINDS},

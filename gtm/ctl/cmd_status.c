@@ -99,14 +99,8 @@ static void add_cluster(struct gtm_buf *out, const struct gtm_json *cluster)
 /* The addresses of a list, or what stands for none. */
 static void add_list(struct gtm_buf *out, const struct gtm_json *list, const char *none)
 {
-    bool first = true;
-
-    for (const struct gtm_json *a = gtm_json_first(list); a != NULL; a = gtm_json_next(a)) {
-        ctl_addf(out, "%s%s", first ? "" : ", ",
-                 gtm_json_as_str(a) != NULL ? gtm_json_as_str(a) : "?");
-        first = false;
-    }
-    if (first)
+    ctl_join(out, list);
+    if (gtm_json_count(list) == 0)
         gtm_buf_adds(out, none);
 }
 
@@ -126,6 +120,28 @@ static void add_more(struct gtm_buf *out, const struct gtm_json *item)
     if (at(item, "/endpoints/held") + at(item, "/endpoints/partial") > 0)
         ctl_addf(out, ", %" PRId64 " held, %" PRId64 " with a part of their weight",
                  at(item, "/endpoints/held"), at(item, "/endpoints/partial"));
+    gtm_buf_addc(out, '\n');
+}
+
+static void add_groups(const struct ctl *ctl, struct gtm_buf *out, const struct gtm_json *groups)
+{
+    static const char *const words[] = {"down", "unknown", "degraded", "up"};
+    const char *between = ":";
+
+    if (at(groups, "/total") == 0)
+        return;
+    gtm_buf_addf(out, "Groups %" PRId64, at(groups, "/total"));
+    for (size_t i = 0; i < COUNT(words); i++)
+        if (gtm_json_i64(groups, words[i], 0) > 0) {
+            gtm_buf_addf(out, "%s %" PRId64 " ", between, gtm_json_i64(groups, words[i], 0));
+            ctl_add_word(ctl, out, words[i]);
+            between = ",";
+        }
+    if (at(groups, "/up") < at(groups, "/total"))
+        gtm_buf_adds(out, " (gtmctl replication list)");
+    if (at(groups, "/operations") > 0)
+        gtm_buf_addf(out, "  %" PRId64 " in an operation (gtmctl operation list)",
+                     at(groups, "/operations"));
     gtm_buf_addc(out, '\n');
 }
 
@@ -237,6 +253,7 @@ static int show_status(struct ctl *ctl, const struct gtm_json *item)
         add_head(&out, item);
         add_cluster(&out, gtm_json_get(item, "cluster"));
         add_more(&out, item);
+        add_groups(ctl, &out, gtm_json_get(item, "groups"));
         ctl_fold_lines(&out, ctl_terminal_width());
         gtm_buf_addc(&out, '\n');
         add_glance(ctl, &out, gtm_json_get(root[0], "items"), region_columns,

@@ -36,6 +36,16 @@
     "  Safety rules (gtmctl rule list) may refuse it: exit 5, with the reasons. In an emergency\n" \
     "  --override-rule breaks them by name: role breakglass, audited.\n"
 
+#define FOLLOW (GIVE | CTL_OPT_NO_WAIT)
+#define MOVE   (FOLLOW | CTL_OPT_RULE | CTL_OPT_TARGET)
+#define FOLLOW_HELP                                                                            \
+    "  Says what it costs and asks first; without a terminal it needs --yes. Then it follows " \
+    "the\n"                                                                                    \
+    "  operation as operation watch does. Exit 5: refused; 6: somebody else was first.\n"
+#define MOVE_HELP                                                                             \
+    "  With --dry-run: every gate, the steps, and a forecast of time and loss.\n" FOLLOW_HELP \
+        RULES_HELP
+
 const struct ctl_command ctl_commands[] = {
     {"status", NULL, "", 0, 0, STATUS, "regions, pools and problems at a glance", NULL, ctl_status},
     {"problems", NULL, "", 0, 0, STATUS | CTL_OPT_ACKNOWLEDGE | CTL_OPT_DRY_RUN | CTL_OPT_REASON,
@@ -163,6 +173,48 @@ const struct ctl_command ctl_commands[] = {
      "  Ends by itself after an hour unless --for says otherwise (at most 7 days).\n",
      ctl_automation_order},
     {"automation", "resume", "", 0, 0, GIVE, "decide again", NULL, ctl_automation_order},
+    {"replication", "list", "", 0, 0, WATCH, "replicated groups: who writes, what a failover needs",
+     NULL, ctl_replication_list},
+    {"replication", "show", "GROUP", 1, 1, WATCH, "one group, its members and its lineage",
+     "  What is not known now, as of a member whose agent is silent, is shown as ?.\n",
+     ctl_replication_show},
+    {"replication", "lag", "[GROUP]", 0, 1, WATCH, "how far members are behind their primary",
+     "  FLUSH is the age of the oldest write that is not on a member's disk, REPLAY of the oldest\n"
+     "  that its readers do not see. The primary measures both: without its word they are ?.\n",
+     ctl_replication_lag},
+    {"failover", "run", "GROUP", 1, 1, MOVE | CTL_OPT_UNCONFIRMED | CTL_OPT_LOSS,
+     "replace a primary that is lost",
+     "  No acknowledged write is lost, also with --force, unless --accept-loss allows "
+     "it.\n" MOVE_HELP,
+     ctl_move_run},
+    {"failover", "why", "GROUP", 1, 1, WATCH, "every gate of an automatic failover now", NULL,
+     ctl_failover_why},
+    {"switchover", "run", "GROUP", 1, 1, MOVE, "let a primary that is well hand over",
+     MOVE_HELP "  Example:\n"
+               "    gtmctl switchover run orders --to eu-west --reason \"new kernel\"\n",
+     ctl_move_run},
+    {"operation", "list", "", 0, 0, WATCH | CTL_OPT_LIMIT, "failovers, switchovers and shifts",
+     "  Those that have not ended, then the newest; 20 unless --limit says otherwise.\n",
+     ctl_operation_list},
+    {"operation", "show", "ID", 1, 1, WATCH, "its steps, what it waits for, its ways out",
+     "  Wherever an ID is taken, a group's name stands for its present or last operation.\n",
+     ctl_operation_show},
+    {"operation", "watch", "[ID]", 0, 1, OUT, "follow an operation to its end",
+     "  Without ID the first of operation list. Exit 0: DONE; 5: PARKED or ABORTED; 7: a\n"
+     "  --timeout was given and is over. Ending gtmctl does not end the operation. With -o json:\n"
+     "  one document, at the end.\n",
+     ctl_operation_watch},
+    {"operation", "resume", "ID", 1, 1, FOLLOW, "try the step of a PARKED operation again",
+     FOLLOW_HELP, ctl_operation_say},
+    {"operation", "abort", "ID", 1, 1, FOLLOW, "take an operation back, while there is a way",
+     FOLLOW_HELP "  Exit 0 when it is ABORTED.\n", ctl_operation_say},
+    {"operation", "resolve", "ID", 1, 1, FOLLOW | CTL_OPT_LOSS,
+     "go on without what a PARKED operation misses",
+     "  Acknowledged writes may be lost, so it needs --accept-loss.\n" FOLLOW_HELP,
+     ctl_operation_say},
+    {"operation", "states", "", 0, 0, OUT | CTL_OPT_GRAPH,
+     "the steps of each kind of operation, without gtmd",
+     "  Example: gtmctl operation states --graph | dot -Tsvg > states.svg\n", ctl_operation_states},
     {"zone", "list", "", 0, 0, OUT, "zones served", NULL, ctl_zone_list},
     {"zone", "show", "ZONE", 1, 1, OUT, "one zone and its dynamic names", NULL, ctl_zone_show},
     {"zone", "records", "ZONE", 1, 1, OUT | CTL_OPT_NAME | CTL_OPT_LIMIT, "records of a zone",

@@ -41,12 +41,18 @@ enum ctl_option {
     CTL_OPT_SIGNED = 1 << 30,
     CTL_OPT_OUTPUT = 16384 /* -o, --no-headers: all but those that print a text of their own */
 };
+/* More of them: an enum has no room beyond an int. */
+#define CTL_OPT_TARGET      (UINT64_C(1) << 32)
+#define CTL_OPT_UNCONFIRMED (UINT64_C(1) << 33)
+#define CTL_OPT_LOSS        (UINT64_C(1) << 34)
+#define CTL_OPT_NO_WAIT     (UINT64_C(1) << 35)
+#define CTL_OPT_GRAPH       (UINT64_C(1) << 36)
 
 struct ctl_command {
     const char *noun, *verb; /* verb NULL: the noun alone */
     const char *args;        /* "POOL/ENDPOINT" or "" */
     int min_args, max_args;
-    unsigned options;
+    uint64_t options;
     const char *summary;
     const char *help; /* more lines, or NULL */
     int (*run)(struct ctl *ctl);
@@ -112,6 +118,16 @@ int ctl_rule_test(struct ctl *ctl);
 int ctl_rule_switch(struct ctl *ctl);
 int ctl_automation_status(struct ctl *ctl);
 int ctl_automation_order(struct ctl *ctl); /* pause, resume */
+int ctl_replication_list(struct ctl *ctl);
+int ctl_replication_show(struct ctl *ctl);
+int ctl_replication_lag(struct ctl *ctl);
+int ctl_move_run(struct ctl *ctl); /* failover, switchover */
+int ctl_failover_why(struct ctl *ctl);
+int ctl_operation_list(struct ctl *ctl);
+int ctl_operation_show(struct ctl *ctl);
+int ctl_operation_watch(struct ctl *ctl);
+int ctl_operation_say(struct ctl *ctl); /* resume, abort, resolve */
+int ctl_operation_states(struct ctl *ctl);
 int ctl_zone_list(struct ctl *ctl);
 int ctl_zone_show(struct ctl *ctl);
 int ctl_zone_records(struct ctl *ctl);

@@ -87,7 +87,7 @@ const struct ctl_command *ctl_find_command(const char *const *words, int count, 
 
 /* ---- help ---- */
 
-static void help_options(FILE *out, unsigned bits, bool common)
+static void help_options(FILE *out, uint64_t bits, bool common)
 {
     for (size_t i = 0; ctl_option_at(i) != NULL; i++) {
         const struct ctl_option_row *o = ctl_option_at(i);

@@ -162,6 +162,27 @@ static const struct option options[] = {
      0},
     {{"--keep", NULL, "write back what etcd has lost", 0, CTL_OPT_KEEP}, SWITCH, AT(keep), 0, 0},
     {{"--to", "REV", "the revision to go back to", 0, CTL_OPT_TO}, COUNT, AT(to), 1, 9999999999},
+    {{"--to", "MEMBER|REGION", "who takes over (default: the best)", 0, CTL_OPT_TARGET},
+     TEXT,
+     AT(target),
+     0,
+     0},
+    {{"--force", NULL, "although the primary is not confirmed lost", 0, CTL_OPT_UNCONFIRMED},
+     SWITCH,
+     AT(force),
+     0,
+     0},
+    {{"--accept-loss", NULL, "although acknowledged writes may be lost", 0, CTL_OPT_LOSS},
+     SWITCH,
+     AT(accept_loss),
+     0,
+     0},
+    {{"--no-wait", NULL, "do not follow the operation to its end", 0, CTL_OPT_NO_WAIT},
+     SWITCH,
+     AT(no_wait),
+     0,
+     0},
+    {{"--graph", NULL, "as Graphviz dot", 0, CTL_OPT_GRAPH}, SWITCH, AT(graph), 0, 0},
     {{"--rev", "REV", "this revision instead of the present one", 0, CTL_OPT_REV},
      COUNT,
      AT(rev),
@@ -243,8 +264,8 @@ struct scan {
     char **argv;
     const char *words[WORDS_MAX];
     int count;
-    unsigned bits;
-    unsigned takes; /* what the noun's commands take, to tell -f from -f */
+    uint64_t bits;
+    uint64_t takes; /* what the noun's commands take, to tell -f from -f */
     bool help;
 };
 
@@ -253,6 +274,7 @@ static bool set_value(struct ctl *ctl, struct scan *s, const struct option *o, c
     void *at = (char *)ctl + o->at;
 
     s->bits |= o->row.bit;
+    ctl->timeout_given |= at == &ctl->timeout_ms;
     switch (o->kind) {
     case SWITCH:
         *(bool *)at = true;
@@ -298,16 +320,21 @@ static bool take_value(struct ctl *ctl, struct scan *s, const struct option *o, 
     return set_value(ctl, s, o, given != NULL ? given : next);
 }
 
+/* Of two rows with one word (--to), that of the noun. */
 static bool take_long(struct ctl *ctl, struct scan *s, const char *text)
 {
     size_t n = strcspn(text, "=");
     const char *known[OPTIONS];
+    const struct option *o = NULL;
 
     for (size_t i = 0; i < OPTIONS; i++) {
         known[i] = options[i].row.word;
-        if (strncmp(known[i], text, n) == 0 && known[i][n] == 0)
-            return take_value(ctl, s, &options[i], text[n] == '=' ? text + n + 1 : NULL);
+        if (strncmp(known[i], text, n) == 0 && known[i][n] == 0 &&
+            (o == NULL || (options[i].row.bit & s->takes) != 0))
+            o = &options[i];
     }
+    if (o != NULL)
+        return take_value(ctl, s, o, text[n] == '=' ? text + n + 1 : NULL);
     char word[64];
     snprintf(word, sizeof(word), "%.*s", (int)(n < 63 ? n : 63), text);
     const char *near = ctl_nearest(word, known, OPTIONS);
@@ -358,14 +385,23 @@ static bool scan(struct ctl *ctl, struct scan *s)
     return true;
 }
 
-/* What the commands of the first noun on the line take. */
-static unsigned noun_takes(int argc, char **argv)
+/* Then the next word is no noun, even if it reads like one: --reason failover. */
+static bool takes_text(const char *word)
 {
-    unsigned bits = 0;
+    for (size_t i = 0; i < OPTIONS; i++)
+        if (options[i].kind == TEXT && strcmp(options[i].row.word, word) == 0)
+            return true;
+    return false;
+}
+
+/* What the commands of the first noun on the line take. */
+static uint64_t noun_takes(int argc, char **argv)
+{
+    uint64_t bits = 0;
     int i = 1;
 
     while (i < argc && !ctl_has_noun(argv[i]))
-        i++;
+        i += takes_text(argv[i]) ? 2 : 1;
     for (size_t c = 0; i < argc && c < ctl_commands_count; c++)
         if (strcmp(ctl_commands[c].noun, argv[i]) == 0)
             bits |= ctl_commands[c].options;

@@ -19,7 +19,7 @@ const struct ctl_command *ctl_parse(struct ctl *ctl, int argc, char **argv, int 
 struct ctl_option_row {
     const char *word, *value, *help; /* "--reason"; value NULL: a switch */
     char letter;                     /* or 0 */
-    unsigned bit;                    /* of enum ctl_option; 0: every command takes it */
+    uint64_t bit;                    /* of enum ctl_option; 0: every command takes it */
 };
 /* The i-th, or NULL past the end. */
 const struct ctl_option_row *ctl_option_at(size_t i);

@@ -49,7 +49,8 @@ struct gtm_json *ctl_order_body(const struct ctl *ctl, const char *state)
     struct gtm_json *body = gtm_json_object();
     char until[GTM_TIME_TEXT_BYTES];
 
-    gtm_json_add_str(body, "state", state);
+    if (state != NULL)
+        gtm_json_add_str(body, "state", state);
     gtm_json_add_str(body, "reason", ctl->reason);
     if (ctl->for_ms > 0)
         gtm_json_add_str(

@@ -24,7 +24,8 @@ struct ctl_order {
     const char *pool, *endpoint; /* or NULL */
     bool hurts;                  /* look first, and ask */
 };
-/* {state, reason, until, over_s, override_rules} from the options; a new object. */
+/* {state, reason, until, over_s, override_rules} from the options; a new object. state may be NULL.
+ */
 struct gtm_json *ctl_order_body(const struct ctl *ctl, const char *state);
 /* Sends it (takes body) and shows what came of it, with what the rules say; what can hurt is looked
  * at first as a dry run, shown, and asked about. Returns an exit code. */

@@ -27,6 +27,8 @@ int ctl_confirm(const struct ctl *ctl);
 void ctl_tell_findings(const struct ctl *ctl, const struct gtm_json *list);
 /* What rules say that are not ok, a line each. */
 void ctl_tell_rules(const struct gtm_json *list);
+/* The same of an operation's gates. */
+void ctl_tell_gates(const struct gtm_json *list);
 /* The same list as the API has it, from findings made here. Returns a new array. */
 struct gtm_json *ctl_findings_json(const struct gtm_diags *diags);
 

@@ -19,6 +19,11 @@ size_t ctl_width(const char *text);
 void ctl_clean(struct gtm_buf *out, const char *text);
 /* Appends formatted text, cleaned but for line ends of the format and of its arguments. */
 void ctl_addf(struct gtm_buf *out, const char *fmt, ...) GTM_PRINTF(2, 3);
+/* Appends one line and its end, folded to the terminal with that indent. Line ends of arguments are
+ * cleaned too, so that nobody's text passes for a line of ours. */
+void ctl_line(struct gtm_buf *out, size_t indent, const char *fmt, ...) GTM_PRINTF(3, 4);
+/* Appends "a, b" of a list of texts; returns all of out, never NULL. */
+const char *ctl_join(struct gtm_buf *out, const struct gtm_json *list);
 /* Writes a file's text to standard output: as it stands, but cleaned when that is a terminal. */
 void ctl_put_text(const struct gtm_buf *text);
 /* "3m12s" from an RFC 3339 time until now_ms; "-" when there is none. Returns out. */
@@ -28,6 +33,10 @@ const char *ctl_age(const char *rfc3339, int64_t now_ms, char out[CTL_AGE_BYTES]
 const char *ctl_left(const char *rfc3339, int64_t now_ms, char out[CTL_AGE_BYTES]);
 /* "3m12s" */
 const char *ctl_span(int64_t seconds, char out[CTL_AGE_BYTES]);
+/* "120 ms", "4.2 s", "3m12s"; "?" below 0. */
+const char *ctl_took(double seconds, char out[CTL_AGE_BYTES]);
+/* "56 B", "1.5 MB"; "?" below 0. */
+const char *ctl_size(double bytes, char out[CTL_AGE_BYTES]);
 /* Colour codes for a health or severity word, "" when colours are off or it has none. */
 const char *ctl_colour(const struct ctl *ctl, const char *word);
 /* Appends the word in its colour. */
@@ -59,6 +68,7 @@ enum ctl_column_kind {
     CTL_COL_PERCENT, /* 0.5 → "50 %" */
     CTL_COL_WORD,    /* in its colour */
     CTL_COL_MS,      /* seconds → "1.5 ms" */
+    CTL_COL_TOOK,    /* seconds, as ctl_took has them */
     CTL_COL_BYTES,   /* → "1.5 MB", "0.9 kB" */
     CTL_COL_OF,      /* "2/3" from KEY_serving and KEY_total */
     CTL_COL_SEEN,    /* "5 of 5" from the lists seen_by, unseen_by and unheard, else who does not */

@@ -141,6 +141,9 @@ static void add_cell(struct gtm_buf *out, const struct ctl_column *col, const st
     case CTL_COL_MS:
         gtm_buf_addf(out, "%.1f ms", gtm_json_as_num(v, 0) * 1000);
         break;
+    case CTL_COL_TOOK:
+        gtm_buf_adds(out, ctl_took(gtm_json_as_num(v, -1), age));
+        break;
     case CTL_COL_BYTES:
         add_bytes(out, gtm_json_as_num(v, 0));
         break;

@@ -74,6 +74,46 @@ void ctl_addf(struct gtm_buf *out, const char *fmt, ...)
     gtm_utf8_clean(out, text, strlen(text), true);
 }
 
+void ctl_line(struct gtm_buf *out, size_t indent, const char *fmt, ...)
+{
+    size_t limit = ctl_terminal_width();
+    struct gtm_buf clean = {0};
+    char text[4096];
+    va_list ap;
+
+    va_start(ap, fmt);
+    vsnprintf(text, sizeof(text), fmt, ap);
+    va_end(ap);
+    ctl_clean(&clean, text);
+    ctl_fold(out, clean.data != NULL ? clean.data : "",
+             &(struct ctl_fold){.indent = indent < limit / 2 ? indent : 4, .limit = limit});
+    gtm_buf_addc(out, '\n');
+    out->failed |= clean.failed;
+    gtm_buf_fini(&clean);
+}
+
+const char *ctl_join(struct gtm_buf *out, const struct gtm_json *list)
+{
+    for (const struct gtm_json *e = gtm_json_first(list); e != NULL; e = gtm_json_next(e)) {
+        gtm_buf_adds(out, e == gtm_json_first(list) ? "" : ", ");
+        ctl_clean(out, gtm_json_as_str(e) != NULL ? gtm_json_as_str(e) : "?");
+    }
+    return out->data != NULL ? out->data : "";
+}
+
+const char *ctl_size(double bytes, char out[CTL_AGE_BYTES])
+{
+    static const char *const units[] = {"B", "kB", "MB", "GB", "TB"};
+    size_t unit = 0;
+
+    if (bytes < 0)
+        return "?";
+    for (; bytes >= 1000 && unit + 1 < sizeof(units) / sizeof(units[0]); unit++)
+        bytes /= 1000;
+    snprintf(out, CTL_AGE_BYTES, "%.*f %s", unit > 0, bytes, units[unit]);
+    return out;
+}
+
 void ctl_put_text(const struct gtm_buf *text)
 {
     struct gtm_buf clean = {0};
@@ -105,6 +145,19 @@ const char *ctl_span(int64_t seconds, char out[CTL_AGE_BYTES])
     return out;
 }
 
+const char *ctl_took(double seconds, char out[CTL_AGE_BYTES])
+{
+    if (seconds < 0 || seconds > UINT32_MAX)
+        return "?";
+    if (seconds >= 60)
+        return ctl_span((int64_t)seconds, out);
+    if (seconds >= 1)
+        snprintf(out, CTL_AGE_BYTES, "%.1f s", seconds);
+    else
+        snprintf(out, CTL_AGE_BYTES, "%.0f ms", seconds * 1000);
+    return out;
+}
+
 const char *ctl_age(const char *rfc3339, int64_t now_ms, char out[CTL_AGE_BYTES])
 {
     struct tm tm = {0};
@@ -130,10 +183,14 @@ const char *ctl_colour(const struct ctl *ctl, const char *word)
 {
     static const struct {
         const char *word, *code;
-    } colours[] = {{"up", "\033[32m"},       {"down", "\033[31m"},    {"critical", "\033[31m"},
-                   {"degraded", "\033[33m"}, {"drain", "\033[33m"},   {"warning", "\033[33m"},
-                   {"mixed", "\033[33m"},    {"error", "\033[31m"},   {"unknown", "\033[36m"},
-                   {"note", "\033[36m"},     {"expired", "\033[31m"}, {"waiting", "\033[33m"}};
+    } colours[] = {{"up", "\033[32m"},         {"down", "\033[31m"},    {"critical", "\033[31m"},
+                   {"degraded", "\033[33m"},   {"drain", "\033[33m"},   {"warning", "\033[33m"},
+                   {"mixed", "\033[33m"},      {"error", "\033[31m"},   {"unknown", "\033[36m"},
+                   {"note", "\033[36m"},       {"expired", "\033[31m"}, {"waiting", "\033[33m"},
+                   {"blocked", "\033[31m"},    {"silent", "\033[31m"},  {"never", "\033[31m"},
+                   {"stalled", "\033[31m"},    {"stopped", "\033[31m"}, {"PARKED", "\033[31m"},
+                   {"UNREADABLE", "\033[31m"}, {"warned", "\033[33m"},  {"overridden", "\033[33m"},
+                   {"WAITING", "\033[33m"},    {"ABORTED", "\033[33m"}, {"DONE", "\033[32m"}};
 
     for (size_t i = 0; ctl->colour && word != NULL && i < sizeof(colours) / sizeof(colours[0]); i++)
         if (strcmp(word, colours[i].word) == 0)

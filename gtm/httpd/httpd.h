@@ -145,6 +145,9 @@ void gtm_api_problem_diags(struct gtm_api_req *req, int status, const char *code
 /* 409 "blocked": the names of the rules that refuse, and what all rules say; both taken. */
 void gtm_api_problem_blocked(struct gtm_api_req *req, struct gtm_json *blocked_by,
                              struct gtm_json *rules, const char *fmt, ...) GTM_PRINTF(4, 5);
+/* The same of an operation's gates, each of which says itself how to go on. */
+void gtm_api_problem_gates(struct gtm_api_req *req, struct gtm_json *blocked_by,
+                           struct gtm_json *gates, const char *detail);
 
 /* For a GET whose answer is large, before anything is copied for it: may it be made now? False: the
  * handler returns, and is called again when those before it are done, or the request gets the

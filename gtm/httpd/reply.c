@@ -175,8 +175,8 @@ void gtm_api_list(struct gtm_api_req *req, const char *kind, struct gtm_json *it
 }
 
 /* blocked_by, rules: taken; NULL = the problem has none. */
-static void problem(struct gtm_api_req *req, int status, const char *code, const char *detail,
-                    struct gtm_json *errors, struct gtm_json *blocked_by, struct gtm_json *rules)
+static struct gtm_json *problem_new(struct gtm_api_req *req, int status, const char *code,
+                                    const char *detail, struct gtm_json *errors)
 {
     struct gtm_json *root = gtm_json_object();
     char *type = gtm_asprintf("urn:gtm:problem:%s", code);
@@ -189,13 +189,12 @@ static void problem(struct gtm_api_req *req, int status, const char *code, const
     gtm_json_add_str(root, "detail", detail);
     gtm_json_add_str(root, "code", code);
     gtm_json_add(root, "errors", errors ? errors : gtm_json_array());
-    if (blocked_by) {
-        gtm_json_add(root, "blockedBy", blocked_by);
-        gtm_json_add(root, "rules", rules);
-        gtm_json_add_str(root, "hint",
-                         "do what the rules ask for, or, in an emergency, override them by name "
-                         "with a reason (role breakglass; it is audited)");
-    }
+    return root;
+}
+
+/* Takes root. */
+static void problem_send(struct gtm_api_req *req, int status, struct gtm_json *root)
+{
     if (gtm_api_is_remote(req))
         gtm_json_edit(root, gtm_diag_hide_placed);
     char *text = gtm_json_print(root, false);
@@ -214,7 +213,7 @@ void gtm_api_problem(struct gtm_api_req *req, int status, const char *code, cons
     va_start(ap, fmt);
     vsnprintf(detail, sizeof(detail), fmt, ap);
     va_end(ap);
-    problem(req, status, code, detail, NULL, NULL, NULL);
+    problem_send(req, status, problem_new(req, status, code, detail, NULL));
 }
 
 void gtm_api_problem_blocked(struct gtm_api_req *req, struct gtm_json *blocked_by,
@@ -225,14 +224,30 @@ void gtm_api_problem_blocked(struct gtm_api_req *req, struct gtm_json *blocked_b
     va_start(ap, fmt);
     vsnprintf(detail, sizeof(detail), fmt, ap);
     va_end(ap);
-    problem(req, 409, "blocked", detail, NULL, blocked_by, rules);
+    struct gtm_json *root = problem_new(req, 409, "blocked", detail, NULL);
+    gtm_json_add(root, "blockedBy", blocked_by);
+    gtm_json_add(root, "rules", rules);
+    gtm_json_add_str(root, "hint",
+                     "do what the rules ask for, or, in an emergency, override them by name "
+                     "with a reason (role breakglass; it is audited)");
+    problem_send(req, 409, root);
+}
+
+void gtm_api_problem_gates(struct gtm_api_req *req, struct gtm_json *blocked_by,
+                           struct gtm_json *gates, const char *detail)
+{
+    struct gtm_json *root = problem_new(req, 409, "blocked", detail, NULL);
+    gtm_json_add(root, "blockedBy", blocked_by);
+    gtm_json_add(root, "gates", gates);
+    problem_send(req, 409, root);
 }
 
 void gtm_api_problem_diags(struct gtm_api_req *req, int status, const char *code,
                            const char *detail, const struct gtm_diags *diags,
                            enum gtm_api_files files)
 {
-    problem(req, status, code, detail, gtm_api_diags(req, diags, files), NULL, NULL);
+    problem_send(req, status,
+                 problem_new(req, status, code, detail, gtm_api_diags(req, diags, files)));
 }
 
 void gtm_api__abandon(struct gtm_api_req *req)

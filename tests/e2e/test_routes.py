@@ -22,7 +22,8 @@ ROLES = ("viewer", "operator", "admin", "breakglass")
 UNTIL = "2099-01-01T00:00:00Z"
 ORDER = {"state": "drain", "reason": "INC-1", "until": UNTIL, "over_s": 1, "override_rules": []}
 NAMES = {"pool": "www", "endpoint": "www-us-east", "region": "us-east", "node": "n1", "switch": "freeze", "zone": "example.com", "policy": "near",
-         "verb": "save", "problem": "StateLost", "rev": "1", "sha256": "0" * 64, "kind": "policies", "name": "first"}
+         "verb": "save", "problem": "StateLost", "rev": "1", "sha256": "0" * 64, "kind": "policies", "name": "first",
+         "group": "orders", "operation": "orders"}
 # What a client usually sends; each route that takes a body has a row.
 USUAL = {
     "PUT /pools/{pool}/admin": ORDER, "PUT /pools/{pool}/endpoints/{endpoint}/admin": ORDER, "PUT /regions/{region}/admin": ORDER,
@@ -33,6 +34,8 @@ USUAL = {
     "POST /overrides/clear": {"key": "region/us-east", "reason": "over"},
     "PUT /switches/{switch}": {"state": "on", "reason": "freeze", "until": UNTIL},
     "PUT /automation": {"state": "auto", "reason": "over", "until": None},
+    "POST /groups/{group}/failover": {"reason": "INC-1"}, "POST /groups/{group}/switchover": {"reason": "INC-1"},  # more in test_groups_api.py
+    **{f"POST /operations/{{operation}}/{verb}": {"reason": "INC-1"} for verb in ("resume", "abort", "resolve")},
     "POST /health/check": {"pool": "www", "endpoint": "www-us-east"},
     "POST /health/push": {"pool": "www", "endpoint": "www-us-east", "status": "up", "text": "fine", "load": 0.5, "connections": 3},
     "PUT /policies/{policy}/latency": "network,us-east,eu-west\n192.0.2.0/24,10,20\n",

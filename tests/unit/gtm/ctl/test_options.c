@@ -119,6 +119,18 @@ static void test_letter_f(void **state)
     refuses("status -f", CTL_USAGE);
 }
 
+static void test_word_to(void **state)
+{
+    struct line l;
+
+    takes(&l, "--to eu-west switchover run orders", "switchover", "run");
+    assert_string_equal(l.ctl.target, "eu-west");
+    takes(&l, "--reason failover rollback --to 3", "rollback", "");
+    assert_int_equal(l.ctl.to, 3);
+    refuses("rollback --to eu-west", CTL_USAGE);
+    refuses("switchover run orders --force", CTL_USAGE);
+}
+
 static void test_watch(void **state)
 {
     struct line l;
@@ -257,6 +269,17 @@ static void test_nearest(void **state)
     assert_null(ctl_nearest("status", known, 0));
 }
 
+/* Two options of one word are told apart by the noun. */
+static bool one_noun_takes(uint64_t bit, uint64_t other)
+{
+    for (size_t a = 0; a < ctl_commands_count; a++)
+        for (size_t b = 0; b < ctl_commands_count; b++)
+            if ((ctl_commands[a].options & bit) != 0 && (ctl_commands[b].options & other) != 0 &&
+                strcmp(ctl_commands[a].noun, ctl_commands[b].noun) == 0)
+                return true;
+    return bit == 0 || other == 0;
+}
+
 /* Rows that contradict each other would only be seen by the one who types them. */
 static void test_tables_are_sound(void **state)
 {
@@ -286,7 +309,8 @@ static void test_tables_are_sound(void **state)
             taken = taken || (ctl_commands[c].options & o->bit) != 0;
         assert_true(taken);
         for (size_t j = 0; j < i; j++)
-            assert_string_not_equal(o->word, ctl_option_at(j)->word);
+            if (strcmp(o->word, ctl_option_at(j)->word) == 0)
+                assert_false(one_noun_takes(o->bit, ctl_option_at(j)->bit));
     }
 }
 
@@ -298,6 +322,7 @@ int main(void)
         cmocka_unit_test(test_refused),  cmocka_unit_test(test_help_is_given),
         cmocka_unit_test(test_socket),   cmocka_unit_test(test_times),
         cmocka_unit_test(test_nearest),  cmocka_unit_test(test_tables_are_sound),
+        cmocka_unit_test(test_word_to),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

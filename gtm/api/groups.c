@@ -1,0 +1,466 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * /groups: who may write, and how far behind the others are. What a silent agent said last is not
+ * passed off as the present. See deploy/openapi.yaml.
+ */
+#include "gtm/api/groups.h"
+
+#include "gtm/api/handlers.h"
+#include "replication/core/documents.h"
+#include "replication/core/voters.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define LINEAGE_SHOWN 20
+
+/* --- finding --- */
+
+static void why_absent(const struct gtm_api_parts *d, const char *group, struct gtm_error *err)
+{
+    char why[REPL_TEXT_BYTES];
+    bool waits = gtm_groups_waits(d->groups, d->now->intent, group, why);
+    gtm_error_set(err, GTM_ENOTFOUND, "%s", waits ? why : "it is not in the store");
+}
+
+static int get(const struct gtm_api_parts *d, const char *group, struct repl_group *ret,
+               struct gtm_error *err)
+{
+    return d->groups ? repl_table_get(gtm_groups_table(d->groups), group, ret, err) : GTM_ENOTFOUND;
+}
+
+bool gtm_api_group_known(const struct gtm_api_parts *d, const char *group)
+{
+    struct repl_group found;
+    return gtm_intent_group(d->now->intent, group) >= 0 ||
+           get(d, group, &found, NULL) != GTM_ENOTFOUND;
+}
+
+bool gtm_api_has_group(struct gtm_api_req *req, const char *group)
+{
+    if (gtm_api_group_known(gtm_api_parts(req), group))
+        return true;
+    gtm_api_problem(req, 404, "notfound", "there is no group '%.100s': gtmctl replication list",
+                    group);
+    return false;
+}
+
+int gtm_api_group_now(const struct gtm_api_parts *d, const char *group, bool planned,
+                      const char *overridden, struct gtm_group_now *ret, struct gtm_error *err)
+{
+    int rc =
+        d->groups ? gtm_groups_now(d->groups, group, planned, overridden, ret, err) : GTM_ENOTFOUND;
+    if (rc == GTM_ENOTFOUND)
+        why_absent(d, group, err);
+    return rc;
+}
+
+/* Those of the store, then those that only the intent has. */
+static void each(const struct gtm_api_parts *d, void (*visit)(void *arg, const char *group),
+                 void *arg)
+{
+    struct repl_group found;
+    if (d->groups)
+        repl_table_each(gtm_groups_table(d->groups), visit, arg);
+    for (size_t i = 0; i < d->now->intent->groups_count; i++)
+        if (get(d, d->now->intent->groups[i].name, &found, NULL) == GTM_ENOTFOUND)
+            visit(arg, d->now->intent->groups[i].name);
+}
+
+/* --- members --- */
+
+static const struct repl_report *heard(const struct repl_view *view, int member)
+{
+    return view->linked_ms ? repl_fresh(view, member) : NULL;
+}
+
+/* As the primary sees it now; NULL: there is none to say. */
+static const struct repl_follower *follower(const struct repl_view *view, int member)
+{
+    const struct repl_report *primary = heard(view, view->own->member);
+    return primary && primary->db.role == REPL_PRIMARY && member != view->own->member
+               ? &primary->db.followers[member]
+               : NULL;
+}
+
+void gtm_api_add_member(struct gtm_json *object, const char *key, const struct repl_spec *spec,
+                        int member)
+{
+    gtm_json_add_str(object, key, member < 0 ? NULL : repl_member_name(spec, member));
+}
+
+void gtm_api_add_figure(struct gtm_json *object, const char *key, bool known, double value)
+{
+    if (known)
+        gtm_json_add_num(object, key, value);
+    else
+        gtm_json_add_null(object, key);
+}
+
+static void add_flag(struct gtm_json *object, const char *key, bool known, bool value)
+{
+    if (known)
+        gtm_json_add_bool(object, key, value);
+    else
+        gtm_json_add_null(object, key);
+}
+
+static void add_position(struct gtm_json *object, const char *key, struct repl_position position)
+{
+    char text[REPL_POSITION_BYTES];
+    repl_position_text(position, text);
+    text[strcspn(text, " ")] = 0;
+    gtm_json_add_str(object, key, position.timeline ? text : NULL);
+}
+
+/* Of one that is away the primary knows a lower bound, and a lower bound of 0 says nothing. */
+static void add_lags(struct gtm_json *one, const struct repl_follower *seen)
+{
+    const struct repl_follower f = seen ? *seen : (struct repl_follower){0};
+    add_flag(one, "connected", seen, f.connected);
+    gtm_api_add_figure(one, "lag_seconds", f.connected || f.replay_lag_ms,
+                       f.replay_lag_ms / 1000.0);
+    gtm_api_add_figure(one, "lag_bytes", f.connected || f.replay_lag_bytes,
+                       (double)f.replay_lag_bytes);
+    gtm_api_add_figure(one, "flush_lag_seconds", f.connected || f.flush_lag_ms,
+                       f.flush_lag_ms / 1000.0);
+    gtm_api_add_figure(one, "flush_lag_bytes", f.connected || f.flush_lag_bytes,
+                       (double)f.flush_lag_bytes);
+}
+
+static const char *stream_word(const struct repl_report *now)
+{
+    if (!now || now->db.role == REPL_UNKNOWN)
+        return "unknown";
+    if (now->db.role == REPL_PRIMARY)
+        return NULL;
+    if (now->db.role != REPL_STANDBY || now->db.upstream == REPL_NOBODY)
+        return now->sealed ? "sealed" : "none";
+    return now->db.streaming ? "streaming" : "stalled";
+}
+
+static void add_tail(struct gtm_json *one, const struct repl_report *last)
+{
+    if (!last || !last->tail.kept_ms) {
+        gtm_json_add_null(one, "tail");
+        return;
+    }
+    struct gtm_json *tail = gtm_json_add_object(one, "tail");
+    gtm_json_add_time(tail, "kept", last->tail.kept_ms);
+    gtm_json_add_i64(tail, "bytes", (int64_t)last->tail.bytes);
+    gtm_json_add_i64(tail, "transactions", (int64_t)last->tail.transactions);
+    gtm_api_add_text(tail, "tables", last->tail.tables);
+    gtm_api_add_text(tail, "folder", last->tail.folder);
+}
+
+static void add_member(struct gtm_json *list, const struct repl_view *view, int m)
+{
+    const struct repl_member *member = &view->spec->members[m];
+    const struct repl_report *last = view->reports[m], *now = heard(view, m);
+    const struct repl_position none = {0}, position = now ? now->db.position : none;
+    struct gtm_json *one = gtm_json_append_object(list);
+    char text[REPL_POSITION_BYTES];
+    gtm_json_add_str(one, "name", member->name);
+    gtm_json_add_str(one, "region", member->region);
+    gtm_api_add_text(one, "node", last ? last->node : NULL);
+    gtm_json_add_str(one, "agent",
+                     !view->linked_ms ? "unknown"
+                     : now            ? "heard"
+                     : last           ? "silent"
+                                      : "never");
+    gtm_json_add_time(one, "reported", last ? last->at_ms : 0);
+    gtm_json_add_str(one, "role", repl_role_words[now ? now->db.role : REPL_UNKNOWN]);
+    gtm_json_add_str(one, "last_role", last ? repl_role_words[last->db.role] : NULL);
+    gtm_json_add_str(
+        one, "last_position",
+        last && last->db.position.timeline ? repl_position_text(last->db.position, text) : NULL);
+    gtm_json_add_bool(one, "voter", view->sync->database.voters & repl_bit(m));
+    gtm_json_add_bool(one, "async", member->async);
+    gtm_json_add_bool(one, "leaving", member->leaving);
+    add_flag(one, "sound", now, now && now->sound);
+    add_flag(one, "sealed", now, now && now->sealed);
+    gtm_api_add_figure(one, "timeline", position.timeline, position.timeline);
+    add_position(one, "position", position);
+    gtm_api_add_member(one, "upstream", view->spec,
+                       now && now->db.role == REPL_STANDBY ? now->db.upstream : REPL_NOBODY);
+    gtm_json_add_str(one, "stream", stream_word(now));
+    add_lags(one, follower(view, m));
+    gtm_json_add_str(one, "doing", now && now->doing ? repl_action_words[now->doing] : NULL);
+    gtm_api_add_figure(one, "percent", now && now->doing && now->percent, now ? now->percent : 0);
+    gtm_api_add_text(one, "trouble", last ? last->trouble : NULL);
+    gtm_api_add_text(one, "advice", last ? last->advice : NULL);
+    add_tail(one, last);
+}
+
+/* --- a word for the whole group --- */
+
+enum health { UP = 0, DEGRADED, DOWN, UNKNOWN, HEALTHS };
+static const char *const health_words[HEALTHS] = {"up", "degraded", "down", "unknown"};
+
+/* What is the matter with a member of an ACTIVE group; NULL = nothing. */
+static const char *ailment(const struct repl_view *view, int m)
+{
+    const struct repl_report *now = heard(view, m);
+    const struct repl_follower *seen = follower(view, m);
+    if (!now)
+        return view->reports[m] ? "its agent is silent" : "its agent has never reported";
+    if (now->doing == REPL_DO_REWIND || now->doing == REPL_DO_REBUILD)
+        return now->doing == REPL_DO_REWIND ? "it is being rewound" : "it is being rebuilt";
+    if (now->trouble[0])
+        return now->trouble;
+    if (!seen)
+        return NULL;
+    if (now->db.role != REPL_STANDBY || !now->db.streaming || !seen->connected)
+        return "it does not follow the primary";
+    return seen->flush_lag_ms >= REPL_AWAY_MS ? "it lags" : NULL;
+}
+
+static enum health judge_serving(const struct repl_group *group, struct gtm_buf *why)
+{
+    const struct repl_view *view = &group->view;
+    const struct repl_quorum quorum = view->sync->database;
+    char text[REPL_TEXT_BYTES];
+    unsigned acks = 0;
+    for (int m = 0; m < view->spec->members_count; m++) {
+        const struct repl_follower *seen = follower(view, m);
+        acks += (quorum.voters & repl_bit(m)) && seen && seen->connected &&
+                seen->flush_lag_ms < REPL_AWAY_MS;
+    }
+    if (acks < quorum.acks)
+        gtm_buf_addf(why, "writes wait: they need %u of %s", quorum.acks,
+                     repl_set_text(view->spec, quorum.voters, text));
+    else if (!repl_needs(view, text))
+        gtm_buf_adds(why, "a failover now could lose acknowledged writes");
+    for (int m = 0; m < view->spec->members_count; m++)
+        if (ailment(view, m))
+            gtm_buf_addf(why, "%s%s: %s", why->len ? "; " : "", repl_member_name(view->spec, m),
+                         ailment(view, m));
+    if (group->unread)
+        gtm_buf_addf(why, "%s%s", why->len ? "; " : "", group->unread);
+    return acks < quorum.acks ? DOWN : why->len || why->failed ? DEGRADED : UP;
+}
+
+/* What the controllers are about to do, or wait for. */
+static void add_awaited(const struct gtm_api_parts *d, const char *group, struct gtm_buf *why)
+{
+    struct gtm_group_now now;
+    struct repl_change change = {0};
+    struct gtm_error err = {0};
+    if (gtm_api_group_now(d, group, false, NULL, &now, &err)) {
+        gtm_buf_addf(why, ": %s", err.text);
+    } else if (now.world.op && now.op.state == GTM_OPERATION_PARKED) {
+        gtm_buf_addf(why, ": its %s is PARKED: %s", now.op.kind, now.op.why);
+    } else {
+        repl_decide(&now.world, &change);
+        gtm_buf_addf(why, "%s%s", change.text[0] ? ": " : "", change.text);
+    }
+}
+
+static enum health judge(const struct gtm_api_parts *d, const struct repl_group *group,
+                         struct gtm_buf *why)
+{
+    const struct repl_view *view = &group->view;
+    const struct repl_report *primary = heard(view, view->own->member);
+    const char *name = repl_member_name(view->spec, view->own->member);
+    char text[REPL_TEXT_BYTES];
+    if (!view->linked_ms) {
+        gtm_buf_adds(why, GTM_API_UNLINKED);
+        return UNKNOWN;
+    }
+    if (!view->own->epoch || repl_ahead(view) != REPL_NOBODY) {
+        gtm_buf_adds(why, view->own->epoch ? "etcd is behind the agents" : "not founded yet");
+        add_awaited(d, view->spec->name, why);
+        return UNKNOWN;
+    }
+    if (view->own->state != REPL_ACTIVE) {
+        gtm_buf_adds(why, "no writer");
+        add_awaited(d, view->spec->name, why);
+        return DOWN;
+    }
+    if (repl_lost(view, text)) {
+        gtm_buf_adds(why, text);
+        add_awaited(d, view->spec->name, why);
+        return DOWN;
+    }
+    if (!primary) {
+        gtm_buf_addf(why, "the agent of the primary %s is silent: %s", name, text);
+        return UNKNOWN;
+    }
+    if (primary->db.role == REPL_PRIMARY)
+        return judge_serving(group, why);
+    gtm_buf_addf(why, "%s should be the primary, and its role is %s", name,
+                 repl_role_words[primary->db.role]);
+    return primary->db.role == REPL_UNKNOWN ? UNKNOWN : DOWN;
+}
+
+/* --- lineage --- */
+
+struct lineage {
+    size_t prefix_len;
+    int64_t first; /* epoch */
+    struct gtm_store_entry entries[LINEAGE_SHOWN];
+};
+
+static int on_lineage(void *arg, const struct gtm_store_entry *entry)
+{
+    struct lineage *lineage = arg;
+    int64_t epoch = strtoll(entry->key + lineage->prefix_len, NULL, 10);
+    if (epoch >= lineage->first && epoch - lineage->first < LINEAGE_SHOWN)
+        lineage->entries[epoch - lineage->first] = *entry;
+    return 0;
+}
+
+static void add_epoch(struct gtm_json *list, const struct repl_spec *spec, int64_t epoch,
+                      const struct gtm_store_entry *entry)
+{
+    struct gtm_json *one = gtm_json_append_object(list), *member = NULL;
+    struct gtm_error err = {0};
+    struct repl_own own;
+    /* One that names a member who has left since does not parse; the name is still worth having. */
+    if (repl_own_parse(spec, entry->value, entry->value_len, &own, &err))
+        own = repl_own_none;
+    int rc = gtm_json_parse_member(entry->value, entry->value_len, "member", &member);
+    gtm_json_add_i64(one, "epoch", epoch);
+    gtm_json_add_str(one, "member", rc ? NULL : gtm_json_as_str(member));
+    gtm_api_add_figure(one, "timeline", own.timeline, own.timeline);
+    add_position(one, "floor", own.floor);
+    gtm_json_add_time(one, "since", own.since_ms);
+    gtm_api_add_text(one, "operation", own.operation);
+    gtm_json_free(member);
+}
+
+static struct gtm_json *lineage_json(const struct gtm_api_parts *d, const struct repl_view *view)
+{
+    char prefix[REPL_KEY_BYTES];
+    struct lineage lineage = {
+        .prefix_len = strlen(repl_key(view->spec->name, "lineage/", NULL, prefix)),
+        .first = view->own->epoch > LINEAGE_SHOWN ? view->own->epoch - LINEAGE_SHOWN + 1 : 1};
+    if (gtm_store_list(d->store, prefix, on_lineage, &lineage))
+        return NULL;
+    struct gtm_json *list = gtm_json_array();
+    for (int i = 0; i < LINEAGE_SHOWN; i++)
+        if (lineage.entries[i].value)
+            add_epoch(list, view->spec, lineage.first + i, &lineage.entries[i]);
+    return list;
+}
+
+/* --- groups --- */
+
+static void add_quorum(struct gtm_json *object, const struct repl_view *view, struct repl_quorum q)
+{
+    gtm_api_add_figure(object, "acks", view->own->epoch && !view->sync->untouched, q.acks);
+    struct gtm_json *voters = gtm_json_add_array(object, "voters");
+    for (int m = 0; m < view->spec->members_count; m++)
+        if (q.voters & repl_bit(m))
+            gtm_json_append_str(voters, repl_member_name(view->spec, m));
+}
+
+static void add_view(struct gtm_json *item, const struct repl_view *view)
+{
+    const struct repl_own *own = view->own;
+    const struct repl_report *primary = heard(view, own->member);
+    struct repl_names names = {.writer = REPL_NOBODY};
+    char needs[REPL_TEXT_BYTES] = "a group that is founded";
+    bool lossless = own->epoch && repl_needs(view, needs);
+    if (own->epoch)
+        repl_names(view, &names);
+    gtm_api_add_figure(item, "epoch", own->epoch, (double)own->epoch);
+    gtm_api_add_figure(item, "timeline", own->timeline, own->timeline);
+    gtm_json_add_time(item, "since", own->since_ms);
+    gtm_api_add_member(item, "writer", view->spec,
+                       own->state == REPL_ACTIVE ? own->member : REPL_NOBODY);
+    gtm_api_add_member(item, "named", view->spec, names.writer);
+    gtm_json_add_bool(item, "automatic", view->spec->automatic);
+    add_quorum(item, view, view->sync->database);
+    add_quorum(gtm_json_add_object(item, "seal"), view, view->sync->seal);
+    gtm_json_add_bool(item, "settled",
+                      primary && primary->armed && primary->sync_version == view->sync->version &&
+                          repl_quorum_same(view->sync->seal, view->sync->database));
+    gtm_json_add_str(item, "failover_needs", needs);
+    gtm_json_add_bool(item, "lossless", lossless);
+    gtm_api_add_text(item, "operation", own->operation);
+    struct gtm_json *members = gtm_json_add_array(item, "members");
+    for (int m = 0; m < view->spec->members_count; m++)
+        add_member(members, view, m);
+}
+
+static struct gtm_json *group_json(const struct gtm_api_parts *d, const char *name, bool lineage)
+{
+    static const struct repl_spec no_spec;
+    static const struct repl_sync no_sync;
+    struct gtm_json *item = gtm_json_object();
+    struct gtm_error err = {0};
+    struct gtm_buf why = {0};
+    struct repl_group group;
+    int rc = get(d, name, &group, &err);
+    if (rc == GTM_ENOTFOUND)
+        why_absent(d, name, &err);
+    if (rc)
+        group.view = (struct repl_view){.spec = &no_spec, .own = &repl_own_none, .sync = &no_sync};
+    gtm_json_add_str(item, "name", name);
+    gtm_json_add_str(item, "state",
+                     rc && rc != GTM_ENOTFOUND ? "UNREADABLE"
+                     : group.view.own->epoch   ? repl_state_words[group.view.own->state]
+                                               : "WAITING");
+    gtm_json_add_str(item, "health", health_words[rc ? UNKNOWN : judge(d, &group, &why)]);
+    gtm_api_add_text(item, "why", rc ? err.text : why.data);
+    gtm_buf_fini(&why);
+    add_view(item, &group.view);
+    if (lineage)
+        gtm_json_add(item, "lineage", rc ? gtm_json_array() : lineage_json(d, &group.view));
+    return item;
+}
+
+struct listing {
+    const struct gtm_api_parts *parts;
+    struct gtm_json *items;
+};
+
+static void list_one(void *arg, const char *group)
+{
+    struct listing *listing = arg;
+    gtm_json_append(listing->items, group_json(listing->parts, group, false));
+}
+
+void gtm_api_get_groups(struct gtm_api_req *req)
+{
+    struct listing listing = {gtm_api_parts(req), gtm_json_array()};
+    each(listing.parts, list_one, &listing);
+    gtm_api_list(req, "GroupList", listing.items);
+}
+
+void gtm_api_get_group(struct gtm_api_req *req)
+{
+    const char *name = gtm_api_path(req, "group");
+    if (gtm_api_has_group(req, name))
+        gtm_api_item(req, 200, "Group", group_json(gtm_api_parts(req), name, true));
+}
+
+struct counts {
+    const struct gtm_api_parts *parts;
+    int64_t total, operations, by_health[HEALTHS];
+};
+
+static void count_one(void *arg, const char *name)
+{
+    struct counts *counts = arg;
+    struct gtm_buf why = {0};
+    struct repl_group group;
+    int rc = get(counts->parts, name, &group, NULL);
+    counts->total++;
+    counts->by_health[rc ? UNKNOWN : judge(counts->parts, &group, &why)]++;
+    counts->operations += !rc && group.view.own->operation[0];
+    gtm_buf_fini(&why);
+}
+
+void gtm_api_groups_status(const struct gtm_api_parts *d, struct gtm_json *item)
+{
+    struct gtm_json *groups = gtm_json_add_object(item, "groups");
+    struct counts counts = {.parts = d};
+    each(d, count_one, &counts);
+    gtm_json_add_i64(groups, "total", counts.total);
+    for (int h = 0; h < HEALTHS; h++)
+        gtm_json_add_i64(groups, health_words[h], counts.by_health[h]);
+    gtm_json_add_i64(groups, "operations", counts.operations);
+}

@@ -1,0 +1,40 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * What the routes of replicated groups (groups.c), of the journal (operations.c) and of operators'
+ * words on both (moves.c) share. Control thread.
+ */
+#ifndef GTM_API_GROUPS_H
+#define GTM_API_GROUPS_H
+
+#include "gtm/api/api.h"
+
+#define GTM_API_UNLINKED "this node does not hear etcd, so what it knows may be old: ask another"
+
+/* "" is null in an answer. */
+static inline void gtm_api_add_text(struct gtm_json *object, const char *key, const char *text)
+{
+    gtm_json_add_str(object, key, text && text[0] ? text : NULL);
+}
+/* Null unless it is known. */
+void gtm_api_add_figure(struct gtm_json *object, const char *key, bool known, double value);
+/* A member's name, or null. */
+void gtm_api_add_member(struct gtm_json *object, const char *key, const struct repl_spec *spec,
+                        int member);
+
+/* Is it in the store or in the intent? */
+bool gtm_api_group_known(const struct gtm_api_parts *d, const char *group);
+/* The same; false: 404 was answered. */
+bool gtm_api_has_group(struct gtm_api_req *req, const char *group);
+/* As gtm_groups_now, also on a standalone node. With GTM_ENOTFOUND err says what it waits for. */
+int gtm_api_group_now(const struct gtm_api_parts *d, const char *group, bool planned,
+                      const char *overridden, struct gtm_group_now *ret,
+                      struct gtm_error *err) GTM_MUST_CHECK;
+/* "groups" of the status. */
+void gtm_api_groups_status(const struct gtm_api_parts *d, struct gtm_json *item);
+
+/* The one that the path names, by its id or its group. False: that was answered. */
+bool gtm_api_find_operation(struct gtm_api_req *req, struct gtm_operation *ret);
+/* A part of its subject; NULL: that is no group. */
+const char *gtm_api_operation_group(const struct gtm_operation *op);
+
+#endif

@@ -1,0 +1,405 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * An operator's word on a group: begin a failover or switchover; resume, abort or resolve one. See
+ * deploy/openapi.yaml.
+ *
+ * Controllers change voters and take steps all the time, so a commit may well meet a conflict. The
+ * word is then planned again, for as long as it still means what the operator meant: the same epoch
+ * without an operation, or the same operation.
+ */
+#include "gtm/api/groups.h"
+#include "gtm/api/handlers.h"
+#include "gtm/api/orders.h"
+#include "gtm/base/mem.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#define TRIES_MAX 5
+
+struct move {
+    struct gtm_api_order *order; /* the request: who, why, overridden rules, dry run */
+    struct gtm_api_req *req;
+    const struct gtm_machine *machine; /* to begin; NULL: `verb` on the operation `id` */
+    enum repl_verb verb;
+    char group[REPL_NAME_BYTES], to[REPL_NAME_BYTES], id[GTM_OPERATION_ID_BYTES];
+    bool force, accept_loss;
+    int64_t epoch;                       /* that is meant; 0 = the present one */
+    char step[GTM_OPERATION_WORD_BYTES]; /* the same; "" = any */
+    unsigned tries;                      /* commits that met a conflict */
+    struct gtm_json *item;               /* the answer, while a commit is under way */
+};
+
+static void move_free(struct move *m)
+{
+    gtm_json_free(m->item);
+    gtm_api_order_drop(m->order);
+    gtm_free(m);
+}
+
+/* --- the body; false: it is wrong, and 400 was answered --- */
+
+static bool read_flag(struct move *m, const struct gtm_json *body, const char *key, bool *ret)
+{
+    enum gtm_json_type type = gtm_json_type(gtm_json_get(body, key));
+    *ret = gtm_json_bool(body, key, false);
+    if (type == GTM_JSON_NULL || type == GTM_JSON_BOOL)
+        return true;
+    gtm_api_problem(m->req, 400, "badrequest", "%s must be true or false", key);
+    return false;
+}
+
+/* An empty one is refused: it is more likely a script's unset variable than "the best". */
+static bool read_name(struct move *m, const struct gtm_json *body, const char *key, char *out,
+                      size_t out_bytes)
+{
+    const char *text = gtm_json_str(body, key, "");
+    if (gtm_json_type(gtm_json_get(body, key)) == GTM_JSON_NULL ||
+        (text[0] && (size_t)snprintf(out, out_bytes, "%s", text) < out_bytes))
+        return true;
+    gtm_api_problem(m->req, 400, "badrequest", "%s must be a name of 1 to %zu bytes", key,
+                    out_bytes - 1);
+    return false;
+}
+
+static bool read_body(struct move *m, const struct gtm_json *body)
+{
+    const struct gtm_json *epoch = gtm_json_get(body, "epoch");
+    m->epoch = gtm_json_as_i64(epoch, 0);
+    if (gtm_json_type(epoch) != GTM_JSON_NULL && m->epoch < 1) {
+        gtm_api_problem(m->req, 400, "badrequest", "epoch must be a whole number from 1 on");
+        return false;
+    }
+    if (strlen(m->order->order.put.reason) >= GTM_OPERATION_TEXT_BYTES) {
+        gtm_api_problem(m->req, 400, "badrequest", "reason must be a text of at most %d bytes",
+                        GTM_OPERATION_TEXT_BYTES - 1);
+        return false;
+    }
+    return read_flag(m, body, "force", &m->force) &&
+           read_flag(m, body, "accept_loss", &m->accept_loss) &&
+           read_name(m, body, "to", m->to, sizeof(m->to)) &&
+           read_name(m, body, "step", m->step, sizeof(m->step));
+}
+
+/* NULL: that was answered. */
+static struct move *move_new(struct gtm_api_req *req, const char *group, const char *allowed)
+{
+    struct gtm_json *body = NULL;
+    struct move *m = gtm_calloc(1, sizeof(*m));
+    if (!m) {
+        gtm_api_problem(req, 500, "internal", "out of memory");
+        return NULL;
+    }
+    m->req = req;
+    snprintf(m->group, sizeof(m->group), "%s", group);
+    m->order = gtm_api_order_new(req, allowed, &body);
+    if (!m->order || !read_body(m, body)) {
+        move_free(m);
+        m = NULL;
+    }
+    gtm_json_free(body);
+    return m;
+}
+
+/* --- plans --- */
+
+/* False: nothing can be decided on it, and that was answered. */
+static bool look(struct gtm_api_req *req, const char *group, bool planned, const char *overridden,
+                 struct gtm_group_now *ret)
+{
+    struct gtm_error err = {0};
+    int rc = gtm_api_group_now(gtm_api_parts(req), group, planned, overridden, ret, &err);
+    if (rc == GTM_EINVAL)
+        gtm_api_problem(req, 404, "notfound", "%s", err.text);
+    else if (rc == GTM_ENOMEM)
+        gtm_api_problem(req, 500, "internal", "out of memory");
+    else if (rc)
+        gtm_api_problem(req, 409, "blocked", "group %s %s: %s", group,
+                        rc == GTM_ENOTFOUND ? "waits" : "cannot be read", err.text);
+    return !rc;
+}
+
+static void add_gates(struct gtm_json *item, const struct repl_plan *plan)
+{
+    static const char *const words[] = {[REPL_GATE_OK] = "ok",
+                                        [REPL_GATE_WARNED] = "warned",
+                                        [REPL_GATE_OVERRIDDEN] = "overridden",
+                                        [REPL_GATE_BLOCKED] = "blocked"};
+    struct gtm_json *gates = gtm_json_add_array(item, "gates");
+    struct gtm_json *blocked_by = gtm_json_add_array(item, "blocked_by");
+    for (const struct repl_gate *g = plan->gates; g < plan->gates + plan->gates_count; g++) {
+        struct gtm_json *one = gtm_json_append_object(gates);
+        gtm_json_add_str(one, "name", g->name);
+        gtm_json_add_str(one, "state", words[g->word]);
+        gtm_json_add_str(one, "text", g->text);
+        if (g->word == REPL_GATE_BLOCKED)
+            gtm_json_append_str(blocked_by, g->name);
+    }
+}
+
+/* id NULL: a dry run. */
+static struct gtm_json *plan_json(const struct repl_view *view, const struct gtm_machine *machine,
+                                  const struct repl_plan *plan, const char *id)
+{
+    struct gtm_json *item = gtm_json_object();
+    char needs[REPL_TEXT_BYTES] = "a group that is founded";
+    if (view->own->epoch)
+        repl_needs(view, needs);
+    gtm_json_add_str(item, "group", view->spec->name);
+    gtm_json_add_str(item, "kind", machine->kind);
+    gtm_json_add_bool(item, "dry_run", !id);
+    gtm_api_add_figure(item, "epoch", view->own->epoch, (double)view->own->epoch);
+    gtm_api_add_member(item, "from", view->spec, plan->from);
+    gtm_api_add_member(item, "to", view->spec, plan->to);
+    add_gates(item, plan);
+    struct gtm_json *steps = gtm_json_add_array(item, "steps");
+    for (size_t i = 0; i < plan->steps_count; i++) {
+        struct gtm_json *one = gtm_json_append_object(steps);
+        gtm_json_add_str(one, "name", plan->steps[i].kind->name);
+        gtm_json_add_str(one, "does", plan->steps[i].kind->does);
+        gtm_json_add_num(one, "forecast_seconds", plan->steps[i].forecast_ms / 1000.0);
+    }
+    struct gtm_json *forecast = gtm_json_add_object(item, "forecast");
+    gtm_api_add_figure(forecast, "outage_seconds", plan->to >= 0 && plan->outage_ms,
+                       plan->outage_ms / 1000.0);
+    gtm_json_add_bool(forecast, "lossless", plan->lossless);
+    gtm_api_add_figure(forecast, "loss_bytes",
+                       plan->lossless || (plan->to >= 0 && plan->loss_bytes >= 0),
+                       plan->lossless ? 0 : (double)plan->loss_bytes);
+    gtm_json_add_str(item, "failover_needs", needs);
+    gtm_json_add_str(item, "operation", id);
+    return item;
+}
+
+void gtm_api_get_group_why(struct gtm_api_req *req)
+{
+    const struct repl_request request = {
+        .machine = &repl_failover, .by = "", .reason = "", .automatic = true};
+    const char *group = gtm_api_path(req, "group");
+    struct gtm_group_now now;
+    struct repl_plan plan;
+    if (!gtm_api_has_group(req, group) || !look(req, group, false, NULL, &now))
+        return;
+    repl_plan(&now.world, &request, &plan);
+    gtm_api_item(req, 200, "GroupPlan", plan_json(&now.group.view, &repl_failover, &plan, NULL));
+}
+
+/* The machine knows only whether a rule refuses; that rules can be, or were, overridden is ours. */
+static void tell_of_rules(struct repl_plan *plan, const char *overridden)
+{
+    for (struct repl_gate *g = plan->gates; g < plan->gates + plan->gates_count; g++) {
+        size_t n = strlen(g->text);
+        if (strcmp(g->name, "rules") != 0)
+            continue;
+        if (g->word == REPL_GATE_BLOCKED) {
+            snprintf(g->text + n, sizeof(g->text) - n,
+                     ". In an emergency: --override-rule with --reason");
+        } else if (overridden[0]) {
+            g->word = REPL_GATE_OVERRIDDEN;
+            snprintf(g->text, sizeof(g->text), "%s may be broken; that is audited", overridden);
+        }
+    }
+}
+
+/* Makes m->item and, but for a dry run, the change. False: it was refused. */
+static bool plan_begin(struct move *m, const struct gtm_group_now *now, struct repl_change *ret)
+{
+    const struct repl_own *own = now->group.view.own;
+    const struct repl_request request = {.machine = m->machine,
+                                         .to = m->to,
+                                         .by = m->order->order.put.owner,
+                                         .reason = m->order->order.put.reason,
+                                         .force = m->force,
+                                         .accept_loss = m->accept_loss};
+    struct repl_plan plan;
+    if (m->epoch && (m->epoch != own->epoch || own->operation[0])) {
+        gtm_api_problem(m->req, 409, "conflict",
+                        "nothing was changed: another operation on group %s came first; see gtmctl "
+                        "operation show %s",
+                        m->group, m->group);
+        return false;
+    }
+    m->epoch = own->epoch;
+    bool begins = repl_begin(&now->world, &request, &plan, ret) && !m->order->dry_run;
+    tell_of_rules(&plan, m->order->order.put.rules);
+    m->item = plan_json(&now->group.view, m->machine, &plan, begins ? ret->op.id : NULL);
+    if (begins || m->order->dry_run)
+        return true;
+    gtm_api_problem_gates(m->req, gtm_json_copy(gtm_json_get(m->item, "blocked_by")),
+                          gtm_json_copy(gtm_json_get(m->item, "gates")),
+                          "the operation is blocked; nothing was changed");
+    return false;
+}
+
+/* The same. */
+static bool plan_verb(struct move *m, const struct gtm_group_now *now, struct repl_change *ret)
+{
+    struct gtm_error err = {0};
+    if (!now->world.op || strcmp(now->op.id, m->id) != 0 ||
+        (m->step[0] && strcmp(gtm_operation_step(&now->op), m->step) != 0)) {
+        gtm_api_problem(m->req, 409, "conflict",
+                        "nothing was changed: the operation has moved on meanwhile; see gtmctl "
+                        "operation show %s",
+                        m->id);
+        return false;
+    }
+    if (repl_say(&now->world, m->verb, m->order->order.put.owner, ret, &err)) {
+        gtm_api_problem(m->req, 409, m->tries ? "conflict" : "blocked", "cannot %s %s: %s",
+                        repl_verb_words[m->verb], m->id, err.text);
+        return false;
+    }
+    if (m->verb == REPL_RESOLVE && !m->accept_loss && !m->order->dry_run) {
+        gtm_api_problem(m->req, 409, "blocked", "resolve needs --accept-loss: %s", ret->text);
+        return false;
+    }
+    if (m->verb == REPL_RESOLVE) /* at another step it would accept another loss */
+        snprintf(m->step, sizeof(m->step), "%s", gtm_operation_step(&now->op));
+    m->item = gtm_json_object();
+    gtm_json_add_str(m->item, "operation", m->id);
+    gtm_json_add_str(m->item, "subject", now->op.subject);
+    gtm_json_add_str(m->item, "step", gtm_operation_step(&now->op));
+    gtm_json_add_str(m->item, "verb", repl_verb_words[m->verb]);
+    gtm_json_add_bool(m->item, "dry_run", m->order->dry_run);
+    gtm_json_add_str(m->item, "cost", ret->text);
+    return true;
+}
+
+/* --- commits --- */
+
+static void go(struct move *m);
+
+static void answer(struct move *m)
+{
+    gtm_api_item(m->req, m->machine && !m->order->dry_run ? 202 : 200,
+                 m->machine ? "GroupPlan" : "OperationChange", m->item);
+    m->item = NULL;
+}
+
+static void on_committed(void *arg, const struct gtm_store_result *result)
+{
+    struct move *m = arg;
+    const char *text =
+        result->err && result->err->text[0] ? result->err->text : gtm_err_text(result->code);
+    /* The store tells of a conflict when its copy has what came first. */
+    if (result->code == GTM_ECONFLICT && ++m->tries < TRIES_MAX) {
+        go(m);
+        return;
+    }
+    if (result->code == GTM_ECONFLICT)
+        gtm_api_problem(m->req, 409, "conflict",
+                        "nothing was changed: others came first %d times (%s); look again, then "
+                        "repeat it",
+                        TRIES_MAX, text);
+    else if (result->code)
+        gtm_api_problem(m->req, 503, "unavailable",
+                        "the store has not confirmed it, and may still have taken it (%s): see "
+                        "gtmctl operation list before you repeat it",
+                        text);
+    else
+        answer(m);
+    move_free(m);
+}
+
+/* False: that was answered. */
+static bool commit(struct move *m, const struct gtm_group_now *now,
+                   const struct repl_change *change)
+{
+    const struct gtm_api_parts *d = gtm_api_parts(m->req);
+    const struct gtm_order *put = &m->order->order.put;
+    char why[GTM_ORDER_REASON_BYTES + GTM_ORDER_RULES_BYTES + 64];
+    snprintf(why, sizeof(why), "%s%s%s%s%s%s", put->reason, m->force ? " [forced]" : "",
+             m->accept_loss ? " [loss accepted]" : "", put->rules[0] ? " [rules overridden: " : "",
+             put->rules, put->rules[0] ? "]" : "");
+    const struct gtm_group_write write = {.group = &now->group,
+                                          .change = change,
+                                          .op_revision = now->op_revision,
+                                          .orders_head = now->orders_head,
+                                          .who = put->owner,
+                                          .role = m->order->order.role,
+                                          .node = d->now->node->name,
+                                          .reason = why + (why[0] == ' ')};
+    int rc = now->group.view.linked_ms ? gtm_group_commit(d->store, &write, on_committed, m)
+                                       : GTM_EUNREACHABLE;
+    if (rc)
+        gtm_api_problem(m->req, 503, "unavailable", "nothing was changed: %s",
+                        rc == GTM_EUNREACHABLE ? GTM_API_UNLINKED : gtm_err_text(rc));
+    return !rc;
+}
+
+/* Takes m, and answers. */
+static void go(struct move *m)
+{
+    struct gtm_group_now now;
+    struct repl_change change;
+    gtm_json_free(m->item);
+    m->item = NULL;
+    if (look(m->req, m->group, m->machine == &repl_switchover, m->order->order.put.rules, &now) &&
+        (m->machine ? plan_begin : plan_verb)(m, &now, &change)) {
+        if (m->order->dry_run)
+            answer(m);
+        else if (commit(m, &now, &change))
+            return;
+    }
+    move_free(m);
+}
+
+/* --- routes --- */
+
+static void begin(struct gtm_api_req *req, const struct gtm_machine *machine, const char *allowed)
+{
+    const char *group = gtm_api_path(req, "group");
+    struct move *m = gtm_api_has_group(req, group) ? move_new(req, group, allowed) : NULL;
+    if (!m)
+        return;
+    m->machine = machine;
+    go(m);
+}
+
+void gtm_api_post_failover(struct gtm_api_req *req)
+{
+    begin(req, &repl_failover, "to force accept_loss epoch reason override_rules");
+}
+
+void gtm_api_post_switchover(struct gtm_api_req *req)
+{
+    begin(req, &repl_switchover, "to epoch reason override_rules");
+}
+
+static void say(struct gtm_api_req *req, enum repl_verb verb, const char *allowed)
+{
+    struct gtm_operation op;
+    if (!gtm_api_find_operation(req, &op))
+        return;
+    if (gtm_operation_ended(&op)) {
+        gtm_api_problem(req, 409, "blocked", "cannot %s %s: it has ended as %s",
+                        repl_verb_words[verb], op.id, gtm_operation_state_words[op.state]);
+        return;
+    }
+    const char *group = gtm_api_operation_group(&op);
+    if (!group) {
+        gtm_api_problem(req, 409, "blocked", "cannot %s %s: a %s does not take that",
+                        repl_verb_words[verb], op.id, op.kind);
+        return;
+    }
+    struct move *m = move_new(req, group, allowed);
+    if (!m)
+        return;
+    m->verb = verb;
+    memcpy(m->id, op.id, sizeof(m->id));
+    go(m);
+}
+
+void gtm_api_post_operation_resume(struct gtm_api_req *req)
+{
+    say(req, REPL_RESUME, "reason");
+}
+
+void gtm_api_post_operation_abort(struct gtm_api_req *req)
+{
+    say(req, REPL_ABORT, "reason");
+}
+
+void gtm_api_post_operation_resolve(struct gtm_api_req *req)
+{
+    say(req, REPL_RESOLVE, "reason accept_loss step");
+}

@@ -1,0 +1,236 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * /operations: the journal, of whatever kind. See deploy/openapi.yaml.
+ */
+#include "gtm/api/groups.h"
+#include "gtm/api/handlers.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define LIST_MAX 1000
+
+static const struct gtm_machine *const machines[] = {&repl_failover, &repl_switchover};
+
+const char *gtm_api_operation_group(const struct gtm_operation *op)
+{
+    size_t n = strlen(REPL_PREFIX);
+    return strncmp(op->subject, REPL_PREFIX, n) ? NULL : op->subject + n;
+}
+
+/* --- finding --- */
+
+struct row {
+    const char *id; /* the store's */
+    int64_t began_ms;
+    bool ended;
+};
+struct search {
+    const char *subject; /* NULL = any, and those that cannot be read */
+    struct gtm_buf rows;
+    size_t count;
+};
+
+static int on_entry(void *arg, const struct gtm_store_entry *entry)
+{
+    struct search *search = arg;
+    struct gtm_operation op;
+    struct gtm_error err = {0};
+    int rc = gtm_operation_parse(entry->value, entry->value_len, &op, &err);
+    if (rc == GTM_ENOMEM)
+        return rc;
+    if (search->subject && (rc || strcmp(op.subject, search->subject) != 0))
+        return 0;
+    const struct row row = {.id = entry->key + strlen(GTM_OPERATION_PREFIX),
+                            .began_ms = rc ? 0 : op.began_ms,
+                            .ended = !rc && gtm_operation_ended(&op)};
+    gtm_buf_add(&search->rows, &row, sizeof(row));
+    search->count++;
+    return search->rows.failed ? GTM_ENOMEM : 0;
+}
+
+/* What has not ended comes first, so that no limit hides it. Ids tell only the second. */
+static int by_interest(const void *one, const void *other)
+{
+    const struct row *a = one, *b = other;
+    if (a->ended != b->ended)
+        return a->ended - b->ended;
+    return a->began_ms == b->began_ms ? strcmp(b->id, a->id) : a->began_ms < b->began_ms ? 1 : -1;
+}
+
+/* False: that was answered. Else the caller frees search->rows. */
+static bool search_journal(struct gtm_api_req *req, struct search *search)
+{
+    if (gtm_store_list(gtm_api_parts(req)->store, GTM_OPERATION_PREFIX, on_entry, search)) {
+        gtm_buf_fini(&search->rows);
+        gtm_api_problem(req, 500, "internal", "out of memory");
+        return false;
+    }
+    if (search->count)
+        qsort(search->rows.data, search->count, sizeof(struct row), by_interest);
+    return true;
+}
+
+static const char *id_at(const struct search *search, size_t i)
+{
+    struct row row;
+    memcpy(&row, search->rows.data + i * sizeof(row), sizeof(row));
+    return row.id;
+}
+
+bool gtm_api_find_operation(struct gtm_api_req *req, struct gtm_operation *ret)
+{
+    const struct gtm_api_parts *d = gtm_api_parts(req);
+    const char *name = gtm_api_path(req, "operation");
+    char subject[sizeof(ret->subject)];
+    struct gtm_error err = {0};
+    int64_t revision;
+    int rc = strlen(name) < GTM_OPERATION_ID_BYTES && gtm_store_key_ok(name)
+                 ? gtm_journal_get(d->store, name, ret, &revision, &err)
+                 : GTM_ENOTFOUND;
+    if (rc == GTM_ENOTFOUND && strlen(name) < REPL_NAME_BYTES) {
+        struct search search = {.subject = subject};
+        snprintf(subject, sizeof(subject), REPL_PREFIX "%s", name);
+        if (!search_journal(req, &search))
+            return false;
+        if (search.count)
+            rc = gtm_journal_get(d->store, id_at(&search, 0), ret, &revision, &err);
+        gtm_buf_fini(&search.rows);
+    }
+    if (rc == GTM_ENOTFOUND && gtm_api_group_known(d, name))
+        gtm_api_problem(req, 404, "notfound", "the journal has no operation of group %s", name);
+    else if (rc == GTM_ENOTFOUND)
+        gtm_api_problem(req, 404, "notfound",
+                        "there is no operation or group '%.100s': gtmctl operation list", name);
+    else if (rc)
+        gtm_api_problem(req, 503, "unavailable", "operation %s cannot be read: %s", name, err.text);
+    return !rc;
+}
+
+/* --- showing --- */
+
+/* Begun and ended perhaps by the clocks of two nodes. */
+static void add_times(struct gtm_json *object, int64_t began_ms, int64_t ended_ms, int64_t now_ms)
+{
+    double ms = (double)(ended_ms ? ended_ms : now_ms) - (double)began_ms;
+    gtm_json_add_time(object, "began", began_ms);
+    gtm_json_add_time(object, "ended", ended_ms);
+    gtm_json_add_num(object, "seconds", ms > 0 ? ms / 1000 : 0);
+}
+
+static struct gtm_json *head_json(const struct gtm_operation *op, int64_t now_ms)
+{
+    struct gtm_json *item = gtm_json_object();
+    gtm_json_add_str(item, "id", op->id);
+    gtm_json_add_str(item, "kind", op->kind);
+    gtm_json_add_str(item, "subject", op->subject);
+    gtm_json_add_str(item, "state", gtm_operation_state_words[op->state]);
+    gtm_json_add_str(item, "step", gtm_operation_step(op));
+    gtm_api_add_text(item, "by", op->by);
+    gtm_api_add_text(item, "reason", op->reason);
+    gtm_json_add_bool(item, "automatic", op->automatic);
+    gtm_json_add_bool(item, "accept_loss", op->accept_loss);
+    gtm_api_add_text(item, "owner", op->owner);
+    gtm_api_add_text(item, "from", op->from);
+    gtm_api_add_text(item, "to", op->to);
+    gtm_api_add_text(item, "why", op->why);
+    add_times(item, op->began_ms, op->ended_ms, now_ms);
+    return item;
+}
+
+static void add_steps(struct gtm_json *item, const struct gtm_operation *op, int64_t now_ms)
+{
+    const struct gtm_machine *machine = NULL;
+    for (size_t i = 0; i < sizeof(machines) / sizeof(machines[0]); i++)
+        if (!strcmp(machines[i]->kind, op->kind))
+            machine = machines[i];
+    gtm_json_add_i64(item, "steps_dropped", op->steps_dropped);
+    struct gtm_json *steps = gtm_json_add_array(item, "steps");
+    for (const struct gtm_step *step = op->steps; step < op->steps + op->steps_count; step++) {
+        const struct gtm_step_kind *kind = machine ? gtm_machine_step(machine, step->name) : NULL;
+        struct gtm_json *one = gtm_json_append_object(steps);
+        gtm_json_add_str(one, "name", step->name);
+        gtm_json_add_str(one, "does", kind ? kind->does : NULL);
+        add_times(one, step->began_ms, step->ended_ms ? step->ended_ms : op->ended_ms, now_ms);
+        gtm_api_add_text(one, "found", step->found);
+    }
+}
+
+static void add_ways_out(struct gtm_json *list, const struct repl_world *world, const char *who)
+{
+    for (int verb = 0; verb < REPL_VERBS; verb++) {
+        struct gtm_json *one = gtm_json_append_object(list);
+        struct repl_change change;
+        struct gtm_error err = {0};
+        int rc = repl_say(world, (enum repl_verb)verb, who, &change, &err);
+        gtm_json_add_str(one, "verb", repl_verb_words[verb]);
+        gtm_json_add_bool(one, "possible", !rc);
+        gtm_json_add_str(one, "text", rc ? err.text : change.text);
+    }
+}
+
+/* waits_for and ways_out, of an operation on a group that has not ended. */
+static void add_group_outlook(struct gtm_api_req *req, const struct gtm_operation *op,
+                              struct gtm_json *item, struct gtm_json *ways_out)
+{
+    struct gtm_group_now now;
+    struct repl_change change = {0};
+    struct gtm_error err = {0};
+    char who[GTM_API_OWNER_MAX];
+    const char *waits = change.text;
+    gtm_api_owner(req, who);
+    if (gtm_api_group_now(gtm_api_parts(req), gtm_api_operation_group(op), false, NULL, &now, &err))
+        waits = err.text;
+    else if (!now.group.view.linked_ms)
+        waits = GTM_API_UNLINKED;
+    else if (!now.world.op || strcmp(now.op.id, op->id) != 0)
+        waits = "its group does not name it any more";
+    else if (op->state == GTM_OPERATION_PARKED)
+        add_ways_out(ways_out, &now.world, who);
+    else if (repl_decide(&now.world, &change))
+        waits = "a controller is to take the next step, which is due";
+    gtm_api_add_text(item, "waits_for", waits);
+}
+
+void gtm_api_get_operation(struct gtm_api_req *req)
+{
+    int64_t now_ms = gtm_wall_ms(gtm_api_parts(req)->common);
+    struct gtm_operation op;
+    if (!gtm_api_find_operation(req, &op))
+        return;
+    struct gtm_json *item = head_json(&op, now_ms);
+    add_steps(item, &op, now_ms);
+    struct gtm_json *ways_out = gtm_json_add_array(item, "ways_out");
+    if (!gtm_operation_ended(&op) && gtm_api_operation_group(&op))
+        add_group_outlook(req, &op, item, ways_out);
+    else
+        gtm_json_add_null(item, "waits_for");
+    gtm_api_item(req, 200, "Operation", item);
+}
+
+void gtm_api_get_operations(struct gtm_api_req *req)
+{
+    const struct gtm_api_parts *d = gtm_api_parts(req);
+    struct search search = {.subject = gtm_api_query(req, "subject")};
+    uint64_t limit = 0;
+    if (!gtm_api_query_u64(req, "limit", LIST_MAX, 1, LIST_MAX, &limit) ||
+        !search_journal(req, &search))
+        return;
+    struct gtm_json *items = gtm_json_array();
+    for (size_t i = 0; i < search.count && i < limit; i++) {
+        struct gtm_operation op;
+        struct gtm_error err = {0};
+        int64_t revision;
+        if (!gtm_journal_get(d->store, id_at(&search, i), &op, &revision, &err)) {
+            gtm_json_append(items, head_json(&op, gtm_wall_ms(d->common)));
+            continue;
+        }
+        struct gtm_json *one = gtm_json_append_object(items);
+        gtm_json_add_str(one, "id", id_at(&search, i));
+        gtm_json_add_str(one, "state", "UNREADABLE");
+        gtm_json_add_str(one, "why", err.text);
+    }
+    gtm_buf_fini(&search.rows);
+    gtm_api_list(req, "OperationList", items);
+}

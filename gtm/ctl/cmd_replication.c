@@ -1,0 +1,264 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * gtmctl replication: who may write, and how far behind the others are. In the tables of members
+ * "?" is unknown, and "-" does not apply.
+ */
+#include "gtm/base/clock.h"
+#include "gtm/ctl/client.h"
+#include "gtm/ctl/commands.h"
+#include "gtm/ctl/show.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#define COUNT(columns) (sizeof(columns) / sizeof((columns)[0]))
+
+static const struct ctl_column group_columns[] = {
+    {"GROUP", "name", CTL_COL_TEXT, false, false},
+    {"HEALTH", "health", CTL_COL_WORD, false, false},
+    {"STATE", "state", CTL_COL_WORD, false, false},
+    {"EPOCH", "epoch", CTL_COL_TEXT, false, true},
+    {"WRITER", "writer", CTL_COL_TEXT, false, false},
+    {"ACKS", "acks", CTL_COL_TEXT, false, true},
+    {"VOTERS", "voters", CTL_COL_TEXT, false, false},
+    {"SINCE", "since", CTL_COL_AGE, false, true},
+    {"AUTOMATIC", "automatic", CTL_COL_TEXT, true, false},
+    {"OPERATION", "operation", CTL_COL_TEXT, true, false},
+    {"A FAILOVER NOW NEEDS", "failover_needs", CTL_COL_NOTE, false, false},
+    {"WHY", "why", CTL_COL_NOTE, false, false},
+};
+static const struct ctl_column member_columns[] = {
+    {"MEMBER", "name", CTL_COL_TEXT, false, false},
+    {"REGION", "region", CTL_COL_TEXT, false, false},
+    {"ROLE", "role", CTL_COL_WORD, false, false},
+    {"VOTER", "voter", CTL_COL_TEXT, false, false},
+    {"TIMELINE", "/shown/timeline", CTL_COL_TEXT, false, true},
+    {"POSITION", "/shown/position", CTL_COL_TEXT, false, true},
+    {"LAG", "/shown/lag_seconds", CTL_COL_TEXT, false, true},
+    {"STREAM", "stream", CTL_COL_WORD, false, false},
+    {"AGENT", "agent", CTL_COL_WORD, false, false},
+    {"FOLLOWS", "upstream", CTL_COL_TEXT, true, false},
+    {"ASYNC", "async", CTL_COL_TEXT, true, false},
+    {"NODE", "node", CTL_COL_TEXT, true, false},
+};
+static const struct ctl_column lag_columns[] = {
+    {"GROUP", "group", CTL_COL_TEXT, false, false},
+    {"MEMBER", "name", CTL_COL_TEXT, false, false},
+    {"ROLE", "role", CTL_COL_WORD, false, false},
+    {"VOTER", "voter", CTL_COL_TEXT, false, false},
+    {"STREAM", "stream", CTL_COL_WORD, false, false},
+    {"FLUSH", "/shown/flush_lag_seconds", CTL_COL_TEXT, false, true},
+    {"BYTES", "/shown/flush_lag_bytes", CTL_COL_TEXT, false, true},
+    {"REPLAY", "/shown/lag_seconds", CTL_COL_TEXT, false, true},
+    {"BYTES", "/shown/lag_bytes", CTL_COL_TEXT, false, true},
+    {"POSITION", "/shown/position", CTL_COL_TEXT, true, true},
+};
+static const struct ctl_column lineage_columns[] = {
+    {"EPOCH", "epoch", CTL_COL_TEXT, false, true},
+    {"WRITER", "member", CTL_COL_TEXT, false, false},
+    {"TIMELINE", "timeline", CTL_COL_TEXT, false, true},
+    {"FROM", "floor", CTL_COL_TEXT, false, true},
+    {"AGE", "since", CTL_COL_AGE, false, true},
+    {"OPERATION", "operation", CTL_COL_TEXT, false, false},
+};
+
+int ctl_replication_list(struct ctl *ctl)
+{
+    return ctl_get_and_show(ctl, ctl_path("/api/v1/groups"), group_columns, COUNT(group_columns));
+}
+
+/* ---- members ---- */
+
+static void add_lag(struct gtm_json *shown, const struct gtm_json *member, const char *key,
+                    const char *(*format)(double value, char out[CTL_AGE_BYTES]))
+{
+    double value = gtm_json_num(member, key, -1);
+    char figure[CTL_AGE_BYTES], text[CTL_AGE_BYTES + 4];
+
+    snprintf(text, sizeof(text), "%s%s",
+             value < 0 || gtm_json_bool(member, "connected", false) ? "" : "≥",
+             format(value, figure));
+    gtm_json_add_str(shown, key, text);
+}
+
+/* The members of a group, each with its cells under "shown". */
+static void add_rows(struct gtm_json *rows, const struct gtm_json *group)
+{
+    for (const struct gtm_json *m = gtm_json_first(gtm_json_get(group, "members")); m != NULL;
+         m = gtm_json_next(m)) {
+        struct gtm_json *row = gtm_json_copy(m), *shown = gtm_json_add_object(row, "shown");
+        gtm_json_add_str(row, "group", gtm_json_str(group, "name", "?"));
+        gtm_json_add_str(shown, "position", gtm_json_str(m, "position", "?"));
+        if (gtm_json_i64(m, "timeline", 0) > 0)
+            gtm_json_add_i64(shown, "timeline", gtm_json_i64(m, "timeline", 0));
+        else
+            gtm_json_add_str(shown, "timeline", "?");
+        if (strcmp(gtm_json_str(m, "name", "?"), gtm_json_str(group, "writer", "")) != 0) {
+            add_lag(shown, m, "lag_seconds", ctl_took);
+            add_lag(shown, m, "lag_bytes", ctl_size);
+            add_lag(shown, m, "flush_lag_seconds", ctl_took);
+            add_lag(shown, m, "flush_lag_bytes", ctl_size);
+        }
+        gtm_json_append(rows, row);
+    }
+}
+
+/* What has no place in its row. */
+static void add_notes(struct gtm_buf *out, const struct gtm_json *m)
+{
+    const char *name = gtm_json_str(m, "name", "?"), *agent = gtm_json_str(m, "agent", "");
+    const char *doing = gtm_json_str(m, "doing", NULL), *last = gtm_json_str(m, "last_role", NULL);
+    const struct gtm_json *tail = gtm_json_get(m, "tail");
+    int64_t now_ms = gtm_wall_ms(gtm_clock_system()), percent = gtm_json_i64(m, "percent", -1);
+    char age[CTL_AGE_BYTES], size[CTL_AGE_BYTES];
+
+    if (strcmp(agent, "never") == 0)
+        ctl_line(out, 4, "  %s: no agent has reported; start gtm-agent beside its database", name);
+    else if (strcmp(agent, "heard") != 0 && last != NULL)
+        ctl_line(out, 4, "  %s: last heard %s ago from %s, as %s at %s", name,
+                 ctl_age(gtm_json_str(m, "reported", NULL), now_ms, age),
+                 gtm_json_str(m, "node", "its agent"), last,
+                 gtm_json_str(m, "last_position", "an unknown position"));
+    if (doing != NULL && percent >= 0)
+        ctl_line(out, 4, "  %s: doing: %s, %" PRId64 " %%", name, doing, percent);
+    else if (doing != NULL)
+        ctl_line(out, 4, "  %s: doing: %s", name, doing);
+    if (gtm_json_str(m, "trouble", NULL) != NULL)
+        ctl_line(out, 4, "  %s: trouble: %s", name, gtm_json_str(m, "trouble", ""));
+    if (gtm_json_bool(m, "leaving", false))
+        ctl_line(out, 4, "  %s: not in the intent any more; it stays while the group needs it",
+                 name);
+    if (gtm_json_type(tail) == GTM_JSON_OBJECT)
+        ctl_line(
+            out, 4,
+            "  %s: kept a tail that the group does not have, %s ago: %s, transactions: %" PRId64
+            ", tables: %s; in %s",
+            name, ctl_age(gtm_json_str(tail, "kept", NULL), now_ms, age),
+            ctl_size(gtm_json_num(tail, "bytes", -1), size), gtm_json_i64(tail, "transactions", 0),
+            gtm_json_str(tail, "tables", "-"), gtm_json_str(tail, "folder", "?"));
+    if (gtm_json_str(m, "advice", NULL) != NULL)
+        ctl_line(out, 4, "  %s: advice: %s", name, gtm_json_str(m, "advice", ""));
+}
+
+/* ---- groups ---- */
+
+static void add_verdict(const struct ctl *ctl, struct gtm_buf *out, const struct gtm_json *group)
+{
+    gtm_buf_adds(out, "Group ");
+    ctl_clean(out, gtm_json_str(group, "name", "?"));
+    gtm_buf_adds(out, "  ");
+    ctl_add_word(ctl, out, gtm_json_str(group, "health", "unknown"));
+    gtm_buf_adds(out, "  ");
+    ctl_add_word(ctl, out, gtm_json_str(group, "state", "?"));
+    if (gtm_json_i64(group, "epoch", 0) > 0) {
+        char age[CTL_AGE_BYTES];
+        gtm_buf_addf(
+            out, " for %s  epoch %" PRId64 "  writer ",
+            ctl_age(gtm_json_str(group, "since", NULL), gtm_wall_ms(gtm_clock_system()), age),
+            gtm_json_i64(group, "epoch", 0));
+        ctl_clean(out, gtm_json_str(group, "writer", "none"));
+    }
+    gtm_buf_addc(out, '\n');
+    if (gtm_json_str(group, "why", NULL) != NULL)
+        ctl_line(out, 4, "  %s", gtm_json_str(group, "why", ""));
+    ctl_line(out, 4, "  a failover now needs: %s", gtm_json_str(group, "failover_needs", "?"));
+}
+
+/* Of one that is founded. */
+static void add_terms(struct gtm_buf *out, const struct gtm_json *group)
+{
+    const char *unsettled =
+        gtm_json_bool(group, "settled", false) ? "" : " (not confirmed by the primary)";
+    int64_t acks = gtm_json_i64(group, "acks", -1);
+    struct gtm_buf voters = {0};
+
+    if (gtm_json_str(group, "writer", NULL) == NULL)
+        ctl_line(out, 4, "  the writer's name answers: %s",
+                 gtm_json_str(group, "named", "SERVFAIL"));
+    else if (acks > 0)
+        ctl_line(out, 4, "  a write waits for: %" PRId64 " of %s%s", acks,
+                 ctl_join(&voters, gtm_json_get(group, "voters")), unsettled);
+    else if (acks == 0)
+        ctl_line(out, 4, "  a write waits for: nobody%s", unsettled);
+    else
+        ctl_line(out, 4, "  a write waits for: whom the primary's own setting names");
+    gtm_buf_fini(&voters);
+    if (gtm_json_str(group, "operation", NULL) != NULL)
+        ctl_line(out, 4, "  under way: gtmctl operation show %s",
+                 gtm_json_str(group, "operation", ""));
+    else
+        ctl_line(out, 4, "  it fails over %s: gtmctl failover why %s",
+                 gtm_json_bool(group, "automatic", false) ? "by itself, unless a gate holds"
+                                                          : "by order only",
+                 gtm_json_str(group, "name", "?"));
+}
+
+static int show_group(const struct ctl *ctl, const struct gtm_json *group)
+{
+    struct gtm_json *rows = gtm_json_array();
+    struct gtm_buf out = {0};
+
+    add_verdict(ctl, &out, group);
+    if (gtm_json_i64(group, "epoch", 0) > 0)
+        add_terms(&out, group);
+    add_rows(rows, group);
+    if (gtm_json_count(rows) > 0) {
+        gtm_buf_addc(&out, '\n');
+        ctl_table(ctl, &out, rows, member_columns, COUNT(member_columns));
+    }
+    for (const struct gtm_json *m = gtm_json_first(rows); m != NULL; m = gtm_json_next(m))
+        add_notes(&out, m);
+    if (gtm_json_count(gtm_json_get(group, "lineage")) > 0) {
+        gtm_buf_addc(&out, '\n');
+        ctl_table(ctl, &out, gtm_json_get(group, "lineage"), lineage_columns,
+                  COUNT(lineage_columns));
+    }
+    gtm_json_free(rows);
+    return ctl_put(&out);
+}
+
+int ctl_replication_show(struct ctl *ctl)
+{
+    struct gtm_json *root = NULL;
+    int rc = ctl_get(ctl, ctl_path("/api/v1/groups/%s", ctl->argv[0]), &root);
+
+    if (rc == CTL_OK)
+        rc = ctl_machine(ctl) ? ctl_show_machine(ctl, root)
+                              : show_group(ctl, gtm_json_get(root, "item"));
+    gtm_json_free(root);
+    return rc;
+}
+
+static int show_lags(const struct ctl *ctl, const struct gtm_json *root)
+{
+    const struct gtm_json *one = gtm_json_get(root, "item");
+    struct gtm_json *rows = gtm_json_array();
+    struct gtm_buf out = {0};
+
+    for (const struct gtm_json *g = one != NULL ? one : gtm_json_first(gtm_json_get(root, "items"));
+         g != NULL; g = one != NULL ? NULL : gtm_json_next(g)) {
+        add_rows(rows, g);
+        if (!ctl->no_headers)
+            add_verdict(ctl, &out, g);
+    }
+    if (out.len > 0)
+        gtm_buf_addc(&out, '\n');
+    ctl_table(ctl, &out, rows, lag_columns, COUNT(lag_columns));
+    gtm_json_free(rows);
+    return ctl_put(&out);
+}
+
+int ctl_replication_lag(struct ctl *ctl)
+{
+    struct gtm_json *root = NULL;
+    int rc = ctl_get(ctl,
+                     ctl->argc > 0 ? ctl_path("/api/v1/groups/%s", ctl->argv[0])
+                                   : ctl_path("/api/v1/groups"),
+                     &root);
+
+    if (rc == CTL_OK)
+        rc = ctl_machine(ctl) ? ctl_show_machine(ctl, root) : show_lags(ctl, root);
+    gtm_json_free(root);
+    return rc;
+}

@@ -1,0 +1,208 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * See follow.h.
+ */
+#include "gtm/ctl/follow.h"
+
+#include "gtm/base/clock.h"
+#include "gtm/ctl/client.h"
+#include "gtm/ctl/say.h"
+#include "gtm/ctl/show.h"
+#include "gtm/model/operation.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+#include <time.h>
+
+#define EVIDENCE_AT   28 /* behind "  done   handover    120 ms  " */
+#define QUICK_MS      50 /* between two looks, at first */
+#define QUICK_FOR_MS  5000
+#define SLOW_MS       500
+#define PATIENCE_MS   1000 /* a shorter wait is not worth a line */
+#define WAIT_AGAIN_MS 5000 /* its text may change with each look */
+
+/* What was printed. */
+struct told {
+    char id[GTM_OPERATION_ID_BYTES]; /* "" = nothing */
+    int64_t steps;                   /* with those that were dropped */
+    char wait[GTM_OPERATION_TEXT_BYTES];
+    uint64_t quiet_until_ms;
+};
+
+static bool is(const struct gtm_json *op, const char *state)
+{
+    return strcmp(gtm_json_str(op, "state", ""), state) == 0;
+}
+
+static void add_head(struct gtm_buf *out, const struct gtm_json *op)
+{
+    const char *from = gtm_json_str(op, "from", ""), *to = gtm_json_str(op, "to", "");
+    const char *reason = gtm_json_str(op, "reason", "");
+
+    ctl_line(out, 2, "Operation %s: %s of %s%s%s%s%s", gtm_json_str(op, "id", "?"),
+             gtm_json_str(op, "kind", "?"), gtm_json_str(op, "subject", "?"),
+             from[0] ? " from " : "", from, to[0] ? " to " : "", to);
+    ctl_line(out, 4, "  begun %s %sby %s%s%s", gtm_json_str(op, "began", "?"),
+             gtm_json_bool(op, "automatic", false) ? "automatically " : "",
+             gtm_json_str(op, "by", "?"), reason[0] ? ": " : "", reason);
+}
+
+static void add_step(struct gtm_buf *out, const char *mark, const struct gtm_json *step,
+                     const char *text)
+{
+    char took[CTL_AGE_BYTES];
+
+    ctl_line(out, EVIDENCE_AT, "  %-6s %-9s %7s  %s", mark, gtm_json_str(step, "name", "?"),
+             ctl_took(gtm_json_num(step, "seconds", -1), took), text);
+}
+
+/* Those that are over, and were not printed yet. Returns the present one, or NULL. */
+static const struct gtm_json *add_steps(struct gtm_buf *out, const struct gtm_json *op,
+                                        struct told *told)
+{
+    int64_t at = gtm_json_i64(op, "steps_dropped", 0);
+
+    if (at > told->steps) {
+        ctl_line(out, 2, "  (%" PRId64 " earlier steps are not kept)", at - told->steps);
+        told->steps = at;
+    }
+    for (const struct gtm_json *s = gtm_json_first(gtm_json_get(op, "steps")); s != NULL;
+         s = gtm_json_next(s)) {
+        if (gtm_json_next(s) == NULL && !is(op, "DONE"))
+            return s;
+        if (at++ < told->steps)
+            continue;
+        add_step(out, "done", s, gtm_json_str(s, "found", gtm_json_str(s, "does", "")));
+        told->steps = at;
+    }
+    return NULL;
+}
+
+static void add_ways_out(struct gtm_buf *out, const struct gtm_json *op)
+{
+    const struct gtm_json *way = gtm_json_first(gtm_json_get(op, "ways_out"));
+
+    if (way != NULL)
+        gtm_buf_adds(out, "\nWays out:\n");
+    for (; way != NULL; way = gtm_json_next(way)) {
+        const char *verb = gtm_json_str(way, "verb", "?");
+        if (gtm_json_bool(way, "possible", false))
+            ctl_line(out, 4, "  gtmctl operation %s %s%s", verb, gtm_json_str(op, "id", "?"),
+                     strcmp(verb, "resolve") == 0 ? " --accept-loss" : "");
+        else
+            ctl_line(out, 4, "  no %s:", verb);
+        ctl_line(out, 6, "      %s", gtm_json_str(way, "text", ""));
+    }
+}
+
+static void add_outcome(const struct ctl *ctl, struct gtm_buf *out, const struct gtm_json *op)
+{
+    const char *why = gtm_json_str(op, "why", NULL), *to = gtm_json_str(op, "to", NULL);
+    struct gtm_buf line = {0};
+    char took[CTL_AGE_BYTES];
+
+    ctl_add_word(ctl, &line, gtm_json_str(op, "state", "?"));
+    gtm_buf_addf(&line, " after %s", ctl_took(gtm_json_num(op, "seconds", -1), took));
+    if (is(op, "DONE") ? to != NULL : why != NULL) {
+        gtm_buf_adds(&line, is(op, "DONE") ? ": moved to " : ": ");
+        ctl_clean(&line, is(op, "DONE") ? to : why);
+    }
+    if (gtm_json_bool(op, "accept_loss", false))
+        gtm_buf_adds(&line, " (a loss of acknowledged writes was accepted)");
+    ctl_fold(out, line.data != NULL ? line.data : "",
+             &(struct ctl_fold){.indent = 2, .limit = ctl_terminal_width()});
+    gtm_buf_addc(out, '\n');
+    out->failed |= line.failed;
+    gtm_buf_fini(&line);
+    add_ways_out(out, op);
+}
+
+/* What is new since the last call. */
+static int tell(const struct ctl *ctl, const struct gtm_json *root, bool last, struct told *told)
+{
+    const struct gtm_json *op = gtm_json_get(root, "item");
+    uint64_t now_ms = gtm_mono_ms(gtm_clock_system());
+    bool first = told->id[0] == 0;
+    int64_t before = told->steps;
+    struct gtm_buf out = {0};
+
+    snprintf(told->id, sizeof(told->id), "%s", gtm_json_str(op, "id", "?"));
+    if (ctl_machine(ctl))
+        return last ? ctl_show_machine(ctl, root) : CTL_OK;
+    if (first)
+        add_head(&out, op);
+    const struct gtm_json *step = add_steps(&out, op, told);
+    const char *wait = gtm_json_str(op, "waits_for", gtm_json_str(step, "does", ""));
+    if (first || told->steps != before) {
+        told->quiet_until_ms = now_ms + PATIENCE_MS;
+        told->wait[0] = 0;
+    }
+    if (step != NULL &&
+        (last || (now_ms >= told->quiet_until_ms && strcmp(wait, told->wait) != 0))) {
+        add_step(&out,
+                 is(op, "RUNNING")  ? "waits"
+                 : is(op, "PARKED") ? "stands"
+                                    : "ended",
+                 step, wait);
+        snprintf(told->wait, sizeof(told->wait), "%s", wait);
+        told->quiet_until_ms = now_ms + WAIT_AGAIN_MS;
+    }
+    if (last)
+        add_outcome(ctl, &out, op);
+    int rc = ctl_put(&out);
+    return fflush(stdout) == 0 ? rc : CTL_FAILED; /* main says so */
+}
+
+int ctl_operation_once(struct ctl *ctl, const char *name)
+{
+    struct gtm_json *root = NULL;
+    int rc = ctl_get(ctl, ctl_path("/api/v1/operations/%s", name), &root);
+
+    if (rc == CTL_OK)
+        rc = tell(ctl, root, true, &(struct told){0});
+    gtm_json_free(root);
+    return rc;
+}
+
+static int exit_of(const struct gtm_json *op, const char *wanted)
+{
+    const char *id = gtm_json_str(op, "id", "?");
+
+    if (is(op, wanted))
+        return CTL_OK;
+    if (is(op, "RUNNING")) {
+        ctl_error("it still runs (--timeout): gtmctl operation watch %s", id);
+        return CTL_RUNNING;
+    }
+    ctl_error("operation %s is %s", id, gtm_json_str(op, "state", "?"));
+    return CTL_BLOCKED;
+}
+
+int ctl_operation_follow(struct ctl *ctl, const char *name, const char *wanted)
+{
+    uint64_t began_ms = gtm_mono_ms(gtm_clock_system());
+    struct told told = {0};
+
+    if (ctl->no_wait)
+        return ctl_operation_once(ctl, name);
+    for (;; name = told.id) { /* a group may have another one by the next look */
+        struct gtm_json *root = NULL;
+        int rc = ctl_get(ctl, ctl_path("/api/v1/operations/%s", name), &root);
+        const struct gtm_json *op = gtm_json_get(root, "item");
+        uint64_t waited_ms = gtm_mono_ms(gtm_clock_system()) - began_ms;
+        bool last = !is(op, "RUNNING") || (ctl->timeout_given && waited_ms >= ctl->timeout_ms);
+        if (rc == CTL_OK)
+            rc = tell(ctl, root, last, &told);
+        else if (rc != CTL_NOT_FOUND)
+            ctl_hint("An operation goes on without gtmctl. On any node: gtmctl operation watch %s",
+                     name);
+        if (rc == CTL_OK && last)
+            rc = exit_of(op, wanted);
+        gtm_json_free(root);
+        if (rc != CTL_OK || last)
+            return rc;
+        long pause_ms = waited_ms < QUICK_FOR_MS ? QUICK_MS : SLOW_MS;
+        nanosleep(&(struct timespec){.tv_nsec = pause_ms * 1000000L}, NULL);
+    }
+}

@@ -1,0 +1,252 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Routes and commands of groups and operations, on one etcd and one gtmd. The agents are played: they say what the test wants and
+obey nothing, so that an operation stays where it is. With real databases: test_groups.py."""
+import base64
+import contextlib
+import json
+import os
+import select
+import subprocess
+import threading
+import time
+from concurrent.futures import ThreadPoolExecutor
+
+import pytest
+
+import gtmctl
+from certs import Certs
+from cluster_harness import REGIONS, Etcd, Node
+from harness import BUILD, DEADLINE_S, ZONE, address, cluster, gtmd, wait_for
+from test_api import check, check_problem
+from test_routes import Asked, listening, odd_bodies
+
+MEMBERS = ("pg-us", "pg-eu", "pg-ap")
+GROUPS = ("idle", "shown", "planned", "raced", "asked", "parked", "ruled", "broken")  # no test needs what another has left
+INTENT = cluster(extra="groups:\n" + "".join(
+    f"  - name: {group}\n    driver: postgresql\n    mode: synchronous\n    failover: {{mode: manual}}\n    members:\n" + "".join(
+        f"      - {{name: {m}, region: {REGIONS[i]}, addresses: [{address(31 + 3 * g + i)}], dsn: port=25432}}\n" for i, m in enumerate(MEMBERS))
+    for g, group in enumerate(GROUPS)) + "rules:\n  - {name: no-freeze, kind: gate, switch: freeze, allow: off}\n")
+QUORUM = {"acks": 1, "voters": ["pg-eu", "pg-ap"]}
+ODD = "größer\x1b[2J\u202e\nDONE %s"
+CLEANED = "größer?[2J??DONE %s"
+
+
+def report(member, **more):
+    db = {"role": "standby", "upstream": "pg-us", "streaming": True}
+    if member == "pg-us":
+        db = {"role": "primary", "writer": True, "quorum_known": True, "quorum": QUORUM, "settled": True,
+              "followers": {"pg-eu": {"connected": True, "replay_lag_ms": 250, "replay_lag_bytes": 4096}, "pg-ap": {"connected": True}}}
+    return {"node": f"db-{member}", "epoch": 1, "state": "ACTIVE", "sync_version": 1, "sound": True, "armed": member == "pg-us",
+            "db": {"system_id": "7", "position": {"timeline": 1, "lsn": "0/3000148"}, **db}, **more}
+
+
+class World:
+    def __init__(self, etcd, node, asked):
+        self.etcd, self.node, self.asked = etcd, node, asked
+
+    def put(self, documents):
+        def encoded(text):
+            return base64.b64encode(text.encode()).decode()
+        self.etcd.members[0].post("/v3/kv/txn", {"success": [
+            {"request_put": {"key": encoded("/gtm/v1/" + key), "value": encoded(json.dumps({"v": 1, **value}))}}
+            for key, value in documents.items()]}, timeout=DEADLINE_S)
+
+    def wait(self, group, good):
+        return wait_for(lambda: good(shown := check(self.node.get(f"/groups/{group}"), "Group")) and shown, f"{group} is as the test wants it")
+
+    def ctl(self, *args, code=0):
+        ran = self.node.ctl(*args)
+        assert ran.code == code, ran.out + ran.err
+        return ran.out + ran.err
+
+    @contextlib.contextmanager
+    def playing(self, group, members=MEMBERS, documents=None, **own):
+        """Founds it, and repeats the reports that it yields."""
+        own = {"epoch": 1, "state": "ACTIVE", "member": "pg-us", "named": "pg-us", "system_id": "7", "timeline": 1, "history_timeline": 1, **own}
+        reports, over = {m: report(m) for m in members}, threading.Event()
+
+        def said():
+            return {f"group/{group}/member/{m}": {**r, "at_ms": int(time.time() * 1000)} for m, r in reports.copy().items()}
+
+        def repeat():
+            while not over.wait(0.3):
+                self.put(said())
+
+        self.put({f"group/{group}/own": own, f"group/{group}/lineage/1": own, **said(), **(documents or {}),
+                  f"group/{group}/sync": {"version": 1, "seal": QUORUM, "database": QUORUM}})
+        with ThreadPoolExecutor(1) as pool:
+            repeating = pool.submit(repeat)
+            try:
+                self.wait(group, lambda g: {m["name"] for m in g["members"] if m["agent"] == "heard"} == set(members))
+                yield reports
+            finally:
+                over.set()
+            repeating.result()
+
+
+@pytest.fixture(scope="module", name="world")
+def fixture_world(tmp_path_factory):
+    certs = Certs(str(tmp_path_factory.mktemp("certs")))
+    certs.node("us-east", "n1")
+    for role in ("viewer", "operator", "breakglass"):
+        certs.user(role, role)
+    with Etcd(members=1) as etcd, contextlib.closing(Node(address(2), "n1", "us-east", etcd.urls)) as node:
+        node.write("node.yaml", listening(node, certs))
+        wait_for(node.spawn_only().up, "its API answers")
+        files = [{"name": "cluster.yaml", "text": INTENT}, {"name": "example.com.zone", "text": ZONE}]
+        wait_for(lambda: node.post("/intent", {"files": files}).status == 200, "the intent is applied")
+        wait_for(lambda: sum(bool(g["members"]) for g in node.get("/groups").items) == len(GROUPS), "the groups are in the store")
+        with contextlib.closing(Asked(certs, node)) as asked:
+            yield World(etcd, node, asked)
+        assert node.stop() == 0, node.log_text()[-6000:]
+
+
+def test_states_need_no_daemon(tmp_path):
+    def states(*args):
+        return gtmctl.run("--socket", str(tmp_path / "none"), "operation", "states", *args)
+    table, graph = states().out, states("--graph").out
+    machines = json.loads(states("-o", "json").out)["items"]
+    assert {"failover", "switchover"} <= {m["kind"] for m in machines}
+    for machine in machines:
+        for step in machine["steps"]:
+            assert step["does"] in table and f'"{machine["kind"]}/{step["name"]}" ->' in graph
+    assert graph.startswith("digraph") and '/end"' not in graph
+    assert states("--graph", "-o", "json").code == 2
+
+
+def test_a_standalone_node_says_what_groups_need():
+    with gtmd(INTENT, zones={"example.com.zone": ZONE}) as node:
+        for group in check(node.get("/groups"), "GroupList"):
+            assert (group["state"], group["health"], group["epoch"]) == ("WAITING", "unknown", None) and "etcd" in group["why"]
+        assert check(node.get("/status"), "Status")["groups"]["unknown"] == len(GROUPS)
+        assert check(node.get("/groups/idle"), "Group")["lineage"] == []
+        assert check(node.get("/operations"), "OperationList") == []
+        assert "etcd" in check_problem(node.post("/groups/idle/failover", {}), 409, "blocked")["detail"]
+        assert gtmctl.run("--socket", str(node.socket), "operation", "watch").code == 4
+
+
+def test_a_group_without_agents_says_so(world):
+    out = world.ctl("replication", "show", "idle")
+    assert "unknown  WAITING" in out and "no agent reports for" in out and "a failover now needs: " in out
+    assert check(world.node.get("/groups/idle/why"), "GroupPlan")["forecast"] == {"outage_seconds": None, "lossless": False, "loss_bytes": None}
+    assert "gate group: blocked" in world.ctl("failover", "run", "idle", "--yes", code=5)
+    assert f"Groups {len(GROUPS)}: " in world.ctl("status")
+
+
+def test_members_are_shown_and_unknown_is_not_zero(world):
+    with world.playing("shown") as reports:
+        group = world.wait("shown", lambda g: g["health"] == "up")
+        assert (group["writer"], group["settled"], group["lineage"][0]["member"]) == ("pg-us", True, "pg-us")
+        assert "250 ms  4.1 kB" in world.ctl("replication", "lag", "shown")
+        reports["pg-ap"] = report("pg-ap", trouble=ODD, advice=ODD, doing="rebuild", percent=40,
+                                  tail={"kept_ms": 1, "bytes": 56, "transactions": 2, "tables": ODD, "folder": "/kept"})
+        world.wait("shown", lambda g: g["health"] == "degraded")
+        out = world.ctl("replication", "show", "shown")
+        assert out.count(CLEANED) == 3 and "rebuild, 40 %" in out and "/kept" in out
+        del reports["pg-us"]
+        group = world.wait("shown", lambda g: g["health"] == "unknown")
+        assert [m["lag_seconds"] for m in group["members"]] == [None] * 3
+        assert [(m["role"], m["position"]) for m in group["members"] if m["agent"] == "silent"] == [("unknown", None)]
+        assert " ms" not in world.ctl("replication", "lag", "shown") and "pg-us: last heard" in world.ctl("replication", "show", "shown")
+
+
+def test_plans_refusals_and_bad_input_change_nothing(world):
+    node = world.node
+    with world.playing("planned"):
+        assert check(node.post("/groups/planned/switchover?dryRun=true", {"to": "eu-west"}), "GroupPlan")["to"] == "pg-eu"
+        out = world.ctl("switchover", "run", "planned", "--dry-run")
+        assert "handover" in out and "loss: none" in out
+        assert "--yes" in world.ctl("switchover", "run", "planned", code=2)
+        assert "held by: lost, mode" in world.ctl("failover", "why", "planned")
+        assert check_problem(node.post("/groups/planned/failover", {"to": "mars"}), 409, "blocked")["blockedBy"] == ["lost", "target"]
+        out = world.ctl("failover", "run", "planned", "--to", ODD, "--yes", code=5)
+        assert "gate lost: blocked" in out and f"gate target: blocked: '{CLEANED}'" in out
+        check_problem(node.post("/groups/planned/switchover", {"epoch": 9}), 409, "conflict")
+        for body in ({"to": ""}, {"to": 1}, {"to": "x" * 64}, {"force": "yes"}, {"epoch": 0}, {"reason": "x" * 320}, {"until": None}):
+            check_problem(node.post("/groups/planned/failover", body), 400, "badrequest")
+        for body in odd_bodies({"to": "pg-eu", "force": True, "accept_loss": True, "epoch": 1, "reason": "x", "override_rules": []}):
+            world.asked.ask("breakglass", {"method": "POST"}, "/groups/planned/failover?dryRun=true", body)
+    for words in ("replication show", "replication lag", "failover why", "switchover run", "operation watch", "operation abort"):
+        assert "'nope'" in world.ctl(*words.split(), "nope", code=4)
+    assert "no operation of group planned" in world.ctl("operation", "show", "planned", code=4)
+
+
+def test_of_operators_at_once_one_begins(world):
+    node = world.node
+    with world.playing("raced"), ThreadPoolExecutor(4) as pool:
+        replies = sorted(pool.map(lambda _: node.post("/groups/raced/switchover", {"reason": ODD, "epoch": 1}), range(4)), key=lambda r: r.status)
+        begun = check(replies[0], "GroupPlan", 202)["operation"]
+        for reply in replies[1:]:
+            check_problem(reply, 409, "conflict")
+        running = check(node.get("/operations/raced"), "Operation")
+        assert running["id"] == begun and "pg-us" in running["waits_for"]
+        out = world.ctl("operation", "watch", "raced", "--timeout", "2s", code=7)
+        assert CLEANED in out and out.count("done   gate") == 1 and "waits  prepare" in out
+        assert "not PARKED" in world.ctl("operation", "resume", begun, "--yes", code=5)
+        assert "ABORTED" in world.ctl("operation", "abort", "raced", "--yes")
+        assert "has ended" in world.ctl("operation", "abort", begun, "--yes", code=5)
+        world.ctl("operation", "watch", begun, code=5)
+        assert [o["id"] for o in check(node.get("/operations?subject=group/raced"), "OperationList")] == [begun]
+
+
+def test_a_yes_holds_only_for_what_was_shown(world):
+    ours, theirs = os.openpty()
+    with world.playing("asked"), subprocess.Popen([BUILD / "bin" / "gtmctl", "--socket", world.node.socket, "switchover", "run", "asked"],
+                                                  stdin=theirs, stdout=theirs, stderr=theirs) as slow:
+        try:
+            said = b""
+            while b"Go on?" not in said:
+                assert select.select([ours], [], [], DEADLINE_S)[0], said
+                said += os.read(ours, 4096)
+            assert "RUNNING" in world.ctl("switchover", "run", "asked", "--yes", "--no-wait")
+            os.write(ours, b"y\n")
+            assert slow.wait(DEADLINE_S) == 6
+        finally:
+            slow.kill()
+            os.close(ours)
+            os.close(theirs)
+
+
+def test_one_that_is_parked_names_its_ways_out(world):
+    name, node = "20260101-000000-abcdef", world.node
+    documents = {"run/group/parked": {"operation": name}, f"operation/{name}": {
+        "id": name, "kind": "failover", "subject": "group/parked", "state": "PARKED", "from": "pg-us", "why": "pg-ap is silent", "began_ms": 1,
+        "steps": [{"name": "seal", "began_ms": 1}]}}
+    with world.playing("parked", ["pg-eu"], documents, epoch=2, state="SEALING", parked=True, operation=name):
+        assert "PARKED: pg-ap is silent" in world.wait("parked", lambda g: g["health"] == "down")["why"]
+        out = world.ctl("operation", "watch", "parked", code=5)
+        for way in check(node.get(f"/operations/{name}"), "Operation")["ways_out"]:
+            assert check(node.post(f"/operations/parked/{way['verb']}?dryRun=true", {}), "OperationChange")["cost"] == way["text"]
+            assert way["text"] in out
+        assert f"gtmctl operation resolve {name} --accept-loss" in out
+        assert "may lose" in world.ctl("operation", "resolve", name, "--yes", code=5)
+        check_problem(node.post(f"/operations/{name}/resolve", {}), 409, "blocked")
+        check_problem(node.post(f"/operations/{name}/resolve", {"accept_loss": True, "step": "elect"}), 409, "conflict")
+        world.ctl("operation", "resolve", name, "--accept-loss", code=2)
+        assert "RUNNING" in world.ctl("operation", "resolve", name, "--accept-loss", "--yes", "--no-wait", "--reason", "INC-7")
+        assert "INC-7 [loss accepted]" in world.ctl("audit", "export")
+
+
+def test_roles_and_rules(world):
+    def post(who, **body):
+        return world.asked.ask(who, {"method": "POST"}, "/groups/ruled/switchover", json.dumps(body))
+    with world.playing("ruled"), contextlib.ExitStack() as stack:
+        world.ctl("rule", "switch", "freeze", "on")
+        stack.callback(world.ctl, "rule", "switch", "freeze", "off")
+        check_problem(post("viewer"), 403, "denied")
+        assert check_problem(post("operator"), 409, "blocked")["blockedBy"] == ["rules"]
+        assert "--override-rule" in world.ctl("switchover", "run", "ruled", "--yes", code=5)
+        check_problem(post("operator", override_rules=["no-freeze"], reason="INC-8"), 403, "denied")
+        check_problem(post("breakglass", override_rules=["no-freeze"]), 400, "badrequest")
+        check_problem(post("breakglass", override_rules=["nope"], reason="INC-8"), 404, "notfound")
+        out = world.ctl("switchover", "run", "ruled", "--override-rule", "no-freeze", "--reason", "INC-8", "--yes", "--no-wait")
+        assert "gate rules: overridden" in out
+        assert "INC-8 [rules overridden: no-freeze]" in world.ctl("audit", "export")
+
+
+def test_what_cannot_be_read_is_said(world):
+    world.put({"group/broken/own": {"epoch": "one"}, "operation/20260101-000000-000bad": {"steps": 1}})
+    assert world.wait("broken", lambda g: g["state"] == "UNREADABLE")["health"] == "unknown"
+    assert "cannot be read" in world.ctl("failover", "run", "broken", "--yes", code=5)
+    assert "UNREADABLE" in [o["state"] for o in check(world.node.get("/operations"), "OperationList")]
+    assert "cannot be read" in world.ctl("operation", "show", "20260101-000000-000bad", code=1)
