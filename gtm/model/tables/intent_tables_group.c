@@ -32,7 +32,10 @@ static const struct gtm_field member_fields[] = {
         GTM_AT(struct gtm_member, region)),
     LIST("addresses", GTM_F_SINGLE, address_item, 1, GTM_MEMBER_ADDRESSES_MAX,
          "where clients reach it", GTM_LIST_AT(struct gtm_member, addresses, addresses_count)),
-    TEXT("dsn", 0, 4096, "how to connect, without the password", GTM_AT(struct gtm_member, dsn)),
+    TEXT("dsn", 0, 4096,
+         "how other members and gtmd reach it, without a password: libpq's keywords or a URI; "
+         "default: its first address, port 5432",
+         GTM_AT(struct gtm_member, dsn)),
     {.key = "password", .doc = "the file with its password", .type = GTM_T_SECRET},
     {.key = "async",
      .doc = "takes the member out of the voters of a synchronous group",
@@ -57,11 +60,12 @@ static const struct gtm_table target_table = {.title = "targets", GTM_FIELDS(tar
 static const struct gtm_field pair_item = {
     .type = GTM_T_LIST, .item = &region_item, .min = 2, .max = 2};
 static const struct gtm_field failover_fields[] = {
-    ENUM("mode", 0, gtm_failover_mode_words, "approve", "who decides: the leader, or an operator",
+    ENUM("mode", 0, gtm_failover_mode_words, "approve", "who decides: gtm, or an operator",
          GTM_AT(struct gtm_group, failover_mode)),
     DURATION("cooldown", 0, 0, 30 * DAY, "1h", "the time between two automatic failovers",
              GTM_AT(struct gtm_group, cooldown_ms)),
-    LIST("pairs", 0, pair_item, 0, 1000, "between which regions; default: all",
+    LIST("pairs", 0, pair_item, 0, 1000,
+         "between which regions, either way; default: all. Within one always",
          .has_offset = offsetof(struct gtm_group, has_pairs)),
 };
 static const struct gtm_table failover_table = {.title = "failover", GTM_FIELDS(failover_fields)};

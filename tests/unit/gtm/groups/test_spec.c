@@ -1,0 +1,173 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * From the text of a group to its struct, and on to its spec.
+ */
+/* clang-format off */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <cmocka.h>
+/* clang-format on */
+#include "gtm/groups/groups_int.h"
+#include "tests/support/cluster_nodes.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#define HEAD                                          \
+    "regions: [{name: us}, {name: eu}, {name: ap}]\n" \
+    "groups: [{name: g, driver: postgresql, mode: synchronous, "
+#define A "{name: a, region: us, addresses: 192.0.2.1}"
+#define B "{name: b, region: eu, addresses: [\"2001:db8::2\", 192.0.2.2]}"
+#define C "{name: c, region: ap, addresses: 192.0.2.3, async: true}"
+#define D "{name: d, region: ap, addresses: 192.0.2.4}"
+
+static struct repl_spec spec;
+static struct gtm_error err;
+
+static int make(const char *text, struct gtm__spec_source source)
+{
+    struct gtm_intent *intent = cluster_parse(text);
+    source.intent = intent;
+    source.group = &intent->groups[0];
+    int rc = gtm_groups__spec(&source, &spec, &err);
+    gtm_intent_unref(intent);
+    return rc;
+}
+
+static int make_new(const char *text)
+{
+    return make(text, (struct gtm__spec_source){0});
+}
+
+static int make_dsn(const char *dsn)
+{
+    char text[1024];
+    snprintf(text, sizeof(text),
+             HEAD "members: [" A ", {name: b, region: eu, addresses: 192.0.2.2, dsn: \"%s\"}]}]",
+             dsn);
+    return make_new(text);
+}
+
+static void only_synchronous_postgresql_is_active(void **state)
+{
+    struct gtm_intent *intent =
+        cluster_parse(HEAD "targets: {rpo: 0s}, members: [" A ", " B "]}, "
+                           "{name: h, driver: postgresql, mode: asynchronous, members: [" A "]}]");
+    const struct gtm_group *g = &intent->groups[0], *h = &intent->groups[1];
+    assert_int_equal(intent->inactive_count, 1);
+    assert_string_equal(intent->inactive[0].name, "h");
+    assert_true(g->has_rpo && !g->has_rto && g->acks == 1 && h->acks == 0);
+    assert_int_equal(g->on_store_loss, GTM_STORE_LOSS_PROMISE);
+    assert_int_equal(h->on_store_loss, GTM_STORE_LOSS_KEEP);
+    gtm_intent_unref(intent);
+}
+
+static void defaults_and_keys(void **state)
+{
+    assert_int_equal(make_new(HEAD "members: [" A ", " B ", " C "]}]"), 0);
+    assert_true(spec.acks == 1 && !spec.automatic && !spec.go_on_alone && spec.vantages == 3);
+    assert_string_equal(spec.members[1].host, "2001:db8::2");
+    assert_true(spec.members[2].async);
+    assert_int_equal(spec.members[0].successors, 6);
+    assert_int_equal(make_new(HEAD "sync: {acks: 2, when_no_voter: continue}, "
+                                   "failover: {mode: auto, cooldown: 30d}, members: [" A ", " B
+                                   ", " D "]}]"),
+                     0);
+    assert_true(spec.acks == 2 && spec.automatic && spec.go_on_alone);
+    assert_int_equal(spec.cooldown_ms, 30 * 86400000ull);
+}
+
+static void pairs_hold_both_ways_and_none_is_not_all(void **state)
+{
+    assert_int_equal(
+        make_new(HEAD "failover: {pairs: [[us, eu]]}, members: [" A ", " B ", " C ", " D "]}]"), 0);
+    assert_int_equal(spec.members[0].successors, 2);
+    assert_int_equal(spec.members[1].successors, 1);
+    assert_int_equal(spec.members[2].successors, 8);
+    assert_int_equal(make_new(HEAD "failover: {pairs: []}, members: [" A ", " B "]}]"), 0);
+    assert_int_equal(spec.members[0].successors, 0);
+}
+
+static void host_and_port_come_from_the_dsn(void **state)
+{
+    static const struct {
+        const char *dsn, *host;
+        unsigned port;
+    } cases[] = {
+        {"user=gtm", "192.0.2.2", 5432},
+        {"host = 'db.example' port=5433", "db.example", 5433},
+        {"hostaddr=192.0.2.9", "192.0.2.9", 5432},
+        {"host=/run/postgresql port=1", "192.0.2.2", 1},
+        {"postgresql://gtm@[2001:db8::9]:6000/x?sslmode=require", "2001:db8::9", 6000},
+    };
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        assert_int_equal(make_dsn(cases[i].dsn), 0);
+        assert_string_equal(spec.members[1].host, cases[i].host);
+        assert_int_equal(spec.members[1].port, cases[i].port);
+        assert_string_equal(spec.members[1].address, "192.0.2.2");
+    }
+}
+
+static void what_cannot_be_run_is_said(void **state)
+{
+    static const char *const cases[][2] = {
+        {"nonsense", "cannot read"},
+        {"postgresql://u:s3cret@[", "cannot read"},
+        {"postgresql://u:s3cret@h", "a password"},
+        {"host=a,b", "several hosts"},
+        {"port=65536", "not 1 to"},
+        {"port=5x", "not 1 to"},
+        {"host=192.0.2.1", "same host and port"},
+    };
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        assert_int_equal(make_dsn(cases[i][0]), GTM_EINVAL);
+        assert_non_null(strstr(err.text, cases[i][1]));
+        assert_null(strstr(err.text, "s3cret"));
+    }
+    char dsn[REPL_DSN_BYTES + 1];
+    snprintf(dsn, sizeof(dsn), "user=%0507d", 0);
+    assert_int_equal(make_dsn(dsn), GTM_EINVAL);
+    assert_int_equal(make_new(HEAD "members: [" A ", {name: b, region: eu}]}]"), GTM_EINVAL);
+    const char *by_host = HEAD "members: [" A ", {name: b, region: eu, dsn: host=db.example}]}]";
+    assert_int_equal(make_new(by_host), 0);
+    assert_int_equal(make(by_host, (struct gtm__spec_source){.named = true}), GTM_EINVAL);
+}
+
+static int make_many(unsigned count, struct gtm__spec_source source)
+{
+    struct gtm_buf text = {0};
+    gtm_buf_addf(&text, HEAD "members: [");
+    for (unsigned i = 1; i <= count; i++)
+        gtm_buf_addf(&text, "{name: m%u, region: us, addresses: 198.51.100.%u}%s", i, i,
+                     i < count ? ", " : "]}]");
+    int rc = make(text.data, source);
+    gtm_buf_fini(&text);
+    return rc;
+}
+
+static void members_in_use_stay_and_count(void **state)
+{
+    assert_int_equal(make_new(HEAD "members: [" A ", " B "]}]"), 0);
+    const struct repl_spec old = spec;
+    assert_int_equal(make_many(31, (struct gtm__spec_source){.old = &old, .in_use = 2}), 0);
+    assert_string_equal(spec.members[31].name, "b");
+    assert_true(spec.members[31].leaving);
+    assert_int_equal(spec.members[31].successors, UINT32_MAX >> 1);
+    assert_int_equal(make_many(31, (struct gtm__spec_source){.old = &old, .in_use = 3}),
+                     GTM_EINVAL);
+    assert_int_equal(make_many(33, (struct gtm__spec_source){0}), GTM_EINVAL);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(only_synchronous_postgresql_is_active),
+        cmocka_unit_test(defaults_and_keys),
+        cmocka_unit_test(pairs_hold_both_ways_and_none_is_not_all),
+        cmocka_unit_test(host_and_port_come_from_the_dsn),
+        cmocka_unit_test(what_cannot_be_run_is_said),
+        cmocka_unit_test(members_in_use_stay_and_count),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
