@@ -43,4 +43,8 @@ int gtm_store_file_take(struct gtm_loop *loop, const char *data_dir, int lock_fd
                         struct gtm_store **ret_store, struct gtm_error *ret_damage,
                         struct gtm_error *err) GTM_MUST_CHECK;
 
+/* Makes and locks a data_dir as a store does, for who keeps none there; until *ret_fd is closed.
+ * GTM_ESTATE: another process has it. */
+int gtm_store_file_lock(const char *data_dir, int *ret_fd, struct gtm_error *err) GTM_MUST_CHECK;
+
 #endif

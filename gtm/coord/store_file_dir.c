@@ -403,6 +403,16 @@ int coord__dir_open(struct coord__dir *dir, const char *data_dir, const char *na
     return rc == GTM_ESTATE || rc == GTM_EEXIST || rc == GTM_ENOMEM ? rc : GTM_OK;
 }
 
+int gtm_store_file_lock(const char *data_dir, int *ret_fd, struct gtm_error *err)
+{
+    struct coord__dir dir;
+    int rc = coord__dir_open(&dir, data_dir, GTM_STORE_FILE_NAME, -1, err);
+    *ret_fd = dir.lock_fd;
+    dir.lock_fd = -1;
+    coord__dir_close(&dir);
+    return rc == GTM_OK && *ret_fd < 0 ? err->code : rc;
+}
+
 void coord__dir_close(struct coord__dir *dir)
 {
     if (dir->lock_fd >= 0)

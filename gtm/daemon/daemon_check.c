@@ -59,14 +59,25 @@ static void check_losses(const struct gtmd *d, struct gtm_diags *diags)
     gtm_intent_unref(good);
 }
 
+static int check_agent(const struct gtm_node *node)
+{
+    struct gtm_diags diags = {0};
+    check_keys(node, &diags);
+    gtm_diags_print(&diags, stderr);
+    int rc = diags.errors ? GTMD_USAGE : GTMD_OK;
+    gtm_diags_fini(&diags);
+    return rc;
+}
+
 int gtmd_check(const char *node_path)
 {
     gtmd__prepare_process();
     struct gtmd d = {.clock = gtm_clock_system()};
     int rc = gtmd__load_node(&d, node_path);
+    bool agent = !rc && gtm_node_is_agent(d.now.node);
     if (!rc)
-        rc = gtmd__load_intent(&d, NULL, NULL);
-    if (!rc) {
+        rc = agent ? check_agent(d.now.node) : gtmd__load_intent(&d, NULL, NULL);
+    if (!rc && !agent) {
         struct gtm_diags diags = {0};
         struct gtm_error err = {0};
         size_t count = d.now.node->geo_databases_count;

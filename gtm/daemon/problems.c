@@ -73,6 +73,21 @@ static void check_zones(struct gtm_problem_list *c, const struct gtmd *d)
                         "the configuration has no zone: every question is refused");
 }
 
+static void check_agent(struct gtm_problem_list *c, const struct gtmd *d)
+{
+    const char *off = gtm_node_agent_off(d->now.node);
+    bool wanted = d->now.node->roles & GTM_ROLE_AGENT;
+    if (off)
+        gtm_problem_add(
+            c,
+            &(struct gtm_problem){wanted ? GTM_PROBLEM_WARNING : GTM_PROBLEM_NOTE, "AgentOff",
+                                  "node file",
+                                  "move the section agent into /etc/gtm/db.yaml, with roles: "
+                                  "[agent] and etcd, and start gtm-agent.service",
+                                  d->started_ms},
+            "this process does not look after the databases that its file names: %s", off);
+}
+
 /* What is this node's own, and nobody else can see. */
 static void collect_own(struct gtm_problem_list *c, const struct gtmd *d,
                         const struct gtm_state_age *age)
@@ -90,6 +105,7 @@ static void collect_own(struct gtm_problem_list *c, const struct gtmd *d,
     check_outlook(c, d);
     gtm_secondary_problems(d->secondary, d->now.intent, c);
     check_dns(c, d);
+    check_agent(c, d);
     if (d->health) {
         health_engine_problems(d->health, c);
         gtm_push_problems(d->push, &d->now, d->started_ms, c);

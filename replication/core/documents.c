@@ -366,6 +366,7 @@ static const struct gtm_codec_field tail_fields[] = {
 
 static const struct gtm_codec_field report_fields[] = {
     {GTM_CODEC(repl_report, node, gtm_codec_text)},
+    {GTM_CODEC(repl_report, host, gtm_codec_text)},
     {GTM_CODEC(repl_report, at_ms, gtm_codec_time)},
     {GTM_CODEC(repl_report, epoch, gtm_codec_number)},
     {GTM_CODEC_WORD(repl_report, state, repl_state_words), .required = true},

@@ -201,6 +201,7 @@ struct repl_tail {
     char tables[160]; /* "orders, items" */
     char folder[REPL_HOST_BYTES];
 };
+#define REPL_HOST_ID_BYTES 13
 struct repl_report {
     /* The newest that its agent has on disk, and obeys. */
     int64_t epoch;
@@ -216,10 +217,11 @@ struct repl_report {
 
     /* For people only; the agent fills them in. */
     char node[REPL_NAME_BYTES];
-    int64_t at_ms;                /* Unix time */
-    enum repl_action_kind doing;  /* for more than a moment */
-    unsigned percent;             /* of that */
-    char advice[REPL_TEXT_BYTES]; /* settings that cost something; "" = none */
+    char host[REPL_HOST_ID_BYTES]; /* tells two agents with one node name apart */
+    int64_t at_ms;                 /* Unix time */
+    enum repl_action_kind doing;   /* for more than a moment */
+    unsigned percent;              /* of that */
+    char advice[REPL_TEXT_BYTES];  /* settings that cost something; "" = none */
     struct repl_tail tail;
 };
 

@@ -65,7 +65,7 @@ def test_docs_and_schema():
 
 
 def intents():
-    return sorted(p for p in EXAMPLES.rglob("*.yaml") if not p.name.endswith("node.yaml"))
+    return sorted(p for p in EXAMPLES.rglob("*.yaml") if not p.name.endswith(("node.yaml", "db.yaml")))
 
 
 @pytest.mark.parametrize("path", intents(), ids=lambda p: str(p.relative_to(EXAMPLES)))
@@ -79,7 +79,7 @@ def test_examples_are_valid(path):
 
 def node_files():
     """Those that this version can run: the one of the whole design names etcd."""
-    return sorted(p for p in EXAMPLES.rglob("*node.yaml") if p.parent != EXAMPLES)
+    return sorted(p for p in EXAMPLES.rglob("*.yaml") if p.parent != EXAMPLES and p not in intents())
 
 
 @pytest.fixture(scope="module", name="copy")
@@ -95,6 +95,7 @@ def fixture_copy(tmp_path_factory):
                            capture_output=True, timeout=60)
     (copy / "cluster" / "secret.key").write_text("0f" * 32 + "\n")
     (copy / "cluster" / "secret.key").chmod(0o600)
+    shutil.copy(copy / "cluster" / "secret.key", copy / "postgresql")
     for name in ("dns", "push"):
         subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes",
                         "-days", "2", "-subj", f"/CN={name}", "-keyout", str(copy / "dns" / f"{name}.key"),
@@ -170,12 +171,12 @@ def test_every_example_says_when_and_what_to_watch(path):
 
 
 def test_examples_are_complete():
-    policies = {p["steer"] for f in intents() for p in yaml.safe_load(f.read_text())["policies"]}
+    policies = {p["steer"] for f in intents() for p in yaml.safe_load(f.read_text()).get("policies", [])}
     assert {"nearest", "geo", "weighted", "failover", "multivalue", "latency", "least_connections", "response_time", "ewma",
             "sticky"} <= policies
-    all_down = {p.get("all_down") for f in intents() for p in yaml.safe_load(f.read_text())["policies"]}
+    all_down = {p.get("all_down") for f in intents() for p in yaml.safe_load(f.read_text()).get("policies", [])}
     assert {"fail_open", "last_good", "backup", "fail_closed"} <= all_down
-    kinds = {m["kind"] for f in intents() for m in yaml.safe_load(f.read_text())["monitors"]}
+    kinds = {m["kind"] for f in intents() for m in yaml.safe_load(f.read_text()).get("monitors", [])}
     assert {"http", "https", "tcp", "tls", "dns", "icmp", "grpc", "exec", "push"} <= kinds
     assert len(node_files()) >= 5
     for path in node_files():

@@ -30,19 +30,6 @@ static const struct gtm_field self_fields[] = {
 };
 static const struct gtm_table self_table = {.title = "node", GTM_FIELDS(self_fields)};
 
-static const struct gtm_field member_fields[] = {
-    FORM("group", GTM_F_REQUIRED, gtm_form_name, "the group"),
-    FORM("member", GTM_F_REQUIRED, gtm_form_name, "which of its members runs on this host"),
-    FORM("data", 0, gtm_form_path, "the database's data folder"),
-    TEXT("service", 0, 256, "the systemd unit of the database"),
-};
-static const struct gtm_table member_table = {.title = "member", GTM_FIELDS(member_fields)};
-static const struct gtm_field member_item = OBJECT_ITEM(member_table);
-static const struct gtm_field agent_fields[] = {
-    LIST("members", GTM_F_REQUIRED, member_item, 1, 64, "the databases of this host"),
-};
-static const struct gtm_table agent_table = {.title = "agent", GTM_FIELDS(agent_fields)};
-
 static const struct gtm_field push_tls_fields[] = {
     NODE_TEXT("cert", GTM_F_REQUIRED, push.tls_cert, gtm_form_path, NULL, "the certificate"),
     NODE_TEXT("key", GTM_F_REQUIRED, push.tls_key, gtm_form_path, NULL, "its key"),
@@ -95,7 +82,7 @@ static const struct gtm_field node_fields[] = {
     LIST(
         "roles", GTM_F_SINGLE | GTM_F_UNIQUE, role_item, 1, 5,
         "what it does; default dns, health and controller; a witness is health and controller too"),
-    OBJECT("agent", 0, agent_table, "the databases that it looks after"),
+    SECTION("agent", 0, gtm_node_agent_table, "the databases that it looks after"),
     NODE_TEXT("exec_dir", 0, exec_dir, gtm_form_path, NULL,
               "the only folder whose programs hooks and exec checks may name"),
     NODE_TEXT("data_dir", 0, data_dir, gtm_form_path, "/var/lib/gtm", "where state is kept"),
@@ -200,17 +187,9 @@ static void resolve_paths(struct gtm_parse *p, struct gtm_node *node)
         gtm_config_resolve(p, dir, paths[i]);
     for (size_t i = 0; i < node->geo_databases_count; i++)
         gtm_config_resolve(p, dir, &node->geo_databases[i]);
+    for (size_t i = 0; i < node->members_count; i++)
+        gtm_config_resolve(p, dir, &node->members[i].data);
     gtm_free(dir);
-}
-
-static void note_later(struct gtm_parse *p, const struct gtm_yaml_node *root, const char *section,
-                       const char *key)
-{
-    const struct gtm_yaml_node *n = gtm_yaml_get(root, section);
-    n = key ? gtm_yaml_get(n, key) : n;
-    if (n)
-        gtm_diags_add(p->diags, GTM_SEV_NOTE, p->file, n->key_line, n->key_col,
-                      "'%s%s%s' is not active yet", section, key ? "." : "", key ? key : "");
 }
 
 static void check_twice(struct gtm_parse *p, struct gtm_srcpos pos, const struct gtm_listen *list,
@@ -257,12 +236,9 @@ static void check_node(struct gtm_parse *p, const struct gtm_yaml_node *root, st
         gtm_parse_error_at(p, gtm_node_place(root, "api", "socket"),
                            "the path of a unix socket has at most %zu bytes; this one has %zu",
                            sizeof(un.sun_path) - 1, strlen(node->api_socket));
-    if (node->roles & GTM_ROLE_AGENT && !gtm_yaml_get(root, "agent"))
-        gtm_parse_error_at(p, gtm_node_place(root, "roles", NULL),
-                           "the role agent needs the section 'agent'");
+    gtm_node_check_agent(p, root, node);
     check_listen(p, root, node);
     gtm_node_check_cluster(p, root, node);
-    note_later(p, root, "agent", NULL);
 }
 
 static void parse_root(struct gtm_parse *p, const struct gtm_yaml_node *root, struct gtm_node *node)

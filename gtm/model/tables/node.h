@@ -86,6 +86,14 @@ struct gtm_node_api {
                         it is one */
 };
 
+/* A database of this host. */
+#define GTM_NODE_MEMBERS_MAX 64
+struct gtm_node_member {
+    char *group, *member;
+    char *data; /* its folder, or NULL */
+    struct gtm_srcpos pos;
+};
+
 struct gtm_node {
     char *name, *region;
     unsigned roles;     /* bits of enum gtm_role; default dns, health, controller; witness brings
@@ -99,6 +107,8 @@ struct gtm_node {
     struct gtm_node_api api;
     char *secret_key; /* path of a file with 64 hex digits: what is secret in etcd is encrypted with
                          it; NULL = nothing secret is kept there */
+    struct gtm_node_member *members; /* of `agent` */
+    size_t members_count;
     struct gtm_listen *dns_listen;
     size_t dns_listen_count;
     unsigned dns_threads; /* 0 = auto: one per core */
@@ -128,5 +138,12 @@ struct gtm_node *gtm_node_parse_on(const char *path, const char *text, size_t le
  * it cannot be read, or is no YAML. */
 char *gtm_node_socket(const char *path, struct gtm_diags *diags);
 void gtm_node_free(struct gtm_node *node); /* NULL is fine */
+
+/* With that role alone, and etcd, the process is an agent and nothing else. */
+bool gtm_node_is_agent(const struct gtm_node *node);
+/* Why its section `agent` has no effect; NULL: it has, or there is none. */
+const char *gtm_node_agent_off(const struct gtm_node *node);
+/* Has an earlier one of its members this one's name or folder? */
+bool gtm_node_member_twice(const struct gtm_node *node, const struct gtm_node_member *member);
 
 #endif

@@ -19,7 +19,7 @@ static const struct {
     {"node.name", GTM_NODE_KEY_RESTART},
     {"node.region", GTM_NODE_KEY_RESTART},
     {"roles", GTM_NODE_KEY_RESTART},
-    {"agent.members", GTM_NODE_KEY_TAKEN}, /* nothing uses it yet */
+    {"agent.members", GTM_NODE_KEY_TAKEN}, /* who reloads is no agent */
     {"exec_dir", GTM_NODE_KEY_RESTART},
     {"data_dir", GTM_NODE_KEY_RESTART},
     {"cluster_file", GTM_NODE_KEY_TAKEN},

@@ -23,8 +23,8 @@
 
 /* The section `dns`; its object is struct gtm_node. */
 extern const struct gtm_table gtm_node_dns_table;
-/* The sections `etcd` and `api`; likewise. */
-extern const struct gtm_table gtm_node_etcd_table, gtm_node_api_table;
+/* The sections `etcd`, `api` and `agent`; likewise. */
+extern const struct gtm_table gtm_node_etcd_table, gtm_node_api_table, gtm_node_agent_table;
 
 /* Where a section or a key of it stands; the file's start when it does not. key may be NULL. */
 struct gtm_srcpos gtm_node_place(const struct gtm_yaml_node *root, const char *section,
@@ -32,6 +32,8 @@ struct gtm_srcpos gtm_node_place(const struct gtm_yaml_node *root, const char *s
 /* What is wrong between the keys of `etcd` and `api`. */
 void gtm_node_check_cluster(struct gtm_parse *p, const struct gtm_yaml_node *root,
                             const struct gtm_node *node);
+void gtm_node_check_agent(struct gtm_parse *p, const struct gtm_yaml_node *root,
+                          const struct gtm_node *node);
 
 /* A node from the tree of its file; NULL when anything is wrong. */
 struct gtm_node *gtm_node__build(const char *path, const struct gtm_yaml_node *root,

@@ -217,7 +217,8 @@ static void test_notes(void **state)
     assert_non_null(n);
     assert_int_equal(diags.count, 1);
     assert_int_equal(diags.items[0].severity, GTM_SEV_NOTE);
-    assert_string_equal(diags.items[0].text, "'agent' is not active yet");
+    assert_string_equal(diags.items[0].text,
+                        "'agent' is off: an agent needs etcd, and this node is standalone");
     gtm_diags_fini(&diags);
     gtm_node_free(n);
 }

@@ -1,0 +1,16 @@
+# SPDX-License-Identifier: Apache-2.0
+#
+# The agent beside the member pg-us of cluster.yaml; /etc/gtm/db.yaml for gtm-agent.service.
+# When: on every host of a replicated database. The user postgres must be able to read the files that it names.
+# Watch: gtmctl replication show orders
+# Check it with: gtmctl config check db.yaml
+node: {name: db-us-1, region: us-east}     # the member's region
+roles: [agent]                             # alone: an agent is a process of its own
+data_dir: /var/lib/gtm-agent               # not that of another gtmd
+etcd:
+  endpoints: ["https://10.0.1.5:2379", "https://10.0.2.5:2379", "https://10.0.3.5:2379"]   # the nearest first
+  tls: {ca: ca.pem, cert: db-us-1.pem, key: db-us-1.key}
+secret_key: {file: secret.key}             # the same for all agents of a group; it seals the password of replication
+agent:
+  members:
+    - {group: orders, member: pg-us, data: /var/lib/postgresql/15/main}

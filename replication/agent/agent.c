@@ -1,0 +1,227 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * See agent.h.
+ */
+#include "replication/agent/agent_int.h"
+
+#include "gtm/base/fs.h"
+#include "gtm/base/mem.h"
+#include "gtm/base/utf8.h"
+#include "gtm/coord/store_etcd.h"
+#include "gtm/coord/store_file.h"
+#include "replication/core/documents.h"
+
+#include <limits.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#define MEMORY_BYTES_MAX 4096u
+#define END_MS           3000u /* for a driver to break off */
+
+void agent__say(char out[REPL_TEXT_BYTES], const char *fmt, ...)
+{
+    va_list args;
+    va_start(args, fmt);
+    vsnprintf(out, REPL_TEXT_BYTES, fmt, args);
+    va_end(args);
+}
+
+/* New. A database's programs work in other folders than ours. */
+static char *absolute(const char *path)
+{
+    char here[PATH_MAX];
+    return gtm_fs_join(getcwd(here, sizeof(here)) ? here : ".", path);
+}
+
+static bool recall(struct agent__member *m, char why[REPL_TEXT_BYTES])
+{
+    struct gtm_error err = {0};
+    struct repl_memory memory = {0};
+    char *text = NULL;
+    size_t len = 0;
+    int rc = gtm_fs_read(m->memory_path, MEMORY_BYTES_MAX, &text, &len, &err);
+    if (rc == GTM_OK) {
+        rc = repl_memory_parse(text, len, &memory, &err);
+        gtm_free(text);
+    }
+    if (rc == GTM_OK || rc == GTM_ENOTFOUND) {
+        m->mind.memory = memory;
+        return true;
+    }
+    if (rc == GTM_EPARSE || rc == GTM_ELIMIT)
+        agent__say(
+            why,
+            "its agent's memory is damaged, so it does nothing. Unless the database is the group's "
+            "primary or streams from it, stop it and move its data away; then delete %s (%s)",
+            m->memory_path, err.text);
+    else
+        agent__say(why, "its agent does nothing: let it read its memory, %s (%s)", m->memory_path,
+                   err.text);
+    return false;
+}
+
+bool agent__prepare(struct agent__member *m, char why[REPL_TEXT_BYTES])
+{
+    struct repl_agent *agent = m->agent;
+    const struct gtm_node *node = agent->opts.node;
+    struct gtm_error err = {0};
+    if (m->driver)
+        return true;
+    if (!m->config->data) {
+        agent__say(why, "its agent does not know its folder: give `data` in %s, and restart it",
+                   node->path);
+        return false;
+    }
+    if ((agent->lock_fd < 0 && gtm_store_file_lock(node->data_dir, &agent->lock_fd, &err)) ||
+        gtm_fs_mkdirs(m->state_path, 0700, &err)) {
+        agent__say(why,
+                   "its agent does nothing: let it, and no other, write into its data_dir, %s (%s)",
+                   node->data_dir, err.text);
+        return false;
+    }
+    if (!recall(m, why))
+        return false;
+    char *data = absolute(m->config->data);
+    if (data)
+        m->driver = agent->opts.open_driver(
+            &(struct repl_driver_opts){.data = data, .state = m->state_path});
+    gtm_free(data);
+    if (!m->driver)
+        agent__say(why, "its agent is out of memory");
+    return m->driver != NULL;
+}
+
+static void on_changed(void *ctx, const char *group)
+{
+    struct repl_agent *agent = ctx;
+    for (size_t i = 0; i < agent->members_count; i++)
+        if (!group || strcmp(agent->members[i].config->group, group) == 0)
+            agent__round_changed(&agent->members[i]);
+}
+
+static void on_link(void *ctx, enum gtm_store_link link)
+{
+    if (link == GTM_STORE_FRESH)
+        on_changed(ctx, NULL);
+}
+
+static int open_store(struct repl_agent *agent, struct gtm_error *err)
+{
+    const struct gtm_node *node = agent->opts.node;
+    char texts[GTM_NODE_MEMBERS_MAX][REPL_KEY_BYTES], name[REPL_TEXT_BYTES];
+    const char *prefixes[GTM_NODE_MEMBERS_MAX + 1] = {NULL};
+    struct gtm_error damage;
+    for (size_t i = 0; i < node->members_count; i++) {
+        size_t at = 0;
+        repl_key(node->members[i].group, "", NULL, texts[i]);
+        while (prefixes[at] && strcmp(prefixes[at], texts[i]) != 0)
+            at++;
+        prefixes[at] = texts[i];
+    }
+    agent__say(name, "agent/%s/%s", node->name, agent->host);
+    agent->client =
+        gtm_store_etcd_client(&node->etcd, agent->opts.loop, agent->opts.clock, true, err);
+    if (!agent->client)
+        return err->code;
+    const struct gtm_store_etcd_opts opts = {.loop = agent->opts.loop,
+                                             .clock = agent->opts.clock,
+                                             .client = agent->client,
+                                             .node = name,
+                                             .on_link = on_link,
+                                             .arg = agent,
+                                             .prefixes = prefixes};
+    return gtm_store_etcd_open(&opts, -1, &agent->store, &damage, err);
+}
+
+static bool start_members(struct repl_agent *agent, const char *data_dir)
+{
+    const struct gtm_node *node = agent->opts.node;
+    agent->table = repl_table_new(&(struct repl_table_opts){.loop = agent->opts.loop,
+                                                            .clock = agent->opts.clock,
+                                                            .store = agent->store,
+                                                            .changed = on_changed,
+                                                            .ctx = agent});
+    agent->members = gtm_calloc(node->members_count, sizeof(*agent->members));
+    bool good = agent->table && agent->members;
+    for (size_t i = 0; good && i < node->members_count; i++) {
+        struct agent__member *m = &agent->members[agent->members_count++];
+        m->agent = agent;
+        m->config = &node->members[i];
+        m->state_path = gtm_asprintf("%s/%s@%s", data_dir, m->config->group, m->config->member);
+        m->memory_path = m->state_path ? gtm_asprintf("%s.json", m->state_path) : NULL;
+        good = m->memory_path && agent__reporter_start(m) && agent__round_start(m);
+    }
+    return good;
+}
+
+static int start(struct repl_agent *agent, const char *data_dir, struct gtm_error *err)
+{
+    if (gtm_store_file_lock(data_dir, &agent->lock_fd, err) == GTM_ESTATE) {
+        gtm_error_wrap(err, "stop the other one, or give the agent a data_dir of its own");
+        return GTM_ESTATE;
+    }
+    agent__host_id(data_dir, agent->host);
+    int rc = open_store(agent, err);
+    if (rc == GTM_OK && !start_members(agent, data_dir))
+        return gtm_error_set(err, GTM_ENOMEM, "out of memory, threads or descriptors");
+    return rc;
+}
+
+struct repl_agent *repl_agent_new(const struct repl_agent_opts *opts, struct gtm_error *err)
+{
+    struct repl_agent *agent = gtm_malloc(sizeof(*agent));
+    char *data_dir = absolute(opts->node->data_dir);
+    if (agent)
+        *agent = (struct repl_agent){.opts = *opts, .lock_fd = -1};
+    int rc = agent && data_dir ? start(agent, data_dir, err)
+                               : gtm_error_set(err, GTM_ENOMEM, "out of memory");
+    gtm_free(data_dir);
+    if (rc == GTM_OK)
+        return agent;
+    repl_agent_free(agent);
+    return NULL;
+}
+
+void repl_agent_status(const struct repl_agent *agent, struct gtm_buf *out)
+{
+    if (!gtm_store_etcd_linked_ms(agent->store))
+        gtm_buf_adds(out, "without etcd; ");
+    for (size_t i = 0; i < agent->members_count; i++) {
+        const struct agent__member *m = &agent->members[i];
+        const char *text = m->said[0] ? m->said : repl_role_words[m->reporter.sent.db.role];
+        gtm_buf_addf(out, "%s%s of %s: ", i ? "; " : "", m->config->member, m->config->group);
+        gtm_utf8_clean(out, text, strlen(text), false);
+    }
+}
+
+bool repl_agent_free(struct repl_agent *agent)
+{
+    if (!agent)
+        return true;
+    for (size_t i = 0; i < agent->members_count; i++)
+        atomic_store(&agent->members[i].job.cancel, true);
+    for (size_t i = 0; i < agent->members_count; i++)
+        if (!agent__worker_free(agent->members[i].worker, END_MS))
+            return false;
+    repl_table_free(agent->table);
+    agent->table = NULL;
+    gtm_store_close(agent->store);
+    etcdc_free(agent->client);
+    for (size_t i = 0; i < agent->members_count; i++) {
+        struct agent__member *m = &agent->members[i];
+        if (m->driver)
+            m->driver->ops->close(m->driver);
+        gtm_timer_free(m->timer);
+        gtm_timer_free(m->reporter.timer);
+        gtm_free(m->memory_path);
+        gtm_free(m->state_path);
+        explicit_bzero(m, sizeof(*m));
+    }
+    if (agent->lock_fd >= 0)
+        close(agent->lock_fd);
+    gtm_free(agent->members);
+    gtm_free(agent);
+    return true;
+}

@@ -1,0 +1,116 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * What the units of the agent share. The loop's thread, but for struct agent__job.
+ */
+#ifndef GTM_REPLICATION_AGENT_AGENT_INT_H
+#define GTM_REPLICATION_AGENT_AGENT_INT_H
+
+#include "gtm/base/log.h"
+#include "replication/agent/agent.h"
+#include "replication/agent/worker.h"
+#include "replication/store/table.h"
+
+#define AGENT__PASSWORD_BYTES 65
+#define AGENT__AGAIN_MS       1000u /* until what an operator must mend is looked at again */
+
+/* A look or an action. While it runs the loop reads only `action` and the atomics. */
+struct agent__job {
+    struct repl_spec spec;
+    char password[AGENT__PASSWORD_BYTES];
+    struct repl_call call;
+    struct repl_action action; /* NOTHING: a look */
+    atomic_bool cancel;
+    atomic_uint percent;
+    struct repl_database db;
+    struct repl_findings findings;
+    int code;
+    struct gtm_error err;
+};
+
+struct agent__reporter {
+    struct gtm_timer *timer;
+    struct repl_spec spec; /* that the indexes of `latest` are of */
+    struct repl_report latest, sent;
+    bool has_latest;
+    bool in_flight, failing;
+    uint64_t sent_ms;
+};
+
+struct agent__password {
+    char text[AGENT__PASSWORD_BYTES]; /* "" = not known */
+    char trouble[REPL_TEXT_BYTES];
+    int64_t revision; /* that was tried last */
+    uint64_t tried_ms;
+    bool in_flight;
+};
+
+struct agent__member {
+    struct repl_agent *agent;
+    const struct gtm_node_member *config;
+    char *memory_path, *state_path;
+    struct repl_driver *driver; /* NULL until the host is fit, and the memory read */
+    struct agent__worker *worker;
+    struct gtm_timer *timer; /* the next round */
+    struct repl_mind mind;
+    bool busy;                    /* the job is the worker's */
+    bool waits;                   /* for something of the store: any change wakes it */
+    bool has_rival;               /* another agent was heard speaking for it */
+    uint64_t began_ms, looked_ms; /* the job; the end of the last look */
+    int64_t spec_revision, own_revision, sync_revision; /* of the last decision */
+    char said[REPL_TEXT_BYTES];                         /* the trouble that was logged last */
+    struct gtm_log_limit said_limit;
+    struct agent__job job;
+    struct agent__reporter reporter;
+    struct agent__password password;
+};
+
+struct repl_agent {
+    struct repl_agent_opts opts;
+    char host[REPL_HOST_ID_BYTES];
+    int lock_fd; /* -1: data_dir could not be locked yet */
+    struct etcdc *client;
+    struct gtm_store *store;
+    struct repl_table *table; /* NULL: it is ending */
+    struct agent__member *members;
+    size_t members_count;
+};
+
+#define agent__log(m, level, msg, ...)                                    \
+    gtm_log(level, "agent", msg, gtm_kv_str("group", (m)->config->group), \
+            gtm_kv_str("member", (m)->config->member), __VA_ARGS__)
+
+static inline uint64_t agent__now_ms(const struct agent__member *m)
+{
+    return gtm_mono_ms(m->agent->opts.clock);
+}
+
+/* agent.c. Cuts what does not fit. */
+void agent__say(char out[REPL_TEXT_BYTES], const char *fmt, ...) GTM_PRINTF(2, 3);
+/* Reads its memory and opens its driver, unless that is done. False: why not, and what to do. */
+bool agent__prepare(struct agent__member *m, char why[REPL_TEXT_BYTES]);
+
+/* claim.c */
+void agent__host_id(const char *data_dir, char out[REPL_HOST_ID_BYTES]);
+/* Its index in the group as that is now. REPL_NOBODY: the agent may neither act nor report. */
+int agent__admit(struct agent__member *m, struct repl_group *ret, char why[REPL_TEXT_BYTES]);
+/* Is that report (may be NULL) this agent's? It acts only while the store's is. */
+bool agent__wrote(const struct repl_agent *agent, const struct repl_report *report);
+
+/* round.c. False: out of memory. */
+bool agent__round_start(struct agent__member *m);
+void agent__round_changed(struct agent__member *m);
+
+/* report.c. False: out of memory. */
+bool agent__reporter_start(struct agent__member *m);
+void agent__report(struct agent__member *m, const struct repl_spec *spec,
+                   const struct repl_report *report);
+/* Nothing is known of the database. */
+void agent__report_trouble(struct agent__member *m, const struct repl_spec *spec,
+                           const char *trouble);
+/* Logs it if it is another than the last; "" = none. */
+void agent__tell(struct agent__member *m, const char *trouble);
+
+/* password.c: brings m->password up to date, and gives the group one if it has none. */
+void agent__password(struct agent__member *m);
+
+#endif

@@ -1,0 +1,102 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * The password of a group's replication. Who made one does not use it before the store shows it:
+ * another agent may have been first.
+ */
+#include "replication/agent/agent_int.h"
+
+#include "gtm/base/mem.h"
+#include "gtm/base/rand.h"
+#include "gtm/coord/secret.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#define DIGITS (AGENT__PASSWORD_BYTES - 1)
+
+static void on_made(void *arg, const struct gtm_store_result *result)
+{
+    struct agent__member *m = arg;
+    m->password.in_flight = false;
+    if (result->code != GTM_OK && result->code != GTM_ECONFLICT)
+        agent__say(m->password.trouble, "the password of replication cannot be stored: %s",
+                   result->err->text);
+}
+
+static void make(struct agent__member *m, const struct gtm_secret_key *key, const char *name)
+{
+    struct gtm_error err = {0};
+    uint8_t chance[DIGITS / 2] = {0};
+    char digits[AGENT__PASSWORD_BYTES];
+    bool lucky = gtm_rand_secure(chance, sizeof(chance)) == 0;
+    for (size_t i = 0; i < sizeof(chance); i++)
+        snprintf(digits + 2 * i, 3, "%02x", chance[i]);
+    char *sealed = lucky ? gtm_secret_seal(key, name, digits, DIGITS, &err) : NULL;
+    explicit_bzero(chance, sizeof(chance));
+    explicit_bzero(digits, sizeof(digits));
+    const struct gtm_store_change put = {.key = name,
+                                         .value = sealed,
+                                         .value_len = sealed ? strlen(sealed) : 0,
+                                         .expect = GTM_STORE_ABSENT};
+    m->password.in_flight =
+        sealed && gtm_store_commit(m->agent->store, &put, 1, on_made, m) == GTM_OK;
+    if (!m->password.in_flight)
+        agent__say(m->password.trouble, "no memory or no random numbers for a password");
+    gtm_free(sealed);
+}
+
+static void unseal(struct agent__password *password, const struct gtm_secret_key *key,
+                   const struct gtm_store_entry *entry)
+{
+    struct gtm_error err = {0};
+    char *digits = NULL;
+    size_t len = 0;
+    int rc = gtm_secret_open(key, entry->key, entry->value, entry->value_len, &digits, &len, &err);
+    if (rc == GTM_OK && len == DIGITS && strspn(digits, "0123456789abcdef") == DIGITS)
+        memcpy(password->text, digits, AGENT__PASSWORD_BYTES);
+    else if (rc == GTM_EDENIED)
+        agent__say(password->trouble,
+                   "its agent cannot read the password of replication: give all agents of the "
+                   "group the same secret_key (%s)",
+                   err.text);
+    else if (rc != GTM_ENOMEM)
+        agent__say(
+            password->trouble,
+            "the password of replication is damaged: delete %s in etcd, and a new one is made",
+            entry->key);
+    if (rc == GTM_OK) {
+        explicit_bzero(digits, len);
+        gtm_free(digits);
+    }
+}
+
+void agent__password(struct agent__member *m)
+{
+    struct agent__password *password = &m->password;
+    const struct gtm_node *node = m->agent->opts.node;
+    struct gtm_store_entry entry;
+    struct gtm_secret_key key;
+    struct gtm_error err = {0};
+    char name[REPL_KEY_BYTES];
+    if (gtm_store_get(m->agent->store, repl_key(m->config->group, "secret", NULL, name), &entry))
+        entry.revision = GTM_STORE_ABSENT;
+    bool rests = password->text[0] || password->in_flight ||
+                 agent__now_ms(m) - password->tried_ms < AGENT__AGAIN_MS;
+    if (entry.revision == password->revision && rests)
+        return;
+    *password = (struct agent__password){.revision = entry.revision, .tried_ms = agent__now_ms(m)};
+    if (!node->secret_key)
+        agent__say(password->trouble,
+                   "its agent needs secret_key for the password of replication: give it in %s, and "
+                   "restart it",
+                   node->path);
+    else if (gtm_secret_key_load(node->secret_key, &key, &err) != GTM_OK)
+        agent__say(password->trouble,
+                   "its agent needs secret_key for the password of replication: mend %s (%s)",
+                   node->secret_key, err.text);
+    else if (entry.revision)
+        unseal(password, &key, &entry);
+    else
+        make(m, &key, name);
+    gtm_secret_key_clear(&key);
+}

@@ -1,0 +1,166 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * A member's report on its way into the store: news at once, else every REPL_REPORT_MS, whatever
+ * the worker does. One at a time, each guarded by the one before, so that none that was given up
+ * for lost can land after a later one, or on another agent's.
+ */
+#include "replication/agent/agent_int.h"
+
+#include "gtm/base/mem.h"
+#include "replication/core/documents.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#define RETRY_MS            100u
+#define MOMENT_MS           200u
+#define HUNG_MS             2000u
+#define TROUBLES_PER_MINUTE 30u
+
+void agent__tell(struct agent__member *m, const char *trouble)
+{
+    uint64_t suppressed;
+    if (strcmp(m->said, trouble) == 0 ||
+        !gtm_log_allow(&m->said_limit, agent__now_ms(m), TROUBLES_PER_MINUTE, &suppressed))
+        return;
+    if (trouble[0])
+        agent__log(m, GTM_LOG_WARN, "trouble", gtm_kv_str("why", trouble));
+    else
+        agent__log(m, GTM_LOG_INFO, "the trouble is over", gtm_kv_str("was", m->said));
+    agent__say(m->said, "%s", trouble);
+}
+
+static void know_nothing(const struct agent__member *m, struct repl_report *report)
+{
+    report->epoch = m->mind.memory.epoch;
+    report->state = m->mind.memory.state;
+    report->sync_version = m->mind.memory.sync_version;
+    report->sealed = report->armed = false;
+    report->down_ms = 0;
+    report->db = (struct repl_database){.upstream = REPL_NOBODY,
+                                        .system_id = report->db.system_id,
+                                        .writer = report->db.writer,
+                                        .torn = report->db.torn};
+}
+
+/* What the last look found does not stay true while the worker is at something. False: there is
+ * nothing to say yet. */
+static bool compose(const struct agent__member *m, const struct repl_view *view,
+                    struct repl_report *ret)
+{
+    enum repl_action_kind kind = m->busy ? m->job.action.kind : REPL_DO_NOTHING;
+    uint64_t busy_ms = m->busy ? view->now_ms - m->began_ms : 0;
+    *ret = m->reporter.latest;
+    if (view->now_ms - m->looked_ms >= HUNG_MS)
+        ret->db.streaming = false;
+    if (kind == REPL_DO_NOTHING && busy_ms >= HUNG_MS) {
+        know_nothing(m, ret);
+        agent__say(ret->trouble,
+                   "a look at the database does not end: see whether its server or its disk hangs");
+    } else if (kind == REPL_DO_REWIND || kind == REPL_DO_REBUILD) {
+        know_nothing(m, ret);
+        ret->sound = false;
+    }
+    if (kind != REPL_DO_NOTHING && (busy_ms >= MOMENT_MS || ret->db.role == REPL_UNKNOWN)) {
+        ret->doing = kind;
+        ret->percent = atomic_load(&m->job.percent);
+    }
+    snprintf(ret->node, sizeof(ret->node), "%s", m->agent->opts.node->name);
+    memcpy(ret->host, m->agent->host, sizeof(ret->host));
+    ret->at_ms = view->wall_ms;
+    return m->reporter.has_latest || busy_ms >= HUNG_MS;
+}
+
+static void on_written(void *arg, const struct gtm_store_result *result)
+{
+    struct agent__member *m = arg;
+    struct agent__reporter *r = &m->reporter;
+    if (!m->agent->table)
+        return;
+    if (result->code != GTM_OK && !r->failing)
+        agent__log(m, GTM_LOG_WARN, "cannot report; trying again",
+                   gtm_kv_str("why", result->err->text));
+    else if (result->code == GTM_OK && r->failing)
+        agent__log(m, GTM_LOG_INFO, "it reports again", gtm_kv_int("revision", result->revision));
+    r->failing = result->code != GTM_OK;
+    r->in_flight = false;
+    gtm_timer_soon(r->timer, 0);
+}
+
+static void send_report(struct agent__member *m, const struct repl_report *report)
+{
+    struct agent__reporter *r = &m->reporter;
+    struct gtm_store_entry before;
+    struct gtm_error err = {0};
+    char key[REPL_KEY_BYTES];
+    repl_key(m->config->group, "member", m->config->member, key);
+    if (gtm_store_get(m->agent->store, key, &before) != GTM_OK)
+        before.revision = GTM_STORE_ABSENT;
+    char *text = repl_report_print(&r->spec, report);
+    const struct gtm_store_change put = {
+        .key = key, .value = text, .value_len = text ? strlen(text) : 0, .expect = before.revision};
+    r->sent = *report;
+    r->sent_ms = agent__now_ms(m);
+    r->in_flight = true;
+    int rc = text ? gtm_store_commit(m->agent->store, &put, 1, on_written, m) : GTM_ENOMEM;
+    gtm_free(text);
+    if (rc != GTM_OK) {
+        gtm_error_set(&err, rc, "%s", gtm_err_text(rc));
+        on_written(m, &(struct gtm_store_result){.code = rc, .err = &err});
+    }
+}
+
+static void on_timer(void *arg)
+{
+    struct agent__member *m = arg;
+    struct agent__reporter *r = &m->reporter;
+    struct repl_group group;
+    struct repl_report report;
+    char why[REPL_TEXT_BYTES];
+    gtm_timer_start(r->timer, MOMENT_MS);
+    int me = agent__admit(m, &group, why);
+    if (me < 0 || !compose(m, &group.view, &report))
+        return;
+    agent__tell(m, report.trouble);
+    if (r->in_flight)
+        return;
+    uint64_t due_ms = r->sent_ms + (r->failing ? RETRY_MS : REPL_REPORT_MS);
+    if (group.view.now_ms >= due_ms ||
+        (!r->failing && repl_report_is_news(&group.view, me, &r->sent, &report)))
+        send_report(m, &report);
+    else
+        gtm_timer_soon(r->timer, due_ms - group.view.now_ms);
+}
+
+void agent__report(struct agent__member *m, const struct repl_spec *spec,
+                   const struct repl_report *report)
+{
+    struct agent__reporter *r = &m->reporter;
+    char position[REPL_POSITION_BYTES];
+    if (report->db.role != r->latest.db.role || report->sealed != r->latest.sealed)
+        agent__log(m, GTM_LOG_INFO, "the database",
+                   gtm_kv_str("is", repl_role_words[report->db.role]),
+                   gtm_kv_bool("sealed", report->sealed),
+                   gtm_kv_str("at", repl_position_text(report->db.position, position)));
+    r->spec = *spec;
+    r->latest = *report;
+    r->has_latest = true;
+    gtm_timer_soon(r->timer, 0);
+}
+
+void agent__report_trouble(struct agent__member *m, const struct repl_spec *spec,
+                           const char *trouble)
+{
+    struct repl_report report = {0};
+    know_nothing(m, &report);
+    agent__say(report.trouble, "%s", trouble);
+    agent__report(m, spec, &report);
+}
+
+bool agent__reporter_start(struct agent__member *m)
+{
+    m->reporter.timer = gtm_timer_new(m->agent->opts.loop, on_timer, m);
+    if (m->reporter.timer)
+        gtm_timer_start(m->reporter.timer, MOMENT_MS);
+    return m->reporter.timer != NULL;
+}

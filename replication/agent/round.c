@@ -1,0 +1,186 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * The round of one member (replication/core/member.h):
+ *
+ *     look ► (worker) ► looked ─┬► pause ► look
+ *                               └► (worker) ► acted ► look
+ */
+#include "replication/agent/agent_int.h"
+
+#include "gtm/base/fs.h"
+#include "gtm/base/mem.h"
+#include "replication/core/documents.h"
+
+#include <string.h>
+
+/* --- the worker's thread --- */
+
+static int remember(const char *path, const struct repl_memory *memory, struct gtm_error *err)
+{
+    char *text = repl_memory_print(memory);
+    int rc = text ? gtm_fs_write_atomic(path, text, strlen(text), 0600, err)
+                  : gtm_error_set(err, GTM_ENOMEM, "out of memory");
+    gtm_free(text);
+    if (rc != GTM_OK)
+        gtm_error_wrap(err, "make room in the agent's data_dir, or let it write there");
+    return rc;
+}
+
+static void work(void *arg)
+{
+    struct agent__member *m = arg;
+    struct agent__job *job = &m->job;
+    job->err = (struct gtm_error){0};
+    if (job->action.kind == REPL_DO_NOTHING) {
+        job->db = (struct repl_database){.upstream = REPL_NOBODY};
+        memset(&job->findings, 0, sizeof(job->findings));
+        m->driver->ops->look(m->driver, &job->call, &job->db, &job->findings);
+    } else if (job->action.kind == REPL_DO_REMEMBER) {
+        job->code = remember(m->memory_path, &job->action.memory, &job->err);
+    } else {
+        job->code = m->driver->ops->act(m->driver, &job->call, &job->action, &job->err);
+    }
+}
+
+/* --- the loop's --- */
+
+static void run(struct agent__member *m, const struct repl_group *group, int me,
+                const struct repl_action *action)
+{
+    struct agent__job *job = &m->job;
+    const struct repl_own *own = group->view.own;
+    const struct repl_memory *memory = &m->mind.memory;
+    agent__password(m);
+    memcpy(job->password, m->password.text, sizeof(job->password));
+    job->spec = *group->view.spec;
+    job->action = *action;
+    job->call = (struct repl_call){.spec = &job->spec,
+                                   .me = me,
+                                   .system_id = own->system_id,
+                                   .password = job->password[0] ? job->password : NULL,
+                                   .leads = own->member == me && own->state >= REPL_PROMOTING &&
+                                            memory->epoch == own->epoch &&
+                                            memory->led == own->timeline && !memory->tainted,
+                                   .cancel = &job->cancel,
+                                   .percent = &job->percent};
+    atomic_store(&job->cancel, false);
+    atomic_store(&job->percent, 0);
+    m->spec_revision = group->spec_revision;
+    m->began_ms = group->view.now_ms;
+    m->busy = true;
+    gtm_timer_stop(m->timer);
+    agent__worker_run(m->worker);
+}
+
+static void look(void *arg)
+{
+    struct agent__member *m = arg;
+    struct repl_group group;
+    char why[REPL_TEXT_BYTES];
+    int me = agent__admit(m, &group, why);
+    m->waits = me < 0;
+    gtm_timer_start(m->timer, AGENT__AGAIN_MS);
+    if (me < 0) {
+        m->reporter.has_latest = false;
+        agent__tell(m, why);
+    } else if (!agent__prepare(m, why)) {
+        agent__report_trouble(m, group.view.spec, why);
+    } else {
+        run(m, &group, me, &(struct repl_action){.kind = REPL_DO_NOTHING});
+    }
+}
+
+static void add_findings(const struct agent__member *m, struct repl_report *report)
+{
+    const struct repl_findings *found = &m->job.findings;
+    if (m->password.trouble[0]) /* the cause of much else */
+        memcpy(report->trouble, m->password.trouble, sizeof(report->trouble));
+    else if (!report->trouble[0])
+        memcpy(report->trouble, found->trouble, sizeof(report->trouble));
+    memcpy(report->advice, found->advice, sizeof(report->advice));
+    report->tail = found->tail;
+}
+
+static void looked(struct agent__member *m)
+{
+    struct repl_group group;
+    struct repl_action action;
+    struct repl_report report = {0};
+    char why[REPL_TEXT_BYTES];
+    const struct repl_view *view = &group.view;
+    int me = agent__admit(m, &group, why);
+    if (me < 0 || group.spec_revision != m->spec_revision) { /* its indexes mean others */
+        look(m);
+        return;
+    }
+    m->looked_ms = view->now_ms;
+    m->own_revision = group.own_revision;
+    m->sync_revision = group.sync_revision;
+    m->waits = !agent__wrote(m->agent, view->reports[me]);
+    repl_member_next(&m->mind, view, me, &m->job.db, &action, &report);
+    gtm_timer_start(m->timer, repl_member_pause_ms(view, me, &report));
+    add_findings(m, &report);
+    agent__report(m, view->spec, &report);
+    if (action.kind == REPL_DO_NOTHING || m->waits)
+        return;
+    agent__log(m, GTM_LOG_INFO, "begins", gtm_kv_str("action", repl_action_words[action.kind]),
+               gtm_kv_int("epoch", view->own->epoch),
+               gtm_kv_str("state", repl_state_words[view->own->state]),
+               gtm_kv_str("primary", repl_member_name(view->spec, view->own->member)));
+    run(m, &group, me, &action);
+}
+
+/* Also after a failure it looks at once: something may have changed, and the core paces tries. */
+static void acted(struct agent__member *m)
+{
+    const struct agent__job *job = &m->job;
+    const char *word = repl_action_words[job->action.kind];
+    uint64_t now_ms = agent__now_ms(m);
+    char failure[GTM_ERROR_FILE_BYTES + GTM_ERROR_TEXT_BYTES];
+    gtm_error_format(&job->err, failure, sizeof(failure));
+    if (job->code != GTM_OK)
+        agent__log(m, GTM_LOG_WARN, "failed", gtm_kv_str("action", word),
+                   gtm_kv_int("ms", now_ms - m->began_ms), gtm_kv_str("why", failure));
+    else
+        agent__log(m, GTM_LOG_INFO, "done", gtm_kv_str("action", word),
+                   gtm_kv_int("ms", now_ms - m->began_ms));
+    repl_member_did(&m->mind, &job->action, job->code != GTM_OK ? failure : NULL, now_ms);
+    if (job->action.kind == REPL_DO_REWIND || job->action.kind == REPL_DO_REBUILD)
+        m->reporter.has_latest = false; /* it is of other data */
+    look(m);
+}
+
+static void on_done(void *arg)
+{
+    struct agent__member *m = arg;
+    m->busy = false;
+    if (m->job.action.kind == REPL_DO_NOTHING)
+        looked(m);
+    else
+        acted(m);
+}
+
+void agent__round_changed(struct agent__member *m)
+{
+    struct repl_group group;
+    char why[REPL_TEXT_BYTES];
+    int me = agent__admit(m, &group, why);
+    if (m->busy) {
+        if (m->has_rival || (me >= 0 && repl_member_overtaken(&group.view, &m->job.action)))
+            atomic_store(&m->job.cancel, true);
+        return;
+    }
+    if (me < 0 || m->waits || group.spec_revision != m->spec_revision ||
+        group.own_revision != m->own_revision || group.sync_revision != m->sync_revision ||
+        group.view.own->state != REPL_ACTIVE)
+        look(m);
+}
+
+bool agent__round_start(struct agent__member *m)
+{
+    m->timer = gtm_timer_new(m->agent->opts.loop, look, m);
+    m->worker = agent__worker_new(m->agent->opts.loop, work, on_done, m);
+    if (m->timer)
+        gtm_timer_start(m->timer, 0);
+    return m->timer && m->worker;
+}

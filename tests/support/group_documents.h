@@ -1,0 +1,53 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * A document of a group of a, b and c, parsed and printed again. tests/fuzz/corpus/group has one of
+ * each kind, under the kind's name.
+ */
+#ifndef GTM_TESTS_SUPPORT_GROUP_DOCUMENTS_H
+#define GTM_TESTS_SUPPORT_GROUP_DOCUMENTS_H
+
+#include "replication/core/documents.h"
+
+enum {
+    DOC_SPEC,
+    DOC_OWN,
+    DOC_SYNC,
+    DOC_REPORT,
+    DOC_SIGHTING,
+    DOC_MEMORY,
+    DOC_OPERATION,
+    DOC_KINDS
+};
+
+/* New; NULL with err. */
+static inline char *reprint(int kind, const char *text, size_t len, struct gtm_error *err)
+{
+    static const struct repl_spec abc = {.members_count = 3,
+                                         .members = {{.name = "a"}, {.name = "b"}, {.name = "c"}}};
+    struct repl_spec spec;
+    struct repl_own own;
+    struct repl_sync sync;
+    struct repl_report report;
+    struct repl_sighting seen;
+    struct repl_memory memory;
+    struct gtm_operation op;
+    switch (kind) {
+    case DOC_SPEC:
+        return repl_spec_parse(text, len, &spec, err) ? NULL : repl_spec_print(&spec);
+    case DOC_OWN:
+        return repl_own_parse(&abc, text, len, &own, err) ? NULL : repl_own_print(&abc, &own);
+    case DOC_SYNC:
+        return repl_sync_parse(&abc, text, len, &sync, err) ? NULL : repl_sync_print(&abc, &sync);
+    case DOC_REPORT:
+        return repl_report_parse(&abc, text, len, &report, err) ? NULL
+                                                                : repl_report_print(&abc, &report);
+    case DOC_SIGHTING:
+        return repl_sighting_parse(text, len, &seen, err) ? NULL : repl_sighting_print(&seen);
+    case DOC_MEMORY:
+        return repl_memory_parse(text, len, &memory, err) ? NULL : repl_memory_print(&memory);
+    default:
+        return gtm_operation_parse(text, len, &op, err) ? NULL : gtm_operation_print(&op);
+    }
+}
+
+#endif

@@ -1,0 +1,102 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * The stored form of groups and operations, and what is refused.
+ */
+#include "gtm/base/fs.h"
+#include "gtm/base/mem.h"
+#include "tests/support/group_documents.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+static char *sample(int kind)
+{
+    static const char *const names[] = {"spec",     "own",    "sync",     "report",
+                                        "sighting", "memory", "operation"};
+    const char *source = getenv("GTM_SOURCE");
+    char *text,
+        *path = gtm_asprintf("%s/tests/fuzz/corpus/group/%s", source ? source : ".", names[kind]);
+    size_t len;
+    assert_int_equal(gtm_fs_read(path, 4096, &text, &len, &(struct gtm_error){0}), 0);
+    gtm_free(path);
+    return text;
+}
+
+static void stored_texts_come_back_as_they_were(void **state)
+{
+    for (int kind = 0; kind < DOC_KINDS; kind++) {
+        struct gtm_error err = {0};
+        char *text = sample(kind), *again = reprint(kind, text, strlen(text), &err);
+        assert_string_equal(again ? again : err.text, text);
+        gtm_free(text);
+        gtm_free(again);
+    }
+}
+
+static void what_is_unsafe_is_refused_with_its_place(void **state)
+{
+    static const struct {
+        int kind;
+        const char *good, *bad, *said;
+    } cases[] = {
+        {DOC_SPEC, "\"b\"", "\"a\"", "two have the same name"},
+        {DOC_SPEC, "5432", "65536", "members: port: is no whole number"},
+        {DOC_OWN, "\"v\":1", "\"v\":2", "format 2"},
+        {DOC_OWN, "\"b\"", "\"d\"", "member: names a member"},
+        {DOC_OWN, "\"b\"", "null", "member: is missing"},
+        {DOC_OWN, ":3", ":0", "epoch: is 0"},
+        {DOC_OWN, ":3", ":9223372036854775807", "epoch: is no whole number"},
+        {DOC_OWN, "SEALING", "LATER", "state: is no word"},
+        {DOC_OWN, "F/", "FF/", "floor: lsn: is no position"},
+        {DOC_OWN, "615", "616", "more than 64 bits"},
+        {DOC_OWN, "9f3a1c", "9f3a1c00", "operation: is not of 1 to 23"},
+        {DOC_SYNC, "\"acks\":1", "\"acks\":3", "seal: has more acks"},
+        {DOC_SYNC, "\"c\"", "\"d\"", "seal: voters: names a member"},
+        {DOC_MEMORY, "tainted", "tbinted", "tainted: is missing"},
+        {DOC_OPERATION, "[", "[],\"x\":[", "steps: is no list of 1 to"},
+    };
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        struct gtm_error err = {0};
+        char *text = sample(cases[i].kind), *at = strstr(text, cases[i].good);
+        char *bad = gtm_asprintf("%.*s%s%s", (int)(at - text), text, cases[i].bad,
+                                 at + strlen(cases[i].good));
+        assert_null(reprint(cases[i].kind, bad, strlen(bad), &err));
+        if (err.code != GTM_EPARSE || !strstr(err.text, cases[i].said))
+            fail_msg("%s: %s", cases[i].said, err.text);
+        gtm_free(text);
+        gtm_free(bad);
+    }
+}
+
+static void a_report_outlives_a_member_and_a_cut_character(void **state)
+{
+    static const struct repl_spec ba = {.members_count = 2,
+                                        .members = {{.name = "b"}, {.name = "a"}}};
+    struct repl_report report;
+    char *text = sample(DOC_REPORT);
+    assert_int_equal(repl_report_parse(&ba, text, strlen(text), &report, NULL), 0);
+    gtm_free(text);
+    assert_true(report.db.upstream == REPL_STRANGER && report.db.followers[0].connected);
+    assert_false(report.armed || report.db.quorum_known || report.db.quorum.acks);
+    memset(report.trouble, 'x', REPL_TEXT_BYTES - 2);
+    report.trouble[REPL_TEXT_BYTES - 2] = '\xc3';
+    text = repl_report_print(&ba, &report);
+    assert_int_equal(repl_report_parse(&ba, text, strlen(text), &report, NULL), 0);
+    gtm_free(text);
+    assert_true(report.db.upstream == REPL_STRANGER &&
+                strlen(report.trouble) == REPL_TEXT_BYTES - 2);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(stored_texts_come_back_as_they_were),
+        cmocka_unit_test(what_is_unsafe_is_refused_with_its_place),
+        cmocka_unit_test(a_report_outlives_a_member_and_a_cut_character),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
