@@ -75,6 +75,20 @@ static void add_again(struct gtm_buf *out, const struct gtm_json *again)
         ctl_addf(out, "  … and %zu more (gtmctl history)\n", count - shown);
 }
 
+static void add_begins(struct gtm_buf *out, const struct gtm_json *begins, const char *seen_by)
+{
+    size_t shown = 0;
+    const struct gtm_json *b = gtm_json_first(begins);
+    for (; b != NULL && (seen_by == NULL || shown < CTL_CHANGES_LINES);
+         b = gtm_json_next(b), shown++)
+        ctl_addf(
+            out,
+            "%s %s begins: gtm takes charge of it, or gtmctl problems says what it waits for\n",
+            gtm_json_str(b, "kind", "?"), gtm_json_str(b, "name", "?"));
+    if (b != NULL)
+        ctl_addf(out, "and %zu more begin: %s\n", gtm_json_count(begins) - shown, seen_by);
+}
+
 void ctl_add_changes(struct gtm_buf *out, const struct gtm_json *item, const char *seen_by)
 {
     const struct gtm_json *diff = gtm_json_get(item, "diff");
@@ -85,12 +99,7 @@ void ctl_add_changes(struct gtm_buf *out, const struct gtm_json *item, const cha
     out->failed = out->failed || text.failed;
     gtm_buf_fini(&text);
     add_again(out, gtm_json_get(item, "again"));
-    for (const struct gtm_json *b = gtm_json_first(gtm_json_get(item, "begins")); b != NULL;
-         b = gtm_json_next(b))
-        ctl_addf(
-            out,
-            "%s %s begins: gtm takes charge of it, or gtmctl problems says what it waits for\n",
-            gtm_json_str(b, "kind", "?"), gtm_json_str(b, "name", "?"));
+    add_begins(out, gtm_json_get(item, "begins"), seen_by);
 }
 
 void ctl_tell_changes(const struct gtm_json *item, const char *seen_by)

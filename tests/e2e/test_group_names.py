@@ -7,7 +7,7 @@ import dns.rcode
 import pytest
 
 from cluster_harness import Cluster, Etcd
-from harness import address, gtmd, wait_for
+from harness import ZONE, address, gtmd, wait_for
 
 AT = {name: address(21 + i) for i, name in enumerate("abcde")}
 WRITER = "writer.example.com"
@@ -68,7 +68,7 @@ def waits(node):
 
 def test_a_standalone_node_names_the_way():
     """First: the cluster will have its address."""
-    with gtmd(intent("one")) as node:
+    with gtmd(intent("one"), zones={"example.com.zone": ZONE}) as node:
         assert waits(node).startswith("note: ") and waits(node).endswith("gtmctl apply -f cluster.yaml")
         assert node.ask(WRITER).rcode() == dns.rcode.SERVFAIL
 
