@@ -1,0 +1,84 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * The files and texts of PostgreSQL 13 to 17 that the driver reads and writes. Any input is safe;
+ * false means that it is not of that format. Pure, any thread.
+ */
+#ifndef GTM_REPLICATION_DRIVER_FORMATS_H
+#define GTM_REPLICATION_DRIVER_FORMATS_H
+
+#include "gtm/base/buf.h"
+#include "replication/core/group.h"
+
+#define PG_PATH_BYTES  1024
+#define PG_VALUE_BYTES 4096
+
+/* "16/B374D848" at the beginning of text; 0 when there is none. */
+uint64_t pg_parse_lsn(const char *text);
+
+/* global/pg_control */
+enum pg_control_state {
+    PG_SHUT_DOWN = 1,
+    PG_SHUT_DOWN_IN_RECOVERY,
+    PG_SHUTTING_DOWN,
+    PG_IN_CRASH_RECOVERY,
+    PG_IN_ARCHIVE_RECOVERY,
+    PG_IN_PRODUCTION
+};
+struct pg_control {
+    uint64_t system_id;
+    uint32_t state;
+    struct repl_position checkpoint; /* where that record begins */
+    uint32_t timeline;               /* that the data has reached at least */
+    uint32_t segment_bytes;
+    bool can_rewind;
+};
+bool pg_parse_control(const void *data, size_t len, struct pg_control *ret);
+
+/* postmaster.pid, which a start writes line by line: what is missing is zero. */
+struct pg_pid_file {
+    int pid;
+    unsigned port;
+    char sockets[PG_PATH_BYTES];
+    char status[16]; /* "starting", "ready", "standby", "stopping" */
+};
+void pg_parse_pid_file(const char *text, struct pg_pid_file *ret);
+
+/* Splits postmaster.opts in place, the program first. How many words; 0: damaged, or above max. */
+size_t pg_parse_options(char *text, const char **ret_words, size_t max);
+
+/* A timeline's history file; of a long one the newest entries. */
+bool pg_parse_history(const char *text, struct repl_history *ret);
+/* How much of that text is the history of this ancestor; 0: it is none. */
+size_t pg_history_prefix(const char *text, uint32_t ancestor);
+
+/* synchronous_standby_names; only what pg_quorum_text writes is read, in any order. */
+void pg_quorum_text(const struct repl_spec *spec, struct repl_quorum quorum,
+                    char out[PG_VALUE_BYTES]);
+bool pg_parse_quorum(const struct repl_spec *spec, const char *text, struct repl_quorum *ret);
+
+/* postgresql.auto.conf. Lists of settings end with a name that is NULL. */
+struct pg_setting {
+    const char *name, *value;
+};
+/* Does this file set it so, whatever other files say? */
+bool pg_conf_has(const char *text, const char *name, const char *value);
+void pg_conf_edit(const char *text, const struct pg_setting *settings, struct gtm_buf *out);
+
+/* pg_hba.conf with `block` at its top, instead of an earlier one. */
+#define PG_HBA_BEGIN "# gtm: begin. The agent writes these lines for"
+#define PG_HBA_END   "# gtm: end\n"
+void pg_hba_edit(const char *text, const char *block, struct gtm_buf *out);
+
+/* A line of pg_waldump. */
+struct pg_relation {
+    uint32_t tablespace, database, file;
+};
+struct pg_record {
+    uint64_t lsn;
+    uint32_t bytes, transaction;
+    bool commits;
+    struct pg_relation table; /* whose rows it changes, or zero */
+};
+bool pg_parse_record(const char *line, struct pg_record *ret);
+
+#endif

@@ -1,0 +1,85 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * Why a standby does not stream. Its upstream is asked by psql, beside the looks: that host, or the
+ * resolver, may be lost, and this is when a seal must not wait.
+ */
+#include "replication/driver/postgresql_int.h"
+
+#include <signal.h>
+
+#define FIRST_MS 1000u
+#define AGAIN_MS 3000u
+#define EAGER_MS 2000u /* after FOLLOW, replay does not sleep out its interval for so long */
+#define WAKE_MS  20u
+
+static const char oldest_segment_sql[] =
+    "SELECT 'oldest ' || min(substr(f, 9, 8) || '/' || substr(f, 17) COLLATE \"C\")"
+    " FROM pg_catalog.pg_ls_dir('pg_wal', true, false) f WHERE f ~ '^[0-9A-F]{24}$'";
+
+void pg_end_inquiry(struct pg *pg)
+{
+    pg_tool_end(&pg->inquiry.tool);
+    pg->inquiry = (struct pg_inquiry){0};
+}
+
+static void conclude(struct pg *pg)
+{
+    struct pg_inquiry *inquiry = &pg->inquiry;
+    const char *said = inquiry->tool.said;
+    bool answered = inquiry->tool.succeeded && pg_begins(said, "oldest ");
+    uint64_t name = answered ? pg_parse_lsn(said + strlen("oldest ")) : 0;
+    uint64_t oldest_lsn = (name >> 32 << 32) + (name & UINT32_MAX) * pg->control.segment_bytes;
+    inquiry->wal_gone = oldest_lsn > inquiry->lsn;
+    if (inquiry->wal_gone)
+        said = "it no longer has the WAL that is needed; a higher wal_keep_size saves the next "
+               "rebuild";
+    else if (answered)
+        said = pg->status.sender_port ? "" : "it answers, so see the logs of both servers";
+    else if (!*said)
+        said = "it does not answer";
+    inquiry->why[0] = '\0';
+    pg_remark(inquiry->why, REPL_TEXT_BYTES, "%s", said);
+    inquiry->due_ms = pg_now_ms() + AGAIN_MS;
+}
+
+static void begin(struct pg *pg, int upstream)
+{
+    char conninfo[PG_VALUE_BYTES];
+    const char *argv[] = {"psql", "-XAtw", "-d", conninfo, "-c", oldest_segment_sql, NULL};
+    pg->inquiry.due_ms = pg_now_ms() + PG_ACT_MS;
+    if (!pg_conninfo(pg, upstream, PG_AGENT_NAME, conninfo) ||
+        !pg_tool_start(pg, &pg->inquiry.tool, argv)) {
+        pg->inquiry.why[0] = '\0';
+        pg_remark_error(pg, pg->inquiry.why);
+    }
+}
+
+void pg_inquire(struct pg *pg, struct repl_database *db, struct repl_findings *findings)
+{
+    struct pg_inquiry *inquiry = &pg->inquiry;
+    const struct pg_status *s = &pg->status;
+    uint64_t now_ms = pg_now_ms();
+    uint64_t lsn = s->received_lsn > s->position.lsn ? s->received_lsn : s->position.lsn;
+    if (db->upstream < 0 || db->streaming || lsn != inquiry->lsn) {
+        pg_end_inquiry(pg);
+        inquiry->lsn = lsn;
+        inquiry->due_ms = now_ms + FIRST_MS;
+    }
+    if (db->upstream < 0 || db->streaming)
+        return;
+    if (s->replay_idle && now_ms - pg->followed_ms < EAGER_MS && now_ms - pg->woken_ms >= WAKE_MS) {
+        pg_signal(pg, s->startup, SIGHUP);
+        pg->woken_ms = now_ms;
+    }
+    if (!inquiry->tool.pid) {
+        if (now_ms >= inquiry->due_ms && (s->replay_idle || s->awaits_stream))
+            begin(pg, db->upstream);
+    } else if (pg_tool_poll(&inquiry->tool, 0) || now_ms >= inquiry->due_ms) {
+        pg_tool_end(&inquiry->tool);
+        conclude(pg);
+    }
+    db->wal_gone = inquiry->wal_gone;
+    if (*inquiry->why)
+        pg_remark(findings->trouble, REPL_TEXT_BYTES, "no stream from %s: %s",
+                  repl_member_name(pg->call->spec, db->upstream), inquiry->why);
+}

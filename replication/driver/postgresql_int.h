@@ -1,0 +1,291 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * What the files of the PostgreSQL driver share. One thread at a time. A function that returns
+ * false or NULL for a failure has put the reason into pg->err.
+ */
+#ifndef GTM_REPLICATION_DRIVER_POSTGRESQL_INT_H
+#define GTM_REPLICATION_DRIVER_POSTGRESQL_INT_H
+
+#include "gtm/base/sha.h"
+#include "replication/driver/driver.h"
+#include "replication/driver/formats.h"
+
+#include <libpq-fe.h>
+#include <string.h>
+#include <sys/types.h>
+#include <time.h>
+
+#define PG_ROLE "gtm_replication"
+/* No member's name has a space. */
+#define PG_AGENT_NAME "gtm agent"
+#define PG_NO_STANDBY "\"not promoted by gtm\""
+
+#define PG_LOOK_MS     1500u
+#define PG_ACT_MS      10000u
+#define PG_STOP_MS     60000u  /* also a promotion */
+#define PG_LONG_MS     600000u /* a checkpoint; recovery or a tool without progress */
+#define PG_SAMPLES_MAX 1024
+
+/* Returned by value, so that `pg_in_data(pg, "x").s` can be an argument. */
+struct pg_path {
+    char s[PG_PATH_BYTES];
+};
+
+/* What is known for as long as one session lasts, and so of one run of the server. */
+struct pg_session {
+    PGconn *conn;
+    PGconn *sender; /* for IDENTIFY_SYSTEM, while the timeline of replay is in doubt */
+    bool prepared, followers_prepared, was_primary;
+    uint32_t replay_timeline;
+    uint64_t woken_lsn, still_lsn; /* replay was woken there; and found nothing more */
+    bool checkpointer_told, commits_wait;
+    char settling[PG_VALUE_BYTES]; /* the quorum that the next three are about */
+    bool senders_told, settled;
+    uint64_t settle_lsn;
+    uint64_t checked_ms; /* the costly checks, whose results follow */
+    char checked_for[GTM_SHA256_HEX_BYTES];
+    bool set_up, has_tables, has_role;
+    char advice[REPL_TEXT_BYTES];
+};
+
+/* What the running server says. */
+struct pg_status {
+    bool standby, paused, delayed;
+    struct repl_position position;
+    uint64_t received_lsn;
+    pid_t startup, receiver, checkpointer;
+    bool replay_idle; /* it sleeps until it looks for WAL again */
+    bool awaits_stream, checkpointer_idle, a_commit_waits, streaming, restores, follows_latest;
+    char sender_host[REPL_HOST_BYTES], slot[REPL_NAME_BYTES];
+    unsigned sender_port;
+    char conninfo[PG_VALUE_BYTES], standby_names[PG_VALUE_BYTES];
+};
+
+struct pg_lags {
+    uint32_t timeline;
+    uint64_t first_lsn;
+    size_t count;
+    struct {
+        uint64_t ms, lsn; /* WAL after the sample before, up to lsn, was first seen then */
+    } samples[PG_SAMPLES_MAX];
+    struct pg_seen {
+        char name[REPL_NAME_BYTES];
+        uint64_t flush_lsn, replay_lsn;
+    } seen[REPL_MEMBERS_MAX];
+};
+
+struct pg_tool {
+    pid_t pid; /* 0 = none runs */
+    int fd;
+    size_t len;
+    char line[1024], said[REPL_TEXT_BYTES]; /* its first error, else its last line */
+    uint64_t heard_ms;
+    bool succeeded;
+    void (*on_line)(void *ctx, const char *line);
+    void *ctx;
+};
+
+/* Why a standby does not stream. */
+struct pg_inquiry {
+    struct pg_tool tool;
+    uint64_t due_ms, lsn;
+    bool wal_gone;
+    char why[REPL_TEXT_BYTES];
+};
+
+struct pg {
+    struct repl_driver driver;
+    char *data, *state;
+    const struct repl_call *call;
+    struct gtm_error err;
+    uint64_t deadline_ms;
+
+    unsigned version; /* these by pg_survey */
+    bool empty;
+    struct pg_control control;
+    struct pg_pid_file lock;
+    pid_t postmaster; /* 0 = none runs */
+
+    uint32_t heard_timeline,
+        target_timeline; /* by pg_scan_timelines; recovery aims at the latter */
+    struct timespec scanned;
+
+    pid_t child;     /* the postmaster that the driver started, until it is reaped */
+    pid_t stopped;   /* the one that it stopped */
+    pid_t saved_for; /* the one whose configuration it has a copy of */
+    bool started_sealed, other_user;
+    bool beyond_rewind; /* found when one was tried */
+    off_t log_from;
+    char death[REPL_TEXT_BYTES];
+    uint64_t beat_ms, followed_ms, woken_ms;
+    struct pg_session session;
+    struct pg_status status;
+    struct pg_lags lags;
+    struct pg_inquiry inquiry;
+};
+
+static inline bool pg_same(const char *a, const char *b)
+{
+    return strcmp(a, b) == 0;
+}
+static inline bool pg_begins(const char *text, const char *prefix)
+{
+    return strncmp(text, prefix, strlen(prefix)) == 0;
+}
+#define pg_fail(pg, ...) (gtm_error_set(&(pg)->err, __VA_ARGS__), false)
+
+/* --- postgresql.c --- */
+uint64_t pg_now_ms(void);
+/* All waits from now on end within so long. */
+void pg_allow(struct pg *pg, unsigned ms);
+/* False: cancelled, or too late for `awaited`. pg_pause also lets a millisecond pass. */
+bool pg_in_time(struct pg *pg, const char *awaited);
+bool pg_pause(struct pg *pg, const char *awaited);
+/* Appends a remark for people, as one clean line; what does not fit is cut. */
+void pg_remark(char *out, size_t bytes, const char *fmt, ...) GTM_PRINTF(3, 4);
+void pg_remark_error(const struct pg *pg, char out[REPL_TEXT_BYTES]);
+
+/* --- folder.c --- */
+/* "" when it is too long, which names no file. */
+struct pg_path pg_path(const char *fmt, ...) GTM_PRINTF(1, 2);
+struct pg_path pg_in_data(const struct pg *pg, const char *name);
+struct pg_path pg_in_state(const struct pg *pg, const char *name);
+bool pg_fail_errno(struct pg *pg, const char *what, const char *path);
+bool pg_exists(const char *path);
+/* For gtm_free. A missing file is empty. */
+char *pg_read(struct pg *pg, const char *path);
+bool pg_file_is(const char *path, const char *text);
+/* All durable. A file that is so already is left alone. */
+bool pg_write(struct pg *pg, const char *path, const char *text);
+bool pg_copy(struct pg *pg, const char *from, const char *to);
+bool pg_sync(struct pg *pg, const char *path);
+/* Stops at the first false. A missing folder is empty. */
+bool pg_each_file(struct pg *pg, const char *folder,
+                  bool (*visit)(struct pg *pg, const char *path, const char *name, void *ctx),
+                  void *ctx);
+bool pg_is_empty(struct pg *pg, const char *folder);
+/* With all that is in it; links are not followed. */
+bool pg_remove(struct pg *pg, const char *path);
+bool pg_clear(struct pg *pg, const char *folder);
+bool pg_read_control(struct pg *pg);
+enum pg_torn { PG_WHOLE, PG_COPYING, PG_COPIED };
+enum pg_torn pg_torn(struct pg *pg);
+bool pg_mark(struct pg *pg, enum pg_torn torn);
+/* What the folder holds, and whether a server runs on it. */
+bool pg_survey(struct pg *pg);
+
+/* --- settings.c --- */
+bool pg_write_settings(struct pg *pg, const struct pg_setting *settings);
+/* Also waits until they are in force. A standby is restarted if nothing else does that. */
+bool pg_apply_settings(struct pg *pg, const struct pg_setting *settings);
+/* Whoever starts it next gets a standby; with pg_brake one without upstream. */
+bool pg_lay_signal(struct pg *pg);
+bool pg_brake(struct pg *pg);
+bool pg_save_configuration(struct pg *pg);
+bool pg_restore_configuration(struct pg *pg);
+
+/* --- timelines.c --- */
+struct pg_path pg_history_path(const struct pg *pg, uint32_t timeline);
+bool pg_read_history(struct pg *pg, uint32_t timeline, struct repl_history *ret);
+bool pg_scan_timelines(struct pg *pg);
+bool pg_fill_timelines(struct pg *pg, uint32_t present, uint32_t next);
+/* Of a stopped server. */
+bool pg_forget_timelines(struct pg *pg, uint32_t above);
+
+/* --- session.c --- */
+/* name: the application_name. */
+bool pg_conninfo(struct pg *pg, int member, const char *name, char out[PG_VALUE_BYTES]);
+PGconn *pg_connect_member(struct pg *pg, int member);
+PGconn *pg_connect_here(struct pg *pg, const char *database, bool replication);
+/* Makes pg->session.conn, unless it stands. */
+bool pg_connect(struct pg *pg);
+void pg_disconnect(struct pg *pg);
+/* The last result, for PQclear. parameter: $1, or NULL. */
+PGresult *pg_query(struct pg *pg, PGconn *conn, const char *sql, const char *parameter);
+/* These three in the kept session. */
+PGresult *pg_ask(struct pg *pg, const char *sql, const char *parameter);
+PGresult *pg_ask_prepared(struct pg *pg, const char *name, const char *sql, bool *prepared);
+bool pg_do(struct pg *pg, const char *sql);
+/* NULL and what is missing are "", 0 and false. */
+const char *pg_text(const PGresult *result, int row, const char *column);
+uint64_t pg_number(const PGresult *result, int row, const char *column);
+bool pg_flag(const PGresult *result, int row, const char *column);
+
+/* --- process.c --- */
+#define PG_TITLE_BYTES 256
+void pg_title(pid_t pid, char out[PG_TITLE_BYTES]);
+bool pg_is_frozen(pid_t pid);
+/* It sleeps, and has handled all signals that were sent to it. */
+bool pg_is_asleep(pid_t pid);
+/* Only if it is a process of this cluster; says whether it was. */
+bool pg_signal(const struct pg *pg, pid_t pid, int number);
+/* One process of this cluster with that in its title, or 0; all such get the signal. */
+pid_t pg_signal_all(const struct pg *pg, const char *title, int number);
+bool pg_find_postmaster(struct pg *pg);
+/* -1: failed. A tool dies with the calling thread, a server runs on. */
+pid_t pg_spawn(struct pg *pg, const char *const *argv, int output, bool tool);
+/* argv[0] is one of PostgreSQL's programs. */
+bool pg_tool_start(struct pg *pg, struct pg_tool *tool, const char *const *argv);
+/* True: it has ended. */
+bool pg_tool_poll(struct pg_tool *tool, int wait_ms);
+void pg_tool_end(struct pg_tool *tool);
+/* To its end. GTM_ESTATE: it ran, and failed. */
+bool pg_tool_run(struct pg *pg, struct pg_tool *tool, const char *const *argv);
+
+/* --- server.c --- */
+bool pg_program(struct pg *pg, const char *name, struct pg_path *ret);
+void pg_reap(struct pg *pg);
+void pg_trim_log(struct pg *pg);
+/* It has stopped, though it may still send WAL. */
+bool pg_has_stopped(const struct pg *pg);
+bool pg_stop(struct pg *pg);
+bool pg_kill(struct pg *pg);
+/* Stops it cleanly, leaves no process, and changes no setting. */
+bool pg_shut_down(struct pg *pg);
+bool pg_start_sealed(struct pg *pg);
+bool pg_start_primary(struct pg *pg);
+/* Starts it as its files are. */
+bool pg_start(struct pg *pg);
+/* Until it answers; fails when recovery stands for patience_ms. */
+bool pg_await_start(struct pg *pg, unsigned patience_ms);
+
+/* --- look.c --- */
+bool pg_read_status(struct pg *pg);
+/* Both go by the last status, may read a newer one, and may need several calls to say yes. */
+bool pg_is_still(struct pg *pg);
+bool pg_commits_wait(struct pg *pg);
+void pg_look(struct pg *pg, struct repl_database *db, struct repl_findings *findings);
+
+/* --- followers.c --- */
+bool pg_look_at_followers(struct pg *pg, struct repl_database *db, struct repl_findings *findings);
+void pg_unsettle(struct pg *pg);
+
+/* --- inquiry.c --- */
+void pg_inquire(struct pg *pg, struct repl_database *db, struct repl_findings *findings);
+void pg_end_inquiry(struct pg *pg);
+
+/* --- set_up.c --- */
+bool pg_write_passfile(struct pg *pg);
+bool pg_set_up(struct pg *pg);
+bool pg_stamp(struct pg *pg, const struct repl_action *action);
+/* Brings set_up, has_tables and advice of the session up to date, if they are due. */
+bool pg_check_set_up(struct pg *pg);
+
+/* --- roles.c --- */
+bool pg_expect(struct pg *pg, enum repl_role role);
+bool pg_arm(struct pg *pg, struct repl_quorum quorum);
+bool pg_seal(struct pg *pg);
+bool pg_await_still(struct pg *pg);
+/* running: else only its files are changed. */
+bool pg_point_at(struct pg *pg, int member, bool running);
+bool pg_follow(struct pg *pg, int member);
+bool pg_promote(struct pg *pg, const struct repl_action *action);
+
+/* --- rejoin.c, tail.c --- */
+bool pg_rejoin(struct pg *pg, const struct repl_action *action);
+/* Its WAL from `fork` to the end of `timeline`. Writes to `heartbeat` are not counted. */
+bool pg_keep_tail(struct pg *pg, struct repl_position fork, uint32_t timeline,
+                  struct pg_relation heartbeat);
+void pg_last_tail(struct pg *pg, struct repl_tail *ret);
+
+#endif

@@ -1,0 +1,249 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * libpq, with every wait bounded on this side: a frozen server enforces no time-out.
+ */
+#include "replication/driver/postgresql_int.h"
+
+#include <poll.h>
+#include <pwd.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+/* Whatever is set for the role or the database. */
+#define OPTIONS                                                                            \
+    "-c search_path=pg_catalog,pg_temp -c synchronous_commit=local -c statement_timeout=0" \
+    " -c lock_timeout=500 -c default_transaction_read_only=off -c jit=off"                 \
+    " -c default_transaction_isolation=read\\ committed -c standard_conforming_strings=on"
+#define SUPERUSER_OPTIONS                                                                      \
+    " -c log_statement=none -c log_min_error_statement=panic -c log_min_duration_statement=-1" \
+    " -c log_min_duration_sample=-1 -c log_transaction_sample_rate=0 -c log_duration=off"      \
+    " -c log_replication_commands=off"
+
+static void add_option(struct gtm_buf *buf, const char *key, const char *value)
+{
+    bool plain = *value && !strpbrk(value, " \t\n\r\f\v'\\");
+    gtm_buf_addf(buf, "%s%s=%s", buf->len ? " " : "", key, plain ? "" : "'");
+    for (; *value; value++) {
+        if (strchr("'\\", *value))
+            gtm_buf_addc(buf, '\\');
+        gtm_buf_addc(buf, *value);
+    }
+    gtm_buf_adds(buf, plain ? "" : "'");
+}
+
+static bool is_passed_on(const char *key)
+{
+    return (pg_begins(key, "ssl") && !pg_same(key, "sslpassword")) ||
+           pg_begins(key, "keepalives") || pg_same(key, "channel_binding") ||
+           pg_same(key, "gssencmode") || pg_same(key, "hostaddr");
+}
+
+bool pg_conninfo(struct pg *pg, int member, const char *name, char out[PG_VALUE_BYTES])
+{
+    if (member < 0 || member >= pg->call->spec->members_count || member == pg->call->me)
+        return pg_fail(pg, GTM_EINVAL, "its upstream must be another member of the group");
+    const struct repl_member *to = &pg->call->spec->members[member];
+    PQconninfoOption *options = *to->host ? PQconninfoParse(to->dsn, NULL) : NULL;
+    if (!options)
+        return pg_fail(pg, GTM_EPARSE,
+                       "the dsn of %s is not understood: write it as \"host=... port=...\"",
+                       to->name);
+    struct gtm_buf buf = {0};
+    add_option(&buf, "host", to->host);
+    gtm_buf_addf(
+        &buf, " port=%u user=" PG_ROLE " dbname=postgres connect_timeout=5 tcp_user_timeout=10000",
+        to->port);
+    add_option(&buf, "passfile", pg_in_state(pg, "passfile").s);
+    add_option(&buf, "application_name", name);
+    for (const PQconninfoOption *o = options; o->keyword; o++)
+        if (o->val && is_passed_on(o->keyword))
+            add_option(&buf, o->keyword, o->val);
+    PQconninfoFree(options);
+    bool ok = !buf.failed && buf.len < 1024; /* a standby cuts it there */
+    if (ok)
+        memcpy(out, buf.data, buf.len + 1);
+    gtm_buf_fini(&buf);
+    return ok || pg_fail(pg, GTM_ELIMIT,
+                         "the connection string for %s is too long: shorten its dsn", to->name);
+}
+
+static bool await(struct pg *pg, PGconn *conn, short events)
+{
+    struct pollfd fd = {.fd = PQsocket(conn), .events = events};
+    while (pg_in_time(pg, "an answer of PostgreSQL"))
+        if (poll(&fd, 1, 20) > 0)
+            return true;
+    return false;
+}
+
+static bool broken(struct pg *pg, PGconn *conn)
+{
+    return pg_fail(pg, GTM_EUNREACHABLE, "%s", conn ? PQerrorMessage(conn) : "out of memory");
+}
+
+static void ignore_notice(void *ctx, const char *text)
+{
+    (void)ctx, (void)text;
+}
+
+/* Frees conninfo. */
+static PGconn *open_connection(struct pg *pg, struct gtm_buf *conninfo)
+{
+    gtm_buf_adds(conninfo, " target_session_attrs=any client_encoding=UTF8");
+    PGconn *conn = conninfo->failed ? NULL : PQconnectStart(conninfo->data);
+    gtm_buf_fini(conninfo);
+    PQsetNoticeProcessor(conn, ignore_notice, NULL);
+    PostgresPollingStatusType step =
+        PQstatus(conn) == CONNECTION_BAD ? PGRES_POLLING_FAILED : PGRES_POLLING_WRITING;
+    while (step != PGRES_POLLING_OK) {
+        if (!(step == PGRES_POLLING_FAILED
+                  ? broken(pg, conn)
+                  : await(pg, conn, step == PGRES_POLLING_READING ? POLLIN : POLLOUT))) {
+            PQfinish(conn);
+            return NULL;
+        }
+        step = PQconnectPoll(conn);
+    }
+    PQsetnonblocking(conn, 1);
+    return conn;
+}
+
+PGconn *pg_connect_member(struct pg *pg, int member)
+{
+    char conninfo[PG_VALUE_BYTES];
+    struct gtm_buf buf = {0};
+    if (!pg_conninfo(pg, member, PG_AGENT_NAME, conninfo))
+        return NULL;
+    gtm_buf_addf(&buf, "hostaddr='' password='' %s", conninfo); /* not the environment's */
+    add_option(&buf, "options", OPTIONS);
+    return open_connection(pg, &buf);
+}
+
+PGconn *pg_connect_here(struct pg *pg, const char *database, bool replication)
+{
+    struct passwd entry, *user = NULL;
+    struct gtm_buf buf = {0};
+    char room[4096];
+    if (!pg->other_user)
+        getpwuid_r(geteuid(), &entry, room, sizeof(room), &user);
+    add_option(&buf, "host", pg->lock.sockets);
+    add_option(&buf, "user", user ? user->pw_name : "postgres");
+    add_option(&buf, "dbname", database);
+    add_option(&buf, "application_name", PG_AGENT_NAME);
+    add_option(&buf, "options", OPTIONS SUPERUSER_OPTIONS);
+    gtm_buf_addf(&buf, " hostaddr='' port=%u%s", pg->lock.port,
+                 replication ? " replication=database" : "");
+    return open_connection(pg, &buf);
+}
+
+bool pg_connect(struct pg *pg)
+{
+    if (PQtransactionStatus(pg->session.conn) == PQTRANS_IDLE)
+        return true;
+    pg_disconnect(pg);
+    if (!pg->postmaster || !pg_same(pg->lock.status, "ready"))
+        return pg_fail(pg, GTM_ESTATE, "the server of %s takes no connections now", pg->data);
+    if (!*pg->lock.sockets)
+        return pg_fail(pg, GTM_ESTATE,
+                       "the server has no unix socket: set unix_socket_directories");
+    /* initdb calls the superuser as the folder's owner, unless it was told "postgres". */
+    for (int tries = 0; tries < 2; tries++) {
+        pg->session.conn = pg_connect_here(pg, "postgres", false);
+        if (pg->session.conn || pg->err.code == GTM_ETIMEOUT)
+            return pg->session.conn != NULL;
+        pg->other_user = !pg->other_user;
+    }
+    gtm_error_wrap(&pg->err, "the agent must get in as a superuser, by peer or trust");
+    return false;
+}
+
+void pg_disconnect(struct pg *pg)
+{
+    PQfinish(pg->session.conn);
+    PQfinish(pg->session.sender);
+    pg->session = (struct pg_session){0};
+}
+
+static PGresult *collect(struct pg *pg, PGconn *conn, int sent)
+{
+    PGresult *last = NULL;
+    bool ok = sent || broken(pg, conn);
+    while (ok) {
+        int unsent = PQflush(conn);
+        if (unsent < 0) {
+            ok = broken(pg, conn);
+        } else if (unsent || PQisBusy(conn)) {
+            ok = await(pg, conn, unsent ? POLLIN | POLLOUT : POLLIN) &&
+                 (PQconsumeInput(conn) || broken(pg, conn));
+        } else {
+            PGresult *next = PQgetResult(conn);
+            if (!next)
+                break;
+            PQclear(last);
+            last = next;
+        }
+    }
+    if (ok && (PQresultStatus(last) == PGRES_TUPLES_OK || PQresultStatus(last) == PGRES_COMMAND_OK))
+        return last;
+    const char *why = PQresultErrorField(last, PG_DIAG_MESSAGE_PRIMARY); /* without the statement */
+    if (ok && why)
+        gtm_error_set(&pg->err, GTM_ESTATE, "PostgreSQL says: %s", why);
+    else if (ok)
+        broken(pg, conn);
+    PQclear(last);
+    return NULL;
+}
+
+PGresult *pg_query(struct pg *pg, PGconn *conn, const char *sql, const char *parameter)
+{
+    if (!conn)
+        return NULL;
+    return collect(pg, conn,
+                   parameter ? PQsendQueryParams(conn, sql, 1, NULL, &parameter, NULL, NULL, 0)
+                             : PQsendQuery(conn, sql));
+}
+
+PGresult *pg_ask(struct pg *pg, const char *sql, const char *parameter)
+{
+    return pg_connect(pg) ? pg_query(pg, pg->session.conn, sql, parameter) : NULL;
+}
+
+PGresult *pg_ask_prepared(struct pg *pg, const char *name, const char *sql, bool *prepared)
+{
+    if (!pg_connect(pg))
+        return NULL;
+    PGconn *conn = pg->session.conn;
+    if (!*prepared) {
+        PGresult *r = collect(pg, conn, PQsendPrepare(conn, name, sql, 0, NULL));
+        if (!r)
+            return NULL;
+        PQclear(r);
+        *prepared = true;
+    }
+    return collect(pg, conn, PQsendQueryPrepared(conn, name, 0, NULL, NULL, NULL, 0));
+}
+
+bool pg_do(struct pg *pg, const char *sql)
+{
+    PGresult *r = pg_ask(pg, sql, NULL);
+    bool ok = r != NULL;
+    PQclear(r);
+    return ok;
+}
+
+const char *pg_text(const PGresult *result, int row, const char *column)
+{
+    int at = PQfnumber(result, column);
+    return at >= 0 && row < PQntuples(result) ? PQgetvalue(result, row, at) : "";
+}
+
+uint64_t pg_number(const PGresult *result, int row, const char *column)
+{
+    return strtoull(pg_text(result, row, column), NULL, 10);
+}
+
+bool pg_flag(const PGresult *result, int row, const char *column)
+{
+    return *pg_text(result, row, column) == 't';
+}

@@ -1,0 +1,180 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * The server's configuration. The driver's settings go into postgresql.auto.conf, which wins over
+ * all other files. It is written directly: that works on a stopped server too, and changes several
+ * settings at once, where ALTER SYSTEM waits for the disk for each.
+ */
+#include "replication/driver/postgresql_int.h"
+
+#include "gtm/base/fs.h"
+#include "gtm/base/mem.h"
+
+#include <fcntl.h>
+#include <fnmatch.h>
+#include <signal.h>
+#include <stdio.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define RELOAD_MS 200u /* after so long it is asked why a setting is not in force */
+
+bool pg_write_settings(struct pg *pg, const struct pg_setting *settings)
+{
+    struct pg_path path = pg_in_data(pg, "postgresql.auto.conf");
+    struct pg_path original = pg_in_state(pg, "postgresql.auto.conf.original");
+    char *text = pg_read(pg, path.s);
+    if (!text)
+        return false;
+    bool ok = true;
+    for (const struct pg_setting *s = settings; s->name; s++)
+        ok = ok && pg_conf_has(text, s->name, s->value);
+    if (!ok && (pg_exists(original.s) || pg_write(pg, original.s, text))) {
+        struct gtm_buf out = {0};
+        pg_conf_edit(text, settings, &out);
+        ok = out.failed ? pg_fail(pg, GTM_ENOMEM, "out of memory") : pg_write(pg, path.s, out.data);
+        gtm_buf_fini(&out);
+    }
+    gtm_free(text);
+    return ok;
+}
+
+/* False when waiting longer is of no use. */
+static bool help_reload(struct pg *pg, const char *name, bool *restarted)
+{
+    PGresult *r = pg_ask(
+        pg,
+        "SELECT source = 'command line' OR context = 'postmaster' AS fixed,"
+        " pg_is_in_recovery() AS standby,"
+        " (SELECT concat(sourcefile, ':', sourceline, ': ', error) FROM pg_file_settings"
+        "  WHERE error IS NOT NULL AND NOT EXISTS (SELECT FROM pg_file_settings WHERE applied)"
+        "  LIMIT 1) AS error FROM pg_settings WHERE name = $1",
+        name);
+    bool ok = r != NULL;
+    if (*pg_text(r, 0, "error")) {
+        ok = pg_fail(pg, GTM_EPARSE, "the server cannot reload: mend %s", pg_text(r, 0, "error"));
+    } else if (pg_flag(r, 0, "fixed")) {
+        if (*restarted || !pg_flag(r, 0, "standby"))
+            ok = pg_fail(pg, GTM_ESTATE, "%s is on the server's command line: start it without",
+                         name);
+        else
+            ok = pg_shut_down(pg) && pg_start(pg) && pg_await_start(pg, PG_STOP_MS);
+        *restarted = true;
+    }
+    PQclear(r);
+    return ok;
+}
+
+bool pg_apply_settings(struct pg *pg, const struct pg_setting *settings)
+{
+    if (!pg_write_settings(pg, settings))
+        return false;
+    pg_signal(pg, pg->postmaster, SIGHUP);
+    uint64_t asked_ms = pg_now_ms();
+    bool restarted = false;
+    while (settings->name) {
+        PGresult *r = pg_ask(pg, "SELECT current_setting($1) AS value", settings->name);
+        if (!r)
+            return false;
+        bool in_force = pg_same(pg_text(r, 0, "value"), settings->value);
+        PQclear(r);
+        if (in_force) {
+            settings++;
+        } else if (pg_now_ms() - asked_ms > RELOAD_MS) {
+            if (!help_reload(pg, settings->name, &restarted))
+                return false;
+            asked_ms = pg_now_ms();
+        } else if (!pg_pause(pg, "the server to reload")) {
+            return false;
+        }
+    }
+    return true;
+}
+
+bool pg_lay_signal(struct pg *pg)
+{
+    struct pg_path path = pg_in_data(pg, "standby.signal");
+    if (pg_exists(path.s))
+        return true;
+    int fd = open(path.s, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+    if (fd < 0)
+        return pg_fail_errno(pg, "create", path.s);
+    close(fd);
+    return pg_sync(pg, pg->data);
+}
+
+bool pg_brake(struct pg *pg)
+{
+    static const struct pg_setting sealed[] = {
+        {"primary_conninfo", ""}, {"restore_command", ""}, {0}};
+    return pg->empty || (pg_write_settings(pg, sealed) && pg_lay_signal(pg));
+}
+
+static bool is_configuration(const char *name)
+{
+    static const char *const patterns[] = {"*.conf", "*.d", "*.crt", "*.key", "*.pem", "*.crl"};
+    for (size_t i = 0; i < sizeof(patterns) / sizeof(patterns[0]); i++)
+        if (fnmatch(patterns[i], name, 0) == 0)
+            return true;
+    return false;
+}
+
+static bool drop_surplus(struct pg *pg, const char *path, const char *name, void *from)
+{
+    return !is_configuration(name) || pg_exists(pg_path("%s/%s", (const char *)from, name).s) ||
+           pg_remove(pg, path);
+}
+
+static bool mirror(struct pg *pg, struct pg_path from, struct pg_path to);
+
+/* The recursion ends with the length of a path. */
+static bool mirror_one(struct pg *pg, const char *path, const char *name, void *folder)
+{
+    struct pg_path to = pg_path("%s/%s", (const char *)folder, name), target = {""};
+    struct stat st;
+    if (!is_configuration(name))
+        return true;
+    if (lstat(path, &st) != 0)
+        return pg_fail_errno(pg, "read", path);
+    if (S_ISDIR(st.st_mode))
+        return mirror(pg, pg_path("%s", path), to);
+    if (readlink(path, target.s, sizeof(target.s) - 1) < 0)
+        return pg_copy(pg, path, to.s);
+    return pg_remove(pg, to.s) &&
+           (symlink(target.s, to.s) == 0 || pg_fail_errno(pg, "create", to.s)) &&
+           pg_sync(pg, folder);
+}
+
+static bool mirror(struct pg *pg, struct pg_path from, struct pg_path to)
+{
+    struct stat st;
+    if (lstat(to.s, &st) == 0 && S_ISLNK(st.st_mode) && !pg_remove(pg, to.s))
+        return false; /* what it leads to is not ours to change */
+    return gtm_fs_mkdirs(to.s, 0700, &pg->err) == 0 && pg_each_file(pg, from.s, mirror_one, to.s) &&
+           pg_each_file(pg, to.s, drop_surplus, from.s);
+}
+
+bool pg_save_configuration(struct pg *pg)
+{
+    struct pg_path options = pg_in_data(pg, "postmaster.opts");
+    struct stat st;
+    if (pg->empty || pg_torn(pg) == PG_COPYING) /* what lies there may be the source's */
+        return true;
+    if (stat(options.s, &st) == 0 && st.st_size &&
+        !pg_copy(pg, options.s, pg_in_state(pg, "postmaster.opts").s))
+        return false;
+    return mirror(pg, pg_in_data(pg, "."), pg_in_state(pg, "configuration"));
+}
+
+bool pg_restore_configuration(struct pg *pg)
+{
+    struct pg_path saved = pg_in_state(pg, "configuration");
+    if (pg_exists(saved.s))
+        return mirror(pg, saved, pg_in_data(pg, "."));
+    /* A new member has the source's files, but listens where the group expects it. */
+    const struct repl_member *me = &pg->call->spec->members[pg->call->me];
+    bool both = *me->address && !pg_same(me->address, me->host);
+    struct pg_path port = pg_path("%u", me->port);
+    struct pg_path hosts = pg_path("%s%s%s", me->host, both ? "," : "", both ? me->address : "");
+    const struct pg_setting place[] = {{"port", port.s}, {"listen_addresses", hosts.s}, {0}};
+    return pg_write_settings(pg, place);
+}

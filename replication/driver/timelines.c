@@ -1,0 +1,103 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * History files. A server takes the first number that has no such file for its next timeline, and a
+ * standby fetches the file of every number up to its upstream's. So a number that is skipped gets a
+ * filler: a history without ancestors, which no running recovery takes for its own future.
+ */
+#include "replication/driver/postgresql_int.h"
+
+#include "gtm/base/mem.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+
+#define FILLER  "# gtm: this timeline was skipped\n"
+#define GAP_MAX 1000u
+
+struct pg_path pg_history_path(const struct pg *pg, uint32_t timeline)
+{
+    return pg_path("%s/pg_wal/%08X.history", pg->data, timeline);
+}
+
+bool pg_read_history(struct pg *pg, uint32_t timeline, struct repl_history *ret)
+{
+    struct pg_path path = pg_history_path(pg, timeline);
+    char *text = pg_read(pg, path.s);
+    bool ok =
+        text && (pg_parse_history(text, ret) ||
+                 pg_fail(pg, GTM_ECORRUPT, "%s is damaged: copy it from another member", path.s));
+    gtm_free(text);
+    return ok;
+}
+
+static uint32_t timeline_of(const char *name, const char *suffix)
+{
+    return strspn(name, "0123456789ABCDEF") == 8 && pg_same(name + 8, suffix)
+               ? (uint32_t)strtoul(name, NULL, 16)
+               : 0;
+}
+
+static bool note(struct pg *pg, const char *path, const char *name, void *ctx)
+{
+    (void)ctx;
+    uint32_t timeline = timeline_of(name, ".history");
+    if (timeline > pg->target_timeline && !pg_file_is(path, FILLER))
+        pg->target_timeline = timeline;
+    if (!timeline)
+        timeline = timeline_of(name, ".history.aside");
+    if (timeline > pg->heard_timeline)
+        pg->heard_timeline = timeline;
+    return true;
+}
+
+bool pg_scan_timelines(struct pg *pg)
+{
+    struct pg_path wal = pg_in_data(pg, "pg_wal");
+    struct stat st;
+    if (stat(wal.s, &st) != 0)
+        return pg_fail_errno(pg, "read", wal.s);
+    if (st.st_ctim.tv_sec == pg->scanned.tv_sec && st.st_ctim.tv_nsec == pg->scanned.tv_nsec)
+        return true;
+    bool aged = time(NULL) > st.st_ctim.tv_sec + 1; /* else the next change may get the same time */
+    pg->heard_timeline = pg->target_timeline = pg->control.timeline;
+    bool ok = pg_each_file(pg, wal.s, note, NULL);
+    pg->scanned = ok && aged ? st.st_ctim : (struct timespec){0};
+    return ok;
+}
+
+/* Also below `present`: a base backup brings only the newest history along. */
+bool pg_fill_timelines(struct pg *pg, uint32_t present, uint32_t next)
+{
+    if (next - present > GAP_MAX)
+        return pg_fail(pg, GTM_ERANGE,
+                       "timeline %u is too far from its own, %u: promote another member", next,
+                       present);
+    char *own = pg_read(pg, pg_history_path(pg, present).s);
+    bool ok = own != NULL;
+    for (uint32_t t = next - 1; ok && t > 1 && next - t <= GAP_MAX; t--) {
+        struct pg_path path = pg_history_path(pg, t);
+        if (pg_exists(path.s))
+            continue;
+        size_t len = pg_history_prefix(own, t);
+        if (len)
+            own[len] = '\0';
+        ok = pg_write(pg, path.s, len ? own : FILLER);
+    }
+    gtm_free(own);
+    return ok;
+}
+
+static bool put_aside(struct pg *pg, const char *path, const char *name, void *above)
+{
+    if (timeline_of(name, ".history") <= *(uint32_t *)above)
+        return true;
+    if (rename(path, pg_path("%s.aside", path).s) != 0)
+        return pg_fail_errno(pg, "rename", path);
+    return pg_sync(pg, pg_in_data(pg, "pg_wal").s);
+}
+
+bool pg_forget_timelines(struct pg *pg, uint32_t above)
+{
+    return pg_each_file(pg, pg_in_data(pg, "pg_wal").s, put_aside, &above);
+}
