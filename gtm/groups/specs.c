@@ -5,7 +5,8 @@
  * holds only if intent/cur, spec, own and sync are as they were read.
  *
  * The spec of a group that leaves the intent becomes "group/<name>/left": own and sync stay, and
- * cannot be read without the members that they name.
+ * cannot be read without the members that they name. If it returns without its writer, nobody could
+ * hand over: they go, the spec remembers their epoch, and the group is founded anew.
  */
 #include "gtm/base/log.h"
 #include "gtm/base/mem.h"
@@ -102,6 +103,7 @@ struct stored {
     char keys[KEYS][REPL_KEY_BYTES];
     struct gtm_store_entry entries[KEYS]; /* zero where there is none */
     bool has_old;
+    bool anew;            /* own and sync go with the next spec */
     struct repl_spec old; /* its spec, or the one that it left with */
     struct repl_own own;
     struct repl_sync sync;
@@ -112,6 +114,7 @@ static void read_keys(const struct gtm_store *store, const char *name, struct st
     static const char *const words[KEYS] = {"spec", "left", "own", "sync"};
     struct gtm_error err = {0};
     ret->name = name;
+    ret->anew = false;
     for (int i = 0; i < KEYS; i++)
         if (gtm_store_get(store, repl_key(name, words[i], NULL, ret->keys[i]), &ret->entries[i]))
             ret->entries[i] = (struct gtm_store_entry){0};
@@ -137,10 +140,10 @@ static void put(const struct round *round, const struct stored *s, int which, co
     if (!gtm_groups__may_commit(round->groups))
         return;
     for (int i = 0; i < KEYS; i++)
-        changes[i] = (struct gtm_store_change){.kind = i == SPEC || i == LEFT ? GTM_STORE_DELETE
-                                                                              : GTM_STORE_CHECK,
-                                               .key = s->keys[i],
-                                               .expect = s->entries[i].revision};
+        changes[i] = (struct gtm_store_change){
+            .kind = i == SPEC || i == LEFT || s->anew ? GTM_STORE_DELETE : GTM_STORE_CHECK,
+            .key = s->keys[i],
+            .expect = s->entries[i].revision};
     changes[which].kind = GTM_STORE_PUT;
     changes[which].value = text;
     changes[which].value_len = strlen(text);
@@ -178,10 +181,14 @@ static int make_spec(const struct round *round, struct stored *s, const struct g
                                       .named = gtm_publisher_names_group(opts->publisher, s->name)};
     if (s->has_old && read_state(s, &s->old, err) == GTM_OK) {
         source.old = &s->old;
-        source.in_use = repl_members_in_use(
-            &(struct repl_view){.spec = &s->old, .own = &s->own, .sync = &s->sync});
+        const struct repl_view view = {.spec = &s->old, .own = &s->own, .sync = &s->sync};
+        s->anew = !s->entries[SPEC].value && s->own.epoch > 0 &&
+                  gtm_group_member(group, repl_member_name(&s->old, s->own.member)) < 0;
+        source.in_use = s->anew ? 0 : repl_members_in_use(&view);
     }
     int rc = gtm_groups__spec(&source, ret, err);
+    if (s->has_old)
+        ret->past_epoch = s->anew ? s->own.epoch : s->old.past_epoch;
     if (rc || source.old)
         return rc;
     rc = read_state(s, ret, err); /* a spec that was lost or damaged is made anew, if that helps */

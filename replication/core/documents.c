@@ -160,6 +160,7 @@ static const struct gtm_codec_field member_fields[] = {
 static const struct gtm_codec_field spec_fields[] = {
     {GTM_CODEC(repl_spec, name, gtm_codec_name), .required = true},
     {GTM_CODEC(repl_spec, intent, gtm_codec_number)},
+    {GTM_CODEC(repl_spec, past_epoch, gtm_codec_number)},
     {GTM_CODEC(repl_spec, acks, gtm_codec_number), .required = true},
     {GTM_CODEC(repl_spec, go_on_alone, gtm_codec_bool)},
     {GTM_CODEC(repl_spec, automatic, gtm_codec_bool)},

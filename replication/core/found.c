@@ -90,7 +90,8 @@ bool repl__found(const struct repl_view *view, struct repl_change *ret)
         version = report && report->sync_version > version ? report->sync_version : version;
     }
     const struct repl_database *db = &view->reports[writer]->db;
-    ret->own = (struct repl_own){.epoch = epoch + 1,
+    int64_t last = epoch > view->spec->past_epoch ? epoch : view->spec->past_epoch;
+    ret->own = (struct repl_own){.epoch = last + 1,
                                  .state = REPL_ACTIVE,
                                  .member = writer,
                                  .named = writer,

@@ -60,7 +60,8 @@ struct repl_member {
 };
 struct repl_spec {
     char name[REPL_NAME_BYTES];
-    int64_t intent; /* the revision that it was made of: an older one never replaces it */
+    int64_t intent;     /* the revision that it was made of: an older one never replaces it */
+    int64_t past_epoch; /* the last before it returned with other members; 0 = none */
     unsigned acks;
     bool go_on_alone; /* when_no_voter: continue */
     bool automatic;   /* failover.mode: auto, and the placement allows it */

@@ -123,6 +123,21 @@ def test_a_group_leaves_and_returns(world):
     assert members_of(world, "back") == "bcdA"
 
 
+def test_a_group_that_returns_without_its_writer_is_founded_anew(world):
+    def founded():
+        put(world, {"group/anew/member/d": {"state": "HANDING", "sound": True, "db": {"role": "primary", "writer": True}},
+                    "group/anew/member/e": {"state": "HANDING", "db": {"role": "empty"}}})
+        return world.etcd.get("group/anew/own")
+
+    begin(world, "anew")
+    apply(world, intent())
+    wait_for(lambda: not members_of(world, "anew"), "its spec goes")
+    apply(world, intent("anew", "de"))
+    wait_for(lambda: members_of(world, "anew") == "de", "only the new members")
+    assert json.loads(wait_for(founded, "the executor founds it"))["epoch"] == 8
+    wait_writer(world, "d")
+
+
 def test_a_damaged_spec_is_written_anew(world):
     begin(world, "hurt")
     put(world, {"group/hurt/spec": {"members": []}})
