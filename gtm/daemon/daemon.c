@@ -510,7 +510,7 @@ static int begin_takeover(struct gtmd *d)
     return GTMD_OK;
 }
 
-static int start(struct gtmd *d, const char *node_path, bool replace)
+static int begin(struct gtmd *d, const char *node_path, bool replace)
 {
     d->faults = gtm_faults_new(d->clock);
     if (!d->faults)
@@ -523,7 +523,12 @@ static int start(struct gtmd *d, const char *node_path, bool replace)
     d->loop = gtm_loop_new();
     if (!d->loop)
         return gtmd__say(GTMD_FAILED, "cannot make the event loop");
-    rc = gtmd__make_reload(d);
+    return GTMD_OK;
+}
+
+static int start(struct gtmd *d, bool replace)
+{
+    int rc = gtmd__make_reload(d);
     if (!rc && replace)
         rc = begin_takeover(d);
     if (!rc)
@@ -573,8 +578,11 @@ int gtmd_run(const char *node_path, bool replace)
     d.told = (struct gtm_told){.clock = d.clock, .own = own_problems, .ctx = &d};
     d.started_ms = d.now.intent_loaded_ms = gtm_wall_ms(d.clock);
     d.started_mono_ms = gtm_mono_ms(d.clock);
-    d.exit_code = start(&d, node_path, replace);
-    if (d.exit_code == GTMD_OK) {
+    d.exit_code = begin(&d, node_path, replace);
+    bool agent = d.exit_code == GTMD_OK && gtm_node_is_agent(d.now.node);
+    if (d.exit_code == GTMD_OK)
+        d.exit_code = agent ? gtmd__run_agent(&d, replace) : start(&d, replace);
+    if (d.exit_code == GTMD_OK && !agent) {
         gtm_timer_start(d.second, 1000);
         d.watchdog_ms = gtm_sdnotify_watchdog_ms();
         if (d.watchdog_ms)

@@ -118,6 +118,8 @@ int gtmd_run(const char *node_path, bool replace);
  */
 int gtmd_check(const char *node_path);
 
+/* agent.c: all of an agent's life, once the node file is read and the loop made. An exit code. */
+int gtmd__run_agent(struct gtmd *d, bool replace);
 /* cluster.c: with etcd. Makes d->cluster and d->store; GTMD_OK or an exit code. lock_fd as in
  * gtm_store_etcd_open. */
 int gtmd__open_cluster(struct gtmd *d, int lock_fd);

@@ -1,0 +1,88 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * gtmd as an agent (replication/agent): its signals and its service manager. See daemon.h.
+ */
+#include "gtm/daemon/daemon.h"
+
+#include "gtm/base/log.h"
+#include "gtm/daemon/sdnotify.h"
+#include "replication/agent/agent.h"
+
+#include <signal.h>
+#include <unistd.h>
+
+#define STATUS_MS        1000u
+#define STATUS_BYTES_MAX 2000u /* the manager drops a long message whole */
+
+struct service {
+    struct repl_agent *agent;
+    struct gtm_timer *timer;
+    uint64_t watchdog_ms;
+};
+
+static void on_beat(void *arg)
+{
+    const struct service *s = arg;
+    struct gtm_buf status = {0};
+    if (s->watchdog_ms)
+        gtm_sdnotify("WATCHDOG=1");
+    gtm_buf_adds(&status, "STATUS=");
+    repl_agent_status(s->agent, &status);
+    gtm_sdnotify(status.failed || status.len > STATUS_BYTES_MAX ? "STATUS=see the log"
+                                                                : status.data);
+    gtm_buf_fini(&status);
+    gtm_timer_start(s->timer,
+                    s->watchdog_ms && s->watchdog_ms < STATUS_MS ? s->watchdog_ms : STATUS_MS);
+}
+
+static void on_signal(void *loop, int signum)
+{
+    if (signum == SIGTERM || signum == SIGINT)
+        gtm_loop_stop(loop);
+    else
+        gtm_log(GTM_LOG_INFO, "agent",
+                "an agent neither reloads nor hands over: restart it, the databases run on",
+                gtm_kv_int("signal", signum));
+}
+
+static int serve(struct gtmd *d, struct service *s)
+{
+    static const int signals[] = {SIGTERM, SIGINT, SIGHUP, SIGUSR1, SIGUSR2};
+    struct gtm_error err = {0};
+    for (size_t i = 0; i < sizeof(signals) / sizeof(signals[0]); i++)
+        if (gtm_loop_signal(d->loop, signals[i], on_signal, d->loop) != GTM_OK)
+            return gtmd__say(GTMD_FAILED, "cannot handle signals");
+    const struct repl_agent_opts opts = {.loop = d->loop,
+                                         .clock = d->clock,
+                                         .node = d->now.node,
+                                         .open_driver = repl_postgresql_open};
+    s->agent = repl_agent_new(&opts, &err);
+    if (!s->agent)
+        return gtmd__say_error(GTMD_FAILED, &err);
+    d->served = true;
+    gtm_log(GTM_LOG_INFO, "agent", "started", gtm_kv_str("version", GTM_VERSION),
+            gtm_kv_int("members", d->now.node->members_count));
+    gtm_sdnotify("READY=1");
+    gtm_timer_start(s->timer, 0);
+    if (gtm_loop_run(d->loop) != GTM_OK)
+        return gtmd__say(GTMD_FAILED, "the event loop failed");
+    gtm_sdnotify("STOPPING=1");
+    gtm_log0(GTM_LOG_INFO, "agent", "stopping; the databases run on");
+    return GTMD_OK;
+}
+
+int gtmd__run_agent(struct gtmd *d, bool replace)
+{
+    if (replace)
+        return gtmd__say(GTMD_USAGE, "an agent is not replaced: restart it, the databases run on");
+    struct service s = {.watchdog_ms = gtm_sdnotify_watchdog_ms()};
+    s.timer = gtm_timer_new(d->loop, on_beat, &s);
+    int rc = s.timer ? serve(d, &s) : gtmd__say(GTMD_FAILED, "out of memory");
+    gtm_timer_free(s.timer);
+    if (!repl_agent_free(s.agent)) {
+        gtm_log0(GTM_LOG_WARN, "agent",
+                 "a database or its disk hangs: ending without waiting for it");
+        _exit(rc);
+    }
+    return rc;
+}
