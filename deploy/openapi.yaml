@@ -770,6 +770,7 @@ components:
         verb: {enum: [resume, abort, resolve]}
         dry_run: {type: boolean}
         cost: {type: string}
+        warning: {type: [string, "null"], description: "of a shift on a standalone node: in force, but not saved, so the journal does not show it yet"}
     EndpointCounts:
       type: object
       required: [total, serving, up, degraded, down, unknown, overridden, held, partial]

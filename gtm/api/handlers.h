@@ -56,6 +56,14 @@ void gtm_api_post_snapshot(struct gtm_api_req *req);
 void gtm_api_adopt(struct gtm_api_req *req, struct gtm_json *body, bool dry_run);
 /* What a restore of body's path would replace; takes body. */
 void gtm_api_restore_dry(struct gtm_api_req *req, struct gtm_json *body);
+/* traffic.c, for /operations. Of a shift that has not ended: waits_for and ways_out; and the whole
+ * request to resume or (undo) abort it. */
+struct gtm_operation;
+bool gtm_api_is_shift(const struct gtm_operation *op);
+void gtm_api_shift_outlook(struct gtm_api_req *req, const struct gtm_operation *op,
+                           struct gtm_json *item, struct gtm_json *ways_out);
+void gtm_api_shift_say(struct gtm_api_req *req, const struct gtm_operation *op, bool undo);
+
 /* traffic.c */
 void gtm_api_get_traffic(struct gtm_api_req *req);
 void gtm_api_put_traffic(struct gtm_api_req *req);

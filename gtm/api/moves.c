@@ -375,6 +375,10 @@ static void say(struct gtm_api_req *req, enum repl_verb verb, const char *allowe
                         repl_verb_words[verb], op.id, gtm_operation_state_words[op.state]);
         return;
     }
+    if (gtm_api_is_shift(&op) && verb != REPL_RESOLVE) {
+        gtm_api_shift_say(req, &op, verb == REPL_ABORT);
+        return;
+    }
     const char *group = gtm_api_operation_group(&op);
     if (!group) {
         gtm_api_problem(req, 409, "blocked", "cannot %s %s: a %s does not take that",

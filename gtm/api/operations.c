@@ -4,6 +4,7 @@
  */
 #include "gtm/api/groups.h"
 #include "gtm/api/handlers.h"
+#include "policies/shift_machine.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -11,7 +12,8 @@
 
 #define LIST_MAX 1000
 
-static const struct gtm_machine *const machines[] = {&repl_failover, &repl_switchover};
+static const struct gtm_machine *const machines[] = {&repl_failover, &repl_switchover,
+                                                     &policy_shift_machine};
 
 const char *gtm_api_operation_group(const struct gtm_operation *op)
 {
@@ -204,6 +206,8 @@ void gtm_api_get_operation(struct gtm_api_req *req)
     struct gtm_json *ways_out = gtm_json_add_array(item, "ways_out");
     if (!gtm_operation_ended(&op) && gtm_api_operation_group(&op))
         add_group_outlook(req, &op, item, ways_out);
+    else if (!gtm_operation_ended(&op) && gtm_api_is_shift(&op))
+        gtm_api_shift_outlook(req, &op, item, ways_out);
     else
         gtm_json_add_null(item, "waits_for");
     gtm_api_item(req, 200, "Operation", item);

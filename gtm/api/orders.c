@@ -174,7 +174,7 @@ static void answer(struct gtm_api_order *o, const char *warning)
         gtm_json_i64(o->item, "serving_after", 0) == 0)
         warning = "no endpoint of the pool serves after this; no name is without an answer for it";
     gtm_json_add_str(o->item, "warning", warning);
-    gtm_api_item(o->req, 200, "AdminChange", o->item);
+    gtm_api_item(o->req, 200, o->on_operation ? "OperationChange" : "AdminChange", o->item);
     gtm_free(o);
 }
 
@@ -227,6 +227,7 @@ void gtm_api_order_go(struct gtm_api_order *o)
     int rc = gtm_operations_plan(d->operations, &o->order, &plan, &err);
     if (rc == GTM_EINVAL) {
         gtm_api_problem(o->req, 404, "notfound", "%s", err.text);
+        gtm_json_free(o->item);
         gtm_free(o);
         return;
     }
@@ -234,8 +235,10 @@ void gtm_api_order_go(struct gtm_api_order *o)
         fail(o, rc, gtm_err_text(rc));
         return;
     }
-    o->item = item_of(o, &plan);
-    if (o->dry_run) {
+    if (!o->on_operation)
+        o->item = item_of(o, &plan);
+    /* An OperationChange has no place for rules: there a dry run is refused too. */
+    if (o->dry_run && !(o->on_operation && gtm_order_plan_blocked(&plan))) {
         answer(o, NULL);
     } else if (gtm_order_plan_blocked(&plan)) {
         refuse(o, &plan);

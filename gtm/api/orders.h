@@ -15,7 +15,8 @@ struct gtm_api_order {
     struct gtm_order_change order;
     bool dry_run;
     char pool[GTM_NAME_MAX + 1], endpoint[GTM_NAME_MAX + 1]; /* "" = none */
-    /* made by _go */
+    bool on_operation; /* the answer is an OperationChange, which the handler has put in item */
+    /* else made by _go */
     struct gtm_json *item;
 };
 

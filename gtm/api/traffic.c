@@ -6,6 +6,7 @@
 #include "gtm/api/objects.h"
 #include "gtm/api/orders.h"
 #include "gtm/base/mem.h"
+#include "policies/shift_machine.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -115,6 +116,91 @@ void gtm_api_put_traffic(struct gtm_api_req *req)
         gtm_api_order_go(o);
     else
         gtm_api_order_drop(o);
+}
+
+/* --- a shift as an operation --- */
+
+#define RESUME_COSTS "the shift goes on, and holds again if a safety rule forbids its next step"
+#define ABORT_COSTS  "all users who were moved away come back to the region at once"
+#define BEHIND       "the journal is behind the shift; gtmctl traffic show says what is in force"
+
+bool gtm_api_is_shift(const struct gtm_operation *op)
+{
+    return !strcmp(op->kind, policy_shift_machine.kind);
+}
+
+/* NULL: it is gone, done or another shift's, which the journal does not say yet. */
+static const struct gtm_order *order_of(const struct gtm_facts *facts,
+                                        const struct gtm_operation *op,
+                                        char ret_key[GTM_ORDER_KEY_BYTES])
+{
+    char id[GTM_OPERATION_ID_BYTES];
+    gtm_order_key_of("shift", op->from, ret_key);
+    const struct gtm_order *order = gtm_orders_get(&facts->orders, ret_key);
+    if (!order || order->kind != GTM_ORDER_SHIFT || order->shift.done == order->shift.count)
+        return NULL;
+    gtm_operations_shift_id(ret_key, order, id);
+    return strcmp(id, op->id) == 0 ? order : NULL;
+}
+
+static void add_way_out(struct gtm_json *list, const char *verb, const char *text)
+{
+    struct gtm_json *one = gtm_json_append_object(list);
+    gtm_json_add_str(one, "verb", verb);
+    gtm_json_add_bool(one, "possible", true);
+    gtm_json_add_str(one, "text", text);
+}
+
+void gtm_api_shift_outlook(struct gtm_api_req *req, const struct gtm_operation *op,
+                           struct gtm_json *item, struct gtm_json *ways_out)
+{
+    char key[GTM_ORDER_KEY_BYTES], time[GTM_TIME_TEXT_BYTES], text[GTM_OPERATION_TEXT_BYTES];
+    const struct gtm_order *order = order_of(facts_of(req), op, key);
+    const char *waits = NULL;
+    if (!order || order->shift.held != (op->state == GTM_OPERATION_PARKED)) {
+        waits = BEHIND;
+    } else if (order->shift.held) {
+        add_way_out(ways_out, "resume", RESUME_COSTS);
+        add_way_out(ways_out, "abort", ABORT_COSTS);
+    } else if (gtm_facts_paused(facts_of(req))) {
+        waits = "automation is paused: gtmctl automation resume";
+    } else {
+        snprintf(text, sizeof(text), "the step to %u %% is due at %s",
+                 order->shift.steps[order->shift.done],
+                 gtm_time_format(policy_shift_due_ms(&order->shift), time));
+        waits = text;
+    }
+    gtm_json_add_str(item, "waits_for", waits);
+}
+
+void gtm_api_shift_say(struct gtm_api_req *req, const struct gtm_operation *op, bool undo)
+{
+    const char *verb = undo ? "abort" : "resume", *state = undo ? "undo" : "resume";
+    struct gtm_json *body = NULL;
+    struct gtm_api_order *o = gtm_api_order_new(req, "reason", &body);
+    if (!o)
+        return;
+    gtm_json_free(body);
+    const struct gtm_order *order = order_of(facts_of(req), op, o->order.key);
+    if (!order) {
+        gtm_api_problem(req, 409, "conflict", "nothing was changed: %s", BEHIND);
+    } else if (!undo && !order->shift.held) {
+        gtm_api_problem(req, 409, "blocked", "cannot resume %s: the shift is not held", op->id);
+    } else if (read_present(o, op->from, state)) {
+        o->order.put.kind = GTM_ORDER_SHIFT;
+        snprintf(o->order.verb, sizeof(o->order.verb), "traffic %s", state);
+        o->on_operation = true;
+        o->item = gtm_json_object();
+        gtm_json_add_str(o->item, "operation", op->id);
+        gtm_json_add_str(o->item, "subject", op->subject);
+        gtm_json_add_str(o->item, "step", gtm_operation_step(op));
+        gtm_json_add_str(o->item, "verb", verb);
+        gtm_json_add_bool(o->item, "dry_run", o->dry_run);
+        gtm_json_add_str(o->item, "cost", undo ? ABORT_COSTS : RESUME_COSTS);
+        gtm_api_order_go(o);
+        return;
+    }
+    gtm_api_order_drop(o);
 }
 
 /* --- overrides --- */

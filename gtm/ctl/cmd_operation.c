@@ -8,6 +8,7 @@
 #include "gtm/ctl/follow.h"
 #include "gtm/ctl/say.h"
 #include "gtm/ctl/show.h"
+#include "policies/shift_machine.h"
 #include "replication/core/machine.h"
 
 #include <inttypes.h>
@@ -107,11 +108,18 @@ static int say_verb(struct ctl *ctl, const struct gtm_json *dry)
         ctl_error("nothing was changed: resolve needs --accept-loss");
         return CTL_BLOCKED;
     }
+    struct gtm_json *root = NULL;
     int rc = ctl_confirm(ctl);
     if (rc == CTL_OK)
-        rc = send_verb(ctl, item, NULL);
-    if (rc == CTL_OK)
+        rc = send_verb(ctl, item, &root);
+    const char *unsaved = gtm_json_str(gtm_json_get(root, "item"), "warning", NULL);
+    if (rc == CTL_OK && unsaved == NULL)
         rc = ctl_operation_follow(ctl, id, strcmp(verb, "abort") == 0 ? "ABORTED" : "DONE");
+    else if (rc == CTL_OK && ctl_machine(ctl)) /* the journal does not have it: nothing to follow */
+        rc = ctl_show_machine(ctl, root);
+    else if (rc == CTL_OK)
+        ctl_error("warning: %s", unsaved);
+    gtm_json_free(root);
     return rc;
 }
 
@@ -128,7 +136,8 @@ int ctl_operation_say(struct ctl *ctl)
 
 /* ---- the machines ---- */
 
-static const struct gtm_machine *const machines[] = {&repl_failover, &repl_switchover};
+static const struct gtm_machine *const machines[] = {&repl_failover, &repl_switchover,
+                                                     &policy_shift_machine};
 
 static const struct ctl_column state_columns[] = {
     {"STEP", "name", CTL_COL_TEXT, false, false},

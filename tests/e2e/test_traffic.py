@@ -136,11 +136,56 @@ def test_it_holds_before_a_step_that_a_rule_forbids(world):
     wait_for(lambda: shift_of(node)["held"], "it holds by itself")
     shift = shift_of(node)
     assert shift["moved"] == 0.5 and "rule room" in shift["held_why"]
+    wait_for(lambda: [(o["state"], o["why"]) for o in node.get("/operations").items] == [("PARKED", shift["held_why"])], "it is parked")
     assert abs(at_home(node, "us", US) - 0.5) < 0.14
     # an emergency: the rest of the way against the rule
     ctl(node, "traffic", "resume", "us-east", "--override-rule", "room", "--reason", "INC-2", "--yes")
     wait_for(lambda: shift_of(node)["moved"] == 1, "the last step")
     assert shift_of(node)["overridden_rules"] == "room"
+
+
+def test_a_shift_is_an_operation(world):
+    node, _ = world
+
+    def begin(*args):
+        ctl(node, "traffic", "shift", "us-east", "--yes", *args)
+        return node.get("/operations").items[0]["id"]
+
+    def shown(operation):
+        return node.get(f"/operations/{operation}").item
+
+    assert "A shift begins with gate" in ctl(node, "operation", "states").out
+    first = begin("--pause", "1h")
+    assert "the step to 50 % is due" in shown(first)["waits_for"]
+    ctl(node, "operation", "resume", first, "--yes", code=5)
+    ctl(node, "traffic", "hold", "us-east")
+    assert [way["verb"] for way in shown(first)["ways_out"]] == ["resume", "abort"]
+    ctl(node, "operation", "resolve", first, "--accept-loss", "--yes", code=5)
+    ctl(node, "rule", "switch", "change-freeze", "on")
+    assert "freeze" in ctl(node, "operation", "resume", first, "--dry-run", code=5).err
+    ctl(node, "rule", "switch", "change-freeze", "off")
+    ctl(node, "operation", "abort", first, "--dry-run")
+    ctl(node, "operation", "resume", first, "--yes", "--no-wait")
+    assert shown(first)["state"] == "RUNNING" and not shift_of(node)["held"]
+    ctl(node, "operation", "abort", first, "--yes", "--reason", "false alarm")
+    assert shift_of(node) is None and "false alarm" in shown(first)["why"]
+
+    second = begin("--pause", "1h")
+    ctl(node, "operation", "abort", first, "--yes", code=5)
+    ctl(node, "override", "clear", "shift/us-east")
+    assert shown(second)["state"] == "ABORTED" and "override clear" in shown(second)["why"]
+
+    assert "100 % of the users" in ctl(node, "operation", "watch", begin("--steps", "10,100", "--pause", "1s")).out
+    ctl(node, "traffic", "undo", "us-east")
+
+    # A journal that cannot be written stops no word, and leads none to another shift.
+    last = begin("--pause", "1h")
+    (node.dir / "data").rename(node.dir / "away")
+    (node.dir / "data").write_text("")
+    assert "not saved" in ctl(node, "operation", "abort", last, "--yes").err and shift_of(node) is None
+    begin("--pause", "1h")
+    ctl(node, "operation", "abort", last, "--yes", code=6)
+    assert shift_of(node) and "behind" in shown(last)["waits_for"]
 
 
 def test_wrong_orders(world):
