@@ -5,8 +5,8 @@
  * holds only if intent/cur, spec, own and sync are as they were read.
  *
  * The spec of a group that leaves the intent becomes "group/<name>/left": own and sync stay, and
- * cannot be read without the members that they name. If it returns without its writer, nobody could
- * hand over: they go, the spec remembers their epoch, and the group is founded anew.
+ * cannot be read without the members that they name. If it returns, anything may have been done by
+ * hand meanwhile: they go, the spec remembers their epoch, and the group is founded anew.
  */
 #include "gtm/base/log.h"
 #include "gtm/base/mem.h"
@@ -182,8 +182,7 @@ static int make_spec(const struct round *round, struct stored *s, const struct g
     if (s->has_old && read_state(s, &s->old, err) == GTM_OK) {
         source.old = &s->old;
         const struct repl_view view = {.spec = &s->old, .own = &s->own, .sync = &s->sync};
-        s->anew = !s->entries[SPEC].value && s->own.epoch > 0 &&
-                  gtm_group_member(group, repl_member_name(&s->old, s->own.member)) < 0;
+        s->anew = !s->entries[SPEC].value && s->own.epoch > 0;
         source.in_use = s->anew ? 0 : repl_members_in_use(&view);
     }
     int rc = gtm_groups__spec(&source, ret, err);

@@ -119,8 +119,8 @@ def test_a_group_leaves_and_returns(world):
     reign(world, "back", 8, "b", "ac")
     wait_for(lambda: not members_of(world, "back"), "its spec goes when the operation has ended")
     apply(world, intent("back", "bcd"))
-    wait_writer(world, "b")
-    assert members_of(world, "back") == "bcdA"
+    wait_for(lambda: members_of(world, "back") == "bcd", "its spec is back")
+    assert world.etcd.get("group/back/own") is None, "b would depose a primary that was made by hand meanwhile"
 
 
 def test_a_group_that_returns_without_its_writer_is_founded_anew(world):
