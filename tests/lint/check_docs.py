@@ -16,7 +16,7 @@ HEADING = re.compile(r"^### (\w+)$", re.M)
 LINK = re.compile(r"\]\(#(\w+)\)")
 SCREEN = 30  # lines of a README
 QUOTED = re.compile(r"`([a-z][\w./-]*(?:\*|\.[ch]))`")  # `store.h`, `store_etcd*`
-PATH = re.compile(r"`((?:\.ci|deploy|dns|gtm|health|policies|tests)/[\w./*-]*)`")  # from the top of the tree
+PATH = re.compile(r"`((?:\.ci|deploy|dns|gtm|health|policies|replication|tests)/[\w./*-]*)`")  # from the top of the tree
 
 
 def line_of(text, at):
