@@ -195,6 +195,7 @@ static void free_store(struct etcd__store *store)
     coord__cache_free(store->cache);
     gtm_timer_free(store->save_timer);
     gtm_timer_free(store->ask_timer);
+    gtm_timer_free(store->away_timer);
     gtm_timer_free(store->commit_timer);
     etcd__feeds_free(store);
     coord__watches_fini(&store->watches);

@@ -37,7 +37,7 @@ struct gtm_node_etcd;
 enum gtm_store_link {
     GTM_STORE_CONNECTING = 0, /* nothing heard since the start; reads give the saved copy */
     GTM_STORE_FRESH,          /* the copy is what a quorum has, but for milliseconds */
-    GTM_STORE_AWAY,           /* nothing heard for 3 s: the copy may be old */
+    GTM_STORE_AWAY,           /* nothing heard for 3 s (of prefixes: 4.5 s): the copy may be old */
     GTM_STORE_REFUSED         /* not our store: see `why` */
 };
 

@@ -83,7 +83,7 @@ struct etcd__store {
     bool look_for_ours;        /* this question is not for the stranger */
     struct etcd__feed *feeds;
     size_t feeds_count;
-    struct gtm_timer *ask_timer;
+    struct gtm_timer *ask_timer, *away_timer;
     unsigned adopted;     /* struct gtm_store_etcd_info */
     int64_t staged_epoch; /* of store/id in what is staged; -1 = it is not there */
     char staged_id[COORD__ID_BYTES];

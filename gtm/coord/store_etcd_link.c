@@ -290,6 +290,13 @@ static void failed(struct etcd__feed *feed, const struct etcdc_event *event)
     }
 }
 
+static void away_if_stale(void *arg)
+{
+    struct etcd__store *store = arg;
+    if (store->open && etcd__feeds_stale(store))
+        etcd__set_link(store, GTM_STORE_AWAY, "nothing was heard from a quorum of etcd");
+}
+
 static void on_watch(void *arg, const struct etcdc_event *event)
 {
     struct etcd__feed *feed = arg;
@@ -313,8 +320,12 @@ static void on_watch(void *arg, const struct etcdc_event *event)
         break;
     case ETCDC_STALE:
         feed->stale = true;
-        if (etcd__feeds_stale(store))
-            etcd__set_link(store, GTM_STORE_AWAY, "nothing was heard from a quorum of etcd");
+        /* Its last proof may be two beats older than the silence, and an executor that takes
+         * etcd's election for its loss stands still just when a region has failed. */
+        if (store->narrow && store->link == GTM_STORE_FRESH)
+            gtm_timer_start(store->away_timer, store->stale_ms / 2);
+        else
+            away_if_stale(store);
         break;
     case ETCDC_FRESH:
         feed->stale = feed->failed = false;
@@ -451,7 +462,8 @@ static void ask(void *arg)
 int etcd__link_start(struct etcd__store *store)
 {
     store->ask_timer = gtm_timer_new(store->loop, ask, store);
-    if (!store->ask_timer)
+    store->away_timer = gtm_timer_new(store->loop, away_if_stale, store);
+    if (!store->ask_timer || !store->away_timer)
         return GTM_ENOMEM;
     gtm_timer_start(store->ask_timer, 0);
     return GTM_OK;

@@ -82,7 +82,7 @@ static void it_follows_a_restore_and_refuses_a_wipe(void **state)
     must_put(narrow, "run/c", "5");
 }
 
-static void copies_of_a_commit_happen_once(void **state)
+static void etcd_hangs_and_a_commit_happens_once(void **state)
 {
     NEED_ETCD();
     open_both();
@@ -98,6 +98,10 @@ static void copies_of_a_commit_happen_once(void **state)
         assert_int_equal(o.code, again ? GTM_ECONFLICT : 0);
         assert_int_equal(o.revision, again ? 0 : before + 1);
     }
+    etcd_server_pause(server, 0);
+    WAIT(!gtm_store_etcd_linked_ms(narrow->store));
+    etcd_server_resume(server, 0);
+    WAIT(gtm_store_etcd_linked_ms(narrow->store));
 }
 
 static void it_goes_on_with_the_next_leader(void **state)
@@ -123,7 +127,7 @@ int main(int argc, char **argv)
         cmocka_unit_test_setup_teardown(it_has_its_prefixes_and_no_more, setup_one, teardown),
         cmocka_unit_test_setup_teardown(it_follows_a_restore_and_refuses_a_wipe, setup_one,
                                         teardown),
-        cmocka_unit_test_setup_teardown(copies_of_a_commit_happen_once, setup_one, teardown),
+        cmocka_unit_test_setup_teardown(etcd_hangs_and_a_commit_happens_once, setup_one, teardown),
         cmocka_unit_test_setup_teardown(it_goes_on_with_the_next_leader, setup_three, teardown),
     };
     if (argc > 1)
