@@ -731,7 +731,7 @@ components:
         by: {type: [string, "null"]}
         reason: {type: [string, "null"]}
         automatic: {type: boolean}
-        accept_loss: {type: boolean}
+        accept_loss: {type: boolean, description: "it may go on without its proof; false again once a promotion has used that, which the steps then say"}
         owner: {type: [string, "null"], description: "the node that moved it last"}
         from: {type: [string, "null"]}
         to: {type: [string, "null"]}

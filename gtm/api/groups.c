@@ -279,8 +279,9 @@ static enum health judge(const struct gtm_api_parts *d, const struct repl_group 
         return DOWN;
     }
     if (repl_lost(view, text)) {
-        gtm_buf_adds(why, text);
+        gtm_buf_adds(why, name);
         add_awaited(d, view->spec->name, why);
+        gtm_buf_addf(why, " (%s)", text);
         return DOWN;
     }
     if (!primary) {

@@ -219,9 +219,10 @@ static int show_states(const struct ctl *ctl, const struct gtm_json *items)
     if (ctl->graph)
         gtm_buf_adds(&out, "}\n");
     else
-        ctl_line(&out, 0,
-                 "Past a step's BOUND the operation is PARKED; a step without one bounds itself. "
-                 "UNDO: abort may still take it back.");
+        ctl_line(
+            &out, 0,
+            "At a step's BOUND, at the latest, it is PARKED; a step without one bounds itself. "
+            "UNDO: abort may still take it back.");
     return ctl_put(&out);
 }
 

@@ -124,8 +124,6 @@ static void add_notes(struct gtm_buf *out, const struct gtm_json *m)
         ctl_line(out, 4, "  %s: doing: %s, %" PRId64 " %%", name, doing, percent);
     else if (doing != NULL)
         ctl_line(out, 4, "  %s: doing: %s", name, doing);
-    if (gtm_json_str(m, "trouble", NULL) != NULL)
-        ctl_line(out, 4, "  %s: trouble: %s", name, gtm_json_str(m, "trouble", ""));
     if (gtm_json_bool(m, "leaving", false))
         ctl_line(out, 4, "  %s: not in the intent any more; it stays while the group needs it",
                  name);
@@ -137,8 +135,25 @@ static void add_notes(struct gtm_buf *out, const struct gtm_json *m)
             name, ctl_age(gtm_json_str(tail, "kept", NULL), now_ms, age),
             ctl_size(gtm_json_num(tail, "bytes", -1), size), gtm_json_i64(tail, "transactions", 0),
             gtm_json_str(tail, "tables", "-"), gtm_json_str(tail, "folder", "?"));
-    if (gtm_json_str(m, "advice", NULL) != NULL)
-        ctl_line(out, 4, "  %s: advice: %s", name, gtm_json_str(m, "advice", ""));
+}
+
+/* What agents say under that key; what several say, once. */
+static void add_said(struct gtm_buf *out, const struct gtm_json *members, const char *key)
+{
+    for (const struct gtm_json *m = gtm_json_first(members); m != NULL; m = gtm_json_next(m)) {
+        const char *text = gtm_json_str(m, key, "");
+        struct gtm_buf names = {0};
+        bool first = false;
+        for (const struct gtm_json *o = gtm_json_first(members); o != NULL; o = gtm_json_next(o))
+            if (strcmp(gtm_json_str(o, key, ""), text) == 0) {
+                first |= o == m && names.len == 0;
+                gtm_buf_addf(&names, "%s%s", names.len > 0 ? ", " : "",
+                             gtm_json_str(o, "name", "?"));
+            }
+        if (first && text[0] != 0)
+            ctl_line(out, 4, "  %s: %s: %s", names.data != NULL ? names.data : "?", key, text);
+        gtm_buf_fini(&names);
+    }
 }
 
 /* ---- groups ---- */
@@ -209,6 +224,8 @@ static int show_group(const struct ctl *ctl, const struct gtm_json *group)
     }
     for (const struct gtm_json *m = gtm_json_first(rows); m != NULL; m = gtm_json_next(m))
         add_notes(&out, m);
+    add_said(&out, rows, "trouble");
+    add_said(&out, rows, "advice");
     if (gtm_json_count(gtm_json_get(group, "lineage")) > 0) {
         gtm_buf_addc(&out, '\n');
         ctl_table(ctl, &out, gtm_json_get(group, "lineage"), lineage_columns,

@@ -20,14 +20,14 @@
 #define QUICK_FOR_MS  5000
 #define SLOW_MS       500
 #define PATIENCE_MS   1000 /* a shorter wait is not worth a line */
-#define WAIT_AGAIN_MS 5000 /* its text may change with each look */
+#define WAIT_AGAIN_MS 5000 /* longer each time: its text may change with each look */
 
 /* What was printed. */
 struct told {
     char id[GTM_OPERATION_ID_BYTES]; /* "" = nothing */
     int64_t steps;                   /* with those that were dropped */
     char wait[GTM_OPERATION_TEXT_BYTES];
-    uint64_t quiet_until_ms;
+    uint64_t waits, quiet_until_ms; /* of the present step */
 };
 
 static bool is(const struct gtm_json *op, const char *state)
@@ -133,10 +133,12 @@ static int tell(const struct ctl *ctl, const struct gtm_json *root, bool last, s
     if (first)
         add_head(&out, op);
     const struct gtm_json *step = add_steps(&out, op, told);
-    const char *wait = gtm_json_str(op, "waits_for", gtm_json_str(step, "does", ""));
+    const char *wait = gtm_json_str(
+        op, "waits_for", is(op, "RUNNING") ? gtm_json_str(step, "does", "") : "not finished");
     if (first || told->steps != before) {
         told->quiet_until_ms = now_ms + PATIENCE_MS;
         told->wait[0] = 0;
+        told->waits = 0;
     }
     if (step != NULL &&
         (last || (now_ms >= told->quiet_until_ms && strcmp(wait, told->wait) != 0))) {
@@ -146,7 +148,7 @@ static int tell(const struct ctl *ctl, const struct gtm_json *root, bool last, s
                                     : "ended",
                  step, wait);
         snprintf(told->wait, sizeof(told->wait), "%s", wait);
-        told->quiet_until_ms = now_ms + WAIT_AGAIN_MS;
+        told->quiet_until_ms = now_ms + WAIT_AGAIN_MS * ++told->waits;
     }
     if (last)
         add_outcome(ctl, &out, op);

@@ -6,6 +6,7 @@ import contextlib
 import json
 import os
 import select
+import signal
 import subprocess
 import threading
 import time
@@ -16,12 +17,12 @@ import pytest
 import gtmctl
 from certs import Certs
 from cluster_harness import REGIONS, Etcd, Node
-from harness import BUILD, DEADLINE_S, ZONE, address, cluster, gtmd, wait_for
+from harness import BUILD, DEADLINE_S, ZONE, UnixConnection, address, cluster, gtmd, wait_for
 from test_api import check, check_problem
 from test_routes import Asked, listening, odd_bodies
 
 MEMBERS = ("pg-us", "pg-eu", "pg-ap")
-GROUPS = ("idle", "shown", "planned", "raced", "asked", "parked", "ruled", "broken")  # no test needs what another has left
+GROUPS = ("idle", "shown", "planned", "raced", "again", "asked", "parked", "ruled", "broken")  # no test needs what another has left
 INTENT = cluster(extra="groups:\n" + "".join(
     f"  - name: {group}\n    driver: postgresql\n    mode: synchronous\n    failover: {{mode: manual}}\n    members:\n" + "".join(
         f"      - {{name: {m}, region: {REGIONS[i]}, addresses: [{address(31 + 3 * g + i)}], dsn: port=25432}}\n" for i, m in enumerate(MEMBERS))
@@ -137,12 +138,14 @@ def test_members_are_shown_and_unknown_is_not_zero(world):
     with world.playing("shown") as reports:
         group = world.wait("shown", lambda g: g["health"] == "up")
         assert (group["writer"], group["settled"], group["lineage"][0]["member"]) == ("pg-us", True, "pg-us")
+        assert "pg-eu and pg-ap" in world.ctl("replication", "list")
         assert "250 ms  4.1 kB" in world.ctl("replication", "lag", "shown")
         reports["pg-ap"] = report("pg-ap", trouble=ODD, advice=ODD, doing="rebuild", percent=40,
                                   tail={"kept_ms": 1, "bytes": 56, "transactions": 2, "tables": ODD, "folder": "/kept"})
-        world.wait("shown", lambda g: g["health"] == "degraded")
+        reports["pg-eu"] = report("pg-eu", advice=ODD)
+        world.wait("shown", lambda g: g["health"] == "degraded" and g["members"][1]["advice"])
         out = world.ctl("replication", "show", "shown")
-        assert out.count(CLEANED) == 3 and "rebuild, 40 %" in out and "/kept" in out
+        assert out.count(CLEANED) == 3 and "pg-eu, pg-ap: advice" in out and "rebuild, 40 %" in out and "/kept" in out
         del reports["pg-us"]
         group = world.wait("shown", lambda g: g["health"] == "unknown")
         assert [m["lag_seconds"] for m in group["members"]] == [None] * 3
@@ -186,7 +189,23 @@ def test_of_operators_at_once_one_begins(world):
         assert "ABORTED" in world.ctl("operation", "abort", "raced", "--yes")
         assert "has ended" in world.ctl("operation", "abort", begun, "--yes", code=5)
         world.ctl("operation", "watch", begun, code=5)
+        assert begun in world.ctl("operation", "list")
         assert [o["id"] for o in check(node.get("/operations?subject=group/raced"), "OperationList")] == [begun]
+
+
+def test_a_conflict_that_changes_no_gate_is_not_shown(world):
+    """While etcd stands both are planned on the same orders; the switchover's commit comes second."""
+    asked = (("PUT", "/switches/freeze", {"state": "off"}), ("POST", "/groups/again/switchover", {}))
+    with world.playing("again"), contextlib.ExitStack() as stack:
+        connections = [stack.enter_context(contextlib.closing(UnixConnection(str(world.node.socket), DEADLINE_S))) for _ in asked]
+        world.etcd.members[0].signal(signal.SIGSTOP)
+        try:
+            for connection, (method, path, body) in zip(connections, asked):
+                connection.request(method, "/api/v1" + path, json.dumps(body), {"Content-Type": "application/json"})
+                world.node.get("/version")  # comes after it
+        finally:
+            world.etcd.members[0].signal(signal.SIGCONT)
+        assert [c.getresponse().status for c in connections] == [200, 202]
 
 
 def test_a_yes_holds_only_for_what_was_shown(world):

@@ -46,8 +46,10 @@ static void parse(struct line *l, const char *text)
 static void takes(struct line *l, const char *text, const char *noun, const char *verb)
 {
     parse(l, text);
-    if (l->command == NULL)
+    if (l->command == NULL) {
         fail_msg("'%s' was refused", text);
+        return;
+    }
     assert_string_equal(l->command->noun, noun);
     assert_string_equal(l->command->verb ? l->command->verb : "", verb);
 }
