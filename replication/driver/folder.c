@@ -247,7 +247,8 @@ bool pg_survey(struct pg *pg)
     if (read_version(pg) && pg_read_control(pg))
         return true;
     struct gtm_error why = pg->err;
-    pg->empty = !pg->postmaster && (pg_torn(pg) != PG_WHOLE || pg_is_empty(pg, pg->data));
+    pg->empty = !pg->postmaster && why.code != GTM_EUNSUPPORTED &&
+                (pg_torn(pg) != PG_WHOLE || pg_is_empty(pg, pg->data));
     pg->err = why;
     return pg->empty;
 }

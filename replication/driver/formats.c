@@ -18,6 +18,7 @@ enum {
     AT_CHECKPOINT = 32,
     AT_TIMELINE = 48,
     AT_FULL_PAGES = 56,
+    AT_RECOVERY_LSN = 136,
     AT_RECOVERY_TIMELINE = 144,
     AT_HINTS = 176,
     AT_SEGMENT_BYTES = 228,
@@ -66,6 +67,9 @@ bool pg_parse_control(const void *data, size_t len, struct pg_control *ret)
         return false;
     memcpy(&ret->system_id, bytes, sizeof(uint64_t));
     memcpy(&ret->checkpoint.lsn, bytes + AT_CHECKPOINT, sizeof(uint64_t));
+    memcpy(&ret->reached_lsn, bytes + AT_RECOVERY_LSN, sizeof(uint64_t));
+    if (ret->reached_lsn <= ret->checkpoint.lsn)
+        ret->reached_lsn = ret->checkpoint.lsn + 1;
     ret->state = word_at(bytes, AT_STATE);
     ret->checkpoint.timeline = word_at(bytes, AT_TIMELINE);
     ret->timeline = word_at(bytes, AT_RECOVERY_TIMELINE);

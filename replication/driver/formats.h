@@ -29,6 +29,7 @@ struct pg_control {
     uint32_t state;
     struct repl_position checkpoint; /* where that record begins */
     uint32_t timeline;               /* that the data has reached at least */
+    uint64_t reached_lsn;            /* the same */
     uint32_t segment_bytes;
     bool can_rewind;
 };

@@ -36,6 +36,8 @@ static const char status_sql[] =
     "  max(pid) FILTER (WHERE backend_type = 'checkpointer') AS checkpointer,"
     "  bool_or(wait_event = 'RecoveryRetrieveRetryInterval') AS replay_idle,"
     "  bool_or(wait_event = 'RecoveryWalStream') AS awaits_stream,"
+    "  bool_or(backend_type = 'startup' AND (wait_event_type IN ('Lock', 'BufferPin')"
+    "   OR wait_event LIKE 'RecoveryConflict%')) AS replay_blocked,"
     "  bool_or(wait_event IN ('CheckpointerMain', 'CheckpointWriteDelay')) AS checkpointer_idle,"
     "  bool_or(wait_event = 'SyncRep' AND wait_event_type = 'IPC') AS a_commit_waits"
     "  FROM pg_stat_get_activity(NULL)) a LEFT JOIN pg_stat_wal_receiver w ON true";
@@ -59,6 +61,7 @@ static bool ask_status(struct pg *pg)
                             .receiver = (pid_t)pg_number(r, 0, "receiver"),
                             .checkpointer = (pid_t)pg_number(r, 0, "checkpointer"),
                             .replay_idle = pg_flag(r, 0, "replay_idle"),
+                            .replay_blocked = pg_flag(r, 0, "replay_blocked"),
                             .awaits_stream = pg_flag(r, 0, "awaits_stream"),
                             .checkpointer_idle = pg_flag(r, 0, "checkpointer_idle"),
                             .a_commit_waits = pg_flag(r, 0, "a_commit_waits"),
@@ -179,8 +182,9 @@ static int find_upstream(struct pg *pg, const char *conf)
     if (s->restores || !pg_conf_has(conf, "restore_command", "") ||
         !pg_conf_has(conf, "primary_conninfo", s->conninfo))
         return REPL_STRANGER;
-    if (!*s->conninfo) /* paused, it would never be still: it wants another SEAL */
-        return s->receiver || s->awaits_stream || s->paused ? REPL_STRANGER : REPL_NOBODY;
+    if (!*s->conninfo) /* while replay is held up it is never still: it wants another SEAL */
+        return s->receiver || s->awaits_stream || s->paused || s->replay_blocked ? REPL_STRANGER
+                                                                                 : REPL_NOBODY;
     if (!s->follows_latest || !pg_same(s->standby_names, PG_NO_STANDBY) ||
         !pg_conf_has(conf, "synchronous_standby_names", PG_NO_STANDBY))
         return REPL_STRANGER;
@@ -208,8 +212,7 @@ static bool look_at_standby(struct pg *pg, const char *conf, struct repl_databas
     if (pg->status.paused)
         pg_remark(findings->trouble, REPL_TEXT_BYTES,
                   "replay is paused: call pg_wal_replay_resume()");
-    if (db->upstream >= 0)
-        pg_commits_wait(pg); /* now, so that a promotion need not wait for the proof */
+    pg_commits_wait(pg); /* now, so that a promotion need not wait for the proof */
     pg_inquire(pg, db, findings);
     if (db->torn && pg_torn(pg) == PG_COPIED) { /* it answers, so it is consistent */
         if (!pg_mark(pg, PG_WHOLE))
@@ -294,8 +297,10 @@ static bool look_outside(struct pg *pg, struct repl_database *db, struct repl_fi
     const char *status = pg->lock.status;
     db->system_id = pg->control.system_id;
     db->can_rewind = pg->control.can_rewind && !pg->beyond_rewind && !db->torn;
-    db->writer = !pg_exists(pg_in_data(pg, "standby.signal").s) ||
-                 (pg->control.state == PG_IN_PRODUCTION && pg_same(status, "ready"));
+    db->writer =
+        !pg_exists(pg_in_data(pg, "standby.signal").s) ||
+        ((pg->control.state == PG_IN_PRODUCTION || pg->control.state == PG_SHUTTING_DOWN) &&
+         (pg_same(status, "ready") || pg_same(status, "stopping")));
     if (!pg_scan_timelines(pg) && !db->torn)
         return false;
     db->newest_timeline = pg->heard_timeline;

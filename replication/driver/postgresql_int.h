@@ -54,7 +54,8 @@ struct pg_status {
     struct repl_position position;
     uint64_t received_lsn;
     pid_t startup, receiver, checkpointer;
-    bool replay_idle; /* it sleeps until it looks for WAL again */
+    bool replay_idle;    /* it sleeps until it looks for WAL again */
+    bool replay_blocked; /* by a reader */
     bool awaits_stream, checkpointer_idle, a_commit_waits, streaming, restores, follows_latest;
     char sender_host[REPL_HOST_BYTES], slot[REPL_NAME_BYTES];
     unsigned sender_port;
@@ -191,6 +192,8 @@ bool pg_scan_timelines(struct pg *pg);
 bool pg_fill_timelines(struct pg *pg, uint32_t present, uint32_t next);
 /* Of a stopped server. */
 bool pg_forget_timelines(struct pg *pg, uint32_t above);
+/* A start aims at the newest timeline, and dies if that is a filler or forks before its data. */
+bool pg_forget_foreign_timelines(struct pg *pg);
 
 /* --- session.c --- */
 /* name: the application_name. */
@@ -234,6 +237,8 @@ bool pg_tool_run(struct pg *pg, struct pg_tool *tool, const char *const *argv);
 
 /* --- server.c --- */
 bool pg_program(struct pg *pg, const char *name, struct pg_path *ret);
+/* Where pg_createcluster has put its configuration, or "". */
+struct pg_path pg_debian_folder(const struct pg *pg);
 void pg_reap(struct pg *pg);
 void pg_trim_log(struct pg *pg);
 /* It has stopped, though it may still send WAL. */

@@ -205,11 +205,15 @@ pid_t pg_spawn(struct pg *pg, const char *const *argv, int output, bool tool)
     for (size_t i = 0, n = 1; i < count; i++)
         if (is_inherited(environ[i], tool))
             env[n++] = environ[i];
+    sigset_t all, before; /* the agent's handlers must not run in the child */
+    sigfillset(&all);
+    pthread_sigmask(SIG_SETMASK, &all, &before);
     pid_t parent = tool ? getpid() : 0, pid = fork();
     if (pid == 0)
         become(argv, env, output, parent);
     if (pid < 0)
         pg_fail_errno(pg, "start", argv[0]);
+    pthread_sigmask(SIG_SETMASK, &before, NULL);
     gtm_free(env);
     return pid;
 }

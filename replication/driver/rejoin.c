@@ -20,13 +20,14 @@ struct source {
     uint32_t timeline;
     struct repl_history history;
     struct pg_relation heartbeat;
-    bool has_tablespaces;
+    bool has_tablespaces, has_configuration;
 };
 
 static const char source_sql[] =
     "SELECT timeline, (SELECT system_identifier FROM pg_control_system()) AS system_id,"
     " current_setting('server_version_num')::int / 10000 AS version,"
     " (SELECT count(*) > 2 FROM pg_tablespace) AS tablespaces,"
+    " (pg_stat_file('postgresql.conf', true)).size IS NOT NULL AS configuration,"
     " (SELECT oid FROM pg_database WHERE datname = 'postgres') AS database,"
     " pg_relation_filenode(to_regclass('gtm.heartbeat')) AS heartbeat,"
     " encode(pg_read_binary_file('pg_wal/' || timeline || '.history', 0, 1048576, true), 'escape')"
@@ -41,6 +42,7 @@ static bool judge_source(struct pg *pg, const PGresult *r, struct source *source
         return pg_fail(pg, GTM_ESTATE, "it is not the primary of timeline %u", source->timeline);
     pg->version = (unsigned)pg_number(r, 0, "version");
     source->has_tablespaces = pg_flag(r, 0, "tablespaces");
+    source->has_configuration = pg_flag(r, 0, "configuration");
     source->heartbeat.database = (uint32_t)pg_number(r, 0, "database");
     source->heartbeat.file = (uint32_t)pg_number(r, 0, "heartbeat");
     return pg_parse_history(pg_text(r, 0, "history"), &source->history) ||
@@ -73,6 +75,11 @@ static bool may_rebuild(struct pg *pg, const struct source *source)
 {
     struct stat data, wal;
     const char *what = NULL;
+    if (pg->empty && !source->has_configuration && !*pg_debian_folder(pg).s &&
+        !pg_exists(pg_in_state(pg, "configuration").s))
+        return pg_fail(pg, GTM_ESTATE,
+                       "a copy would have no postgresql.conf: put one, and pg_hba.conf, into %s",
+                       pg_in_state(pg, "configuration").s);
     if (source->has_tablespaces || !pg_is_empty(pg, pg_in_data(pg, "pg_tblspc").s))
         what = "tablespaces";
     else if (lstat(pg_in_data(pg, "pg_wal").s, &wal) == 0 && stat(pg->data, &data) == 0 &&

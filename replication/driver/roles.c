@@ -26,11 +26,24 @@ bool pg_arm(struct pg *pg, struct repl_quorum quorum)
     pg_unsettle(pg);
     if (!pg_apply_settings(pg, settings) || !pg_read_status(pg))
         return false;
-    while (quorum.acks && !pg_commits_wait(pg))
+    /* A primary is not kept from its heartbeat for long: `settled` waits for the same proof. */
+    uint64_t end_ms = pg->status.standby ? UINT64_MAX : pg_now_ms() + REPL_SILENT_MS / 2;
+    while (quorum.acks && !pg_commits_wait(pg) && pg_now_ms() < end_ms)
         if (!pg_pause(pg, "the checkpointer to read the quorum") || !pg_read_status(pg))
             return false;
     return true;
 }
+
+/* Those that hold the lock which replay wants; if it is no lock, all that have a snapshot. The
+ * server would do the same, but only after max_standby_streaming_delay. */
+static const char end_readers_sql[] =
+    "SELECT pg_terminate_backend(a.pid) FROM pg_stat_activity a, pg_stat_activity s"
+    " WHERE s.backend_type = 'startup' AND a.backend_type = 'client backend'"
+    " AND a.pid <> pg_backend_pid() AND CASE WHEN s.wait_event_type = 'Lock'"
+    " THEN a.pid IN (SELECT held.pid FROM pg_locks held JOIN pg_locks wanted"
+    "  USING (database, relation) WHERE held.granted AND wanted.pid = s.pid AND NOT wanted.granted)"
+    " ELSE a.backend_xmin IS NOT NULL"
+    " AND (s.wait_event_type = 'BufferPin' OR s.wait_event LIKE 'RecoveryConflict%') END";
 
 /* Replay ends its receiver only when it next wants WAL, which may be long. */
 static bool end_stream(struct pg *pg)
@@ -39,6 +52,8 @@ static bool end_stream(struct pg *pg)
     pg_signal(pg, s->startup, SIGHUP);
     while (pg_expect(pg, REPL_STANDBY)) {
         if (s->paused && !pg_do(pg, "SELECT pg_wal_replay_resume()"))
+            return false;
+        if (s->replay_blocked && !pg_do(pg, end_readers_sql))
             return false;
         if (!s->receiver && !s->awaits_stream)
             return true;

@@ -20,6 +20,8 @@
 #define LOG_NAME      "postgresql.log"
 #define LOG_BYTES_MAX (32 << 20)
 #define SENDERS_MAX   64
+#define HANGS_MS      80u   /* a walsender that is behind, and sends nothing for so long, hangs */
+#define BEST_HANGS_MS 2000u /* that of the standby which holds most */
 #define LINGER_MS     1000u /* for a stopped server to send its last WAL, before it makes room */
 
 /* The command of its last start; the words point into the text, which is for gtm_free. */
@@ -136,23 +138,27 @@ bool pg_has_stopped(const struct pg *pg)
 /* A walsender whose socket is full holds up the last checkpoint. */
 struct laggard {
     pid_t pid;
-    uint64_t patience_ms, moved_ms;
-    char title[PG_TITLE_BYTES]; /* has the position that it has sent */
+    bool far_behind;
+    uint64_t due_lsn, patience_ms, moved_ms;
+    char title[PG_TITLE_BYTES]; /* has the position that it has sent, unless titles are off */
 };
 
 static int find_laggards(struct pg *pg, struct laggard ret[SENDERS_MAX])
 {
+    static const char sql[] =
+        "SELECT pid, due, flush_lsn = (SELECT max(flush_lsn) FROM pg_stat_replication) AS best,"
+        " state = 'backup' OR due - sent_lsn > 1048576 AS far FROM pg_stat_replication,"
+        " (SELECT CASE WHEN NOT pg_is_in_recovery() THEN pg_current_wal_flush_lsn() END) t (due)"
+        " WHERE state = 'backup' OR sent_lsn < due";
     pg_allow(pg, 500);
-    PGresult *r = pg_ask(
-        pg,
-        "SELECT pid, flush_lsn = (SELECT max(flush_lsn) FROM pg_stat_replication) AS best"
-        " FROM pg_stat_replication WHERE state = 'backup' OR CASE WHEN NOT pg_is_in_recovery()"
-        " THEN pg_current_wal_flush_lsn() - write_lsn > 1048576 END",
-        NULL);
+    PGresult *r = pg_ask(pg, sql, NULL);
     int count = PQntuples(r) < SENDERS_MAX ? PQntuples(r) : SENDERS_MAX;
     for (int i = 0; i < count; i++)
-        ret[i] = (struct laggard){(pid_t)pg_number(r, i, "pid"), pg_flag(r, i, "best") ? 2000 : 50,
-                                  pg_now_ms(), ""};
+        ret[i] = (struct laggard){.pid = (pid_t)pg_number(r, i, "pid"),
+                                  .far_behind = pg_flag(r, i, "far"),
+                                  .due_lsn = pg_parse_lsn(pg_text(r, i, "due")),
+                                  .patience_ms = pg_flag(r, i, "best") ? BEST_HANGS_MS : HANGS_MS,
+                                  .moved_ms = pg_now_ms()};
     PQclear(r);
     return count;
 }
@@ -162,6 +168,10 @@ static void hurry(struct pg *pg, struct laggard *laggard)
 {
     char title[PG_TITLE_BYTES] = "";
     pg_title(laggard->pid, title);
+    const char *sent = strstr(title, " streaming ");
+    if (sent ? pg_parse_lsn(sent + strlen(" streaming ")) >= laggard->due_lsn
+             : !laggard->far_behind)
+        return;
     if (!pg_same(title, laggard->title)) {
         memcpy(laggard->title, title, sizeof(title));
         laggard->moved_ms = pg_now_ms();
@@ -291,6 +301,15 @@ static void keep_options(const char **words, size_t count, const char **argv,
     }
 }
 
+struct pg_path pg_debian_folder(const struct pg *pg)
+{
+    struct pg_path none = {""};
+    if (!pg_begins(pg->data, "/var/lib/postgresql/"))
+        return none;
+    struct pg_path folder = pg_path("/etc%s", pg->data + strlen("/var/lib"));
+    return pg_exists(pg_path("%s/postgresql.conf", folder.s).s) ? folder : none;
+}
+
 static bool spawn_server(struct pg *pg)
 {
     struct pg_path program, folder = pg_path("%s", pg->data), log = pg_in_state(pg, LOG_NAME);
@@ -303,9 +322,8 @@ static bool spawn_server(struct pg *pg)
     if (fd < 0)
         return pg_fail_errno(pg, "open", log.s);
     char *text = read_options(pg, words, &count);
-    if (!text && pg_begins(pg->data, "/var/lib/postgresql/") &&
-        !pg_exists(pg_in_data(pg, "postgresql.conf").s))
-        folder = pg_path("/etc%s", pg->data + strlen("/var/lib")); /* Debian's, never started */
+    if (!text && *pg_debian_folder(pg).s)
+        folder = pg_debian_folder(pg); /* it was never started */
     keep_options(words, count, argv, &folder);
     pg->log_from = lseek(fd, 0, SEEK_END);
     pid_t pid = pg_spawn(pg, argv, fd, false);
@@ -318,8 +336,7 @@ static bool spawn_server(struct pg *pg)
 
 bool pg_start(struct pg *pg)
 {
-    /* Recovery would aim at a filler that no real timeline follows, and die of it. */
-    return pg_scan_timelines(pg) && pg_forget_timelines(pg, pg->target_timeline) &&
+    return pg_read_control(pg) && pg_forget_foreign_timelines(pg) &&
            pg_remove(pg, pg_in_data(pg, "promote").s) && spawn_server(pg);
 }
 

@@ -106,7 +106,8 @@ bool pg_brake(struct pg *pg)
 {
     static const struct pg_setting sealed[] = {
         {"primary_conninfo", ""}, {"restore_command", ""}, {0}};
-    return pg->empty || (pg_write_settings(pg, sealed) && pg_lay_signal(pg));
+    return !pg_exists(pg_in_data(pg, "PG_VERSION").s) ||
+           (pg_write_settings(pg, sealed) && pg_lay_signal(pg));
 }
 
 static bool is_configuration(const char *name)

@@ -180,6 +180,8 @@ void pg_last_tail(struct pg *pg, struct repl_tail *ret)
         const char *key = strsep(&value, " ");
         if (!value)
             continue;
+        if (pg_same(key, "folder") && !pg_exists(pg_in_state(pg, value).s))
+            break; /* the first line: somebody has read and removed it */
         if (pg_same(key, "folder"))
             pg_remark(ret->folder, sizeof(ret->folder), "%s/%s", pg->state, value);
         else if (pg_same(key, "kept_ms"))

@@ -101,3 +101,29 @@ bool pg_forget_timelines(struct pg *pg, uint32_t above)
 {
     return pg_each_file(pg, pg_in_data(pg, "pg_wal").s, put_aside, &above);
 }
+
+static bool leads_past(const struct repl_history *history, struct repl_position position)
+{
+    for (unsigned i = 0; i < history->count; i++)
+        if (history->ends[i].timeline == position.timeline)
+            return history->ends[i].lsn >= position.lsn;
+    return history->count == REPL_HISTORY_MAX && position.timeline < history->ends[0].timeline;
+}
+
+bool pg_forget_foreign_timelines(struct pg *pg)
+{
+    struct repl_position reached = {pg->control.timeline, pg->control.reached_lsn};
+    struct repl_history history;
+    while (pg_scan_timelines(pg) && pg_forget_timelines(pg, pg->target_timeline)) {
+        if (pg->target_timeline <= reached.timeline)
+            return true;
+        if (!pg_read_history(pg, pg->target_timeline, &history))
+            break;
+        if (leads_past(&history, reached))
+            return true;
+        if (!pg_forget_timelines(pg, pg->target_timeline - 1))
+            break;
+        pg->scanned = (struct timespec){0};
+    }
+    return false;
+}

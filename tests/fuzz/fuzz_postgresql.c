@@ -1,0 +1,80 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * PostgreSQL's files and texts: any bytes are read safely, what is set in a configuration is found
+ * there again, and a second edit changes nothing.
+ */
+#include "gtm/base/mem.h"
+#include "replication/driver/formats.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
+
+static void require(bool holds, const char *what)
+{
+    if (holds)
+        return;
+    fprintf(stderr, "%s\n", what);
+    abort();
+}
+
+static void check_edits(const char *text)
+{
+    static const char block[] = PG_HBA_BEGIN "\nhost a gtm_replication b c\n" PG_HBA_END;
+    char *value = gtm_strndup(text, strcspn(text, "\n"));
+    const struct pg_setting settings[] = {{"port", value}, {0}};
+    struct gtm_buf once = {0}, twice = {0};
+    pg_conf_edit(text, settings, &once);
+    pg_conf_edit(once.data, settings, &twice);
+    require(pg_conf_has(once.data, "port", value), "a setting is not found again");
+    require(!*value || !pg_conf_has(once.data, "port", ""), "a setting passes for empty");
+    require(strcmp(once.data, twice.data) == 0, "settings pile up");
+    gtm_buf_clear(&once);
+    gtm_buf_clear(&twice);
+    pg_hba_edit(text, block, &once);
+    pg_hba_edit(once.data, block, &twice);
+    require(strcmp(once.data, twice.data) == 0, "rules pile up");
+    gtm_buf_fini(&once);
+    gtm_buf_fini(&twice);
+    gtm_free(value);
+}
+
+static void check_quorum(const char *text)
+{
+    static const struct repl_spec spec = {.members_count = 2,
+                                          .members = {{.name = "a"}, {.name = "b-1"}}};
+    struct repl_quorum quorum, again;
+    char written[PG_VALUE_BYTES];
+    if (!pg_parse_quorum(&spec, text, &quorum))
+        return;
+    pg_quorum_text(&spec, quorum, written);
+    require(pg_parse_quorum(&spec, written, &again) && again.acks == quorum.acks &&
+                again.voters == quorum.voters,
+            "a quorum changes in writing");
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+    char *text = gtm_strndup(size ? (const char *)data : "", size);
+    struct pg_control control;
+    struct pg_pid_file lock;
+    struct pg_record record;
+    struct repl_history history;
+    const char *words[8];
+    pg_parse_control(data, size, &control);
+    pg_parse_record(text, &record);
+    pg_parse_pid_file(text, &lock);
+    require(lock.pid >= 0, "a pid that means a group");
+    if (pg_parse_history(text, &history))
+        for (unsigned i = 1; i < history.count; i++)
+            require(history.ends[i - 1].timeline < history.ends[i].timeline, "timelines fall");
+    require(pg_history_prefix(text, 2) <= size, "a prefix beyond the end");
+    check_edits(text);
+    check_quorum(text);
+    for (size_t i = pg_parse_options(text, words, 8); i > 0; i--)
+        require(strlen(words[i - 1]) < size, "a word beyond the end");
+    gtm_free(text);
+    return 0;
+}
