@@ -190,7 +190,7 @@ foreach(src ${e2e_srcs})
   gtm_test_properties(e2e/${x} e2e 300)
   if(x MATCHES "^demo") # three regions that are asked all the time: enough for a small machine
     set_tests_properties(e2e/${x} PROPERTIES RUN_SERIAL TRUE)
-  elseif(x MATCHES "^(cluster|docs|partitions|chaos|wan|witness|storm)") # up to six gtmd, three etcd
+  elseif(x MATCHES "^(cluster|groups|docs|partitions|chaos|wan|witness|storm)") # up to six gtmd, three etcd
     set_tests_properties(e2e/${x} PROPERTIES PROCESSORS 2 COST 100) # first, and others beside them
   endif()
 endforeach()

@@ -282,8 +282,8 @@ class Group:
         wait_for(lambda: self.etcd.leader() is member, f"etcd's leader is in {region}")
         return self.wait_whole()
 
-    def heal(self):
-        """Starts and wakes all that was killed or stopped, and does nothing else; returns the primary of the whole group."""
+    def revive(self):
+        """Starts and wakes all that was killed or stopped, and does nothing else."""
         if self.wan:
             self.wan.heal()
         for member in self.etcd.members:
@@ -293,6 +293,10 @@ class Group:
             self.signal_region(region, signal.SIGCONT)
         for region in REGIONS:
             self.start_region(region)
+
+    def heal(self):
+        """Returns the primary of the whole group."""
+        self.revive()
         return self.wait_whole()
 
 

@@ -24,7 +24,7 @@ AS_OWNER = ["setpriv", f"--reuid={OWNER.pw_uid}", f"--regid={OWNER.pw_gid}", "--
 ENV = {**{k: v for k, v in os.environ.items() if not k.startswith("PG") and k != "TMPDIR"}, "HOME": "/nonexistent", "LC_ALL": "C"}
 IPC_RMID = 0
 
-# Processes are killed here, never the kernel: what was written stays without fsync. Nothing goes to /dev/shm.
+# Processes are killed here, never the kernel: what was written stays without fsync. Dynamic shared memory goes with the folder.
 SETTINGS = """\
 shared_buffers = 8MB
 max_connections = 40
@@ -56,8 +56,11 @@ def give(path):
     return path
 
 
-def owned_folder():
-    """Root's TMPDIR may be closed to others."""
+def owned_folder(in_memory=False):
+    """Root's TMPDIR may be closed to others. in_memory, where there is room: a rejoin syncs its whole file system, which would
+    stall every etcd of this and other tests."""
+    if in_memory and os.access("/dev/shm", os.W_OK) and shutil.disk_usage("/dev/shm").free > 4 << 30:
+        return give(pathlib.Path(tempfile.mkdtemp(prefix="gtm-pg-", dir="/dev/shm")))
     return give(pathlib.Path(tempfile.mkdtemp(prefix="gtm-pg-", dir="/tmp" if AS_OWNER else None)))
 
 
@@ -122,11 +125,12 @@ def signal_family(root, signum):
 
 
 class Server:
-    """One server in a folder of its own, whoever has started it. settings: more lines of postgresql.conf."""
+    """One server in a folder of its own, whoever has started it. settings: more lines of postgresql.conf; with fsync=on
+    the folder is on disk."""
 
     def __init__(self, address, port=PG_PORT, prefix=(), settings=""):
         self.address, self.port, self.prefix, self.settings = address, port, list(prefix), settings
-        self.dir = owned_folder()
+        self.dir = owned_folder(in_memory="fsync" not in settings)
         self.data, self.log = self.dir / "data", self.dir / "postgres.log"
         self.memory_keys = set()
 

@@ -1,0 +1,109 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A group as its operators use it: names, planned moves, and what is refused."""
+import concurrent.futures
+import json
+import signal
+
+import pytest
+
+from cluster_harness import Cluster
+from group_harness import GROUP, MANUAL, READER, WRITER, Group, check_writers
+from group_servers import send
+from group_world import fixture_group, fixture_writer, nothing_changes, refused, wait_named  # noqa: F401
+from harness import wait_for
+
+
+@pytest.fixture(scope="module", name="shared")
+def fixture_shared():
+    with Cluster(nodes=1) as world, Group(world, spare=True) as group:
+        with group.writer() as writer:
+            writer.wait()
+            pids = [h.pid() for h in group.hosts]
+            group.found(failover=MANUAL)
+            writer.wait()
+        assert not writer.broken and [h.pid() for h in group.hosts] == pids, "founding costs no restart and no connection"
+        yield group
+
+
+def test_names_answer_the_primary_and_its_standbys(group):
+    primary = group.primary()
+    wait_named(group, [primary])
+    wait_named(group, [h for h in group.hosts if h is not primary], READER)
+    assert group.world.nodes[0].ask(WRITER).answer[0].ttl == 1
+    assert "pg-spare" not in primary.value("SHOW synchronous_standby_names")
+
+
+def test_dry_run_changes_nothing(group):
+    target = group.standbys()[0]
+    with nothing_changes(group):
+        plan = group.run("switchover", "--to", target.region, "--dry-run")
+    assert plan["to"] == target.name and plan["forecast"]["lossless"] and plan["forecast"]["outage_seconds"] > 0
+
+
+def test_switchover_under_load_loses_no_late_commit_and_the_way_back_is_open(group, writer):
+    with group.writer(by_name=True, pause_s=0.001) as named:
+        named.wait()
+        for target in (*group.standbys(), group.primary()):
+            done = group.run("switchover", "--to", target.name)
+            assert "seal" not in [s["name"] for s in done["steps"]], done
+            named.wait(target.address)
+            assert group.wait_whole() is target
+    check_writers(target, writer, named)
+    assert group.ctl("audit", "verify").code == 0
+
+
+def test_switchover_does_not_hang_on_a_hanging_standby(group, writer):
+    old, target = group.primary(), group.standbys()[0]
+    send([group["pg-spare"].value("SELECT pid FROM pg_stat_wal_receiver")], signal.SIGSTOP)
+    old.sql("SELECT pg_logical_emit_message(true, 'more than sockets hold', repeat('x', 8000000))")
+    done = group.run("switchover", "--to", target.name)
+    assert "seal" not in [s["name"] for s in done["steps"]], done
+    writer.wait(target.address)
+    wait_for(lambda: old.role() == "standby", "the old primary follows while the other still hangs")
+
+
+def test_of_two_operators_at_once_one_is_refused(group, writer):
+    target, before = group.standbys()[0], len(group.operations())
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        runs = list(pool.map(lambda n: n.ctl("switchover", "run", GROUP, "--to", target.name, "--yes"), group.world.nodes[:2]))
+    assert sorted(r.code for r in runs) in ([0, 5], [0, 6]), [(r.code, r.out, r.err) for r in runs]
+    assert group.wait_whole() is target and len(group.operations()) == before + 1
+
+
+def test_refusals_name_their_cause_and_change_nothing(group):
+    refused(group, 5, "--force", "failover", "run", GROUP, "--yes")
+    refused(group, 5, "is the primary now", "switchover", "run", GROUP, "--to", group.primary().name, "--yes")
+    refused(group, 5, "neither a member nor", "switchover", "run", GROUP, "--to", "nowhere", "--yes")
+    refused(group, 4, "invoices", "switchover", "run", "invoices", "--yes")
+    refused(group, 2, "--yes", "switchover", "run", GROUP)
+
+
+def test_target_in_a_forbidden_pair_is_refused(group):
+    primary, (paired, other) = group.primary(), group.standbys()
+    words = "switchover", "run", GROUP, "--to", other.name
+    group.apply(f"{{mode: manual, pairs: [[{primary.region}, {paired.region}]]}}")
+    wait_for(lambda: group.ctl(*words, "--dry-run").code, "the pairs hold")
+    refused(group, 5, "failover.pairs", *words, "--yes")
+    group.apply(MANUAL)
+    wait_for(lambda: not group.ctl(*words, "--dry-run").code, "the pairs are gone")
+
+
+def test_standby_that_is_behind_is_neither_read_nor_a_target(group, writer):
+    spare = group["pg-spare"]
+    spare.sql("SELECT pg_wal_replay_pause()")
+    try:
+        wait_named(group, group.standbys(), READER)
+        group.wait(lambda g: (g["members"][spare.name]["lag_seconds"] or 0) > 5, "its lag is shown")
+        refused(group, 5, "behind", "switchover", "run", GROUP, "--to", spare.name, "--yes")
+    finally:
+        spare.sql("SELECT pg_wal_replay_resume()")
+
+
+def test_lost_primary_of_a_manual_group_waits_for_the_operator(group, writer):
+    old = group.primary()
+    old.kill_host()
+    wait_for(lambda: json.loads(group.ctl("failover", "why", GROUP, "-o", "json").out)["item"]["blocked_by"] == ["mode"],
+             "only the mode stands in the way", every_s=0.1)
+    done = group.run("failover", "--reason", "the host burns")
+    assert (done["from"], done["automatic"], done["reason"]) == (old.name, False, "the host burns")
+    writer.wait(group[done["to"]].address)
