@@ -10,9 +10,9 @@
  *   ARM            primary: writes wait for `quorum` from now on
  *   CHECKPOINT     primary: so that a STOP is short
  *   STOP           ends all sessions and stops cleanly. Done when the last record is written, even
- *                  if it is still being sent. Whoever starts it next gets a standby without
- * upstream KILL           the same at once, without a last record, however it hangs; no process is
- * left START_SEALED   as a standby without upstream; a promotion that was asked for is forgotten
+ *                  if it is still being sent. Whoever starts it next gets a sealed standby
+ *   KILL           the same at once, without a last record, however it hangs; no process is left
+ *   START_SEALED   as a standby without upstream; a promotion that was asked for is forgotten
  *   START_PRIMARY  as a writer on the timeline that it wrote last, with the quorum that it had.
  *                  Neither start waits for recovery: the next looks say STARTING
  *   SEAL           standby: takes in nothing more, by stream or archive, also after a restart
@@ -24,7 +24,8 @@
  *   REWIND         stops it, keeps its tail, takes that back, and starts it following `member`
  *   REBUILD        the same by a whole copy. Both touch nothing unless `member` answers as the
  *                  primary of `timeline` with the group's system id; from their first change until
- *                  the server is a consistent standby again the member is `torn`
+ *                  the server is a consistent standby again the member is `torn`, and only then
+ *                  are they done. REWIND leaves a writer as it is, and fails
  */
 #ifndef GTM_REPLICATION_DRIVER_DRIVER_H
 #define GTM_REPLICATION_DRIVER_DRIVER_H

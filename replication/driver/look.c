@@ -237,6 +237,26 @@ static bool use_tables(struct pg *pg, struct repl_database *db)
                      " ON CONFLICT (one) DO UPDATE SET at = now()");
 }
 
+/* A promotion's own checkpoint is spread over minutes, and before version 16 a primary that is lost
+ * without one cannot be rewound. Nobody waits for this one: the server ends it without its client.
+ */
+static void hasten_checkpoint(struct pg *pg, const struct repl_database *db,
+                              struct repl_findings *findings)
+{
+    if (pg->session.hastened || !pg->call->leads || !db->settled ||
+        pg->control.checkpoint.timeline == db->position.timeline)
+        return;
+    if (!pg->session.hasten_due) { /* not in the look that a move waits for */
+        pg->session.hasten_due = true;
+        return;
+    }
+    PGconn *conn = pg_connect_here(pg, "postgres", false);
+    if (!conn || !PQsendQuery(conn, "CHECKPOINT"))
+        pg_remark(findings->advice, REPL_TEXT_BYTES, "no checkpoint since its promotion: run one");
+    PQfinish(conn);
+    pg->session.hastened = true;
+}
+
 static bool look_at_primary(struct pg *pg, const char *conf, struct repl_database *db,
                             struct repl_findings *findings)
 {
@@ -256,6 +276,7 @@ static bool look_at_primary(struct pg *pg, const char *conf, struct repl_databas
         pg_remark_error(pg, findings->trouble);
         pg->session.checked_ms = 0;
     }
+    hasten_checkpoint(pg, db, findings);
     return true;
 }
 

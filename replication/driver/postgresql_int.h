@@ -42,7 +42,8 @@ struct pg_session {
     char settling[PG_VALUE_BYTES]; /* the quorum that the next three are about */
     bool senders_told, settled;
     uint64_t settle_lsn;
-    uint64_t checked_ms; /* the costly checks, whose results follow */
+    bool hasten_due, hastened; /* the first checkpoint of its timeline */
+    uint64_t checked_ms;       /* the costly checks, whose results follow */
     char checked_for[GTM_SHA256_HEX_BYTES];
     bool set_up, has_tables, has_role;
     char advice[REPL_TEXT_BYTES];

@@ -62,10 +62,13 @@ static bool is_ours(const struct pg *pg, pid_t pid)
     struct stat folder, data;
     char program[PG_PATH_BYTES] = "";
     if (pid <= 0 || stat(pg_path("/proc/%d/cwd", pid).s, &folder) != 0 ||
-        stat(pg->data, &data) != 0 || folder.st_dev != data.st_dev ||
-        folder.st_ino != data.st_ino ||
-        readlink(pg_path("/proc/%d/exe", pid).s, program, sizeof(program) - 1) < 0)
+        stat(pg->data, &data) != 0 || folder.st_dev != data.st_dev || folder.st_ino != data.st_ino)
         return false;
+    if (readlink(pg_path("/proc/%d/exe", pid).s, program, sizeof(program) - 1) < 0) {
+        /* It is dying, and may still hold the shared memory, which stops a start. */
+        read_proc(pid, "comm", program, sizeof(program));
+        return pg_same(program, "postgres\n");
+    }
     return pg_same(basename(program), "postgres") ||
            pg_same(basename(program), "postgres (deleted)");
 }

@@ -147,6 +147,14 @@ static bool replay_all(struct pg *pg, unsigned patience_ms)
     return pg->status.delayed || pg_await_still(pg);
 }
 
+/* Somebody may have promoted it since the last look. That must stay to be seen. */
+static bool is_no_writer(struct pg *pg)
+{
+    if (!pg_exists(pg_in_data(pg, "standby.signal").s))
+        return pg_fail(pg, GTM_ESTATE, "it is a primary, or would start as one: it is not rewound");
+    return pg_has_stopped(pg) || pg_seal(pg);
+}
+
 static bool stop_for_rewind(struct pg *pg, const struct source *source, uint32_t timeline)
 {
     /* pg_rewind would find nothing to do for a twin, and leave its rows. */
@@ -157,6 +165,8 @@ static bool stop_for_rewind(struct pg *pg, const struct source *source, uint32_t
     /* Only a stop that has no restartpoint to make notes the very end of replay. */
     pg_allow(pg, PG_LONG_MS);
     if (!pg_do(pg, "CHECKPOINT") || !pg_shut_down(pg) || !pg_read_control(pg))
+        return false;
+    if (!is_no_writer(pg))
         return false;
     pg->beyond_rewind = pg->version < 16 && pg->control.checkpoint.timeline != timeline;
     if (pg->beyond_rewind)
@@ -172,6 +182,8 @@ static bool keep_and_stop(struct pg *pg, const struct source *source, struct rep
 {
     if (pg->empty || pg_torn(pg) != PG_WHOLE)
         return pg_kill(pg);
+    if (rewinds && !is_no_writer(pg))
+        return false;
     bool wrote = pg->control.state == PG_IN_PRODUCTION || pg->control.state == PG_SHUT_DOWN;
     bool replayed = replay_all(pg, rewinds ? PG_LONG_MS : PG_ACT_MS);
     if (!replayed && (rewinds || !pg_kill(pg)))

@@ -146,9 +146,10 @@ static void add_hba_head(const struct repl_spec *spec, struct gtm_buf *buf)
     gtm_buf_addc(buf, '\n');
 }
 
-static void add_rule(struct gtm_buf *block, const char *from)
+static void add_rule(struct gtm_buf *block, const char *type, const char *from)
 {
-    struct pg_path rule = pg_path("host replication,postgres " PG_ROLE " %s scram-sha-256\n", from);
+    struct pg_path rule =
+        pg_path("%s replication,postgres " PG_ROLE " %s scram-sha-256\n", type, from);
     if (block->data && !strstr(block->data, rule.s))
         gtm_buf_adds(block, rule.s);
 }
@@ -159,14 +160,32 @@ static void add_rules(struct gtm_buf *block, const char *host)
     struct addrinfo hints = {.ai_socktype = SOCK_STREAM}, *found;
     char address[NI_MAXHOST];
     if (getaddrinfo(host, NULL, &hints, &found) != 0) {
-        add_rule(block, pg_path("\"%s\"", host).s);
+        add_rule(block, "host", pg_path("\"%s\"", host).s);
         return;
     }
     for (const struct addrinfo *a = found; a; a = a->ai_next)
         if (getnameinfo(a->ai_addr, a->ai_addrlen, address, sizeof(address), NULL, 0,
                         NI_NUMERICHOST) == 0)
-            add_rule(block, pg_path("%s/%d", address, a->ai_family == AF_INET ? 32 : 128).s);
+            add_rule(block, "host",
+                     pg_path("%s/%d", address, a->ai_family == AF_INET ? 32 : 128).s);
     freeaddrinfo(found);
+}
+
+/* A member with a second address, or behind NAT, connects from where the spec does not say. So the
+ * role also gets in from where the owner's rules let standbys in, up to the first that rejects. */
+static bool add_standby_rules(struct pg *pg, struct gtm_buf *block)
+{
+    static const char sql[] =
+        "SELECT type, concat_ws(' ', address, netmask) AS origin, auth_method = 'reject' AS rejects"
+        " FROM pg_hba_file_rules WHERE type <> 'local' AND 'replication' = ANY (database)"
+        " AND user_name <> '{" PG_ROLE "}' AND address ~ '^[[:alnum:].:_-]+$'";
+    PGresult *r = pg_ask(pg, sql, NULL);
+    if (!r)
+        return false;
+    for (int row = 0; row < PQntuples(r) && !pg_flag(r, row, "rejects"); row++)
+        add_rule(block, pg_text(r, row, "type"), pg_text(r, row, "origin"));
+    PQclear(r);
+    return true;
 }
 
 static bool reload_hba(struct pg *pg, const char *path)
@@ -194,11 +213,13 @@ static bool let_members_in(struct pg *pg, const char *path)
         if (host)
             add_rules(&block, host);
     }
-    add_rule(&block, "samehost");
+    add_rule(&block, "host", "samehost");
+    bool asked = add_standby_rules(pg, &block);
     gtm_buf_adds(&block, PG_HBA_END);
-    char *text = is_whole(pg, &block) && (pg_exists(path) || pg_fail_errno(pg, "read", path))
-                     ? pg_read(pg, path)
-                     : NULL;
+    char *text =
+        asked && is_whole(pg, &block) && (pg_exists(path) || pg_fail_errno(pg, "read", path))
+            ? pg_read(pg, path)
+            : NULL;
     if (text)
         pg_hba_edit(text, block.data, &out);
     bool ok = text && is_whole(pg, &out) && pg_remove(pg, told.s) && pg_write(pg, path, out.data) &&

@@ -65,7 +65,8 @@ STEP(set_up)
     SH("echo nonsense >>data0/pg_hba.conf");
     SAYS(TRY(A, SET_UP), "pg_hba.conf:");
     assert_false(look(A)->set_up);
-    SH("sed -i /nonsense/d data0/pg_hba.conf");
+    SH("sed -i -e 's,nonsense,host replication old 127.8.0.0/16 md5,'"
+       " -e '1i hostnossl replication old 127.9.0.0/16 md5' data0/pg_hba.conf");
     DO(A, SET_UP);
     DO(B, SET_UP);
     DO(A, STAMP, .epoch = 1);
@@ -76,6 +77,7 @@ STEP(set_up)
     assert_false(look(A)->set_up);
     DO(A, SET_UP);
     SH("test $(grep -c samehost.scram data0/pg_hba.conf) = 1 && ! grep SCRAM log");
+    SH("grep -q '^hostnossl .* 127.9.0.0 255.255.0.0 scram' state0/hba && ! grep 127.8 state0/hba");
     assert_int_equal(sql(A, "SELECT count(*) FROM gtm.heartbeat"), 0);
     leader = A;
     UNTIL(sql(A, "SELECT count(*) FROM gtm.heartbeat") == 1);
@@ -300,6 +302,7 @@ static void switch_over(int to, uint32_t timeline, bool follows_first)
     print_message(", settle %u\n", lap_ms());
     assert_true(db[to].position.timeline == timeline && db[to].stamped_epoch == timeline);
     leader = to;
+    UNTIL(sql(to, "SELECT timeline_id FROM pg_control_checkpoint()") == timeline);
     DO(from, START_SEALED);
     UNTIL(look(from)->still);
     assert_int_equal(
@@ -418,6 +421,8 @@ STEP(a_twin_is_not_rewound)
     sql(A, "SELECT pg_promote()");
     assert_true(look(A)->role == REPL_PRIMARY && !db[A].quorum_known);
     sql(A, "INSERT INTO orders VALUES (-2)");
+    SAYS(TRY(A, REWIND, .member = B, .timeline = 8), "it is a primary");
+    assert_int_equal(look(A)->role, REPL_PRIMARY);
     DO(A, KILL);
     seal(C);
     DO(B, STOP);
