@@ -34,7 +34,10 @@ static void conclude(struct pg *pg)
         said = "it no longer has the WAL that is needed; a higher wal_keep_size saves the next "
                "rebuild";
     else if (answered)
-        said = pg->status.sender_port ? "" : "it answers, so see the logs of both servers";
+        said = pg->status.sender_port
+                   ? ""
+                   : "it lets the agent in, so see the logs of both servers; one that was started "
+                     "with PGPASSWORD needs a restart without";
     else if (!*said)
         said = "it does not answer";
     inquiry->why[0] = '\0';
