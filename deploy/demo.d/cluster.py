@@ -14,6 +14,7 @@ import sys
 import time
 
 from base import BOTH, HERE, NAME, REGIONS, STREAM, ZONE, Demo, Failed, main, nearest
+from databases import RESOLVER, Databases
 
 # Two of each region's own users; networks that have long belonged to universities and telephone companies.
 CLIENTS = [
@@ -56,6 +57,7 @@ class Cluster(Demo):
         self.etcd_port = self.peer_port = self.api_port = None
         self.countries = {}
         self.table = []  # (step, its times on the nodes)
+        self.databases = None
 
     # --- the parts ---
 
@@ -96,20 +98,41 @@ class Cluster(Demo):
     def cert(self, name):
         return os.path.join(self.scratch, "certs", name)
 
+    def etcd_of(self, region, name):
+        """That section of a node's file."""
+        near = [region] + [r for r in self.members if r != region]
+        return f"{{endpoints: {json.dumps([self.etcd_url(r) for r in near])}, tls: {tls_of(name)}}}"
+
+    def etcd_url(self, region):
+        return f"https://{self.members[region]}:{self.etcd_port}"
+
+    def etcdctl(self, regions, *args):
+        name = f"etcd-{regions[0]}"
+        return subprocess.run(["/usr/bin/etcdctl", "--endpoints", ",".join(map(self.etcd_url, regions)), "--cacert", self.cert("ca.pem"),
+                               "--cert", self.cert(name + ".pem"), "--key", self.cert(name + ".key"), *args],
+                              env={}, capture_output=True, text=True, timeout=30, check=False).stdout
+
+    def etcd_leads_in(self, region):
+        """If not, etcd is asked to move its leader there."""
+        for member in json.loads(self.etcdctl([region], "endpoint", "status", "-w", "json") or "null") or ():
+            own = member["Status"]["header"]["member_id"]
+            if member["Status"].get("leader") == own:
+                return True
+            self.etcdctl(list(self.members), "move-leader", f"{own:x}")
+        return False
+
     def node_file(self, node):
-        near = [node.region] + [r for r in self.members if r != node.region]
-        tls = f"{{ca: certs/ca.pem, cert: certs/{node.name}.pem, key: certs/{node.name}.key}}"
         return f"""\
 node: {{name: {node.name}, region: {node.region}}}
 data_dir: {self.scratch}/{node.name}
-etcd: {{endpoints: [{', '.join(f'"https://{self.members[r]}:{self.etcd_port}"' for r in near)}], tls: {tls}}}
+etcd: {self.etcd_of(node.region, node.name)}
 secret_key: {{file: secret.key}}
 dns: {{listen: [{{address: {node.address}, port: {self.dns_port}}}], threads: 1}}
-api: {{socket: {self.scratch}/{node.name}.sock, listen: "{node.address}:{self.api_port}", tls: {tls}}}
+api: {{socket: {self.scratch}/{node.name}.sock, listen: "{node.address}:{self.api_port}", tls: {tls_of(node.name)}}}
 """
 
     def start_etcd(self, region):
-        client = f"https://{self.members[region]}:{self.etcd_port}"
+        client = self.etcd_url(region)
         peer = f"https://{self.members[region]}:{self.peer_port}"
         name = f"etcd-{region}"
         tls = [self.cert(name + ".pem"), self.cert(name + ".key"), self.cert("ca.pem")]
@@ -282,13 +305,16 @@ api: {{socket: {self.scratch}/{node.name}.sock, listen: "{node.address}:{self.ap
         self.show("node", "list")
         self.show("problems")
         self.say("all of it is started again")
+        self.start_region(region)
+        self.home(f"{region} is started again")
+
+    def start_region(self, region):
         self.start_etcd(region)
         self.start_web(region)
         for node in self.nodes:
             if node.region == region:
                 self.start_node(node)
         self.lost = set()
-        self.home(f"{region} is started again")
 
     def region_is_cut_off(self, region):
         self.title(f"{region} is cut off: all its processes are stopped (SIGSTOP), so that it refuses nothing and says nothing")
@@ -404,6 +430,11 @@ api: {{socket: {self.scratch}/{node.name}.sock, listen: "{node.address}:{self.ap
         self.home("rolled back", 20)
         self.show("history")
 
+    def database(self):
+        addresses = {region: web.rsplit(".", 1)[0] + ".9" for region, _, _, web in REGIONS}
+        self.databases = Databases(self, addresses, self.free_port([*addresses.values(), RESOLVER], BOTH))
+        self.databases.run()
+
     def run(self):
         self.configure()
         self.boot()
@@ -418,6 +449,7 @@ api: {{socket: {self.scratch}/{node.name}.sock, listen: "{node.address}:{self.ap
         self.drain("eu-west", "us-east")
         self.shift("us-east")
         self.mistake()
+        self.database()
         self.show("status")
         self.title("What was done, and by whom")
         self.show("audit", "list", "--limit", "8")
@@ -429,6 +461,15 @@ api: {{socket: {self.scratch}/{node.name}.sock, listen: "{node.address}:{self.ap
             low, middle, high = (f"{t:.2f} s" for t in (min(times), statistics.median(times), max(times)))
             print(f"  {step:<48} {low:>8} {middle:>8} {high:>8}")
         self.claim(f"each of {self.questions} questions to a node that was there was answered", self.unanswered == 0)
+        self.databases.sum_up()
+
+    def how_to_stop(self):
+        return super().how_to_stop() + (f"; {self.databases.how_to_stop()}" if self.databases else "")
+
+    def clean(self):
+        super().clean()
+        if self.databases:
+            self.databases.clean()
 
     def leave_running(self):
         self.title("Still running (--keep)")
@@ -437,8 +478,13 @@ api: {{socket: {self.scratch}/{node.name}.sock, listen: "{node.address}:{self.ap
   dig @{node.address} -p {self.dns_port} {NAME} A +subnet=134.226.0.0/24
   export XDG_CONFIG_HOME={self.env['XDG_CONFIG_HOME']}
   {self.options.bin}/gtmctl --context {node.name} status      # or another: {', '.join(n.name for n in self.nodes)}
+  {self.options.bin}/gtmctl replication show orders
   {self.options.bin}/gtmctl apply -f {self.scratch}/cluster.yaml
 {self.how_to_stop()}""")
+
+
+def tls_of(name):
+    return f"{{ca: certs/ca.pem, cert: certs/{name}.pem, key: certs/{name}.key}}"
 
 
 def spread(times):

@@ -42,21 +42,26 @@ class Run:
                 os.killpg(self.process.pid, signal.SIGKILL)
             raise
 
+    def database_folders(self):
+        """Outside the scratch folder when user postgres cannot reach that."""
+        return re.findall(r"their files in (\S+)$", self.text(), re.M)
+
     def processes(self):
         """Command lines of the machine that still name the scratch folder (gtmd does)."""
-        lines = []
+        lines, folders = [], [str(self.tmp), *self.database_folders()]
         for path in pathlib.Path("/proc").glob("[0-9]*/cmdline"):
             try:
                 line = path.read_bytes().replace(b"\0", b" ").decode(errors="replace")
             except OSError:
                 continue
-            if str(self.tmp) in line:
+            if any(folder in line for folder in folders):
                 lines.append(line)
         return lines
 
     def assert_nothing_left(self):
         assert not self.processes()
         assert not list(self.tmp.iterdir())
+        assert not any(map(os.path.exists, self.database_folders()))
 
 
 def servers(port):

@@ -8,7 +8,7 @@ import subprocess
 from demo_runs import DEMO, Run, claims, port_of, servers
 from harness import wait_for
 
-STEPS = 17
+STEPS = 18
 
 
 def times_of(text):
@@ -20,7 +20,7 @@ def times_of(text):
 def test_demo_sees_all_that_it_claims_and_goes_on(tmp_path):
     run = Run(tmp_path, DEMO, "--no-build", "--keep")
     code, text = run.wait(), run.text()
-    stop = re.search(r"^  stop: kill ([\d ]+); rm -r (\S+)$", text, re.M)
+    stop = re.search(r"^  stop: kill ([\d ]+); rm -r ([^\s;]+)(.*)$", text, re.M)
     try:
         assert code == 0, text
         assert {mark for mark, _ in claims(text)} == {"seen"} and f"{len(claims(text))} of {len(claims(text))} claims" in text
@@ -35,14 +35,17 @@ def test_demo_sees_all_that_it_claims_and_goes_on(tmp_path):
                      r"region drain is blocked by one-at-a-time", r"regions without users 1 → 2 \(us-east, eu-west\)",
                      r"rolled back: revision 3 \(was 2\)", r"sound +yes"):
             assert re.search(what, text), what
-        # Six gtmd and three etcd go on, and are reached as it says.
-        assert len(run.processes()) == 9 and len(stop[1].split()) == 12
+        for kind, step in (("failover", "seal"), ("switchover", "handover")):
+            assert re.search(rf"^  {kind} pg-.. → pg-..: no writes for [\d.]+ s directly, [\d.]+ s through unbound; "
+                             rf"0 of \d{{3,}} acknowledged rows lost\n.* {step} \d+ ms, .*promote \d+ ms", text, re.M), text
+        # Six gtmd, three each of etcd, agents and PostgreSQL, and unbound go on, and are reached as it says.
+        assert len(set(run.processes())) == 16 and len(stop[1].split()) == 16
         for command in re.findall(r"^  (?:\S+/gtmctl|dig) .*$", text, re.M):
             env = {**os.environ, "XDG_CONFIG_HOME": re.search(r"export XDG_CONFIG_HOME=(\S+)", text)[1]}
             done = subprocess.run(["bash", "-c", command], env=env, capture_output=True, text=True, check=False, timeout=30)
             assert done.returncode == 0 and done.stdout, (command, done.stdout, done.stderr)
     finally:
-        subprocess.run(["sh", "-c", f"kill {stop[1]}"], check=True)
+        subprocess.run(["sh", "-c", f"kill {stop[1]}{stop[3]}"], check=True)
     wait_for(lambda: not run.processes() and not servers(port_of(text)), "stopped as it was told")
 
 

@@ -11,6 +11,7 @@ LONG = """\
         self.etcd_is_gone("eu-west")
         self.leader_dies("us-east")
 """
+ONLY_DATABASE = (LONG + '        self.drain("eu-west", "us-east")\n        self.shift("us-east")\n        self.mistake()\n', "")
 BROKEN = {
     "a kill that does not kill": ([
         ('        self.kill(region)\n        left = self.everywhere(f"{region}: web server killed",',
@@ -28,6 +29,10 @@ BROKEN = {
         (LONG + '        self.drain("eu-west", "us-east")\n        self.shift("us-east")\n', ""),
         ('self.show("rollback", "--to", "1"', 'self.show("rollback", "--to", "2"')],
         "all users are where they belong again, on every node: None"),
+    "a row that is lost": ([
+        ONLY_DATABASE,
+        ("VALUES (%s, %s)", "SELECT * FROM (VALUES (%s, %s)) v WHERE column2 <> 7")], "acknowledged rows lost"),
+    "a group that waits for an operator": ([ONLY_DATABASE, ("mode: auto", "mode: manual")], "both clients write again"),
 }
 
 
