@@ -50,8 +50,8 @@ def intent(pools=REGIONS, endpoints=ENDPOINTS):
 class Vantages:
     """The program that plays them."""
 
-    def __init__(self, members, port, folder, pools, endpoints):
-        config = {"members": members, "port": port, "regions": names()[2:2 + VANTAGES], "endpoints": endpoints,
+    def __init__(self, members, port, folder, pools, endpoints, regions=None):
+        config = {"members": members, "port": port, "regions": regions or names()[2:2 + VANTAGES], "endpoints": endpoints,
                   "pools": [f"pool-{p:02}" for p in range(pools)], "monitor": "web"}
         self.pools = config["pools"]
         self.log = open(folder / "vantages.log", "wb")
