@@ -155,6 +155,12 @@ static const struct repl_report *source_of_copies(const struct round *r)
     return ready && r->own->member != r->me ? primary : NULL;
 }
 
+static bool is_whole(const struct round *r, const struct repl_report *report)
+{
+    return report && report->sound && report->db.role == REPL_STANDBY && !report->db.wal_gone &&
+           report->db.position.timeline == r->own->timeline;
+}
+
 static enum repl_action_kind rebuild(const struct round *r, const char *why)
 {
     const struct repl_report *primary = source_of_copies(r);
@@ -164,12 +170,14 @@ static enum repl_action_kind rebuild(const struct round *r, const char *why)
         return REPL_DO_NOTHING;
     }
     for (int m = 0; m < r->view->spec->members_count; m++) {
-        const struct repl_report *report = repl_fresh(r->view, m);
+
         const struct repl_follower *follower = &primary->db.followers[m];
-        whole += m != r->me && report && report->sound && report->db.role == REPL_STANDBY &&
-                 report->db.position.timeline == r->own->timeline && follower->connected &&
+        whole += m != r->me && is_whole(r, repl_fresh(r->view, m)) && follower->connected &&
                  follower->flush_lag_ms < REPL_CAUGHT_UP_MS;
     }
+    /* Its own need must stand in the store first: of two who have one, the later then sees both. */
+    if (whole >= needed && is_whole(r, r->view->reports[r->me]))
+        return REPL_DO_NOTHING;
     if (whole >= needed || r->db->role == REPL_EMPTY)
         return REPL_DO_REBUILD;
     repl__say(r->trouble,
@@ -395,7 +403,8 @@ bool repl_report_is_news(const struct repl_view *view, int me, const struct repl
            (written->down_ms < REPL_RESTART_MS && report->down_ms >= REPL_RESTART_MS) ||
            strcmp(written->prepared, report->prepared) != 0 || was->role != is->role ||
            was->writer != is->writer || was->streaming != is->streaming ||
-           was->set_up != is->set_up || was->stamped_epoch != is->stamped_epoch ||
+           was->set_up != is->set_up || was->wal_gone != is->wal_gone ||
+           was->stamped_epoch != is->stamped_epoch ||
            was->position.timeline != is->position.timeline ||
            (watched && was->position.lsn != is->position.lsn);
 }
