@@ -10,11 +10,13 @@
 #include <inttypes.h>
 #include <string.h>
 
-#define LOOK_MS       100u
-#define LOOK_QUICK_MS 5u
-#define AGAIN_MS      25u /* doubles with each try */
-#define DOUBLINGS_MAX 8u
-#define COPY_AGAIN    10u /* times as long for what reads a whole database */
+#define LOOK_MS         100u
+#define LOOK_QUICK_MS   5u
+#define AGAIN_MS        25u /* doubles with each try */
+#define DOUBLINGS_MAX   8u
+#define REWINDS_MAX     3u     /* that fail before a rebuild is tried */
+#define REWIND_AGAIN_MS 30000u /* after those */
+#define COPY_AGAIN      10u    /* times as long for what reads a whole database */
 
 struct round {
     struct repl_mind *mind;
@@ -187,6 +189,20 @@ static enum repl_action_kind rebuild(const struct round *r, const char *why)
     return REPL_DO_NOTHING;
 }
 
+/* A rewind may be refused for good without tearing anything. If it is the source that is away, the
+ * rebuild fails as harmlessly, and rewinds have their turn again. */
+static enum repl_action_kind take_back(const struct round *r)
+{
+    if (r->mind->rewinds_failed >= REWINDS_MAX) {
+        enum repl_action_kind kind =
+            rebuild(r, "it could not be rewound (its agent's log says why)");
+        if (kind != REPL_DO_NOTHING ||
+            r->view->now_ms - r->mind->rewind_failed_ms < REWIND_AGAIN_MS)
+            return kind;
+    }
+    return source_of_copies(r) ? REPL_DO_REWIND : REPL_DO_NOTHING;
+}
+
 /* Whom a standby is to stream from, and that one's timeline. */
 static int upstream(const struct round *r, uint32_t *ret_timeline)
 {
@@ -223,7 +239,7 @@ static enum repl_action_kind stand_by(const struct round *r)
         return rebuild(r, "it has writes that the group has not, and neither checksums nor "
                           "wal_log_hints to take them back");
     if (lineage == REPL__DIVERGED)
-        return source_of_copies(r) ? REPL_DO_REWIND : REPL_DO_NOTHING;
+        return take_back(r);
     if (db->upstream != from)
         return lineage == REPL__WITHIN ? REPL_DO_FOLLOW : REPL_DO_NOTHING;
     if (db->wal_gone)
@@ -346,6 +362,12 @@ void repl_member_did(struct repl_mind *mind, const struct repl_action *action, c
     mind->last = action->kind;
     mind->tried_ms = now_ms;
     mind->failure[0] = '\0';
+    if (action->kind == REPL_DO_REWIND && failure) {
+        mind->rewinds_failed++;
+        mind->rewind_failed_ms = now_ms;
+    } else if (action->kind == REPL_DO_REWIND || action->kind == REPL_DO_REBUILD) {
+        mind->rewinds_failed = 0;
+    }
     if (failure) {
         repl__say(mind->failure, "%s", failure);
     } else if (action->kind == REPL_DO_REMEMBER) {

@@ -41,8 +41,8 @@ struct repl_mind {
     char prepared[GTM_OPERATION_ID_BYTES];
     bool rebuilt;               /* since it was tainted */
     enum repl_action_kind last; /* tried; the same again waits longer each time */
-    unsigned tries;
-    uint64_t tried_ms;
+    unsigned tries, rewinds_failed;
+    uint64_t tried_ms, rewind_failed_ms;
     char failure[REPL_TEXT_BYTES]; /* of that; "" = none */
 };
 
