@@ -19,6 +19,11 @@ static inline int64_t repl__mark(int64_t epoch, enum repl_state state)
 {
     return epoch * REPL_STATES + (int64_t)state;
 }
+/* That it is on; of one that does not say, the latest that it may be on. */
+static inline uint32_t repl__timeline(const struct repl_database *db)
+{
+    return db->position.timeline ? db->position.timeline : db->newest_timeline;
+}
 /* Nothing of it has been heard for so long, though the store was. */
 bool repl__silent(const struct repl_view *view, int member, uint32_t for_ms);
 
@@ -40,6 +45,9 @@ struct repl__proof {
 struct repl__proof repl__prove(const struct repl_view *view, const struct repl_own *own);
 /* Members whose agents are there, with the group's data: they would seal. */
 uint32_t repl__present(const struct repl_view *view);
+/* Is it there, and unsound only for a promotion by hand onto a timeline that nobody else was given?
+ * An operator who accepts the loss may then choose it. */
+bool repl__by_hand(const struct repl_view *view, int member);
 /* Would these be enough for a proof? */
 bool repl__would_prove(const struct repl_view *view, uint32_t members);
 /* Who is missed for that, and since when. */

@@ -184,6 +184,9 @@ static const char *unfit(const struct repl_view *view, int member, bool planned)
         return "is in a region that failover.pairs does not pair with the primary's";
     if (!report)
         return "has a silent agent";
+    if (repl__by_hand(view, member))
+        return "was promoted by hand, and takes over only by a failover with --to and "
+               "--accept-loss";
     if (!report->sound || report->db.role != REPL_STANDBY)
         return "is no standby of the group now";
     if (report->db.delayed)
@@ -219,6 +222,10 @@ static void gate_target(const struct repl_view *view, const struct repl_request 
     for (int m = 0; m < spec->members_count; m++)
         if ((asked & repl_bit(m)) && !unfit(view, m, planned))
             fit |= repl_bit(m);
+    int named = request->to ? repl_member_find(spec, request->to) : REPL_NOBODY;
+    if (!planned && request->accept_loss && repl__by_hand(view, named) &&
+        !spec->members[named].leaving)
+        fit |= asked & (spec->members[plan->from].successors | repl_bit(plan->from));
     uint32_t usual = fit & repl__candidates(view, plan->from);
     plan->to = repl__furthest(view, usual ? usual : fit);
     if (plan->to >= 0)
@@ -242,6 +249,14 @@ static void gate_seal(const struct repl_view *view, const struct repl_request *r
 {
     uint32_t present = repl__present(view);
     char text[REPL_TEXT_BYTES], loss[REPL_TEXT_BYTES];
+    if (repl__by_hand(view, plan->to)) {
+        plan->lossless = false;
+        plan->loss_bytes = repl__loss(view, REPL_NOBODY, loss);
+        gate(plan, "seal", REPL_GATE_OVERRIDDEN,
+             "%s was promoted by hand, and is taken as it is: %s",
+             view->spec->members[plan->to].name, loss);
+        return;
+    }
     if (repl__would_prove(view, present & ~repl_bit(plan->from))) {
         repl_needs(view, text);
         gate(plan, "seal", REPL_GATE_OK, "it needs %s: there", text);

@@ -87,6 +87,9 @@ static struct repl_memory learn(const struct round *r)
         memory.promoting = false;
     if (r->mind->rebuilt && !db->writer)
         memory.tainted = false;
+    if (leads(r) && r->own->state == REPL_PROMOTING && db->role == REPL_STANDBY &&
+        repl_position_compare(db->position, r->own->floor) == 0)
+        memory.tainted = false; /* it was chosen with all that it wrote */
     memory.epoch = r->own->epoch;
     memory.state = r->own->state;
     memory.sync_version = r->view->sync->version;
@@ -251,6 +254,8 @@ static enum repl_action_kind choose(const struct round *r, struct repl_memory *m
 {
     const struct repl_database *db = r->db;
     bool hands = r->own->member == r->me && r->own->state == REPL_HANDING;
+    bool chosen = r->own->state == REPL_SEALING ? r->own->next == r->me
+                                                : r->own->state == REPL_PROMOTING && leads(r);
     if (db->role == REPL_EMPTY)
         return rebuild(r, "its folder is empty");
     if (leads(r) && !memory->tainted && !db->torn)
@@ -262,11 +267,11 @@ static enum repl_action_kind choose(const struct round *r, struct repl_memory *m
     if (db->writer && !memory->led && !memory->tainted && !db->torn)
         return REPL_DO_NOTHING;
     if ((db->writer && !db->torn) || memory->promoting ||
-        (db->torn ? db->role == REPL_PRIMARY : memory->tainted && runs(db)))
+        (db->torn ? db->role == REPL_PRIMARY : memory->tainted && runs(db) && !chosen))
         return REPL_DO_KILL;
     if (db->torn)
         return rebuild(r, "a rewind or rebuild was cut off");
-    if (memory->tainted)
+    if (memory->tainted && !(chosen && db->role == REPL_STOPPED))
         return rebuild(r, "it was made a primary by hand, and was stopped");
     if (db->role == REPL_STOPPED)
         return hands ? REPL_DO_NOTHING : REPL_DO_START_SEALED;

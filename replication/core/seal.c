@@ -65,6 +65,17 @@ uint32_t repl__present(const struct repl_view *view)
     return present;
 }
 
+bool repl__by_hand(const struct repl_view *view, int member)
+{
+    const struct repl_own *own = view->own;
+    const struct repl_report *report = repl_fresh(view, member);
+    if (!report || report->sound || !report->epoch || report->db.torn ||
+        report->db.system_id != own->system_id)
+        return false;
+    uint32_t timeline = repl__timeline(&report->db);
+    return timeline > own->timeline || (timeline == own->timeline && member == own->member);
+}
+
 uint32_t repl__candidates(const struct repl_view *view, int from)
 {
     uint32_t candidates = view->spec->members[from].successors & ~repl_bit(from);

@@ -197,7 +197,7 @@ static enum gtm_look_word look_seal(void *ctx, const struct gtm_operation *op,
                   repl_position_text(proof.need, at));
         return done(look, "elect");
     }
-    if (op->accept_loss && proof.sealed &&
+    if (op->accept_loss && (proof.sealed || repl__by_hand(t->view, t->change->own.next)) &&
         (!(present & ~proof.sealed) || look->waited_ms > LATECOMER_MS)) {
         repl__say(look->text, "sealed: only %s; the loss was accepted",
                   repl_set_text(t->view->spec, proof.sealed, set));
@@ -240,11 +240,24 @@ static uint32_t complete(const struct repl__turn *t, const struct gtm_operation 
     return set;
 }
 
+static enum gtm_look_word elect_as_it_is(struct repl__turn *t, struct gtm_look *look)
+{
+    t->chosen = t->change->own.next;
+    const struct repl_report *report = t->view->reports[t->chosen];
+    bool read = report->epoch == t->change->own.epoch && report->db.role == REPL_STANDBY &&
+                report->db.still;
+    repl__say(look->text, "%s, which was promoted by hand%s", name_of(t, t->chosen),
+              read ? "" : ", has not said yet what it holds");
+    return read ? done(look, "promote") : GTM_LOOK_WAIT;
+}
+
 static enum gtm_look_word look_elect(void *ctx, const struct gtm_operation *op,
                                      struct gtm_look *look)
 {
     struct repl__turn *t = ctx;
     const struct repl_own *own = &t->change->own;
+    if (op->accept_loss && repl__by_hand(t->view, own->next))
+        return elect_as_it_is(t, look);
     struct repl__proof proof = repl__prove(t->view, own);
     uint32_t present = repl__present(t->view), ready = proof.sealed & present;
     uint32_t whole = complete(t, op, &proof, ready);
