@@ -47,18 +47,29 @@ static bool all_speak(const struct repl_view *view, char out[REPL_TEXT_BYTES])
     return !silent;
 }
 
-/* REPL_NOBODY, with out. A writer that has missed a later promotion was deposed. */
+/* By the data, since an agent may know of a promotion and not have stopped its server yet, or of a
+ * seal that led to none. Between two that run, the timeline alone may be somebody's slip. */
+static bool deposed(const struct repl_view *view, const struct repl_report *writer)
+{
+    for (int m = 0; m < view->spec->members_count; m++) {
+        const struct repl_report *other = view->reports[m];
+        if (other && other->epoch && other->sound && other->db.system_id == writer->db.system_id &&
+            repl__timeline(&other->db) > repl__timeline(&writer->db) &&
+            (other->db.role != REPL_PRIMARY || reign(other) > reign(writer) ||
+             other->db.stamped_epoch > writer->db.stamped_epoch))
+            return true;
+    }
+    return false;
+}
+
+/* REPL_NOBODY, with out. */
 static int only_writer(const struct repl_view *view, char out[REPL_TEXT_BYTES])
 {
-    int64_t newest = 0;
     uint32_t writers = 0;
     char set[REPL_SET_BYTES];
-    for (int m = 0; m < view->spec->members_count; m++)
-        if (view->reports[m] && reign(view->reports[m]) > newest)
-            newest = reign(view->reports[m]);
     for (int m = 0; m < view->spec->members_count; m++) {
         const struct repl_report *report = repl_fresh(view, m);
-        if (report && report->db.writer && report->sound && reign(report) == newest)
+        if (report && report->db.writer && report->sound && !deposed(view, report))
             writers |= repl_bit(m);
     }
     if (repl_count(writers) > 1) {
