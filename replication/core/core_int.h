@@ -60,6 +60,8 @@ int repl__furthest(const struct repl_view *view, uint32_t members);
 int64_t repl__loss(const struct repl_view *view, int to, char out[REPL_TEXT_BYTES]);
 
 /* found.c */
+/* `own` has come out of a backup. */
+bool repl__restored(const struct repl_view *view);
 bool repl__found(const struct repl_view *view, struct repl_change *ret);
 
 /* lineage.c: is all that a member holds part of that timeline? */

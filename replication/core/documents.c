@@ -216,6 +216,7 @@ static const struct gtm_codec_field own_fields[] = {
     {GTM_CODEC(repl_own, history_timeline, gtm_codec_number)},
     {GTM_CODEC(repl_own, since_ms, gtm_codec_time)},
     {GTM_CODEC(repl_own, cool_since_ms, gtm_codec_time)},
+    {GTM_CODEC(repl_own, store_epoch, gtm_codec_number)},
     {0},
 };
 
@@ -372,6 +373,7 @@ static const struct gtm_codec_field report_fields[] = {
     {GTM_CODEC(repl_report, epoch, gtm_codec_number)},
     {GTM_CODEC_WORD(repl_report, state, repl_state_words), .required = true},
     {GTM_CODEC(repl_report, sync_version, gtm_codec_number)},
+    {GTM_CODEC(repl_report, store_epoch, gtm_codec_number)},
     {GTM_CODEC(repl_report, sound, gtm_codec_bool)},
     {GTM_CODEC(repl_report, sealed, gtm_codec_bool)},
     {GTM_CODEC(repl_report, armed, gtm_codec_bool)},

@@ -5,6 +5,18 @@
  */
 #include "replication/core/core_int.h"
 
+bool repl__restored(const struct repl_view *view)
+{
+    return view->store_epoch > 1 && view->store_epoch > view->own->store_epoch;
+}
+
+static bool unheard_since_restore(const struct repl_view *view, int member)
+{
+    const struct repl_report *report = view->reports[member];
+    return repl__restored(view) && !view->spec->members[member].leaving &&
+           !(report && report->store_epoch >= view->store_epoch);
+}
+
 int repl_ahead(const struct repl_view *view)
 {
     int64_t mark = repl__mark(view->own->epoch, view->own->state);
@@ -14,6 +26,9 @@ int repl_ahead(const struct repl_view *view)
                        report->sync_version > view->sync->version))
             return m;
     }
+    for (int m = 0; view->own->epoch && m < view->spec->members_count; m++)
+        if (unheard_since_restore(view, m))
+            return m;
     return REPL_NOBODY;
 }
 
@@ -37,7 +52,7 @@ static bool all_speak(const struct repl_view *view, char out[REPL_TEXT_BYTES])
                       report->trouble);
             return false;
         }
-        silent |= report ? 0 : repl_bit(m);
+        silent |= report && !unheard_since_restore(view, m) ? 0 : repl_bit(m);
     }
     if (silent)
         repl__say(out,
@@ -113,7 +128,8 @@ bool repl__found(const struct repl_view *view, struct repl_change *ret)
                                  .floor = db->position,
                                  .history = db->history,
                                  .history_timeline = db->position.timeline,
-                                 .since_ms = view->wall_ms};
+                                 .since_ms = view->wall_ms,
+                                 .store_epoch = view->store_epoch};
     ret->sync = (struct repl_sync){.version = version + 1, .untouched = true};
     ret->has_own = ret->has_sync = ret->has_lineage = true;
     ret->verb = "replication found";

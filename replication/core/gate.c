@@ -97,7 +97,7 @@ static bool gate_group(const struct repl_view *view, struct repl_plan *plan)
         gate(plan, "group", REPL_GATE_BLOCKED, "this node does not hear etcd: ask another one");
     else if (ahead >= 0)
         gate(plan, "group", REPL_GATE_BLOCKED,
-             "the agent of %s knows a later state than etcd, which was restored: gtmctl "
+             "the agent of %s may know a later state than etcd, which was restored: gtmctl "
              "replication show %s",
              repl_member_name(view->spec, ahead), group);
     else if (!own->epoch)

@@ -112,6 +112,7 @@ struct repl_own {
     uint32_t history_timeline;   /* that one */
     int64_t since_ms;            /* Unix time of the last change of state */
     int64_t cool_since_ms;       /* … of the last automatic promotion; 0 = none */
+    int64_t store_epoch;         /* in which all agents have borne this out */
 };
 
 /* --- sync --- */
@@ -208,10 +209,11 @@ struct repl_report {
     int64_t epoch;
     enum repl_state state;
     int64_t sync_version;
-    bool sound;       /* its data is the group's: not foreign, torn, or written by itself */
-    bool sealed;      /* it acknowledges nothing of earlier epochs, and its position is final */
-    bool armed;       /* primary: `database` of sync_version is in force, and settled */
-    uint32_t down_ms; /* own.member: for so long it is known not to serve; 0 = it is not */
+    int64_t store_epoch; /* its view's, once nothing that an earlier store asked for can happen */
+    bool sound;          /* its data is the group's: not foreign, torn, or written by itself */
+    bool sealed;         /* it acknowledges nothing of earlier epochs, and its position is final */
+    bool armed;          /* primary: `database` of sync_version is in force, and settled */
+    uint32_t down_ms;    /* own.member: for so long it is known not to serve; 0 = it is not */
     char prepared[GTM_OPERATION_ID_BYTES]; /* the operation that it made a checkpoint for */
     struct repl_database db;
     char trouble[REPL_TEXT_BYTES]; /* what fails or is refused, and what to do; "" = nothing */
@@ -248,7 +250,8 @@ struct repl_view {
     uint64_t heard_ms[REPL_MEMBERS_MAX];
     const struct repl_sighting *sightings;
     size_t sightings_count;
-    uint64_t linked_ms; /* since when the store is heard without a break; 0 = it is not */
+    uint64_t linked_ms;  /* since when the store is heard without a break; 0 = it is not */
+    int64_t store_epoch; /* 1 at first, and more with each restore; 0 = unknown */
     uint64_t now_ms;
     int64_t wall_ms;
 };

@@ -174,6 +174,13 @@ bool repl_decide(const struct repl_world *world, struct repl_change *ret)
     }
     if (!view->own->epoch || repl_ahead(view) >= 0)
         return found(world, ret);
+    if (repl__restored(view)) {
+        ret->own = *view->own;
+        ret->own.store_epoch = view->store_epoch;
+        ret->has_own = true;
+        repl__say(ret->text, "etcd was restored, and no agent knows a later state");
+        return true;
+    }
     if (view->own->operation[0])
         return advance(world, ret) || keep_voters(view, ret);
     return repl_lost(view, NULL) ? fail_over(world, ret) : keep_voters(view, ret);

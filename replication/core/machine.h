@@ -109,8 +109,9 @@ bool repl_lost(const struct repl_view *view, char out[REPL_TEXT_BYTES]);
 /* "pg-eu and pg-ap", "2 of a, b and c": whom a failover needs now. False: nobody can vouch for the
  * acknowledged writes but the primary. */
 bool repl_needs(const struct repl_view *view, char out[REPL_TEXT_BYTES]);
-/* A member whose agent obeys something newer than the store has (etcd was restored), or
- * REPL_NOBODY. The group is then founded anew; repl_decide says what that waits for. */
+/* A member whose agent obeys something newer than the store has, or has not said what it obeys
+ * since etcd was restored; or REPL_NOBODY. Nothing moves until the group is founded anew, or all
+ * have borne the store out; repl_decide says what that waits for. */
 int repl_ahead(const struct repl_view *view);
 
 /* Whom the group's names answer. By the documents alone, not by their age: without the store the

@@ -288,6 +288,18 @@ static enum repl_action_kind obey(const struct round *r)
     return same_memory(memory, &r->mind->memory) ? kind : REPL_DO_REMEMBER;
 }
 
+/* While the store is not obeyed, the group may be founded on another member: a promotion that is
+ * still to come must not. */
+static enum repl_action_kind hold(const struct round *r)
+{
+    if (!r->mind->memory.promoting)
+        return REPL_DO_NOTHING;
+    if (r->db->role != REPL_PRIMARY && r->db->role != REPL_STOPPED && r->db->role != REPL_EMPTY)
+        return REPL_DO_KILL;
+    r->action->memory.promoting = false;
+    return REPL_DO_REMEMBER;
+}
+
 /* --- the round --- */
 
 /* What fails, or goes well without helping, is not hammered. */
@@ -332,21 +344,23 @@ void repl_member_next(struct repl_mind *mind, const struct repl_view *view, int 
     memcpy(ret_action->operation, own->operation, sizeof(own->operation));
     r.trouble[0] = '\0';
     bool behind = store_is_behind(&r), strange = !behind && not_ours(&r);
+    bool holds = behind || repl__restored(view) || repl_ahead(view) >= 0;
     /* A newcomer joins when it is known what it is. */
-    bool obeys = own->epoch && !behind && !strange && (memory->epoch || db->role != REPL_UNKNOWN);
+    bool obeys = own->epoch && !holds && !strange && (memory->epoch || db->role != REPL_UNKNOWN);
     if (behind)
         repl__say(r.trouble,
                   "its agent knows a later state (epoch %" PRId64 ") than etcd, and does nothing "
                   "until the group is founded anew",
                   memory->epoch);
-    if (obeys)
-        ret_action->kind = pace(&r, obey(&r));
+    if (obeys || holds)
+        ret_action->kind = pace(&r, obeys ? obey(&r) : hold(&r));
     bool told = obeys && same_memory(memory, &ret_action->memory);
     bool sound = !strange && !db->torn && db->role != REPL_EMPTY && !memory->tainted &&
                  !ret_action->memory.tainted;
     ret_report->epoch = memory->epoch;
     ret_report->state = memory->state;
     ret_report->sync_version = memory->sync_version;
+    ret_report->store_epoch = holds && memory->promoting ? 0 : view->store_epoch;
     ret_report->sound = sound;
     ret_report->sealed = told && sound && own->state == REPL_SEALING && !memory->promoting &&
                          db->role == REPL_STANDBY && !db->writer && db->upstream == REPL_NOBODY &&
