@@ -71,6 +71,15 @@ static bool not_ours(const struct round *r)
 
 /* --- memory --- */
 
+/* It has followed somebody onto a timeline that was never handed out. By its report in the store,
+ * which is of one revision with `own`: the server alone may just be ahead of this copy. */
+static bool astray(const struct round *r)
+{
+    const struct repl_report *written = r->view->reports[r->me];
+    return r->db->role == REPL_STANDBY && r->db->position.timeline > r->own->timeline && written &&
+           written->db.position.timeline == r->db->position.timeline;
+}
+
 static struct repl_memory learn(const struct round *r)
 {
     const struct repl_database *db = r->db;
@@ -85,8 +94,10 @@ static struct repl_memory learn(const struct round *r)
         memory.tainted = true;
     if (primary || db->role == REPL_STOPPED || db->role == REPL_EMPTY)
         memory.promoting = false;
-    if (r->mind->rebuilt && !db->writer)
+    if (r->mind->rebuilt)
         memory.tainted = false;
+    if (astray(r))
+        memory.tainted = true;
     if (leads(r) && r->own->state == REPL_PROMOTING && db->role == REPL_STANDBY &&
         repl_position_compare(db->position, r->own->floor) == 0)
         memory.tainted = false; /* it was chosen with all that it wrote */
@@ -267,12 +278,13 @@ static enum repl_action_kind choose(const struct round *r, struct repl_memory *m
     if (db->writer && !memory->led && !memory->tainted && !db->torn)
         return REPL_DO_NOTHING;
     if ((db->writer && !db->torn) || memory->promoting ||
-        (db->torn ? db->role == REPL_PRIMARY : memory->tainted && runs(db) && !chosen))
+        (db->torn ? db->role == REPL_PRIMARY
+                  : memory->tainted && runs(db) && !(chosen && db->upstream == REPL_NOBODY)))
         return REPL_DO_KILL;
     if (db->torn)
         return rebuild(r, "a rewind or rebuild was cut off");
     if (memory->tainted && !(chosen && db->role == REPL_STOPPED))
-        return rebuild(r, "it was made a primary by hand, and was stopped");
+        return rebuild(r, "it was made a primary by hand, or followed such a one, and was stopped");
     if (db->role == REPL_STOPPED)
         return hands ? REPL_DO_NOTHING : REPL_DO_START_SEALED;
     return db->role == REPL_STANDBY ? stand_by(r) : REPL_DO_NOTHING;
@@ -281,6 +293,8 @@ static enum repl_action_kind choose(const struct round *r, struct repl_memory *m
 static enum repl_action_kind obey(const struct round *r)
 {
     struct repl_memory *memory = &r->action->memory;
+    if (r->db->writer) /* once more, since the copy */
+        r->mind->rebuilt = false;
     *memory = learn(r);
     enum repl_action_kind kind = choose(r, memory);
     if (kind == REPL_DO_FOLLOW || kind == REPL_DO_REWIND || kind == REPL_DO_REBUILD)
@@ -364,7 +378,7 @@ void repl_member_next(struct repl_mind *mind, const struct repl_view *view, int 
     ret_report->sound = sound;
     ret_report->sealed = told && sound && own->state == REPL_SEALING && !memory->promoting &&
                          db->role == REPL_STANDBY && !db->writer && db->upstream == REPL_NOBODY &&
-                         db->still;
+                         db->still && db->position.timeline <= own->timeline;
     ret_report->armed =
         told && sound && leads(&r) && db->role == REPL_PRIMARY && set_as_wanted(&r) && db->settled;
     ret_report->down_ms = down_ms(&r, sound);

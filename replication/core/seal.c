@@ -73,7 +73,7 @@ bool repl__by_hand(const struct repl_view *view, int member)
         report->db.system_id != own->system_id)
         return false;
     uint32_t timeline = repl__timeline(&report->db);
-    return timeline > own->timeline || (timeline == own->timeline && member == own->member);
+    return timeline > own->timeline || (member == own->member && timeline > own->floor.timeline);
 }
 
 uint32_t repl__candidates(const struct repl_view *view, int from)

@@ -286,7 +286,9 @@ static enum gtm_look_word look_elect(void *ctx, const struct gtm_operation *op,
         }
     }
     if (whole)
-        repl__say(look->text, "only %s has every write, and is async or outside failover.pairs",
+        repl__say(look->text,
+                  "only %s has every write, and is async or outside failover.pairs: allow it "
+                  "there, and resume",
                   repl_set_text(t->view->spec, whole, set));
     else if (proof.whole)
         repl__say(
