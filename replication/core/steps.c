@@ -326,6 +326,25 @@ static enum gtm_look_word look_catch_up(void *ctx, const struct gtm_operation *o
 
 /* --- the new epoch begins --- */
 
+/* A standby that is not heard may go on following the old primary, also through a promotion by
+ * hand, which takes the next number. Nobody could tell that twin from ours, so it is left free. */
+static uint32_t next_timeline(const struct repl__turn *t)
+{
+    const struct repl_own *own = t->view->own;
+    uint32_t newest = own->timeline;
+    bool unheard = false;
+    for (int m = 0; m < t->view->spec->members_count; m++) {
+        const struct repl_report *report = t->view->reports[m];
+        if (report && report->db.system_id == own->system_id && report->db.newest_timeline > newest)
+            newest = report->db.newest_timeline;
+        if (m != own->member && report &&
+            (!current(t, m) || report->db.role != REPL_STANDBY ||
+             (own->state == REPL_SEALING && report->db.upstream != REPL_NOBODY)))
+            unheard = true;
+    }
+    return newest + 1 + unheard;
+}
+
 /* From this commit on the chosen one counts as the primary, with these voters, whether or not it
  * ever hears of it: who wants another must seal them. */
 static void act_promote(void *ctx, struct gtm_operation *op)
@@ -335,13 +354,7 @@ static void act_promote(void *ctx, struct gtm_operation *op)
     struct repl_own *own = enter(t, REPL_PROMOTING);
     /* The last word of a primary that was lost a moment ago still looks fresh. */
     uint32_t well = repl__present(view) & ~(current(t, own->member) ? 0 : repl_bit(own->member));
-    for (int m = 0; m < view->spec->members_count; m++) {
-        const struct repl_report *report = view->reports[m];
-        if (report && report->db.system_id == own->system_id &&
-            report->db.newest_timeline > own->timeline)
-            own->timeline = report->db.newest_timeline;
-    }
-    own->timeline++;
+    own->timeline = next_timeline(t);
     own->member = t->chosen;
     own->floor = view->reports[t->chosen]->db.position;
     own->next = own->source = REPL_NOBODY;
