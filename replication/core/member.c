@@ -92,6 +92,8 @@ static struct repl_memory learn(const struct round *r)
     if (primary ? db->position.timeline != memory.led
                 : db->role == REPL_STOPPED && db->writer && !db->torn && !memory.led)
         memory.tainted = true;
+    if (db->role == REPL_STANDBY && memory.led && db->position.timeline > memory.led)
+        memory.tainted = true; /* it has followed nobody, and was killed before it could be asked */
     if (primary || db->role == REPL_STOPPED || db->role == REPL_EMPTY)
         memory.promoting = false;
     if (r->mind->rebuilt)
