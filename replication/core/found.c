@@ -81,11 +81,14 @@ static bool deposed(const struct repl_view *view, const struct repl_report *writ
 static int only_writer(const struct repl_view *view, char out[REPL_TEXT_BYTES])
 {
     uint32_t writers = 0;
+    int stopped = REPL_NOBODY;
     char set[REPL_SET_BYTES];
     for (int m = 0; m < view->spec->members_count; m++) {
         const struct repl_report *report = repl_fresh(view, m);
         if (report && report->db.writer && report->sound && !deposed(view, report))
             writers |= repl_bit(m);
+        if (report && report->epoch && report->sound && report->db.role == REPL_STOPPED)
+            stopped = m;
     }
     if (repl_count(writers) > 1) {
         repl__say(out,
@@ -99,6 +102,9 @@ static int only_writer(const struct repl_view *view, char out[REPL_TEXT_BYTES])
         return writer;
     if (writer >= 0)
         repl__say(out, "the primary, %s, does not run: start it", view->spec->members[writer].name);
+    else if (stopped >= 0)
+        repl__say(out, "%s is stopped, and may be the furthest: start it",
+                  view->spec->members[stopped].name);
     else
         repl__say(out, "no member is a primary: start or promote the one that is furthest");
     return REPL_NOBODY;
