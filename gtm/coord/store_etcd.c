@@ -188,6 +188,11 @@ uint64_t gtm_store_etcd_linked_ms(const struct gtm_store *base)
     return etcd__cof(base)->linked_ms;
 }
 
+int64_t gtm_store_etcd_epoch(const struct gtm_store *base)
+{
+    return etcd__cof(base)->known.epoch;
+}
+
 /* --- opening and closing --- */
 
 static void free_store(struct etcd__store *store)

@@ -99,6 +99,8 @@ int gtm_store_etcd_open(const struct gtm_store_etcd_opts *opts, int lock_fd,
 void gtm_store_etcd_info(const struct gtm_store *store, struct gtm_store_etcd_info *ret_info);
 /* Since when it is FRESH, by the monotonic clock; 0 = it is not. */
 uint64_t gtm_store_etcd_linked_ms(const struct gtm_store *store);
+/* Of "store/id", as in the info. */
+int64_t gtm_store_etcd_epoch(const struct gtm_store *store);
 /* The lease of commits with `leased` from now on; 0 = none. */
 void gtm_store_etcd_lease(struct gtm_store *store, int64_t lease);
 /* No lease can be had: enum etcdc_code. Told as other writes that fail are. */

@@ -51,7 +51,7 @@ static void check_founding(struct check *c, const struct repl_world *world)
         gtm_problem_add(c->list,
                         problem(c, GTM_PROBLEM_CRITICAL, "GroupStoreBehind",
                                 "gtmctl replication show %s", c->name),
-                        "the agent of %s obeys something newer than etcd has, so nothing fails "
+                        "the agent of %s may obey something newer than etcd has, so nothing fails "
                         "over until the group is founded anew: %s",
                         repl_member_name(c->view->spec, ahead), waits);
     else

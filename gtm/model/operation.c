@@ -59,7 +59,9 @@ void gtm_operation_copy(struct gtm_operation *to, const struct gtm_operation *fr
 
 static void set_text(char out[GTM_OPERATION_TEXT_BYTES], const char *text)
 {
-    size_t len = strnlen(text, GTM_OPERATION_TEXT_BYTES - 1);
+    size_t len = strlen(text);
+    if (len >= GTM_OPERATION_TEXT_BYTES)
+        len = GTM_OPERATION_TEXT_BYTES - 1;
     memmove(out, text, len);
     out[len] = '\0';
 }

@@ -229,6 +229,7 @@ int repl_table_get(struct repl_table *table, const char *group, struct repl_grou
     *ret = (struct repl_group){.view = {.own = &repl_own_none,
                                         .sync = &no_sync,
                                         .linked_ms = gtm_store_etcd_linked_ms(table->opts.store),
+                                        .store_epoch = gtm_store_etcd_epoch(table->opts.store),
                                         .now_ms = gtm_mono_ms(table->opts.clock),
                                         .wall_ms = gtm_wall_ms(table->opts.clock)}};
     struct reading r = {.table = table, .group = ret, .name = group};
