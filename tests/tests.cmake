@@ -159,6 +159,22 @@ if(sim_srcs)
   gtm_test_properties(sim/mutants sim 120)
 endif()
 
+# --- sim/groups: a replicated group in virtual time; few schedules where each costs many times as much
+file(GLOB sim_groups_srcs CONFIGURE_DEPENDS ${CMAKE_CURRENT_LIST_DIR}/sim/groups/*.c)
+add_executable(gtm_sim_groups ${sim_groups_srcs})
+target_link_libraries(gtm_sim_groups PRIVATE gtm_replication_core)
+set_target_properties(gtm_sim_groups PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
+set(schedules 100000)
+if(GTM_ASAN OR GTM_UBSAN OR GTM_TSAN OR GTM_COVERAGE OR CMAKE_BUILD_TYPE STREQUAL "Debug")
+  set(schedules 3000)
+endif()
+add_test(NAME sim/groups/schedules COMMAND gtm_sim_groups --seeds ${schedules})
+add_test(NAME sim/groups/scenarios COMMAND gtm_sim_groups --scenario all --seeds 50)
+add_test(NAME sim/groups/mutants COMMAND gtm_sim_groups --mutant all --seeds 20000)
+foreach(x schedules scenarios mutants)
+  gtm_test_properties(sim/groups/${x} sim 600)
+endforeach()
+
 # --- lint: each takes the tree as its argument; selftest proves that each can go red
 foreach(check layers sizes banned headers layout docs)
   if(EXISTS ${CMAKE_CURRENT_LIST_DIR}/lint/check_${check}.py)

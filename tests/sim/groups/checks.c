@@ -1,0 +1,335 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * The invariants that hold at all times, judged by what the databases hold and do, never by a
+ * report. Those with a time limit are in schedules.c.
+ */
+#include "tests/sim/groups/world.h"
+
+#include <string.h>
+
+#define FENCE_MS 8000u   /* with the longest pause between two tries */
+#define STEP_MS  125000u /* the longest bound of a step in which nobody works */
+
+const char *const invariant_words[RUNAWAY + 1] = {
+    "sound",         "one-writer", "no-overlap",     "epochs-rise",   "nothing-lost",
+    "one-promotion", "majority",   "proof",          "lineage",       "names",
+    "bounded",       "cool-down",  "no-false-alarm", "recovery-time", "seal-meets",
+    "key-first",     "fenced",     "last-copies",    "take-over",     "storm",
+    "one-operation", "allowed",    "whole",          "story",         "runaway"};
+
+/* What one member has acknowledged in one epoch: its log up to `index`. */
+struct reign {
+    int member, index;
+    int64_t epoch;
+    uint16_t id;
+    uint32_t began_at;
+};
+
+static struct {
+    int reigns_count, requests_count;
+    int64_t waived_below;    /* an operator has given up what earlier epochs acknowledged */
+    int64_t lineage;         /* its last row */
+    int8_t promoted[EPOCHS]; /* the member + 1 */
+    uint64_t keyed[MEMBERS]; /* by acks: each set of voters that `sync` has asked for */
+    uint32_t active;         /* members that have been ACTIVE */
+    uint32_t promoted_at;    /* automatically */
+    uint32_t moved_at, rogue_since[MEMBERS];
+    bool restored; /* and not borne out or founded anew: the store may say what is long over */
+} seen;
+static struct reign reigns[EPOCHS];
+static struct {
+    char id[GTM_OPERATION_ID_BYTES];
+    bool accepts_loss, names;
+} requests[EPOCHS];
+
+void check_begin(void)
+{
+    memset(&seen, 0, sizeof(seen));
+}
+
+static bool holds(int m, const struct reign *reign)
+{
+    const struct log *log = sim.db[m].log;
+    return log->length > reign->index && log->records[reign->index].id == reign->id;
+}
+
+static void must_hold_all(int m, int64_t epoch)
+{
+    for (const struct reign *r = reigns; r < reigns + seen.reigns_count; r++)
+        if (r->epoch <= epoch && r->epoch >= seen.waived_below && !holds(m, r))
+            sim_fail(NOTHING_LOST, "%s lacks record %d, which %s acknowledged in epoch %d",
+                     sim_name(m), r->index + 1, sim_name(r->member), (int)r->epoch);
+}
+
+/* No seal may consist of voters who lack the last acknowledged write. */
+static void check_seal_meets(void)
+{
+    const struct repl_quorum seal = sim.head->sync->seal;
+    const struct repl_own *own = sim.head->own;
+    if (!seal.acks || !seen.reigns_count || seen.restored)
+        return;
+    const struct reign *last = &reigns[seen.reigns_count - 1];
+    if (last->member != own->member || !holds(own->member, last) ||
+        sim.db[own->member].log->records[last->index].timeline != own->timeline)
+        return;
+    unsigned lacking = 0;
+    for (int m = 0; m < sim.members; m++)
+        lacking += has(seal.voters, m) && sim.db[m].log->length && !holds(m, last);
+    if (lacking + seal.acks > repl_count(seal.voters))
+        sim_fail(SEAL_MEETS, "%u voters lack record %d, and would be a seal", lacking,
+                 last->index + 1);
+}
+
+void check_acknowledged(int m, int index)
+{
+    const struct database *db = &sim.db[m];
+    struct record record = db->log->records[index];
+    struct reign *mine = NULL;
+    sim.stray_acknowledged |= db->by_hand;
+    for (struct reign *r = reigns; r < reigns + seen.reigns_count; r++) {
+        if (r->epoch == db->epoch && r->member == m)
+            mine = r;
+        else if (r->epoch == db->epoch)
+            sim_fail(ONE_WRITER, "%s and %s acknowledge in epoch %d", sim_name(r->member),
+                     sim_name(m), (int)r->epoch);
+        else if (r->epoch > db->epoch && db->epoch >= seen.waived_below &&
+                 database_written_at(record) > r->began_at)
+            sim_fail(NO_OVERLAP, "%s acknowledges a new write in epoch %d after %s has in %d",
+                     sim_name(m), (int)db->epoch, sim_name(r->member), (int)r->epoch);
+    }
+    must_hold_all(m, db->epoch);
+    if (!mine && seen.reigns_count == EPOCHS)
+        return;
+    if (!mine) {
+        TRACE("%s: acknowledges in epoch %d", sim_name(m), (int)db->epoch);
+        mine = &reigns[seen.reigns_count++];
+        *mine = (struct reign){.member = m, .epoch = db->epoch, .began_at = sim.now};
+    }
+    mine->index = index;
+    mine->id = record.id;
+    sim.acked_at = sim.now;
+    sim.acked_by = m;
+    check_seal_meets();
+}
+
+void check_request(const struct gtm_operation *op, const struct repl_request *request)
+{
+    if (seen.requests_count == LENGTH(requests))
+        return;
+    memcpy(requests[seen.requests_count].id, op->id, sizeof(op->id));
+    requests[seen.requests_count].names = request->to != NULL;
+    requests[seen.requests_count++].accepts_loss = request->accept_loss;
+}
+
+/* When another is chosen, the old one must be unable to find its voters again. */
+static void check_proof(int old)
+{
+    const struct database *db = &sim.db[old];
+    unsigned following = 0;
+    for (int m = 0; m < sim.members; m++)
+        following += has(db->quorum.voters, m) && sim.db[m].upstream == old && !sim.db[m].writer;
+    if (db->writer && !db->mute && !db->by_hand && following >= db->quorum.acks)
+        sim_fail(PROOF, "%s is to be promoted while %s can still acknowledge",
+                 sim_name(sim.head->own->member), sim_name(old));
+}
+
+static void check_promotion(const struct revision *before)
+{
+    const struct repl_own *own = sim.head->own;
+    bool accepted = false, named = false;
+    for (int n = 0; n < seen.requests_count; n++)
+        if (strcmp(requests[n].id, own->operation) == 0) {
+            accepted |= requests[n].accepts_loss;
+            named |= requests[n].names;
+        }
+    if (accepted && before->op->accept_loss)
+        seen.waived_below = own->epoch;
+    else if (!seen.restored)
+        check_proof(before->own->member);
+    bool paired = has(sim.spec.members[own->named].successors, own->member);
+    if (own->member != own->named && own->member != before->own->member &&
+        (!paired || (sim.spec.members[own->member].async && !named)))
+        sim_fail(ALLOWED, "%s may not take over from %s", sim_name(own->member),
+                 sim_name(own->named));
+    if (sim.head->op->automatic)
+        seen.promoted_at = sim.now;
+}
+
+static void check_beginning(const struct revision *before)
+{
+    if (before->op && !gtm_operation_ended(before->op))
+        sim_fail(ONE_OPERATION, "%s is written while %s runs", sim.head->op->id, before->op->id);
+    if (!sim.head->op->automatic)
+        return;
+    if (!sim.spec.automatic)
+        sim_fail(ALLOWED, "a failover begins by itself in manual mode");
+    /* Most regions cannot be wrong about a member unless two of them are disturbed themselves. */
+    if (!has(sim.disturbed, before->own->member) && repl_count(sim.disturbed >> MEMBERS) < 2)
+        sim_fail(NO_FALSE_ALARM, "nothing has happened to %s", sim_name(before->own->member));
+    /* It counts by the wall clock, from the decision, which may have been long on its way. */
+    uint32_t way_ms = struck(F_COMMITS_LATE) ? 5000 : 40;
+    if (seen.promoted_at && sim.now - seen.promoted_at + way_ms < sim.spec.cooldown_ms &&
+        !struck(F_CLOCK_JUMP))
+        sim_fail(COOL_DOWN, "a failover begins %u ms after the last", sim.now - seen.promoted_at);
+}
+
+void check_commit(const struct revision *before, bool lineage)
+{
+    const struct repl_own *own = sim.head->own, *was = before->own;
+    const struct gtm_operation *op = sim.head->op;
+    const struct repl_sync *sync = sim.head->sync;
+    bool moved = own->epoch != was->epoch || own->state != was->state;
+
+    if (own->epoch >= EPOCHS)
+        sim_fail(RUNAWAY, "epoch %d", (int)own->epoch);
+    if (own->epoch < was->epoch || (own->epoch == was->epoch && own->state < was->state) ||
+        lineage != (moved && own->state == REPL_ACTIVE) || (lineage && own->epoch <= seen.lineage))
+        sim_fail(EPOCHS_RISE, "epoch %d %s follows %d %s", (int)own->epoch,
+                 repl_state_words[own->state], (int)was->epoch, repl_state_words[was->state]);
+    if (sync->version < before->sync->version)
+        sim_fail(EPOCHS_RISE, "sync %d follows %d", (int)sync->version, (int)before->sync->version);
+    if (op != before->op) {
+        seen.moved_at = sim.now;
+        if (!before->op || strcmp(op->id, before->op->id) != 0)
+            check_beginning(before);
+        if (op->state == GTM_OPERATION_ABORTED && own->cool_since_ms > was->cool_since_ms)
+            sim_fail(COOL_DOWN, "an aborted operation has used it up");
+    }
+    if (moved && own->state == REPL_PROMOTING)
+        check_promotion(before);
+    if (own->store_epoch > sim.head->restores)
+        seen.restored = false;
+    if (lineage) {
+        seen.lineage = own->epoch;
+        seen.active |= repl_bit(own->member);
+        if (!seen.restored)
+            must_hold_all(own->member, own->epoch);
+    }
+    if (!sync->untouched)
+        seen.keyed[sync->database.acks] |= UINT64_C(1) << sync->database.voters;
+    check_seal_meets();
+}
+
+void check_restore(void)
+{
+    seen.restored = true;
+    seen.lineage = seen.promoted_at = 0;
+}
+
+static void check_copies(int m, int source)
+{
+    unsigned whole = 0;
+    for (int other = 0; other < sim.members; other++) {
+        const struct log *log = sim.db[other].log;
+        int shared = log_shared(log, sim.db[source].log);
+        whole += other != m && !sim.db[other].half_copied && shared &&
+                 log->records[shared - 1].timeline == log_last(sim.db[source].log).timeline;
+    }
+    if (whole <= sim.spec.acks)
+        sim_fail(LAST_COPIES, "%s is emptied while %u others are whole", sim_name(m), whole);
+}
+
+void check_action(int m, const struct repl_action *action)
+{
+    if (action->kind == REPL_DO_REBUILD && sim.db[m].log->length)
+        check_copies(m, action->member);
+    if (action->kind == REPL_DO_PROMOTE) {
+        int8_t *promoted = &seen.promoted[action->epoch % EPOCHS];
+        if (*promoted && *promoted != m + 1)
+            sim_fail(ONE_PROMOTION, "%s and %s are promoted in epoch %d", sim_name(*promoted - 1),
+                     sim_name(m), (int)action->epoch);
+        *promoted = (int8_t)(m + 1);
+    }
+    if ((action->kind == REPL_DO_PROMOTE || action->kind == REPL_DO_ARM) &&
+        !(seen.keyed[action->quorum.acks] >> action->quorum.voters & 1))
+        sim_fail(KEY_FIRST, "%s is set to %u acks of voters that the store never had", sim_name(m),
+                 action->quorum.acks);
+}
+
+void check_names(int host, const struct repl_names *names)
+{
+    const struct repl_own *own = sim.copies[host].view.own;
+    if (own->epoch && names->writer < 0 && !(own->parked && own->state != REPL_ACTIVE))
+        sim_fail(NAMES, "%s answers nobody, and nothing is PARKED", sim_name(host));
+    if (names->writer >= 0 && !has(seen.active, names->writer))
+        sim_fail(NAMES, "%s answers %s, which has never been ACTIVE", sim_name(host),
+                 sim_name(names->writer));
+    if (own->state == REPL_ACTIVE ? names->writer != own->member : own->epoch && !names->moving)
+        sim_fail(NAMES, "%s answers %s for long", sim_name(host), sim_name(names->writer));
+}
+
+static bool able(int host)
+{
+    return !has(sim.dead | sim.paused, host) && talks(host, STORE) && !suffers(host, F_COPY_LATE) &&
+           !suffers(host, F_ACTIONS_FAIL);
+}
+
+void check_now(void)
+{
+    const struct gtm_operation *op = sim.head->op;
+    for (int m = 0; m < sim.members; m++) {
+        /* What its agent has never seen in the group is left alone, as somebody else's database. */
+        if (sim.db[m].role != REPL_PRIMARY || sim.head->own->member == m ||
+            !sim.did[m][REPL_DO_REMEMBER] || !able(m) || has(sim.frozen, m) || seen.restored ||
+            !seen.rogue_since[m])
+            seen.rogue_since[m] = sim.now;
+        else if (sim.now - seen.rogue_since[m] > FENCE_MS)
+            sim_fail(FENCED, "%s still takes writes, under its agent's eyes", sim_name(m));
+    }
+    if (!op || op->state != GTM_OPERATION_RUNNING || !able(HOSTS - 1) || seen.restored)
+        seen.moved_at = sim.now;
+    else if (sim.now - seen.moved_at > STEP_MS)
+        sim_fail(BOUNDED, "the step %s neither ends nor parks", gtm_operation_step(op));
+}
+
+bool check_is_open_hole(void)
+{
+    bool twin = false;
+    for (int timeline = 2; timeline < LENGTH(sim.begun); timeline++)
+        twin |= sim.begun[timeline] > 1 && sim.stray_followed[timeline];
+    if (!struck(F_PROMOTE_BY_HAND))
+        return false;
+    if (sim.broken == LINEAGE)
+        return twin;
+    return sim.stray_acknowledged && (sim.broken == NOTHING_LOST || sim.broken == NO_OVERLAP);
+}
+
+bool operation_is_parked(void)
+{
+    return sim.head->op && sim.head->op->state == GTM_OPERATION_PARKED;
+}
+
+bool group_is_whole(void)
+{
+    const struct repl_own *own = sim.head->own;
+    const struct repl_sync *sync = sim.head->sync;
+    if (own->state != REPL_ACTIVE || own->operation[0] || sync->untouched ||
+        sync->seal.acks != sim.spec.acks || !repl_quorum_same(sync->seal, sync->database))
+        return false;
+    const struct database *primary = &sim.db[own->member];
+    if (primary->role != REPL_PRIMARY || primary->waiting_from != primary->log->length ||
+        primary->epoch != own->epoch || !repl_quorum_same(primary->quorum, sync->database))
+        return false;
+    for (int m = 0; m < sim.members; m++) {
+        const struct database *db = &sim.db[m];
+        const struct repl_report *report = sim.head->reports[m];
+        if (!report || !report->sound || report->epoch != own->epoch || report->db.role != db->role)
+            return false;
+        if (m != own->member &&
+            (db->role != REPL_STANDBY || db->upstream != own->member || !db->connected ||
+             db->promote_at || !db->set_up || db->replayed != primary->log->length))
+            return false;
+    }
+    return sync->seal.voters == repl_quorum_of(&sim.spec, own->member, UINT32_MAX).voters;
+}
+
+void check_end(void)
+{
+    int primary = sim.head->own->member;
+    must_hold_all(primary, INT64_MAX);
+    for (int m = 0; m < sim.members; m++)
+        if (log_shared(sim.db[m].log, sim.db[primary].log) != sim.db[m].log->length)
+            sim_fail(LINEAGE, "%s has records that the primary has not", sim_name(m));
+    if (sim.head->op && !gtm_operation_ended(sim.head->op))
+        sim_fail(BOUNDED, "%s has not ended, and `own` has forgotten it", sim.head->op->id);
+}

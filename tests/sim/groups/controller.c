@@ -1,0 +1,169 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * A controller: its region's word on the primary, its names, its executor, and the operators who
+ * talk to it.
+ */
+#include "tests/sim/groups/world.h"
+
+#include <string.h>
+
+#define TICK_MS 100u
+#define IDLE_MS 400u /* while nothing is amiss; news wakes it all the same */
+#define DOWN_MS 500u
+
+static struct controller {
+    int64_t named_epoch, watched_epoch;
+    const struct repl_own *named_own;
+    uint32_t failing_since, said_down_at, due_since, busy_until;
+    char traced[REPL_TEXT_BYTES];
+} controllers[HOSTS];
+
+static struct repl_change change;
+
+void controller_begin(int host)
+{
+    memset(&controllers[host], 0, sizeof(controllers[host]));
+}
+
+static bool answers(int host, int m)
+{
+    return talks(host, m) && database_answers(m);
+}
+
+static void watch(int host, const struct repl_own *own)
+{
+    struct controller *c = &controllers[host];
+    bool fails = own->epoch && own->state == REPL_ACTIVE && !answers(host, own->member);
+    if (!fails || c->watched_epoch != own->epoch)
+        c->failing_since = 0;
+    if (fails && !c->failing_since)
+        c->failing_since = sim.now;
+    c->watched_epoch = own->epoch;
+    bool down = false;
+    for (int m = 0; fails && m < sim.members; m++)
+        down |= sim.now - c->failing_since >= DOWN_MS && answers(host, m);
+    bool due = down ? sim.now - c->said_down_at >= REPL_REPORT_MS : c->said_down_at != 0;
+    if (!due || !reaches(host, STORE))
+        return;
+    if (!down || !c->said_down_at)
+        TRACE("%s: %s", sim_name(host), down ? "says down" : "withdraws its word");
+    store_sighting(host, own->epoch, down);
+    c->said_down_at = down ? sim.now : 0;
+}
+
+static void publish(int host, const struct repl_view *view)
+{
+    struct controller *c = &controllers[host];
+    if (suffers(host, F_STORM) || c->named_own == view->own)
+        return;
+    struct repl_names names;
+    repl_names(view, &names);
+    if (sim.mutant == M_NAMES_EARLY)
+        names.writer = view->own->member;
+    check_names(host, &names);
+    c->named_own = view->own;
+    if (view->own->state == REPL_ACTIVE)
+        c->named_epoch = view->own->epoch;
+}
+
+static struct repl_world world_of(int host)
+{
+    const struct copy *copy = &sim.copies[host];
+    bool named = copy->op && strcmp(copy->op->id, copy->view.own->operation) == 0;
+    return (struct repl_world){.view = &copy->view,
+                               .op = named ? copy->op : NULL,
+                               .op_heard_ms = copy->op_heard_at,
+                               .node = sim_name(host),
+                               .chance = sim_between(0, UINT32_MAX),
+                               .named_epoch = controllers[host].named_epoch};
+}
+
+static void decide(int host)
+{
+    struct controller *c = &controllers[host];
+    struct repl_world world = world_of(host);
+    bool changes = mutant_decide(&world, &change);
+    if (sim.trace && strcmp(c->traced, change.text) != 0) {
+        memcpy(c->traced, change.text, sizeof(c->traced));
+        if (change.text[0])
+            sim_trace("%s: %s: %s", world.node, changes ? "wants" : "waits", change.text);
+    }
+    if (!changes) {
+        c->due_since = 0;
+        return;
+    }
+    if (world.op && strcmp(world.op->owner, world.node) != 0) {
+        c->due_since = c->due_since ? c->due_since : sim.now;
+        if (sim.now - c->due_since < REPL_TAKE_OVER_MS || sim.mutant == M_OWNER_ONLY)
+            return;
+    }
+    c->due_since = 0;
+    int revision = sim.copies[host].revision; /* a restore ends what was about to be sent */
+    fault_aim(host);
+    if (!has(sim.dead, host) && sim.copies[host].revision == revision)
+        c->busy_until = sim.now + store_commit(host, &change);
+}
+
+void controller_turn(int host)
+{
+    struct controller *c = &controllers[host];
+    const struct repl_view *view = store_view(host);
+    if (!view || (sim.mutant == M_SHARED_LOOP && suffers(host, F_STORM)))
+        return;
+    watch(host, view->own);
+    publish(host, view);
+    wake(T_PROCESS + host, c->failing_since || view->own->operation[0] ? TICK_MS : IDLE_MS);
+    if (sim.now >= c->busy_until)
+        decide(host);
+    if (sim.now < c->busy_until)
+        wake(T_PROCESS + host, c->busy_until - sim.now);
+}
+
+const char *controller_waits_for(int host)
+{
+    struct repl_world world = world_of(host);
+    return repl_decide(&world, &change) ? "" : change.text;
+}
+
+bool operator_begins(int host, const struct repl_request *request)
+{
+    static struct repl_change first;
+    struct repl_plan plan;
+    if (has(sim.dead | sim.paused, host) || !store_view(host))
+        return false;
+    struct repl_world world = world_of(host);
+    bool begins = repl_begin(&world, request, &plan, &first);
+    TRACE("operator at %s: %s to %s: %s", world.node, request->machine->kind,
+          request->to ? request->to : "the best", begins ? first.text : "refused");
+    for (size_t g = 0; g < plan.gates_count; g++)
+        if (plan.gates[g].word == REPL_GATE_BLOCKED)
+            TRACE("  %s: %s", plan.gates[g].name, plan.gates[g].text);
+    if (begins) {
+        check_request(&first.op, request);
+        store_commit(host, &first);
+    }
+    return begins;
+}
+
+bool operator_says(int host, enum repl_verb verb)
+{
+    static struct repl_change said;
+    struct gtm_error err = {0};
+    if (has(sim.dead | sim.paused, host) || !store_view(host))
+        return false;
+    struct repl_world world = world_of(host);
+    if (!world.op)
+        return false;
+    bool taken = repl_say(&world, verb, "ann", &said, &err) == 0;
+    TRACE("operator at %s: %s: %s", world.node, repl_verb_words[verb],
+          taken ? said.text : err.text);
+    if (!taken)
+        return false;
+    if (verb == REPL_RESOLVE)
+        check_request(world.op, &(struct repl_request){.accept_loss = true});
+    if (sim.mutant == M_ABORT_COOLS && verb == REPL_ABORT)
+        said.own.cool_since_ms = world.view->wall_ms;
+    cover_verb(verb);
+    store_commit(host, &said);
+    return true;
+}

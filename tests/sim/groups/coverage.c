@@ -1,0 +1,75 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * What all schedules together have reached: a green run proves nothing of the rest.
+ */
+#include "tests/sim/groups/world.h"
+
+#include <stdio.h>
+#include <string.h>
+
+static const struct gtm_machine *const machines[] = {&repl_failover, &repl_switchover};
+static unsigned long states[2][GTM_OPERATION_STATES], steps[2][2 * REPL_STEPS_MAX];
+static unsigned long actions[2][REPL_ACTIONS], faults[FAULTS], verbs[REPL_VERBS], helps[HELPS];
+
+void cover_operation(const struct gtm_operation *before, const struct gtm_operation *op)
+{
+    int k = strcmp(op->kind, machines[0]->kind) != 0;
+    bool same = before && strcmp(before->id, op->id) == 0;
+    unsigned known = same ? before->steps_dropped + before->steps_count : 0;
+    states[k][op->state] +=
+        !same || (op->state != before->state && op->state != GTM_OPERATION_RUNNING);
+    for (unsigned n = known - op->steps_dropped; n < op->steps_count; n++)
+        steps[k][gtm_machine_step(machines[k], op->steps[n].name) - machines[k]->steps]++;
+}
+
+void cover_action(enum repl_action_kind kind, bool failed)
+{
+    actions[failed][kind]++;
+}
+
+void cover_fault(enum fault kind)
+{
+    faults[kind]++;
+}
+
+void cover_verb(enum repl_verb verb)
+{
+    verbs[verb]++;
+}
+
+void cover_help(enum help help)
+{
+    helps[help]++;
+}
+
+static unsigned row(const char *title, const char *const *words, const unsigned long *counts, int n)
+{
+    unsigned never = 0;
+    printf("%s:", title);
+    for (int i = 0; i < n; i++) {
+        printf("%s %s %lu%s", i ? "," : "", words[i], counts[i], counts[i] ? "" : " (NEVER)");
+        never += !counts[i];
+    }
+    putchar('\n');
+    return never;
+}
+
+unsigned cover_print(void)
+{
+    static const char *const help_words[HELPS] = {"data moved away", "primary started or promoted",
+                                                  "loss accepted", "pairs widened"};
+    unsigned never = 0;
+    for (int k = 0; k < LENGTH(machines); k++) {
+        const char *names[LENGTH(steps[0])] = {0};
+        for (size_t n = 0; n < machines[k]->steps_count; n++)
+            names[n] = machines[k]->steps[n].name;
+        never += row(machines[k]->kind, gtm_operation_state_words, states[k], GTM_OPERATION_STATES);
+        never += row("  steps", names, steps[k], (int)machines[k]->steps_count);
+    }
+    never += row("actions", repl_action_words + 1, actions[0] + 1, REPL_ACTIONS - 1);
+    never += row("  failed", repl_action_words + 1, actions[1] + 1, REPL_ACTIONS - 1);
+    never += row("verbs", repl_verb_words, verbs, REPL_VERBS);
+    never += row("faults", fault_words, faults, FAULTS);
+    row("by hand after healing", help_words, helps, HELPS);
+    return never;
+}

@@ -1,0 +1,107 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * The end of every schedule: all heals, and the group must become whole. An operator resumes what
+ * is PARKED. Whatever else she does, gtm must have asked for, and only where it cannot help itself.
+ */
+#include "tests/sim/groups/world.h"
+
+#include <string.h>
+
+#define HEAL_MS     200000u
+#define PATIENCE_MS 4000u
+#define GIVE_UP_MS  40000u /* then she accepts what a promotion by hand has cost */
+
+/* Rather than empty one of the last copies itself, an agent asks for it. */
+static void move_data_away(void)
+{
+    const struct repl_own *own = sim.head->own;
+    if (own->state != REPL_ACTIVE || sim.db[own->member].role != REPL_PRIMARY)
+        return;
+    for (int m = 0; m < sim.members; m++) {
+        const struct repl_report *report = sim.head->reports[m];
+        if (!report || !strstr(report->trouble, "move its data away") || agent_doing(m))
+            continue;
+        TRACE("operator: moves the data of %s away", sim_name(m));
+        cover_help(HELP_EMPTIES);
+        database_crash(m);
+        sim.db[m] =
+            (struct database){.log = sim.db[m].log, .role = REPL_EMPTY, .upstream = REPL_NOBODY};
+        sim.db[m].log->length = 0;
+        fault(F_PROCESS_DEAD, m, 10);
+        return;
+    }
+}
+
+static bool is_further(int m, int than)
+{
+    const struct log *a = sim.db[m].log, *b = sim.db[than].log;
+    int timelines = log_last(a).timeline - log_last(b).timeline;
+    return timelines ? timelines > 0 : a->length > b->length;
+}
+
+/* A group is founded on a primary that runs. */
+static void provide_primary(void)
+{
+    const char *advice = controller_waits_for(MEMBERS);
+    int furthest = REPL_NOBODY;
+    if (!strstr(advice, "start it") && !strstr(advice, "start or promote"))
+        return;
+    for (int m = 0; m < sim.members; m++)
+        if (sim.head->reports[m]->sound && (furthest < 0 || is_further(m, furthest)))
+            furthest = m;
+    if (furthest < 0)
+        return;
+    TRACE("operator: starts what is stopped; the furthest is %s", sim_name(furthest));
+    cover_help(HELP_FOUNDS);
+    for (int m = 0; m < sim.members; m++)
+        if (sim.head->reports[m]->sound)
+            database_start(m);
+    if (sim.db[furthest].role == REPL_STANDBY && !strstr(advice, "start it"))
+        database_promote(furthest, 0, 0);
+}
+
+static void allow_everybody(void)
+{
+    TRACE("operator: lets every member take over");
+    cover_help(HELP_ALLOWS);
+    for (int m = 0; m < sim.members; m++) {
+        sim.spec.members[m].async = false;
+        sim.spec.members[m].successors = (repl_bit(sim.members) - 1) & ~repl_bit(m);
+    }
+}
+
+static void accept_loss(void)
+{
+    struct repl_request request = {
+        .machine = &repl_failover, .to = sim_name(any_of(sim.members)), .accept_loss = true};
+    if (strstr(controller_waits_for(MEMBERS), "failover.pairs"))
+        allow_everybody();
+    if (operation_is_parked() ? operator_says(MEMBERS, REPL_RESOLVE)
+                              : operator_begins(MEMBERS, &request))
+        cover_help(HELP_ACCEPTS);
+    else if (operation_is_parked())
+        operator_says(MEMBERS, REPL_RESUME);
+}
+
+void schedule_heal(void)
+{
+    uint32_t healed_at = sim.now;
+    faults_heal();
+    while (!sim_until(group_is_whole, PATIENCE_MS) && !sim.broken) {
+        const struct repl_view *view = store_view(MEMBERS);
+        if (sim.now - healed_at > HEAL_MS) {
+            sim_fail(WHOLE, "not whole %u s after all has healed: %s", HEAL_MS / 1000,
+                     controller_waits_for(MEMBERS));
+            return;
+        }
+        if (!view->own->epoch || repl_ahead(view) >= 0)
+            provide_primary();
+        else if (struck(F_PROMOTE_BY_HAND) && sim.now - healed_at > GIVE_UP_MS)
+            accept_loss();
+        else if (operation_is_parked())
+            operator_says(MEMBERS + any_of(REGIONS), REPL_RESUME);
+        move_data_away();
+    }
+    if (!sim.broken)
+        check_end();
+}

@@ -1,0 +1,149 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * Mistakes that the core could have, made by changing what goes into it or comes out. Those of
+ * commits are in store.c, those of the executor in controller.c.
+ */
+#include "tests/sim/groups/world.h"
+
+const struct mutant_kind mutant_kinds[] = {
+    {"promotes-unasked", M_PROMOTES_UNASKED, ONE_WRITER},
+    {"deposed-goes-on", M_GOES_ON_ALONE, NO_OVERLAP},
+    {"own-unguarded", M_OWN_UNGUARDED, EPOCHS_RISE},
+    {"elects-laggard", M_ELECTS_LAGGARD, NOTHING_LOST},
+    {"small-seal-loses", M_SMALL_SEAL, NOTHING_LOST},
+    {"next-at-once", M_NEXT_AT_ONCE, ONE_PROMOTION},
+    {"minority-commits", M_MINORITY_COMMITS, MAJORITY},
+    {"small-seal", M_SMALL_SEAL, PROOF},
+    {"follows-blindly", M_FOLLOWS_BLINDLY, LINEAGE},
+    {"names-early", M_NAMES_EARLY, NAMES},
+    {"no-bound", M_NO_BOUND, BOUNDED},
+    {"no-cool-down", M_NO_COOL_DOWN, COOL_DOWN},
+    {"abort-cools", M_ABORT_COOLS, COOL_DOWN},
+    {"silence-is-death", M_SILENCE_IS_DEATH, NO_FALSE_ALARM},
+    {"waits-for-old", M_WAITS_FOR_OLD, RECOVERY_TIME},
+    {"wrong-order", M_WRONG_ORDER, SEAL_MEETS},
+    {"not-settled", M_NOT_SETTLED, SEAL_MEETS},
+    {"sync-unguarded", M_SYNC_UNGUARDED, EPOCHS_RISE},
+    {"drops-voters", M_GOES_ON_ALONE, KEY_FIRST},
+    {"no-fence", M_NO_FENCE, FENCED},
+    {"eager-rebuild", M_EAGER_REBUILD, LAST_COPIES},
+    {"owner-only", M_OWNER_ONLY, TAKE_OVER},
+    {"shared-loop", M_SHARED_LOOP, STORM},
+    {"begin-unguarded", M_BEGIN_UNGUARDED, ONE_OPERATION},
+    {"no-pairs", M_NO_PAIRS, ALLOWED},
+    {"no-rebuild", M_NO_REBUILD, WHOLE},
+};
+const int mutant_kinds_count = LENGTH(mutant_kinds);
+
+static struct repl_spec spec;
+
+static void mislead(struct repl_world *world, struct repl_view *view)
+{
+    static struct repl_sync sync;
+    switch (sim.mutant) {
+    case M_SMALL_SEAL:
+        sync = *view->sync;
+        if (view->own->state == REPL_SEALING && sync.seal.acks)
+            sync.seal.acks = repl_count(sync.seal.voters);
+        view->sync = &sync;
+        break;
+    case M_NO_BOUND:
+        world->op_heard_ms = view->now_ms;
+        break;
+    case M_NO_COOL_DOWN:
+        spec = sim.spec;
+        spec.cooldown_ms = 0;
+        view->spec = &spec;
+        break;
+    case M_NO_PAIRS:
+        spec = sim.spec;
+        for (int m = 0; m < sim.members; m++)
+            spec.members[m].successors = repl_bit(sim.members) - 1;
+        view->spec = &spec;
+        break;
+    default:
+        break;
+    }
+}
+
+static bool spoil(const struct repl_view *view, struct repl_change *change)
+{
+    struct repl_own *own = &change->own;
+    bool promotes = change->has_own && change->has_sync && own->state == REPL_PROMOTING;
+    if (sim.mutant == M_WAITS_FOR_OLD && promotes)
+        return view->reports[view->own->member]->epoch == own->epoch;
+    for (int m = 0; sim.mutant == M_ELECTS_LAGGARD && promotes && m < sim.members; m++)
+        if (view->reports[m] && view->reports[m]->sealed) {
+            own->member = m;
+            own->floor = view->reports[m]->db.position;
+            change->sync.seal = change->sync.database = repl_quorum_of(view->spec, m, UINT32_MAX);
+        }
+    /* "Grow: the database first; shrink: the key first", with W unchanged. */
+    const struct repl_sync *was = view->sync;
+    struct repl_sync *sync = &change->sync;
+    if (sim.mutant != M_WRONG_ORDER || change->has_own || !was->seal.acks ||
+        !repl_quorum_same(was->seal, was->database))
+        return true;
+    if (sync->version == was->version)
+        *sync = (struct repl_sync){was->seal, sync->seal, was->version + 1, false};
+    else
+        *sync = (struct repl_sync){sync->database, was->database, was->version, false};
+    return true;
+}
+
+bool mutant_decide(const struct repl_world *world, struct repl_change *ret)
+{
+    if (!sim.mutant)
+        return repl_decide(world, ret);
+    struct repl_world misled = *world;
+    struct repl_view view = *world->view;
+    const struct repl_own *own = view.own;
+    misled.view = &view;
+    mislead(&misled, &view);
+    if (repl_decide(&misled, ret))
+        return spoil(&view, ret);
+    if (sim.mutant == M_SILENCE_IS_DEATH && !repl_fresh(&view, own->member)) {
+        struct repl_plan plan;
+        struct repl_request request = {.machine = &repl_failover, .automatic = true, .force = true};
+        return repl_begin(world, &request, &plan, ret);
+    }
+    if (sim.mutant != M_NEXT_AT_ONCE || own->state != REPL_PROMOTING ||
+        !suffers(own->member, F_PROMOTES_LATE))
+        return false;
+    ret->own = *own;
+    ret->own.member = (own->member + 1) % sim.members;
+    ret->has_own = true;
+    return true;
+}
+
+static void act_wrongly(const struct repl_view *view, const struct repl_database *db,
+                        struct repl_action *action)
+{
+    if (sim.mutant == M_PROMOTES_UNASKED && action->kind == REPL_DO_FOLLOW &&
+        view->own->state == REPL_PROMOTING && one_in(2)) {
+        action->kind = REPL_DO_PROMOTE;
+        action->quorum = (struct repl_quorum){0};
+    }
+    if (sim.mutant == M_GOES_ON_ALONE && db->role == REPL_PRIMARY && !view->linked_ms) {
+        action->kind = db->quorum.acks ? REPL_DO_ARM : REPL_DO_NOTHING;
+        action->quorum = (struct repl_quorum){0};
+    }
+    if ((sim.mutant == M_NO_FENCE && action->kind == REPL_DO_KILL) ||
+        (sim.mutant == M_NO_REBUILD && action->kind == REPL_DO_REBUILD))
+        action->kind = REPL_DO_NOTHING;
+    if (sim.mutant == M_EAGER_REBUILD && action->kind == REPL_DO_REWIND)
+        action->kind = REPL_DO_REBUILD;
+}
+
+void mutant_member_next(struct repl_mind *mind, const struct repl_view *view, int me,
+                        struct repl_database *db, struct repl_action *ret_action,
+                        struct repl_report *ret_report)
+{
+    if (sim.mutant == M_NOT_SETTLED)
+        db->settled = true;
+    if (sim.mutant == M_FOLLOWS_BLINDLY && !db->writer)
+        mind->memory.tainted = false;
+    repl_member_next(mind, view, me, db, ret_action, ret_report);
+    if (sim.mutant)
+        act_wrongly(view, db, ret_action);
+}

@@ -1,0 +1,158 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * Time, chance and the making of a group. Time jumps from one timer to the next.
+ */
+#include "tests/sim/groups/world.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+
+struct world sim;
+
+/* SplitMix64 */
+uint32_t sim_between(uint32_t low, uint32_t high)
+{
+    uint64_t z = sim.chance += UINT64_C(0x9e3779b97f4a7c15);
+    z = (z ^ z >> 30) * UINT64_C(0xbf58476d1ce4e5b9);
+    z = (z ^ z >> 27) * UINT64_C(0x94d049bb133111eb);
+    return low + (uint32_t)((z >> 32) * ((uint64_t)high - low + 1) >> 32);
+}
+
+const char *sim_name(int host)
+{
+    static const char *const names[] = {"a", "b", "c", "d", "e", "f", "us", "eu", "ap", "store"};
+    return host < 0 ? "-" : names[host];
+}
+
+void sim_trace(const char *format, ...)
+{
+    va_list args;
+    va_start(args, format);
+    printf("%8.3f ", (sim.now - BIRTH) / 1000.0);
+    vprintf(format, args);
+    putchar('\n');
+    va_end(args);
+}
+
+void sim_fail(enum invariant which, const char *format, ...)
+{
+    if (sim.broken || (sim.only && which != sim.only && which != RUNAWAY))
+        return;
+    va_list args;
+    va_start(args, format);
+    vsnprintf(sim.failure, sizeof(sim.failure), format, args);
+    va_end(args);
+    sim.broken = which;
+    TRACE("BROKEN %s: %s", invariant_words[which], sim.failure);
+    sim.trace = false;
+}
+
+void sim_reset(uint64_t seed, enum mutant mutant, enum invariant only, bool trace)
+{
+    memset(&sim, 0, sizeof(sim));
+    sim.chance = seed * UINT64_C(0xd1342543de82ef95);
+    sim.mutant = mutant;
+    sim.only = only;
+    sim.trace = trace;
+    sim.now = BIRTH;
+    for (int t = 0; t < TIMERS; t++)
+        sim.timers[t] = NEVER;
+}
+
+static void make_spec(const struct shape *shape)
+{
+    struct repl_spec *spec = &sim.spec;
+    memcpy(spec->name, "orders", sizeof("orders"));
+    spec->acks = shape->acks;
+    spec->go_on_alone = shape->go_on_alone;
+    spec->automatic = !shape->manual;
+    spec->cooldown_ms = shape->cooldown_ms;
+    spec->vantages = REGIONS;
+    spec->members_count = shape->members;
+    TRACE("acks %u, %s, %s, cool-down %u ms", spec->acks, spec->go_on_alone ? "continue" : "block",
+          spec->automatic ? "auto" : "manual", shape->cooldown_ms);
+    bool pairs = shape->shuffled && one_in(2);
+    for (int m = 0; m < sim.members; m++) {
+        struct repl_member *member = &spec->members[m];
+        if (shape->shuffled)
+            sim.region[m] = any_of(REGIONS);
+        snprintf(member->name, sizeof(member->name), "%s", sim_name(m));
+        snprintf(member->region, sizeof(member->region), "%s", sim_name(MEMBERS + sim.region[m]));
+        member->async = has(shape->async, m);
+        member->successors = (repl_bit(sim.members) - 1) & ~repl_bit(m);
+        if (pairs)
+            member->successors &= ~repl_bit(any_of(sim.members));
+        TRACE("%s in %s%s, successors %#x", member->name, member->region,
+              member->async ? ", async" : "", member->successors);
+    }
+}
+
+void sim_build(const struct shape *shape)
+{
+    sim.members = shape->members;
+    for (int host = 0; host < HOSTS; host++) {
+        sim.region[host] = host % REGIONS;
+        sim.latency_ms[host] = sim_between(1, 40);
+    }
+    make_spec(shape);
+    check_begin();
+    store_begin();
+    for (int m = 0; m < sim.members; m++) {
+        database_begin(m);
+        sim.db[m].can_rewind = !shape->shuffled || !one_in(4);
+        agent_begin(m);
+    }
+    for (int host = MEMBERS; host < HOSTS; host++)
+        controller_begin(host);
+    faults_begin();
+    wake(T_CLIENTS, 0);
+}
+
+static void ring(int timer)
+{
+    if (timer < T_DATABASE) {
+        if (has(sim.dead | sim.paused, timer))
+            return;
+        if (timer < MEMBERS)
+            agent_turn(timer);
+        else
+            controller_turn(timer);
+    } else if (timer < T_POST) {
+        database_turn(timer - T_DATABASE);
+    } else if (timer == T_POST) {
+        store_turn();
+    } else if (timer == T_FAULTS) {
+        faults_turn();
+    } else {
+        clients_write();
+        check_now();
+        wake(T_CLIENTS, sim_between(100, 700));
+    }
+}
+
+bool sim_until(bool (*reached)(void), uint32_t within_ms)
+{
+    uint32_t end = sim.now + within_ms;
+    while (!sim.broken) {
+        if (reached && reached())
+            return true;
+        uint64_t first = UINT64_MAX;
+        for (unsigned t = 0; t < TIMERS; t++) {
+            uint64_t key = (uint64_t)sim.timers[t] << 8 | t;
+            first = key < first ? key : first;
+        }
+        if (first >> 8 > end)
+            break;
+        sim.now = (uint32_t)(first >> 8);
+        sim.timers[first & 0xff] = NEVER;
+        ring((int)(first & 0xff));
+    }
+    sim.now = end;
+    return false;
+}
+
+void sim_run(uint32_t ms)
+{
+    sim_until(NULL, ms);
+}

@@ -1,0 +1,409 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * One replicated group in virtual time: the real replication/core between a played store, network
+ * and PostgreSQL. All that happens follows from the seed. One world, `sim`; one thread. README.md
+ * says what is played and what is checked.
+ */
+#ifndef GTM_TESTS_SIM_GROUPS_WORLD_H
+#define GTM_TESTS_SIM_GROUPS_WORLD_H
+
+#include "replication/core/machine.h"
+#include "replication/core/member.h"
+#include "replication/core/voters.h"
+
+/* A host is a number: the members first, then a controller for each region. */
+#define MEMBERS  6
+#define REGIONS  3
+#define HOSTS    (MEMBERS + REGIONS)
+#define STORE    HOSTS /* as the end of a link */
+#define RECORDS  8192  /* in one log */
+#define EPOCHS   256
+#define NEVER    UINT32_MAX
+#define FOR_GOOD 1000000u /* a fault that lasts until all heals */
+#define BIRTH    100000u  /* the clocks' first reading */
+#define SYSTEM   7001u    /* the group's system id */
+
+#define LENGTH(array) ((int)(sizeof(array) / sizeof((array)[0])))
+#define TRACE(...)    (sim.trace ? sim_trace(__VA_ARGS__) : (void)0)
+
+enum invariant {
+    SOUND = 0,
+    ONE_WRITER,
+    NO_OVERLAP,
+    EPOCHS_RISE,
+    NOTHING_LOST,
+    ONE_PROMOTION,
+    MAJORITY,
+    PROOF,
+    LINEAGE,
+    NAMES,
+    BOUNDED,
+    COOL_DOWN,
+    NO_FALSE_ALARM,
+    RECOVERY_TIME,
+    SEAL_MEETS,
+    KEY_FIRST,
+    FENCED,
+    LAST_COPIES,
+    TAKE_OVER,
+    STORM,
+    ONE_OPERATION,
+    ALLOWED,
+    WHOLE,
+    INVARIANTS,
+    STORY = INVARIANTS, /* what one scenario expects */
+    RUNAWAY             /* more happens than the world has room for */
+};
+
+enum mutant {
+    NO_MUTANT = 0,
+    M_PROMOTES_UNASKED,
+    M_GOES_ON_ALONE,
+    M_OWN_UNGUARDED,
+    M_ELECTS_LAGGARD,
+    M_SYNC_UNGUARDED,
+    M_NEXT_AT_ONCE,
+    M_MINORITY_COMMITS,
+    M_SMALL_SEAL,
+    M_FOLLOWS_BLINDLY,
+    M_NAMES_EARLY,
+    M_NO_BOUND,
+    M_NO_COOL_DOWN,
+    M_ABORT_COOLS,
+    M_SILENCE_IS_DEATH,
+    M_WAITS_FOR_OLD,
+    M_WRONG_ORDER,
+    M_NOT_SETTLED,
+    M_NO_FENCE,
+    M_EAGER_REBUILD,
+    M_OWNER_ONLY,
+    M_SHARED_LOOP,
+    M_BEGIN_UNGUARDED,
+    M_NO_PAIRS,
+    M_NO_REBUILD
+};
+
+/* --- a database --- */
+
+struct record {
+    uint16_t id; /* no two that were written have the same */
+    uint8_t timeline;
+    uint8_t stamp; /* the newest row in the table of epochs */
+};
+struct log {
+    int length;
+    struct record records[RECORDS];
+};
+
+struct database {
+    struct log *log;
+    enum repl_role role; /* never UNKNOWN */
+    int replayed;
+    int kept_from;    /* WAL before this record is gone */
+    int consistent;   /* torn: no more when it has replayed so far */
+    int waiting_from; /* clients wait for the records from here on */
+    int upstream;
+    uint32_t newest_timeline;
+    bool writer, clean, torn, half_copied, can_rewind, set_up;
+    bool connected, wal_gone, draining;
+    uint32_t heard_at; /* from its upstream */
+    uint32_t ready_at, replay_at, promote_at, reload_at, drained_at;
+    int64_t epoch;                    /* that it was last promoted or started for */
+    bool by_hand;                     /* a primary that no agent has made one */
+    bool quorum_known, mute;          /* mute: it waits for a standby that does not exist */
+    struct repl_quorum quorum, stale; /* walsenders may go by `stale` until reload_at */
+    int settle_mark;                  /* 0 = not taken yet */
+    bool settled;
+    int flushed[MEMBERS]; /* as its standbys have told it */
+    uint32_t first_look_at;
+};
+
+/* --- the store --- */
+
+/* All keys at one revision. Documents never change, so their address is their revision. */
+struct revision {
+    uint32_t at;
+    int restores;
+    const struct repl_own *own;
+    const struct repl_sync *sync;
+    const struct gtm_operation *op; /* the last that was written */
+    const struct repl_report *reports[MEMBERS];
+    struct {
+        int64_t epoch;
+        uint32_t at; /* 0 = absent */
+        bool down;
+    } seen[REGIONS];
+};
+
+/* What the process on one host knows of it. */
+struct copy {
+    int revision, op_revision;
+    uint32_t broken_at; /* 0 = it hears the store */
+    struct repl_view view;
+    struct repl_sighting sightings[REGIONS];
+    const struct gtm_operation *op;
+    uint32_t op_heard_at;
+};
+
+/* --- faults --- */
+
+enum fault {
+    /* These last for a time. */
+    F_HOST_LOST = 0,
+    F_REGION_LOST,
+    F_PROCESS_DEAD,
+    F_PROCESS_PAUSED,
+    F_HOST_PAUSED,
+    F_DATABASE_HUNG,
+    F_DATABASE_BROKEN,
+    F_REGION_CUT,
+    F_HOST_CUT,
+    F_LINK_CUT,
+    F_ONE_WAY,
+    F_STORE_UNHEARD,
+    F_STORE_UNREACHED,
+    F_STORE_DOWN,
+    F_COPY_LATE,
+    F_JOURNAL_LATE,
+    F_COMMITS_LATE,
+    F_ANSWERS_LOST,
+    F_STORM,
+    F_CLOCK_JUMP,
+    F_SLOW_STREAM,
+    F_SLOW_REPLAY,
+    F_SLOW_RELOAD,
+    F_ACTIONS_FAIL,
+    F_REWINDS_FAIL,
+    F_REWINDS_REFUSED,
+    F_PROMOTES_LATE,
+    /* These happen once. */
+    F_DATABASE_KILLED,
+    F_RESTART_BY_HAND,
+    F_PROMOTE_BY_HAND,
+    F_WAL_GONE,
+    F_RESTORE,
+    F_SWITCHOVER,
+    F_FAILOVER,
+    F_FORCE,
+    F_ACCEPT_LOSS,
+    F_TWO_OPERATORS,
+    F_RESUME,
+    F_ABORT,
+    F_RESOLVE,
+    FAULTS
+};
+
+/* --- all of it --- */
+
+enum timer {
+    T_PROCESS = 0,
+    T_DATABASE = T_PROCESS + HOSTS,
+    T_POST = T_DATABASE + MEMBERS,
+    T_CLIENTS,
+    T_FAULTS,
+    TIMERS
+};
+
+struct world {
+    uint64_t chance;
+    uint32_t now, timers[TIMERS];
+    bool trace;
+    enum mutant mutant;
+    enum invariant only; /* others are not looked at; SOUND = all are */
+    enum invariant broken;
+    char failure[512];
+
+    struct repl_spec spec;
+    int members, region[HOSTS];
+    uint32_t latency_ms[HOSTS];
+    struct database db[MEMBERS];
+    struct copy copies[HOSTS];
+    const struct revision *head;
+    int records;
+
+    uint32_t suffers[FAULTS];           /* sets of hosts */
+    uint32_t off, dead, paused, frozen; /* hosts; their processes, twice; their databases */
+    uint32_t reach[HOSTS + 1];
+    int64_t skew_ms[HOSTS];
+    unsigned aims, aim_one_in; /* faults that are still to be aimed at a write or an action */
+    uint64_t repertoire;       /* the set of faults that this schedule draws from */
+
+    /* What has happened. */
+    uint64_t struck;    /* a set of faults */
+    uint32_t disturbed; /* members that were ever down, hung or cut off */
+    uint32_t acked_at;  /* the last time */
+    int acked_by;
+    /* The open holes of README.md: a primary made by hand has acknowledged; it has had a follower.
+     */
+    bool stray_acknowledged;
+    bool stray_followed[UINT8_MAX + 1]; /* by timeline */
+    uint8_t begun[UINT8_MAX + 1];       /* how often, the same */
+    unsigned did[MEMBERS][REPL_ACTIONS];
+};
+extern struct world sim;
+
+struct shape {
+    int members;
+    unsigned acks;
+    uint32_t async;
+    bool go_on_alone, manual, shuffled; /* shuffled: regions, pairs and hints by chance */
+    uint32_t cooldown_ms;
+};
+
+/* world.c */
+void sim_reset(uint64_t seed, enum mutant mutant, enum invariant only, bool trace);
+void sim_build(const struct shape *shape); /* member 0 is the primary, and the others follow it */
+void sim_run(uint32_t ms);
+bool sim_until(bool (*reached)(void), uint32_t within_ms);
+uint32_t sim_between(uint32_t low, uint32_t high);
+const char *sim_name(int host);
+void sim_trace(const char *format, ...) __attribute__((format(printf, 1, 2)));
+void sim_fail(enum invariant which, const char *format, ...) __attribute__((format(printf, 2, 3)));
+
+static inline bool one_in(uint32_t n)
+{
+    return sim_between(1, n) == 1;
+}
+static inline int any_of(int n)
+{
+    return (int)sim_between(0, (uint32_t)n - 1);
+}
+static inline bool has(uint32_t set, int host)
+{
+    return (set & repl_bit(host)) != 0;
+}
+static inline bool suffers(int host, enum fault fault)
+{
+    return has(sim.suffers[fault], host);
+}
+static inline bool struck(enum fault fault)
+{
+    return (sim.struck >> fault & 1) != 0;
+}
+static inline bool reaches(int from, int to)
+{
+    return has(sim.reach[from], to);
+}
+static inline bool talks(int a, int b)
+{
+    return reaches(a, b) && reaches(b, a);
+}
+static inline void wake(int timer, uint32_t in_ms)
+{
+    if (sim.now + in_ms < sim.timers[timer])
+        sim.timers[timer] = sim.now + in_ms;
+}
+
+/* database.c */
+void database_begin(int m);
+void database_turn(int m);
+void database_stir(void); /* something has changed for streams */
+bool database_runs(int m);
+bool database_answers(int m);
+void database_append(int m, uint32_t timeline, int64_t stamp); /* 0 = as the last record */
+void database_start(int m);
+void database_stop(int m);
+void database_crash(int m);
+void database_point(int m, int upstream);
+void database_arm(int m, struct repl_quorum quorum);
+void database_promote(int m, uint32_t timeline, uint32_t in_ms);
+int database_held(int m, struct repl_quorum quorum); /* so many records, as m was told */
+uint32_t database_written_at(struct record record);
+struct record log_last(const struct log *log);
+int log_shared(const struct log *a, const struct log *b);
+void clients_write(void);
+
+/* driver.c: an action has a first half, takes time, and has a second. Both return a failure. */
+void driver_look(int m, struct repl_database *ret);
+const char *driver_begin(int m, const struct repl_action *action, uint32_t *ret_ms);
+const char *driver_end(int m, const struct repl_action *action);
+
+/* store.c */
+void store_begin(void);
+void store_turn(void);
+void store_links(void); /* the network has changed */
+void store_forget(int host);
+const struct repl_view *store_view(int host);
+/* Returns the document; NULL: it is lost. */
+const struct repl_report *store_report(int m, const struct repl_report *report, bool news);
+void store_sighting(int host, int64_t epoch, bool down);
+/* Returns how long the sender waits for the answer. */
+uint32_t store_commit(int host, const struct repl_change *change);
+void store_restore(const struct revision *backup); /* NULL = one of any age */
+
+/* agent.c */
+void agent_begin(int m);
+void agent_dies(int m);
+void agent_turn(int m);
+enum repl_action_kind agent_doing(int m);
+
+/* controller.c. Operators return false when they are refused. */
+void controller_begin(int host);
+void controller_turn(int host);
+const char *controller_waits_for(int host); /* until its next turn */
+bool operator_begins(int host, const struct repl_request *request);
+bool operator_says(int host, enum repl_verb verb);
+
+/* faults.c */
+extern const char *const fault_words[FAULTS];
+void faults_begin(void);
+void faults_turn(void);
+void faults_heal(void);
+void fault(enum fault kind, int host, uint32_t ms);
+void fault_between(enum fault kind, int host, int other, uint32_t ms);
+void fault_by_chance(int near); /* a host, or REPL_NOBODY */
+void fault_aim(int host);       /* it is at one side of a write or an action */
+
+/* checks.c */
+extern const char *const invariant_words[RUNAWAY + 1];
+void check_begin(void);
+void check_acknowledged(int m, int index);
+void check_commit(const struct revision *before, bool lineage);
+void check_request(const struct gtm_operation *op, const struct repl_request *request);
+void check_restore(void);
+void check_action(int m, const struct repl_action *action);
+void check_names(int host, const struct repl_names *names);
+void check_now(void);
+void check_end(void);
+bool check_is_open_hole(void); /* what is broken is one of those in README.md */
+bool group_is_whole(void);
+bool operation_is_parked(void);
+
+/* mutants.c: each is the core's function, but for what sim.mutant does to it. */
+struct mutant_kind {
+    const char *name;
+    enum mutant mutant;
+    enum invariant caught_by;
+};
+extern const struct mutant_kind mutant_kinds[];
+extern const int mutant_kinds_count;
+bool mutant_decide(const struct repl_world *world, struct repl_change *ret);
+void mutant_member_next(struct repl_mind *mind, const struct repl_view *view, int me,
+                        struct repl_database *db, struct repl_action *ret_action,
+                        struct repl_report *ret_report);
+
+/* schedules.c, healing.c, scenarios.c */
+void schedule_found(const struct shape *shape);
+void schedule_heal(void);
+bool another_acknowledges(void); /* than member 0 */
+bool operation_has_ended(void);
+
+void schedule_by_chance(void);
+struct scenario {
+    const char *name;
+    void (*play)(void);
+};
+extern const struct scenario scenarios[];
+extern const int scenarios_count;
+
+/* coverage.c */
+void cover_operation(const struct gtm_operation *before, const struct gtm_operation *op);
+void cover_action(enum repl_action_kind kind, bool failed);
+void cover_fault(enum fault kind);
+void cover_verb(enum repl_verb verb);
+/* What an operator had to do to a healed group, besides resuming. */
+enum help { HELP_EMPTIES = 0, HELP_FOUNDS, HELP_ACCEPTS, HELP_ALLOWS, HELPS };
+void cover_help(enum help help);
+unsigned cover_print(void); /* returns how much was never reached */
+
+#endif
