@@ -39,8 +39,8 @@ in steps of 1 s), and pauses 10 ms between tries, or 1 % of the outage so far. O
 METHOD_PEERS = """\
 {version}: synchronous_mode, strict, pg_rewind, recovery by syncfs.
 Defaults: {0}.
-Fastest: {1}, and failsafe_mode when etcd is away;
-the timers are the minimums of its later manuals, which 3.0 does not enforce.
+Fastest: {1}, PostgreSQL's timers at least as short as gtm's,
+and failsafe_mode when etcd is away; the timers are the minimums of its later manuals, which 3.0 does not enforce.
 Worlds run side by side, and no repair begins while one is measured; only Patroni's waits for its lease or (defaults) for the
 hanging standby, with the promotion at their end, and the minute without etcd overlap with others' work."""
 

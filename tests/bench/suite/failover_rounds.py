@@ -28,6 +28,8 @@ from harness import wait_for
 from netns_harness import Wan
 
 SETTINGS = "fsync = on\nwal_keep_size = 32MB"
+# At least what gtm's agent sets. A strict primary acknowledges nothing until a standby has found it: by default that tries every 5 s.
+EAGER = "\nwal_retrieve_retry_interval = 100ms\nwal_receiver_status_interval = 1s\nwal_receiver_timeout = 10s\nwal_sender_timeout = 10s"
 REPAIR_S = 4.0     # a repair that takes longer is waiting for a timer, and needs no turn for that
 MARGIN_S = 0.3     # of writing, before an event and after it
 IN_FLIGHT_S = 0.5  # an acknowledgement that was on its way at a cut has arrived by then
@@ -53,7 +55,8 @@ def make_world(stack, event, system):
     if system == failover.GTM:
         return failover_gtm.World(stack, wan, event == "hanging", SETTINGS)
     tuning = {**failover.PEERS[system], "failsafe_mode": system == failover.FASTEST and event == "etcd"}
-    return failover_patroni.World(stack, wan, event == "hanging", SETTINGS, tuning)
+    eager = EAGER if system == failover.FASTEST else ""
+    return failover_patroni.World(stack, wan, event == "hanging", SETTINGS + eager, tuning)
 
 
 class Round:
