@@ -61,6 +61,9 @@ static void tell_publisher(struct gtm_groups *groups, const char *name, struct g
     g->untold = false;
     if (repl_table_get(groups->table, name, &group, NULL) != GTM_OK)
         return;
+    /* A restored store names a former primary, until the agents have set it right. */
+    if (group.view.own->epoch < g->active_epoch && repl_ahead(&group.view) >= 0)
+        return;
     fill_names(&group.view, &names);
     g->untold = gtm_publisher_group(groups->opts.publisher, name, &names) != GTM_OK;
     if (!g->untold && group.view.own->state == REPL_ACTIVE)
