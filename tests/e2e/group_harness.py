@@ -104,7 +104,8 @@ class Host(Server):
 
     def signal_host(self, signum):
         """Server, agent and what that has started. The agent sees nothing of it."""
-        self.agent.signal(signal.SIGSTOP)
+        if signum != signal.SIGCONT:
+            self.agent.signal(signal.SIGSTOP)
         self.signal(signum)
         if self.agent.process is not None and self.agent.process.poll() is None:
             signal_family(self.agent.process.pid, signum)

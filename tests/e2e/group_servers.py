@@ -76,6 +76,7 @@ def initdb(data):
     assert (PG_BIN / "initdb").exists(), "PostgreSQL 15 is missing: run deploy/install-deps"
     as_owner(PG_BIN / "initdb", "-D", data, "--no-sync", "--data-checksums", "--wal-segsize=1", "--no-locale", "-E", "UTF8")
     (data / "pg_hba.conf").write_text(HBA)
+    as_owner(PG_BIN / "pg_resetwal", "--next-oid=16384", data)  # or what a single user makes would be numbered as a catalog
     as_owner(PG_BIN / "postgres", "--single", "-F", "-c", "exit_on_error=on", "-D", data, "postgres", stdin=SCHEMA)
 
 
@@ -114,7 +115,7 @@ def signal_family(root, signum):
     """A process and its descendants, whatever their sessions; returns them. Each is stopped before its children are listed."""
     family, last = [], [root] if root else []
     while last:
-        send(last, signal.SIGSTOP)
+        send(last, signum if signum == signal.SIGCONT else signal.SIGSTOP)
         family += last
         stats = {int(p): proc(p, "stat").rpartition(") ")[2].split() for p in os.listdir("/proc") if p.isdigit()}
         last = [pid for pid, stat in stats.items() if stat and int(stat[1]) in family and pid not in family]
@@ -150,6 +151,9 @@ class Server:
 
     def start(self):
         """By hand."""
+        if not self.pid():  # the locks of a killed server count until process 1 has reaped it
+            for lock in (self.data / "postmaster.pid", *self.dir.glob(".s.PGSQL.*.lock")):
+                lock.unlink(missing_ok=True)
         with open(self.log, "ab") as log:
             process = subprocess.Popen([*self.prefix, *AS_OWNER, str(PG_BIN / "postgres"), "-D", str(self.data)], env=ENV, cwd="/",
                                        stdin=subprocess.DEVNULL, stdout=log, stderr=log, start_new_session=True)

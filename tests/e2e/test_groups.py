@@ -9,7 +9,7 @@ import pytest
 from cluster_harness import Cluster
 from group_harness import GROUP, MANUAL, READER, WRITER, Group, check_writers
 from group_servers import send
-from group_world import fixture_group, fixture_writer, nothing_changes, refused, wait_named  # noqa: F401
+from group_world import fixture_group, fixture_writer, frozen, nothing_changes, refused, wait_named  # noqa: F401
 from harness import wait_for
 
 
@@ -97,6 +97,29 @@ def test_standby_that_is_behind_is_neither_read_nor_a_target(group, writer):
         refused(group, 5, "behind", "switchover", "run", GROUP, "--to", spare.name, "--yes")
     finally:
         spare.sql("SELECT pg_wal_replay_resume()")
+
+
+def test_of_two_standbys_with_one_name_neither_is_a_target(group):
+    target, spare = group.standbys()[0], group["pg-spare"]
+    words = "switchover", "run", GROUP, "--to", target.name
+    with frozen(spare.agent):
+        spare.sql("ALTER SYSTEM SET primary_conninfo = %s", f"{spare.value('SHOW primary_conninfo')} application_name={target.name}")
+        spare.sql("SELECT pg_reload_conf()")
+        wait_for(lambda: group.ctl(*words, "--dry-run").code, "it is noticed", every_s=0.1)
+        refused(group, 5, target.name, *words, "--yes")
+
+
+def test_agent_that_cannot_write_its_memory_promotes_nothing(group, writer):
+    target = group.standbys()[0]
+    folder = target.agent.state
+    folder.chmod(0o500)
+    try:
+        group.run("switchover", "--to", group.standbys()[1].name)
+        group.wait(lambda g: "Permission denied" in (g["members"][target.name]["trouble"] or ""), "it says why it stands")
+        ran = group.ctl("switchover", "run", GROUP, "--to", target.name, "--yes")
+        assert ran.code == 5 and target.name in ran.err and target.role() == "standby", ran.out + ran.err
+    finally:
+        folder.chmod(0o700)
 
 
 def test_lost_primary_of_a_manual_group_waits_for_the_operator(group, writer):

@@ -1,0 +1,92 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Seeded faults, one or two at a time, against a real group and its writers. No loss is ever accepted.
+
+GTM_CHAOS_SEED and GTM_CHAOS_SECONDS choose another run; pytest -s tells each fault. A seed fixes the faults, not how they interleave
+with the servers. Where network namespaces are permitted, links are cut, too.
+"""
+import collections
+import contextlib
+import os
+import random
+import signal
+import time
+
+import pytest
+
+from cluster_harness import REGIONS, OverWan
+from group_harness import GROUP, WHOLE_S, check_writers, gtm_group
+from netns_harness import Wan
+
+SEED = int(os.environ.get("GTM_CHAOS_SEED", "1"))
+SECONDS = float(os.environ.get("GTM_CHAOS_SECONDS", "20"))
+
+
+def order(group, host, *words):
+    """It may well be refused, or find no node."""
+    ran = group.ctl(*words, GROUP, "--yes", "--no-wait", "--timeout", "2s", node=group.world.region(host.region)[0])
+    assert ran.code >= 0 and ran.code != 2, ran.err
+
+
+FAULTS = {
+    "kill server": lambda g, h: h.kill(),
+    "kill agent": lambda g, h: h.agent.kill(),
+    "kill host": lambda g, h: h.kill_host(),
+    "kill region": lambda g, h: g.kill_region(h.region),
+    "kill controller": lambda g, h: g.world.region(h.region)[0].kill(),
+    "freeze server": lambda g, h: h.signal(signal.SIGSTOP),
+    "freeze agent": lambda g, h: h.agent.signal(signal.SIGSTOP),
+    "freeze host": lambda g, h: h.signal_host(signal.SIGSTOP),
+    "freeze region": lambda g, h: g.signal_region(h.region, signal.SIGSTOP),
+    "freeze etcd": lambda g, h: [m.signal(signal.SIGSTOP) for m in g.etcd.members],
+    "switchover": lambda g, h: order(g, h, "switchover", "run"),
+    "forced failover": lambda g, h: order(g, h, "failover", "run", "--force"),
+}
+CUTS = {f"cut {ways}": lambda g, h, ways=ways: g.wan.cut(h.region, ways=ways) for ways in ("both", "in", "out")}
+
+
+def one_round(group, chance, first=None):
+    faults = {**FAULTS, **(CUTS if group.wan else {})}
+    primary = group.primary()
+    victims = [primary, primary, primary, *group.standbys()]
+    plan = [first] if first else []
+    plan += [(chance.choice(list(faults)), chance.choice(victims)) for _ in range(chance.randint(1, 2) - len(plan))]
+    for name, host in plan:
+        lasts_s = chance.choice((0.2, 3, 7)) * chance.random()
+        print(f"{time.strftime('%T')} {name}: {host}{' (primary)' * (host is primary)}, then {lasts_s:.2f} s", flush=True)
+        faults[name](group, host)
+        time.sleep(lasts_s)  # how long a fault lasts is a part of it
+
+
+def recover(group):
+    """What an operator began stays PARKED until an operator resumes it."""
+    def ended(shown):
+        if any(o["state"] == "PARKED" and not o["automatic"] for o in group.operations()[:1]):
+            order(group, group.hosts[0], "operation", "resume")
+        return not shown["operation"]
+    group.revive()
+    group.wait(ended, "the operation ends", deadline_s=WHOLE_S)
+    group.wait_whole()
+
+
+def test_no_acknowledged_row_is_lost_and_every_operation_ends():
+    chance, ends = random.Random(SEED), {}
+    with contextlib.ExitStack() as stack:
+        place = None
+        with contextlib.suppress(pytest.skip.Exception):
+            place = OverWan(stack.enter_context(Wan(REGIONS, seed=SEED, delay_ms=2)))
+        group = stack.enter_context(gtm_group(place=place))
+        with contextlib.ExitStack() as clients:
+            writers = [clients.enter_context(group.writer(region=region, pause_s=0.03, retry_s=0.1, **kw))
+                       for region, kw in zip(REGIONS, ({}, {"by_name": True}, {"timeout_s": 8}))]
+            end = time.monotonic() + SECONDS
+            while time.monotonic() < end or not ends:
+                one_round(group, chance, None if ends else ("forced failover", group.primary()))  # no run is without a move
+                recover(group)
+                for writer in writers:
+                    writer.wait()
+                check_writers(group.wait_whole(), *writers)
+                ends.update({o["id"]: (o["kind"], o["state"]) for o in group.operations()})
+                assert time.monotonic() < end + 120, "no operation was ever begun"
+        group.wait_same_rows()
+    assert {state for _, state in ends.values()} <= {"DONE", "ABORTED"}
+    print(f"seed {SEED}: 0 of {sum(len(w.acks) for w in writers)} acknowledged rows lost; {dict(collections.Counter(ends.values()))}")

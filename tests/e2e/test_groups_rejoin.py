@@ -1,0 +1,129 @@
+# SPDX-License-Identifier: Apache-2.0
+"""How a member comes back, unattended: it follows, is rewound, or is rebuilt. What is not the group's is never touched."""
+import pathlib
+import shutil
+
+import pytest
+
+from group_harness import GROUP, MANUAL, READER, Writer, gtm_group
+from group_world import fixture_group, fixture_writer, frozen, refused, wait_named  # noqa: F401
+from harness import wait_for
+
+STRAY = "INSERT INTO orders VALUES ('stray', random() * 1e18)"
+
+
+@pytest.fixture(scope="module", name="shared")
+def fixture_shared():
+    with gtm_group(failover=MANUAL) as group:
+        yield group
+
+
+def watch(host):
+    """Returns what tells by its files how the member has come back: a rewind copies all but the tables that nobody has changed."""
+    files = host.data / "global" / "pg_filenode.map", host.data / host.value("SELECT pg_relation_filepath('pg_am')")
+    before = [f.stat().st_ctime_ns for f in files]
+    return lambda: ("followed", "rewound", "rebuilt")[sum(f.stat().st_ctime_ns != b for f, b in zip(files, before))]
+
+
+def diverge(group):
+    """The primary commits three rows that reach nobody, dies, and is replaced."""
+    old, standbys = group.primary(), group.standbys()
+    with frozen(*standbys):
+        old.sql("SELECT pg_terminate_backend(pid, 5000) FROM pg_stat_replication")
+        for _ in range(3):
+            old.sql(STRAY)
+        old.kill_host()
+    wait_for(lambda: group.ctl("failover", "run", GROUP, "--dry-run").code == 0, "it is known to be lost", every_s=0.1)
+    group.run("failover")
+
+
+def no_strays(group):
+    return not any(h.sql("SELECT n FROM orders WHERE writer = 'stray'") for h in group.hosts)
+
+
+def test_cleanly_stopped_primary_just_follows(group, writer):
+    how = watch(group.primary())
+    group.run("switchover")
+    group.wait_whole()
+    assert how() == "followed"
+
+
+def test_diverged_primary_is_rewound_and_its_tail_is_kept(group, writer):
+    old = group.primary()
+    wait_for(lambda: old.value("SELECT timeline_id FROM pg_control_checkpoint()") == group.show()["timeline"],
+             "a new primary soon has the checkpoint that pg_rewind needs", deadline_s=10)
+    how = watch(old)
+    diverge(group)
+    group.heal()
+    assert how() == "rewound" and no_strays(group)
+    tail = group.show()["members"][old.name]["tail"]
+    assert tail["transactions"] >= 3 and tail["bytes"] > 0 and "orders" in tail["tables"], tail
+    assert any(b"stray" in f.read_bytes() for f in pathlib.Path(tail["folder"]).rglob("0*"))
+    assert tail["folder"] in group.ctl("replication", "show", GROUP).out
+
+
+def test_deposed_primary_started_by_hand_acknowledges_nothing(group, writer):
+    old = group.primary()
+    diverge(group)
+    old.start()
+    with Writer([old.address], timeout_s=0.5) as stale:
+        wait_for(lambda: stale.unknown or stale.acks or old.role() == "standby", "a client tries it")
+        group.heal()
+    assert not stale.acks and no_strays(group)
+
+
+def test_half_rewound_folder_is_rebuilt_not_started(group, writer):
+    old = group.primary()
+    how = watch(old)
+    diverge(group)
+    old.start_host()
+    wait_for(lambda: any(old.agent.state.glob("**/torn")), "the rewind has begun", every_s=0.002)
+    old.kill_host()
+    group.heal()
+    assert how() == "rebuilt" and no_strays(group)
+
+
+def test_standby_promoted_by_hand_acknowledges_nothing_and_is_rebuilt(group, writer):
+    primary, twin = group.primary(), group.standbys()[0]
+    how = watch(twin)
+    with frozen(twin.agent):
+        twin.sql("SELECT pg_promote()")
+        twin.sql(STRAY)
+        with Writer([twin.address], timeout_s=0.5) as misled:
+            wait_for(lambda: misled.unknown or misled.acks, "a client tries it")
+    assert not misled.acks
+    assert group.wait_whole() is primary
+    assert how() == "rebuilt" and no_strays(group)
+
+
+def test_standby_that_follows_a_standby_is_turned_to_the_primary(group, writer):
+    primary, (first, second) = group.primary(), group.standbys()
+    with frozen(second.agent):
+        second.sql("ALTER SYSTEM SET primary_conninfo = %s", f"host={first.address} port={first.port} user=copier")
+        second.sql("SELECT pg_reload_conf()")
+        wait_for(lambda: second.value("SELECT sender_host FROM pg_stat_wal_receiver") == first.address, "it is a cascade")
+    wait_for(lambda: second.value("SELECT sender_host FROM pg_stat_wal_receiver") == primary.address, "it follows the primary")
+
+
+def test_foreign_database_is_left_untouched(group, writer):
+    host, other = group.standbys()
+
+    def untouched():
+        return host.pid(), {f.name: f.read_bytes() for f in host.data.glob("*.*") if f.suffix != ".pid"}, host.sql("TABLE pg_roles")
+    host.agent.stop()
+    host.stop()
+    own = host.data.rename(host.dir / "own")
+    try:
+        host.create(foreign=True).start()
+        before = untouched()
+        host.agent.start()
+        group.wait(lambda g: "system id" in (g["members"][host.name]["trouble"] or ""), "it is named as a stranger")
+        refused(group, 5, host.name, "switchover", "run", GROUP, "--to", host.name, "--yes")
+        wait_named(group, [other], READER)
+        assert host.name in group.ctl("problems").out
+        assert untouched() == before
+    finally:
+        host.agent.stop()
+        host.stop()
+        shutil.rmtree(host.data)
+        own.rename(host.data)
