@@ -125,8 +125,7 @@ static bool check_writer(struct check *c)
 static void check_voters(struct check *c)
 {
     const struct repl_view *view = c->view;
-    const struct repl_report *primary = repl_fresh(view, view->own->member);
-    char needs[REPL_TEXT_BYTES], set[REPL_SET_BYTES];
+    char needs[REPL_TEXT_BYTES];
     if (!repl_needs(view, needs))
         gtm_problem_add(c->list,
                         problem(c, GTM_PROBLEM_CRITICAL, "GroupUnprotected",
@@ -138,12 +137,20 @@ static void check_voters(struct check *c)
                                 "bring a standby back: gtmctl replication show %s", c->name),
                         "a write waits for %u of the %u standbys that sync.acks asks for",
                         view->sync->database.acks, view->spec->acks);
+}
+
+/* moving: voters have a moment to find the new primary. */
+static void check_commits(struct check *c, bool moving)
+{
+    const struct repl_view *view = c->view;
+    const struct repl_report *primary = repl_fresh(view, view->own->member);
+    char set[REPL_SET_BYTES];
     if (!primary || primary->db.role != REPL_PRIMARY || !primary->db.quorum_known)
         return;
     struct repl_quorum quorum = primary->db.quorum;
     uint32_t answer = 0;
     for (int m = 0; m < view->spec->members_count; m++)
-        if (primary->db.followers[m].connected &&
+        if ((moving || primary->db.followers[m].connected) &&
             primary->db.followers[m].flush_lag_ms < REPL_FRESH_MS)
             answer |= repl_bit(m) & quorum.voters;
     if (repl_count(answer) < quorum.acks)
@@ -247,8 +254,12 @@ static void check_stored(struct check *c, const struct gtm__group *g)
     /* The agent of a new member needs a moment, too. */
     uint64_t since_ms = group.view.linked_ms > g->spec_ms ? group.view.linked_ms : g->spec_ms;
     c->listened = group.view.linked_ms && group.view.now_ms - since_ms > REPL_FRESH_MS;
-    if (check_writer(c))
+    if (check_writer(c)) {
         check_voters(c);
+        check_commits(c, false);
+    } else if (group.view.own->operation[0] && group.view.own->state == REPL_ACTIVE) {
+        check_commits(c, true);
+    }
     for (int m = 0; m < group.view.spec->members_count; m++)
         check_member(c, m);
     c->view = NULL;

@@ -347,6 +347,7 @@ static const struct gtm_codec_field database_fields[] = {
     {GTM_CODEC(repl_database, streaming, gtm_codec_bool)},
     {GTM_CODEC(repl_database, still, gtm_codec_bool)},
     {GTM_CODEC(repl_database, wal_gone, gtm_codec_bool)},
+    {GTM_CODEC(repl_database, unreachable, gtm_codec_bool)},
     {GTM_CODEC(repl_database, delayed, gtm_codec_bool)},
     {GTM_CODEC(repl_database, stamped_epoch, gtm_codec_number)},
     {GTM_CODEC(repl_database, quorum_known, gtm_codec_bool)},

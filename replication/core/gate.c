@@ -189,6 +189,8 @@ static const char *unfit(const struct repl_view *view, int member, bool planned)
                "--accept-loss";
     if (!report->sound || report->db.role != REPL_STANDBY)
         return "is no standby of the group now";
+    if (report->db.unreachable)
+        return "does not listen on its address";
     if (report->db.delayed)
         return "replays late on purpose";
     if (repl__lineage(view->own, view->own->timeline, report->db.position, &fork) != REPL__WITHIN)
@@ -241,7 +243,8 @@ static void gate_target(const struct repl_view *view, const struct repl_request 
              request->to, spec->name);
     else
         gate(plan, "target", REPL_GATE_BLOCKED,
-             "every other member is async, or outside failover.pairs: name one with --to");
+             "every other member is async, outside failover.pairs, or does not listen: name one "
+             "with --to");
 }
 
 static void gate_seal(const struct repl_view *view, const struct repl_request *request,

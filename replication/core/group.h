@@ -157,7 +157,9 @@ struct repl_database {
     bool clean;               /* STOPPED: it was a primary, and wrote its last checkpoint */
     bool torn;                /* a rewind or rebuild was begun and not finished */
     bool can_rewind;
-    bool set_up; /* running: REPL_DO_SET_UP has nothing to do */
+    bool archiving;   /* `clean`, and a start would cut its archiver off. Not in the document */
+    bool unreachable; /* running: nothing listens where the spec says; no candidate */
+    bool set_up;      /* running: REPL_DO_SET_UP has nothing to do */
 
     /* STANDBY */
     int upstream;   /* REPL_NOBODY only when nothing comes in, nor would after a reload or start */

@@ -198,10 +198,18 @@ static enum repl_action_kind rebuild(const struct round *r, const char *why)
         return REPL_DO_NOTHING;
     if (whole >= needed || r->db->role == REPL_EMPTY)
         return REPL_DO_REBUILD;
-    repl__say(r->trouble,
-              "%s; it is rebuilt when %u other members are whole, now %u. Or stop its agent and "
-              "server, move its data away, and start the agent",
-              why, needed, whole);
+    if (needed >= (unsigned)r->view->spec->members_count)
+        repl__say(
+            r->trouble,
+            "%s; in so small a group gtm deletes no copy: stop its agent and server, move its "
+            "data away, and start the agent",
+            why);
+    else
+        repl__say(
+            r->trouble,
+            "%s; it is rebuilt when %u other members are whole, now %u. Or stop its agent and "
+            "server, move its data away, and start the agent",
+            why, needed, whole);
     return REPL_DO_NOTHING;
 }
 
@@ -263,6 +271,23 @@ static enum repl_action_kind stand_by(const struct round *r)
     return db->set_up ? REPL_DO_NOTHING : REPL_DO_SET_UP;
 }
 
+/* Nobody else archives what a former primary leaves. But no write and no seal waits for that. */
+static bool may_finish_archive(const struct round *r)
+{
+    unsigned others = 0;
+    if (!r->db->archiving || r->own->state < REPL_PROMOTING)
+        return false;
+    for (uint32_t set = r->view->sync->database.voters & ~repl_bit(r->me); set; set &= set - 1) {
+        const struct repl_report *report = repl_fresh(r->view, __builtin_ctz(set));
+        others += report && report->sound && report->db.role == REPL_STANDBY &&
+                  (report->db.streaming || !report->trouble[0]);
+    }
+    if (others < r->view->spec->acks)
+        return false;
+    repl__say(r->trouble, "it archives its last WAL, and follows within a minute");
+    return true;
+}
+
 static enum repl_action_kind choose(const struct round *r, struct repl_memory *memory)
 {
     const struct repl_database *db = r->db;
@@ -288,7 +313,7 @@ static enum repl_action_kind choose(const struct round *r, struct repl_memory *m
     if (memory->tainted && !(chosen && db->role == REPL_STOPPED))
         return rebuild(r, "it was made a primary by hand, or followed such a one, and was stopped");
     if (db->role == REPL_STOPPED)
-        return hands ? REPL_DO_NOTHING : REPL_DO_START_SEALED;
+        return hands || may_finish_archive(r) ? REPL_DO_NOTHING : REPL_DO_START_SEALED;
     return db->role == REPL_STANDBY ? stand_by(r) : REPL_DO_NOTHING;
 }
 

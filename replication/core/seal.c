@@ -80,7 +80,8 @@ uint32_t repl__candidates(const struct repl_view *view, int from)
 {
     uint32_t candidates = view->spec->members[from].successors & ~repl_bit(from);
     for (int m = 0; m < view->spec->members_count; m++)
-        if (view->spec->members[m].async || view->spec->members[m].leaving)
+        if (view->spec->members[m].async || view->spec->members[m].leaving ||
+            (view->reports[m] && view->reports[m]->db.unreachable))
             candidates &= ~repl_bit(m);
     return candidates;
 }

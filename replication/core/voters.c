@@ -79,6 +79,8 @@ static uint32_t keeping_up(const struct repl_view *view, const struct repl_repor
             (!votes && !report->sound))
             continue;
         well |= repl_bit(m);
+        if (report->db.unreachable) /* nobody could catch up from it */
+            continue;
         if (votes ? !repl__silent(view, m, REPL_AWAY_MS) : repl_fresh(view, m) != NULL)
             *ret_attended |= repl_bit(m);
     }

@@ -11,8 +11,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#define BEAT_MS 250u
-#define WAKE_MS 20u /* a look waits so long for a process that it woke; else the next goes on */
+#define ARCHIVE_MS 60000u /* after a STOP; an archiver that takes longer hangs */
+#define BEAT_MS    250u
+#define WAKE_MS    20u /* a look waits so long for a process that it woke; else the next goes on */
 
 /* pg_stat_wal_receiver hides a receiver that is still connecting, and gives one that has had no
  * message its time of birth for both ends of the last. */
@@ -295,6 +296,9 @@ static bool look_inside(struct pg *pg, struct repl_database *db, struct repl_fin
     bool ok =
         conf && (pg->status.standby ? look_at_standby : look_at_primary)(pg, conf, db, findings);
     gtm_free(conf);
+    db->unreachable = pg->session.unreachable;
+    if (*pg->session.hazards)
+        pg_remark(findings->trouble, REPL_TEXT_BYTES, "%s", pg->session.hazards);
     db->newest_timeline = pg->heard_timeline;
     if (ok && pg->saved_for != pg->postmaster) { /* for the day when the folder is found empty */
         if (pg_save_configuration(pg))
@@ -331,6 +335,8 @@ static bool look_outside(struct pg *pg, struct repl_database *db, struct repl_fi
         if (db->clean)
             db->position = (struct repl_position){pg->control.checkpoint.timeline,
                                                   pg->control.checkpoint.lsn + 1};
+        db->archiving = db->clean && pg->postmaster && pg_now_ms() - pg->stopped_ms < ARCHIVE_MS &&
+                        pg_unarchived(pg, db->position.timeline);
     } else if (pg_is_frozen(pg->postmaster)) {
         return pg_fail(pg, GTM_ESTATE, "the server's process %d is frozen: send it SIGCONT",
                        pg->postmaster);

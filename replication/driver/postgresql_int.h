@@ -46,7 +46,9 @@ struct pg_session {
     uint64_t checked_ms;       /* the costly checks, whose results follow */
     char checked_for[GTM_SHA256_HEX_BYTES];
     bool set_up, has_tables, has_role;
-    char advice[REPL_TEXT_BYTES];
+    char advice[REPL_TEXT_BYTES], hazards[REPL_TEXT_BYTES];
+    char knocked[REPL_HOST_BYTES + sizeof(" port 65535")]; /* what the next is about */
+    bool unreachable;
 };
 
 /* What the running server says. */
@@ -119,7 +121,7 @@ struct pg {
     bool beyond_rewind; /* found when one was tried */
     off_t log_from;
     char death[REPL_TEXT_BYTES];
-    uint64_t beat_ms, followed_ms, woken_ms;
+    uint64_t beat_ms, followed_ms, woken_ms, stopped_ms;
     struct pg_session session;
     struct pg_status status;
     struct pg_lags lags;
@@ -239,7 +241,7 @@ bool pg_tool_run(struct pg *pg, struct pg_tool *tool, const char *const *argv);
 /* --- server.c --- */
 bool pg_program(struct pg *pg, const char *name, struct pg_path *ret);
 /* Where pg_createcluster has put its configuration, or "". */
-struct pg_path pg_debian_folder(const struct pg *pg);
+struct pg_path pg_debian_folder(struct pg *pg);
 void pg_reap(struct pg *pg);
 void pg_trim_log(struct pg *pg);
 /* It has stopped, though it may still send WAL. */
@@ -265,6 +267,12 @@ void pg_look(struct pg *pg, struct repl_database *db, struct repl_findings *find
 /* --- followers.c --- */
 bool pg_look_at_followers(struct pg *pg, struct repl_database *db, struct repl_findings *findings);
 void pg_unsettle(struct pg *pg);
+
+/* --- hazards.c --- */
+/* By the last status, into the session. */
+void pg_check_hazards(struct pg *pg);
+/* Segments up to that timeline that wait for the archiver. */
+unsigned pg_unarchived(struct pg *pg, uint32_t last_timeline);
 
 /* --- inquiry.c --- */
 void pg_inquire(struct pg *pg, struct repl_database *db, struct repl_findings *findings);

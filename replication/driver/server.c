@@ -8,6 +8,7 @@
 
 #include <ctype.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdio.h>
@@ -196,6 +197,7 @@ static bool stop_fast(struct pg *pg)
             return false;
     }
     pg->stopped = pg->postmaster;
+    pg->stopped_ms = pg_now_ms();
     return true;
 }
 
@@ -301,13 +303,33 @@ static void keep_options(const char **words, size_t count, const char **argv,
     }
 }
 
-struct pg_path pg_debian_folder(const struct pg *pg)
+/* The folder may not be there yet. */
+static bool is_data(const struct pg *pg, struct pg_path path)
 {
-    struct pg_path none = {""};
-    if (!pg_begins(pg->data, "/var/lib/postgresql/"))
-        return none;
-    struct pg_path folder = pg_path("/etc%s", pg->data + strlen("/var/lib"));
-    return pg_exists(pg_path("%s/postgresql.conf", folder.s).s) ? folder : none;
+    char its[PATH_MAX], ours[PATH_MAX];
+    return pg_same(path.s, pg->data) ||
+           (realpath(path.s, its) && realpath(pg->data, ours) && pg_same(its, ours));
+}
+
+static bool note_cluster(struct pg *pg, const char *path, const char *name, void *ret)
+{
+    char *text = pg_read(pg, pg_path("%s/postgresql.conf", path).s);
+    const char *line = text ? strstr(text, "\ndata_directory") : NULL;
+    const char *quote = line ? line + 1 + strcspn(line + 1, "'\n") : "";
+    (void)name;
+    if (*quote++ == '\'' && is_data(pg, pg_path("%.*s", (int)strcspn(quote, "'\n"), quote)))
+        *(struct pg_path *)ret = pg_path("%s", path);
+    gtm_free(text);
+    return true;
+}
+
+struct pg_path pg_debian_folder(struct pg *pg)
+{
+    const char *root = getenv("PG_CLUSTER_CONF_ROOT");
+    struct pg_path folder = {""};
+    pg_each_file(pg, pg_path("%s/%u", root ? root : "/etc/postgresql", pg->version).s, note_cluster,
+                 &folder);
+    return folder;
 }
 
 static bool spawn_server(struct pg *pg)

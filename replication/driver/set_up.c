@@ -356,6 +356,7 @@ bool pg_check_set_up(struct pg *pg)
     bool lacking = !pg->status.standby && !(session->has_tables && session->has_role);
     if (ok && (!session->checked_ms || pg_now_ms() - session->checked_ms >= CHECK_MS ||
                !pg_same(inputs, session->checked_for) || (lacking && !session->was_primary))) {
+        pg_check_hazards(pg);
         ok = check(pg, head.data);
         session->checked_ms = ok ? pg_now_ms() : 0;
         session->was_primary = !pg->status.standby;

@@ -166,11 +166,23 @@ bool pg_save_configuration(struct pg *pg)
     return mirror(pg, pg_in_data(pg, "."), pg_in_state(pg, "configuration"));
 }
 
+/* Debian's files say where it listens, unless the source's ALTER SYSTEM came with the copy. */
+static bool has_own_place(struct pg *pg)
+{
+    char *text = pg_read(pg, pg_in_data(pg, "postgresql.auto.conf").s);
+    bool has = text && !strstr(text, "\nlisten_addresses") && !strstr(text, "\nport") &&
+               *pg_debian_folder(pg).s;
+    gtm_free(text);
+    return has;
+}
+
 bool pg_restore_configuration(struct pg *pg)
 {
     struct pg_path saved = pg_in_state(pg, "configuration");
     if (pg_exists(saved.s))
         return mirror(pg, saved, pg_in_data(pg, "."));
+    if (has_own_place(pg))
+        return true;
     /* A new member has the source's files, but listens where the group expects it. */
     const struct repl_member *me = &pg->call->spec->members[pg->call->me];
     bool both = *me->address && !pg_same(me->address, me->host);

@@ -113,6 +113,18 @@ STEP(a_new_member_is_copied)
     catch_up(C);
 }
 
+STEP(debians_configuration_is_found_by_its_data_directory)
+{
+    struct pg *pg = (struct pg *)drivers[C];
+    SH("for n in 1 2 22; do d=debian/%u/c$n; mkdir -p $d; printf"
+       " \"\\ndata_directory = '%s/data$n/' # x\\ninclude_dir = 'conf.d'\" >$d/postgresql.conf; "
+       "done",
+       pg->version, root);
+    setenv("PG_CLUSTER_CONF_ROOT", "debian", 1);
+    assert_string_equal(pg_debian_folder(pg).s, pg_path("debian/%u/c2", pg->version).s);
+    SH("rm -r debian");
+}
+
 STEP(a_quorum_settles_when_its_voters_hold_all)
 {
     seal(C);
@@ -451,6 +463,7 @@ int main(void)
         cmocka_unit_test(set_up),
         cmocka_unit_test(a_standby_is_taken_over),
         cmocka_unit_test(a_new_member_is_copied),
+        cmocka_unit_test(debians_configuration_is_found_by_its_data_directory),
         cmocka_unit_test(a_quorum_settles_when_its_voters_hold_all),
         cmocka_unit_test(two_standbys_of_one_name),
         cmocka_unit_test(still_means_that_all_is_replayed),
