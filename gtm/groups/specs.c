@@ -222,12 +222,17 @@ static bool keep(struct round *round, struct stored *s, const struct gtm_group *
     return !same;
 }
 
-static bool let_go(const struct round *round, struct stored *s)
+static bool let_go(const struct round *round, struct stored *s, struct gtm__group *g)
 {
     struct gtm_error err = {0};
     int rc = s->has_old ? read_state(s, &s->old, &err) : GTM_EPARSE;
-    if (rc == GTM_OK && s->own.operation[0])
+    if (rc == GTM_OK && s->own.operation[0]) {
+        snprintf(g->why, sizeof(g->why),
+                 "it has left the intent, but its agents act until operation %s ends: end that, or "
+                 "stop them",
+                 s->own.operation);
         return false; /* its end changes own */
+    }
     if (rc != GTM_ENOMEM)
         put(round, s, LEFT, s->entries[SPEC].value);
     return true;
@@ -252,7 +257,7 @@ static void look(struct round *round, const char *name, struct gtm__group *g)
     } else if (index >= 0 && gtm_group_active(&intent->groups[index])) {
         g->again = keep(round, &s, &intent->groups[index], g);
     } else if (has_spec) {
-        g->again = let_go(round, &s);
+        g->again = let_go(round, &s, g);
     } else if (!g->stored && gtm_publisher_group(groups->opts.publisher, name, NULL) == GTM_OK) {
         gtm_free(gtm_map_remove(groups->all, name));
         gtm_timer_soon(groups->names_timer, 0);

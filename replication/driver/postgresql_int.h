@@ -193,6 +193,8 @@ struct pg_path pg_history_path(const struct pg *pg, uint32_t timeline);
 bool pg_read_history(struct pg *pg, uint32_t timeline, struct repl_history *ret);
 bool pg_scan_timelines(struct pg *pg);
 bool pg_fill_timelines(struct pg *pg, uint32_t present, uint32_t next);
+/* After its promotion to that one: standbys can stream through the one before. */
+bool pg_keep_short_timeline(struct pg *pg, uint32_t timeline);
 /* Of a stopped server. */
 bool pg_forget_timelines(struct pg *pg, uint32_t above);
 /* A start aims at the newest timeline, and dies if that is a filler or forks before its data. */

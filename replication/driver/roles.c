@@ -198,5 +198,6 @@ bool pg_promote(struct pg *pg, const struct repl_action *action)
     if (s->position.timeline != action->timeline)
         return pg_fail(pg, GTM_ECONFLICT, "it writes timeline %u instead of %u: it must be stopped",
                        s->position.timeline, action->timeline);
-    return (standby || pg_arm(pg, action->quorum)) && pg_stamp(pg, action);
+    return (standby || pg_arm(pg, action->quorum)) && pg_stamp(pg, action) &&
+           pg_keep_short_timeline(pg, action->timeline);
 }

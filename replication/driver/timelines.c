@@ -127,3 +127,27 @@ bool pg_forget_foreign_timelines(struct pg *pg)
     }
     return false;
 }
+
+/* With archive_mode on, a promotion renames its parent's last segment to .partial. If the parent
+ * began in that segment too, a walsender needs it under the old name for a standby that is still on
+ * the timeline before. A copy, since both get recycled; marked first, so that it is not archived.
+ */
+bool pg_keep_short_timeline(struct pg *pg, uint32_t timeline)
+{
+    struct repl_history history;
+    uint64_t bytes = pg->control.segment_bytes;
+    if (!pg_read_history(pg, timeline, &history))
+        return false;
+    if (history.count < 2)
+        return true;
+    struct repl_position end = history.ends[history.count - 1];
+    struct pg_path name = pg_path("%08X%08X%08X", end.timeline, (unsigned)(end.lsn >> 32),
+                                  (unsigned)((end.lsn & UINT32_MAX) / bytes));
+    struct pg_path whole = pg_path("%s/pg_wal/%s", pg->data, name.s);
+    struct pg_path partial = pg_path("%s.partial", whole.s);
+    if (history.ends[history.count - 2].lsn / bytes != end.lsn / bytes || pg_exists(whole.s) ||
+        !pg_exists(partial.s))
+        return true;
+    return pg_write(pg, pg_path("%s/pg_wal/archive_status/%s.done", pg->data, name.s).s, "") &&
+           pg_copy(pg, partial.s, whole.s);
+}

@@ -46,6 +46,7 @@ def test_a_standby_that_does_not_listen_is_no_target_and_no_voter(group):
 
 
 def test_writes_come_before_the_archive_and_both_say_when_they_suffer(group):
+    """Afterwards the third has to stream through a timeline that began and ended in one segment."""
     old, (new, third) = group.primary(), group.standbys()
     third.kill_host()
     hold_archive(old)
@@ -61,3 +62,7 @@ def test_writes_come_before_the_archive_and_both_say_when_they_suffer(group):
     state.chmod(0o500)
     wait_problem(group, "cannot write holds up a failover")
     state.chmod(0o700)
+
+    group.world.apply(args=["--allow-mass-delete"])
+    wait_problem(group, "its agents act until operation")
+    group.apply(MANUAL)
