@@ -286,10 +286,11 @@ static enum gtm_look_word look_elect(void *ctx, const struct gtm_operation *op,
         }
     }
     if (whole)
-        repl__say(look->text,
-                  "only %s has every write, and is async or outside failover.pairs: allow it "
-                  "there, and resume",
-                  repl_set_text(t->view->spec, whole, set));
+        repl__say(
+            look->text,
+            "only %s has every write, and is async, outside failover.pairs, or does not listen: "
+            "change that, and resume",
+            repl_set_text(t->view->spec, whole, set));
     else if (proof.whole)
         repl__say(
             look->text,

@@ -99,7 +99,7 @@ static void check_archive(struct pg *pg)
         pg->status.standby ? pg_unarchived(pg, pg->status.position.timeline - 1) : 0;
     if (segments)
         pg_remark(pg->session.hazards, REPL_TEXT_BYTES,
-                  "the archive lacks WAL segments (%u): archive those that are .ready in its "
+                  "the archive may lack WAL segments (%u): archive those that are .ready in its "
                   "pg_wal/archive_status, or take a base backup; then rename these to .done",
                   segments);
 }

@@ -51,7 +51,7 @@ def test_writes_come_before_the_archive_and_both_say_when_they_suffer(group):
     third.kill_host()
     hold_archive(old)
     group.run("switchover", "--to", new.name)
-    wait_problem(group, "the archive lacks WAL segments")
+    wait_problem(group, "the archive may lack WAL segments")
     (old.dir / "slow").unlink()
     wait_voters(group, [old])
 
