@@ -170,6 +170,8 @@ static enum gtm_look_word look_handover(void *ctx, const struct gtm_operation *o
     }
     if (clean)
         repl__say(look->text, "%s lacks the last record of %s", to, from);
+    else if (!old)
+        repl__say(look->text, "the agent of %s has not reported its stop", from);
     else
         repl__say(look->text, "%s has not stopped cleanly", from);
     if ((closed && !clean) || gone(t, own->member) || gone(t, own->next) ||
