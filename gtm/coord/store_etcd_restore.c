@@ -117,8 +117,11 @@ static void wait_for_copy(void *arg)
 {
     struct etcd__snapshot *job = arg;
     const struct etcd__store *store = job->store;
-    bool shown =
-        store->open && store->link == GTM_STORE_FRESH && store->mirror.revision >= job->revision;
+    struct gtm_store_entry id;
+    /* Not by revisions: a copy that has not noticed a restore of etcd yet is at a higher one. */
+    bool shown = store->open && store->link == GTM_STORE_FRESH &&
+                 gtm_store_get(&store->base, GTM_STORE_ID_KEY, &id) == GTM_OK &&
+                 strcmp(id.value, job->id_text) == 0;
     if (shown || ++job->tries > SEE_TRIES)
         etcd__job_end(job);
     else

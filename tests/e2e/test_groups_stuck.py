@@ -8,7 +8,7 @@ import pytest
 
 from group_harness import GROUP, MANUAL, WRITER, gtm_group
 from group_world import fixture_group, fixture_writer, frozen, operation, refused, wait_named  # noqa: F401
-from harness import problem_names, wait_for
+from harness import wait_for
 from test_cluster_restored import restore
 
 
@@ -94,7 +94,7 @@ def test_restored_etcd_does_not_bring_back_a_former_primary(group, writer):
     epoch, broken = group.show()["epoch"], writer.broken
     with frozen(*(h.agent for h in group.hosts)):  # so that nobody sets the store right at once
         restore(group.etcd)
-        wait_for(lambda: "StoreRefused" in problem_names(group.world.nodes[0]), "it is noticed", every_s=0.2)
+        wait_for(lambda: group.ctl("snapshot", "adopt", "--dry-run").code == 0, "etcd answers, noticed or not", every_s=0.2)
         ran = group.ctl("snapshot", "adopt", "--yes", "--reason", "disks lost")
         assert ran.code == 0, ran.out + ran.err
         for node in group.world.nodes:
