@@ -10,11 +10,13 @@ import os
 import random
 import signal
 import time
+import types
 
 import pytest
 
 from cluster_harness import REGIONS, OverWan
 from group_harness import GROUP, WHOLE_S, check_writers, gtm_group
+from group_writer import Ack, Writer
 from netns_harness import Wan
 
 SEED = int(os.environ.get("GTM_CHAOS_SEED", "1"))
@@ -66,6 +68,14 @@ def recover(group):
     group.revive()
     group.wait(ended, "the operation ends", deadline_s=WHOLE_S)
     group.wait_whole()
+
+
+@pytest.mark.parametrize("ack, complaint", [(Ack(7, 3, 4, "a", 2), "lost"), (Ack(1, 3, 4, "b", 2), "two writers"), (Ack(1, 3, 4, "b", 1), "deposed")])
+def test_each_check_can_fail(ack, complaint):
+    writer = Writer([])
+    writer.acks = [Ack(0, 1, 2, "a", 2), ack]
+    with pytest.raises(AssertionError, match=complaint):
+        check_writers(types.SimpleNamespace(sql=lambda *_: [(0,), (1,)]), writer)
 
 
 def test_no_acknowledged_row_is_lost_and_every_operation_ends():
