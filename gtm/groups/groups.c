@@ -119,7 +119,8 @@ static void on_orders(void *arg)
 {
     struct gtm_groups *groups = arg;
     struct gtm_executor_orders orders;
-    if (!gtm_groups__controls(groups) || groups->stored == 0) {
+    unsigned roles = groups->opts.now->node->roles & (GTM_ROLE_CONTROLLER | GTM_ROLE_HEALTH);
+    if (!groups->acts || !roles || groups->stored == 0) {
         gtm_executor_free(groups->executor);
         groups->executor = NULL;
         groups->executor_error.code = GTM_OK;

@@ -6,7 +6,8 @@
  *                                                     │
  *      names (gtm/publish), problems, the API ◄── own, sync, reports
  *
- * A controller runs an executor while the store has a group. Control thread.
+ * A node with the role controller or health runs an executor while the store has a group. Control
+ * thread.
  */
 #ifndef GTM_GROUPS_GROUPS_H
 #define GTM_GROUPS_GROUPS_H

@@ -93,8 +93,10 @@ static void ask_gates(const struct gtm_groups *groups, bool planned, const bool 
 
 void gtm_groups__orders(const struct gtm_groups *groups, struct gtm_executor_orders *ret)
 {
-    *ret = (struct gtm_executor_orders){
-        .head = head(groups), .paused = paused(groups), .vantage = is_vantage(groups)};
+    *ret = (struct gtm_executor_orders){.head = head(groups),
+                                        .paused = paused(groups),
+                                        .vantage = is_vantage(groups),
+                                        .decides = gtm_groups__controls(groups)};
     ask_gates(groups, false, NULL, ret->forbidden);
 }
 

@@ -294,10 +294,9 @@ void gtm_groups_problems(const struct gtm_groups *groups, const struct gtm_inten
 void gtm_groups_problems_own(const struct gtm_groups *groups, struct gtm_problem_list *list)
 {
     if (groups && groups->executor_error.code)
-        gtm_problem_add(list,
-                        &(struct gtm_problem){GTM_PROBLEM_CRITICAL, "ExecutorNotRunning", "groups",
-                                              "remove the cause: it is tried again every second",
-                                              0},
-                        "this controller watches no primary and runs no failover: %s",
-                        groups->executor_error.text);
+        gtm_problem_add(
+            list,
+            &(struct gtm_problem){GTM_PROBLEM_CRITICAL, "ExecutorNotRunning", "groups",
+                                  "remove the cause: it is tried again every second", 0},
+            "this node watches no primary and runs no failover: %s", groups->executor_error.text);
 }

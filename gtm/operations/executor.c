@@ -192,7 +192,7 @@ static void attend(struct charge *charge)
     pthread_mutex_unlock(&x->mutex);
     if (orders.vantage)
         sight(charge, &group.view);
-    if (!charge->committing)
+    if (orders.decides && !charge->committing)
         decide(charge, &group, &orders, named_epoch);
 }
 

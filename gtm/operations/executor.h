@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * The executor of a controller: a thread with a loop, an etcd client and a small copy of the store
+ * The executor of a node: a thread with a loop, an etcd client and a small copy of the store
  * of its own, because a lost region is also a storm of verdicts. It watches the primaries from this
  * region (vantage.h), asks replication/core what is next for each group, and commits that. It needs
  * no leader.
@@ -21,6 +21,7 @@ struct gtm_executor_orders {
     bool paused;
     char forbidden[REPL_TEXT_BYTES]; /* why the rules refuse an unplanned move; "" = they do not */
     bool vantage;                    /* this node's word on a primary counts */
+    bool decides;                    /* it is a controller; else it only watches */
 };
 
 /* Copies what it needs of node. NULL with err. */
