@@ -731,7 +731,8 @@ components:
         by: {type: [string, "null"]}
         reason: {type: [string, "null"]}
         automatic: {type: boolean}
-        accept_loss: {type: boolean, description: "it may go on without its proof; false again once a promotion has used that, which the steps then say"}
+        accept_loss: {type: boolean, description: "it may go on without its proof; false again once a promotion has used that, which `with` then says"}
+        with: {type: [string, "null"], description: "the steps and pause of a shift; a loss that was accepted"}
         owner: {type: [string, "null"], description: "the node that moved it last"}
         from: {type: [string, "null"]}
         to: {type: [string, "null"]}

@@ -34,6 +34,10 @@ void gtm_api_groups_status(const struct gtm_api_parts *d, struct gtm_json *item)
 
 /* The one that the path names, by its id or its group. False: that was answered. */
 bool gtm_api_find_operation(struct gtm_api_req *req, struct gtm_operation *ret);
+/* The group's newest of that machine that is DONE. Returns out; NULL: none is to be had. */
+const struct gtm_operation *gtm_api_last_done(const struct gtm_api_parts *d, const char *group,
+                                              const struct gtm_machine *machine,
+                                              struct gtm_operation *out);
 /* A part of its subject; NULL: that is no group. */
 const char *gtm_api_operation_group(const struct gtm_operation *op);
 

@@ -173,13 +173,15 @@ static struct gtm_json *plan_json(const struct repl_view *view, const struct gtm
 
 void gtm_api_get_group_why(struct gtm_api_req *req)
 {
-    const struct repl_request request = {
+    struct gtm_operation last;
+    struct repl_request request = {
         .machine = &repl_failover, .by = "", .reason = "", .automatic = true};
     const char *group = gtm_api_path(req, "group");
     struct gtm_group_now now;
     struct repl_plan plan;
     if (!gtm_api_has_group(req, group) || !look(req, group, false, NULL, &now))
         return;
+    request.last = gtm_api_last_done(gtm_api_parts(req), group, &repl_failover, &last);
     repl_plan(&now.world, &request, &plan);
     gtm_api_item(req, 200, "GroupPlan", plan_json(&now.group.view, &repl_failover, &plan, NULL));
 }
@@ -205,12 +207,15 @@ static void tell_of_rules(struct repl_plan *plan, const char *overridden)
 static bool plan_begin(struct move *m, const struct gtm_group_now *now, struct repl_change *ret)
 {
     const struct repl_own *own = now->group.view.own;
-    const struct repl_request request = {.machine = m->machine,
-                                         .to = m->to,
-                                         .by = m->order->order.put.owner,
-                                         .reason = m->order->order.put.reason,
-                                         .force = m->force,
-                                         .accept_loss = m->accept_loss};
+    struct gtm_operation last;
+    const struct repl_request request = {
+        .machine = m->machine,
+        .last = gtm_api_last_done(gtm_api_parts(m->req), m->group, m->machine, &last),
+        .to = m->to,
+        .by = m->order->order.put.owner,
+        .reason = m->order->order.put.reason,
+        .force = m->force,
+        .accept_loss = m->accept_loss};
     struct repl_plan plan;
     if (m->epoch && (m->epoch != own->epoch || own->operation[0])) {
         gtm_api_problem(m->req, 409, "conflict",

@@ -61,17 +61,25 @@ static int by_interest(const void *one, const void *other)
     return a->began_ms == b->began_ms ? strcmp(b->id, a->id) : a->began_ms < b->began_ms ? 1 : -1;
 }
 
-/* False: that was answered. Else the caller frees search->rows. */
-static bool search_journal(struct gtm_api_req *req, struct search *search)
+/* False: out of memory. Else the caller frees search->rows. */
+static bool search_store(const struct gtm_store *store, struct search *search)
 {
-    if (gtm_store_list(gtm_api_parts(req)->store, GTM_OPERATION_PREFIX, on_entry, search)) {
+    if (gtm_store_list(store, GTM_OPERATION_PREFIX, on_entry, search)) {
         gtm_buf_fini(&search->rows);
-        gtm_api_problem(req, 500, "internal", "out of memory");
         return false;
     }
     if (search->count)
         qsort(search->rows.data, search->count, sizeof(struct row), by_interest);
     return true;
+}
+
+/* The same; false was answered. */
+static bool search_journal(struct gtm_api_req *req, struct search *search)
+{
+    bool ok = search_store(gtm_api_parts(req)->store, search);
+    if (!ok)
+        gtm_api_problem(req, 500, "internal", "out of memory");
+    return ok;
 }
 
 static const char *id_at(const struct search *search, size_t i)
@@ -110,6 +118,24 @@ bool gtm_api_find_operation(struct gtm_api_req *req, struct gtm_operation *ret)
     return !rc;
 }
 
+const struct gtm_operation *gtm_api_last_done(const struct gtm_api_parts *d, const char *group,
+                                              const struct gtm_machine *machine,
+                                              struct gtm_operation *out)
+{
+    char subject[sizeof(out->subject)];
+    struct search search = {.subject = subject};
+    int64_t revision;
+    bool found = false;
+    snprintf(subject, sizeof(subject), REPL_PREFIX "%.63s", group);
+    if (!search_store(d->store, &search))
+        return NULL;
+    for (size_t i = 0; !found && i < search.count; i++)
+        found = gtm_journal_get(d->store, id_at(&search, i), out, &revision, NULL) == GTM_OK &&
+                out->state == GTM_OPERATION_DONE && strcmp(out->kind, machine->kind) == 0;
+    gtm_buf_fini(&search.rows);
+    return found ? out : NULL;
+}
+
 /* --- showing --- */
 
 /* Begun and ended perhaps by the clocks of two nodes. */
@@ -136,6 +162,7 @@ static struct gtm_json *head_json(const struct gtm_operation *op, int64_t now_ms
     gtm_api_add_text(item, "owner", op->owner);
     gtm_api_add_text(item, "from", op->from);
     gtm_api_add_text(item, "to", op->to);
+    gtm_api_add_text(item, "with", op->with);
     gtm_api_add_text(item, "why", op->why);
     add_times(item, op->began_ms, op->ended_ms, now_ms);
     return item;

@@ -5,7 +5,7 @@
  *
  * {"v":1,"node","region","roles":["dns",…],"build","api":"HOST:PORT"|null,"dns":["ADDR:PORT",…],
  *  "started":MS,"mode":"follow","view":N,"intent":N,"vantage":{"fit":bool,"why":""},
- *  "state":"starting|serving|draining","can":["groups","journal"],"problems":{…}}    (told.c)
+ *  "state":"starting|serving|draining","can":["groups"],"problems":{…}}    (told.c)
  *
  * Written when something of it changes, at most once a second, and whenever the lease is another.
  *
@@ -33,7 +33,7 @@ struct gtm_store;
 struct gtm_store_entry;
 
 /* What a node's version can do, of the things that older ones cannot. */
-enum gtm_node_can { GTM_CAN_GROUPS = 1, GTM_CAN_JOURNAL = 2 };
+enum gtm_node_can { GTM_CAN_GROUPS = 1 };
 
 /* An entry, parsed; texts cut to fit. */
 struct gtm_node_entry {

@@ -46,6 +46,8 @@ static void add_head(struct gtm_buf *out, const struct gtm_json *op)
     ctl_line(out, 4, "  begun %s %sby %s%s%s", gtm_json_str(op, "began", "?"),
              gtm_json_bool(op, "automatic", false) ? "automatically " : "",
              gtm_json_str(op, "by", "?"), reason[0] ? ": " : "", reason);
+    if (gtm_json_str(op, "with", NULL))
+        ctl_line(out, 4, "  %s", gtm_json_str(op, "with", ""));
 }
 
 static void add_step(struct gtm_buf *out, const char *mark, const struct gtm_json *step,

@@ -27,8 +27,9 @@ bool gtm_journal_running(const struct gtm_store *store, const char *subject,
 /* Everything is copied. */
 struct gtm_journal_write {
     const struct gtm_operation *op;
-    int64_t
-        revision; /* as it was read; GTM_STORE_ABSENT: it begins, and its subject must be free */
+    /* As it was read. GTM_STORE_ABSENT: it begins, and its subject must be free. GTM_STORE_ANY:
+     * `more` has the guards, and the key of its subject while it runs. */
+    int64_t revision;
     const struct gtm_audit_entry *entry; /* NULL: a step, which the audit chain does not get */
     const struct gtm_store_change *more; /* what its steps gathered, and what they rested on */
     size_t more_count;

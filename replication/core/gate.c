@@ -12,7 +12,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#define VETO_MS (2 * REPL_REPORT_MS) /* a standby that was lost with it vetoes no longer */
+#define USUAL_MS 15000                /* a step that took longer may have been PARKED */
+#define VETO_MS  (2 * REPL_REPORT_MS) /* a standby that was lost with it vetoes no longer */
 
 /* --- is it lost? --- */
 
@@ -302,14 +303,29 @@ static void gate_voters(const struct repl_view *view, bool planned, struct repl_
 
 /* --- the plan --- */
 
-static void forecast(const struct repl_world *world, const struct gtm_machine *machine,
+/* What a step took here last time: that knows the disks and the distances. 0: nothing of use. */
+static uint32_t took_ms(const struct gtm_operation *last, const char *name)
+{
+    for (unsigned i = last ? last->steps_count : 0; i > 0; i--) {
+        const struct gtm_step *step = &last->steps[i - 1];
+        int64_t ms = step->ended_ms - step->began_ms;
+        if (strcmp(step->name, name) == 0)
+            return ms > 0 && ms < USUAL_MS ? (uint32_t)ms : 0;
+    }
+    return 0;
+}
+
+static void forecast(const struct repl_world *world, const struct repl_request *request,
                      struct repl_plan *plan)
 {
+    const struct gtm_machine *machine = request->machine;
     const struct repl__turn turn = {.world = world, .view = world->view, .plan = plan};
     bool claimed = false;
     for (const struct gtm_step_kind *step = gtm_machine_step(machine, machine->first);
          step && plan->steps_count < REPL_STEPS_MAX; step = gtm_machine_after(machine, step)) {
         uint32_t ms = step->forecast_ms ? step->forecast_ms(&turn) : 0;
+        uint32_t last_ms = took_ms(request->last, step->name);
+        ms = last_ms > ms ? last_ms : ms;
         claimed |= strcmp(step->name, "claim") == 0;
         plan->outage_ms += claimed ? ms : 0;
         plan->steps[plan->steps_count].kind = step;
@@ -342,5 +358,5 @@ void repl_plan(const struct repl_world *world, const struct repl_request *reques
         gate_seal(view, request, ret);
     if (ret->to >= 0)
         gate_voters(view, planned, ret);
-    forecast(world, request->machine, ret);
+    forecast(world, request, ret);
 }

@@ -55,6 +55,8 @@ struct repl_request {
     const struct gtm_machine *machine;
     const char *to; /* a member, else a region; NULL or "" = the best */
     const char *by, *reason;
+    const struct gtm_operation
+        *last;        /* of this kind that was DONE: for the forecast. May be NULL */
     bool force;       /* failover: although the primary is not confirmed lost */
     bool accept_loss; /* failover: although the seal cannot be had */
     bool automatic;   /* gtm's own: mode, pause and cool-down are gates too */

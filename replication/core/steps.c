@@ -173,7 +173,7 @@ static enum gtm_look_word look_handover(void *ctx, const struct gtm_operation *o
     else if (!old)
         repl__say(look->text, "the agent of %s has not reported its stop", from);
     else
-        repl__say(look->text, "%s has not stopped cleanly", from);
+        repl__say(look->text, "%s has not reported a clean stop", from);
     if ((closed && !clean) || gone(t, own->member) || gone(t, own->next) ||
         look->waited_ms > HANDOVER_MS)
         return done(look, "seal");

@@ -50,6 +50,8 @@ def test_switchover_under_load_loses_no_late_commit_and_the_way_back_is_open(gro
             assert group.wait_whole() is target
     check_writers(target, writer, named)
     assert group.ctl("audit", "verify").code == 0
+    forecast = {s["name"]: s["forecast_seconds"] for s in group.run("switchover", "--dry-run")["steps"]}
+    assert all(forecast[s["name"]] >= s["seconds"] for s in done["steps"] if s["seconds"] < 15), (forecast, done)
 
 
 def test_switchover_does_not_hang_on_a_hanging_standby(group, writer):
