@@ -30,7 +30,9 @@ static char *read_options(struct pg *pg, const char *words[WORDS_MAX], size_t *r
 {
     const struct pg_path paths[] = {pg_in_data(pg, "postmaster.opts"),
                                     pg_in_state(pg, "postmaster.opts")};
-    for (size_t i = 0; i < 2; i++) {
+    /* After a major upgrade the saved one names the old programs and configuration. */
+    bool current = pg_file_is(pg_in_state(pg, "version").s, pg_path("%u\n", pg->version).s);
+    for (size_t i = 0; i < (current ? 2u : 1u); i++) {
         char *text = pg_read(pg, paths[i].s);
         *ret_count = text ? pg_parse_options(text, words, WORDS_MAX) : 0;
         if (*ret_count)

@@ -161,7 +161,8 @@ bool pg_save_configuration(struct pg *pg)
     if (pg->empty || pg_torn(pg) == PG_COPYING) /* what lies there may be the source's */
         return true;
     if (stat(options.s, &st) == 0 && st.st_size &&
-        !pg_copy(pg, options.s, pg_in_state(pg, "postmaster.opts").s))
+        !(pg_copy(pg, options.s, pg_in_state(pg, "postmaster.opts").s) &&
+          pg_copy(pg, pg_in_data(pg, "PG_VERSION").s, pg_in_state(pg, "version").s)))
         return false;
     return mirror(pg, pg_in_data(pg, "."), pg_in_state(pg, "configuration"));
 }

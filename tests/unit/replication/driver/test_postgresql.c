@@ -125,6 +125,18 @@ STEP(debians_configuration_is_found_by_its_data_directory)
     SH("rm -r debian");
 }
 
+STEP(saved_programs_of_another_major_version_are_not_used)
+{
+    struct pg pg = {.data = (char[]){"none"}, .state = (char[]){"old"}, .version = 13};
+    struct pg_path program;
+    SH("mkdir old && cd old && ln -s /bin/true tool13 && echo 13 >version &&"
+       " echo '%s/old/postgres \"-D\" \"none\"' >postmaster.opts",
+       root);
+    assert_true(pg_program(&pg, "tool13", &program));
+    pg.version = 17;
+    assert_false(pg_program(&pg, "tool13", &program));
+}
+
 STEP(a_quorum_settles_when_its_voters_hold_all)
 {
     seal(C);
@@ -464,6 +476,7 @@ int main(void)
         cmocka_unit_test(a_standby_is_taken_over),
         cmocka_unit_test(a_new_member_is_copied),
         cmocka_unit_test(debians_configuration_is_found_by_its_data_directory),
+        cmocka_unit_test(saved_programs_of_another_major_version_are_not_used),
         cmocka_unit_test(a_quorum_settles_when_its_voters_hold_all),
         cmocka_unit_test(two_standbys_of_one_name),
         cmocka_unit_test(still_means_that_all_is_replayed),
