@@ -28,7 +28,7 @@ struct repl_action {
     int member;                /* FOLLOW, REWIND, REBUILD: from whom */
     int64_t epoch;             /* own.epoch */
     uint32_t timeline;         /* own.timeline: PROMOTE begins it; REWIND, REBUILD: the source's */
-    struct repl_quorum quorum; /* ARM, PROMOTE */
+    struct repl_quorum quorum; /* ARM, PROMOTE, START_PRIMARY */
     struct repl_position fork; /* REWIND, REBUILD: where its own tail begins; may be unknown */
     struct repl_memory memory; /* REMEMBER */
     char operation[GTM_OPERATION_ID_BYTES]; /* own.operation */

@@ -10,11 +10,12 @@
  *   ARM            primary: writes wait for `quorum` from now on
  *   CHECKPOINT     primary: so that a STOP is short
  *   STOP           ends all sessions and stops cleanly. Done when the last record is written, even
- *                  if it is still being sent. Whoever starts it next gets a sealed standby
+ *                  if it is still being sent. Whoever starts it next gets a sealed standby, which
+ *                  would acknowledge nothing if it were promoted by hand
  *   KILL           the same at once, without a last record, however it hangs; no process is left
  *   START_SEALED   as a standby without upstream; a promotion that was asked for is forgotten
- *   START_PRIMARY  as a writer on the timeline that it wrote last, with the quorum that it had.
- *                  Neither start waits for recovery: the next looks say STARTING
+ *   START_PRIMARY  as a writer on the timeline that it wrote last, with `quorum` if it was stopped
+ *                  by the driver. Neither start waits for recovery: the next looks say STARTING
  *   SEAL           standby: takes in nothing more, by stream or archive, also after a restart
  *   FOLLOW         standby: streams from `member`, which may be a standby yet. Were it promoted by
  *                  hand, it would acknowledge nothing

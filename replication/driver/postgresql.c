@@ -119,7 +119,7 @@ static bool carry_out(struct pg *pg, const struct repl_action *action)
     case REPL_DO_START_SEALED:
         return pg_start_sealed(pg);
     case REPL_DO_START_PRIMARY:
-        return pg_start_primary(pg);
+        return pg_start_primary(pg, action->quorum);
     case REPL_DO_SEAL:
         return pg_seal(pg);
     case REPL_DO_FOLLOW:

@@ -19,6 +19,7 @@
 /* No member's name has a space. */
 #define PG_AGENT_NAME "gtm agent"
 #define PG_NO_STANDBY "\"not promoted by gtm\""
+#define PG_BRAKED     "\"stopped by gtm\"" /* the same for a writer, which may be one again */
 
 #define PG_LOOK_MS     1500u
 #define PG_ACT_MS      10000u
@@ -182,7 +183,8 @@ bool pg_survey(struct pg *pg);
 bool pg_write_settings(struct pg *pg, const struct pg_setting *settings);
 /* Also waits until they are in force. A standby is restarted if nothing else does that. */
 bool pg_apply_settings(struct pg *pg, const struct pg_setting *settings);
-/* Whoever starts it next gets a standby; with pg_brake one without upstream. */
+/* Whoever starts it next gets a standby; with pg_brake one without upstream, which would
+ * acknowledge nothing if it were promoted by hand. */
 bool pg_lay_signal(struct pg *pg);
 bool pg_brake(struct pg *pg);
 bool pg_save_configuration(struct pg *pg);
@@ -253,7 +255,7 @@ bool pg_kill(struct pg *pg);
 /* Stops it cleanly, leaves no process, and changes no setting. */
 bool pg_shut_down(struct pg *pg);
 bool pg_start_sealed(struct pg *pg);
-bool pg_start_primary(struct pg *pg);
+bool pg_start_primary(struct pg *pg, struct repl_quorum quorum);
 /* Starts it as its files are. */
 bool pg_start(struct pg *pg);
 /* Until it answers; fails when recovery stands for patience_ms. */

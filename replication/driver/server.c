@@ -381,8 +381,10 @@ bool pg_start_sealed(struct pg *pg)
     return pg->started_sealed;
 }
 
-bool pg_start_primary(struct pg *pg)
+bool pg_start_primary(struct pg *pg, struct repl_quorum quorum)
 {
+    char names[PG_VALUE_BYTES];
+    const struct pg_setting armed[] = {{"synchronous_standby_names", names}, {0}};
     struct pg_path brake = pg_in_data(pg, "standby.signal");
     if (!pg_has_stopped(pg) && !pg_exists(brake.s))
         return true;
@@ -390,13 +392,16 @@ bool pg_start_primary(struct pg *pg)
     if (!conf)
         return false;
     bool followed = pg_conf_has(conf, "synchronous_standby_names", PG_NO_STANDBY);
+    bool braked = pg_conf_has(conf, "synchronous_standby_names", PG_BRAKED);
     gtm_free(conf);
     if (followed)
         return pg_fail(pg, GTM_ESTATE,
                        "it has followed another member since it wrote: only a failover can make it "
                        "the primary");
-    return pg_shut_down(pg) && pg_remove(pg, pg_in_data(pg, "recovery.signal").s) &&
-           pg_remove(pg, brake.s) && pg_start(pg);
+    pg_quorum_text(pg->call->spec, quorum, names);
+    return pg_shut_down(pg) && (!braked || pg_write_settings(pg, armed)) &&
+           pg_remove(pg, pg_in_data(pg, "recovery.signal").s) && pg_remove(pg, brake.s) &&
+           pg_start(pg);
 }
 
 bool pg_await_start(struct pg *pg, unsigned patience_ms)

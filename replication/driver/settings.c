@@ -104,10 +104,17 @@ bool pg_lay_signal(struct pg *pg)
 
 bool pg_brake(struct pg *pg)
 {
-    static const struct pg_setting sealed[] = {
-        {"primary_conninfo", ""}, {"restore_command", ""}, {0}};
-    return !pg_exists(pg_in_data(pg, "PG_VERSION").s) ||
-           (pg_write_settings(pg, sealed) && pg_lay_signal(pg));
+    if (!pg_exists(pg_in_data(pg, "PG_VERSION").s))
+        return true;
+    char *conf = pg_read(pg, pg_in_data(pg, "postgresql.auto.conf").s);
+    bool followed = conf && pg_conf_has(conf, "synchronous_standby_names", PG_NO_STANDBY);
+    gtm_free(conf);
+    const struct pg_setting sealed[] = {
+        {"primary_conninfo", ""},
+        {"restore_command", ""},
+        {"synchronous_standby_names", followed ? PG_NO_STANDBY : PG_BRAKED},
+        {0}};
+    return pg_write_settings(pg, sealed) && pg_lay_signal(pg);
 }
 
 static bool is_configuration(const char *name)

@@ -85,7 +85,6 @@ void check_acknowledged(int m, int index)
     const struct database *db = &sim.db[m];
     struct record record = db->log->records[index];
     struct reign *mine = NULL;
-    sim.stray_acknowledged |= db->by_hand;
     for (struct reign *r = reigns; r < reigns + seen.reigns_count; r++) {
         if (r->epoch == db->epoch && r->member == m)
             mine = r;
@@ -287,11 +286,7 @@ bool check_is_open_hole(void)
     bool twin = false;
     for (int timeline = 2; timeline < LENGTH(sim.begun); timeline++)
         twin |= sim.begun[timeline] > 1 && sim.stray_followed[timeline];
-    if (!struck(F_PROMOTE_BY_HAND))
-        return false;
-    if (sim.broken == LINEAGE)
-        return twin;
-    return sim.stray_acknowledged && (sim.broken == NOTHING_LOST || sim.broken == NO_OVERLAP);
+    return struck(F_PROMOTE_BY_HAND) && sim.broken == LINEAGE && twin;
 }
 
 bool operation_is_parked(void)

@@ -213,16 +213,20 @@ const char *driver_begin(int m, const struct repl_action *action, uint32_t *ret_
 static void brake(int m)
 {
     sim.db[m].writer = false;
+    sim.db[m].mute = true;
     database_point(m, REPL_NOBODY);
 }
 
 static const char *start(int m, const struct repl_action *action)
 {
     struct database *db = &sim.db[m];
-    brake(m);
     if (action->kind == REPL_DO_START_PRIMARY) {
+        if (db->mute)
+            database_arm(m, action->quorum);
         db->writer = true;
         db->epoch = action->epoch;
+    } else {
+        brake(m);
     }
     database_start(m);
     return database_runs(m) || one_in(2) ? NULL : "it does not start";

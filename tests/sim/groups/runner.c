@@ -10,12 +10,12 @@
 #include <string.h>
 #include <time.h>
 
-#define HOLE_SEEDS     20000 /* the open holes are rarer than one in so many */
+#define HOLE_SEEDS     20000 /* the open hole is rarer than one in so many */
 #define COVERING_SEEDS 20000 /* so many must reach everything */
 
 static const char usage[] =
     "gtm_sim_groups [--seeds N] [--from S] [--scenario NAME|all] [--mutant NAME|all] [--trace]\n"
-    "  --strict   the open holes of README.md fail too\n"
+    "  --strict   the open hole of README.md fails too\n"
     "  --mutant   must be caught within N seeds, by the invariant that it is made for\n"
     "  --list     a line for every seed that fails, instead of the trace of the first\n";
 

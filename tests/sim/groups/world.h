@@ -235,7 +235,6 @@ struct world {
     int acked_by;
     /* The open holes of README.md: a primary made by hand has acknowledged; it has had a follower.
      */
-    bool stray_acknowledged;
     bool stray_followed[UINT8_MAX + 1]; /* by timeline */
     uint8_t begun[UINT8_MAX + 1];       /* how often, the same */
     unsigned did[MEMBERS][REPL_ACTIONS];

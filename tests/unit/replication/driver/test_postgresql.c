@@ -247,7 +247,7 @@ STEP(a_frozen_server_is_unknown_and_can_be_killed)
 STEP(starts)
 {
     SH("echo %d >data0/postmaster.pid && echo no_such=1 >>etc/postgresql.conf", process(B, NULL));
-    DO(A, START_PRIMARY);
+    DO(A, START_PRIMARY, .quorum = others(A));
     UNTIL(look(A)->role == REPL_STOPPED);
     SAYS(found[A].trouble, "FATAL: configuration file");
     assert_int_equal(look(B)->role, REPL_STANDBY);
@@ -255,10 +255,14 @@ STEP(starts)
     setenv("NOTIFY_SOCKET", pg_path("%s/notify", root).s, 1);
     DO(A, START_SEALED);
     UNTIL(look(A)->still);
+    assert_int_equal(
+        sql(A,
+            "SELECT count(*) WHERE current_setting('synchronous_standby_names') = '" PG_BRAKED "'"),
+        1);
     sql(A, "COPY (SELECT WHERE false) TO PROGRAM 'test -z \"$NOTIFY_SOCKET\"'");
     DO(A, STOP);
     assert_true(look(A)->role == REPL_STOPPED && !db[A].clean);
-    DO(A, START_PRIMARY);
+    DO(A, START_PRIMARY, .quorum = others(A));
     UNTIL(look(A)->role == REPL_PRIMARY);
     new_agent(A); /* which leaves a zombie, and a process that lives on */
     pid_t postmaster = process(A, NULL);
@@ -266,7 +270,7 @@ STEP(starts)
     kill(postmaster, SIGKILL);
     UNTIL(look(A)->role == REPL_STOPPED);
     assert_true(db[A].writer);
-    DO(A, START_PRIMARY);
+    DO(A, START_PRIMARY, .quorum = others(A));
     UNTIL(look(A)->settled);
     assert_true(db[A].position.timeline == 1 && db[A].quorum.voters == others(A).voters);
     SAYS(TRY(B, START_PRIMARY), "has followed");
@@ -290,7 +294,7 @@ STEP(a_stop_does_not_wait_for_a_hanging_standby)
     UNTIL(look(B)->position.lsn >= db[A].position.lsn);
     kill(receiver, SIGCONT);
     seal(C); /* in the middle of a record */
-    DO(A, START_PRIMARY);
+    DO(A, START_PRIMARY, .quorum = others(A));
     DO(C, FOLLOW, .member = A);
     catch_up(B);
     catch_up(C);
