@@ -377,7 +377,10 @@ static void not_told(struct etcd__store *store, int code, const char *text)
 
 static void accept(struct etcd__store *store, const struct coord__identity *found)
 {
-    bool follows = store->open && !store->lost && found->revision >= store->question.known.revision;
+    /* Restored, adopted and grown while it was not heard: the watch goes on beyond that word. */
+    bool adopted = store->known.epoch > 0 && found->epoch > store->known.epoch;
+    bool follows = store->open && !store->lost && !adopted &&
+                   found->revision >= store->question.known.revision;
     store->dirty = store->dirty || store->known.term != found->term;
     store->known.term = found->term;
     if (follows) { /* what is new comes by the watch */
@@ -390,7 +393,7 @@ static void accept(struct etcd__store *store, const struct coord__identity *foun
     store->dirty = false;
     if (found->revision < store->known.revision)
         store->known.revision = found->revision;
-    store->adopted += store->known.epoch > 0 && found->epoch > store->known.epoch;
+    store->adopted += adopted;
     store->known.cluster_id = found->cluster_id;
     coord__identity_take(&store->known, found->epoch, found->id);
     store->stranger = 0;

@@ -9,7 +9,7 @@ import pytest
 from group_harness import GROUP, MANUAL, WRITER, gtm_group
 from group_world import fixture_group, fixture_writer, frozen, operation, refused, wait_named  # noqa: F401
 from harness import wait_for
-from test_cluster_restored import restore
+from test_cluster_restored import live_on, restore
 
 
 @pytest.fixture(scope="module", name="shared")
@@ -101,6 +101,7 @@ def test_restored_etcd_does_not_bring_back_a_former_primary(group, writer):
             group.wait(lambda g: (g["epoch"] or 0) < epoch, f"{node.name} reads the restored store", node)
         refused(group, 5, "restored", "failover", "run", GROUP, "--force", "--yes")
         assert [n.answers(WRITER) for n in group.world.nodes] == [[primary.address]] * len(group.world.nodes)
+        live_on(group.etcd, 100)  # past the revision at which the agents' watches go on
     group.wait(lambda g: (g["epoch"] or 0) > epoch, "the store has overtaken the agents")
     assert group.wait_whole() is primary and writer.broken == broken
     wait_named(group, [group[group.run("switchover")["to"]]])
