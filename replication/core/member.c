@@ -441,14 +441,21 @@ void repl_member_did(struct repl_mind *mind, const struct repl_action *action, c
     }
 }
 
+/* Does the operation wait for what the next look may find? */
+static bool awaited(const struct repl_own *own, int me, const struct repl_report *report)
+{
+    if (own->state == REPL_HANDING)
+        return own->next == me;
+    if (own->state == REPL_SEALING)
+        return !report->sealed;
+    return own->member == me ? !report->armed : report->db.upstream != own->member;
+}
+
 uint32_t repl_member_pause_ms(const struct repl_view *view, int me,
                               const struct repl_report *report)
 {
     const struct repl_own *own = view->own;
-    bool awaited = own->state != REPL_ACTIVE ? !own->parked && !report->sealed
-                   : own->member == me       ? !report->armed
-                                             : !report->db.streaming;
-    if (own->operation[0] && awaited && !report->trouble[0])
+    if (own->operation[0] && !own->parked && awaited(own, me, report) && !report->trouble[0])
         return LOOK_QUICK_MS;
     return report->db.role == REPL_STARTING ? LOOK_MS / 4 : LOOK_MS;
 }

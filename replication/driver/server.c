@@ -191,6 +191,10 @@ static bool stop_fast(struct pg *pg)
     int count = find_laggards(pg, laggards);
     pg_disconnect(pg);
     pg_allow(pg, PG_STOP_MS);
+    /* Their time to move passes while clients still write. */
+    for (int i = 0; i < count; i++)
+        hurry(pg, &laggards[i]);
+    poll(NULL, 0, count ? HANGS_MS : 0);
     pg_signal(pg, pg->postmaster, SIGINT);
     while (!pg_has_stopped(pg)) {
         for (int i = 0; i < count && pg->control.state == PG_IN_PRODUCTION; i++)
