@@ -23,6 +23,7 @@ OWNER = pwd.getpwnam("postgres") if os.geteuid() == 0 else pwd.getpwuid(os.geteu
 AS_OWNER = ["setpriv", f"--reuid={OWNER.pw_uid}", f"--regid={OWNER.pw_gid}", "--clear-groups"] if os.geteuid() == 0 else []
 ENV = {**{k: v for k, v in os.environ.items() if not k.startswith("PG") and k != "TMPDIR"}, "HOME": "/nonexistent", "LC_ALL": "C"}
 IPC_RMID = 0
+WAL_SEGMENT_MB = 1
 
 # Processes are killed here, never the kernel: what was written stays without fsync. Dynamic shared memory goes with the folder.
 SETTINGS = """\
@@ -74,7 +75,8 @@ def as_owner(*args, prefix=(), stdin=""):
 def initdb(data):
     """A database with a system identifier of its own."""
     assert (PG_BIN / "initdb").exists(), "PostgreSQL 15 is missing: run deploy/install-deps"
-    as_owner(PG_BIN / "initdb", "-D", data, "--no-sync", "--data-checksums", "--wal-segsize=1", "--no-locale", "-E", "UTF8")
+    as_owner(PG_BIN / "initdb", "-D", data, "--no-sync", "--data-checksums", f"--wal-segsize={WAL_SEGMENT_MB}",
+             "--no-locale", "-E", "UTF8")
     (data / "pg_hba.conf").write_text(HBA)
     as_owner(PG_BIN / "pg_resetwal", "--next-oid=16384", data)  # or what a single user makes would be numbered as a catalog
     as_owner(PG_BIN / "postgres", "--single", "-F", "-c", "exit_on_error=on", "-D", data, "postgres", stdin=SCHEMA)

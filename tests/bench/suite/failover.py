@@ -32,7 +32,7 @@ EVENTS = {  # title, the bar of the outage in seconds, how many worlds of each o
 }
 LOSSES = ("host", "region", "cut", "region-storm")  # Patroni waits for its lease to end
 METHOD = """
-Each world: three PostgreSQL (fsync on; a commit waits for one standby), three etcd members (heartbeat 50 ms, election 500 ms),
+Each world: three PostgreSQL (fsync on, WAL segments of 16 MB; a commit waits for one standby), three etcd members (heartbeat 50 ms, election 500 ms),
 no delay between regions. The client writes a row every 10 ms. It tries all members in turn, gives each 1 s (so silence is measured
 in steps of 1 s), and pauses 10 ms between tries, or 1 % of the outage so far. Outage: the longest gap between two acknowledgements.
 "By name" asks a gtmd for every connection, without a cache. A failed round counts as an endless outage."""
