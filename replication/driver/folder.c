@@ -204,7 +204,8 @@ bool pg_mark(struct pg *pg, enum pg_torn torn)
     struct pg_path path = pg_in_state(pg, "torn");
     if (torn == PG_WHOLE)
         return pg_remove(pg, path.s) && pg_sync(pg, pg->state);
-    return pg_write(pg, path.s, torn == PG_COPIED ? "copied\n" : "copying\n");
+    return pg_write(pg, pg_in_state(pg, "folder").s, pg->data) &&
+           pg_write(pg, path.s, torn == PG_COPIED ? "copied\n" : "copying\n");
 }
 
 static bool read_version(struct pg *pg)
@@ -247,8 +248,10 @@ bool pg_survey(struct pg *pg)
     if (read_version(pg) && pg_read_control(pg))
         return true;
     struct gtm_error why = pg->err;
-    pg->empty = !pg->postmaster && why.code != GTM_EUNSUPPORTED &&
-                (pg_torn(pg) != PG_WHOLE || pg_is_empty(pg, pg->data));
+    /* What half a copy left may go; what lies in a folder that was named since may not. */
+    bool debris = pg_torn(pg) != PG_WHOLE && pg_file_is(pg_in_state(pg, "folder").s, pg->data);
+    pg->empty =
+        !pg->postmaster && why.code != GTM_EUNSUPPORTED && (debris || pg_is_empty(pg, pg->data));
     pg->err = why;
     return pg->empty;
 }

@@ -434,6 +434,12 @@ STEP(a_rebuild_that_is_cut_off)
     kill(agent, SIGKILL);
     UNTIL(shell(tool.s) != 0);
     kill(checkpointer, SIGCONT);
+    drivers[C]->ops->close(drivers[C]);
+    drivers[C] =
+        repl_postgresql_open(&(struct repl_driver_opts){"etc", "state2"}); /* a slip in db.yaml */
+    assert_int_equal(look(C)->role, REPL_UNKNOWN);
+    SAYS(TRY(C, REBUILD, .member = B, .timeline = 8), "neither empty nor");
+    new_agent(C);
     assert_true(look(C)->torn && db[C].role == REPL_EMPTY);
     SAYS(TRY(C, REWIND, .member = B, .timeline = 8), "must be rebuilt");
     cancel = true;
