@@ -61,6 +61,10 @@ static void only_synchronous_postgresql_is_active(void **state)
     assert_int_equal(g->on_store_loss, GTM_STORE_LOSS_PROMISE);
     assert_int_equal(h->on_store_loss, GTM_STORE_LOSS_KEEP);
     gtm_intent_unref(intent);
+    intent = cluster_parse(HEAD "on_store_loss: fence, members: [" A ", " B "]}]");
+    assert_int_equal(intent->inactive_count, 1);
+    assert_string_equal(intent->inactive[0].kind, "on_store_loss fence of group");
+    gtm_intent_unref(intent);
 }
 
 static void defaults_and_keys(void **state)
