@@ -243,13 +243,13 @@ static void free_decide(struct gtm_state *state)
     gtm_memory_free(state->memory);
 }
 
-static const struct gtm_machine machine = {.restore = gtm_earlier_restore,
-                                           .prepare = prepare,
-                                           .committed = committed,
-                                           .heard = heard,
-                                           .ordered = gtm_state__share_ordered,
-                                           .settle = release_touched,
-                                           .free = free_decide};
+static const struct gtm_state_machine machine = {.restore = gtm_earlier_restore,
+                                                 .prepare = prepare,
+                                                 .committed = committed,
+                                                 .heard = heard,
+                                                 .ordered = gtm_state__share_ordered,
+                                                 .settle = release_touched,
+                                                 .free = free_decide};
 
 static struct gtm_state *make(const struct gtm_state_opts *opts, bool for_all)
 {

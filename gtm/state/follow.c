@@ -244,12 +244,12 @@ static void free_follow(struct gtm_state *state)
     gtm_free(state->follow);
 }
 
-static const struct gtm_machine machine = {.prepare = prepare,
-                                           .committed = committed,
-                                           .heard = gtm_state__own_heard,
-                                           .ordered = ordered,
-                                           .settle = gtm_state__weigh_due,
-                                           .free = free_follow};
+static const struct gtm_state_machine machine = {.prepare = prepare,
+                                                 .committed = committed,
+                                                 .heard = gtm_state__own_heard,
+                                                 .ordered = ordered,
+                                                 .settle = gtm_state__weigh_due,
+                                                 .free = free_follow};
 
 struct gtm_state *gtm_state_new_follower(const struct gtm_state_opts *opts)
 {

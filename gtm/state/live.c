@@ -281,7 +281,7 @@ void gtm_state__skip_damaged(const struct gtm_store_entry *entry)
 }
 
 struct gtm_state *gtm_state__new(const struct gtm_state_opts *opts,
-                                 const struct gtm_machine *machine)
+                                 const struct gtm_state_machine *machine)
 {
     struct gtm_state *state = gtm_calloc(1, sizeof(*state));
     if (!state)

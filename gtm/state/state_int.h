@@ -8,8 +8,8 @@
  *     follow   verdicts ► facts        follow.c; own.c: this node's own checks beside them
  *
  * What both have is struct gtm_state (live.c, next.c): slots with what targets said, orders in
- * force, and publishing. Where they differ it calls their struct gtm_machine, and never asks which
- * one it is. panic.c and verdict.c read what both have.
+ * force, and publishing. Where they differ it calls their struct gtm_state_machine, and never asks
+ * which one it is. panic.c and verdict.c read what both have.
  */
 #ifndef GTM_STATE_STATE_INT_H
 #define GTM_STATE_STATE_INT_H
@@ -141,7 +141,7 @@ struct gtm_change {
 };
 
 /* Called with a state in force, but for `restore` and `prepare`. */
-struct gtm_machine {
+struct gtm_state_machine {
     /* Reads what else the store has of an earlier run, after the orders. May be NULL. */
     int (*restore)(struct gtm_state *state);
     /* The slots of `next` know what was known: its facts, too. */
@@ -159,7 +159,7 @@ struct gtm_machine {
 };
 
 struct gtm_state {
-    const struct gtm_machine *machine;
+    const struct gtm_state_machine *machine;
     struct gtm_decide *decide; /* the machine's own; the other one is NULL */
     struct gtm_follow *follow;
     struct gtm_memory *memory; /* NULL: what is known here is not kept here */
@@ -199,7 +199,7 @@ struct gtm_follow {
 
 /* NULL: out of memory. The machine's own part is the caller's to set. */
 struct gtm_state *gtm_state__new(const struct gtm_state_opts *opts,
-                                 const struct gtm_machine *machine);
+                                 const struct gtm_state_machine *machine);
 /* A target of the state in force says this now. */
 void gtm_state__hear(struct gtm_state *state, struct gtm_slot *slot,
                      const struct gtm_change *change);
