@@ -76,6 +76,10 @@ static const char *add_member(const struct gtm__spec_source *source,
         return "has no address: give it 'addresses', or a 'dsn' with a host";
     if (!m->address[0] && source->named)
         return "has no address that the group's names could answer: give it 'addresses'";
+    uint8_t octets[16];
+    if (!m->address[0] &&
+        inet_pton(strchr(m->host, ':') ? AF_INET6 : AF_INET, m->host, octets) != 1)
+        return "has only a host name, and its loss must be seen without DNS: give it 'addresses'";
     return NULL;
 }
 

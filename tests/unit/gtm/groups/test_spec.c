@@ -133,7 +133,10 @@ static void what_cannot_be_run_is_said(void **state)
     snprintf(dsn, sizeof(dsn), "user=%0507d", 0);
     assert_int_equal(make_dsn(dsn), GTM_EINVAL);
     assert_int_equal(make_new(HEAD "members: [" A ", {name: b, region: eu}]}]"), GTM_EINVAL);
-    const char *by_host = HEAD "members: [" A ", {name: b, region: eu, dsn: host=db.example}]}]";
+    assert_int_equal(
+        make_new(HEAD "members: [" A ", {name: b, region: eu, dsn: host=db.example}]}]"),
+        GTM_EINVAL);
+    const char *by_host = HEAD "members: [" A ", {name: b, region: eu, dsn: host=192.0.2.9}]}]";
     assert_int_equal(make_new(by_host), 0);
     assert_int_equal(make(by_host, (struct gtm__spec_source){.named = true}), GTM_EINVAL);
 }
