@@ -186,6 +186,10 @@ static int make_spec(const struct round *round, struct stored *s, const struct g
         source.in_use = s->anew ? 0 : repl_members_in_use(&view);
     }
     int rc = gtm_groups__spec(&source, ret, err);
+    for (int m = 0; m < ret->members_count; m++) {
+        int was = s->has_old ? repl_member_find(&s->old, ret->members[m].name) : REPL_NOBODY;
+        ret->members[m].joined = was < 0 ? round->rev : s->old.members[was].joined;
+    }
     if (s->has_old)
         ret->past_epoch = s->anew ? s->own.epoch : s->old.past_epoch;
     if (rc || source.old)

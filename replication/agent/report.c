@@ -121,6 +121,8 @@ static void on_timer(void *arg)
     int me = agent__admit(m, &group, why);
     if (me < 0 || !compose(m, &group.view, &report))
         return;
+    if (!m->mind.recalled && group.view.reports[me]) /* nobody else knows it */
+        report.reached = group.view.reports[me]->reached;
     agent__tell(m, report.trouble);
     if (r->in_flight)
         return;

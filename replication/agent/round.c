@@ -166,7 +166,7 @@ void agent__round_changed(struct agent__member *m)
     char why[REPL_TEXT_BYTES];
     int me = agent__admit(m, &group, why);
     if (m->busy) {
-        if (m->has_rival || (me >= 0 && repl_member_overtaken(&group.view, &m->job.action)))
+        if (me < 0 || repl_member_overtaken(&group.view, &m->job.action))
             atomic_store(&m->job.cancel, true);
         return;
     }

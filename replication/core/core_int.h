@@ -8,6 +8,7 @@
 #define GTM_REPLICATION_CORE_CORE_INT_H
 
 #include "replication/core/machine.h"
+#include "replication/core/member.h"
 #include "replication/core/voters.h"
 
 #define REPL_RESTART_MS 1000u /* that a primary's agent has to bring it back in place */
@@ -68,5 +69,8 @@ bool repl__found(const struct repl_view *view, struct repl_change *ret);
 enum repl__lineage { REPL__UNTOLD = 0, REPL__WITHIN, REPL__DIVERGED };
 enum repl__lineage repl__lineage(const struct repl_own *own, uint32_t timeline,
                                  struct repl_position held, struct repl_position *ret_fork);
+/* Keeps mind->reached. True: the member holds less than that, or nobody can tell. */
+bool repl__set_back(struct repl_mind *mind, const struct repl_view *view, int me,
+                    const struct repl_database *db);
 
 #endif

@@ -56,6 +56,7 @@ struct repl_member {
     char dsn[REPL_DSN_BYTES]; /* as configured, for its further options (TLS); "" = none */
     bool async;               /* never a voter; primary only when an operator names it */
     bool leaving;             /* not in the intent any more, but `own` or `sync` still name it */
+    int64_t joined;           /* the revision of the intent that brought it, last time */
     uint32_t successors;      /* members that failover.pairs lets take over from it */
 };
 struct repl_spec {
@@ -217,6 +218,9 @@ struct repl_report {
     bool armed;          /* primary: `database` of sync_version is in force, and settled */
     uint32_t down_ms;    /* own.member: for so long it is known not to serve; 0 = it is not */
     char prepared[GTM_OPERATION_ID_BYTES]; /* the operation that it made a checkpoint for */
+    /* The furthest that this member is known to have been, whatever became of its disk or host. */
+    struct repl_position reached;
+    bool set_back; /* it may hold less than it has acknowledged: no proof rests on it */
     struct repl_database db;
     char trouble[REPL_TEXT_BYTES]; /* what fails or is refused, and what to do; "" = nothing */
 

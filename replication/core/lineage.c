@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * The gate before any connection: a stream overwrites the evidence that two logs differ. See
- * core_int.h.
+ * A member's log against the group's, before any connection, since a stream overwrites the evidence
+ * that two differ; and against its own past, since a folder that was put back from a backup has the
+ * right identifier and timeline. See core_int.h.
  */
 #include "replication/core/core_int.h"
 
@@ -23,4 +24,46 @@ enum repl__lineage repl__lineage(const struct repl_own *own, uint32_t timeline,
         if (own->history.ends[i].timeline == held.timeline)
             *ret_fork = own->history.ends[i];
     return ret_fork->timeline && held.lsn <= ret_fork->lsn ? REPL__WITHIN : REPL__DIVERGED;
+}
+
+#define UNTOLD_LSN UINT64_MAX
+
+/* A standby whose agent has no memory may be on a new host. What the old one held is not known:
+ * it went on acknowledging after its last report. */
+static void recall(struct repl_mind *mind, const struct repl_view *view, int me)
+{
+    if (mind->recalled || !view->reports[me])
+        return;
+    mind->reached = view->reports[me]->reached;
+    if (mind->reached.timeline && !mind->memory.epoch && view->own->member != me)
+        mind->reached = (struct repl_position){view->own->timeline, UNTOLD_LSN};
+}
+
+static bool has_caught_up(const struct repl_view *view, const struct repl_database *db)
+{
+    const struct repl_report *primary = repl_fresh(view, view->own->member);
+    return primary && primary->sound && primary->db.role == REPL_PRIMARY && db->streaming &&
+           db->upstream == view->own->member &&
+           repl_position_compare(db->position, primary->db.position) >= 0;
+}
+
+bool repl__set_back(struct repl_mind *mind, const struct repl_view *view, int me,
+                    const struct repl_database *db)
+{
+    const struct repl_own *own = view->own;
+    recall(mind, view, me);
+    mind->recalled = true;
+    /* Who is founded on, or was chosen, is the measure itself. */
+    if (!own->epoch || (own->member == me && own->state == REPL_PROMOTING))
+        mind->reached = (struct repl_position){0};
+    bool runs = db->role == REPL_PRIMARY || db->role == REPL_STANDBY;
+    bool less = repl_position_compare(db->position, mind->reached) < 0;
+    if (runs && db->system_id == own->system_id && !mind->memory.tainted &&
+        db->position.timeline <= own->timeline && (!less || has_caught_up(view, db))) {
+        mind->reached = db->position;
+        return false;
+    }
+    /* One that still replays may get there. */
+    return mind->reached.lsn == UNTOLD_LSN ||
+           (runs && less && (db->role == REPL_PRIMARY || db->still));
 }

@@ -26,6 +26,7 @@ struct round {
     const struct repl_database *db;
     struct repl_action *action;
     char *trouble;
+    bool set_back;
 };
 
 static bool runs(const struct repl_database *db)
@@ -47,6 +48,11 @@ static bool store_is_behind(const struct round *r)
            memory->sync_version > r->view->sync->version;
 }
 
+static bool is_newcomer(const struct round *r)
+{
+    return !r->mind->memory.epoch || r->mind->memory.joined != r->view->spec->members[r->me].joined;
+}
+
 /* Data that may be somebody's only copy of something else. */
 static bool not_ours(const struct round *r)
 {
@@ -61,7 +67,7 @@ static bool not_ours(const struct round *r)
                   db->system_id, r->own->system_id);
         return true;
     }
-    if (!r->mind->memory.epoch && db->writer && db->role != REPL_EMPTY && r->own->member != r->me) {
+    if (is_newcomer(r) && db->writer && db->role != REPL_EMPTY && r->own->member != r->me) {
         repl__say(r->trouble, "it came to the group as a primary of its own, and is left alone: "
                               "stop it and move its data away to get a copy");
         return true;
@@ -94,6 +100,8 @@ static struct repl_memory learn(const struct round *r)
         memory.tainted = true;
     if (db->role == REPL_STANDBY && memory.led && db->position.timeline > memory.led)
         memory.tainted = true; /* it has followed nobody, and was killed before it could be asked */
+    if (primary && r->set_back && db->position.timeline == r->mind->reached.timeline)
+        memory.tainted = true; /* it writes a part of its own timeline a second time */
     if (primary || db->role == REPL_STOPPED || db->role == REPL_EMPTY)
         memory.promoting = false;
     if (r->mind->rebuilt)
@@ -103,6 +111,7 @@ static struct repl_memory learn(const struct round *r)
     if (leads(r) && r->own->state == REPL_PROMOTING && db->role == REPL_STANDBY &&
         repl_position_compare(db->position, r->own->floor) == 0)
         memory.tainted = false; /* it was chosen with all that it wrote */
+    memory.joined = r->view->spec->members[r->me].joined;
     memory.epoch = r->own->epoch;
     memory.state = r->own->state;
     memory.sync_version = r->view->sync->version;
@@ -112,7 +121,8 @@ static struct repl_memory learn(const struct round *r)
 static bool same_memory(const struct repl_memory *a, const struct repl_memory *b)
 {
     return a->epoch == b->epoch && a->state == b->state && a->sync_version == b->sync_version &&
-           a->led == b->led && a->promoting == b->promoting && a->tainted == b->tainted;
+           a->joined == b->joined && a->led == b->led && a->promoting == b->promoting &&
+           a->tainted == b->tainted;
 }
 
 /* --- the writer --- */
@@ -311,7 +321,8 @@ static enum repl_action_kind choose(const struct round *r, struct repl_memory *m
     if (db->torn)
         return rebuild(r, "a rewind or rebuild was cut off");
     if (memory->tainted && !(chosen && db->role == REPL_STOPPED))
-        return rebuild(r, "it was made a primary by hand, or followed such a one, and was stopped");
+        return rebuild(r, "it was made a primary by hand or from an older copy, or followed such a "
+                          "one, and was stopped");
     if (db->role == REPL_STOPPED)
         return hands || may_finish_archive(r) ? REPL_DO_NOTHING : REPL_DO_START_SEALED;
     return db->role == REPL_STANDBY ? stand_by(r) : REPL_DO_NOTHING;
@@ -376,7 +387,14 @@ void repl_member_next(struct repl_mind *mind, const struct repl_view *view, int 
 {
     const struct repl_own *own = view->own;
     const struct repl_memory *memory = &mind->memory;
-    const struct round r = {mind, view, own, me, db, ret_action, ret_report->trouble};
+    const struct round r = {mind,
+                            view,
+                            own,
+                            me,
+                            db,
+                            ret_action,
+                            ret_report->trouble,
+                            repl__set_back(mind, view, me, db)};
     *ret_action = (struct repl_action){.member = own->member,
                                        .epoch = own->epoch,
                                        .timeline = own->timeline,
@@ -387,7 +405,7 @@ void repl_member_next(struct repl_mind *mind, const struct repl_view *view, int 
     bool behind = store_is_behind(&r), strange = !behind && not_ours(&r);
     bool holds = behind || repl__restored(view) || repl_ahead(view) >= 0;
     /* A newcomer joins when it is known what it is. */
-    bool obeys = own->epoch && !holds && !strange && (memory->epoch || db->role != REPL_UNKNOWN);
+    bool obeys = own->epoch && !holds && !strange && (!is_newcomer(&r) || db->role != REPL_UNKNOWN);
     if (behind)
         repl__say(r.trouble,
                   "its agent knows a later state (epoch %" PRId64 ") than etcd, and does nothing "
@@ -403,6 +421,8 @@ void repl_member_next(struct repl_mind *mind, const struct repl_view *view, int 
     ret_report->sync_version = memory->sync_version;
     ret_report->store_epoch = holds && memory->promoting ? 0 : view->store_epoch;
     ret_report->sound = sound;
+    ret_report->reached = mind->reached;
+    ret_report->set_back = r.set_back;
     ret_report->sealed = told && sound && own->state == REPL_SEALING && !memory->promoting &&
                          db->role == REPL_STANDBY && !db->writer && db->upstream == REPL_NOBODY &&
                          db->still && db->position.timeline <= own->timeline;
@@ -487,7 +507,8 @@ bool repl_report_is_news(const struct repl_view *view, int me, const struct repl
         if (was->followers[m].connected != is->followers[m].connected)
             return true;
     return written->epoch != report->epoch || written->sound != report->sound ||
-           written->sealed != report->sealed || written->armed != report->armed ||
+           written->set_back != report->set_back || written->sealed != report->sealed ||
+           written->armed != report->armed ||
            (report->armed && written->sync_version != report->sync_version) ||
            (written->down_ms < REPL_RESTART_MS && report->down_ms >= REPL_RESTART_MS) ||
            strcmp(written->prepared, report->prepared) != 0 || was->role != is->role ||

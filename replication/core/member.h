@@ -18,6 +18,7 @@ struct repl_memory {
     int64_t epoch; /* with state and sync_version: nothing older is obeyed */
     enum repl_state state;
     int64_t sync_version;
+    int64_t joined; /* as in the spec: with another it has been out of the group since */
     uint32_t led;   /* the timeline that it was given to write; 0 = it has followed since */
     bool promoting; /* a promotion may still happen, whatever the server answered */
     bool tainted;   /* it was a writer without leave: its timeline may have a twin */
@@ -37,6 +38,8 @@ struct repl_action {
 /* An agent's mind on one member. At a start: zero, with `memory` from the disk. */
 struct repl_mind {
     struct repl_memory memory;
+    struct repl_position reached; /* as in its report */
+    bool recalled;                /* that, from the report of the agent before */
     uint64_t down_since_ms;
     char prepared[GTM_OPERATION_ID_BYTES];
     bool rebuilt;               /* since it was tainted */

@@ -19,14 +19,25 @@ int repl__furthest(const struct repl_view *view, uint32_t members)
     return best;
 }
 
+/* Of these, who can say what it has acknowledged. */
+static uint32_t witnesses_of(const struct repl_view *view, uint32_t members)
+{
+    for (int m = 0; m < view->spec->members_count; m++)
+        if (view->reports[m] && view->reports[m]->set_back)
+            members &= ~repl_bit(m);
+    return members;
+}
+
 static bool enough_voters(const struct repl_view *view, uint32_t members)
 {
-    return repl_count(members & view->sync->seal.voters) >= repl_seal_size(view->sync->seal);
+    return repl_count(witnesses_of(view, members & view->sync->seal.voters)) >=
+           repl_seal_size(view->sync->seal);
 }
 
 bool repl__would_prove(const struct repl_view *view, uint32_t members)
 {
-    return enough_voters(view, members) || (members & repl_bit(view->own->member));
+    return enough_voters(view, members) ||
+           witnesses_of(view, members & repl_bit(view->own->member));
 }
 
 struct repl__proof repl__prove(const struct repl_view *view, const struct repl_own *own)
@@ -103,13 +114,18 @@ bool repl_needs(const struct repl_view *view, char out[REPL_TEXT_BYTES])
 
 void repl__say_missed(const struct repl_view *view, uint32_t members, char out[REPL_TEXT_BYTES])
 {
-    uint32_t missed = view->sync->seal.voters & ~members;
+    uint32_t missed = view->sync->seal.voters & ~witnesses_of(view, members);
     int first = missed ? __builtin_ctz(missed) : view->own->member;
     const struct repl_report *report = repl_fresh(view, first);
     const char *name = repl_member_name(view->spec, first);
     char needs[REPL_TEXT_BYTES];
     repl_needs(view, needs);
-    if (report && report->trouble[0])
+    if (report && report->set_back)
+        repl__say(out,
+                  "the seal needs %s; %s was restored or replaced, and may hold less than it "
+                  "acknowledged",
+                  needs, name);
+    else if (report && report->trouble[0])
         repl__say(out, "the seal needs %s; %s: %s", needs, name, report->trouble);
     else if (report)
         repl__say(out, "the seal needs %s; %s (%s) has not said yet what it holds", needs, name,

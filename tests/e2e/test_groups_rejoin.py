@@ -6,6 +6,7 @@ import shutil
 import pytest
 
 from group_harness import GROUP, MANUAL, READER, Writer, gtm_group
+from group_servers import as_owner
 from group_world import fixture_group, fixture_writer, frozen, refused, wait_named  # noqa: F401
 from harness import wait_for
 
@@ -127,3 +128,31 @@ def test_foreign_database_is_left_untouched(group, writer):
         host.stop()
         shutil.rmtree(host.data)
         own.rename(host.data)
+
+
+def test_primary_that_is_put_back_from_a_snapshot_is_stopped(group, writer):
+    old = group.primary()
+    with frozen(old.agent, old):
+        as_owner("cp", "-a", old.data, old.dir / "snapshot")
+    end = old.value("SELECT pg_logical_emit_message(true, 'since the snapshot', repeat('x', 2000000))")
+    group.wait(lambda g: old.value("SELECT %s::pg_lsn >= %s", g["members"][old.name]["position"], end), "it has reported more")
+    old.kill_host()
+    shutil.rmtree(old.data)
+    (old.dir / "snapshot").rename(old.data)
+    old.start_host()
+    group.wait(lambda g: "older copy" in (g["members"][old.name]["trouble"] or ""), "it is found out")
+    wait_for(lambda: group.ctl("failover", "run", GROUP, "--dry-run").code == 0, "it counts as lost", every_s=0.1)
+    group.run("failover")
+
+
+def test_member_that_returns_as_a_database_of_its_own_is_left_alone(group):
+    host = group.standbys()[0]
+    group.world.apply("".join(line for line in group.intent(MANUAL).splitlines(True) if f"name: {host.name}," not in line))
+    wait_for(lambda: "no such member" in host.agent.log_text(), "it has left")
+    host.sql("SELECT pg_promote()")
+    pid = host.pid()
+    group.apply(MANUAL)
+    group.wait(lambda g: "primary of its own" in (g["members"].get(host.name, {}).get("trouble") or ""), "it is named")
+    assert host.pid() == pid
+    host.stop()
+    host.data.rename(host.dir / "its own")

@@ -74,7 +74,7 @@ static void check_seal_meets(void)
         return;
     unsigned lacking = 0;
     for (int m = 0; m < sim.members; m++)
-        lacking += has(seal.voters, m) && sim.db[m].log->length && !holds(m, last);
+        lacking += has(seal.voters & ~sim.put_back, m) && sim.db[m].log->length && !holds(m, last);
     if (lacking + seal.acks > repl_count(seal.voters))
         sim_fail(SEAL_MEETS, "%u voters lack record %d, and would be a seal", lacking,
                  last->index + 1);

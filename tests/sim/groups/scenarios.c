@@ -402,6 +402,48 @@ static void hung_twin_taken_for_a_standby(void)
 }
 
 /* clang-format off */
+static void put_back(int m, int records)
+{
+    database_crash(m);
+    sim.put_back |= repl_bit(m);
+    sim.db[m].log->length = sim.db[m].replayed = sim.db[m].waiting_from = records;
+}
+
+static void primary_from_a_backup_writes_on(void)
+{
+    group_of(3);
+    int backup = sim.db[A].log->length;
+    sim_run(5000);
+    put_back(A, backup);
+    EXPECT(sim_until(another_acknowledges, 10000));
+    heals_unattended();
+}
+
+/* Only b held the last writes of a. No failover may rest on what stands in its place. */
+static void voter_comes_back_with_less(bool on_a_new_host)
+{
+    group_of(3);
+    fault_between(F_LINK_CUT, A, C, FOR_GOOD);
+    sim_run(3000);
+    suffer(F_HOST_LOST, A);
+    int had = sim.db[B].log->length;
+    put_back(B, on_a_new_host ? had - 1 : sim.db[C].log->length);
+    if (on_a_new_host)
+        agent_begin(B);
+    sim_run(20000);
+    EXPECT(primary() == A);
+}
+
+static void voter_from_a_backup_vouches(void)
+{
+    voter_comes_back_with_less(false);
+}
+
+static void voter_on_a_new_host_vouches(void)
+{
+    voter_comes_back_with_less(true);
+}
+
 #define SCENARIO(play) {#play, play}
 /* clang-format on */
 const struct scenario scenarios[] = {
@@ -435,5 +477,8 @@ const struct scenario scenarios[] = {
     SCENARIO(follower_of_a_stray_primary_elected),
     SCENARIO(follower_of_a_twin_mixes_rows),
     SCENARIO(hung_twin_taken_for_a_standby),
+    SCENARIO(primary_from_a_backup_writes_on),
+    SCENARIO(voter_from_a_backup_vouches),
+    SCENARIO(voter_on_a_new_host_vouches),
 };
 const int scenarios_count = LENGTH(scenarios);

@@ -235,6 +235,7 @@ struct world {
     int acked_by;
     /* The open holes of README.md: a primary made by hand has acknowledged; it has had a follower.
      */
+    uint32_t put_back; /* members whose folders a scenario has replaced by older ones */
     bool stray_followed[UINT8_MAX + 1]; /* by timeline */
     uint8_t begun[UINT8_MAX + 1];       /* how often, the same */
     unsigned did[MEMBERS][REPL_ACTIONS];
