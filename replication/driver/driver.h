@@ -15,7 +15,8 @@
  *   KILL           the same at once, without a last record, however it hangs; no process is left
  *   START_SEALED   as a standby without upstream; a promotion that was asked for is forgotten
  *   START_PRIMARY  as a writer on the timeline that it wrote last, with `quorum` if it was stopped
- *                  by the driver. Neither start waits for recovery: the next looks say STARTING
+ *                  by the driver. Neither start waits for recovery: the next looks say STARTING.
+ *                  Both refuse a backup that was restored in a writer's place
  *   SEAL           standby: takes in nothing more, by stream or archive, also after a restart
  *   FOLLOW         standby: streams from `member`, which may be a standby yet. Were it promoted by
  *                  hand, it would acknowledge nothing

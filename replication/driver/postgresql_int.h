@@ -256,6 +256,8 @@ bool pg_kill(struct pg *pg);
 bool pg_shut_down(struct pg *pg);
 bool pg_start_sealed(struct pg *pg);
 bool pg_start_primary(struct pg *pg, struct repl_quorum quorum);
+/* Of a running primary: whatever it came from, it is no restored backup any more. */
+bool pg_forget_restore(struct pg *pg);
 /* Starts it as its files are. */
 bool pg_start(struct pg *pg);
 /* Until it answers; fails when recovery stands for patience_ms. */

@@ -20,6 +20,7 @@
 #define WORDS_MAX     256
 #define LOG_NAME      "postgresql.log"
 #define LOG_BYTES_MAX (32 << 20)
+#define RESTORED_NAME "gtm.restored"
 #define SENDERS_MAX   64
 #define HANGS_MS      80u   /* a walsender that is behind, and sends nothing for so long, hangs */
 #define BEST_HANGS_MS 2000u /* that of the standby which holds most */
@@ -240,6 +241,27 @@ static bool kill_all(struct pg *pg)
     }
 }
 
+static bool is_backup(const struct pg *pg)
+{
+    return pg_exists(pg_in_data(pg, "backup_label").s) ||
+           pg_exists(pg_in_data(pg, "recovery.signal").s);
+}
+
+/* A backup in a writer's place must not be sealed either: a former primary vouches for all writes.
+ * The mark tells it from a new standby, and goes with the data. */
+static bool mark_restore(struct pg *pg)
+{
+    return !is_backup(pg) || pg_torn(pg) != PG_WHOLE ||
+           pg_write(pg, pg_in_data(pg, RESTORED_NAME).s, "");
+}
+
+/* A promotion with both signals takes only standby.signal away. */
+bool pg_forget_restore(struct pg *pg)
+{
+    return pg_remove(pg, pg_in_data(pg, "recovery.signal").s) &&
+           pg_remove(pg, pg_in_data(pg, RESTORED_NAME).s);
+}
+
 bool pg_kill(struct pg *pg)
 {
     struct stat st;
@@ -248,6 +270,8 @@ bool pg_kill(struct pg *pg)
     if (stat(pg_in_data(pg, "PG_VERSION").s, &st) != 0 ? !pg->postmaster : st.st_uid != geteuid())
         return false; /* as the survey has said */
     /* A full disk must not keep it alive, and a promotion may take the signal away again. */
+    if (!pg_exists(pg_in_data(pg, "standby.signal").s))
+        mark_restore(pg);
     pg_brake(pg);
     return kill_all(pg) && pg_brake(pg);
 }
@@ -370,6 +394,12 @@ bool pg_start(struct pg *pg)
 
 static bool may_start(struct pg *pg)
 {
+    if (is_backup(pg) && pg_exists(pg_in_data(pg, RESTORED_NAME).s))
+        return pg_fail(
+            pg, GTM_ESTATE,
+            "it was restored from a backup (backup_label or recovery.signal), and may lack writes: "
+            "fail over, then empty its folder. To go back on purpose, take the group out of the "
+            "intent first");
     return (!pg->empty && pg_torn(pg) != PG_COPYING) ||
            pg_fail(pg, GTM_ESTATE, "%s holds no whole database: it must be rebuilt", pg->data);
 }
@@ -392,7 +422,9 @@ bool pg_start_primary(struct pg *pg, struct repl_quorum quorum)
     struct pg_path brake = pg_in_data(pg, "standby.signal");
     if (!pg_has_stopped(pg) && !pg_exists(brake.s))
         return true;
-    char *conf = may_start(pg) ? pg_read(pg, pg_in_data(pg, "postgresql.auto.conf").s) : NULL;
+    char *conf = mark_restore(pg) && may_start(pg)
+                     ? pg_read(pg, pg_in_data(pg, "postgresql.auto.conf").s)
+                     : NULL;
     if (!conf)
         return false;
     bool followed = pg_conf_has(conf, "synchronous_standby_names", PG_NO_STANDBY);
@@ -403,9 +435,8 @@ bool pg_start_primary(struct pg *pg, struct repl_quorum quorum)
                        "it has followed another member since it wrote: only a failover can make it "
                        "the primary");
     pg_quorum_text(pg->call->spec, quorum, names);
-    return pg_shut_down(pg) && (!braked || pg_write_settings(pg, armed)) &&
-           pg_remove(pg, pg_in_data(pg, "recovery.signal").s) && pg_remove(pg, brake.s) &&
-           pg_start(pg);
+    return pg_shut_down(pg) && (!braked || pg_write_settings(pg, armed)) && pg_forget_restore(pg) &&
+           pg_remove(pg, brake.s) && pg_start(pg);
 }
 
 bool pg_await_start(struct pg *pg, unsigned patience_ms)

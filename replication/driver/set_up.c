@@ -297,7 +297,7 @@ bool pg_set_up(struct pg *pg)
 bool pg_stamp(struct pg *pg, const struct repl_action *action)
 {
     char sql[256];
-    if (!pg->session.has_tables && !pg_do(pg, tables_sql))
+    if (!pg_forget_restore(pg) || (!pg->session.has_tables && !pg_do(pg, tables_sql)))
         return false;
     snprintf(sql, sizeof(sql),
              "INSERT INTO gtm.epoch VALUES (%" PRId64 ", %u, $1, now()) ON CONFLICT DO NOTHING",

@@ -1,0 +1,48 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * What owners and applications do to real servers behind the driver's back. B follows A before
+ * each test.
+ */
+#include "tests/unit/replication/driver/servers.h"
+
+static int follow(void **state)
+{
+    leader = A;
+    UNTIL(look(A)->role == REPL_PRIMARY && look(B)->role == REPL_STANDBY);
+    call.system_id = db[A].system_id;
+    DO(A, SET_UP);
+    DO(B, SET_UP);
+    DO(B, FOLLOW, .member = A);
+    UNTIL(look(B)->streaming);
+    return 0;
+}
+
+static void a_restored_backup_is_not_started_as_the_primary(void **state)
+{
+    SH("touch data0/recovery.signal"); /* as a promotion with both signals leaves it */
+    DO(A, STAMP, .epoch = 1);
+    SH("pg_basebackup -h %s -p %u -U postgres -c fast -N -D backup", root, spec.members[A].port);
+    DO(A, STOP);
+    DO(A, START_PRIMARY);
+    UNTIL(look(A)->role == REPL_PRIMARY);
+    SH("pg_ctl stop -s -D data0 && touch data0/recovery.signal");
+    SAYS(TRY(A, START_PRIMARY), "restored from a backup");
+    SH("rm data0/recovery.signal && mv data0 lost && mv backup data0");
+    SAYS(TRY(A, START_PRIMARY), "restored from a backup");
+    DO(A, KILL);
+    SAYS(TRY(A, START_SEALED), "restored from a backup");
+    SH("rm data0/gtm.restored data0/standby.signal"); /* the failover came first */
+    DO(A, KILL);
+    SAYS(TRY(A, START_SEALED), "restored from a backup");
+    SH("rm data0/gtm.restored"); /* a new standby */
+    DO(A, START_SEALED);
+    UNTIL(look(A)->still);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup(a_restored_backup_is_not_started_as_the_primary, follow),
+    };
+    return cmocka_run_group_tests(tests, start_servers, stop_servers);
+}
