@@ -21,6 +21,7 @@ enum {
     AT_RECOVERY_LSN = 136,
     AT_RECOVERY_TIMELINE = 144,
     AT_HINTS = 176,
+    AT_LIMITS = 180,
     AT_SEGMENT_BYTES = 228,
     AT_CHECKSUMS = 252,
     AT_CRC = 288
@@ -75,6 +76,7 @@ bool pg_parse_control(const void *data, size_t len, struct pg_control *ret)
     ret->timeline = word_at(bytes, AT_RECOVERY_TIMELINE);
     if (ret->timeline < ret->checkpoint.timeline)
         ret->timeline = ret->checkpoint.timeline;
+    memcpy(ret->limits, bytes + AT_LIMITS, sizeof(ret->limits));
     ret->segment_bytes = word_at(bytes, AT_SEGMENT_BYTES);
     ret->can_rewind = bytes[AT_FULL_PAGES] && (bytes[AT_HINTS] || word_at(bytes, AT_CHECKSUMS));
     return ret->segment_bytes >= 1u << 20;

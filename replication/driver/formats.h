@@ -24,6 +24,7 @@ enum pg_control_state {
     PG_IN_ARCHIVE_RECOVERY,
     PG_IN_PRODUCTION
 };
+#define PG_LIMITS 5
 struct pg_control {
     uint64_t system_id;
     uint32_t state;
@@ -31,6 +32,7 @@ struct pg_control {
     uint32_t timeline;               /* that the data has reached at least */
     uint64_t reached_lsn;            /* the same */
     uint32_t segment_bytes;
+    uint32_t limits[PG_LIMITS]; /* max_connections and the like, of who wrote the WAL */
     bool can_rewind;
 };
 bool pg_parse_control(const void *data, size_t len, struct pg_control *ret);

@@ -211,8 +211,9 @@ static bool look_at_standby(struct pg *pg, const char *conf, struct repl_databas
     db->still = db->upstream == REPL_NOBODY && pg_is_still(pg);
     pg->lags.timeline = 0;
     if (pg->status.paused)
-        pg_remark(findings->trouble, REPL_TEXT_BYTES,
-                  "replay is paused: call pg_wal_replay_resume()");
+        pg_explain_pause(pg, findings->trouble);
+    else if (db->streaming)
+        memset(pg->limits, 0, sizeof(pg->limits));
     pg_commits_wait(pg); /* now, so that a promotion need not wait for the proof */
     pg_inquire(pg, db, findings);
     if (db->torn && pg_torn(pg) == PG_COPIED) { /* it answers, so it is consistent */

@@ -26,6 +26,7 @@
 #define PG_STOP_MS     60000u  /* also a promotion */
 #define PG_LONG_MS     600000u /* a checkpoint; recovery or a tool without progress */
 #define PG_SAMPLES_MAX 1024
+#define PG_WORDS_MAX   256 /* of the server's own command */
 
 /* Returned by value, so that `pg_in_data(pg, "x").s` can be an argument. */
 struct pg_path {
@@ -119,7 +120,8 @@ struct pg {
     pid_t stopped;   /* the one that it stopped */
     pid_t saved_for; /* the one whose configuration it has a copy of */
     bool started_sealed, other_user;
-    bool beyond_rewind; /* found when one was tried */
+    bool beyond_rewind;         /* found when one was tried */
+    uint32_t limits[PG_LIMITS]; /* the highest that replay has asked for since it streamed */
     off_t log_from;
     char death[REPL_TEXT_BYTES];
     uint64_t beat_ms, followed_ms, woken_ms, stopped_ms;
@@ -262,6 +264,16 @@ bool pg_forget_restore(struct pg *pg);
 bool pg_start(struct pg *pg);
 /* Until it answers; fails when recovery stands for patience_ms. */
 bool pg_await_start(struct pg *pg, unsigned patience_ms);
+
+/* --- limits.c --- */
+/* On a command line: this word and all after it are for one start. */
+#define PG_RAISED       "--gtm.raised=on"
+#define PG_RAISED_WORDS (PG_LIMITS + 1)
+/* Appends to a standby's command, which ends with NULL; the words lie in `room`. */
+void pg_raise_limits(struct pg *pg, const char **argv, struct pg_path room[PG_LIMITS]);
+void pg_explain_pause(struct pg *pg, char trouble[REPL_TEXT_BYTES]);
+/* options: the text of postmaster.opts. */
+void pg_advise_limits(const char *options, char advice[REPL_TEXT_BYTES]);
 
 /* --- look.c --- */
 bool pg_read_status(struct pg *pg);

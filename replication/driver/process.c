@@ -24,7 +24,7 @@
 #include <unistd.h>
 
 #define STATUS_BYTES   4096
-#define TOOL_WORDS_MAX 24
+#define TOOL_WORDS_MAX (PG_WORDS_MAX + 16)
 
 static void read_proc(pid_t pid, const char *name, char *out, size_t bytes)
 {

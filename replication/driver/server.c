@@ -17,7 +17,6 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#define WORDS_MAX     256
 #define LOG_NAME      "postgresql.log"
 #define LOG_BYTES_MAX (32 << 20)
 #define RESTORED_NAME "gtm.restored"
@@ -27,7 +26,7 @@
 #define LINGER_MS     1000u /* for a stopped server to send its last WAL, before it makes room */
 
 /* The command of its last start; the words point into the text, which is for gtm_free. */
-static char *read_options(struct pg *pg, const char *words[WORDS_MAX], size_t *ret_count)
+static char *read_options(struct pg *pg, const char *words[PG_WORDS_MAX], size_t *ret_count)
 {
     const struct pg_path paths[] = {pg_in_data(pg, "postmaster.opts"),
                                     pg_in_state(pg, "postmaster.opts")};
@@ -35,7 +34,7 @@ static char *read_options(struct pg *pg, const char *words[WORDS_MAX], size_t *r
     bool current = pg_file_is(pg_in_state(pg, "version").s, pg_path("%u\n", pg->version).s);
     for (size_t i = 0; i < (current ? 2u : 1u); i++) {
         char *text = pg_read(pg, paths[i].s);
-        *ret_count = text ? pg_parse_options(text, words, WORDS_MAX) : 0;
+        *ret_count = text ? pg_parse_options(text, words, PG_WORDS_MAX) : 0;
         if (*ret_count)
             return text;
         gtm_free(text);
@@ -51,7 +50,7 @@ static bool runs(struct pg_path path, struct pg_path *ret)
 
 bool pg_program(struct pg *pg, const char *name, struct pg_path *ret)
 {
-    const char *words[WORDS_MAX];
+    const char *words[PG_WORDS_MAX];
     size_t count;
     char *text = read_options(pg, words, &count);
     bool found = (text && runs(pg_path("%.*s%s", (int)(basename(text) - text), text, name), ret)) ||
@@ -315,7 +314,7 @@ static void keep_options(const char **words, size_t count, const char **argv,
 {
     while (*argv)
         argv++;
-    for (size_t i = 1; i < count; i++) {
+    for (size_t i = 1; i < count && !pg_same(words[i], PG_RAISED); i++) {
         const char *word = words[i];
         bool known = word[0] == '-' && word[1] && strchr("Dc-", word[1]);
         bool apart = known && !word[2] && i + 1 < count;
@@ -365,8 +364,9 @@ struct pg_path pg_debian_folder(struct pg *pg)
 static bool spawn_server(struct pg *pg)
 {
     struct pg_path program, folder = pg_path("%s", pg->data), log = pg_in_state(pg, LOG_NAME);
-    struct pg_path data = pg_path("data_directory=%s", pg->data);
-    const char *words[WORDS_MAX], *argv[WORDS_MAX + 6] = {program.s, "-D", folder.s, "-c", data.s};
+    struct pg_path data = pg_path("data_directory=%s", pg->data), raised[PG_LIMITS];
+    const char *words[PG_WORDS_MAX],
+        *argv[PG_WORDS_MAX + 6 + PG_RAISED_WORDS] = {program.s, "-D", folder.s, "-c", data.s};
     size_t count;
     if (!pg_program(pg, "postgres", &program))
         return false;
@@ -377,6 +377,8 @@ static bool spawn_server(struct pg *pg)
     if (!text && *pg_debian_folder(pg).s)
         folder = pg_debian_folder(pg); /* it was never started */
     keep_options(words, count, argv, &folder);
+    if (pg_exists(pg_in_data(pg, "standby.signal").s))
+        pg_raise_limits(pg, argv, raised);
     pg->log_from = lseek(fd, 0, SEEK_END);
     pid_t pid = pg_spawn(pg, argv, fd, false);
     close(fd);

@@ -315,13 +315,16 @@ static bool advise(struct pg *pg)
     for (char *c = options; c && *c; c++) /* whatever the encoding of its paths */
         *c = *c & 0x80 ? '?' : *c;
     PGresult *r = options ? pg_ask(pg, advice_sql, options) : NULL;
-    gtm_free(options);
-    if (!r)
+    if (!r) {
+        gtm_free(options);
         return false;
+    }
     advice[0] = '\0';
     for (int row = 0; row < PQntuples(r); row++)
         if (*pg_text(r, row, "advice"))
             pg_remark(advice, REPL_TEXT_BYTES, "%s", pg_text(r, row, "advice"));
+    pg_advise_limits(options, advice);
+    gtm_free(options);
     if (!pg->control.can_rewind)
         pg_remark(
             advice, REPL_TEXT_BYTES,

@@ -17,6 +17,30 @@ static int follow(void **state)
     return 0;
 }
 
+static void a_limit_is_raised_on_the_primary_alone(void **state)
+{
+    SH("printf 'max_connections=120\\nmax_worker_processes=9\\nmax_wal_senders=11\\n"
+       "max_prepared_transactions=2\\nmax_locks_per_transaction=65\\n' >>etc/postgresql.conf");
+    DO(A, STOP);
+    DO(A, START_PRIMARY);
+    UNTIL(look(A)->role == REPL_PRIMARY);
+    sql(A, "INSERT INTO orders VALUES (1)");
+    UNTIL(look(A)->followers[B].connected && !db[A].followers[B].flush_lag_bytes);
+    UNTIL(look(B) && strstr(found[B].trouble, "paused"));
+    SAYS(found[B].trouble, "max_connections = 120");
+    TRY(B, SEAL);
+    UNTIL(look(B)->role == REPL_STOPPED);
+    DO(B, START_SEALED);
+    UNTIL(look(B)->still);
+    assert_int_equal(sql(B, "SELECT count(*) FROM orders"), 1);
+    SAYS(found[B].advice, "max_connections=120");
+    SH("echo max_connections=130 >>data1/postgresql.conf");
+    DO(B, STOP);
+    DO(B, START_SEALED);
+    UNTIL(look(B)->still);
+    assert_int_equal(sql(B, "SHOW max_connections"), 130);
+}
+
 static void a_restored_backup_is_not_started_as_the_primary(void **state)
 {
     SH("touch data0/recovery.signal"); /* as a promotion with both signals leaves it */
@@ -42,6 +66,7 @@ static void a_restored_backup_is_not_started_as_the_primary(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup(a_limit_is_raised_on_the_primary_alone, follow),
         cmocka_unit_test_setup(a_restored_backup_is_not_started_as_the_primary, follow),
     };
     return cmocka_run_group_tests(tests, start_servers, stop_servers);
