@@ -25,6 +25,7 @@
 #define PG_ACT_MS      10000u
 #define PG_STOP_MS     60000u  /* also a promotion */
 #define PG_LONG_MS     600000u /* a checkpoint; recovery or a tool without progress */
+#define PG_TITLE_BYTES 256
 #define PG_SAMPLES_MAX 1024
 #define PG_WORDS_MAX   256 /* of the server's own command */
 
@@ -99,6 +100,14 @@ struct pg_inquiry {
     char why[REPL_TEXT_BYTES];
 };
 
+/* Replay of a server that has not opened yet. */
+struct pg_stall {
+    pid_t startup;
+    char title[PG_TITLE_BYTES];
+    uint64_t seen_ms;
+    unsigned sleeps; /* times in a row that it was found asleep with that title */
+};
+
 struct pg {
     struct repl_driver driver;
     char *data, *state;
@@ -127,6 +136,7 @@ struct pg {
     uint64_t beat_ms, followed_ms, woken_ms, stopped_ms;
     struct pg_session session;
     struct pg_status status;
+    struct pg_stall stall;
     struct pg_lags lags;
     struct pg_inquiry inquiry;
 };
@@ -224,7 +234,6 @@ uint64_t pg_number(const PGresult *result, int row, const char *column);
 bool pg_flag(const PGresult *result, int row, const char *column);
 
 /* --- process.c --- */
-#define PG_TITLE_BYTES 256
 void pg_title(pid_t pid, char out[PG_TITLE_BYTES]);
 bool pg_is_frozen(pid_t pid);
 /* It sleeps, and has handled all signals that were sent to it. */

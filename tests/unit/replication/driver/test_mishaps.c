@@ -41,6 +41,25 @@ static void a_limit_is_raised_on_the_primary_alone(void **state)
     assert_int_equal(sql(B, "SHOW max_connections"), 130);
 }
 
+static void subtransactions_keep_a_sealed_standby_shut(void **state)
+{
+    PGconn *writer = client(A);
+    PQclear(PQexec(writer, "BEGIN"));
+    for (int i = 0; i < 70; i++)
+        PQclear(PQexec(writer, "SAVEPOINT s; INSERT INTO orders VALUES (2)"));
+    DO(A, CHECKPOINT);
+    uint64_t end_lsn = look(A)->position.lsn;
+    UNTIL(look(B)->position.lsn >= end_lsn);
+    DO(B, STOP);
+    PQfinish(writer);
+    DO(B, START_SEALED);
+    UNTIL(look(B)->role == REPL_STARTING && *found[B].trouble);
+    SAYS(found[B].trouble, "subtransactions");
+    SH("pg_ctl stop -s -D data1 && mv data1 away");
+    DO(B, REBUILD, .member = A, .timeline = 1);
+    UNTIL(look(B)->streaming);
+}
+
 static void a_restored_backup_is_not_started_as_the_primary(void **state)
 {
     SH("touch data0/recovery.signal"); /* as a promotion with both signals leaves it */
@@ -67,6 +86,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup(a_limit_is_raised_on_the_primary_alone, follow),
+        cmocka_unit_test_setup(subtransactions_keep_a_sealed_standby_shut, follow),
         cmocka_unit_test_setup(a_restored_backup_is_not_started_as_the_primary, follow),
     };
     return cmocka_run_group_tests(tests, start_servers, stop_servers);
