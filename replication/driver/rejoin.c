@@ -89,8 +89,8 @@ static bool may_rebuild(struct pg *pg, const struct source *source)
         what = "lost+found in its folder";
     return !what || pg_fail(pg, GTM_EUNSUPPORTED,
                             "gtm does not rebuild a database with %s: stop the agent, copy it with "
-                            "pg_basebackup -R, and remove %s if it is there",
-                            what, pg_in_state(pg, "torn").s);
+                            "pg_basebackup -R, and rm -f %s{.json,/torn}",
+                            what, pg->state);
 }
 
 static bool may_touch(struct pg *pg, const struct source *source, bool rewinds)

@@ -419,6 +419,7 @@ STEP(a_rebuild_that_is_cut_off)
 {
     SH("ln -s ../../etc data2/pg_tblspc/1");
     SAYS(TRY(C, REBUILD, .member = B, .timeline = 8), "tablespaces");
+    SAYS(err.text, "/state2{.json,/torn}");
     SH("rm data2/pg_tblspc/1");
     assert_int_equal(look(C)->role, REPL_STANDBY);
     pid_t checkpointer = process(B, "checkpointer");
