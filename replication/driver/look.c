@@ -212,6 +212,7 @@ static bool look_at_standby(struct pg *pg, const char *conf, struct repl_databas
     db->streaming = pg->status.streaming;
     db->still = db->upstream == REPL_NOBODY && pg_is_still(pg);
     pg->lags.timeline = 0;
+    pg_end_lookup(pg);
     if (pg->status.paused)
         pg_explain_pause(pg, findings->trouble);
     else if (db->streaming)
@@ -280,6 +281,8 @@ static bool look_at_primary(struct pg *pg, const char *conf, struct repl_databas
         pg_remark_error(pg, findings->trouble);
         pg->session.checked_ms = 0;
     }
+    if (db->set_up && pg_has_new_address(pg, db))
+        db->set_up = false;
     hasten_checkpoint(pg, db, findings);
     return true;
 }

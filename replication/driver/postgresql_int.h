@@ -108,6 +108,14 @@ struct pg_stall {
     unsigned sleeps; /* times in a row that it was found asleep with that title */
 };
 
+/* The members' names, resolved anew by a process: a look cannot wait for DNS. */
+struct pg_lookup {
+    struct pg_tool tool;
+    uint64_t due_ms;
+    struct gtm_buf rules; /* the beginning of the block for pg_hba.conf */
+    bool news;            /* it has ended, with an address that is not let in */
+};
+
 struct pg {
     struct repl_driver driver;
     char *data, *state;
@@ -137,6 +145,7 @@ struct pg {
     struct pg_session session;
     struct pg_status status;
     struct pg_stall stall;
+    struct pg_lookup lookup;
     struct pg_lags lags;
     struct pg_inquiry inquiry;
 };
@@ -245,7 +254,7 @@ pid_t pg_signal_all(const struct pg *pg, const char *title, int number);
 bool pg_find_postmaster(struct pg *pg);
 /* -1: failed. A tool dies with the calling thread, a server runs on. */
 pid_t pg_spawn(struct pg *pg, const char *const *argv, int output, bool tool);
-/* argv[0] is one of PostgreSQL's programs. */
+/* argv[0] is one of PostgreSQL's programs, or on the PATH. */
 bool pg_tool_start(struct pg *pg, struct pg_tool *tool, const char *const *argv);
 /* True: it has ended. */
 bool pg_tool_poll(struct pg_tool *tool, int wait_ms);
@@ -311,6 +320,9 @@ bool pg_set_up(struct pg *pg);
 bool pg_stamp(struct pg *pg, const struct repl_action *action);
 /* Brings set_up, has_tables and advice of the session up to date, if they are due. */
 bool pg_check_set_up(struct pg *pg);
+/* Of a primary: whether SET_UP has a member's new address to let in. Never waits. */
+bool pg_has_new_address(struct pg *pg, const struct repl_database *db);
+void pg_end_lookup(struct pg *pg);
 
 /* --- roles.c --- */
 bool pg_expect(struct pg *pg, enum repl_role role);

@@ -14,6 +14,7 @@
 #include <stdio.h>
 
 #define CHECK_MS     3000u
+#define LOOKUP_MS    60000u
 #define WANTED_MAX   8
 #define HOST_LETTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789.-_:"
 
@@ -171,6 +172,85 @@ static void add_rules(struct gtm_buf *block, const char *host)
     freeaddrinfo(found);
 }
 
+static bool is_name(const char *host)
+{
+    return host && !strchr(host, ':') && host[strspn(host, "0123456789.")];
+}
+
+/* "192.0.2.1   STREAM db.example.com" */
+static void note_address(void *rules, const char *line)
+{
+    struct pg_path address = pg_path("%.*s", (int)strcspn(line, " "), line);
+    struct in6_addr parsed;
+    if (inet_pton(strchr(address.s, ':') ? AF_INET6 : AF_INET, address.s, &parsed) == 1)
+        add_rules(rules, address.s);
+}
+
+void pg_end_lookup(struct pg *pg)
+{
+    pg_tool_end(&pg->lookup.tool);
+    gtm_buf_fini(&pg->lookup.rules);
+    pg->lookup = (struct pg_lookup){.due_ms = pg->lookup.due_ms};
+}
+
+static void begin_lookup(struct pg *pg)
+{
+    const struct repl_spec *spec = pg->call->spec;
+    struct pg_lookup *lookup = &pg->lookup;
+    const char *argv[2 * REPL_MEMBERS_MAX + 4] = {"getent", "ahosts", "--"};
+    pg_end_lookup(pg);
+    add_hba_head(spec, &lookup->rules);
+    for (int i = 0, count = 3; i < 2 * spec->members_count; i++) {
+        const char *host = host_at(spec, i);
+        if (is_name(host))
+            argv[count++] = host;
+        else if (host)
+            add_rules(&lookup->rules, host);
+    }
+    lookup->due_ms = pg_now_ms() + LOOKUP_MS;
+    lookup->tool = (struct pg_tool){.on_line = note_address, .ctx = &lookup->rules};
+    if (!pg_tool_start(pg, &lookup->tool, argv))
+        pg_remark(pg->session.advice, REPL_TEXT_BYTES,
+                  "members' names are not resolved anew: put getent on the agent's PATH");
+}
+
+static void add_missing_rules(struct gtm_buf *block, const char *from)
+{
+    for (const char *at = from; (at = strstr(at, "\nhost")); at++) {
+        struct pg_path rule = pg_path("%.*s\n", (int)strcspn(at + 1, "\n"), at + 1);
+        if (block->data && !strstr(block->data, rule.s))
+            gtm_buf_adds(block, rule.s);
+    }
+}
+
+static void judge_lookup(struct pg *pg)
+{
+    struct pg_lookup *lookup = &pg->lookup;
+    struct gtm_buf both = {0};
+    char *told = pg_read(pg, pg_in_state(pg, "hba").s);
+    if (told && !lookup->rules.failed) {
+        gtm_buf_adds(&both, told);
+        add_missing_rules(&both, lookup->rules.data);
+        if (!lookup->tool.succeeded) /* a name without an answer keeps what it had */
+            add_missing_rules(&lookup->rules, told);
+        lookup->news = both.len > strlen(told) && !lookup->rules.failed;
+    }
+    gtm_buf_fini(&both);
+    gtm_free(told);
+}
+
+bool pg_has_new_address(struct pg *pg, const struct repl_database *db)
+{
+    const struct repl_spec *spec = pg->call->spec;
+    struct pg_lookup *lookup = &pg->lookup;
+    if (lookup->tool.pid && pg_tool_poll(&lookup->tool, 0))
+        judge_lookup(pg);
+    for (int i = 0; i < 2 * spec->members_count && pg_now_ms() >= lookup->due_ms; i++)
+        if (i / 2 != pg->call->me && !db->followers[i / 2].connected && is_name(host_at(spec, i)))
+            begin_lookup(pg);
+    return lookup->news;
+}
+
 /* A member with a second address, or behind NAT, connects from where the spec does not say. So the
  * role also gets in from where the owner's rules let standbys in, up to the first that rejects. */
 static bool add_standby_rules(struct pg *pg, struct gtm_buf *block)
@@ -208,7 +288,12 @@ static bool let_members_in(struct pg *pg, const char *path)
     struct pg_path told = pg_in_state(pg, "hba");
     struct gtm_buf block = {0}, out = {0};
     add_hba_head(spec, &block);
-    for (int i = 0; i < 2 * spec->members_count; i++) {
+    bool resolved =
+        pg->lookup.news && !block.failed && pg_begins(pg->lookup.rules.data, block.data);
+    if (resolved)
+        add_missing_rules(&block, pg->lookup.rules.data);
+    pg_end_lookup(pg);
+    for (int i = 0; !resolved && i < 2 * spec->members_count; i++) {
         const char *host = host_at(spec, i);
         if (host)
             add_rules(&block, host);

@@ -41,6 +41,17 @@ static void a_limit_is_raised_on_the_primary_alone(void **state)
     assert_int_equal(sql(B, "SHOW max_connections"), 130);
 }
 
+static void a_name_gets_a_new_address(void **state)
+{
+    snprintf(spec.members[C].host, REPL_HOST_BYTES, "localhost");
+    DO(A, SET_UP);
+    SH("sed -i /" PG_ROLE "/s/127.0.0.1.32/127.0.0.9\\\\/32/ state0/hba data0/pg_hba.conf");
+    UNTIL(!look(A)->set_up);
+    DO(A, SET_UP);
+    assert_true(look(A)->set_up);
+    SH("grep -q 127.0.0.1/32.scram data0/pg_hba.conf && ! grep 127.0.0.9 data0/pg_hba.conf");
+}
+
 static void subtransactions_keep_a_sealed_standby_shut(void **state)
 {
     PGconn *writer = client(A);
@@ -86,6 +97,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup(a_limit_is_raised_on_the_primary_alone, follow),
+        cmocka_unit_test_setup(a_name_gets_a_new_address, follow),
         cmocka_unit_test_setup(subtransactions_keep_a_sealed_standby_shut, follow),
         cmocka_unit_test_setup(a_restored_backup_is_not_started_as_the_primary, follow),
     };
