@@ -377,7 +377,8 @@ static bool spawn_server(struct pg *pg)
     if (!text && *pg_debian_folder(pg).s)
         folder = pg_debian_folder(pg); /* it was never started */
     keep_options(words, count, argv, &folder);
-    if (pg_exists(pg_in_data(pg, "standby.signal").s))
+    /* A primary that has handed over wrote those limits itself. */
+    if (pg_exists(pg_in_data(pg, "standby.signal").s) && pg->control.state != PG_SHUT_DOWN)
         pg_raise_limits(pg, argv, raised);
     pg->log_from = lseek(fd, 0, SEEK_END);
     pid_t pid = pg_spawn(pg, argv, fd, false);
