@@ -286,7 +286,7 @@ bool check_is_open_hole(void)
     bool twin = false;
     for (int timeline = 2; timeline < LENGTH(sim.begun); timeline++)
         twin |= sim.begun[timeline] > 1 && sim.stray_followed[timeline];
-    return struck(F_PROMOTE_BY_HAND) && sim.broken == LINEAGE && twin;
+    return struck(F_PROMOTE_BY_HAND) && twin && (sim.broken == LINEAGE || sim.broken == WHOLE);
 }
 
 bool operation_is_parked(void)
