@@ -14,7 +14,7 @@ import pytest
 
 from certs import API_PORT, Certs, Client, ask, connect, context, openssl
 from gtmctl import run
-from harness import ZONE, Gtmd, address, cluster, wait_for
+from harness import ZONE, Gtmd, UnixConnection, address, cluster, wait_for
 from manager import Manager
 
 ROLES = ("viewer", "operator", "admin", "breakglass")
@@ -526,24 +526,19 @@ def test_who_waits_when_it_ends_is_answered(certs):
     """A reload that takes long, asked for over TLS and at the socket, and then the node is stopped: 503, not silence."""
     node = tls_node(certs, n=12)
     client = Client(node.address, context(certs.ca, user(certs, "admin")))
-    got = []
+    other = UnixConnection(node.socket, 30)
 
-    def wait_at_the_socket():
-        got.append(node.post("/reload").status)
-
-    with contextlib.closing(node), Manager(node.dir) as manager:
+    with contextlib.closing(node), contextlib.closing(other), Manager(node.dir) as manager:
         node.start()
         node.write("example.com.zone", ZONE + "".join(f"h{i} IN A 192.0.2.{i % 250}\n" for i in range(400000)))
         client.request("POST", "/api/v1/reload")
         wait_for(lambda: any("RELOADING" in told.words for told in manager.told), "it is at work", every_s=0.001)
-        other = threading.Thread(target=wait_at_the_socket)
-        other.start()
+        other.request("POST", "/api/v1/reload")
         wait_for(lambda: node.metrics()["gtm_api_connections"] >= 3, "it is connected", every_s=0.001)
         assert [node.get("/version").status for _ in range(2)] == [200, 200]  # what came before has been read
         node.process.send_signal(signal.SIGTERM)
         assert client.getresponse().status == 503
-        other.join(30)
-        assert got == [503]
+        assert other.getresponse().status == 503
         assert node.stop() == 0
 
 
