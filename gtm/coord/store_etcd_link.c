@@ -30,7 +30,7 @@ void etcd__set_link(struct etcd__store *store, enum gtm_store_link link, const c
     bool same = store->link == link;
     /* Another reason; not another number in it. */
     bool news = link == GTM_STORE_REFUSED && strncmp(store->why, why, WHY_KIND_BYTES) != 0;
-    snprintf(store->why, sizeof(store->why), "%s", why);
+    snprintf(store->why, sizeof(store->why), "%.255s", why);
     if (same && news)
         gtm_log(GTM_LOG_WARN, "store", "etcd is refused for another reason",
                 gtm_kv_str("why", store->why));
