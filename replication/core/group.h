@@ -111,9 +111,12 @@ struct repl_own {
     struct repl_position floor;  /* all that earlier primaries acknowledged lies within it */
     struct repl_history history; /* of the last timeline that was ACTIVE */
     uint32_t history_timeline;   /* that one */
-    int64_t since_ms;            /* Unix time of the last change of state */
-    int64_t cool_since_ms;       /* … of the last automatic promotion; 0 = none */
-    int64_t store_epoch;         /* in which all agents have borne this out */
+    /* A member was taken as it was after a promotion by hand: a timeline between these two may
+     * have another's records than the history means. 0 = that has not happened. */
+    uint32_t twins_after, twins_before;
+    int64_t since_ms;      /* Unix time of the last change of state */
+    int64_t cool_since_ms; /* … of the last automatic promotion; 0 = none */
+    int64_t store_epoch;   /* in which all agents have borne this out */
 };
 
 /* --- sync --- */
@@ -168,6 +171,7 @@ struct repl_database {
     bool still;     /* without upstream, and all that it has is replayed: `position` is final */
     bool wal_gone;  /* its upstream no longer has what it needs next */
     bool delayed;   /* replays late on purpose: no voter, no candidate */
+    bool stamped;   /* its table of epochs has a row of its timeline. Not in the document */
 
     /* PRIMARY */
     int64_t stamped_epoch; /* the newest in its table of epochs */
@@ -220,7 +224,8 @@ struct repl_report {
     char prepared[GTM_OPERATION_ID_BYTES]; /* the operation that it made a checkpoint for */
     /* The furthest that this member is known to have been, whatever became of its disk or host. */
     struct repl_position reached;
-    bool set_back; /* it may hold less than it has acknowledged: no proof rests on it */
+    uint32_t known_timeline; /* the last on which it surely held the group's records */
+    bool set_back;           /* it may hold less than it has acknowledged: no proof rests on it */
     struct repl_database db;
     char trouble[REPL_TEXT_BYTES]; /* what fails or is refused, and what to do; "" = nothing */
 

@@ -8,7 +8,7 @@
  *                  makes the role and the tables. Needs no restart, and waits for no voter
  *   STAMP          primary: writes the epoch into its table of epochs; waits for no voter
  *   ARM            primary: writes wait for `quorum` from now on
- *   CHECKPOINT     primary: so that a STOP is short
+ *   CHECKPOINT     primary: so that a STOP is short, and the way of the others to the next timeline
  *   STOP           ends all sessions and stops cleanly. Done when the last record is written, even
  *                  if it is still being sent. Whoever starts it next gets a sealed standby, which
  *                  would acknowledge nothing if it were promoted by hand

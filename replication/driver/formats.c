@@ -214,11 +214,11 @@ static bool is_quoted(const char *at, const char *value)
 
 bool pg_conf_has(const char *text, const char *name, const char *value)
 {
-    bool has = false;
+    bool has = !value;
     for (; *text; text = next_line(text)) {
         const char *at = value_of(text, name);
         if (at)
-            has = is_quoted(at, value);
+            has = value && is_quoted(at, value);
         else if (strncasecmp(text + strspn(text, " \t\r"), "include", 7) == 0)
             has = false;
     }
@@ -235,6 +235,8 @@ void pg_conf_edit(const char *text, const struct pg_setting *settings, struct gt
             gtm_buf_addf(out, "%.*s\n", (int)strcspn(text, "\n"), text);
     }
     for (const struct pg_setting *s = settings; s->name; s++) {
+        if (!s->value)
+            continue;
         gtm_buf_addf(out, "%s = '", s->name);
         for (const char *c = s->value; *c; c++) {
             if (strchr("'\\", *c))

@@ -61,7 +61,7 @@ bool pg_parse_quorum(const struct repl_spec *spec, const char *text, struct repl
 
 /* postgresql.auto.conf. Lists of settings end with a name that is NULL. */
 struct pg_setting {
-    const char *name, *value;
+    const char *name, *value; /* value NULL: the file does not set it */
 };
 /* Does this file set it so, whatever other files say? */
 bool pg_conf_has(const char *text, const char *name, const char *value);

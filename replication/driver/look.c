@@ -11,11 +11,12 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#define ARCHIVE_MS 60000u /* after a STOP; an archiver that takes longer hangs */
-#define BEAT_MS    250u
-#define STALL_MS   250u /* between two glances at replay */
-#define STALLS_MAX 12u
-#define WAKE_MS    20u /* a look waits so long for a process that it woke; else the next goes on */
+#define ARCHIVE_MS  60000u /* after a STOP; an archiver that takes longer hangs */
+#define BEAT_MS     250u
+#define STALL_MS    250u /* between two glances at replay */
+#define STALLS_MAX  12u
+#define UNFILLED_MS 2000u /* after FOLLOW; then the move is over, or slow anyway */
+#define WAKE_MS     20u /* a look waits so long for a process that it woke; else the next goes on */
 
 /* pg_stat_wal_receiver hides a receiver that is still connecting, and gives one that has had no
  * message its time of birth for both ends of the last. */
@@ -203,6 +204,27 @@ static int find_upstream(struct pg *pg, const char *conf)
     return REPL_STRANGER;
 }
 
+/* After `still`, so that a stamp which is missing then stays missing. */
+static bool find_stamp(struct pg *pg, struct repl_database *db)
+{
+    struct pg_session *session = &pg->session;
+    if (session->has_tables && session->stamped_timeline != db->position.timeline &&
+        session->unstamped_lsn != db->position.lsn) {
+        /* A lock that was replayed stays until its transaction ends: after a seal, for good. */
+        PGresult *r = pg_ask(pg,
+                             "SET LOCAL lock_timeout = 20;"
+                             "SELECT max(timeline) AS timeline FROM gtm.epoch",
+                             NULL);
+        if (!r && pg->err.code != GTM_ESTATE)
+            return false;
+        session->stamped_timeline = (uint32_t)pg_number(r, 0, "timeline");
+        session->unstamped_lsn = db->position.lsn;
+        PQclear(r);
+    }
+    db->stamped = session->stamped_timeline == db->position.timeline;
+    return true;
+}
+
 static bool look_at_standby(struct pg *pg, const char *conf, struct repl_database *db,
                             struct repl_findings *findings)
 {
@@ -211,6 +233,8 @@ static bool look_at_standby(struct pg *pg, const char *conf, struct repl_databas
     db->upstream = find_upstream(pg, conf);
     db->streaming = pg->status.streaming;
     db->still = db->upstream == REPL_NOBODY && pg_is_still(pg);
+    if (!find_stamp(pg, db))
+        return false;
     pg->lags.timeline = 0;
     pg_end_lookup(pg);
     if (pg->status.paused)
@@ -301,6 +325,8 @@ static bool look_inside(struct pg *pg, struct repl_database *db, struct repl_fin
     char *conf = pg_read(pg, pg_in_data(pg, "postgresql.auto.conf").s);
     bool ok =
         conf && (pg->status.standby ? look_at_standby : look_at_primary)(pg, conf, db, findings);
+    if (ok && pg_conf_has(conf, PG_UNFILLED) && pg_now_ms() - pg->followed_ms > UNFILLED_MS)
+        db->set_up = false;
     gtm_free(conf);
     db->unreachable = pg->session.unreachable;
     if (*pg->session.hazards)

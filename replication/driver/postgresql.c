@@ -93,12 +93,6 @@ static void look(struct repl_driver *driver, const struct repl_call *call,
     pg->call = NULL;
 }
 
-static bool checkpoint(struct pg *pg)
-{
-    pg_allow(pg, PG_LONG_MS);
-    return pg_do(pg, "CHECKPOINT");
-}
-
 static bool carry_out(struct pg *pg, const struct repl_action *action)
 {
     if (!pg_survey(pg) && action->kind != REPL_DO_KILL)
@@ -111,7 +105,7 @@ static bool carry_out(struct pg *pg, const struct repl_action *action)
     case REPL_DO_ARM:
         return pg_expect(pg, REPL_PRIMARY) && pg_arm(pg, action->quorum);
     case REPL_DO_CHECKPOINT:
-        return pg_expect(pg, REPL_PRIMARY) && checkpoint(pg);
+        return pg_expect(pg, REPL_PRIMARY) && pg_checkpoint(pg);
     case REPL_DO_STOP:
         return pg_stop(pg);
     case REPL_DO_KILL:
@@ -123,7 +117,7 @@ static bool carry_out(struct pg *pg, const struct repl_action *action)
     case REPL_DO_SEAL:
         return pg_seal(pg);
     case REPL_DO_FOLLOW:
-        return pg_follow(pg, action->member);
+        return pg_follow(pg, action);
     case REPL_DO_PROMOTE:
         return pg_promote(pg, action);
     case REPL_DO_REWIND:

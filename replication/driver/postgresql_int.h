@@ -20,6 +20,9 @@
 #define PG_AGENT_NAME "gtm agent"
 #define PG_NO_STANDBY "\"not promoted by gtm\""
 #define PG_BRAKED     "\"stopped by gtm\"" /* the same for a writer, which may be one again */
+/* A standby fills the first segment of a new timeline with zeros before it acknowledges anything,
+ * unless it has this. The spelling tells it from an owner's setting; SET_UP takes it out. */
+#define PG_UNFILLED "wal_init_zero", "oFF"
 
 #define PG_LOOK_MS     1500u
 #define PG_ACT_MS      10000u
@@ -39,7 +42,8 @@ struct pg_session {
     PGconn *conn;
     PGconn *sender; /* for IDENTIFY_SYSTEM, while the timeline of replay is in doubt */
     bool prepared, followers_prepared, was_primary;
-    uint32_t replay_timeline;
+    uint32_t replay_timeline, stamped_timeline;
+    uint64_t unstamped_lsn;        /* where the stamp was last looked for in vain */
     uint64_t woken_lsn, still_lsn; /* replay was woken there; and found nothing more */
     bool checkpointer_told, commits_wait;
     char settling[PG_VALUE_BYTES]; /* the quorum that the next three are about */
@@ -331,7 +335,8 @@ bool pg_seal(struct pg *pg);
 bool pg_await_still(struct pg *pg);
 /* running: else only its files are changed. */
 bool pg_point_at(struct pg *pg, int member, bool running);
-bool pg_follow(struct pg *pg, int member);
+bool pg_follow(struct pg *pg, const struct repl_action *action);
+bool pg_checkpoint(struct pg *pg);
 bool pg_promote(struct pg *pg, const struct repl_action *action);
 
 /* --- rejoin.c, tail.c --- */

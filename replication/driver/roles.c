@@ -4,9 +4,13 @@
  */
 #include "replication/driver/postgresql_int.h"
 
+#include "gtm/base/mem.h"
+
 #include <poll.h>
 #include <signal.h>
 #include <stdio.h>
+
+#define SEND_MS 1000u /* for the rest of a segment; a voter that takes longer is not waited for */
 
 bool pg_expect(struct pg *pg, enum repl_role role)
 {
@@ -149,12 +153,47 @@ bool pg_point_at(struct pg *pg, int member, bool running)
     return true;
 }
 
-bool pg_follow(struct pg *pg, int member)
+static bool spare_zeros(struct pg *pg, uint32_t timeline)
+{
+    static const struct pg_setting unfilled[] = {{PG_UNFILLED}, {0}};
+    char *conf = pg_read(pg, pg_in_data(pg, "postgresql.auto.conf").s);
+    bool due =
+        conf && timeline > pg->status.position.timeline && pg_conf_has(conf, unfilled->name, NULL);
+    gtm_free(conf);
+    return !due || pg_write_settings(pg, unfilled);
+}
+
+bool pg_follow(struct pg *pg, const struct repl_action *action)
 {
     /* One that replays late is behind the timelines that it knows all the time. */
     return pg_expect(pg, REPL_STANDBY) &&
            ((pg->status.delayed && !pg->status.replay_idle) || leave_unreached_timelines(pg)) &&
-           pg_point_at(pg, member, true);
+           spare_zeros(pg, action->timeline) && pg_point_at(pg, action->member, true);
+}
+
+/* After a promotion each standby fetches the last segment from its beginning, once for either
+ * timeline, while commits wait. So one that is well filled is ended before, and sent. */
+bool pg_checkpoint(struct pg *pg)
+{
+    static const char behind_sql[] = "SELECT FROM pg_stat_replication WHERE sync_state <> 'async'"
+                                     " AND flush_lsn < $1::pg_lsn";
+    pg_allow(pg, PG_LONG_MS);
+    if (!pg_do(pg, "CHECKPOINT") || !pg_read_status(pg))
+        return false;
+    if (pg->status.position.lsn % pg->control.segment_bytes < pg->control.segment_bytes / 3)
+        return true;
+    /* The write makes every member create the next segment now. */
+    PGresult *r = pg_do(pg, "SELECT pg_switch_wal(); UPDATE gtm.heartbeat SET at = now()")
+                      ? pg_ask(pg, "SELECT pg_current_wal_flush_lsn() AS lsn", NULL)
+                      : NULL;
+    struct pg_path lsn = pg_path("%s", pg_text(r, 0, "lsn"));
+    for (uint64_t end_ms = pg_now_ms() + SEND_MS; PQntuples(r) && pg_now_ms() < end_ms;) {
+        PQclear(r);
+        r = pg_pause(pg, "the voters") ? pg_ask(pg, behind_sql, lsn.s) : NULL;
+    }
+    bool ok = r != NULL;
+    PQclear(r);
+    return ok;
 }
 
 static bool end_recovery(struct pg *pg)

@@ -355,13 +355,23 @@ static bool make_role(struct pg *pg)
     return ok;
 }
 
+static bool fill_again(struct pg *pg)
+{
+    struct pg_setting unset[] = {{PG_UNFILLED}, {0}};
+    char *conf = pg_read(pg, pg_in_data(pg, "postgresql.auto.conf").s);
+    unset->value = NULL;
+    bool ok = conf && (!pg_conf_has(conf, PG_UNFILLED) || pg_write_settings(pg, unset));
+    gtm_free(conf);
+    return ok;
+}
+
 static bool set_wanted(struct pg *pg)
 {
     struct pg_setting settings[WANTED_MAX + 1] = {0};
     PGresult *r = pg_ask(pg, wanted_sql, NULL);
     for (int row = 0; row < PQntuples(r) && row < WANTED_MAX; row++)
         settings[row] = (struct pg_setting){pg_text(r, row, "name"), pg_text(r, row, "value")};
-    bool ok = r && pg_apply_settings(pg, settings);
+    bool ok = r && fill_again(pg) && pg_apply_settings(pg, settings);
     PQclear(r);
     return ok;
 }

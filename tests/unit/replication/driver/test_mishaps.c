@@ -71,6 +71,52 @@ static void subtransactions_keep_a_sealed_standby_shut(void **state)
     UNTIL(look(B)->streaming);
 }
 
+static void zeros_are_spared_for_a_move_only(void **state)
+{
+    static const char fills[] = "SELECT current_setting('wal_init_zero')::bool::int";
+    assert_int_equal(sql(B, fills), 1);
+    DO(B, FOLLOW, .member = A, .timeline = 2);
+    UNTIL(!sql(B, fills));
+    sql(B, "ALTER SYSTEM SET work_mem = 100"); /* writes the whole file anew */
+    new_agent(B);
+    UNTIL(look(B)->role == REPL_STANDBY && !db[B].set_up);
+    DO(B, SET_UP);
+    UNTIL(sql(B, fills) && look(B)->set_up);
+    sql(B, "ALTER SYSTEM SET wal_init_zero = off");
+    DO(B, FOLLOW, .member = A, .timeline = 2);
+    DO(B, SET_UP);
+    SH("grep -qx \"wal_init_zero = 'off'\" data1/postgresql.auto.conf");
+}
+
+static void a_filled_segment_is_ended_before_a_move(void **state)
+{
+    sql(A, "SELECT pg_switch_wal()");
+    sql(A, "SELECT pg_logical_emit_message(true, '', repeat('x', 600000))");
+    uint64_t segment = look(A)->position.lsn >> 20;
+    for (int round = 0; round < 2; round++) {
+        DO(A, CHECKPOINT);
+        assert_int_equal(look(A)->position.lsn >> 20, segment + 1);
+    }
+}
+
+static void a_standby_finds_only_the_stamp_of_its_timeline(void **state)
+{
+    sql(A, "INSERT INTO gtm.epoch VALUES (-1, 0, 'earlier', now())");
+    PGconn *holder = client(A);
+    PQclear(PQexec(holder, "BEGIN; LOCK gtm.epoch"));
+    sql(A, "INSERT INTO orders VALUES (3)");
+    leader = REPL_NOBODY;
+    UNTIL(sql(B, "SELECT count(*) FROM orders WHERE n = 3"));
+    new_agent(B);
+    UNTIL(look(B)->role == REPL_STANDBY);
+    PQfinish(holder);
+    sql(A, "INSERT INTO orders VALUES (4)");
+    UNTIL(sql(B, "SELECT count(*) FROM gtm.epoch"));
+    assert_false(look(B)->stamped);
+    DO(A, STAMP, .epoch = 1);
+    UNTIL(look(B)->stamped);
+}
+
 static void a_restored_backup_is_not_started_as_the_primary(void **state)
 {
     SH("touch data0/recovery.signal"); /* as a promotion with both signals leaves it */
@@ -99,6 +145,9 @@ int main(void)
         cmocka_unit_test_setup(a_limit_is_raised_on_the_primary_alone, follow),
         cmocka_unit_test_setup(a_name_gets_a_new_address, follow),
         cmocka_unit_test_setup(subtransactions_keep_a_sealed_standby_shut, follow),
+        cmocka_unit_test_setup(zeros_are_spared_for_a_move_only, follow),
+        cmocka_unit_test_setup(a_filled_segment_is_ended_before_a_move, follow),
+        cmocka_unit_test_setup(a_standby_finds_only_the_stamp_of_its_timeline, follow),
         cmocka_unit_test_setup(a_restored_backup_is_not_started_as_the_primary, follow),
     };
     return cmocka_run_group_tests(tests, start_servers, stop_servers);
