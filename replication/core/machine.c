@@ -198,8 +198,8 @@ static int resolve(const struct repl_view *view, struct repl_change *ret, struct
                              "when_no_voter: continue",
                              ret->op.to);
     for (int m = 0; to < 0 && !repl__present(view) && m < view->spec->members_count; m++)
-        if (repl__by_hand(view, m) &&
-            (m == view->own->named || (repl__candidates(view, view->own->named) & repl_bit(m))))
+        if (repl__by_hand(view, m) && (m == view->own->named || m == view->own->member ||
+                                       (repl__candidates(view, view->own->named) & repl_bit(m))))
             to = ret->own.next = m;
     if (to < 0)
         return gtm_error_set(err, GTM_ESTATE, "no member is there to go on with: start one");

@@ -86,6 +86,23 @@ static bool astray(const struct round *r)
            written->db.position.timeline == r->db->position.timeline;
 }
 
+/* A number does not tell a timeline from its twin, and a standby follows its upstream through a
+ * promotion by hand as through any other. But only an agent sends it somewhere, or stamps. */
+static bool on_known_timeline(const struct round *r, const struct repl_memory *memory)
+{
+    uint32_t timeline = r->db->position.timeline;
+    return !memory->known || timeline <= memory->known || timeline == memory->aim ||
+           timeline == memory->led || r->db->stamped;
+}
+
+/* Neither the history nor pg_rewind could say where it has left the group's log. */
+static bool among_twins(const struct round *r, const struct repl_memory *memory)
+{
+    uint32_t timeline = r->db->position.timeline, before = r->own->twins_before;
+    return r->db->role == REPL_STANDBY && timeline > r->own->twins_after && timeline < before &&
+           memory->aim < before && memory->led < before;
+}
+
 static struct repl_memory learn(const struct round *r)
 {
     const struct repl_database *db = r->db;
@@ -106,11 +123,19 @@ static struct repl_memory learn(const struct round *r)
         memory.promoting = false;
     if (r->mind->rebuilt)
         memory.tainted = false;
-    if (astray(r))
+    if (is_newcomer(r))
+        memory.known = memory.aim = 0;
+    bool known = on_known_timeline(r, &memory);
+    /* Until it is still, the stamp may be on its way. */
+    if (astray(r) || (db->still && !known) || among_twins(r, &memory))
         memory.tainted = true;
     if (leads(r) && r->own->state == REPL_PROMOTING && db->role == REPL_STANDBY &&
-        repl_position_compare(db->position, r->own->floor) == 0)
+        repl_position_compare(db->position, r->own->floor) == 0) {
         memory.tainted = false; /* it was chosen with all that it wrote */
+        known = true;
+    }
+    if (runs(db) && known && !memory.tainted && db->position.timeline > memory.known)
+        memory.known = db->position.timeline;
     memory.joined = r->view->spec->members[r->me].joined;
     memory.epoch = r->own->epoch;
     memory.state = r->own->state;
@@ -121,8 +146,8 @@ static struct repl_memory learn(const struct round *r)
 static bool same_memory(const struct repl_memory *a, const struct repl_memory *b)
 {
     return a->epoch == b->epoch && a->state == b->state && a->sync_version == b->sync_version &&
-           a->joined == b->joined && a->led == b->led && a->promoting == b->promoting &&
-           a->tainted == b->tainted;
+           a->joined == b->joined && a->led == b->led && a->known == b->known && a->aim == b->aim &&
+           a->promoting == b->promoting && a->tainted == b->tainted;
 }
 
 /* --- the writer --- */
@@ -198,13 +223,14 @@ static enum repl_action_kind rebuild(const struct round *r, const char *why)
         return REPL_DO_NOTHING;
     }
     for (int m = 0; m < r->view->spec->members_count; m++) {
-
         const struct repl_follower *follower = &primary->db.followers[m];
         whole += m != r->me && is_whole(r, repl_fresh(r->view, m)) && follower->connected &&
                  follower->flush_lag_ms < REPL_CAUGHT_UP_MS;
     }
-    /* Its own need must stand in the store first: of two who have one, the later then sees both. */
-    if (whole >= needed && is_whole(r, r->view->reports[r->me]))
+    /* Its own need must stand in the store first: of two who have one, the later then sees both.
+     * A report from before its last copy is of an earlier need. */
+    if (whole >= needed &&
+        (is_whole(r, r->view->reports[r->me]) || r->view->heard_ms[r->me] < r->mind->copied_ms))
         return REPL_DO_NOTHING;
     if (whole >= needed || r->db->role == REPL_EMPTY)
         return REPL_DO_REBUILD;
@@ -335,8 +361,10 @@ static enum repl_action_kind obey(const struct round *r)
         r->mind->rebuilt = false;
     *memory = learn(r);
     enum repl_action_kind kind = choose(r, memory);
-    if (kind == REPL_DO_FOLLOW || kind == REPL_DO_REWIND || kind == REPL_DO_REBUILD)
+    if (kind == REPL_DO_FOLLOW || kind == REPL_DO_REWIND || kind == REPL_DO_REBUILD) {
         memory->led = 0;
+        upstream(r, &memory->aim);
+    }
     return same_memory(memory, &r->mind->memory) ? kind : REPL_DO_REMEMBER;
 }
 
@@ -422,6 +450,7 @@ void repl_member_next(struct repl_mind *mind, const struct repl_view *view, int 
     ret_report->store_epoch = holds && memory->promoting ? 0 : view->store_epoch;
     ret_report->sound = sound;
     ret_report->reached = mind->reached;
+    ret_report->known_timeline = memory->known;
     ret_report->set_back = r.set_back;
     ret_report->sealed = told && sound && own->state == REPL_SEALING && !memory->promoting &&
                          db->role == REPL_STANDBY && !db->writer && db->upstream == REPL_NOBODY &&
@@ -456,6 +485,7 @@ void repl_member_did(struct repl_mind *mind, const struct repl_action *action, c
         mind->last = REPL_DO_NOTHING;
     } else if (action->kind == REPL_DO_REBUILD) {
         mind->rebuilt = mind->memory.tainted;
+        mind->copied_ms = now_ms;
     } else if (action->kind == REPL_DO_CHECKPOINT) {
         memcpy(mind->prepared, action->operation, sizeof(mind->prepared));
     }

@@ -20,6 +20,8 @@ struct repl_memory {
     int64_t sync_version;
     int64_t joined; /* as in the spec: with another it has been out of the group since */
     uint32_t led;   /* the timeline that it was given to write; 0 = it has followed since */
+    uint32_t known; /* the last timeline on which it is known to hold the group's records */
+    uint32_t aim;   /* its upstream's, as `own` gave it when it was last sent there */
     bool promoting; /* a promotion may still happen, whatever the server answered */
     bool tainted;   /* it was a writer without leave: its timeline may have a twin */
 };
@@ -45,7 +47,7 @@ struct repl_mind {
     bool rebuilt;               /* since it was tainted */
     enum repl_action_kind last; /* tried; the same again waits longer each time */
     unsigned tries, rewinds_failed;
-    uint64_t tried_ms, rewind_failed_ms;
+    uint64_t tried_ms, rewind_failed_ms, copied_ms;
     char failure[REPL_TEXT_BYTES]; /* of that; "" = none */
 };
 

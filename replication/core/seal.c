@@ -84,7 +84,9 @@ bool repl__by_hand(const struct repl_view *view, int member)
         report->db.system_id != own->system_id)
         return false;
     uint32_t timeline = repl__timeline(&report->db);
-    return timeline > own->timeline || (member == own->member && timeline > own->floor.timeline);
+    bool taken = own->twins_before == own->timeline; /* already, but not promoted */
+    return timeline > own->timeline ||
+           (member == own->member && timeline + taken > own->floor.timeline);
 }
 
 uint32_t repl__candidates(const struct repl_view *view, int from)

@@ -360,6 +360,12 @@ static void act_promote(void *ctx, struct gtm_operation *op)
     own->timeline = next_timeline(t);
     own->member = t->chosen;
     own->floor = view->reports[t->chosen]->db.position;
+    if (!view->reports[t->chosen]->sound) {
+        uint32_t known = view->reports[t->chosen]->known_timeline;
+        if (!own->twins_before || known < own->twins_after)
+            own->twins_after = known;
+        own->twins_before = own->timeline;
+    }
     own->next = own->source = REPL_NOBODY;
     own->promotions++;
     if (op->automatic)

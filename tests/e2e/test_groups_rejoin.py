@@ -49,6 +49,17 @@ def test_cleanly_stopped_primary_just_follows(group, writer):
     assert how() == "followed"
 
 
+def test_standby_that_missed_a_move_just_follows(group, writer):
+    new, late = group.standbys()
+    how = watch(late)
+    late.agent.stop()
+    group.run("switchover", "--to", new.name)
+    ack = writer.wait(new.address)
+    wait_for(lambda: ack not in writer.lost(late), "it has the new timeline through the old primary", every_s=0.1)
+    group.heal()
+    assert how() == "followed"
+
+
 def test_diverged_primary_is_rewound_and_its_tail_is_kept(group, writer):
     old = group.primary()
     wait_for(lambda: old.value("SELECT timeline_id FROM pg_control_checkpoint()") == group.show()["timeline"],

@@ -281,14 +281,6 @@ void check_now(void)
         sim_fail(BOUNDED, "the step %s neither ends nor parks", gtm_operation_step(op));
 }
 
-bool check_is_open_hole(void)
-{
-    bool twin = false;
-    for (int timeline = 2; timeline < LENGTH(sim.begun); timeline++)
-        twin |= sim.begun[timeline] > 1 && sim.stray_followed[timeline];
-    return struck(F_PROMOTE_BY_HAND) && twin && (sim.broken == LINEAGE || sim.broken == WHOLE);
-}
-
 bool operation_is_parked(void)
 {
     return sim.head->op && sim.head->op->state == GTM_OPERATION_PARKED;

@@ -113,7 +113,10 @@ void database_append(int m, uint32_t timeline, int64_t stamp)
     struct record record = log_last(db->log);
     record.id = (uint16_t)++sim.records;
     record.timeline = timeline ? (uint8_t)timeline : record.timeline;
-    record.stamp = stamp > record.stamp ? (uint8_t)stamp : record.stamp;
+    if (stamp > record.stamp) {
+        record.stamp = (uint8_t)stamp;
+        record.stamp_timeline = record.timeline;
+    }
     written_at[record.id] = sim.now;
     db->log->records[db->log->length++] = record;
     db->replayed = db->log->length;
@@ -224,7 +227,6 @@ static void become_primary(int m, uint32_t timeline)
 {
     struct database *db = &sim.db[m];
     database_append(m, timeline, 0);
-    sim.begun[(uint8_t)timeline]++;
     db->role = REPL_PRIMARY;
     db->writer = true;
     db->connected = false;
@@ -282,8 +284,6 @@ static void receive(int m)
         memcpy(db->log->records + length, up->log->records + length,
                (size_t)more * sizeof(struct record));
         db->log->length += more;
-        if (up->by_hand && up->writer)
-            sim.stray_followed[log_last(db->log).timeline] = true;
         if (log_last(db->log).timeline > db->newest_timeline)
             db->newest_timeline = log_last(db->log).timeline;
         wake_stream(m);

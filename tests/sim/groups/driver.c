@@ -88,6 +88,7 @@ void driver_look(int m, struct repl_database *ret)
     ret->streaming = db->heard_at && sim.now - db->heard_at <= REPL_SILENT_MS;
     ret->still = db->upstream == REPL_NOBODY && db->replayed == db->log->length;
     ret->wal_gone = db->wal_gone;
+    ret->stamped = db->log->records[db->replayed - 1].stamp_timeline == ret->position.timeline;
 }
 
 static bool source_answers(int m, const struct repl_action *action)

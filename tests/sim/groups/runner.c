@@ -10,17 +10,15 @@
 #include <string.h>
 #include <time.h>
 
-#define HOLE_SEEDS     20000 /* the open hole is rarer than one in so many */
 #define COVERING_SEEDS 20000 /* so many must reach everything */
 
 static const char usage[] =
     "gtm_sim_groups [--seeds N] [--from S] [--scenario NAME|all] [--mutant NAME|all] [--trace]\n"
-    "  --strict   the open hole of README.md fails too\n"
     "  --mutant   must be caught within N seeds, by the invariant that it is made for\n"
     "  --list     a line for every seed that fails, instead of the trace of the first\n";
 
 static unsigned long long from = 1, seeds = 2000, virtual_ms;
-static bool trace, list, strict;
+static bool trace, list;
 
 static bool passes(const struct scenario *scenario, unsigned long long seed, bool traced)
 {
@@ -34,15 +32,9 @@ static bool passes(const struct scenario *scenario, unsigned long long seed, boo
 static bool all_pass(const struct scenario *scenario)
 {
     bool all = true;
-    unsigned holes = 0;
     for (unsigned long long seed = from; seed - from < seeds && (all || list); seed++) {
         if (passes(scenario, seed, trace))
             continue;
-        if (!scenario && !strict && check_is_open_hole() && holes++ <= 2 + seeds / HOLE_SEEDS) {
-            printf("OPEN HOLE, seed %llu: %s: %s\n", seed, invariant_words[sim.broken],
-                   sim.failure);
-            continue;
-        }
         all = false;
         if (!trace && !list)
             passes(scenario, seed, true);
@@ -135,8 +127,6 @@ int main(int argc, char **argv)
             trace = true;
         else if (strcmp(argv[i], "--list") == 0)
             list = true;
-        else if (strcmp(argv[i], "--strict") == 0)
-            strict = true;
         else if (more && strcmp(argv[i], "--seeds") == 0)
             understood = number(argv[++i], &seeds);
         else if (more && strcmp(argv[i], "--from") == 0)

@@ -386,6 +386,65 @@ static void follower_of_a_twin_mixes_rows(void)
     heals_unattended();
 }
 
+static bool d_knows_of_the_move(void)
+{
+    return sim.head->reports[D]->epoch == 2;
+}
+
+static bool a_is_left_with_d(void)
+{
+    return sim.db[A].role == REPL_STANDBY && sim.db[B].writer && sim.db[C].upstream == B;
+}
+
+/* d was heard, so no number is left free: a and b both begin timeline 2, and d follows a. */
+static void follower_of_a_twin_with_the_same_number(void)
+{
+    group_of(4);
+    EXPECT(begin(&repl_switchover, "b") && sim_until(d_knows_of_the_move, 3000));
+    suffer(F_PROCESS_DEAD, D);
+    EXPECT(sim_until(a_starts, 3000));
+    suffer(F_PROCESS_DEAD, A);
+    EXPECT(sim_until(a_is_left_with_d, 3000));
+    suffer(F_PROMOTE_BY_HAND, A);
+    sim_run(1000);
+    heals_unattended();
+    EXPECT(sim.did[D][REPL_DO_REBUILD]);
+}
+
+static void follower_of_a_former_primary_rebuilt_for_nothing(void)
+{
+    group_of(4);
+    suffer(F_PROCESS_DEAD, D);
+    EXPECT(begin(&repl_switchover, "b"));
+    sim_run(3000);
+    EXPECT(log_last(sim.db[D].log).timeline > 1);
+    heals_unattended();
+    EXPECT(!sim.did[D][REPL_DO_REBUILD]);
+}
+
+/* b has timeline 2 by right. c gets one by hand, then timeline 3, and is taken as it is. */
+static void rewind_onto_a_twin_that_was_accepted(void)
+{
+    struct repl_request request = {
+        .machine = &repl_failover, .to = "c", .force = true, .accept_loss = true};
+    group_of(3);
+    EXPECT(begin(&repl_switchover, "b") && sim_until(is_promoting, 3000));
+    suffer(F_PROCESS_DEAD, C);
+    database_point(C, REPL_NOBODY);
+    while (log_last(sim.db[C].log).timeline <= sim.head->own->timeline && !sim.broken) {
+        suffer(F_PROMOTE_BY_HAND, C);
+        sim_run(100);
+        database_stop(C);
+        sim.db[C].writer = false;
+        database_start(C);
+        sim_run(2000);
+    }
+    faults_heal();
+    fault_between(F_LINK_CUT, B, C, FOR_GOOD); /* or it would be rebuilt */
+    sim_run(1000);
+    EXPECT(operator_begins(EU, &request) && sim_until(is_promoting, 20000) && primary() == C);
+}
+
 static void hung_twin_taken_for_a_standby(void)
 {
     group_of(3);
@@ -401,7 +460,6 @@ static void hung_twin_taken_for_a_standby(void)
     heals_unattended();
 }
 
-/* clang-format off */
 static void put_back(int m, int records)
 {
     database_crash(m);
@@ -444,6 +502,7 @@ static void voter_on_a_new_host_vouches(void)
     voter_comes_back_with_less(true);
 }
 
+/* clang-format off */
 #define SCENARIO(play) {#play, play}
 /* clang-format on */
 const struct scenario scenarios[] = {
@@ -476,6 +535,9 @@ const struct scenario scenarios[] = {
     SCENARIO(last_copy_locked_up_after_a_promotion_by_hand),
     SCENARIO(follower_of_a_stray_primary_elected),
     SCENARIO(follower_of_a_twin_mixes_rows),
+    SCENARIO(follower_of_a_twin_with_the_same_number),
+    SCENARIO(follower_of_a_former_primary_rebuilt_for_nothing),
+    SCENARIO(rewind_onto_a_twin_that_was_accepted),
     SCENARIO(hung_twin_taken_for_a_standby),
     SCENARIO(primary_from_a_backup_writes_on),
     SCENARIO(voter_from_a_backup_vouches),

@@ -88,7 +88,8 @@ enum mutant {
 struct record {
     uint16_t id; /* no two that were written have the same */
     uint8_t timeline;
-    uint8_t stamp; /* the newest row in the table of epochs */
+    uint8_t stamp;          /* the newest row in the table of epochs */
+    uint8_t stamp_timeline; /* of that row */
 };
 struct log {
     int length;
@@ -233,11 +234,7 @@ struct world {
     uint32_t disturbed; /* members that were ever down, hung or cut off */
     uint32_t acked_at;  /* the last time */
     int acked_by;
-    /* The open holes of README.md: a primary made by hand has acknowledged; it has had a follower.
-     */
     uint32_t put_back; /* members whose folders a scenario has replaced by older ones */
-    bool stray_followed[UINT8_MAX + 1]; /* by timeline */
-    uint8_t begun[UINT8_MAX + 1];       /* how often, the same */
     unsigned did[MEMBERS][REPL_ACTIONS];
 };
 extern struct world sim;
@@ -365,7 +362,6 @@ void check_action(int m, const struct repl_action *action);
 void check_names(int host, const struct repl_names *names);
 void check_now(void);
 void check_end(void);
-bool check_is_open_hole(void); /* what is broken is one of those in README.md */
 bool group_is_whole(void);
 bool operation_is_parked(void);
 
