@@ -18,7 +18,8 @@ static void on_made(void *arg, const struct gtm_store_result *result)
 {
     struct agent__member *m = arg;
     m->password.in_flight = false;
-    if (result->code != GTM_OK && result->code != GTM_ECONFLICT)
+    /* One may have come meanwhile, and then nothing would ever take the trouble back. */
+    if (result->code != GTM_OK && result->code != GTM_ECONFLICT && !m->password.revision)
         agent__say(m->password.trouble, "the password of replication cannot be stored: %s",
                    result->err->text);
 }

@@ -5,7 +5,7 @@
  */
 #include "tests/unit/gtm/coord/etcd_real.h"
 
-#include "replication/agent/agent.h"
+#include "replication/agent/agent_int.h"
 #include "replication/core/documents.h"
 #include "replication/store/table.h"
 
@@ -240,12 +240,51 @@ static void a_member_has_one_agent(void **state)
     assert_int_equal(hosts[1].looks, 0);
 }
 
+static const struct gtm_store_ops *real_ops;
+static gtm_store_done_fn *withheld;
+
+static void unheard(void *arg, const struct gtm_store_result *result)
+{
+}
+
+static int commit_password_unanswered(struct gtm_store *store,
+                                      const struct gtm_store_change *changes, size_t count,
+                                      gtm_store_done_fn *answer, void *arg)
+{
+    if (strcmp(changes->key, "group/g/secret") != 0)
+        return real_ops->commit(store, changes, count, answer, arg);
+    withheld = answer;
+    return real_ops->commit(store, changes, count, unheard, arg);
+}
+
+static void a_late_failure_to_store_the_password_is_no_trouble(void **state)
+{
+    static struct gtm_store_ops ops;
+    const struct gtm_store_change drop = {
+        .kind = GTM_STORE_DELETE, .key = "group/g/secret", .expect = GTM_STORE_ANY};
+    found();
+    struct agent__member *m = hosts[1].agent->members;
+    real_ops = m->agent->store->ops;
+    ops = *real_ops;
+    ops.commit = commit_password_unanswered;
+    m->agent->store->ops = &ops;
+    assert_int_equal(commit(nodes, &drop, 1).code, 0);
+    WAIT(withheld && m->password.text[0]);
+    withheld(m, &(struct gtm_store_result){.code = GTM_ETIMEOUT, .err = &(struct gtm_error){0}});
+    m->agent->store->ops = real_ops;
+    order(2, "");
+    WAIT(report()->epoch == 2);
+    assert_string_equal(report()->trouble, "");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(it_reports_while_its_driver_hangs, setup_one, end_all),
         cmocka_unit_test_setup_teardown(it_does_nothing_without_its_memory, setup_one, end_all),
         cmocka_unit_test_setup_teardown(a_member_has_one_agent, setup_one, end_all),
+        cmocka_unit_test_setup_teardown(a_late_failure_to_store_the_password_is_no_trouble,
+                                        setup_one, end_all),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
