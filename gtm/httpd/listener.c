@@ -356,6 +356,13 @@ static void on_request(struct evhttp_request *http, void *arg)
         evhttp_send_error(http, 503, NULL);
         return;
     }
+    /* RFC 9112 6.1. An older libevent goes by Content-Length then, and a proxy may not. */
+    const char *coding =
+        evhttp_find_header(evhttp_request_get_input_headers(http), "Transfer-Encoding");
+    if (coding && strcasecmp(coding, "chunked") != 0 && strcasecmp(coding, "identity") != 0) {
+        evhttp_send_error(http, 400, "Transfer-Encoding must be chunked");
+        return;
+    }
     con->busy = con->asked = true;
     evhttp_request_set_on_complete_cb(http, on_answered, con);
     listener->opts.request(http, listener->opts.arg);
