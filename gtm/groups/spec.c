@@ -139,6 +139,14 @@ static void set_successors(const struct gtm__spec_source *source, struct repl_sp
     }
 }
 
+/* An asynchronous group has no voters that could promise. */
+static enum repl_store_loss on_store_loss(const struct gtm_group *group)
+{
+    if (group->on_store_loss == GTM_STORE_LOSS_FENCE)
+        return REPL_FENCE;
+    return group->on_store_loss == GTM_STORE_LOSS_PROMISE && group->acks ? REPL_PROMISE : REPL_KEEP;
+}
+
 int gtm_groups__spec(const struct gtm__spec_source *source, struct repl_spec *ret,
                      struct gtm_error *err)
 {
@@ -146,6 +154,10 @@ int gtm_groups__spec(const struct gtm__spec_source *source, struct repl_spec *re
     *ret = (struct repl_spec){.acks = group->acks,
                               .go_on_alone = group->when_no_voter == GTM_NO_VOTER_CONTINUE,
                               .automatic = group->failover_mode == GTM_FAILOVER_AUTO,
+                              .asks = group->failover_mode != GTM_FAILOVER_MANUAL,
+                              .strict = group->strict || !group->acks,
+                              .on_store_loss = on_store_loss(group),
+                              .rpo_ms = group->rpo_ms,
                               .cooldown_ms = group->cooldown_ms,
                               .vantages = (unsigned)source->intent->vantages_count};
     snprintf(ret->name, sizeof(ret->name), "%s", group->name);

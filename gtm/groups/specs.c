@@ -316,8 +316,7 @@ bool gtm_groups_waits(const struct gtm_groups *groups, const struct gtm_intent *
     else if (index < 0)
         why = "the intent has no such group: gtmctl replication list";
     else if (!gtm_group_active(&intent->groups[index]))
-        why = "it is accepted but not active yet: this version runs groups with driver: postgresql "
-              "and mode: synchronous";
+        why = "it is accepted but not active yet: this version runs groups with driver: postgresql";
     else if (!groups)
         why = "a standalone node holds no groups, since agents cannot share its store. One node "
               "and one etcd make a cluster: start an etcd, give the node file an etcd: section in "

@@ -23,7 +23,7 @@ bool gtm_steer_active(enum gtm_steer steer)
 
 bool gtm_group_active(const struct gtm_group *group)
 {
-    return group->driver == GTM_DRIVER_POSTGRESQL && group->mode == GTM_GROUP_SYNCHRONOUS;
+    return group->driver == GTM_DRIVER_POSTGRESQL;
 }
 
 /* --- references --- */

@@ -39,7 +39,7 @@ struct gtm_group_write {
     const struct repl_group *group;
     const struct repl_change *change;
     int64_t op_revision;                    /* as it was read; not of one that begins */
-    int64_t orders_head;                    /* of one that begins */
+    int64_t orders_head;                    /* of one that is gated */
     const char *who, *role, *node, *reason; /* for the audit; reason may be NULL */
 };
 int gtm_group_commit(struct gtm_store *store, const struct gtm_group_write *write,

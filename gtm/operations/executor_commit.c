@@ -21,7 +21,7 @@ int gtm_group_commit(struct gtm_store *store, const struct gtm_group_write *writ
         return rc;
     size_t count = writes.count;
     memcpy(changes, writes.changes, count * sizeof(changes[0]));
-    if (change->begins)
+    if (change->gated)
         changes[count++] = (struct gtm_store_change){
             .kind = GTM_STORE_CHECK, .key = GTM_ORDERS_HEAD, .expect = write->orders_head};
     snprintf(subject, sizeof(subject), REPL_PREFIX "%s", write->group->view.spec->name);

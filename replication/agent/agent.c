@@ -5,7 +5,9 @@
 #include "replication/agent/agent_int.h"
 
 #include "gtm/base/fs.h"
+#include "gtm/base/guard_link.h"
 #include "gtm/base/mem.h"
+#include "gtm/base/rand.h"
 #include "gtm/base/utf8.h"
 #include "gtm/coord/store_etcd.h"
 #include "gtm/coord/store_file.h"
@@ -83,11 +85,10 @@ bool agent__prepare(struct agent__member *m, char why[REPL_TEXT_BYTES])
     }
     if (!recall(m, why))
         return false;
-    char *data = absolute(m->config->data);
-    if (data)
-        m->driver = agent->opts.open_driver(
-            &(struct repl_driver_opts){.data = data, .state = m->state_path});
-    gtm_free(data);
+    m->driver = agent->opts.open_driver(&(struct repl_driver_opts){.data = m->data_path,
+                                                                   .state = m->state_path,
+                                                                   .guard = m->guard_path,
+                                                                   .service = m->config->service});
     if (!m->driver)
         agent__say(why, "its agent is out of memory");
     return m->driver != NULL;
@@ -144,6 +145,8 @@ static bool start_members(struct repl_agent *agent, const char *data_dir)
                                                             .changed = on_changed,
                                                             .ctx = agent});
     agent->members = gtm_calloc(node->members_count, sizeof(*agent->members));
+    struct gtm_rand chance;
+    gtm_rand_seed_os(&chance);
     bool good = agent->table && agent->members;
     for (size_t i = 0; good && i < node->members_count; i++) {
         struct agent__member *m = &agent->members[agent->members_count++];
@@ -151,7 +154,12 @@ static bool start_members(struct repl_agent *agent, const char *data_dir)
         m->config = &node->members[i];
         m->state_path = gtm_asprintf("%s/%s@%s", data_dir, m->config->group, m->config->member);
         m->memory_path = m->state_path ? gtm_asprintf("%s.json", m->state_path) : NULL;
-        good = m->memory_path && agent__reporter_start(m) && agent__round_start(m);
+        m->data_path = m->config->data ? absolute(m->config->data) : NULL;
+        m->guard_path = m->config->guard ? absolute(m->config->guard)
+                                         : gtm_asprintf(GTM_GUARD_SOCKET, m->config->member);
+        m->mind.grant.run = gtm_rand_below(&chance, INT32_MAX) + 1;
+        good = m->memory_path && m->guard_path && (m->data_path || !m->config->data) &&
+               agent__guard_start(m) && agent__reporter_start(m) && agent__round_start(m);
     }
     return good;
 }
@@ -203,7 +211,8 @@ bool repl_agent_free(struct repl_agent *agent)
     for (size_t i = 0; i < agent->members_count; i++)
         atomic_store(&agent->members[i].job.cancel, true);
     for (size_t i = 0; i < agent->members_count; i++)
-        if (!agent__worker_free(agent->members[i].worker, END_MS))
+        if (!agent__worker_free(agent->members[i].worker, END_MS) ||
+            !agent__worker_free(agent->members[i].guard.worker, END_MS))
             return false;
     repl_table_free(agent->table);
     agent->table = NULL;
@@ -215,6 +224,9 @@ bool repl_agent_free(struct repl_agent *agent)
             m->driver->ops->close(m->driver);
         gtm_timer_free(m->timer);
         gtm_timer_free(m->reporter.timer);
+        gtm_timer_free(m->guard.timer);
+        gtm_free(m->guard_path);
+        gtm_free(m->data_path);
         gtm_free(m->memory_path);
         gtm_free(m->state_path);
         explicit_bzero(m, sizeof(*m));

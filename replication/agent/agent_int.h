@@ -44,24 +44,40 @@ struct agent__password {
     bool in_flight;
 };
 
+/* While it is busy, `order`, `code` and `err` are its worker's. */
+struct agent__guard {
+    struct agent__worker *worker;
+    struct gtm_timer *timer;
+    bool busy;
+    uint64_t told_ms;
+    struct repl_guard_order order;
+    int code;
+    struct gtm_error err;
+    char trouble[REPL_TEXT_BYTES];
+};
+
 struct agent__member {
     struct repl_agent *agent;
     const struct gtm_node_member *config;
-    char *memory_path, *state_path;
+    char *memory_path, *state_path, *guard_path;
+    char *data_path;            /* NULL = not given */
     struct repl_driver *driver; /* NULL until the host is fit, and the memory read */
     struct agent__worker *worker;
     struct gtm_timer *timer; /* the next round */
     struct repl_mind mind;
-    bool busy;                    /* the job is the worker's */
-    bool waits;                   /* for something of the store: any change wakes it */
-    bool has_rival;               /* another agent was heard speaking for it */
-    uint64_t began_ms, looked_ms; /* the job; the end of the last look */
+    bool busy;        /* the job is the worker's */
+    bool waits;       /* for something of the store: any change wakes it */
+    uint64_t gone_ms; /* since when the store has no such group; 0 = it has, or is away */
+    bool released;    /* since then: brake and guard were taken off */
+    bool has_rival;   /* another agent was heard speaking for it */
+    uint64_t began_ms, looked_ms;                       /* the job; the end of the last look */
     int64_t spec_revision, own_revision, sync_revision; /* of the last decision */
     char said[REPL_TEXT_BYTES];                         /* the trouble that was logged last */
     struct gtm_log_limit said_limit;
     struct agent__job job;
     struct agent__reporter reporter;
     struct agent__password password;
+    struct agent__guard guard;
 };
 
 struct repl_agent {
@@ -99,6 +115,9 @@ bool agent__wrote(const struct repl_agent *agent, const struct repl_report *repo
 /* round.c. False: out of memory. */
 bool agent__round_start(struct agent__member *m);
 void agent__round_changed(struct agent__member *m);
+
+/* guard.c. False: out of memory. */
+bool agent__guard_start(struct agent__member *m);
 
 /* report.c. False: out of memory. */
 bool agent__reporter_start(struct agent__member *m);

@@ -79,6 +79,11 @@ int agent__admit(struct agent__member *m, struct repl_group *ret, char why[REPL_
     int rc = repl_table_get(m->agent->table, m->config->group, ret, &err);
     const struct repl_spec *spec = ret->view.spec;
     int me = rc == GTM_OK ? repl_member_find(spec, m->config->member) : REPL_NOBODY;
+    if (rc != GTM_ENOTFOUND || !ret->view.linked_ms)
+        m->gone_ms = 0;
+    else if (!m->gone_ms)
+        m->gone_ms = agent__now_ms(m);
+    m->released = m->released && rc == GTM_ENOTFOUND;
     if (gtm_node_member_twice(node, m->config))
         agent__say(
             why, "this member or its folder is named twice, and only the first counts: correct %s",

@@ -35,7 +35,7 @@ static void know_nothing(const struct agent__member *m, struct repl_report *repo
     report->epoch = m->mind.memory.epoch;
     report->state = m->mind.memory.state;
     report->sync_version = m->mind.memory.sync_version;
-    report->sealed = report->armed = false;
+    report->sealed = report->fenced = report->armed = false;
     report->down_ms = 0;
     report->db = (struct repl_database){.upstream = REPL_NOBODY,
                                         .system_id = report->db.system_id,
@@ -68,6 +68,9 @@ static bool compose(const struct agent__member *m, const struct repl_view *view,
     snprintf(ret->node, sizeof(ret->node), "%s", m->agent->opts.node->name);
     memcpy(ret->host, m->agent->host, sizeof(ret->host));
     ret->at_ms = view->wall_ms;
+    ret->guarded = repl_grant_guarded(&m->mind.grant);
+    if (m->mind.grant.wanted != REPL_KEEP)
+        memcpy(ret->guard_trouble, m->guard.trouble, sizeof(ret->guard_trouble));
     return m->reporter.has_latest || busy_ms >= HUNG_MS;
 }
 
@@ -87,7 +90,7 @@ static void on_written(void *arg, const struct gtm_store_result *result)
     gtm_timer_soon(r->timer, 0);
 }
 
-static void send_report(struct agent__member *m, const struct repl_report *report)
+static void send_report(struct agent__member *m, uint64_t boot_ms, struct repl_report *report)
 {
     struct agent__reporter *r = &m->reporter;
     struct gtm_store_entry before;
@@ -96,6 +99,7 @@ static void send_report(struct agent__member *m, const struct repl_report *repor
     repl_key(m->config->group, "member", m->config->member, key);
     if (gtm_store_get(m->agent->store, key, &before) != GTM_OK)
         before.revision = GTM_STORE_ABSENT;
+    repl_grant_stamp(&m->mind.grant, boot_ms, report);
     char *text = repl_report_print(&r->spec, report);
     const struct gtm_store_change put = {
         .key = key, .value = text, .value_len = text ? strlen(text) : 0, .expect = before.revision};
@@ -124,12 +128,13 @@ static void on_timer(void *arg)
     if (!m->mind.recalled && group.view.reports[me]) /* nobody else knows it */
         report.reached = group.view.reports[me]->reached;
     agent__tell(m, report.trouble);
+    repl_grant_renew(&m->mind, &group.view, me);
     if (r->in_flight)
         return;
     uint64_t due_ms = r->sent_ms + (r->failing ? RETRY_MS : REPL_REPORT_MS);
     if (group.view.now_ms >= due_ms ||
         (!r->failing && repl_report_is_news(&group.view, me, &r->sent, &report)))
-        send_report(m, &report);
+        send_report(m, group.view.boot_ms, &report);
     else
         gtm_timer_soon(r->timer, due_ms - group.view.now_ms);
 }

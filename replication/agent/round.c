@@ -11,6 +11,7 @@
 #include "gtm/base/mem.h"
 #include "replication/core/documents.h"
 
+#include <stdio.h>
 #include <string.h>
 
 /* --- the worker's thread --- */
@@ -50,7 +51,8 @@ static void run(struct agent__member *m, const struct repl_group *group, int me,
     struct agent__job *job = &m->job;
     const struct repl_own *own = group->view.own;
     const struct repl_memory *memory = &m->mind.memory;
-    agent__password(m);
+    if (!m->released)
+        agent__password(m);
     memcpy(job->password, m->password.text, sizeof(job->password));
     job->spec = *group->view.spec;
     job->action = *action;
@@ -72,6 +74,23 @@ static void run(struct agent__member *m, const struct repl_group *group, int me,
     agent__worker_run(m->worker);
 }
 
+/* A database that has left gtm's care must neither be killed for that, nor come up read-only. */
+static void release(struct agent__member *m)
+{
+    struct repl_spec spec = {.members_count = 1};
+    char why[REPL_TEXT_BYTES];
+    if (m->released || !m->gone_ms || agent__now_ms(m) - m->gone_ms < AGENT__AGAIN_MS ||
+        !agent__prepare(m, why) || !m->mind.memory.epoch)
+        return;
+    snprintf(spec.name, sizeof(spec.name), "%s", m->config->group);
+    snprintf(spec.members[0].name, sizeof(spec.members[0].name), "%s", m->config->member);
+    const struct repl_group group = {
+        .view = {.spec = &spec, .own = &repl_own_none, .now_ms = agent__now_ms(m)}};
+    m->released = true;
+    m->mind.grant = (struct repl_grant){.run = m->mind.grant.run + 1};
+    run(m, &group, 0, &(struct repl_action){.kind = REPL_DO_RELEASE});
+}
+
 static void look(void *arg)
 {
     struct agent__member *m = arg;
@@ -83,6 +102,7 @@ static void look(void *arg)
     if (me < 0) {
         m->reporter.has_latest = false;
         agent__tell(m, why);
+        release(m);
     } else if (!agent__prepare(m, why)) {
         agent__report_trouble(m, group.view.spec, why);
     } else {
@@ -119,6 +139,7 @@ static void looked(struct agent__member *m)
     m->waits = !agent__wrote(m->agent, view->reports[me]);
     repl_member_next(&m->mind, view, me, &m->job.db, &action, &report);
     gtm_timer_start(m->timer, repl_member_pause_ms(view, me, &report));
+    gtm_timer_soon(m->guard.timer, 0);
     add_findings(m, &report);
     agent__report(m, view->spec, &report);
     if (action.kind == REPL_DO_NOTHING || m->waits)
@@ -165,8 +186,10 @@ void agent__round_changed(struct agent__member *m)
     struct repl_group group;
     char why[REPL_TEXT_BYTES];
     int me = agent__admit(m, &group, why);
+    if (me >= 0)
+        repl_grant_renew(&m->mind, &group.view, me);
     if (m->busy) {
-        if (me < 0 || repl_member_overtaken(&group.view, &m->job.action))
+        if (me < 0 ? !m->released : repl_member_overtaken(&m->mind, &group.view, &m->job.action))
             atomic_store(&m->job.cancel, true);
         return;
     }

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * What the files of this folder share. A controller: machine.c begins and moves operations through
- * the table of steps.c, which asks seal.c for proofs; gate.c says whether one may begin; found.c
- * gives a group its first epoch. An agent: member.c, which asks lineage.c.
+ * the table of steps.c, which asks seal.c and fence.c for proofs; gate.c says whether one may
+ * begin; found.c gives a group its first epoch. An agent: member.c, which asks lineage.c and
+ * grant.c.
  */
 #ifndef GTM_REPLICATION_CORE_CORE_INT_H
 #define GTM_REPLICATION_CORE_CORE_INT_H
@@ -33,7 +34,7 @@ struct repl__turn {
     const struct repl_world *world;
     const struct repl_view *view;
     struct repl_change *change;
-    const struct repl_plan *plan; /* while it begins, and for forecasts */
+    const struct repl_plan *plan; /* while it passes its gate, and for forecasts */
     int chosen, source;           /* from a look to the next step's act */
 };
 
@@ -57,10 +58,41 @@ void repl__say_missed(const struct repl_view *view, uint32_t members, char out[R
 uint32_t repl__candidates(const struct repl_view *view, int from);
 /* Of members that have reports; REPL_NOBODY of none. */
 int repl__furthest(const struct repl_view *view, uint32_t members);
-/* struct repl_plan's loss_bytes, and a sentence on it. */
-int64_t repl__loss(const struct repl_view *view, int to, char out[REPL_TEXT_BYTES]);
+
+/* fence.c. members: the standbys that are there to go on with. */
+/* Can the primary's agent be counted on to stop it? */
+bool repl__attended(const struct repl_view *view);
+/* struct repl_plan's loss_ms. */
+int64_t repl__loss_ms(const struct repl_view *view, const struct repl_own *own, uint32_t members);
+bool repl__within_rpo(const struct repl_view *view, const struct repl_own *own, uint32_t members);
+/* struct repl_plan's loss_bytes, and a sentence on the loss. */
+int64_t repl__loss(const struct repl_view *view, uint32_t members, char out[REPL_TEXT_BYTES]);
+enum gtm_look_word repl__look_fence(void *ctx, const struct gtm_operation *op,
+                                    struct gtm_look *look);
+/* Before `chosen` is promoted. */
+void repl__note_loss(const struct repl__turn *t, const struct gtm_operation *op);
+/* True: the old primary is back, and there is a change. */
+bool repl__count_loss(const struct repl_view *view, struct repl_change *ret);
+
+/* care.c. report may be NULL. */
+bool repl__is_whole(const struct repl_view *view, int member, const struct repl_report *report);
+/* The primary, and the other standbys that keep up with it. */
+unsigned repl__whole_without(const struct repl_view *view, const struct repl_report *primary,
+                             int member);
+bool repl__end_rebuild(const struct repl_view *view, struct repl_change *ret);
+
+/* grant.c */
+void repl__grant_look(struct repl_mind *mind, const struct repl_view *view,
+                      const struct repl_database *db);
+/* It becomes a writer only with both of these. */
+bool repl__granted(const struct repl_grant *grant, const struct repl_view *view);
+bool repl__guard_is_ready(const struct repl_grant *grant, uint64_t boot_ms);
+bool repl__must_step_down(const struct repl_grant *grant, const struct repl_view *view);
+/* The store is late, and only looks gather promises: nothing long may keep them waiting. */
+bool repl__needs_promises(const struct repl_grant *grant, const struct repl_view *view);
 
 /* found.c */
+bool repl__store_is_behind(const struct repl_memory *memory, const struct repl_view *view);
 /* `own` has come out of a backup. */
 bool repl__restored(const struct repl_view *view);
 bool repl__found(const struct repl_view *view, struct repl_change *ret);

@@ -78,6 +78,19 @@ static int parse_set(const struct gtm_json *value, const struct gtm_codec_field 
     return GTM_OK;
 }
 
+/* Who leaves the group leaves such a set too. */
+static int parse_loose_set(const struct gtm_json *value, const struct gtm_codec_field *field,
+                           void *at, const void *spec, struct gtm_error *err)
+{
+    (void)field;
+    if (gtm_json_type(value) != GTM_JSON_ARRAY)
+        return gtm_error_set(err, GTM_EPARSE, "is no list");
+    for (const struct gtm_json *one = gtm_json_first(value); one; one = gtm_json_next(one))
+        *(uint32_t *)at |= repl_bit(find(spec, one));
+    return GTM_OK;
+}
+
+static const struct gtm_codec_kind loose_set_kind = {print_set, parse_loose_set, false};
 static const struct gtm_codec_kind member_kind = {print_member, parse_member, true};
 static const struct gtm_codec_kind upstream_kind = {print_member, parse_upstream, true};
 static const struct gtm_codec_kind set_kind = {print_set, parse_set, false};
@@ -165,6 +178,10 @@ static const struct gtm_codec_field spec_fields[] = {
     {GTM_CODEC(repl_spec, acks, gtm_codec_number), .required = true},
     {GTM_CODEC(repl_spec, go_on_alone, gtm_codec_bool)},
     {GTM_CODEC(repl_spec, automatic, gtm_codec_bool)},
+    {GTM_CODEC(repl_spec, asks, gtm_codec_bool)},
+    {GTM_CODEC(repl_spec, strict, gtm_codec_bool)},
+    {GTM_CODEC_WORD(repl_spec, on_store_loss, repl_store_loss_words)},
+    {GTM_CODEC(repl_spec, rpo_ms, gtm_codec_number)},
     {GTM_CODEC(repl_spec, cooldown_ms, gtm_codec_number)},
     {GTM_CODEC(repl_spec, vantages, gtm_codec_number)},
     {GTM_CODEC_LIST(repl_spec, members, members_count, member_fields), .required = true},
@@ -200,6 +217,18 @@ int repl_spec_parse(const char *text, size_t len, struct repl_spec *ret, struct 
 
 /* --- own --- */
 
+static const struct gtm_codec_field loss_fields[] = {
+    {GTM_CODEC(repl_loss, epoch, gtm_codec_number)},
+    {GTM_CODEC(repl_loss, operation, gtm_codec_name)},
+    {GTM_CODEC(repl_loss, member, gtm_codec_name)},
+    {GTM_CODEC(repl_loss, most_ms, gtm_codec_number)},
+    {GTM_CODEC(repl_loss, back, gtm_codec_bool)},
+    {GTM_CODEC(repl_loss, counted, gtm_codec_bool)},
+    {GTM_CODEC(repl_loss, bytes, gtm_codec_number)},
+    {GTM_CODEC(repl_loss, transactions, gtm_codec_number)},
+    {0},
+};
+
 static const struct gtm_codec_field own_fields[] = {
     {GTM_CODEC(repl_own, epoch, gtm_codec_number), .required = true},
     {GTM_CODEC_WORD(repl_own, state, repl_state_words), .required = true},
@@ -220,6 +249,13 @@ static const struct gtm_codec_field own_fields[] = {
     {GTM_CODEC(repl_own, since_ms, gtm_codec_time)},
     {GTM_CODEC(repl_own, cool_since_ms, gtm_codec_time)},
     {GTM_CODEC(repl_own, store_epoch, gtm_codec_number)},
+    {GTM_CODEC(repl_own, asks, gtm_codec_bool)},
+    {GTM_CODEC(repl_own, declined, gtm_codec_bool)},
+    {GTM_CODEC(repl_own, unfenced, gtm_codec_bool)},
+    {GTM_CODEC(repl_own, resting, loose_set_kind)},
+    {GTM_CODEC(repl_own, rebuilding, loose_set_kind)},
+    {GTM_CODEC(repl_own, rebuilds, gtm_codec_number)},
+    {GTM_CODEC_OBJECT(repl_own, loss, loss_fields)},
     {0},
 };
 
@@ -293,6 +329,7 @@ static const struct gtm_codec_field follower_fields[] = {
     {GTM_CODEC(repl_follower, replay_lag_ms, gtm_codec_number)},
     {GTM_CODEC(repl_follower, flush_lag_bytes, gtm_codec_number)},
     {GTM_CODEC(repl_follower, replay_lag_bytes, gtm_codec_number)},
+    {GTM_CODEC(repl_follower, held_ms, gtm_codec_number)},
     {0},
 };
 
@@ -342,6 +379,7 @@ static const struct gtm_codec_field database_fields[] = {
     {GTM_CODEC_OBJECT(repl_database, position, position_fields)},
     {GTM_CODEC(repl_database, newest_timeline, gtm_codec_number)},
     {GTM_CODEC(repl_database, writer, gtm_codec_bool)},
+    {GTM_CODEC(repl_database, braked, gtm_codec_bool)},
     {GTM_CODEC(repl_database, clean, gtm_codec_bool)},
     {GTM_CODEC(repl_database, torn, gtm_codec_bool)},
     {GTM_CODEC(repl_database, can_rewind, gtm_codec_bool)},
@@ -363,6 +401,7 @@ static const struct gtm_codec_field database_fields[] = {
 
 static const struct gtm_codec_field tail_fields[] = {
     {GTM_CODEC(repl_tail, kept_ms, gtm_codec_time)},
+    {GTM_CODEC(repl_tail, epoch, gtm_codec_number)},
     {GTM_CODEC(repl_tail, bytes, gtm_codec_number)},
     {GTM_CODEC(repl_tail, transactions, gtm_codec_number)},
     {GTM_CODEC(repl_tail, tables, gtm_codec_text)},
@@ -384,6 +423,13 @@ static const struct gtm_codec_field report_fields[] = {
     {GTM_CODEC(repl_report, sound, gtm_codec_bool)},
     {GTM_CODEC(repl_report, sealed, gtm_codec_bool)},
     {GTM_CODEC(repl_report, armed, gtm_codec_bool)},
+    {GTM_CODEC(repl_report, fenced, gtm_codec_bool)},
+    {GTM_CODEC(repl_report, rebuilds, gtm_codec_number)},
+    {GTM_CODEC(repl_report, run, gtm_codec_number)},
+    {GTM_CODEC(repl_report, sent_ms, gtm_codec_number)},
+    {GTM_CODEC(repl_report, wrote_ms, gtm_codec_number)},
+    {GTM_CODEC_WORD(repl_report, guarded, repl_store_loss_words)},
+    {GTM_CODEC(repl_report, guard_trouble, gtm_codec_text)},
     {GTM_CODEC(repl_report, down_ms, gtm_codec_number)},
     {GTM_CODEC(repl_report, prepared, gtm_codec_name)},
     {GTM_CODEC_OBJECT(repl_report, db, database_fields), .required = true},

@@ -5,6 +5,13 @@
  */
 #include "replication/core/core_int.h"
 
+bool repl__store_is_behind(const struct repl_memory *memory, const struct repl_view *view)
+{
+    return repl__mark(memory->epoch, memory->state) >
+               repl__mark(view->own->epoch, view->own->state) ||
+           memory->sync_version > view->sync->version;
+}
+
 bool repl__restored(const struct repl_view *view)
 {
     return view->store_epoch > 1 && view->store_epoch > view->own->store_epoch;

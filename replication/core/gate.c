@@ -6,6 +6,7 @@
 #include "replication/core/core_int.h"
 
 #include "gtm/base/assert.h"
+#include "gtm/base/sha.h"
 
 #include <inttypes.h>
 #include <stdarg.h>
@@ -55,6 +56,11 @@ bool repl_lost(const struct repl_view *view, char out[REPL_TEXT_BYTES])
         repl__say(out, "the agent of %s is starting it again", name);
         return false;
     }
+    if (view->spec->on_store_loss == REPL_FENCE && !report &&
+        view->now_ms - view->linked_ms < REPL_FRESH_MS) {
+        repl__say(out, "etcd was away, and %s has a moment to start again", name);
+        return false;
+    }
     if (down_ms < REPL_RESTART_MS && down * 2 <= vantages) {
         repl__say(out, "%u of %u regions cannot reach %s; it takes %u", down, vantages, name,
                   vantages / 2 + 1);
@@ -89,8 +95,9 @@ static GTM_PRINTF(4, 5) void gate(struct repl_plan *plan, const char *name,
 }
 
 /* False: the others have nothing to look at. */
-static bool gate_group(const struct repl_view *view, struct repl_plan *plan)
+static bool gate_group(const struct repl_world *world, bool planned, struct repl_plan *plan)
 {
+    const struct repl_view *view = world->view;
     const struct repl_own *own = view->own;
     const char *group = view->spec->name;
     int ahead = repl_ahead(view);
@@ -104,6 +111,11 @@ static bool gate_group(const struct repl_view *view, struct repl_plan *plan)
     else if (!own->epoch)
         gate(plan, "group", REPL_GATE_BLOCKED, "it has no primary yet: gtmctl replication show %s",
              group);
+    else if (own->asks && !planned && world->op &&
+             strcmp(gtm_operation_step(world->op), "approve") == 0)
+        gate(plan, "group", REPL_GATE_OK,
+             "%s holds epoch %" PRId64 ", and operation %s asks for this",
+             repl_member_name(view->spec, own->member), own->epoch, own->operation);
     else if (own->operation[0] || own->state != REPL_ACTIVE)
         gate(plan, "group", REPL_GATE_BLOCKED, "another operation has it: gtmctl operation show %s",
              own->operation);
@@ -125,6 +137,9 @@ static void gate_automatic(const struct repl_world *world, struct repl_plan *pla
              "an operator decides (failover.mode, or fewer than three failure domains): gtmctl "
              "failover run %s",
              group);
+    else if (view->own->declined || (view->own->resting & repl_bit(plan->from)))
+        gate(plan, "mode", REPL_GATE_BLOCKED, "%s: gtmctl failover run %s",
+             view->own->declined ? "an operator has declined it" : "it is in maintenance", group);
     else if (world->paused)
         gate(plan, "mode", REPL_GATE_BLOCKED, "automation is paused: gtmctl failover run %s",
              group);
@@ -181,6 +196,8 @@ static const char *unfit(const struct repl_view *view, int member, bool planned)
         return "is the primary now";
     if (view->spec->members[member].leaving)
         return "is leaving the group";
+    if ((view->own->resting | view->own->rebuilding) & repl_bit(member))
+        return "is in maintenance, or being rebuilt";
     if (!(view->spec->members[from].successors & repl_bit(member)))
         return "is in a region that failover.pairs does not pair with the primary's";
     if (!report)
@@ -244,7 +261,8 @@ static void gate_target(const struct repl_view *view, const struct repl_request 
              request->to, spec->name);
     else
         gate(plan, "target", REPL_GATE_BLOCKED,
-             "every other member is async, outside failover.pairs, or does not listen: name one "
+             "every other member is async, in maintenance, outside failover.pairs, or does not "
+             "listen: name one "
              "with --to");
 }
 
@@ -255,7 +273,9 @@ static void gate_seal(const struct repl_view *view, const struct repl_request *r
     char text[REPL_TEXT_BYTES], loss[REPL_TEXT_BYTES];
     if (repl__by_hand(view, plan->to)) {
         plan->lossless = false;
-        plan->loss_bytes = repl__loss(view, REPL_NOBODY, loss);
+        plan->accepts_loss = true;
+        plan->loss_ms = -1;
+        plan->loss_bytes = repl__loss(view, 0, loss);
         gate(plan, "seal", REPL_GATE_OVERRIDDEN,
              "%s was promoted by hand, and is taken as it is: %s",
              view->spec->members[plan->to].name, loss);
@@ -266,20 +286,60 @@ static void gate_seal(const struct repl_view *view, const struct repl_request *r
         gate(plan, "seal", REPL_GATE_OK, "it needs %s: there", text);
         return;
     }
-    repl__say_missed(view, present, text);
-    if (repl__would_prove(view, present) && !request->accept_loss) {
-        gate(plan, "seal", REPL_GATE_WARNED, "%s. %s is stopped and read instead", text,
-             repl_member_name(view->spec, plan->from));
+    if (view->spec->acks)
+        repl__say_missed(view, present, text);
+    else
+        repl__say(text, "only %s is sure to hold every write",
+                  repl_member_name(view->spec, plan->from));
+    if (repl__would_prove(view, present) && repl__attended(view) && !request->accept_loss) {
+        gate(plan, "seal", REPL_GATE_WARNED, "%s. %s is stopped and read instead%s", text,
+             repl_member_name(view->spec, plan->from),
+             view->spec->rpo_ms ? "; if that fails, up to targets.rpo is lost" : "");
         return;
     }
     plan->lossless = false;
-    plan->loss_bytes =
-        repl__loss(view, repl__furthest(view, present & ~repl_bit(plan->from)), loss);
+    plan->accepts_loss = request->accept_loss;
+    plan->loss_ms = repl__loss_ms(view, view->own, present);
+    plan->loss_bytes = repl__loss(view, present, loss);
     if (request->accept_loss)
-        gate(plan, "seal", REPL_GATE_OVERRIDDEN, "%s. %s", text, loss);
+        gate(plan, "seal", REPL_GATE_OVERRIDDEN, "%s: %s", text, loss);
+    else if (repl__within_rpo(view, view->own, present))
+        gate(plan, "seal", REPL_GATE_WARNED, "%s: %s, which targets.rpo allows", text, loss);
     else
-        gate(plan, "seal", REPL_GATE_BLOCKED, "%s. Bring it back, or add --accept-loss: %s", text,
-             loss);
+        gate(plan, "seal", REPL_GATE_BLOCKED, "%s. Bring it back, or add --accept-loss: %s%s", text,
+             loss, plan->loss_ms < 0 ? "" : ", more than targets.rpo");
+}
+
+static void gate_fence(const struct repl_view *view, bool automatic, struct repl_plan *plan)
+{
+    const char *name = repl_member_name(view->spec, plan->from);
+    const char *unguarded = repl_unguarded(view, plan->from);
+    plan->fences = view->spec->strict || plan->loss_ms > 0;
+    if (!plan->fences)
+        return;
+    if (!unguarded && !plan->lossless && view->reports[plan->from]->guarded != REPL_FENCE)
+        unguarded = "a voter that is not sealed may stand by it";
+    if (!unguarded) {
+        gate(plan, "fence", REPL_GATE_OK, "the guard of %s kills it when its grant ends", name);
+    } else if (repl__attended(view)) {
+        gate(plan, "fence", REPL_GATE_WARNED, "only its agent can stop %s: %s", name, unguarded);
+    } else {
+        plan->unfenced = true;
+        gate(plan, "fence", automatic ? REPL_GATE_BLOCKED : REPL_GATE_OVERRIDDEN,
+             "%s may still run, and an operator must see that it is off: %s", name, unguarded);
+    }
+}
+
+/* The users of a lost primary are never held there for want of room. */
+static void gate_capacity(const struct repl_world *world, bool planned, struct repl_plan *plan)
+{
+    char why[REPL_TEXT_BYTES] = "";
+    bool room = world->has_room(world->room_ctx, world->view->spec->members[plan->to].region, why);
+    gate(plan, "capacity",
+         room      ? REPL_GATE_OK
+         : planned ? REPL_GATE_BLOCKED
+                   : REPL_GATE_WARNED,
+         "%s", why);
 }
 
 static void gate_voters(const struct repl_view *view, bool planned, struct repl_plan *plan)
@@ -303,6 +363,47 @@ static void gate_voters(const struct repl_view *view, bool planned, struct repl_
 
 /* --- the plan --- */
 
+/* Rises at the latest when the amount has grown by a fifth. */
+static int fifths(int64_t amount)
+{
+    int count = amount < 0 ? -1 : 0;
+    for (uint64_t edge = 0; amount > 0 && edge < (uint64_t)amount; count++)
+        edge += edge / 5 + 1;
+    return count;
+}
+
+static void gate_approval(const struct repl_view *view, const struct repl_request *request,
+                          struct repl_plan *plan)
+{
+    char text[REPL_TEXT_BYTES], hex[GTM_SHA256_HEX_BYTES] = "";
+    /* Bytes of a primary that works change with every report. */
+    int64_t bytes = plan->loss_ms < 0 && repl_lost(view, NULL) ? plan->loss_bytes : 0;
+    repl__say(text, "%s %s %" PRId64 " %" PRId64 " %.64s %d %d %d %d", request->machine->kind,
+              view->spec->name, view->own->epoch, view->sync->version,
+              request->to ? request->to : "", plan->lossless, plan->unfenced, fifths(plan->loss_ms),
+              fifths(bytes));
+    if (gtm_sha256_hex2(text, strlen(text), "", 0, hex))
+        memcpy(plan->hash, hex, REPL_HASH_BYTES - 1);
+    if (!request->plan || !request->plan[0])
+        return;
+    if (strcmp(request->plan, plan->hash) == 0)
+        gate(plan, "approval", REPL_GATE_OK, "plan %s still stands", plan->hash);
+    else
+        gate(plan, "approval", REPL_GATE_BLOCKED,
+             "plan %.16s is void: the epoch, the voters, a proof or the loss has changed. Look at "
+             "plan %s, and approve that",
+             request->plan, plan->hash);
+}
+
+static const struct gtm_step_kind *step_after(const struct gtm_machine *machine,
+                                              const struct gtm_step_kind *step,
+                                              const struct repl_plan *plan)
+{
+    if (plan->fences && strcmp(step->name, "seal") == 0)
+        return gtm_machine_step(machine, "fence");
+    return gtm_machine_after(machine, step);
+}
+
 /* What a step took here last time: that knows the disks and the distances. 0: nothing of use. */
 static uint32_t took_ms(const struct gtm_operation *last, const char *name)
 {
@@ -322,7 +423,7 @@ static void forecast(const struct repl_world *world, const struct repl_request *
     const struct repl__turn turn = {.world = world, .view = world->view, .plan = plan};
     bool claimed = false;
     for (const struct gtm_step_kind *step = gtm_machine_step(machine, machine->first);
-         step && plan->steps_count < REPL_STEPS_MAX; step = gtm_machine_after(machine, step)) {
+         step && plan->steps_count < REPL_STEPS_MAX; step = step_after(machine, step, plan)) {
         uint32_t ms = step->forecast_ms ? step->forecast_ms(&turn) : 0;
         uint32_t last_ms = took_ms(request->last, step->name);
         ms = last_ms > ms ? last_ms : ms;
@@ -338,11 +439,12 @@ void repl_plan(const struct repl_world *world, const struct repl_request *reques
 {
     const struct repl_view *view = world->view;
     bool planned = request->machine == &repl_switchover;
-    *ret = (struct repl_plan){.from = view->own->member, .to = REPL_NOBODY, .loss_bytes = -1};
-    if (!gate_group(view, ret))
+    *ret = (struct repl_plan){
+        .from = view->own->member, .to = REPL_NOBODY, .loss_bytes = -1, .loss_ms = -1};
+    if (!gate_group(world, planned, ret))
         return;
     ret->lossless = true;
-    ret->loss_bytes = 0;
+    ret->loss_bytes = ret->loss_ms = 0;
     if (planned)
         gate_primary(view, ret);
     else
@@ -354,9 +456,15 @@ void repl_plan(const struct repl_world *world, const struct repl_request *reques
     else
         gate(ret, "rules", REPL_GATE_OK, "no safety rule is against it");
     gate_target(view, request, ret);
-    if (!planned)
+    if (!planned) {
         gate_seal(view, request, ret);
-    if (ret->to >= 0)
+        gate_fence(view, request->automatic, ret);
+    }
+    if (ret->to >= 0 && view->spec->acks)
         gate_voters(view, planned, ret);
+    if (ret->to >= 0 && world->has_room)
+        gate_capacity(world, planned, ret);
+    if (!request->automatic)
+        gate_approval(view, request, ret);
     forecast(world, request, ret);
 }

@@ -59,13 +59,24 @@ struct repl_member {
     int64_t joined;           /* the revision of the intent that brought it, last time */
     uint32_t successors;      /* members that failover.pairs lets take over from it */
 };
+/* When a primary that does not reach the store stops; the strictest last. */
+enum repl_store_loss {
+    REPL_KEEP = 0, /* never */
+    REPL_PROMISE,  /* when W voters do not stand by it either */
+    REPL_FENCE,    /* always */
+    REPL_STORE_LOSSES
+};
 struct repl_spec {
     char name[REPL_NAME_BYTES];
     int64_t intent;     /* the revision that it was made of: an older one never replaces it */
     int64_t past_epoch; /* the last before it returned with other members; 0 = none */
-    unsigned acks;
-    bool go_on_alone; /* when_no_voter: continue */
-    bool automatic;   /* failover.mode: auto, and the placement allows it */
+    unsigned acks;      /* 0 = asynchronous */
+    bool go_on_alone;   /* when_no_voter: continue */
+    bool automatic;     /* failover.mode: auto, and the placement allows it */
+    bool asks;   /* not manual: a failover that may not begin by itself waits for an approval */
+    bool strict; /* no promotion while the old primary may run; always when asynchronous */
+    enum repl_store_loss on_store_loss;
+    uint64_t rpo_ms; /* of writes that may be lost without an operator's word */
     uint64_t cooldown_ms;
     unsigned vantages; /* how many regions judge */
     int members_count;
@@ -96,6 +107,16 @@ enum repl_state {
     REPL_ACTIVE,
     REPL_STATES
 };
+/* The last promotion that may have left acknowledged writes behind. */
+struct repl_loss {
+    int64_t epoch; /* 0 = there was none */
+    char operation[GTM_OPERATION_ID_BYTES];
+    char member[REPL_NAME_BYTES]; /* the old primary */
+    uint64_t most_ms;             /* of its last writes; 0 = unknown */
+    bool back;                    /* it is a member again */
+    bool counted; /* it brought a tail. Else nothing was lost, or its data was gone too */
+    uint64_t bytes, transactions;
+};
 struct repl_own {
     int64_t epoch; /* 0 = there is no such key: the group is not founded */
     enum repl_state state;
@@ -117,6 +138,13 @@ struct repl_own {
     int64_t since_ms;      /* Unix time of the last change of state */
     int64_t cool_since_ms; /* … of the last automatic promotion; 0 = none */
     int64_t store_epoch;   /* in which all agents have borne this out */
+    bool asks;             /* `operation` has changed nothing yet, and waits for an approval */
+    bool declined;         /* such a one was aborted: none asks again until the primary was back */
+    bool unfenced;         /* an operator began `operation` without a proof that `member` stops */
+    uint32_t resting;      /* members in maintenance */
+    uint32_t rebuilding;   /* the one that an operator wants copied anew */
+    uint32_t rebuilds;     /* counts those words */
+    struct repl_loss loss;
 };
 
 /* --- sync --- */
@@ -149,6 +177,9 @@ struct repl_follower {
     bool connected; /* streams, once, under its name */
     uint32_t flush_lag_ms, replay_lag_ms;
     uint64_t flush_lag_bytes, replay_lag_bytes;
+    /* By the primary's boot-time clock, and never later than is sure; 0 = unknown. */
+    uint64_t held_ms;     /* it has flushed all that was committed until then */
+    uint64_t promised_ms; /* it has confirmed WAL that was sent after then. Not in the document */
 };
 struct repl_database {
     enum repl_role role;
@@ -157,7 +188,8 @@ struct repl_database {
      * record. Else unknown. */
     struct repl_position position;
     uint32_t newest_timeline; /* the highest that it has heard of */
-    bool writer;              /* it runs as a primary, or would come up as one */
+    bool writer;              /* it runs as a primary, or would come up as one but for its brake */
+    bool braked;              /* a writer: who starts it gets a standby */
     bool clean;               /* STOPPED: it was a primary, and wrote its last checkpoint */
     bool torn;                /* a rewind or rebuild was begun and not finished */
     bool can_rewind;
@@ -200,12 +232,15 @@ enum repl_action_kind {
     REPL_DO_PROMOTE,
     REPL_DO_REWIND,
     REPL_DO_REBUILD,
+    REPL_DO_BRAKE,
+    REPL_DO_RELEASE,
     REPL_ACTIONS
 };
 
 /* What a member had written that the group does not have; kept before a rewind or rebuild. */
 struct repl_tail {
     int64_t kept_ms; /* Unix time; 0 = there is none */
+    int64_t epoch;   /* in which it was kept */
     uint64_t bytes, transactions;
     char tables[160]; /* "orders, items" */
     char folder[REPL_HOST_BYTES];
@@ -226,16 +261,25 @@ struct repl_report {
     struct repl_position reached;
     uint32_t known_timeline; /* the last on which it surely held the group's records */
     bool set_back;           /* it may hold less than it has acknowledged: no proof rests on it */
+    bool fenced;             /* it is no writer, and becomes none in this epoch and state */
+    uint32_t rebuilds;       /* own.rebuilds at its last rebuild */
     struct repl_database db;
     char trouble[REPL_TEXT_BYTES]; /* what fails or is refused, and what to do; "" = nothing */
 
+    /* Its grant (grant.h), as of the moment of sending; times by its boot-time clock. */
+    uint32_t run;
+    uint64_t sent_ms;
+    uint64_t wrote_ms; /* deposed: it wrote no later, if it is `fenced`, or `guarded` is FENCE */
+    enum repl_store_loss guarded; /* what its guard enforces whenever it is a writer */
+
     /* For people only; the agent fills them in. */
     char node[REPL_NAME_BYTES];
-    char host[REPL_HOST_ID_BYTES]; /* tells two agents with one node name apart */
-    int64_t at_ms;                 /* Unix time */
-    enum repl_action_kind doing;   /* for more than a moment */
-    unsigned percent;              /* of that */
-    char advice[REPL_TEXT_BYTES];  /* settings that cost something; "" = none */
+    char host[REPL_HOST_ID_BYTES];       /* tells two agents with one node name apart */
+    int64_t at_ms;                       /* Unix time */
+    enum repl_action_kind doing;         /* for more than a moment */
+    unsigned percent;                    /* of that */
+    char advice[REPL_TEXT_BYTES];        /* settings that cost something; "" = none */
+    char guard_trouble[REPL_TEXT_BYTES]; /* why no guard holds it, where one should */
     struct repl_tail tail;
 };
 
@@ -257,7 +301,7 @@ struct repl_view {
     const struct repl_sync *sync;                        /* the same */
     const struct repl_report *reports[REPL_MEMBERS_MAX]; /* NULL = none */
     /* When each was seen to change; 0 = it was not: it is of unknown age. This, and all times here
-     * but wall_ms, by the process's own monotonic clock, which is never 0. */
+     * but the last two, by the process's own monotonic clock, which is never 0. */
     uint64_t heard_ms[REPL_MEMBERS_MAX];
     const struct repl_sighting *sightings;
     size_t sightings_count;
@@ -265,12 +309,14 @@ struct repl_view {
     int64_t store_epoch; /* 1 at first, and more with each restore; 0 = unknown */
     uint64_t now_ms;
     int64_t wall_ms;
+    uint64_t boot_ms; /* goes on while the machine sleeps */
 };
 
 extern const char *const repl_state_words[REPL_STATES];   /* "HANDING", … */
 extern const char *const repl_role_words[REPL_ROLES];     /* "unknown", … */
 extern const char *const repl_action_words[REPL_ACTIONS]; /* "nothing", … "start_sealed" */
-extern const struct repl_own repl_own_none;               /* of a group that is not founded */
+extern const char *const repl_store_loss_words[REPL_STORE_LOSSES];
+extern const struct repl_own repl_own_none; /* of a group that is not founded */
 
 /* REPL_NOBODY: none has that name. */
 int repl_member_find(const struct repl_spec *spec, const char *name);

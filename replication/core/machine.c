@@ -50,12 +50,38 @@ static void close_turn(const struct repl_world *world, struct repl_change *chang
     own->operation[0] = '\0';
     own->next = own->source = REPL_NOBODY;
     own->promotions = 0;
+    own->asks = own->unfenced = false;
+}
+
+static const struct repl_request by_itself = {
+    .machine = &repl_failover, .by = "gtmd", .reason = "the primary is lost", .automatic = true};
+
+/* The operation of a request: a new one, or the one that has asked for it. */
+static void take_request(const struct repl_world *world, const struct repl_request *request,
+                         struct repl_change *ret)
+{
+    const struct repl_view *view = world->view;
+    struct gtm_operation *op = &ret->op;
+    ret->begins = !view->own->asks;
+    ret->gated = true;
+    if (ret->begins) {
+        memset(op, 0, offsetof(struct gtm_operation, steps));
+        gtm_operation_id(view->wall_ms, world->chance, op->id);
+    } else {
+        gtm_operation_copy(op, world->op);
+    }
+    snprintf(op->subject, sizeof(op->subject), REPL_PREFIX "%s", view->spec->name);
+    snprintf(op->by, sizeof(op->by), "%s", request->by ? request->by : "");
+    snprintf(op->from, sizeof(op->from), "%s", repl_member_name(view->spec, view->own->member));
+    repl__say(op->reason, "%s", request->reason ? request->reason : "");
+    op->automatic = request->automatic;
+    memcpy(ret->own.operation, op->id, sizeof(op->id));
+    ret->own.asks = ret->own.declined = false;
 }
 
 bool repl_begin(const struct repl_world *world, const struct repl_request *request,
                 struct repl_plan *ret_plan, struct repl_change *ret)
 {
-    const struct repl_spec *spec = world->view->spec;
     struct gtm_operation *op = &ret->op;
     struct repl__turn ctx;
     no_change(ret);
@@ -65,24 +91,21 @@ bool repl_begin(const struct repl_world *world, const struct repl_request *reque
     struct gtm_operation_turn turn = open_turn(world, request->machine, ret, &ctx);
     bool planned = request->machine == &repl_switchover;
     ctx.plan = ret_plan;
-    memset(op, 0, offsetof(struct gtm_operation, steps));
-    gtm_operation_id(turn.now_ms, world->chance, op->id);
-    snprintf(op->subject, sizeof(op->subject), REPL_PREFIX "%s", spec->name);
-    snprintf(op->by, sizeof(op->by), "%s", request->by ? request->by : "");
-    snprintf(op->from, sizeof(op->from), "%s", repl_member_name(spec, ret_plan->from));
-    repl__say(op->reason, "%s", request->reason ? request->reason : "");
-    op->automatic = request->automatic;
-    op->accept_loss = !ret_plan->lossless; /* only a loss that the plan has shown */
+    take_request(world, request, ret);
+    op->accept_loss = ret_plan->accepts_loss; /* only a loss that the plan has shown */
+    ret->own.unfenced = ret_plan->unfenced;
     if (planned || (request->to && request->to[0])) {
         ret->own.next = ret_plan->to;
-        snprintf(op->to, sizeof(op->to), "%s", repl_member_name(spec, ret_plan->to));
+        snprintf(op->to, sizeof(op->to), "%s", repl_member_name(world->view->spec, ret_plan->to));
     }
-    memcpy(ret->own.operation, op->id, sizeof(op->id));
-    gtm_operation_begin(op, &turn);
+    if (ret->begins)
+        gtm_operation_begin(op, &turn);
+    else
+        gtm_operation_advance(op, &turn, op);
     close_turn(world, ret);
-    ret->begins = true;
-    ret->verb = planned ? "switchover run" : "failover run";
-    repl__say(ret->text, "%s %s begins: %s", op->kind, op->id, op->steps[0].found);
+    bool approves = !ret->begins && !request->automatic;
+    ret->verb = approves ? "operation approve" : planned ? "switchover run" : "failover run";
+    repl__say(ret->text, "%s %s begins: %s", op->kind, op->id, op->steps[approves].found);
     return true;
 }
 
@@ -134,19 +157,61 @@ static bool found(const struct repl_world *world, struct repl_change *ret)
     return true;
 }
 
+/* Only for what an operator could approve. ret->text has the cause already. */
+static bool ask(const struct repl_world *world, struct repl_change *ret)
+{
+    static const struct repl_request by_word = {.machine = &repl_failover, .accept_loss = true};
+    const struct repl_own *own = world->view->own;
+    struct repl_plan plan;
+    struct repl__turn ctx;
+    if (!world->view->spec->asks || own->asks || own->declined ||
+        (own->resting & repl_bit(own->member)))
+        return false;
+    repl_plan(world, &by_word, &plan);
+    if (plan.blocked)
+        return false;
+    struct gtm_operation_turn turn = open_turn(world, &repl_failover, ret, &ctx);
+    take_request(world, &by_itself, ret);
+    ret->own.asks = true;
+    gtm_operation_begin(&ret->op, &turn);
+    close_turn(world, ret);
+    ret->verb = "operation asks";
+    return true;
+}
+
+/* The primary is not lost. A node that has only begun to listen does not know that. */
+static bool stop_asking(const struct repl_world *world, struct repl_change *ret)
+{
+    const struct repl_view *view = world->view;
+    struct repl__turn ctx;
+    if (!(view->own->asks ? world->op != NULL : view->own->declined) ||
+        view->now_ms - view->linked_ms <= REPL_FRESH_MS)
+        return false;
+    struct gtm_operation_turn turn = open_turn(world, &repl_failover, ret, &ctx);
+    repl__say(ret->text, "%s is not lost any more",
+              repl_member_name(view->spec, view->own->member));
+    if (!view->own->asks) {
+        ret->own.declined = false;
+        ret->has_own = true;
+        return true;
+    }
+    gtm_operation_copy(&ret->op, world->op);
+    if (turn.waited_ms <= REPL_FRESH_MS || gtm_operation_abort(&ret->op, &turn, ret->text, NULL))
+        return false;
+    close_turn(world, ret);
+    ret->verb = "operation aborted";
+    return true;
+}
+
 static bool fail_over(const struct repl_world *world, struct repl_change *ret)
 {
-    static const struct repl_request request = {.machine = &repl_failover,
-                                                .by = "gtmd",
-                                                .reason = "the primary is lost",
-                                                .automatic = true};
     struct repl_plan plan;
-    if (repl_begin(world, &request, &plan, ret))
+    if (repl_begin(world, &by_itself, &plan, ret))
         return true;
     for (size_t i = 0; i < plan.gates_count && !ret->text[0]; i++)
         if (plan.gates[i].word == REPL_GATE_BLOCKED)
             repl__say(ret->text, "the primary is lost, but %s", plan.gates[i].text);
-    return false;
+    return ask(world, ret);
 }
 
 static bool keep_voters(const struct repl_view *view, struct repl_change *ret)
@@ -181,9 +246,12 @@ bool repl_decide(const struct repl_world *world, struct repl_change *ret)
         repl__say(ret->text, "etcd was restored, and no agent knows a later state");
         return true;
     }
-    if (view->own->operation[0])
+    if (view->own->operation[0] && !view->own->asks)
         return advance(world, ret) || keep_voters(view, ret);
-    return repl_lost(view, NULL) ? fail_over(world, ret) : keep_voters(view, ret);
+    if (repl_lost(view, NULL))
+        return fail_over(world, ret);
+    return stop_asking(world, ret) || keep_voters(view, ret) || repl__count_loss(view, ret) ||
+           repl__end_rebuild(view, ret);
 }
 
 /* --- verbs --- */
@@ -203,7 +271,7 @@ static int resolve(const struct repl_view *view, struct repl_change *ret, struct
             to = ret->own.next = m;
     if (to < 0)
         return gtm_error_set(err, GTM_ESTATE, "no member is there to go on with: start one");
-    repl__loss(view, to, loss);
+    repl__loss(view, repl__present(view), loss);
     ret->op.accept_loss = true;
     repl__say(ret->text, "goes on with who is there, and may lose acknowledged writes: %s", loss);
     return GTM_OK;
@@ -222,12 +290,15 @@ int repl_say(const struct repl_world *world, enum repl_verb verb, const char *by
         return gtm_error_set(err, GTM_ESTATE,
                              "no operation of this group can be moved: gtmctl replication show %s",
                              world->view->spec->name);
+    if (verb != REPL_ABORT && world->view->own->asks)
+        return gtm_error_set(err, GTM_ESTATE, "%s", op->why);
     if (verb != REPL_ABORT && op->state != GTM_OPERATION_PARKED)
         return gtm_error_set(err, GTM_ESTATE, "operation %s is %s, not PARKED", op->id,
                              gtm_operation_state_words[op->state]);
     struct gtm_operation_turn turn = open_turn(world, machine_of(op), ret, &ctx);
     gtm_operation_copy(&ret->op, op);
     if (verb == REPL_ABORT) {
+        ret->own.declined = ret->own.asks;
         repl__say(ret->text, "aborted by %s", by);
         rc = gtm_operation_abort(&ret->op, &turn, ret->text, err);
         repl__say(ret->text,

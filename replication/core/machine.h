@@ -9,7 +9,9 @@
  *   switchover   gate ► prepare ► claim ► handover ─────┘
  *
  * Why nothing acknowledged is lost: a write is on W of N voters, a seal has N - W + 1, so one of
- * the sealed has it, and the old primary can never find W again. No proof rests on a clock.
+ * the sealed has it, and the old primary can never find W again. That proof rests on no clock.
+ * Between seal and elect a strict group has the step fence, which may (grant.h); and a failover
+ * that may not begin by itself has the step approve before its gate.
  */
 #ifndef GTM_REPLICATION_CORE_MACHINE_H
 #define GTM_REPLICATION_CORE_MACHINE_H
@@ -32,14 +34,19 @@ struct repl_world {
     int64_t named_epoch;            /* the ACTIVE epoch that this node's names answer by */
     bool paused;                    /* an operator has paused all automation */
     const char *forbidden; /* why the safety rules refuse this move now; NULL or "" = they do not */
+    /* The capacity gate: has that region room for the group's users? From memory, with the evidence
+     * either way. NULL: nobody knows. */
+    bool (*has_room)(void *ctx, const char *region, char why[REPL_TEXT_BYTES]);
+    void *room_ctx;
 };
 
 /* What is to be committed, all or nothing. Only what is flagged is filled in. */
 struct repl_change {
     bool has_own, has_sync, has_op;
-    bool has_lineage; /* `own` also goes to lineage/<epoch> */
-    bool begins;      /* op is new; and the orders behind `paused` and `forbidden` must stand */
-    const char *verb; /* for the audit chain; static. NULL: it gets no entry */
+    bool has_lineage;           /* `own` also goes to lineage/<epoch> */
+    bool begins;                /* op is new */
+    bool gated;                 /* the orders behind `paused` and `forbidden` must stand */
+    const char *verb;           /* for the audit chain; static. NULL: it gets no entry */
     char text[REPL_TEXT_BYTES]; /* what happens; without a change: what is waited for, or "" */
     struct repl_own own;
     struct repl_sync sync;
@@ -57,6 +64,7 @@ struct repl_request {
     const char *by, *reason;
     const struct gtm_operation
         *last;        /* of this kind that was DONE: for the forecast. May be NULL */
+    const char *plan; /* the hash of the plan that was approved; NULL or "" = any */
     bool force;       /* failover: although the primary is not confirmed lost */
     bool accept_loss; /* failover: although the seal cannot be had */
     bool automatic;   /* gtm's own: mode, pause and cool-down are gates too */
@@ -68,8 +76,9 @@ struct repl_gate {
     enum repl_gate_word word;
     char text[REPL_TEXT_BYTES]; /* the evidence, and how to go on */
 };
-#define REPL_GATES_MAX 12
-#define REPL_STEPS_MAX 12
+#define REPL_GATES_MAX  16
+#define REPL_STEPS_MAX  14
+#define REPL_HASH_BYTES 13
 struct repl_plan {
     bool blocked;
     size_t gates_count;
@@ -78,6 +87,14 @@ struct repl_plan {
     bool lossless; /* no acknowledged write can be lost */
     /* Else what `to` lacked at the primary's last report; more may have come since. -1 = unknown */
     int64_t loss_bytes;
+    int64_t
+        loss_ms; /* … and for how long at most the old primary wrote what is lost. -1 = unknown */
+    bool accepts_loss; /* it rests on the request's accept_loss */
+    bool fences;       /* it has the step fence */
+    bool unfenced;     /* … for which there is no proof: who begins it answers for that */
+    /* Of what an operator weighs. Another with the epoch, the voters, the target that was asked
+     * for, a proof, or a fifth more of loss. */
+    char hash[REPL_HASH_BYTES];
     size_t steps_count;
     struct {
         const struct gtm_step_kind *kind;
@@ -88,7 +105,8 @@ struct repl_plan {
 /* Every gate with its evidence; changes nothing. */
 void repl_plan(const struct repl_world *world, const struct repl_request *request,
                struct repl_plan *ret);
-/* The same, and unless it is blocked (false) the change with which it begins. */
+/* The same, and unless it is blocked (false) the change with which it begins. An operation that
+ * asks (own.asks) is approved by that, and goes on under its id. */
 bool repl_begin(const struct repl_world *world, const struct repl_request *request,
                 struct repl_plan *ret_plan, struct repl_change *ret);
 
@@ -104,6 +122,13 @@ extern const char *const repl_verb_words[REPL_VERBS]; /* "resume", … */
 int repl_say(const struct repl_world *world, enum repl_verb verb, const char *by,
              struct repl_change *ret, struct gtm_error *err) GTM_MUST_CHECK;
 
+/* Maintenance of these members begins or ends; that member is to be copied anew. ret->text says
+ * what it means. GTM_ESTATE, with err: not now. */
+int repl_rest(const struct repl_view *view, uint32_t members, bool rests, struct repl_change *ret,
+              struct gtm_error *err) GTM_MUST_CHECK;
+int repl_rebuild(const struct repl_view *view, int member, struct repl_change *ret,
+                 struct gtm_error *err) GTM_MUST_CHECK;
+
 /* --- for those who show a group --- */
 
 /* Is the primary of an ACTIVE group confirmed lost? The evidence either way; out may be NULL. */
@@ -111,6 +136,8 @@ bool repl_lost(const struct repl_view *view, char out[REPL_TEXT_BYTES]);
 /* "pg-eu and pg-ap", "2 of a, b and c": whom a failover needs now. False: nobody can vouch for the
  * acknowledged writes but the primary. */
 bool repl_needs(const struct repl_view *view, char out[REPL_TEXT_BYTES]);
+/* Why waiting out that member's grant would prove nothing; NULL: it would. Borrowed of the view. */
+const char *repl_unguarded(const struct repl_view *view, int member);
 /* A member whose agent obeys something newer than the store has, or has not said what it obeys
  * since etcd was restored; or REPL_NOBODY. Nothing moves until the group is founded anew, or all
  * have borne the store out; repl_decide says what that waits for. */

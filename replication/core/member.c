@@ -10,12 +10,11 @@
 #include <inttypes.h>
 #include <string.h>
 
-#define LOOK_MS         100u
-#define LOOK_QUICK_MS   5u
 #define AGAIN_MS        25u /* doubles with each try */
 #define DOUBLINGS_MAX   8u
 #define REWINDS_MAX     3u     /* that fail before a rebuild is tried */
 #define REWIND_AGAIN_MS 30000u /* after those */
+#define NAME_MS         1500u  /* until clients have heard that the writer's name has moved */
 #define COPY_AGAIN      10u    /* times as long for what reads a whole database */
 
 struct round {
@@ -39,14 +38,12 @@ static bool leads(const struct round *r)
     return r->own->member == r->me && r->own->state >= REPL_PROMOTING;
 }
 
-/* --- what is not touched --- */
-
-static bool store_is_behind(const struct round *r)
+static bool rests(const struct round *r)
 {
-    const struct repl_memory *memory = &r->mind->memory;
-    return repl__mark(memory->epoch, memory->state) > repl__mark(r->own->epoch, r->own->state) ||
-           memory->sync_version > r->view->sync->version;
+    return r->own->resting & repl_bit(r->me);
 }
+
+/* --- what is not touched --- */
 
 static bool is_newcomer(const struct round *r)
 {
@@ -159,13 +156,18 @@ static bool set_as_wanted(const struct round *r)
 
 static enum repl_action_kind serve(const struct round *r)
 {
+    if (!rests(r) && repl__must_step_down(&r->mind->grant, r->view))
+        return REPL_DO_STOP;
     if (!r->view->sync->untouched && !set_as_wanted(r))
         return REPL_DO_ARM;
     if (!r->db->set_up)
         return REPL_DO_SET_UP;
     if (r->db->stamped_epoch < r->own->epoch)
         return REPL_DO_STAMP;
-    if (r->own->next >= 0 && strcmp(r->mind->prepared, r->own->operation) != 0)
+    if (!r->db->braked && !rests(r))
+        return REPL_DO_BRAKE;
+    if (r->own->next >= 0 && strcmp(r->mind->prepared, r->own->operation) != 0 &&
+        !repl__needs_promises(&r->mind->grant, r->view))
         return REPL_DO_CHECKPOINT;
     return REPL_DO_NOTHING;
 }
@@ -175,8 +177,20 @@ static enum repl_action_kind lead(const struct round *r, struct repl_memory *mem
     const struct repl_database *db = r->db;
     const struct repl_own *own = r->own;
     bool mine = memory->led == own->timeline;
+    if (rests(r) && mine && db->braked && own->state == REPL_ACTIVE)
+        return REPL_DO_RELEASE;
     if (db->role == REPL_PRIMARY)
         return db->position.timeline == own->timeline ? serve(r) : REPL_DO_KILL;
+    if (rests(r) && own->state == REPL_ACTIVE)
+        return REPL_DO_NOTHING;
+    if (!repl__granted(&r->mind->grant, r->view)) {
+        if (r->mind->grant.stored_ms && own->state == REPL_ACTIVE && db->role != REPL_UNKNOWN)
+            repl__say(r->trouble,
+                      "its grant has ended (on_store_loss: %s): it writes again when its agent "
+                      "reaches etcd",
+                      repl_store_loss_words[r->view->spec->on_store_loss]);
+        return REPL_DO_NOTHING;
+    }
     if (db->role == REPL_STOPPED && mine && (own->state == REPL_ACTIVE || db->writer))
         return REPL_DO_START_PRIMARY;
     if (db->role == REPL_STOPPED)
@@ -184,7 +198,7 @@ static enum repl_action_kind lead(const struct round *r, struct repl_memory *mem
     if (db->role != REPL_STANDBY)
         return REPL_DO_NOTHING;
     if (own->state == REPL_ACTIVE && mine)
-        return REPL_DO_STOP; /* it was sealed, and that was taken back */
+        return REPL_DO_STOP; /* somebody else started it, or a seal was taken back */
     if (own->state == REPL_PROMOTING && db->position.timeline < own->timeline &&
         repl_position_compare(db->position, own->floor) >= 0) {
         memory->led = own->timeline;
@@ -208,29 +222,19 @@ static const struct repl_report *source_of_copies(const struct round *r)
     return ready && r->own->member != r->me ? primary : NULL;
 }
 
-static bool is_whole(const struct round *r, const struct repl_report *report)
-{
-    return report && report->sound && report->db.role == REPL_STANDBY && !report->db.wal_gone &&
-           report->db.position.timeline == r->own->timeline;
-}
-
 static enum repl_action_kind rebuild(const struct round *r, const char *why)
 {
     const struct repl_report *primary = source_of_copies(r);
-    unsigned whole = 1, needed = r->view->spec->acks + 1;
+    unsigned needed = r->view->spec->acks + 1;
     if (!primary) {
         repl__say(r->trouble, "%s; it is rebuilt when another member is the primary", why);
         return REPL_DO_NOTHING;
     }
-    for (int m = 0; m < r->view->spec->members_count; m++) {
-        const struct repl_follower *follower = &primary->db.followers[m];
-        whole += m != r->me && is_whole(r, repl_fresh(r->view, m)) && follower->connected &&
-                 follower->flush_lag_ms < REPL_CAUGHT_UP_MS;
-    }
+    unsigned whole = repl__whole_without(r->view, primary, r->me);
     /* Its own need must stand in the store first: of two who have one, the later then sees both.
      * A report from before its last copy is of an earlier need. */
-    if (whole >= needed &&
-        (is_whole(r, r->view->reports[r->me]) || r->view->heard_ms[r->me] < r->mind->copied_ms))
+    if (whole >= needed && (repl__is_whole(r->view, r->me, r->view->reports[r->me]) ||
+                            r->view->heard_ms[r->me] < r->mind->copied_ms))
         return REPL_DO_NOTHING;
     if (whole >= needed || r->db->role == REPL_EMPTY)
         return REPL_DO_REBUILD;
@@ -307,11 +311,13 @@ static enum repl_action_kind stand_by(const struct round *r)
     return db->set_up ? REPL_DO_NOTHING : REPL_DO_SET_UP;
 }
 
-/* Nobody else archives what a former primary leaves. But no write and no seal waits for that. */
-static bool may_finish_archive(const struct round *r)
+/* Nobody else archives what a former primary leaves; and a pool that comes back by the old answer
+ * would keep its sessions to a standby. But no write and no seal waits for either. */
+static bool may_stay_down(const struct round *r)
 {
     unsigned others = 0;
-    if (!r->db->archiving || r->own->state < REPL_PROMOTING)
+    bool named = r->db->clean && r->mind->named_ms && r->view->now_ms - r->mind->named_ms < NAME_MS;
+    if (!(r->db->archiving || named) || r->own->state < REPL_PROMOTING)
         return false;
     for (uint32_t set = r->view->sync->database.voters & ~repl_bit(r->me); set; set &= set - 1) {
         const struct repl_report *report = repl_fresh(r->view, __builtin_ctz(set));
@@ -320,7 +326,8 @@ static bool may_finish_archive(const struct round *r)
     }
     if (others < r->view->spec->acks)
         return false;
-    repl__say(r->trouble, "it archives its last WAL, and follows within a minute");
+    if (r->db->archiving)
+        repl__say(r->trouble, "it archives its last WAL, and follows within a minute");
     return true;
 }
 
@@ -349,8 +356,11 @@ static enum repl_action_kind choose(const struct round *r, struct repl_memory *m
     if (memory->tainted && !(chosen && db->role == REPL_STOPPED))
         return rebuild(r, "it was made a primary by hand or from an older copy, or followed such a "
                           "one, and was stopped");
+    if ((r->own->rebuilding & ~r->view->sync->seal.voters & repl_bit(r->me)) &&
+        r->mind->rebuilds != r->own->rebuilds && rebuild(r, "an operator wants a new copy"))
+        return REPL_DO_REBUILD;
     if (db->role == REPL_STOPPED)
-        return hands || may_finish_archive(r) ? REPL_DO_NOTHING : REPL_DO_START_SEALED;
+        return hands || may_stay_down(r) ? REPL_DO_NOTHING : REPL_DO_START_SEALED;
     return db->role == REPL_STANDBY ? stand_by(r) : REPL_DO_NOTHING;
 }
 
@@ -361,6 +371,11 @@ static enum repl_action_kind obey(const struct round *r)
         r->mind->rebuilt = false;
     *memory = learn(r);
     enum repl_action_kind kind = choose(r, memory);
+    if (rests(r) &&
+        (kind == REPL_DO_START_SEALED || kind == REPL_DO_REWIND || kind == REPL_DO_REBUILD)) {
+        repl__say(r->trouble, "it is in maintenance, and left as it is until that ends");
+        kind = REPL_DO_NOTHING;
+    }
     if (kind == REPL_DO_FOLLOW || kind == REPL_DO_REWIND || kind == REPL_DO_REBUILD) {
         memory->led = 0;
         upstream(r, &memory->aim);
@@ -403,10 +418,47 @@ static uint32_t down_ms(const struct round *r, bool sound)
     struct repl_mind *mind = r->mind;
     bool down = leads(r) && r->own->state == REPL_ACTIVE && mind->memory.epoch == r->own->epoch &&
                 r->db->role != REPL_UNKNOWN && (r->db->role != REPL_PRIMARY || !sound);
-    if (!down || !mind->down_since_ms)
+    /* Its time to come back in place begins when it may. */
+    if (!down || !mind->down_since_ms || !repl__granted(&mind->grant, r->view))
         mind->down_since_ms = down ? r->view->now_ms : 0;
     uint64_t ms = down ? r->view->now_ms - mind->down_since_ms + 1 : 0;
     return ms < UINT32_MAX ? (uint32_t)ms : UINT32_MAX;
+}
+
+/* The guard has the grant before the member becomes a writer, and until it surely is none. */
+static enum repl_action_kind under_guard(const struct round *r, enum repl_action_kind kind,
+                                         bool ours)
+{
+    struct repl_mind *mind = r->mind;
+    bool opens = kind == REPL_DO_START_PRIMARY || kind == REPL_DO_PROMOTE;
+    mind->grant.writes =
+        opens || mind->memory.promoting ||
+        (ours && mind->memory.led && (r->db->writer || r->db->role == REPL_UNKNOWN));
+    return opens && !repl__guard_is_ready(&mind->grant, r->view->boot_ms) ? REPL_DO_NOTHING : kind;
+}
+
+static void describe(const struct round *r, bool told, bool sound, struct repl_report *ret)
+{
+    const struct repl_mind *mind = r->mind;
+    const struct repl_memory *memory = &mind->memory;
+    const struct repl_database *db = r->db;
+    ret->epoch = memory->epoch;
+    ret->state = memory->state;
+    ret->sync_version = memory->sync_version;
+    ret->sound = sound;
+    ret->reached = mind->reached;
+    ret->known_timeline = memory->known;
+    ret->set_back = r->set_back;
+    ret->fenced = told && r->own->state == REPL_SEALING && !memory->promoting && !db->writer &&
+                  db->role != REPL_UNKNOWN;
+    ret->sealed = ret->fenced && sound && db->role == REPL_STANDBY && db->upstream == REPL_NOBODY &&
+                  db->still && db->position.timeline <= r->own->timeline;
+    ret->armed =
+        told && sound && leads(r) && db->role == REPL_PRIMARY && set_as_wanted(r) && db->settled;
+    ret->down_ms = down_ms(r, sound);
+    ret->rebuilds = mind->rebuilds;
+    memcpy(ret->prepared, mind->prepared, sizeof(mind->prepared));
+    ret->db = *db;
 }
 
 void repl_member_next(struct repl_mind *mind, const struct repl_view *view, int me,
@@ -427,10 +479,15 @@ void repl_member_next(struct repl_mind *mind, const struct repl_view *view, int 
                                        .epoch = own->epoch,
                                        .timeline = own->timeline,
                                        .quorum = view->sync->database,
+                                       .rebuilds = own->rebuilds,
                                        .memory = *memory};
     memcpy(ret_action->operation, own->operation, sizeof(own->operation));
     r.trouble[0] = '\0';
-    bool behind = store_is_behind(&r), strange = !behind && not_ours(&r);
+    repl_grant_renew(mind, view, me);
+    repl__grant_look(mind, view, db);
+    if (own->named == me)
+        mind->named_ms = view->now_ms;
+    bool behind = repl__store_is_behind(memory, view), strange = !behind && not_ours(&r);
     bool holds = behind || repl__restored(view) || repl_ahead(view) >= 0;
     /* A newcomer joins when it is known what it is. */
     bool obeys = own->epoch && !holds && !strange && (!is_newcomer(&r) || db->role != REPL_UNKNOWN);
@@ -441,25 +498,12 @@ void repl_member_next(struct repl_mind *mind, const struct repl_view *view, int 
                   memory->epoch);
     if (obeys || holds)
         ret_action->kind = pace(&r, obeys ? obey(&r) : hold(&r));
+    ret_action->kind = under_guard(&r, ret_action->kind, !strange);
     bool told = obeys && same_memory(memory, &ret_action->memory);
     bool sound = !strange && !db->torn && db->role != REPL_EMPTY && !memory->tainted &&
                  !ret_action->memory.tainted;
-    ret_report->epoch = memory->epoch;
-    ret_report->state = memory->state;
-    ret_report->sync_version = memory->sync_version;
+    describe(&r, told, sound, ret_report);
     ret_report->store_epoch = holds && memory->promoting ? 0 : view->store_epoch;
-    ret_report->sound = sound;
-    ret_report->reached = mind->reached;
-    ret_report->known_timeline = memory->known;
-    ret_report->set_back = r.set_back;
-    ret_report->sealed = told && sound && own->state == REPL_SEALING && !memory->promoting &&
-                         db->role == REPL_STANDBY && !db->writer && db->upstream == REPL_NOBODY &&
-                         db->still && db->position.timeline <= own->timeline;
-    ret_report->armed =
-        told && sound && leads(&r) && db->role == REPL_PRIMARY && set_as_wanted(&r) && db->settled;
-    ret_report->down_ms = down_ms(&r, sound);
-    memcpy(ret_report->prepared, mind->prepared, sizeof(mind->prepared));
-    ret_report->db = *db;
 }
 
 void repl_member_did(struct repl_mind *mind, const struct repl_action *action, const char *failure,
@@ -486,65 +530,8 @@ void repl_member_did(struct repl_mind *mind, const struct repl_action *action, c
     } else if (action->kind == REPL_DO_REBUILD) {
         mind->rebuilt = mind->memory.tainted;
         mind->copied_ms = now_ms;
+        mind->rebuilds = action->rebuilds;
     } else if (action->kind == REPL_DO_CHECKPOINT) {
         memcpy(mind->prepared, action->operation, sizeof(mind->prepared));
     }
-}
-
-/* Does the operation wait for what the next look may find? */
-static bool awaited(const struct repl_own *own, int me, const struct repl_report *report)
-{
-    if (own->state == REPL_HANDING)
-        return own->next == me;
-    if (own->state == REPL_SEALING)
-        return !report->sealed;
-    return own->member == me ? !report->armed : report->db.upstream != own->member;
-}
-
-uint32_t repl_member_pause_ms(const struct repl_view *view, int me,
-                              const struct repl_report *report)
-{
-    const struct repl_own *own = view->own;
-    if (own->operation[0] && !own->parked && awaited(own, me, report) && !report->trouble[0])
-        return LOOK_QUICK_MS;
-    return report->db.role == REPL_STARTING ? LOOK_MS / 4 : LOOK_MS;
-}
-
-bool repl_member_overtaken(const struct repl_view *view, const struct repl_action *action)
-{
-    const struct repl_own *own = view->own;
-    switch (action->kind) {
-    case REPL_DO_CHECKPOINT:
-        return strcmp(action->operation, own->operation) != 0;
-    case REPL_DO_STOP:
-        return own->state == REPL_SEALING;
-    case REPL_DO_PROMOTE:
-        return action->epoch != own->epoch;
-    case REPL_DO_REWIND:
-    case REPL_DO_REBUILD:
-        return action->timeline != own->timeline;
-    default:
-        return false;
-    }
-}
-
-bool repl_report_is_news(const struct repl_view *view, int me, const struct repl_report *written,
-                         const struct repl_report *report)
-{
-    const struct repl_database *was = &written->db, *is = &report->db;
-    bool watched = report->sealed || (view->own->state != REPL_ACTIVE && view->own->next == me);
-    for (int m = 0; is->role == REPL_PRIMARY && m < view->spec->members_count; m++)
-        if (was->followers[m].connected != is->followers[m].connected)
-            return true;
-    return written->epoch != report->epoch || written->sound != report->sound ||
-           written->set_back != report->set_back || written->sealed != report->sealed ||
-           written->armed != report->armed ||
-           (report->armed && written->sync_version != report->sync_version) ||
-           (written->down_ms < REPL_RESTART_MS && report->down_ms >= REPL_RESTART_MS) ||
-           strcmp(written->prepared, report->prepared) != 0 || was->role != is->role ||
-           was->writer != is->writer || was->streaming != is->streaming ||
-           was->set_up != is->set_up || was->wal_gone != is->wal_gone ||
-           was->stamped_epoch != is->stamped_epoch ||
-           was->position.timeline != is->position.timeline ||
-           (watched && was->position.lsn != is->position.lsn);
 }

@@ -11,7 +11,7 @@
 #ifndef GTM_REPLICATION_CORE_MEMBER_H
 #define GTM_REPLICATION_CORE_MEMBER_H
 
-#include "replication/core/group.h"
+#include "replication/core/grant.h"
 
 /* On the agent's disk before anything is done on the strength of it. All zero at first. */
 struct repl_memory {
@@ -33,16 +33,20 @@ struct repl_action {
     uint32_t timeline;         /* own.timeline: PROMOTE begins it; REWIND, REBUILD: the source's */
     struct repl_quorum quorum; /* ARM, PROMOTE, START_PRIMARY */
     struct repl_position fork; /* REWIND, REBUILD: where its own tail begins; may be unknown */
+    uint32_t rebuilds;         /* own.rebuilds */
     struct repl_memory memory; /* REMEMBER */
     char operation[GTM_OPERATION_ID_BYTES]; /* own.operation */
 };
 
-/* An agent's mind on one member. At a start: zero, with `memory` from the disk. */
+/* An agent's mind on one member. At a start: zero, with `memory` from the disk, and grant.run. */
 struct repl_mind {
     struct repl_memory memory;
     struct repl_position reached; /* as in its report */
     bool recalled;                /* that, from the report of the agent before */
+    struct repl_grant grant;
     uint64_t down_since_ms;
+    uint64_t named_ms; /* when the writer's name last answered it */
+    uint32_t rebuilds; /* as in its report */
     char prepared[GTM_OPERATION_ID_BYTES];
     bool rebuilt;               /* since it was tainted */
     enum repl_action_kind last; /* tried; the same again waits longer each time */
@@ -62,7 +66,8 @@ void repl_member_did(struct repl_mind *mind, const struct repl_action *action, c
 uint32_t repl_member_pause_ms(const struct repl_view *view, int me,
                               const struct repl_report *report);
 /* Is the action that runs of no use any more, so that it should be broken off? */
-bool repl_member_overtaken(const struct repl_view *view, const struct repl_action *action);
+bool repl_member_overtaken(const struct repl_mind *mind, const struct repl_view *view,
+                           const struct repl_action *action);
 /* Does somebody wait for this? Then it is written at once, else REPL_REPORT_MS after the last. */
 bool repl_report_is_news(const struct repl_view *view, int me, const struct repl_report *written,
                          const struct repl_report *report);

@@ -91,7 +91,8 @@ bool repl__by_hand(const struct repl_view *view, int member)
 
 uint32_t repl__candidates(const struct repl_view *view, int from)
 {
-    uint32_t candidates = view->spec->members[from].successors & ~repl_bit(from);
+    uint32_t candidates =
+        view->spec->members[from].successors & ~repl_bit(from) & ~view->own->resting;
     for (int m = 0; m < view->spec->members_count; m++)
         if (view->spec->members[m].async || view->spec->members[m].leaving ||
             (view->reports[m] && view->reports[m]->db.unreachable))
@@ -137,23 +138,4 @@ void repl__say_missed(const struct repl_view *view, uint32_t members, char out[R
                   needs, name, (view->now_ms - view->heard_ms[first]) / 1000);
     else
         repl__say(out, "the seal needs %s; the agent of %s is silent", needs, name);
-}
-
-int64_t repl__loss(const struct repl_view *view, int to, char out[REPL_TEXT_BYTES])
-{
-    int from = view->own->member;
-    const struct repl_report *old = view->reports[from], *next = to < 0 ? NULL : view->reports[to];
-    const char *name = repl_member_name(view->spec, from);
-    if (!old || !next || !old->db.position.timeline ||
-        old->db.position.timeline != next->db.position.timeline) {
-        repl__say(out, "nobody knows how much is lost; make sure that %s is off", name);
-        return -1;
-    }
-    uint64_t had = old->db.position.lsn, has = next->db.position.lsn;
-    int64_t bytes = had > has ? (int64_t)((had - has) & INT64_MAX) : 0;
-    repl__say(out,
-              "%s lacks %" PRId64 " bytes of what %s last reported, and may lack what came after; "
-              "make sure that %s is off",
-              repl_member_name(view->spec, to), bytes, name, name);
-    return bytes;
 }

@@ -2,7 +2,7 @@
  *
  * The steps of a failover and of a switchover; the tables are at the end. An act only writes `own`
  * and `sync`, and a look only reads reports of the epoch that `own` has by then. Times here decide
- * when another way is tried, never whether one is safe.
+ * when another way is tried, never whether one is safe; fence.c has the one that does.
  */
 #include "replication/core/core_int.h"
 
@@ -48,6 +48,15 @@ static struct repl_own *enter(struct repl__turn *t, enum repl_state state)
     return own;
 }
 
+/* How often that step was begun in this epoch. */
+static unsigned taken(const struct gtm_operation *op, const char *step)
+{
+    unsigned count = 0;
+    for (unsigned i = op->steps_count; i > 0 && strcmp(op->steps[i - 1].name, "claim") != 0; i--)
+        count += strcmp(op->steps[i - 1].name, step) == 0;
+    return count;
+}
+
 static enum gtm_look_word done(struct gtm_look *look, const char *next)
 {
     look->next = next;
@@ -70,7 +79,23 @@ static enum gtm_look_word look_confirm(void *ctx, const struct gtm_operation *op
         repl__say(look->text, "%s", why);
     else
         repl__say(look->text, "forced by %s: %s", op->by, why);
-    return done(look, "gate");
+    return done(look, t->change->own.asks ? "approve" : "gate");
+}
+
+/* machine.c brings the plan: an approval and the claim that rests on it are one commit. */
+static enum gtm_look_word look_approve(void *ctx, const struct gtm_operation *op,
+                                       struct gtm_look *look)
+{
+    const struct repl__turn *t = ctx;
+    if (t->change->own.asks) {
+        repl__say(look->text, "it waits for an approval: gtmctl operation approve %s", op->id);
+        return GTM_LOOK_STUCK;
+    }
+    if (op->automatic)
+        repl__say(look->text, "none is needed any more");
+    else
+        repl__say(look->text, "%s approved plan %s", op->by, t->plan ? t->plan->hash : "");
+    return t->plan ? done(look, "gate") : GTM_LOOK_GIVE_UP;
 }
 
 static enum gtm_look_word look_gate(void *ctx, const struct gtm_operation *op,
@@ -123,6 +148,7 @@ static void act_claim(void *ctx, struct gtm_operation *op)
 {
     struct repl__turn *t = ctx;
     enter(t, planned(op) && !t->change->own.promotions ? REPL_HANDING : REPL_SEALING)->epoch++;
+    t->change->own.rebuilding = 0;
     t->change->verb = "operation claim";
 }
 
@@ -193,46 +219,51 @@ static enum gtm_look_word look_seal(void *ctx, const struct gtm_operation *op,
     struct repl__proof proof = repl__prove(t->view, &t->change->own);
     uint32_t present = repl__present(t->view);
     char set[REPL_SET_BYTES], at[REPL_POSITION_BYTES];
+    bool fenced = taken(op, "fence");
+    const char *next = t->view->spec->strict && !fenced ? "fence" : "elect";
     if (proof.whole) {
         repl__say(look->text, "sealed: %s; nothing beyond %s was acknowledged",
                   repl_set_text(t->view->spec, proof.sealed, set),
                   repl_position_text(proof.need, at));
-        return done(look, "elect");
+        return done(look, next);
     }
     if (op->accept_loss && (proof.sealed || repl__by_hand(t->view, t->change->own.next)) &&
         (!(present & ~proof.sealed) || look->waited_ms > LATECOMER_MS)) {
         repl__say(look->text, "sealed: only %s; the loss was accepted",
                   repl_set_text(t->view->spec, proof.sealed, set));
-        return done(look, "elect");
+        /* A forecast of the loss holds only once the old primary has stopped. */
+        return done(look, fenced || !repl_guard_wanted(t->view->spec) ? next : "fence");
     }
     uint32_t working = proof.sealed;
     for (int m = 0; m < t->view->spec->members_count; m++)
         if ((present & repl_bit(m)) && !t->view->reports[m]->trouble[0])
             working |= repl_bit(m);
     bool coming = repl__would_prove(t->view, working);
+    bool all = !(working & ~proof.sealed & ~repl_bit(t->change->own.member));
+    /* Its grant runs out meanwhile, but a loss is taken only when nothing better is to come. */
+    if (!planned(op) && (all || look->waited_ms > LATECOMER_MS) && (!coming || (all && !fenced)) &&
+        repl__within_rpo(t->view, &t->change->own, proof.sealed & present)) {
+        repl__say(look->text, "sealed: %s; what they may lack is within targets.rpo",
+                  repl_set_text(t->view->spec, proof.sealed, set));
+        return done(look, fenced ? "elect" : "fence");
+    }
     repl__say_missed(t->view, coming ? proof.sealed : working, look->text);
     return coming || look->waited_ms <= MISSED_MS ? GTM_LOOK_WAIT : GTM_LOOK_STUCK;
 }
 
 /* --- who is next --- */
 
-static unsigned catch_ups(const struct gtm_operation *op)
-{
-    unsigned count = 0;
-    for (unsigned i = op->steps_count; i > 0 && strcmp(op->steps[i - 1].name, "claim") != 0; i--)
-        count += strcmp(op->steps[i - 1].name, "catchup") == 0;
-    return count;
-}
-
 /* Of the members that are sealed and there: those that may be promoted as they are. */
 static uint32_t complete(const struct repl__turn *t, const struct gtm_operation *op,
                          const struct repl__proof *proof, uint32_t ready)
 {
     int furthest = repl__furthest(t->view, ready);
-    if (furthest < 0 || (!proof->whole && !op->accept_loss))
+    bool may_lose = op->accept_loss || (!planned(op) && taken(op, "fence") &&
+                                        repl__within_rpo(t->view, &t->change->own, ready));
+    if (furthest < 0 || (!proof->whole && !may_lose))
         return 0;
     struct repl_position most = t->view->reports[furthest]->db.position, need = proof->need;
-    if (op->accept_loss && (!proof->whole || repl_position_compare(most, need) < 0))
+    if (may_lose && (!proof->whole || repl_position_compare(most, need) < 0))
         need = most;
     uint32_t set = 0;
     for (int m = 0; m < t->view->spec->members_count; m++)
@@ -276,7 +307,7 @@ static enum gtm_look_word look_elect(void *ctx, const struct gtm_operation *op,
                       repl_position_text(t->view->reports[t->chosen]->db.position, at));
             return done(look, "promote");
         }
-        if (t->chosen >= 0 && ranks[i] != former && catch_ups(op) < CATCH_UPS_MAX) {
+        if (t->chosen >= 0 && ranks[i] != former && taken(op, "catchup") < CATCH_UPS_MAX) {
             repl__say(look->text, "%s, which is behind %s", name_of(t, t->chosen),
                       name_of(t, t->source));
             return done(look, "catchup");
@@ -354,6 +385,7 @@ static void act_promote(void *ctx, struct gtm_operation *op)
 {
     struct repl__turn *t = ctx;
     const struct repl_view *view = t->view;
+    repl__note_loss(t, op);
     struct repl_own *own = enter(t, REPL_PROMOTING);
     /* The last word of a primary that was lost a moment ago still looks fresh. */
     uint32_t well = repl__present(view) & ~(current(t, own->member) ? 0 : repl_bit(own->member));
@@ -370,13 +402,13 @@ static void act_promote(void *ctx, struct gtm_operation *op)
     own->promotions++;
     if (op->automatic)
         own->cool_since_ms = view->wall_ms;
-    struct repl_quorum quorum = repl_quorum_of(view->spec, t->chosen, well);
+    struct repl_quorum quorum = repl_quorum_of(view->spec, t->chosen, well & ~own->resting);
     t->change->sync = (struct repl_sync){quorum, quorum, t->change->sync.version + 1, false};
     t->change->has_sync = true;
     snprintf(op->to, sizeof(op->to), "%s", name_of(t, t->chosen));
     if (op->accept_loss) /* that word was not about what the new one will acknowledge */
         repl__say(op->with, "a loss was accepted in epoch %" PRId64, own->epoch);
-    op->accept_loss = false;
+    op->accept_loss = own->unfenced = false;
 }
 
 /* The new primary has failed too, as look->text says. */
@@ -496,12 +528,21 @@ static uint32_t forecast_replay(const void *ctx)
     return forecast_server(ctx) + (lag_ms < REPLAY_MS ? lag_ms : REPLAY_MS);
 }
 
+static uint32_t forecast_fence(const void *ctx)
+{
+    const struct repl_view *view = ((const struct repl__turn *)ctx)->view;
+    return repl__attended(view) || view->spec->on_store_loss == REPL_KEEP ? forecast_server(ctx)
+                                                                          : REPL_WAIT_OUT_MS;
+}
+
 /* --- the tables --- */
 
 /* clang-format off */
 #define SHARED_STEPS \
     {"seal", "Standbys drop the old primary, and say what they hold. With N - W + 1 voters sealed it can acknowledge nothing more.", \
-     "elect", REPLAY_MS, act_seal, look_seal, undo, forecast_replay}, \
+     "elect fence", REPLAY_MS, act_seal, look_seal, undo, forecast_replay}, \
+    {"fence", "Where the seal is not enough: the old primary's agent says that it has stopped, or its grant is waited out.", \
+     "elect seal", MISSED_MS, NULL, repl__look_fence, undo, forecast_fence}, \
     {"elect", "Chooses a member that holds every acknowledged write: the one asked for, else the furthest.", \
      "promote catchup", MISSED_MS, NULL, look_elect, undo, NULL}, \
     {"catchup", "The chosen member fetches what it lacks from a sealed one, for a minute at most.", \
@@ -517,7 +558,9 @@ static uint32_t forecast_replay(const void *ctx)
 
 static const struct gtm_step_kind failover_steps[] = {
     {"confirm", "Most regions, or its own agent, find the primary down, and no standby hears from it.",
-     "gate", 0, NULL, look_confirm, undo, NULL},
+     "gate approve", 0, NULL, look_confirm, undo, NULL},
+    {"approve", "It may not begin by itself, and waits for an operator. Ends when the primary is back.",
+     "gate", 0, NULL, look_approve, undo, NULL},
     {"gate", "Rules, mode and cool-down allow it; a target is there, and the voters that the seal needs.",
      "claim", 0, NULL, look_gate, undo, NULL},
     {"claim", "Takes the next epoch, if all that the gate read still stands.",

@@ -47,6 +47,8 @@ bool repl_sync_next(const struct repl_sync *now, bool armed, struct repl_quorum 
 struct repl_quorum repl_quorum_of(const struct repl_spec *spec, int primary, uint32_t well)
 {
     uint32_t all = 0, far = 0;
+    if (!spec->acks)
+        return (struct repl_quorum){0};
     for (int m = 0; m < spec->members_count; m++) {
         const struct repl_member *member = &spec->members[m];
         if (m == primary || member->async || member->leaving)
@@ -79,7 +81,8 @@ static uint32_t keeping_up(const struct repl_view *view, const struct repl_repor
             (!votes && !report->sound))
             continue;
         well |= repl_bit(m);
-        if (report->db.unreachable) /* nobody could catch up from it */
+        /* Nobody could catch up from it, or it is about to go away. */
+        if (report->db.unreachable || ((view->own->resting | view->own->rebuilding) & repl_bit(m)))
             continue;
         if (votes ? !repl__silent(view, m, REPL_AWAY_MS) : repl_fresh(view, m) != NULL)
             *ret_attended |= repl_bit(m);
@@ -102,7 +105,7 @@ bool repl_voters_next(const struct repl_view *view, struct repl_sync *ret)
         wanted = repl_quorum_of(view->spec, own->member, well);
     /* Too few are well. A database that was just handed over is not stopped for that; and one that
      * waits already is not given voters who are away too, whom a failover would then need. */
-    bool too_few = (wanted.voters & ~well) || !wanted.acks;
+    bool too_few = (wanted.voters & ~well) || (!wanted.acks && view->spec->acks);
     uint32_t kept = wanted.voters & (sync->database.voters | well);
     if (too_few && sync->untouched)
         return false;

@@ -28,6 +28,9 @@
  *                  primary of `timeline` with the group's system id; from their first change until
  *                  the server is a consistent standby again the member is `torn`, and only then
  *                  are they done. REWIND leaves a writer as it is, and fails
+ *   BRAKE          primary: whoever starts it next gets a standby without upstream, and it does not
+ *                  restart by itself. START_PRIMARY and PROMOTE take that off
+ *   RELEASE        takes BRAKE back; of a writer that does not run only if it `leads`
  */
 #ifndef GTM_REPLICATION_DRIVER_DRIVER_H
 #define GTM_REPLICATION_DRIVER_DRIVER_H
@@ -70,8 +73,10 @@ struct repl_driver {
 
 /* Copied. */
 struct repl_driver_opts {
-    const char *data;  /* the database's folder */
-    const char *state; /* a folder of the driver's own, outside that one; it exists */
+    const char *data;    /* the database's folder */
+    const char *state;   /* a folder of the driver's own, outside that one; it exists */
+    const char *guard;   /* the socket of a guard, which starts the server if it listens; or NULL */
+    const char *service; /* the server's unit, or NULL */
 };
 /* Touches nothing yet. NULL: out of memory. */
 struct repl_driver *repl_postgresql_open(const struct repl_driver_opts *opts);

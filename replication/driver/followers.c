@@ -11,7 +11,8 @@
 static const char followers_sql[] =
     "SELECT pid, application_name AS name, state = 'streaming' AS current,"
     " state IN ('streaming', 'catchup') AND flush_lsn IS NOT NULL AS streams,"
-    " sync_priority > 0 AS votes, least(flush_lsn, sent_lsn) AS flushed, replay_lsn AS replayed"
+    " sync_priority > 0 AS votes, least(flush_lsn, sent_lsn) AS flushed, replay_lsn AS replayed,"
+    " flush_lsn AS confirmed, greatest(flush_lsn, sent_lsn) AS sent"
     " FROM pg_stat_replication WHERE state NOT IN ('startup', 'backup')";
 
 static void add_sample(struct pg_lags *lags, struct repl_position position, uint64_t now_ms)
@@ -51,6 +52,35 @@ static uint64_t lag_bytes(const struct pg_lags *lags, uint64_t lsn)
 {
     uint64_t has = lsn ? lsn : lags->first_lsn, end = lags->samples[lags->count - 1].lsn;
     return end > has ? end - has : 0;
+}
+
+/* Adds a mark at lsn, and takes those that are confirmed. The older the first, the wider apart. */
+static void mark(struct pg_marks *marks, uint64_t lsn, uint64_t confirmed_lsn, uint64_t boot_ms)
+{
+    size_t at = marks->count, done = 0;
+    if (at && (marks->open[at - 1].lsn == lsn || at == PG_MARKS_MAX ||
+               (at > 1 && marks->open[at - 1].boot_ms - marks->open[at - 2].boot_ms <
+                              (boot_ms - marks->open[0].boot_ms) / 8)))
+        at--;
+    marks->open[at].lsn = lsn;
+    marks->open[at].boot_ms = boot_ms;
+    while (done <= at && marks->open[done].lsn <= confirmed_lsn)
+        marks->proven_ms = marks->open[done++].boot_ms;
+    marks->count = at + 1 - done;
+    memmove(marks->open, marks->open + done, marks->count * sizeof(marks->open[0]));
+}
+
+/* A promise goes by what was sent, not by what was written: one who lags far gives it as soon. */
+static void prove_times(const struct pg *pg, const PGresult *r, int row, uint64_t end_lsn,
+                        struct pg_seen *seen)
+{
+    pid_t sender = (pid_t)pg_number(r, row, "pid");
+    if (sender != seen->sender)
+        seen->promised.count = 0;
+    seen->sender = sender;
+    mark(&seen->held, end_lsn, seen->flush_lsn, pg->boot_ms);
+    mark(&seen->promised, pg_parse_lsn(pg_text(r, row, "sent")) + 1,
+         pg_parse_lsn(pg_text(r, row, "confirmed")), pg->boot_ms);
 }
 
 /* Indexes may mean other members than in the last look. */
@@ -148,11 +178,15 @@ bool pg_look_at_followers(struct pg *pg, struct repl_database *db, struct repl_f
             seen->flush_lsn = pg_parse_lsn(pg_text(r, row, "flushed"));
             seen->replay_lsn = pg_parse_lsn(pg_text(r, row, "replayed"));
             current |= pg_flag(r, row, "current") ? repl_bit(m) : 0;
+            prove_times(pg, r, row, db->position.lsn, seen);
         }
-        db->followers[m] = (struct repl_follower){connected, lag_ms(lags, seen->flush_lsn, now_ms),
+        db->followers[m] = (struct repl_follower){connected,
+                                                  lag_ms(lags, seen->flush_lsn, now_ms),
                                                   lag_ms(lags, seen->replay_lsn, now_ms),
                                                   lag_bytes(lags, seen->flush_lsn),
-                                                  lag_bytes(lags, seen->replay_lsn)};
+                                                  lag_bytes(lags, seen->replay_lsn),
+                                                  seen->held.proven_ms,
+                                                  seen->promised.proven_ms};
     }
     db->settled = is_settled(pg, r, db, current);
     PQclear(r);

@@ -378,9 +378,10 @@ static bool look_outside(struct pg *pg, struct repl_database *db, struct repl_fi
     db->system_id = pg->control.system_id;
     db->can_rewind = pg->control.can_rewind && !pg->beyond_rewind && !db->torn;
     db->writer =
-        !pg_exists(pg_in_data(pg, "standby.signal").s) ||
+        pg_is_writer(pg) ||
         ((pg->control.state == PG_IN_PRODUCTION || pg->control.state == PG_SHUTTING_DOWN) &&
          (pg_same(status, "ready") || pg_same(status, "stopping")));
+    db->braked = db->writer && pg_has_brake(pg);
     if (!pg_scan_timelines(pg) && !db->torn)
         return false;
     db->newest_timeline = pg->heard_timeline;

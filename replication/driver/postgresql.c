@@ -77,6 +77,7 @@ static struct pg *enter(struct repl_driver *driver, const struct repl_call *call
 {
     struct pg *pg = (struct pg *)driver;
     pg->call = call;
+    pg->boot_ms = gtm_boot_ns() / 1000000u;
     pg->err = (struct gtm_error){0};
     pg_allow(pg, ms);
     return pg;
@@ -123,6 +124,10 @@ static bool carry_out(struct pg *pg, const struct repl_action *action)
     case REPL_DO_REWIND:
     case REPL_DO_REBUILD:
         return pg_rejoin(pg, action);
+    case REPL_DO_BRAKE:
+        return pg_brake(pg);
+    case REPL_DO_RELEASE:
+        return pg_release(pg);
     default:
         return pg_fail(pg, GTM_EINVAL, "action %d is not a driver's", (int)action->kind);
     }
@@ -134,6 +139,7 @@ static int act(struct repl_driver *driver, const struct repl_call *call,
     struct pg *pg = enter(driver, call, PG_ACT_MS);
     char text[REPL_TEXT_BYTES] = "";
     pg_end_inquiry(pg);
+    pg->epoch = action->epoch;
     if (action->kind != REPL_DO_START_SEALED)
         pg->started_sealed = false;
     if (call->me < 0 || call->me >= call->spec->members_count)

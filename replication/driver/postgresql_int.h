@@ -19,7 +19,7 @@
 /* No member's name has a space. */
 #define PG_AGENT_NAME "gtm agent"
 #define PG_NO_STANDBY "\"not promoted by gtm\""
-#define PG_BRAKED     "\"stopped by gtm\"" /* the same for a writer, which may be one again */
+#define PG_DEPOSED    "\"stopped by gtm\"" /* the same for a writer, which may be one again */
 /* A standby fills the first segment of a new timeline with zeros before it acknowledges anything,
  * unless it has this. The spelling tells it from an owner's setting; SET_UP takes it out. */
 #define PG_UNFILLED "wal_init_zero", "oFF"
@@ -30,6 +30,7 @@
 #define PG_LONG_MS     600000u /* a checkpoint; recovery or a tool without progress */
 #define PG_TITLE_BYTES 256
 #define PG_SAMPLES_MAX 1024
+#define PG_MARKS_MAX   24
 #define PG_WORDS_MAX   256 /* of the server's own command */
 
 /* Returned by value, so that `pg_in_data(pg, "x").s` can be an argument. */
@@ -72,6 +73,15 @@ struct pg_status {
     char conninfo[PG_VALUE_BYTES], standby_names[PG_VALUE_BYTES];
 };
 
+/* Positions that a standby is yet to confirm, each with a time that this will then prove. */
+struct pg_marks {
+    uint64_t proven_ms;
+    size_t count;
+    struct {
+        uint64_t lsn, boot_ms;
+    } open[PG_MARKS_MAX];
+};
+
 struct pg_lags {
     uint32_t timeline;
     uint64_t first_lsn;
@@ -82,6 +92,8 @@ struct pg_lags {
     struct pg_seen {
         char name[REPL_NAME_BYTES];
         uint64_t flush_lsn, replay_lsn;
+        pid_t sender;
+        struct pg_marks held, promised;
     } seen[REPL_MEMBERS_MAX];
 };
 
@@ -126,6 +138,8 @@ struct pg {
     const struct repl_call *call;
     struct gtm_error err;
     uint64_t deadline_ms;
+    uint64_t boot_ms; /* before anything of this call was asked */
+    int64_t epoch;    /* of the action */
 
     unsigned version; /* these by pg_survey */
     bool empty;
@@ -208,12 +222,19 @@ bool pg_survey(struct pg *pg);
 bool pg_write_settings(struct pg *pg, const struct pg_setting *settings);
 /* Also waits until they are in force. A standby is restarted if nothing else does that. */
 bool pg_apply_settings(struct pg *pg, const struct pg_setting *settings);
-/* Whoever starts it next gets a standby; with pg_brake one without upstream, which would
+/* Whoever starts it next gets a standby; with pg_depose one without upstream, which would
  * acknowledge nothing if it were promoted by hand. */
 bool pg_lay_signal(struct pg *pg);
-bool pg_brake(struct pg *pg);
+bool pg_depose(struct pg *pg);
 bool pg_save_configuration(struct pg *pg);
 bool pg_restore_configuration(struct pg *pg);
+
+/* --- brake.c --- */
+bool pg_has_brake(const struct pg *pg);
+/* By its files: it would come up as a primary, or only its brake keeps it from that. */
+bool pg_is_writer(const struct pg *pg);
+bool pg_brake(struct pg *pg);
+bool pg_release(struct pg *pg);
 
 /* --- timelines.c --- */
 struct pg_path pg_history_path(const struct pg *pg, uint32_t timeline);

@@ -150,7 +150,7 @@ static bool replay_all(struct pg *pg, unsigned patience_ms)
 /* Somebody may have promoted it since the last look. That must stay to be seen. */
 static bool is_no_writer(struct pg *pg)
 {
-    if (!pg_exists(pg_in_data(pg, "standby.signal").s))
+    if (pg_is_writer(pg))
         return pg_fail(pg, GTM_ESTATE, "it is a primary, or would start as one: it is not rewound");
     return pg_has_stopped(pg) || pg_seal(pg);
 }

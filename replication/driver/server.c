@@ -209,7 +209,7 @@ static bool stop_fast(struct pg *pg)
 
 bool pg_stop(struct pg *pg)
 {
-    return pg_brake(pg) && stop_fast(pg);
+    return pg_depose(pg) && stop_fast(pg);
 }
 
 /* The server takes a zombie, or a stranger with its old number, for a living owner of these. */
@@ -269,10 +269,10 @@ bool pg_kill(struct pg *pg)
     if (stat(pg_in_data(pg, "PG_VERSION").s, &st) != 0 ? !pg->postmaster : st.st_uid != geteuid())
         return false; /* as the survey has said */
     /* A full disk must not keep it alive, and a promotion may take the signal away again. */
-    if (!pg_exists(pg_in_data(pg, "standby.signal").s))
+    if (pg_is_writer(pg))
         mark_restore(pg);
-    pg_brake(pg);
-    return kill_all(pg) && pg_brake(pg);
+    pg_depose(pg);
+    return kill_all(pg) && pg_depose(pg);
 }
 
 static bool make_room(struct pg *pg)
@@ -411,9 +411,9 @@ bool pg_start_sealed(struct pg *pg)
 {
     static const struct pg_setting standby[] = {
         {"hot_standby", "on"}, {"recovery_target_timeline", "latest"}, {0}};
-    if (pg->started_sealed && pg->child && pg_exists(pg_in_data(pg, "standby.signal").s))
+    if (pg->started_sealed && pg->child && !pg_is_writer(pg))
         return true;
-    pg->started_sealed = may_start(pg) && make_room(pg) && pg_brake(pg) &&
+    pg->started_sealed = may_start(pg) && make_room(pg) && pg_depose(pg) &&
                          pg_write_settings(pg, standby) && pg_start(pg);
     return pg->started_sealed;
 }
@@ -423,7 +423,7 @@ bool pg_start_primary(struct pg *pg, struct repl_quorum quorum)
     char names[PG_VALUE_BYTES];
     const struct pg_setting armed[] = {{"synchronous_standby_names", names}, {0}};
     struct pg_path brake = pg_in_data(pg, "standby.signal");
-    if (!pg_has_stopped(pg) && !pg_exists(brake.s))
+    if (!pg_has_stopped(pg) && pg_is_writer(pg))
         return true;
     char *conf = mark_restore(pg) && may_start(pg)
                      ? pg_read(pg, pg_in_data(pg, "postgresql.auto.conf").s)
@@ -431,15 +431,15 @@ bool pg_start_primary(struct pg *pg, struct repl_quorum quorum)
     if (!conf)
         return false;
     bool followed = pg_conf_has(conf, "synchronous_standby_names", PG_NO_STANDBY);
-    bool braked = pg_conf_has(conf, "synchronous_standby_names", PG_BRAKED);
+    bool deposed = pg_conf_has(conf, "synchronous_standby_names", PG_DEPOSED);
     gtm_free(conf);
     if (followed)
         return pg_fail(pg, GTM_ESTATE,
                        "it has followed another member since it wrote: only a failover can make it "
                        "the primary");
     pg_quorum_text(pg->call->spec, quorum, names);
-    return pg_shut_down(pg) && (!braked || pg_write_settings(pg, armed)) && pg_forget_restore(pg) &&
-           pg_remove(pg, brake.s) && pg_start(pg);
+    return pg_shut_down(pg) && (!deposed || pg_write_settings(pg, armed)) &&
+           pg_forget_restore(pg) && pg_remove(pg, brake.s) && pg_start(pg);
 }
 
 bool pg_await_start(struct pg *pg, unsigned patience_ms)

@@ -93,6 +93,8 @@ bool pg_apply_settings(struct pg *pg, const struct pg_setting *settings)
 bool pg_lay_signal(struct pg *pg)
 {
     struct pg_path path = pg_in_data(pg, "standby.signal");
+    if (pg_has_brake(pg)) /* needs no room; and should it be lost, the brake is back */
+        return truncate(path.s, 0) == 0 || pg_fail_errno(pg, "empty", path.s);
     if (pg_exists(path.s))
         return true;
     int fd = open(path.s, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
@@ -102,7 +104,7 @@ bool pg_lay_signal(struct pg *pg)
     return pg_sync(pg, pg->data);
 }
 
-bool pg_brake(struct pg *pg)
+bool pg_depose(struct pg *pg)
 {
     if (!pg_exists(pg_in_data(pg, "PG_VERSION").s))
         return true;
@@ -112,7 +114,7 @@ bool pg_brake(struct pg *pg)
     const struct pg_setting sealed[] = {
         {"primary_conninfo", ""},
         {"restore_command", ""},
-        {"synchronous_standby_names", followed ? PG_NO_STANDBY : PG_BRAKED},
+        {"synchronous_standby_names", followed ? PG_NO_STANDBY : PG_DEPOSED},
         {0}};
     return pg_write_settings(pg, sealed) && pg_lay_signal(pg);
 }

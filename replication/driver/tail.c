@@ -142,10 +142,11 @@ static bool write_summary(struct pg *pg, struct summary *sum)
         add_table(pg, sum->tables[i], &names);
     pg_remark(sum->tail.tables, sizeof(sum->tail.tables), "%s", names.data ? names.data : "");
     gtm_buf_fini(&names);
-    struct pg_path text = pg_path("folder %s\nkept_ms %" PRId64 "\nbytes %" PRIu64
-                                  "\ntransactions %" PRIu64 "\ntables %s\n",
-                                  basename(sum->folder.s), gtm_wall_ms(gtm_clock_system()),
-                                  sum->tail.bytes, sum->tail.transactions, sum->tail.tables);
+    struct pg_path text =
+        pg_path("folder %s\nepoch %" PRId64 "\nkept_ms %" PRId64 "\nbytes %" PRIu64
+                "\ntransactions %" PRIu64 "\ntables %s\n",
+                basename(sum->folder.s), pg->epoch, gtm_wall_ms(gtm_clock_system()),
+                sum->tail.bytes, sum->tail.transactions, sum->tail.tables);
     return pg_write(pg, pg_path("%s/summary", sum->folder.s).s, text.s) &&
            pg_write(pg, pg_in_state(pg, "tail").s, text.s) &&
            pg_each_file(pg, pg->state, count_tail, &others) &&
@@ -184,6 +185,8 @@ void pg_last_tail(struct pg *pg, struct repl_tail *ret)
             break; /* the first line: somebody has read and removed it */
         if (pg_same(key, "folder"))
             pg_remark(ret->folder, sizeof(ret->folder), "%s/%s", pg->state, value);
+        else if (pg_same(key, "epoch"))
+            ret->epoch = strtoll(value, NULL, 10);
         else if (pg_same(key, "kept_ms"))
             ret->kept_ms = strtoll(value, NULL, 10);
         else if (pg_same(key, "bytes"))

@@ -231,7 +231,8 @@ int repl_table_get(struct repl_table *table, const char *group, struct repl_grou
                                         .linked_ms = gtm_store_etcd_linked_ms(table->opts.store),
                                         .store_epoch = gtm_store_etcd_epoch(table->opts.store),
                                         .now_ms = gtm_mono_ms(table->opts.clock),
-                                        .wall_ms = gtm_wall_ms(table->opts.clock)}};
+                                        .wall_ms = gtm_wall_ms(table->opts.clock),
+                                        .boot_ms = gtm_boot_ns() / 1000000u}};
     struct reading r = {.table = table, .group = ret, .name = group};
     int rc = read_group(&r, err);
     return r.no_memory ? gtm_error_set(err, GTM_EPARSE, "out of memory") : rc;

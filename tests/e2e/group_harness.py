@@ -50,7 +50,7 @@ class Agent:
         self.config.write_text(
             f"node: {{name: db-{host.name}, region: {host.region}}}\nroles: [agent]\ndata_dir: {self.state}\n"
             f"etcd: {{endpoints: {json.dumps(urls)}}}\nsecret_key: {{file: secret.key}}\n"
-            f"agent: {{members: [{{group: {GROUP}, member: {host.name}, data: {host.data}}}]}}\n")
+            f"agent: {{members: [{{group: {GROUP}, member: {host.name}, data: {host.data}, guard: {host.dir}/guard/socket}}]}}\n")
         (host.dir / "secret.key").write_text(secret)
         for path in (self.config, host.dir / "secret.key"):
             give(path).chmod(0o600)
@@ -126,6 +126,7 @@ class Group:
     def __init__(self, world, spare=False, settings=""):
         self.world, self.etcd, self.hosts = world, world.etcd, []
         self.wan = world.place.wan if isinstance(world.place, OverWan) else None
+        self.voters = len(REGIONS) - 1
         self.stack = contextlib.ExitStack()
         secret, urls = secrets.token_hex(32) + "\n", world.etcd.urls
         for i, (name, region) in enumerate([("pg-" + r[:2], r) for r in REGIONS] + [("pg-spare", REGIONS[-1])] * spare):
@@ -164,17 +165,18 @@ class Group:
 
     # --- as an operator
 
-    def intent(self, failover=AUTO, more=""):
+    def intent(self, failover=AUTO, more="", mode="synchronous"):
         """cluster.yaml; more: further lines of the group."""
         members = "".join(f"      - {{name: {h.name}, region: {h.region}, addresses: [{h.address}], dsn: \"port={h.port}\", "
                           f"async: {json.dumps(h.name == 'pg-spare')}}}\n" for h in self.hosts)
         text = cluster(addresses=[self.world.place.web(r) for r in REGIONS], extra=(
-            f"{NAMES}groups:\n  - name: {GROUP}\n    driver: postgresql\n    mode: synchronous\n    failover: {failover}\n"
+            f"{NAMES}groups:\n  - name: {GROUP}\n    driver: postgresql\n    mode: {mode}\n    failover: {failover}\n"
             f"    members:\n{members}{more}"))
         return text.replace("interval: 200ms, timeout: 150ms", "interval: 1s, timeout: 900ms")
 
-    def apply(self, failover=AUTO, more=""):
-        self.world.apply(self.intent(failover, more))
+    def apply(self, failover=AUTO, more="", mode="synchronous"):
+        self.world.apply(self.intent(failover, more, mode))
+        self.voters = len(REGIONS) - 1 if mode == "synchronous" else 0
         self.wait(lambda g: g["automatic"] == ("auto" in failover), f"the group has failover: {failover}")
 
     def found(self, **kw):
@@ -226,7 +228,7 @@ class Group:
     def wait_whole(self, deadline_s=WHOLE_S):
         """Every standby streams and votes, by the word of every node and of the primary, which is returned."""
         def whole(g):
-            return (g["health"] == "up" and g["settled"] and not g["operation"] and len(g["voters"]) == len(REGIONS) - 1 and
+            return (g["health"] == "up" and g["settled"] and not g["operation"] and len(g["voters"]) == self.voters and
                     self[g["writer"]].value("SELECT count(*) FROM pg_stat_replication WHERE state = 'streaming'") == len(self.hosts) - 1)
         for node in self.world.running():
             shown = self.wait(whole, f"{node.name} says that the group is whole", node, deadline_s)

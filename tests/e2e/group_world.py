@@ -2,12 +2,15 @@
 """What the tests of groups share. A file has one world, its fixture `shared`; import the fixtures of this one by name."""
 import contextlib
 import json
+import os
 import signal
 
 import pytest
 
 from group_harness import GROUP, WRITER, check_writers
 from harness import wait_for
+
+long = pytest.mark.skipif(not os.environ.get("GTM_TESTS_LONG"), reason="in tests/run --long")
 
 
 @pytest.fixture(name="group")

@@ -64,6 +64,11 @@ static const struct gtm_field failover_fields[] = {
          GTM_AT(struct gtm_group, failover_mode)),
     DURATION("cooldown", 0, 0, 30 * DAY, "1h", "the time between two automatic failovers",
              GTM_AT(struct gtm_group, cooldown_ms)),
+    {.key = "strict",
+     .doc = "no promotion until the old primary is known to have stopped; default: only when "
+            "asynchronous, and there always",
+     GTM_AT(struct gtm_group, strict),
+     .type = GTM_T_BOOL},
     LIST("pairs", 0, pair_item, 0, 1000,
          "between which regions, either way; default: all. Within one always",
          .has_offset = offsetof(struct gtm_group, has_pairs)),

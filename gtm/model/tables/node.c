@@ -187,8 +187,10 @@ static void resolve_paths(struct gtm_parse *p, struct gtm_node *node)
         gtm_config_resolve(p, dir, paths[i]);
     for (size_t i = 0; i < node->geo_databases_count; i++)
         gtm_config_resolve(p, dir, &node->geo_databases[i]);
-    for (size_t i = 0; i < node->members_count; i++)
+    for (size_t i = 0; i < node->members_count; i++) {
         gtm_config_resolve(p, dir, &node->members[i].data);
+        gtm_config_resolve(p, dir, &node->members[i].guard);
+    }
     gtm_free(dir);
 }
 

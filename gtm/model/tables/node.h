@@ -90,7 +90,8 @@ struct gtm_node_api {
 #define GTM_NODE_MEMBERS_MAX 64
 struct gtm_node_member {
     char *group, *member;
-    char *data; /* its folder, or NULL */
+    char *data;            /* its folder, or NULL */
+    char *service, *guard; /* its unit, and its guard's socket; or NULL */
     struct gtm_srcpos pos;
 };
 

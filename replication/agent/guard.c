@@ -1,0 +1,70 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * Tells a member's guard until when its grant lasts (replication/core/grant.h). On a thread of its
+ * own: neither a guard that hangs may stop the loop, nor a database that hangs the renewals.
+ */
+#include "replication/agent/agent_int.h"
+
+#include "gtm/base/guard_link.h"
+
+#define TICK_MS    250u
+#define TIMEOUT_MS 2000u
+
+static void tell(void *arg)
+{
+    struct agent__member *m = arg;
+    struct agent__guard *g = &m->guard;
+    const struct gtm_guard guard = {m->guard_path, m->data_path, m->config->service};
+    g->err = (struct gtm_error){0};
+    g->code = gtm_guard_hold(&guard, g->order.until_ms, TIMEOUT_MS, &g->err);
+}
+
+static void on_told(void *arg)
+{
+    struct agent__member *m = arg;
+    struct agent__guard *g = &m->guard;
+    struct repl_grant *grant = &m->mind.grant;
+    bool awaited = g->order.until_ms && !grant->held.until_ms;
+    g->busy = false;
+    repl_grant_answered(grant, g->order, g->code == GTM_OK);
+    if (g->code == GTM_ENOTFOUND)
+        agent__say(g->trouble, "no guard runs for it: systemctl enable --now gtm-guard@%s",
+                   m->config->member);
+    else
+        agent__say(g->trouble, "%s", g->code == GTM_OK ? "" : g->err.text);
+    gtm_timer_soon(m->reporter.timer, 0);
+    gtm_timer_soon(g->timer, 0);
+    if (awaited && !m->busy)
+        gtm_timer_soon(m->timer, 0);
+}
+
+static void on_timer(void *arg)
+{
+    struct agent__member *m = arg;
+    struct agent__guard *g = &m->guard;
+    struct repl_guard_order order = {0};
+    uint64_t now_ms = agent__now_ms(m);
+    gtm_timer_start(g->timer, TICK_MS);
+    if (m->busy) /* a grant that runs out is no change in the store */
+        agent__round_changed(m);
+    if (g->busy || !m->driver ||
+        (!m->released && !repl_grant_order(&m->mind.grant, gtm_boot_ns() / 1000000u, &order)))
+        return;
+    bool same = order.under == g->order.under && !order.until_ms == !g->order.until_ms &&
+                order.until_ms - g->order.until_ms < TICK_MS;
+    if (same && now_ms - g->told_ms < AGENT__AGAIN_MS)
+        return;
+    g->order = order;
+    g->told_ms = now_ms;
+    g->busy = true;
+    agent__worker_run(g->worker);
+}
+
+bool agent__guard_start(struct agent__member *m)
+{
+    m->guard.timer = gtm_timer_new(m->agent->opts.loop, on_timer, m);
+    m->guard.worker = agent__worker_new(m->agent->opts.loop, tell, on_told, m);
+    if (m->guard.timer)
+        gtm_timer_start(m->guard.timer, TICK_MS);
+    return m->guard.timer && m->guard.worker;
+}

@@ -1,0 +1,114 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * An operator's words on members: maintenance, and a new copy. See machine.h.
+ */
+#include "replication/core/core_int.h"
+
+#include <string.h>
+
+bool repl__is_whole(const struct repl_view *view, int member, const struct repl_report *report)
+{
+    return report && report->sound && report->db.role == REPL_STANDBY && !report->db.wal_gone &&
+           report->db.position.timeline == view->own->timeline &&
+           !(view->own->rebuilding & repl_bit(member));
+}
+
+unsigned repl__whole_without(const struct repl_view *view, const struct repl_report *primary,
+                             int member)
+{
+    unsigned whole = 1;
+    for (int m = 0; m < view->spec->members_count; m++) {
+        const struct repl_follower *follower = &primary->db.followers[m];
+        whole += m != member && repl__is_whole(view, m, repl_fresh(view, m)) &&
+                 follower->connected && follower->flush_lag_ms < REPL_CAUGHT_UP_MS;
+    }
+    return whole;
+}
+
+static int open_change(const struct repl_view *view, bool idle, struct repl_change *ret,
+                       struct gtm_error *err)
+{
+    memset(ret, 0, offsetof(struct repl_change, text) + 1);
+    ret->own = *view->own;
+    ret->has_own = true;
+    if (!view->linked_ms || !view->own->epoch || repl_ahead(view) >= 0)
+        return gtm_error_set(
+            err, GTM_ESTATE,
+            "the group is not founded, or etcd is away: gtmctl replication show %s",
+            view->spec->name);
+    if (idle && view->own->operation[0] && !view->own->asks)
+        return gtm_error_set(err, GTM_ESTATE,
+                             "an operation has the group: gtmctl operation show %s",
+                             view->own->operation);
+    return GTM_OK;
+}
+
+int repl_rest(const struct repl_view *view, uint32_t members, bool rests, struct repl_change *ret,
+              struct gtm_error *err)
+{
+    const struct repl_own *own = view->own;
+    char set[REPL_SET_BYTES];
+    int rc = open_change(view, rests, ret, err);
+    if (rc)
+        return rc;
+    ret->own.resting = rests ? own->resting | members : own->resting & ~members;
+    ret->own.rebuilding &= ~ret->own.resting;
+    ret->verb = "replication maintenance";
+    uint32_t left = repl__present(view) & ~ret->own.resting;
+    bool waits = repl_quorum_of(view->spec, own->member, left).voters & ~left;
+    repl_set_text(view->spec, members, set);
+    if (!rests)
+        repl__say(ret->text, "gtm looks after %s again", set);
+    else
+        repl__say(ret->text, "gtm neither starts nor promotes %s%s%s", set,
+                  members & repl_bit(own->member) ? ", and nothing fails over by itself" : "",
+                  waits ? "; writes wait while too few voters run" : "");
+    return GTM_OK;
+}
+
+int repl_rebuild(const struct repl_view *view, int member, struct repl_change *ret,
+                 struct gtm_error *err)
+{
+    const struct repl_own *own = view->own;
+    const struct repl_report *primary = repl_fresh(view, own->member);
+    const struct repl_report *report = repl_fresh(view, member);
+    const char *name = repl_member_name(view->spec, member), *why = NULL;
+    int rc = open_change(view, true, ret, err);
+    if (rc)
+        return rc;
+    if (member == own->member)
+        why = "it is the primary: switch it over first";
+    else if (own->resting & repl_bit(member))
+        why = "it is in maintenance: end that first";
+    else if (own->rebuilding)
+        why = "a rebuild is under way: wait for it, or call it off by a maintenance of its member";
+    else if (!report)
+        why = "its agent is silent: start it";
+    else if (!report->epoch || (report->db.system_id && report->db.system_id != own->system_id))
+        why = "its data is not the group's, and gtm deletes no other: move it away";
+    else if (!primary || !primary->sound || primary->db.role != REPL_PRIMARY)
+        why = "there is no primary to copy: bring one back first";
+    else if (repl__whole_without(view, primary, member) <= view->spec->acks)
+        why = "too few other members are whole to hold each write: add one, or move its data away";
+    if (why)
+        return gtm_error_set(err, GTM_ESTATE, "%s is not rebuilt, since %s", name, why);
+    ret->own.rebuilding = repl_bit(member);
+    ret->own.rebuilds = (own->rebuilds > report->rebuilds ? own->rebuilds : report->rebuilds) + 1;
+    ret->verb = "replication rebuild";
+    repl__say(ret->text, "%s leaves the voters; then its data is deleted, and copied anew from %s",
+              name, repl_member_name(view->spec, own->member));
+    return GTM_OK;
+}
+
+bool repl__end_rebuild(const struct repl_view *view, struct repl_change *ret)
+{
+    int member = view->own->rebuilding ? __builtin_ctz(view->own->rebuilding) : REPL_NOBODY;
+    const struct repl_report *report = repl_fresh(view, member);
+    if (!report || report->rebuilds != view->own->rebuilds)
+        return false;
+    ret->own = *view->own;
+    ret->own.rebuilding = 0;
+    ret->has_own = true;
+    repl__say(ret->text, "%s is rebuilt", repl_member_name(view->spec, member));
+    return true;
+}

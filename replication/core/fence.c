@@ -1,0 +1,166 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * What a controller knows of a primary that it deposes: whether it has stopped writing, and how
+ * much is lost without it. See core_int.h, and grant.h for the proof.
+ */
+#include "replication/core/core_int.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+/* Its report, if its agent has heard of this seal. */
+static const struct repl_report *told(const struct repl_view *view, const struct repl_own *own)
+{
+    const struct repl_report *old = view->reports[own->member];
+    return old && own->state == REPL_SEALING && old->epoch == own->epoch &&
+                   old->state == REPL_SEALING
+               ? old
+               : NULL;
+}
+
+bool repl__attended(const struct repl_view *view)
+{
+    const struct repl_report *old = repl_fresh(view, view->own->member);
+    if (!old || old->db.role != REPL_PRIMARY || !old->sound || !repl_lost(view, NULL))
+        return old != NULL;
+    /* The last word of a host that has just gone is fresh too, but knows of no trouble. */
+    for (int m = 0; m < view->spec->members_count; m++)
+        if (old->db.followers[m].connected)
+            return false;
+    return true;
+}
+
+int64_t repl__loss_ms(const struct repl_view *view, const struct repl_own *own, uint32_t members)
+{
+    const struct repl_report *old = view->reports[own->member];
+    uint64_t held_ms = 0;
+    if (!old || !(old->guarded == REPL_FENCE || (told(view, own) && old->fenced)) ||
+        old->known_timeline != own->timeline)
+        return -1;
+    for (uint32_t set = members & ~repl_bit(own->member); set; set &= set - 1) {
+        const struct repl_report *report = view->reports[__builtin_ctz(set)];
+        uint64_t ms = old->db.followers[__builtin_ctz(set)].held_ms;
+        if (report && !report->set_back && ms > held_ms)
+            held_ms = ms;
+    }
+    uint64_t late_ms = REPL_WAIT_OUT_MS - REPL_GRANT_MS;
+    uint64_t wrote_ms = !told(view, own) ? old->sent_ms + REPL_WAIT_OUT_MS
+                                         : old->wrote_ms + (old->fenced ? 0 : late_ms);
+    return !held_ms ? -1 : wrote_ms > held_ms ? (int64_t)(wrote_ms - held_ms) : 1;
+}
+
+bool repl__within_rpo(const struct repl_view *view, const struct repl_own *own, uint32_t members)
+{
+    int64_t loss_ms = view->spec->rpo_ms ? repl__loss_ms(view, own, members) : -1;
+    return loss_ms >= 0 && (uint64_t)loss_ms <= view->spec->rpo_ms;
+}
+
+int64_t repl__loss(const struct repl_view *view, uint32_t members, char out[REPL_TEXT_BYTES])
+{
+    int from = view->own->member, to = repl__furthest(view, members & ~repl_bit(from));
+    const struct repl_report *old = view->reports[from], *next = to < 0 ? NULL : view->reports[to];
+    const char *name = repl_member_name(view->spec, from);
+    int64_t bytes = -1, ms = repl__loss_ms(view, view->own, members);
+    if (old && next && old->db.position.timeline &&
+        old->db.position.timeline == next->db.position.timeline) {
+        uint64_t had = old->db.position.lsn, has = next->db.position.lsn;
+        bytes = had > has ? (int64_t)((had - has) & INT64_MAX) : 0;
+    }
+    if (ms >= 0)
+        repl__say(out, "at most the last %.1f s of writes are lost", (double)ms / 1000);
+    else if (bytes < 0)
+        repl__say(out, "nobody knows how much is lost; make sure that %s is off", name);
+    else
+        repl__say(out,
+                  "%s lacks %" PRId64 " bytes of what %s last reported, and may lack what came "
+                  "after; make sure that %s is off",
+                  repl_member_name(view->spec, to), bytes, name, name);
+    return bytes;
+}
+
+const char *repl_unguarded(const struct repl_view *view, int member)
+{
+    const struct repl_report *report = view->reports[member];
+    if (report && report->guarded != REPL_KEEP)
+        return NULL;
+    if (repl_guard_wanted(view->spec) == REPL_KEEP)
+        return "it is to go on without etcd (on_store_loss)";
+    if (view->own->resting & repl_bit(member))
+        return "it is in maintenance";
+    return report && report->guard_trouble[0] ? report->guard_trouble : "no guard holds it";
+}
+
+enum gtm_look_word repl__look_fence(void *ctx, const struct gtm_operation *op,
+                                    struct gtm_look *look)
+{
+    const struct repl__turn *t = ctx;
+    const struct repl_own *own = &t->change->own;
+    const struct repl_report *old = t->view->reports[own->member];
+    const char *name = repl_member_name(t->view->spec, own->member);
+    const char *unguarded = repl_unguarded(t->view, own->member);
+    bool whole = repl__prove(t->view, own).whole, waited = look->waited_ms >= REPL_WAIT_OUT_MS;
+    /* Past a seal that was not whole when the wait began, voters may have gone on promising. */
+    bool proves = !unguarded && (old->guarded == REPL_FENCE || (whole && !op->accept_loss));
+    look->next = whole ? "elect" : "seal";
+    if (told(t->view, own) && old->fenced) {
+        repl__say(look->text, "the agent of %s has stopped it", name);
+        return GTM_LOOK_DONE;
+    }
+    if (proves) {
+        repl__say(look->text, "the grant of %s %s", name,
+                  waited ? "has ended, and its guard has killed it" : "has not ended yet");
+        return waited ? GTM_LOOK_DONE : GTM_LOOK_WAIT;
+    }
+    if (op->accept_loss || own->unfenced) {
+        repl__say(look->text, "an operator answers for %s being off", name);
+        /* An agent that is only cut off stops it in this time. */
+        return waited || t->view->spec->on_store_loss == REPL_KEEP ? GTM_LOOK_DONE : GTM_LOOK_WAIT;
+    }
+    repl__say(look->text, "%s may still write: %s", name,
+              unguarded ? unguarded : "its voters may still promise");
+    return GTM_LOOK_WAIT;
+}
+
+void repl__note_loss(const struct repl__turn *t, const struct gtm_operation *op)
+{
+    struct repl_own *own = &t->change->own;
+    const struct repl_report *chosen = t->view->reports[t->chosen];
+    struct repl__proof proof = repl__prove(t->view, own);
+    if (own->state != REPL_SEALING || (proof.whole && chosen->sound &&
+                                       repl_position_compare(chosen->db.position, proof.need) >= 0))
+        return;
+    int64_t ms = repl__loss_ms(t->view, own, proof.sealed & repl__present(t->view));
+    own->loss = (struct repl_loss){.epoch = own->epoch,
+                                   .most_ms = ms < 0 || !chosen->sound ? 0 : (uint64_t)ms};
+    memcpy(own->loss.operation, op->id, sizeof(op->id));
+    snprintf(own->loss.member, sizeof(own->loss.member), "%s",
+             repl_member_name(t->view->spec, own->member));
+}
+
+bool repl__count_loss(const struct repl_view *view, struct repl_change *ret)
+{
+    const struct repl_loss *loss = &view->own->loss;
+    if (!loss->epoch || loss->back)
+        return false;
+    const struct repl_report *old = repl_fresh(view, repl_member_find(view->spec, loss->member));
+    if (!old || !old->sound || old->epoch < loss->epoch ||
+        old->db.position.timeline != view->own->timeline)
+        return false;
+    ret->own = *view->own;
+    ret->own.loss.back = ret->has_own = true;
+    ret->verb = "replication loss";
+    if (old->tail.epoch < loss->epoch) {
+        repl__say(ret->text, "%s is back after operation %s, with no writes of its own to count",
+                  loss->member, loss->operation);
+        return true;
+    }
+    ret->own.loss.counted = true;
+    ret->own.loss.bytes = old->tail.bytes;
+    ret->own.loss.transactions = old->tail.transactions;
+    repl__say(ret->text,
+              "operation %s lost %" PRIu64 " transactions (%" PRIu64 " bytes); %s keeps them in %s",
+              loss->operation, old->tail.transactions, old->tail.bytes, loss->member,
+              old->tail.folder);
+    return true;
+}

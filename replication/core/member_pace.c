@@ -1,0 +1,72 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * When an agent looks, reports and breaks off. See member.h.
+ */
+#include "replication/core/core_int.h"
+
+#include <string.h>
+
+#define LOOK_MS       100u
+#define LOOK_QUICK_MS 5u
+
+/* Does the operation wait for what the next look may find? */
+static bool awaited(const struct repl_own *own, int me, const struct repl_report *report)
+{
+    if (own->state == REPL_HANDING)
+        return own->next == me;
+    if (own->state == REPL_SEALING)
+        return !report->sealed;
+    return own->member == me ? !report->armed : report->db.upstream != own->member;
+}
+
+uint32_t repl_member_pause_ms(const struct repl_view *view, int me,
+                              const struct repl_report *report)
+{
+    const struct repl_own *own = view->own;
+    if (own->operation[0] && !own->parked && !own->asks && awaited(own, me, report) &&
+        !report->trouble[0])
+        return LOOK_QUICK_MS;
+    return report->db.role == REPL_STARTING ? LOOK_MS / 4 : LOOK_MS;
+}
+
+bool repl_member_overtaken(const struct repl_mind *mind, const struct repl_view *view,
+                           const struct repl_action *action)
+{
+    const struct repl_own *own = view->own;
+    switch (action->kind) {
+    case REPL_DO_CHECKPOINT:
+        return strcmp(action->operation, own->operation) != 0 ||
+               repl__needs_promises(&mind->grant, view);
+    case REPL_DO_STOP:
+        return own->state == REPL_SEALING;
+    case REPL_DO_PROMOTE:
+        return action->epoch != own->epoch;
+    case REPL_DO_REWIND:
+    case REPL_DO_REBUILD:
+        return action->timeline != own->timeline;
+    default:
+        return false;
+    }
+}
+
+bool repl_report_is_news(const struct repl_view *view, int me, const struct repl_report *written,
+                         const struct repl_report *report)
+{
+    const struct repl_database *was = &written->db, *is = &report->db;
+    bool watched = report->sealed || (view->own->state != REPL_ACTIVE && view->own->next == me);
+    for (int m = 0; is->role == REPL_PRIMARY && m < view->spec->members_count; m++)
+        if (was->followers[m].connected != is->followers[m].connected)
+            return true;
+    return written->epoch != report->epoch || written->sound != report->sound ||
+           written->set_back != report->set_back || written->sealed != report->sealed ||
+           written->armed != report->armed || written->guarded != report->guarded ||
+           (view->own->member == me && written->fenced != report->fenced) ||
+           (report->armed && written->sync_version != report->sync_version) ||
+           (written->down_ms < REPL_RESTART_MS && report->down_ms >= REPL_RESTART_MS) ||
+           strcmp(written->prepared, report->prepared) != 0 || was->role != is->role ||
+           was->writer != is->writer || was->streaming != is->streaming ||
+           was->set_up != is->set_up || was->wal_gone != is->wal_gone ||
+           was->stamped_epoch != is->stamped_epoch ||
+           was->position.timeline != is->position.timeline ||
+           (watched && was->position.lsn != is->position.lsn);
+}
