@@ -119,6 +119,7 @@ static void add_findings(const struct agent__member *m, struct repl_report *repo
         memcpy(report->trouble, found->trouble, sizeof(report->trouble));
     memcpy(report->advice, found->advice, sizeof(report->advice));
     report->tail = found->tail;
+    report->flaws = found->flaws;
 }
 
 static void looked(struct agent__member *m)

@@ -437,6 +437,7 @@ static const struct gtm_codec_field report_fields[] = {
     {GTM_CODEC_WORD(repl_report, doing, repl_action_words)},
     {GTM_CODEC(repl_report, percent, gtm_codec_number)},
     {GTM_CODEC(repl_report, advice, gtm_codec_text)},
+    {GTM_CODEC_OBJECT(repl_report, flaws, repl_flaws_fields)},
     {GTM_CODEC_OBJECT(repl_report, tail, tail_fields)},
     {0},
 };

@@ -18,6 +18,7 @@
 #define GTM_REPLICATION_CORE_GROUP_H
 
 #include "gtm/model/operation.h"
+#include "replication/core/flaws.h"
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -278,9 +279,10 @@ struct repl_report {
     int64_t at_ms;                       /* Unix time */
     enum repl_action_kind doing;         /* for more than a moment */
     unsigned percent;                    /* of that */
-    char advice[REPL_TEXT_BYTES];        /* settings that cost something; "" = none */
+    char advice[REPL_TEXT_BYTES];        /* `flaws` in one line; "" = none */
     char guard_trouble[REPL_TEXT_BYTES]; /* why no guard holds it, where one should */
     struct repl_tail tail;
+    struct repl_flaws flaws; /* as its server last answered; the gate preflight reads them too */
 };
 
 /* --- seen --- */

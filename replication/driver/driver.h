@@ -55,6 +55,7 @@ struct repl_call {
 struct repl_findings {
     char trouble[REPL_TEXT_BYTES]; /* why it is UNKNOWN, does not start, or does not stream */
     char advice[REPL_TEXT_BYTES];
+    struct repl_flaws flaws;
     struct repl_tail tail; /* the last that was kept */
 };
 

@@ -1,0 +1,87 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * What a driver finds unsafe or costly about its database: kinds, each with a short detail, and the
+ * sentences for each kind. A new kind is a name here and a row in flaws.c. Plain data; pure.
+ */
+#ifndef GTM_REPLICATION_CORE_FLAWS_H
+#define GTM_REPLICATION_CORE_FLAWS_H
+
+#include "gtm/model/codec.h"
+
+/* The gravest first. Documents have their words, not their numbers. */
+enum repl_flaw {
+    REPL_FLAW_FSYNC = 0,
+    REPL_FLAW_COMMIT,
+    REPL_FLAW_TWIN_NAME,
+    REPL_FLAW_COMMIT_OVERRIDE,
+    REPL_FLAW_ARCHIVE_HOLE,
+    REPL_FLAW_ARCHIVER,
+    REPL_FLAW_FULL_PAGES,
+    REPL_FLAW_WAL_LEVEL,
+    REPL_FLAW_HOT_STANDBY,
+    REPL_FLAW_LOGICAL_SLOTS,
+    REPL_FLAW_IDLE_SLOTS,
+    REPL_FLAW_PREPARED,
+    REPL_FLAW_LIMITS_LOW,
+    REPL_FLAW_LIMITS_HIGH,
+    REPL_FLAW_SENDERS,
+    REPL_FLAW_COMMAND_LINE,
+    REPL_FLAW_FILE_RIGHTS,
+    REPL_FLAW_NO_HINTS,
+    REPL_FLAW_HINTS_PENDING,
+    REPL_FLAW_CASCADE,
+    REPL_FLAW_NO_CHECKPOINT,
+    REPL_FLAW_NO_LOOKUP,
+    REPL_FLAW_UNSAVED,
+    REPL_FLAW_UNCHECKED,
+    /* These follow from the rest of the reports: no driver adds them. */
+    REPL_FLAW_TROUBLE,
+    REPL_FLAW_VERSION,
+    REPL_FLAW_NO_ARCHIVE,
+    REPL_FLAW_NO_BRAKE,
+    REPL_FLAW_DELAYED,
+    REPL_FLAWS
+};
+
+#define REPL_DETAIL_BYTES 128
+struct repl_flaws {
+    uint64_t kinds;         /* none is ever left out */
+    char details[384];      /* packed; cut when the room runs out */
+    char accepted[48];      /* words of kinds that its owner lets gtm fail over with */
+    uint32_t archive_holes; /* files that the archive may lack */
+    uint16_t version;       /* the major one; 0 = unknown */
+    bool archives;
+    bool checked; /* the server has answered: else nothing is known */
+};
+
+enum repl_takes { REPL_TAKES_NOTHING = 0, REPL_TAKES_RELOAD, REPL_TAKES_RESTART };
+struct repl_flaw_kind {
+    const char *word;
+    const char *found; /* the detail follows it */
+    const char *cost, *mend;
+    enum repl_takes takes;
+    bool note;    /* it endangers neither data nor a failover */
+    bool in_move; /* of a primary: who moves it should know */
+};
+extern const struct repl_flaw_kind repl_flaw_kinds[REPL_FLAWS];
+
+/* detail may be "". Those of one kind are joined by commas. */
+void repl_flaw_add(struct repl_flaws *flaws, enum repl_flaw kind, const char *detail);
+/* REPL_FLAWS: none has that word. */
+enum repl_flaw repl_flaw_find(const char *word);
+static inline bool repl_flaw_has(const struct repl_flaws *flaws, enum repl_flaw kind)
+{
+    return flaws->kinds >> kind & 1;
+}
+bool repl_flaw_accepted(const struct repl_flaws *flaws, enum repl_flaw kind);
+/* "synchronous_commit is below on for role x". Returns out. */
+#define REPL_FOUND_BYTES (REPL_DETAIL_BYTES + 96)
+const char *repl_flaw_found(const struct repl_flaws *flaws, enum repl_flaw kind,
+                            char out[REPL_FOUND_BYTES]);
+/* All in one line, as far as it goes. */
+void repl_flaws_advise(const struct repl_flaws *flaws, char *out, size_t bytes);
+
+/* Kinds of a later version are passed over. */
+extern const struct gtm_codec_field repl_flaws_fields[];
+
+#endif
