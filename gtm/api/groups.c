@@ -6,6 +6,7 @@
 #include "gtm/api/groups.h"
 
 #include "gtm/api/handlers.h"
+#include "gtm/groups/actuals.h"
 #include "replication/core/documents.h"
 #include "replication/core/voters.h"
 
@@ -154,6 +155,16 @@ static void add_tail(struct gtm_json *one, const struct repl_report *last)
     gtm_api_add_text(tail, "folder", last->tail.folder);
 }
 
+static void add_care(struct gtm_json *one, const struct repl_view *view, int m)
+{
+    const struct repl_report *now = heard(view, m);
+    gtm_json_add_bool(one, "maintenance", view->own->resting & repl_bit(m));
+    gtm_json_add_bool(one, "rebuilding", view->own->rebuilding & repl_bit(m));
+    add_flag(one, "braked", now && now->db.writer, now && now->db.braked);
+    add_flag(one, "guarded", now, now && now->guarded != REPL_KEEP);
+    gtm_api_add_text(one, "guard_trouble", now ? now->guard_trouble : NULL);
+}
+
 static void add_member(struct gtm_json *list, const struct repl_view *view, int m)
 {
     const struct repl_member *member = &view->spec->members[m];
@@ -191,6 +202,7 @@ static void add_member(struct gtm_json *list, const struct repl_view *view, int 
     gtm_api_add_text(one, "trouble", last ? last->trouble : NULL);
     gtm_api_add_text(one, "advice", last ? last->advice : NULL);
     add_tail(one, last);
+    add_care(one, view, m);
 }
 
 /* --- a word for the whole group --- */
@@ -203,6 +215,8 @@ static const char *ailment(const struct repl_view *view, int m)
 {
     const struct repl_report *now = heard(view, m);
     const struct repl_follower *seen = follower(view, m);
+    if (view->own->resting & repl_bit(m))
+        return "it is in maintenance";
     if (!now)
         return view->reports[m] ? "its agent is silent" : "its agent has never reported";
     if (now->doing == REPL_DO_REWIND || now->doing == REPL_DO_REBUILD)
@@ -211,9 +225,16 @@ static const char *ailment(const struct repl_view *view, int m)
         return now->trouble;
     if (!seen)
         return NULL;
+    if (view->own->rebuilding & repl_bit(m))
+        return "it is to be rebuilt";
+    if (gtm_group_handed_over(view, m))
+        return "it has handed over, and follows in a moment";
     if (now->db.role != REPL_STANDBY || !now->db.streaming || !seen->connected)
         return "it does not follow the primary";
-    return seen->flush_lag_ms >= REPL_AWAY_MS ? "it lags" : NULL;
+    return seen->flush_lag_ms >= REPL_AWAY_MS &&
+                   (view->spec->acks || seen->flush_lag_ms > view->spec->rpo_ms)
+               ? "it lags"
+               : NULL;
 }
 
 static enum health judge_serving(const struct repl_group *group, struct gtm_buf *why)
@@ -230,7 +251,9 @@ static enum health judge_serving(const struct repl_group *group, struct gtm_buf 
     if (acks < quorum.acks)
         gtm_buf_addf(why, "writes wait: they need %u of %s", quorum.acks,
                      repl_set_text(view->spec, quorum.voters, text));
-    else if (!repl_needs(view, text))
+    else if (gtm_group_beyond_rpo(view))
+        gtm_buf_adds(why, "every standby lags by more than targets.rpo");
+    else if (view->spec->acks && !repl_needs(view, text))
         gtm_buf_adds(why, "a failover now could lose acknowledged writes");
     for (int m = 0; m < view->spec->members_count; m++)
         if (ailment(view, m))
@@ -357,6 +380,34 @@ static void add_quorum(struct gtm_json *object, const struct repl_view *view, st
             gtm_json_append_str(voters, repl_member_name(view->spec, m));
 }
 
+void gtm_api_add_loss(struct gtm_json *item, const struct repl_loss *loss)
+{
+    char text[REPL_TEXT_BYTES];
+    if (!loss->epoch) {
+        gtm_json_add_null(item, "loss");
+        return;
+    }
+    struct gtm_json *one = gtm_json_add_object(item, "loss");
+    gtm_json_add_str(one, "operation", loss->operation);
+    gtm_json_add_str(one, "member", loss->member);
+    gtm_api_add_figure(one, "forecast_seconds", loss->most_ms, (double)loss->most_ms / 1000);
+    gtm_json_add_bool(one, "back", loss->back);
+    gtm_api_add_figure(one, "transactions", loss->counted, (double)loss->transactions);
+    gtm_api_add_figure(one, "bytes", loss->counted, (double)loss->bytes);
+    gtm_json_add_str(one, "text", gtm_group_loss_text(loss, text));
+}
+
+static void add_terms(struct gtm_json *item, const struct repl_spec *spec)
+{
+    const char *who = spec->automatic ? "auto" : spec->asks ? "approve" : "manual";
+    bool stored = spec->members_count > 0;
+    gtm_json_add_str(item, "mode", !stored ? NULL : spec->acks ? "synchronous" : "asynchronous");
+    gtm_json_add_str(item, "failover_mode", stored ? who : NULL);
+    add_flag(item, "strict", stored, spec->strict);
+    gtm_json_add_str(item, "on_store_loss",
+                     stored ? repl_store_loss_words[spec->on_store_loss] : NULL);
+}
+
 static void add_view(struct gtm_json *item, const struct repl_view *view)
 {
     const struct repl_own *own = view->own;
@@ -381,6 +432,9 @@ static void add_view(struct gtm_json *item, const struct repl_view *view)
     gtm_json_add_str(item, "failover_needs", needs);
     gtm_json_add_bool(item, "lossless", lossless);
     gtm_api_add_text(item, "operation", own->operation);
+    gtm_json_add_bool(item, "awaits_approval", own->asks);
+    add_terms(item, view->spec);
+    gtm_api_add_loss(item, &own->loss);
     struct gtm_json *members = gtm_json_add_array(item, "members");
     for (int m = 0; m < view->spec->members_count; m++)
         add_member(members, view, m);

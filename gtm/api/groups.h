@@ -20,6 +20,8 @@ void gtm_api_add_figure(struct gtm_json *object, const char *key, bool known, do
 /* A member's name, or null. */
 void gtm_api_add_member(struct gtm_json *object, const char *key, const struct repl_spec *spec,
                         int member);
+/* "loss": an object, or null. */
+void gtm_api_add_loss(struct gtm_json *item, const struct repl_loss *loss);
 
 /* Is it in the store or in the intent? */
 bool gtm_api_group_known(const struct gtm_api_parts *d, const char *group);

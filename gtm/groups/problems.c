@@ -4,7 +4,9 @@
  */
 #include "gtm/base/buf.h"
 #include "gtm/coord/store_etcd.h"
+#include "gtm/groups/actuals.h"
 #include "gtm/groups/groups_int.h"
+#include "replication/core/voters.h"
 
 #include <inttypes.h>
 #include <stdarg.h>
@@ -122,11 +124,41 @@ static bool check_writer(struct check *c)
 
 /* --- voters --- */
 
+static void check_standbys(struct check *c)
+{
+    const struct repl_view *view = c->view;
+    const struct repl_report *primary = repl_fresh(view, view->own->member);
+    const char *name = repl_member_name(view->spec, view->own->member);
+    /* Standbys have a moment to find a new primary. */
+    if (!primary || primary->db.role != REPL_PRIMARY ||
+        view->wall_ms - view->own->since_ms < REPL_AWAY_MS)
+        return;
+    if (gtm_group_beyond_rpo(view))
+        gtm_problem_add(
+            c->list,
+            problem(c, GTM_PROBLEM_WARNING, "LagBeyondRpo", "gtmctl replication lag %s", c->name),
+            "only %s holds its writes of the last %.1f s; targets.rpo is %.1f s", name,
+            (double)gtm_group_exposure_ms(view) / 1000, (double)view->spec->rpo_ms / 1000);
+    uint32_t missed = 0;
+    for (int m = 0; m < view->spec->members_count; m++) {
+        if (primary->db.followers[m].connected)
+            return;
+        missed |= repl_bit(m) &
+                  ~(repl_bit(view->own->member) | view->own->resting | view->own->rebuilding);
+    }
+    gtm_problem_add(c->list,
+                    problem(c, missed ? GTM_PROBLEM_CRITICAL : GTM_PROBLEM_NOTE, "GroupUnprotected",
+                            "bring a standby back: gtmctl replication show %s", c->name),
+                    "no standby receives the writes of %s", name);
+}
+
 static void check_voters(struct check *c)
 {
     const struct repl_view *view = c->view;
     char needs[REPL_TEXT_BYTES];
-    if (!repl_needs(view, needs))
+    if (!view->spec->acks)
+        check_standbys(c);
+    else if (!repl_needs(view, needs))
         gtm_problem_add(c->list,
                         problem(c, GTM_PROBLEM_CRITICAL, "GroupUnprotected",
                                 "bring a standby back: gtmctl replication show %s", c->name),
@@ -174,11 +206,11 @@ static void check_silent(struct check *c, int m)
         problem(c, GTM_PROBLEM_WARNING, "AgentSilent", "on %s: systemctl status gtm-agent",
                 c->view->spec->members[m].host);
     silent->since_ms = last ? last->at_ms : 0;
-    gtm_problem_add(c->list, silent, "its agent %s: %s",
-                    last ? "reports no more" : "has not reported",
-                    m == c->view->own->member
-                        ? "the primary's voters cannot be changed, and it cannot hand over"
-                        : "the member can be neither sealed nor promoted");
+    gtm_problem_add(
+        c->list, silent, "its agent %s: %s", last ? "reports no more" : "has not reported",
+        m != c->view->own->member ? "the member can be neither sealed nor promoted"
+        : c->view->spec->acks ? "the primary's voters cannot be changed, and it cannot hand over"
+                              : "lags are unknown, and the primary cannot hand over");
 }
 
 static void check_member(struct check *c, int m)

@@ -104,7 +104,10 @@ bool repl_needs(const struct repl_view *view, char out[REPL_TEXT_BYTES])
 {
     struct repl_quorum seal = view->sync->seal;
     char set[REPL_SET_BYTES];
-    if (!seal.acks)
+    if (!seal.acks && !view->spec->acks)
+        repl__say(out, "a standby; and %s itself, or its last writes are lost",
+                  repl_member_name(view->spec, view->own->member));
+    else if (!seal.acks)
         repl__say(out, "%s itself, since no voter is sure to hold its writes",
                   repl_member_name(view->spec, view->own->member));
     else if (seal.acks == 1)
