@@ -23,6 +23,7 @@ static struct agent {
 void agent_begin(int m)
 {
     memset(&agents[m], 0, sizeof(agents[m]));
+    agents[m].mind.grant.run = ++sim.runs;
 }
 
 void agent_dies(int m)
@@ -61,6 +62,7 @@ static void report(int m, const struct repl_view *view)
     if (!news && sim.now - agent->written_at < REPL_REPORT_MS)
         return;
     agent->report.at_ms = view->wall_ms;
+    repl_grant_stamp(&agent->mind.grant, view->boot_ms, &agent->report);
     agent->written = store_report(m, &agent->report, news);
     agent->written_at = sim.now;
     if (sim.trace && agent->written)
@@ -140,7 +142,7 @@ void agent_turn(int m)
         begin(m);
     } else if (sim.now >= agent->due_at) {
         end(m, view);
-    } else if (repl_member_overtaken(view, &agent->action)) {
+    } else if (repl_member_overtaken(&agent->mind, view, &agent->action)) {
         agent->failure = "broken off";
         end(m, view);
     } else {

@@ -290,8 +290,9 @@ bool group_is_whole(void)
 {
     const struct repl_own *own = sim.head->own;
     const struct repl_sync *sync = sim.head->sync;
-    if (own->state != REPL_ACTIVE || own->operation[0] || sync->untouched ||
-        sync->seal.acks != sim.spec.acks || !repl_quorum_same(sync->seal, sync->database))
+    if (own->state != REPL_ACTIVE || own->operation[0] || sync->untouched || own->resting ||
+        own->rebuilding || sync->seal.acks != sim.spec.acks ||
+        !repl_quorum_same(sync->seal, sync->database))
         return false;
     const struct database *primary = &sim.db[own->member];
     if (primary->role != REPL_PRIMARY || primary->waiting_from != primary->log->length ||

@@ -145,6 +145,30 @@ bool operator_begins(int host, const struct repl_request *request)
     return begins;
 }
 
+static bool order(int host, int code, const struct repl_change *said, const struct gtm_error *err)
+{
+    TRACE("operator at %s: %s", sim_name(host), code ? err->text : said->text);
+    if (!code)
+        store_commit(host, said);
+    return !code;
+}
+
+bool operator_rests(int host, uint32_t members, bool rests)
+{
+    static struct repl_change said;
+    struct gtm_error err = {0};
+    const struct repl_view *view = has(sim.dead | sim.paused, host) ? NULL : store_view(host);
+    return view && order(host, repl_rest(view, members, rests, &said, &err), &said, &err);
+}
+
+bool operator_rebuilds(int host, int m)
+{
+    static struct repl_change said;
+    struct gtm_error err = {0};
+    const struct repl_view *view = has(sim.dead | sim.paused, host) ? NULL : store_view(host);
+    return view && order(host, repl_rebuild(view, m, &said, &err), &said, &err);
+}
+
 bool operator_says(int host, enum repl_verb verb)
 {
     static struct repl_change said;

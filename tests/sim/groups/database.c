@@ -181,6 +181,10 @@ void database_start(int m)
     if (db->role != REPL_STOPPED || db->half_copied || suffers(m, F_DATABASE_BROKEN))
         return;
     hang_up(m);
+    if (db->braked) {
+        db->writer = db->braked = false;
+        db->upstream = REPL_NOBODY;
+    }
     db->role = REPL_STARTING;
     db->ready_at = sim.now + sim_between(50, db->clean || !one_in(4) ? 400 : 2500);
     db->clean = false;

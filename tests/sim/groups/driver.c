@@ -69,6 +69,7 @@ void driver_look(int m, struct repl_database *ret)
     ret->system_id = SYSTEM;
     ret->newest_timeline = db->newest_timeline;
     ret->writer = db->writer;
+    ret->braked = db->braked;
     ret->can_rewind = db->can_rewind;
     if (database_runs(m) && has(sim.frozen, m)) {
         ret->role = REPL_UNKNOWN;
@@ -111,7 +112,7 @@ static const char *begin_copy(int m, const struct repl_action *action)
     if (action->kind == REPL_DO_REWIND && suffers(m, F_REWINDS_REFUSED))
         return "it was stopped, but pg_rewind cannot work on it";
     db->torn = db->half_copied = true;
-    db->clean = db->writer = false;
+    db->clean = db->writer = db->braked = false;
     if (action->kind == REPL_DO_REBUILD) {
         db->role = REPL_EMPTY;
         db->log->length = db->replayed = 0;
@@ -177,6 +178,7 @@ static const char *refusal(int m, enum repl_action_kind kind)
         return role >= REPL_STANDBY ? NULL : "it does not answer";
     case REPL_DO_STAMP:
     case REPL_DO_ARM:
+    case REPL_DO_BRAKE:
     case REPL_DO_CHECKPOINT:
         return role == REPL_PRIMARY ? NULL : "no primary answers";
     case REPL_DO_SEAL:
@@ -211,9 +213,9 @@ const char *driver_begin(int m, const struct repl_action *action, uint32_t *ret_
     }
 }
 
-static void brake(int m)
+static void depose(int m)
 {
-    sim.db[m].writer = false;
+    sim.db[m].writer = sim.db[m].braked = false;
     sim.db[m].mute = true;
     database_point(m, REPL_NOBODY);
 }
@@ -225,9 +227,10 @@ static const char *start(int m, const struct repl_action *action)
         if (db->mute)
             database_arm(m, action->quorum);
         db->writer = true;
+        db->braked = false;
         db->epoch = action->epoch;
     } else {
-        brake(m);
+        depose(m);
     }
     database_start(m);
     return database_runs(m) || one_in(2) ? NULL : "it does not start";
@@ -264,11 +267,15 @@ const char *driver_end(int m, const struct repl_action *action)
         break;
     case REPL_DO_STOP:
         database_stop(m);
-        brake(m);
+        depose(m);
+        break;
+    case REPL_DO_BRAKE:
+    case REPL_DO_RELEASE:
+        db->braked = action->kind == REPL_DO_BRAKE;
         break;
     case REPL_DO_KILL:
         database_crash(m);
-        brake(m);
+        depose(m);
         break;
     case REPL_DO_START_SEALED:
     case REPL_DO_START_PRIMARY:

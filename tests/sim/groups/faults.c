@@ -17,7 +17,8 @@ const char *const fault_words[FAULTS] = {
     "slow stream",     "slow replay",     "slow reload",     "actions fail",    "rewinds fail",
     "rewinds refused", "promotes late",   "database killed", "restart by hand", "promotion by hand",
     "WAL gone",        "restore",         "switchover",      "failover",        "force",
-    "accept loss",     "two operators",   "resume",          "abort",           "resolve"};
+    "accept loss",     "two operators",   "maintenance",     "rebuild",         "resume",
+    "abort",           "resolve"};
 
 static struct lasting {
     enum fault kind;
@@ -181,6 +182,12 @@ static void once(enum fault kind, int host)
     case F_TWO_OPERATORS:
         ask(F_SWITCHOVER, host);
         ask(one_in(2) ? F_SWITCHOVER : F_FORCE, MEMBERS + any_of(REGIONS));
+        break;
+    case F_MAINTENANCE:
+        operator_rests(host, sim_between(1, repl_bit(sim.members) - 1), !one_in(3));
+        break;
+    case F_REBUILD:
+        operator_rebuilds(host, any_of(sim.members));
         break;
     case F_RESUME:
         operator_says(host, REPL_RESUME);

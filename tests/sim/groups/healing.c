@@ -96,6 +96,8 @@ void schedule_heal(void)
         }
         if (!view->own->epoch || repl_ahead(view) >= 0)
             provide_primary();
+        else if (view->own->resting)
+            operator_rests(MEMBERS, view->own->resting, false);
         else if (struck(F_PROMOTE_BY_HAND) && sim.now - healed_at > GIVE_UP_MS)
             accept_loss();
         else if (operation_is_parked())

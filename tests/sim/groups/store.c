@@ -120,7 +120,7 @@ const struct repl_view *store_view(int host)
         copy->op = revisions[copy->op_revision].op;
         copy->op_heard_at = sim.now;
     }
-    copy->view.now_ms = sim.now;
+    copy->view.now_ms = copy->view.boot_ms = sim.now;
     copy->view.wall_ms = INT64_C(1800000000000) + sim.now + sim.skew_ms[host];
     return copy->view.own ? &copy->view : NULL;
 }

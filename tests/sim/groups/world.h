@@ -106,6 +106,7 @@ struct database {
     int upstream;
     uint32_t newest_timeline;
     bool writer, clean, torn, half_copied, can_rewind, set_up;
+    bool braked; /* a writer that comes up as a standby */
     bool connected, wal_gone, draining;
     uint32_t heard_at; /* from its upstream */
     uint32_t ready_at, replay_at, promote_at, reload_at, drained_at;
@@ -188,6 +189,8 @@ enum fault {
     F_FORCE,
     F_ACCEPT_LOSS,
     F_TWO_OPERATORS,
+    F_MAINTENANCE,
+    F_REBUILD,
     F_RESUME,
     F_ABORT,
     F_RESOLVE,
@@ -221,6 +224,7 @@ struct world {
     struct copy copies[HOSTS];
     const struct revision *head;
     int records;
+    uint32_t runs; /* of agents */
 
     uint32_t suffers[FAULTS];           /* sets of hosts */
     uint32_t off, dead, paused, frozen; /* hosts; their processes, twice; their databases */
@@ -339,6 +343,8 @@ void controller_begin(int host);
 void controller_turn(int host);
 const char *controller_waits_for(int host); /* until its next turn */
 bool operator_begins(int host, const struct repl_request *request);
+bool operator_rests(int host, uint32_t members, bool rests);
+bool operator_rebuilds(int host, int m);
 bool operator_says(int host, enum repl_verb verb);
 
 /* faults.c */
