@@ -45,6 +45,14 @@ static void work(void *arg)
 
 /* --- the loop's --- */
 
+static struct repl_position position_of(const struct repl_report *report)
+{
+    if (!report || report->db.torn || report->db.role == REPL_EMPTY ||
+        report->doing == REPL_DO_REBUILD || report->doing == REPL_DO_REWIND)
+        return (struct repl_position){0};
+    return report->db.position.timeline ? report->db.position : report->reached;
+}
+
 static void run(struct agent__member *m, const struct repl_group *group, int me,
                 const struct repl_action *action)
 {
@@ -65,6 +73,9 @@ static void run(struct agent__member *m, const struct repl_group *group, int me,
                                             memory->led == own->timeline && !memory->tainted,
                                    .cancel = &job->cancel,
                                    .percent = &job->percent};
+    job->call.moving = own->state != REPL_ACTIVE || (own->operation[0] && !own->asks);
+    for (int other = 0; other < job->spec.members_count; other++)
+        job->call.positions[other] = position_of(group->view.reports[other]);
     atomic_store(&job->cancel, false);
     atomic_store(&job->percent, 0);
     m->spec_revision = group->spec_revision;

@@ -330,6 +330,7 @@ static const struct gtm_codec_field follower_fields[] = {
     {GTM_CODEC(repl_follower, flush_lag_bytes, gtm_codec_number)},
     {GTM_CODEC(repl_follower, replay_lag_bytes, gtm_codec_number)},
     {GTM_CODEC(repl_follower, held_ms, gtm_codec_number)},
+    {GTM_CODEC(repl_follower, replay_bytes_per_s, gtm_codec_number)},
     {0},
 };
 

@@ -181,6 +181,7 @@ struct repl_follower {
     /* By the primary's boot-time clock, and never later than is sure; 0 = unknown. */
     uint64_t held_ms;     /* it has flushed all that was committed until then */
     uint64_t promised_ms; /* it has confirmed WAL that was sent after then. Not in the document */
+    uint64_t replay_bytes_per_s; /* when it last had a backlog; 0 = unknown, or replay stood */
 };
 struct repl_database {
     enum repl_role role;

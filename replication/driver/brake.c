@@ -5,12 +5,7 @@
  */
 #include "replication/driver/postgresql_int.h"
 
-#include "gtm/base/mem.h"
-
 #include <signal.h>
-
-/* A server that restarts by itself would read the brake. Spelt as PG_UNFILLED is, and why. */
-#define NO_RESTART "restart_after_crash", "oFF"
 
 static struct pg_path brake_text(const struct pg *pg)
 {
@@ -41,26 +36,43 @@ bool pg_is_writer(const struct pg *pg)
 bool pg_brake(struct pg *pg)
 {
     static const struct pg_setting alone[] = {
-        {NO_RESTART}, {"primary_conninfo", ""}, {"restore_command", ""}, {0}};
-    if (!pg_expect(pg, REPL_PRIMARY) || !pg_write_settings(pg, alone))
+        {PG_NO_RESTART}, {"primary_conninfo", ""}, {"restore_command", ""}, {0}};
+    bool owners = pg_has_setting(pg, alone->name, "off"); /* which a release must leave */
+    if (!pg_expect(pg, REPL_PRIMARY) || !pg_write_settings(pg, owners ? alone + 1 : alone))
         return false;
     pg_signal(pg, pg->postmaster, SIGHUP);
     return pg_write(pg, pg_in_data(pg, "standby.signal").s, brake_text(pg).s);
 }
 
+/* Recovery looks for the signal once, before it opens the first segment and says so in its title.
+ * The control file cannot tell: its state may be that of the start before. */
+bool pg_brake_again(struct pg *pg)
+{
+    struct pg_path path = pg_in_data(pg, "standby.signal");
+    char title[PG_TITLE_BYTES] = "";
+    if (!pg->call->leads || pg->control.state != PG_IN_CRASH_RECOVERY || pg_exists(path.s) ||
+        !pg_has_setting(pg, PG_NO_RESTART))
+        return true;
+    pg_title(pg_signal_all(pg, " startup ", 0), title);
+    return !strstr(title, " recovering ") || pg_write(pg, path.s, brake_text(pg).s);
+}
+
+/* Each part is tried: on a full disk the signal can go, though no setting can be written. */
 bool pg_release(struct pg *pg)
 {
     static const struct pg_setting as_before[] = {{"restart_after_crash", NULL}, {0}};
-    bool runs = pg->control.state == PG_IN_PRODUCTION && !pg_has_stopped(pg) &&
-                pg_same(pg->lock.status, "ready");
+    bool ok = true, runs = pg->control.state == PG_IN_PRODUCTION && !pg_has_stopped(pg) &&
+                           pg_same(pg->lock.status, "ready");
     if (pg->empty)
         return true;
-    char *conf = pg_read(pg, pg_in_data(pg, "postgresql.auto.conf").s);
-    bool ok = conf && (!pg_conf_has(conf, NO_RESTART) || pg_write_settings(pg, as_before));
-    gtm_free(conf);
     /* One that is stopped may have been deposed, unless the caller knows better. */
-    if (ok && is_braked(pg) && (runs || pg->call->leads))
+    if (is_braked(pg) && (runs || pg->call->leads))
         ok = pg_remove(pg, pg_in_data(pg, "standby.signal").s) && pg_sync(pg, pg->data);
+    ok = (!pg_has_setting(pg, PG_NO_RESTART) || pg_write_settings(pg, as_before)) && ok;
     pg_signal(pg, pg->postmaster, SIGHUP);
+    if (!pg->call->system_id) {
+        ok = pg_drop_slots(pg) && ok;
+        pg_disconnect(pg); /* no look follows that would make way for a smart shutdown */
+    }
     return ok;
 }

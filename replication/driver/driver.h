@@ -29,8 +29,10 @@
  *                  the server is a consistent standby again the member is `torn`, and only then
  *                  are they done. REWIND leaves a writer as it is, and fails
  *   BRAKE          primary: whoever starts it next gets a standby without upstream, and it does not
- *                  restart by itself. START_PRIMARY and PROMOTE take that off
- *   RELEASE        takes BRAKE back; of a writer that does not run only if it `leads`
+ *                  restart by itself. START_PRIMARY and PROMOTE take that off; a look that `leads`
+ *                  puts it back as soon as crash recovery has begun
+ *   RELEASE        takes BRAKE back; of a writer that does not run only if it `leads`. Without
+ *                  `system_id` it has left the group, and keeps no log for the others any more
  */
 #ifndef GTM_REPLICATION_DRIVER_DRIVER_H
 #define GTM_REPLICATION_DRIVER_DRIVER_H
@@ -46,7 +48,10 @@ struct repl_call {
     int me;
     uint64_t system_id;   /* the group's; 0 = it is not founded */
     const char *password; /* of replication; NULL = not known yet */
-    bool leads; /* it is the primary by right: looks write the heartbeat. Else they write nothing */
+    bool leads;  /* it is the primary by right: looks write the heartbeat. Else they write no row */
+    bool moving; /* the primary changes, or is about to: looks put off what can wait */
+    /* How far each member is known to be; looks keep the log from there. Unknown during a copy. */
+    struct repl_position positions[REPL_MEMBERS_MAX];
     const atomic_bool *cancel; /* set by another thread: end soon, as a failure */
     atomic_uint *percent;      /* of a long action, for that thread */
 };

@@ -7,6 +7,10 @@
 #include <signal.h>
 #include <strings.h>
 
+#define BACKLOG_BYTES (1u << 20)
+#define BUSY_MIN_MS   1000u /* a standby tells of its replay so often at least */
+#define BUSY_MAX_MS   20000u
+
 /* A standby that went further on an old timeline claims more than it was sent. */
 static const char followers_sql[] =
     "SELECT pid, application_name AS name, state = 'streaming' AS current,"
@@ -81,6 +85,28 @@ static void prove_times(const struct pg *pg, const PGresult *r, int row, uint64_
     mark(&seen->held, end_lsn, seen->flush_lsn, pg->boot_ms);
     mark(&seen->promised, pg_parse_lsn(pg_text(r, row, "sent")) + 1,
          pg_parse_lsn(pg_text(r, row, "confirmed")), pg->boot_ms);
+}
+
+/* Only time counts in which replay had work throughout; older time counts less and less. */
+static void time_replay(struct pg_seen *seen, uint64_t replay_lsn, uint64_t now_ms)
+{
+    uint64_t ms = now_ms - seen->seen_ms;
+    if (ms <= REPL_FRESH_MS && seen->replay_lsn && replay_lsn >= seen->replay_lsn &&
+        replay_lsn + BACKLOG_BYTES < seen->flush_lsn) {
+        seen->busy_ms += ms;
+        seen->busy_bytes += replay_lsn - seen->replay_lsn;
+    }
+    if (seen->busy_ms > BUSY_MAX_MS) {
+        seen->busy_ms /= 2;
+        seen->busy_bytes /= 2;
+    }
+    seen->replay_lsn = replay_lsn;
+    seen->seen_ms = now_ms;
+}
+
+static uint64_t replay_bytes_per_s(const struct pg_seen *seen)
+{
+    return seen->busy_ms < BUSY_MIN_MS ? 0 : seen->busy_bytes * 1000 / seen->busy_ms;
 }
 
 /* Indexes may mean other members than in the last look. */
@@ -175,8 +201,8 @@ bool pg_look_at_followers(struct pg *pg, struct repl_database *db, struct repl_f
                       "stranger another application_name",
                       senders, seen->name);
         if (connected) {
+            time_replay(seen, pg_parse_lsn(pg_text(r, row, "replayed")), now_ms);
             seen->flush_lsn = pg_parse_lsn(pg_text(r, row, "flushed"));
-            seen->replay_lsn = pg_parse_lsn(pg_text(r, row, "replayed"));
             current |= pg_flag(r, row, "current") ? repl_bit(m) : 0;
             prove_times(pg, r, row, db->position.lsn, seen);
         }
@@ -186,7 +212,8 @@ bool pg_look_at_followers(struct pg *pg, struct repl_database *db, struct repl_f
                                                   lag_bytes(lags, seen->flush_lsn),
                                                   lag_bytes(lags, seen->replay_lsn),
                                                   seen->held.proven_ms,
-                                                  seen->promised.proven_ms};
+                                                  seen->promised.proven_ms,
+                                                  replay_bytes_per_s(seen)};
     }
     db->settled = is_settled(pg, r, db, current);
     PQclear(r);

@@ -16,6 +16,7 @@
 enum {
     AT_STATE = 16,
     AT_CHECKPOINT = 32,
+    AT_REDO = 40,
     AT_TIMELINE = 48,
     AT_FULL_PAGES = 56,
     AT_RECOVERY_LSN = 136,
@@ -68,6 +69,7 @@ bool pg_parse_control(const void *data, size_t len, struct pg_control *ret)
         return false;
     memcpy(&ret->system_id, bytes, sizeof(uint64_t));
     memcpy(&ret->checkpoint.lsn, bytes + AT_CHECKPOINT, sizeof(uint64_t));
+    memcpy(&ret->redo_lsn, bytes + AT_REDO, sizeof(uint64_t));
     memcpy(&ret->reached_lsn, bytes + AT_RECOVERY_LSN, sizeof(uint64_t));
     if (ret->reached_lsn <= ret->checkpoint.lsn)
         ret->reached_lsn = ret->checkpoint.lsn + 1;

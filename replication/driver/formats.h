@@ -29,6 +29,7 @@ struct pg_control {
     uint64_t system_id;
     uint32_t state;
     struct repl_position checkpoint; /* where that record begins */
+    uint64_t redo_lsn;               /* where recovery from it begins */
     uint32_t timeline;               /* that the data has reached at least */
     uint64_t reached_lsn;            /* the same */
     uint32_t segment_bytes;

@@ -30,6 +30,7 @@ static void conclude(struct pg *pg)
     uint64_t name = answered ? pg_parse_lsn(said + strlen("oldest ")) : 0;
     uint64_t oldest_lsn = (name >> 32 << 32) + (name & UINT32_MAX) * pg->control.segment_bytes;
     inquiry->wal_gone = oldest_lsn > inquiry->lsn;
+    inquiry->slot_gone = answered && *pg->status.slot && strstr(said, "|slots 0");
     if (inquiry->wal_gone)
         said = "it no longer has the WAL that is needed; a higher wal_keep_size saves the next "
                "rebuild";
@@ -48,7 +49,12 @@ static void conclude(struct pg *pg)
 static void begin(struct pg *pg, int upstream)
 {
     char conninfo[PG_VALUE_BYTES];
-    const char *argv[] = {"psql", "-XAtw", "-d", conninfo, "-c", oldest_segment_sql, NULL};
+    /* The server lets no quote into a slot's name. */
+    struct pg_path sql =
+        pg_path("SELECT (%s), 'slots ' || count(*) FROM pg_catalog.pg_replication_slots"
+                " WHERE slot_name = '%s' AND wal_status IS DISTINCT FROM 'lost'",
+                oldest_segment_sql, pg->status.slot);
+    const char *argv[] = {"psql", "-XAtw", "-d", conninfo, "-c", sql.s, NULL};
     pg->inquiry.due_ms = pg_now_ms() + PG_ACT_MS;
     if (!pg_conninfo(pg, upstream, PG_AGENT_NAME, conninfo) ||
         !pg_tool_start(pg, &pg->inquiry.tool, argv)) {

@@ -205,7 +205,7 @@ static int find_upstream(struct pg *pg, const char *conf)
 }
 
 /* After `still`, so that a stamp which is missing then stays missing. */
-static bool find_stamp(struct pg *pg, struct repl_database *db)
+static bool find_stamp(struct pg *pg, struct repl_database *db, struct repl_findings *findings)
 {
     struct pg_session *session = &pg->session;
     if (session->has_tables && session->stamped_timeline != db->position.timeline &&
@@ -218,7 +218,12 @@ static bool find_stamp(struct pg *pg, struct repl_database *db)
         if (!r && pg->err.code != GTM_ESTATE)
             return false;
         session->stamped_timeline = (uint32_t)pg_number(r, 0, "timeline");
-        session->unstamped_lsn = db->position.lsn;
+        session->unstamped_lsn = r ? db->position.lsn : 0;
+        if (!r) {
+            gtm_error_wrap(&pg->err, "gtm.epoch cannot be read, so its timeline is not vouched for "
+                                     "(see the server's log)");
+            pg_remark_error(pg, findings->trouble);
+        }
         PQclear(r);
     }
     db->stamped = session->stamped_timeline == db->position.timeline;
@@ -233,7 +238,7 @@ static bool look_at_standby(struct pg *pg, const char *conf, struct repl_databas
     db->upstream = find_upstream(pg, conf);
     db->streaming = pg->status.streaming;
     db->still = db->upstream == REPL_NOBODY && pg_is_still(pg);
-    if (!find_stamp(pg, db))
+    if (!find_stamp(pg, db, findings))
         return false;
     pg->lags.timeline = 0;
     pg_end_lookup(pg);
@@ -243,6 +248,8 @@ static bool look_at_standby(struct pg *pg, const char *conf, struct repl_databas
         memset(pg->limits, 0, sizeof(pg->limits));
     pg_commits_wait(pg); /* now, so that a promotion need not wait for the proof */
     pg_inquire(pg, db, findings);
+    if (pg->inquiry.slot_gone && !db->wal_gone) /* the next FOLLOW does without */
+        db->upstream = REPL_STRANGER;
     if (db->torn && pg_torn(pg) == PG_COPIED) { /* it answers, so it is consistent */
         if (!pg_mark(pg, PG_WHOLE))
             return false;
@@ -332,6 +339,8 @@ static bool look_inside(struct pg *pg, struct repl_database *db, struct repl_fin
     if (*pg->session.hazards)
         pg_remark(findings->trouble, REPL_TEXT_BYTES, "%s", pg->session.hazards);
     db->newest_timeline = pg->heard_timeline;
+    if (ok)
+        pg_tend_slots(pg, db, findings);
     if (ok && pg->saved_for != pg->postmaster) { /* for the day when the folder is found empty */
         if (pg_save_configuration(pg))
             pg->saved_for = pg->postmaster;
@@ -352,13 +361,11 @@ static bool waits_in_vain(struct pg *pg)
         struct pg_stall now = {.startup = pg_signal_all(pg, " startup ", 0),
                                .seen_ms = pg_now_ms()};
         pg_title(now.startup, now.title);
-        char *conf = pg_read(pg, pg_in_data(pg, "postgresql.auto.conf").s);
-        if (conf && pg_conf_has(conf, "primary_conninfo", "") && now.startup == stall->startup &&
+        if (pg_has_setting(pg, "primary_conninfo", "") && now.startup == stall->startup &&
             pg_same(now.title, stall->title) && pg_is_asleep(now.startup))
             now.sleeps = stall->sleeps + 1;
         else if (stall->sleeps > STALLS_MAX) /* it wakes now and then to look for WAL */
             now.sleeps = STALLS_MAX;
-        gtm_free(conf);
         *stall = now;
     }
     return stall->sleeps >= STALLS_MAX;
@@ -401,6 +408,7 @@ static bool look_outside(struct pg *pg, struct repl_database *db, struct repl_fi
     }
     if (db->role != REPL_UNKNOWN) {
         pg_disconnect(pg); /* a smart shutdown waits for all sessions */
+        pg_leave_slots(pg);
         pg_end_inquiry(pg);
         snprintf(findings->trouble, REPL_TEXT_BYTES, "%s",
                  pg_same(status, "standby")
@@ -429,6 +437,9 @@ void pg_look(struct pg *pg, struct repl_database *db, struct repl_findings *find
     pg_last_tail(pg, &findings->tail);
     if (!look_outside(pg, db, findings)) {
         pg_remark_error(pg, findings->trouble);
+    } else if (db->role == REPL_STARTING) {
+        if (!pg_brake_again(pg))
+            pg_remark_error(pg, findings->trouble);
     } else if (db->role == REPL_UNKNOWN && !look_inside(pg, db, findings)) {
         struct gtm_error why = pg->err;
         findings->trouble[0] = '\0';

@@ -23,6 +23,13 @@
 /* A standby fills the first segment of a new timeline with zeros before it acknowledges anything,
  * unless it has this. The spelling tells it from an owner's setting; SET_UP takes it out. */
 #define PG_UNFILLED "wal_init_zero", "oFF"
+/* A server that restarts by itself would read its brake. Spelt so for the same reason. */
+#define PG_NO_RESTART "restart_after_crash", "oFF"
+/* gtm's own slots; PG_OWN_SLOT is a condition on pg_replication_slots. */
+#define PG_SLOT_PREFIX "gtm_keep_"
+#define PG_SLOT_HASH   "[0-9a-f][0-9a-f][0-9a-f][0-9a-f][0-9a-f][0-9a-f][0-9a-f][0-9a-f]"
+#define PG_OWN_SLOT \
+    "(slot_type = 'physical' AND slot_name ~ '^" PG_SLOT_PREFIX ".*_" PG_SLOT_HASH "(_t)?$')"
 
 #define PG_LOOK_MS     1500u
 #define PG_ACT_MS      10000u
@@ -94,6 +101,7 @@ struct pg_lags {
         uint64_t flush_lsn, replay_lsn;
         pid_t sender;
         struct pg_marks held, promised;
+        uint64_t seen_ms, busy_ms, busy_bytes; /* replay, while it had a backlog */
     } seen[REPL_MEMBERS_MAX];
 };
 
@@ -112,7 +120,7 @@ struct pg_tool {
 struct pg_inquiry {
     struct pg_tool tool;
     uint64_t due_ms, lsn;
-    bool wal_gone;
+    bool wal_gone, slot_gone;
     char why[REPL_TEXT_BYTES];
 };
 
@@ -130,6 +138,13 @@ struct pg_lookup {
     uint64_t due_ms;
     struct gtm_buf rules; /* the beginning of the block for pg_hba.conf */
     bool news;            /* it has ended, with an address that is not let in */
+};
+
+struct pg_slots {
+    PGconn *conn;     /* holds the temporary ones, so it outlasts the session of the looks */
+    pid_t postmaster; /* that it is to */
+    uint64_t tended_ms, mishap_ms;
+    char advice[REPL_TEXT_BYTES], mishap[REPL_TEXT_BYTES];
 };
 
 struct pg {
@@ -165,6 +180,7 @@ struct pg {
     struct pg_stall stall;
     struct pg_lookup lookup;
     struct pg_lags lags;
+    struct pg_slots slots;
     struct pg_inquiry inquiry;
 };
 
@@ -219,6 +235,8 @@ bool pg_mark(struct pg *pg, enum pg_torn torn);
 bool pg_survey(struct pg *pg);
 
 /* --- settings.c --- */
+/* pg_conf_has of postgresql.auto.conf. False also if that cannot be read, which a write reports. */
+bool pg_has_setting(struct pg *pg, const char *name, const char *value);
 bool pg_write_settings(struct pg *pg, const struct pg_setting *settings);
 /* Also waits until they are in force. A standby is restarted if nothing else does that. */
 bool pg_apply_settings(struct pg *pg, const struct pg_setting *settings);
@@ -234,7 +252,17 @@ bool pg_has_brake(const struct pg *pg);
 /* By its files: it would come up as a primary, or only its brake keeps it from that. */
 bool pg_is_writer(const struct pg *pg);
 bool pg_brake(struct pg *pg);
+/* Of a server that is starting: puts back what START_PRIMARY took off, once that does no harm. */
+bool pg_brake_again(struct pg *pg);
 bool pg_release(struct pg *pg);
+
+/* --- slots.c --- */
+/* Both go by the last status. What fails becomes advice. */
+void pg_tend_slots(struct pg *pg, const struct repl_database *db, struct repl_findings *findings);
+void pg_make_slots_last(struct pg *pg);
+/* Ends their session, and so the temporary ones. */
+void pg_leave_slots(struct pg *pg);
+bool pg_drop_slots(struct pg *pg);
 
 /* --- timelines.c --- */
 struct pg_path pg_history_path(const struct pg *pg, uint32_t timeline);
@@ -355,7 +383,7 @@ bool pg_arm(struct pg *pg, struct repl_quorum quorum);
 bool pg_seal(struct pg *pg);
 bool pg_await_still(struct pg *pg);
 /* running: else only its files are changed. */
-bool pg_point_at(struct pg *pg, int member, bool running);
+bool pg_point_at(struct pg *pg, const struct repl_action *action, bool running);
 bool pg_follow(struct pg *pg, const struct repl_action *action);
 bool pg_checkpoint(struct pg *pg);
 bool pg_promote(struct pg *pg, const struct repl_action *action);

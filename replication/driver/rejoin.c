@@ -20,13 +20,15 @@ struct source {
     uint32_t timeline;
     struct repl_history history;
     struct pg_relation heartbeat;
-    bool has_tablespaces, has_configuration;
+    bool has_tablespaces, has_configuration, has_free_slot;
 };
 
 static const char source_sql[] =
     "SELECT timeline, (SELECT system_identifier FROM pg_control_system()) AS system_id,"
     " current_setting('server_version_num')::int / 10000 AS version,"
     " (SELECT count(*) > 2 FROM pg_tablespace) AS tablespaces,"
+    " (SELECT count(*) < current_setting('max_replication_slots')::int FROM pg_replication_slots)"
+    " AS free_slot,"
     " (pg_stat_file('postgresql.conf', true)).size IS NOT NULL AS configuration,"
     " (SELECT oid FROM pg_database WHERE datname = 'postgres') AS database,"
     " pg_relation_filenode(to_regclass('gtm.heartbeat')) AS heartbeat,"
@@ -42,6 +44,7 @@ static bool judge_source(struct pg *pg, const PGresult *r, struct source *source
         return pg_fail(pg, GTM_ESTATE, "it is not the primary of timeline %u", source->timeline);
     pg->version = (unsigned)pg_number(r, 0, "version");
     source->has_tablespaces = pg_flag(r, 0, "tablespaces");
+    source->has_free_slot = pg_flag(r, 0, "free_slot");
     source->has_configuration = pg_flag(r, 0, "configuration");
     source->heartbeat.database = (uint32_t)pg_number(r, 0, "database");
     source->heartbeat.file = (uint32_t)pg_number(r, 0, "heartbeat");
@@ -229,6 +232,7 @@ static bool copy(struct pg *pg, const struct source *source, bool rewinds)
                            "--no-password",
                            "--no-manifest",
                            "--no-sync",
+                           source->has_free_slot ? NULL : "--no-slot",
                            NULL};
     if (rewinds)
         return pg_tool_run(pg, &tool, back);
@@ -258,11 +262,12 @@ static bool drop_socket(struct pg *pg, const char *path, const char *name, void 
     return !pg_begins(name, ".s.PGSQL.") || pg_remove(pg, path);
 }
 
-static bool make_own(struct pg *pg, int upstream)
+static bool make_own(struct pg *pg, const struct repl_action *action)
 {
-    return pg_lay_signal(pg) && pg_each_file(pg, pg->data, drop_socket, NULL) &&
-           pg_restore_configuration(pg) && pg_point_at(pg, upstream, false) &&
-           sync_all(pg, pg->data, NULL, NULL) &&
+    /* Emptied: the source's brake came with the copy. */
+    return pg_write(pg, pg_in_data(pg, "standby.signal").s, "") &&
+           pg_each_file(pg, pg->data, drop_socket, NULL) && pg_restore_configuration(pg) &&
+           pg_point_at(pg, action, false) && sync_all(pg, pg->data, NULL, NULL) &&
            sync_all(pg, pg_in_data(pg, "pg_wal").s, NULL, NULL) &&
            pg_each_file(pg, pg_in_data(pg, "pg_tblspc").s, sync_all, NULL);
 }
@@ -278,7 +283,7 @@ bool pg_rejoin(struct pg *pg, const struct repl_action *action)
     if (!pg_save_configuration(pg) || !keep_and_stop(pg, &source, action->fork, rewinds) ||
         !ask_source(pg, &source, rewinds))
         return false;
-    if (!pg_mark(pg, PG_COPYING) || !copy(pg, &source, rewinds) || !make_own(pg, source.member))
+    if (!pg_mark(pg, PG_COPYING) || !copy(pg, &source, rewinds) || !make_own(pg, action))
         return false;
     pg->beyond_rewind = false;
     return pg_mark(pg, PG_COPIED) && pg_survey(pg) && pg_start(pg) &&

@@ -4,13 +4,13 @@
  */
 #include "replication/driver/postgresql_int.h"
 
-#include "gtm/base/mem.h"
-
 #include <poll.h>
 #include <signal.h>
 #include <stdio.h>
 
 #define SEND_MS 1000u /* for the rest of a segment; a voter that takes longer is not waited for */
+
+#define FOLLOW_SETTINGS 6
 
 bool pg_expect(struct pg *pg, enum repl_role role)
 {
@@ -125,26 +125,41 @@ static bool has_slot(struct pg *pg, int member, const char *slot)
     return has;
 }
 
-bool pg_point_at(struct pg *pg, int member, bool running)
+/* With those that nobody waits for, since each write of the file costs a move two syncs. */
+static bool write_at_once(struct pg *pg, const struct pg_setting *settings, bool spares_zeros)
 {
+    struct pg_setting all[FOLLOW_SETTINGS + 3] = {0}, *end = all + FOLLOW_SETTINGS;
+    memcpy(all, settings, FOLLOW_SETTINGS * sizeof(*all));
+    if (spares_zeros && pg_has_setting(pg, "wal_init_zero", NULL))
+        *end++ = (struct pg_setting){PG_UNFILLED};
+    if (pg_has_setting(pg, PG_NO_RESTART)) /* of its own brake, or its source's */
+        *end = (struct pg_setting){"restart_after_crash", NULL};
+    return pg_write_settings(pg, all);
+}
+
+bool pg_point_at(struct pg *pg, const struct repl_action *action, bool running)
+{
+    int member = action->member;
     char conninfo[PG_VALUE_BYTES], slot[REPL_NAME_BYTES] = "";
-    const struct pg_setting settings[] = {{"primary_conninfo", conninfo},
-                                          {"primary_slot_name", slot},
-                                          {"restore_command", ""},
-                                          {"synchronous_standby_names", PG_NO_STANDBY},
-                                          {"recovery_target_timeline", "latest"},
-                                          {"hot_standby", "on"},
-                                          {0}};
+    const struct pg_setting settings[FOLLOW_SETTINGS + 1] = {
+        {"primary_conninfo", conninfo},
+        {"primary_slot_name", slot},
+        {"restore_command", ""},
+        {"synchronous_standby_names", PG_NO_STANDBY},
+        {"recovery_target_timeline", "latest"},
+        {"hot_standby", "on"},
+        {0}};
     if (!pg_conninfo(pg, member, repl_member_name(pg->call->spec, pg->call->me), conninfo) ||
         !pg_write_passfile(pg) || !pg_lay_signal(pg))
         return false;
     if (!running)
-        return pg_write_settings(pg, settings);
+        return write_at_once(pg, settings, false);
     if (*pg->status.slot && has_slot(pg, member, pg->status.slot))
         memcpy(slot, pg->status.slot, sizeof(slot));
     pid_t old = pg_same(conninfo, pg->status.conninfo) ? 0 : pg->status.receiver;
     pg->session.woken_lsn = pg->session.still_lsn = 0;
-    if (!pg_apply_settings(pg, settings))
+    if (!write_at_once(pg, settings, action->timeline > pg->status.position.timeline) ||
+        !pg_apply_settings(pg, settings))
         return false;
     while (pg_signal(pg, old, SIGTERM))
         if (!pg_pause(pg, "the WAL receiver to end"))
@@ -153,22 +168,12 @@ bool pg_point_at(struct pg *pg, int member, bool running)
     return true;
 }
 
-static bool spare_zeros(struct pg *pg, uint32_t timeline)
-{
-    static const struct pg_setting unfilled[] = {{PG_UNFILLED}, {0}};
-    char *conf = pg_read(pg, pg_in_data(pg, "postgresql.auto.conf").s);
-    bool due =
-        conf && timeline > pg->status.position.timeline && pg_conf_has(conf, unfilled->name, NULL);
-    gtm_free(conf);
-    return !due || pg_write_settings(pg, unfilled);
-}
-
 bool pg_follow(struct pg *pg, const struct repl_action *action)
 {
     /* One that replays late is behind the timelines that it knows all the time. */
     return pg_expect(pg, REPL_STANDBY) &&
            ((pg->status.delayed && !pg->status.replay_idle) || leave_unreached_timelines(pg)) &&
-           spare_zeros(pg, action->timeline) && pg_point_at(pg, action->member, true);
+           pg_point_at(pg, action, true);
 }
 
 /* After a promotion each standby fetches the last segment from its beginning, once for either
@@ -177,9 +182,11 @@ bool pg_checkpoint(struct pg *pg)
 {
     static const char behind_sql[] = "SELECT FROM pg_stat_replication WHERE sync_state <> 'async'"
                                      " AND flush_lsn < $1::pg_lsn";
+    pg_make_slots_last(pg);
     pg_allow(pg, PG_LONG_MS);
     if (!pg_do(pg, "CHECKPOINT") || !pg_read_status(pg))
         return false;
+    pg->slots.tended_ms = pg_now_ms(); /* however long that took, they rest through the stop */
     if (pg->status.position.lsn % pg->control.segment_bytes < pg->control.segment_bytes / 3)
         return true;
     /* The write makes every member create the next segment now. */

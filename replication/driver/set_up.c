@@ -358,11 +358,8 @@ static bool make_role(struct pg *pg)
 static bool fill_again(struct pg *pg)
 {
     struct pg_setting unset[] = {{PG_UNFILLED}, {0}};
-    char *conf = pg_read(pg, pg_in_data(pg, "postgresql.auto.conf").s);
     unset->value = NULL;
-    bool ok = conf && (!pg_conf_has(conf, PG_UNFILLED) || pg_write_settings(pg, unset));
-    gtm_free(conf);
-    return ok;
+    return !pg_has_setting(pg, PG_UNFILLED) || pg_write_settings(pg, unset);
 }
 
 static bool set_wanted(struct pg *pg)

@@ -18,6 +18,14 @@
 
 #define RELOAD_MS 200u /* after so long it is asked why a setting is not in force */
 
+bool pg_has_setting(struct pg *pg, const char *name, const char *value)
+{
+    char *conf = pg_read(pg, pg_in_data(pg, "postgresql.auto.conf").s);
+    bool has = conf && pg_conf_has(conf, name, value);
+    gtm_free(conf);
+    return has;
+}
+
 bool pg_write_settings(struct pg *pg, const struct pg_setting *settings)
 {
     struct pg_path path = pg_in_data(pg, "postgresql.auto.conf");
@@ -108,9 +116,7 @@ bool pg_depose(struct pg *pg)
 {
     if (!pg_exists(pg_in_data(pg, "PG_VERSION").s))
         return true;
-    char *conf = pg_read(pg, pg_in_data(pg, "postgresql.auto.conf").s);
-    bool followed = conf && pg_conf_has(conf, "synchronous_standby_names", PG_NO_STANDBY);
-    gtm_free(conf);
+    bool followed = pg_has_setting(pg, "synchronous_standby_names", PG_NO_STANDBY);
     const struct pg_setting sealed[] = {
         {"primary_conninfo", ""},
         {"restore_command", ""},

@@ -120,8 +120,8 @@ static inline void new_agent(int m)
 {
     if (drivers[m])
         drivers[m]->ops->close(drivers[m]);
-    drivers[m] = repl_postgresql_open(
-        &(struct repl_driver_opts){pg_path("data%d", m).s, pg_path("state%d", m).s});
+    drivers[m] = repl_postgresql_open(&(struct repl_driver_opts){.data = pg_path("data%d", m).s,
+                                                                 .state = pg_path("state%d", m).s});
 }
 
 /* The socket stays bound, so that nobody else is given the port while its server is down. */

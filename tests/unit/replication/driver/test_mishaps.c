@@ -109,6 +109,7 @@ static void a_standby_finds_only_the_stamp_of_its_timeline(void **state)
     UNTIL(sql(B, "SELECT count(*) FROM orders WHERE n = 3"));
     new_agent(B);
     UNTIL(look(B)->role == REPL_STANDBY);
+    SAYS(found[B].trouble, "gtm.epoch cannot be read");
     PQfinish(holder);
     sql(A, "INSERT INTO orders VALUES (4)");
     UNTIL(sql(B, "SELECT count(*) FROM gtm.epoch"));

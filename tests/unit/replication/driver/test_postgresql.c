@@ -89,7 +89,8 @@ STEP(a_standby_is_taken_over)
     seal(B);
     DO(B, FOLLOW, .member = A);
     catch_up(B);
-    assert_int_equal(sql(A, "SELECT count(*) FROM pg_replication_slots WHERE active"), 1);
+    assert_int_equal(
+        sql(A, "SELECT count(*) FROM pg_replication_slots WHERE active AND NOT " PG_OWN_SLOT), 1);
     SH("grep -q sslmode=disable data1/postgresql.auto.conf");
     UNTIL(look(A)->followers[B].connected);
     assert_true(!db[A].followers[C].connected && db[A].followers[C].flush_lag_ms > 0);
@@ -233,7 +234,8 @@ STEP(a_busy_checkpointer_lets_commits_pass)
 STEP(a_frozen_server_is_unknown_and_can_be_killed)
 {
     pid_t session =
-        (pid_t)sql(A, "SELECT pid FROM pg_stat_activity WHERE application_name = 'gtm agent'");
+        (pid_t)sql(A, "SELECT pid FROM pg_stat_activity WHERE application_name = 'gtm agent'"
+                      " AND query NOT LIKE '%idle_session_timeout%'");
     pid_t postmaster = process(A, NULL);
     assert_true(session > 1 && !kill(session, SIGSTOP));
     assert_int_equal(look(A)->role, REPL_UNKNOWN);
@@ -256,8 +258,8 @@ STEP(starts)
     DO(A, START_SEALED);
     UNTIL(look(A)->still);
     assert_int_equal(
-        sql(A,
-            "SELECT count(*) WHERE current_setting('synchronous_standby_names') = '" PG_BRAKED "'"),
+        sql(A, "SELECT count(*) WHERE current_setting('synchronous_standby_names') = '" PG_DEPOSED
+               "'"),
         1);
     sql(A, "COPY (SELECT WHERE false) TO PROGRAM 'test -z \"$NOTIFY_SOCKET\"'");
     DO(A, STOP);
@@ -388,7 +390,9 @@ STEP(a_failover_past_an_abandoned_timeline)
 
 STEP(a_rewind_keeps_the_tail)
 {
+    DO(B, BRAKE);
     DO(A, REWIND, .member = B, .timeline = 8, .fork = db[B].history.ends[2]);
+    SH("test ! -s data0/standby.signal");
     new_agent(A);
     catch_up(A);
     assert_int_equal(sql(A, ROWS), 30000);
@@ -405,6 +409,7 @@ STEP(wal_that_is_gone)
     seal(C);
     sql(B, BULK(3));
     catch_up(A);
+    sql(B, "ALTER SYSTEM SET max_slot_wal_keep_size = 0");
     sql(B, "ALTER SYSTEM SET wal_keep_size = 0");
     sql(B, "SELECT pg_reload_conf()");
     UNTIL(sql(B, "CHECKPOINT; SHOW wal_keep_size") == 0);
@@ -436,8 +441,8 @@ STEP(a_rebuild_that_is_cut_off)
     UNTIL(shell(tool.s) != 0);
     kill(checkpointer, SIGCONT);
     drivers[C]->ops->close(drivers[C]);
-    drivers[C] =
-        repl_postgresql_open(&(struct repl_driver_opts){"etc", "state2"}); /* a slip in db.yaml */
+    drivers[C] = repl_postgresql_open(
+        &(struct repl_driver_opts){.data = "etc", .state = "state2"}); /* a slip in db.yaml */
     assert_int_equal(look(C)->role, REPL_UNKNOWN);
     SAYS(TRY(C, REBUILD, .member = B, .timeline = 8), "neither empty nor");
     new_agent(C);
