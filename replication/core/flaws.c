@@ -50,6 +50,31 @@ const struct repl_flaw_kind repl_flaw_kinds[REPL_FLAWS] = {
     [REPL_FLAW_IDLE_SLOTS] = {"idle_slots", "nobody reads the slots",
                               "they keep WAL until they are dropped",
                               "pg_drop_replication_slot(), if their readers are gone for good"},
+    [REPL_FLAW_PHYSICAL_SLOTS] =
+        {"physical_slots", "it has the physical slots",
+         "they do not move with the primary, and would pile up WAL here",
+         "members need none: after a move, SELECT pg_drop_replication_slot('NAME') here",
+         .note = true, .in_move = true},
+    [REPL_FLAW_SLOTS_GONE] = {"slots_gone", "its rewind or rebuild took away the slots",
+                              "their readers cannot go on from where they were",
+                              "make those that are still needed anew on the primary", .note = true},
+    [REPL_FLAW_SLOT_LOST] = {"slot_invalidated", "the server has invalidated the slot for",
+                             "it is made anew, but the WAL that it kept is gone",
+                             "raise max_slot_wal_keep_size", RELOAD},
+    [REPL_FLAW_WAL_NOT_KEPT] = {"wal_not_kept", "it no longer keeps the WAL for",
+                                "that member may need a rebuild",
+                                "bring that member back, or remove it"},
+    [REPL_FLAW_WAL_KEPT] = {"wal_kept", "it keeps WAL beyond wal_keep_size for",
+                            "at that bound it gives up, and that member needs a rebuild",
+                            "let that member catch up, or remove it"},
+    [REPL_FLAW_NO_SLOT] =
+        {"no_slot", "max_replication_slots leaves no slot for",
+         "a member that falls behind wal_keep_size needs a rebuild",
+         "raise max_replication_slots: one for each other member, and two to spare", RESTART},
+    [REPL_FLAW_SLOTS_FAILED] = {"slots_failed", "its slots could not be kept up,",
+                                "a member that is behind wal_keep_size may need a rebuild",
+                                "its agent tries again; if this stays, see the server's log",
+                                .note = true},
     [REPL_FLAW_PREPARED] = {"prepared_transactions", "prepared transactions are open,",
                             "they keep their locks through a failover",
                             "COMMIT PREPARED or ROLLBACK PREPARED, on whoever is the primary",
@@ -161,6 +186,13 @@ void repl_flaw_add(struct repl_flaws *flaws, enum repl_flaw kind, const char *de
     memset(flaws->details + end, 0, left);
     flaws->details[end] = (char)(kind + 1);
     memcpy(flaws->details + end + 1, text, strlen(text) + 1);
+}
+
+void repl_flaws_add_all(struct repl_flaws *flaws, const struct repl_flaws *more)
+{
+    for (enum repl_flaw kind = 0; kind < REPL_FLAWS; kind++)
+        if (repl_flaw_has(more, kind))
+            repl_flaw_add(flaws, kind, detail_of(more, kind));
 }
 
 bool repl_flaw_accepted(const struct repl_flaws *flaws, enum repl_flaw kind)

@@ -21,6 +21,13 @@ enum repl_flaw {
     REPL_FLAW_HOT_STANDBY,
     REPL_FLAW_LOGICAL_SLOTS,
     REPL_FLAW_IDLE_SLOTS,
+    REPL_FLAW_PHYSICAL_SLOTS,
+    REPL_FLAW_SLOTS_GONE,
+    REPL_FLAW_SLOT_LOST,
+    REPL_FLAW_WAL_NOT_KEPT,
+    REPL_FLAW_WAL_KEPT,
+    REPL_FLAW_NO_SLOT,
+    REPL_FLAW_SLOTS_FAILED,
     REPL_FLAW_PREPARED,
     REPL_FLAW_LIMITS_LOW,
     REPL_FLAW_LIMITS_HIGH,
@@ -67,6 +74,7 @@ extern const struct repl_flaw_kind repl_flaw_kinds[REPL_FLAWS];
 
 /* detail may be "". Those of one kind are joined by commas. */
 void repl_flaw_add(struct repl_flaws *flaws, enum repl_flaw kind, const char *detail);
+void repl_flaws_add_all(struct repl_flaws *flaws, const struct repl_flaws *more);
 /* REPL_FLAWS: none has that word. */
 enum repl_flaw repl_flaw_find(const char *word);
 static inline bool repl_flaw_has(const struct repl_flaws *flaws, enum repl_flaw kind)

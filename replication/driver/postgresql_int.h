@@ -143,8 +143,8 @@ struct pg_lookup {
 struct pg_slots {
     PGconn *conn;     /* holds the temporary ones, so it outlasts the session of the looks */
     pid_t postmaster; /* that it is to */
-    uint64_t tended_ms, mishap_ms;
-    char advice[REPL_TEXT_BYTES], mishap[REPL_TEXT_BYTES];
+    uint64_t tended_ms, mishap_ms, gone_ms;
+    struct repl_flaws flaws, mishaps, gone;
 };
 
 struct pg {
@@ -256,13 +256,16 @@ bool pg_brake(struct pg *pg);
 bool pg_brake_again(struct pg *pg);
 bool pg_release(struct pg *pg);
 
-/* --- slots.c --- */
-/* Both go by the last status. What fails becomes advice. */
+/* --- slots.c, slots_foreign.c --- */
+/* Both go by the last status. What fails becomes a flaw. */
 void pg_tend_slots(struct pg *pg, const struct repl_database *db, struct repl_findings *findings);
 void pg_make_slots_last(struct pg *pg);
 /* Ends their session, and so the temporary ones. */
 void pg_leave_slots(struct pg *pg);
 bool pg_drop_slots(struct pg *pg);
+/* Before a rewind or rebuild, which no slot survives. */
+bool pg_note_doomed_slots(struct pg *pg);
+bool pg_name_foreign_slots(struct pg *pg, struct repl_flaws *flaws);
 
 /* --- timelines.c --- */
 struct pg_path pg_history_path(const struct pg *pg, uint32_t timeline);

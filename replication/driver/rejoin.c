@@ -281,7 +281,7 @@ bool pg_rejoin(struct pg *pg, const struct repl_action *action)
         return false;
     /* That may take long, so the source is asked again. */
     if (!pg_save_configuration(pg) || !keep_and_stop(pg, &source, action->fork, rewinds) ||
-        !ask_source(pg, &source, rewinds))
+        !ask_source(pg, &source, rewinds) || !pg_note_doomed_slots(pg))
         return false;
     if (!pg_mark(pg, PG_COPYING) || !copy(pg, &source, rewinds) || !make_own(pg, action))
         return false;

@@ -18,10 +18,11 @@
 #include <sys/statvfs.h>
 
 #define TEND_MS    1000u
-#define MOVE_MS    10000u /* a move that takes longer is no reason to let WAL pile up */
-#define MISHAP_MS  60000u /* for so long one is told of */
-#define SPARE      2      /* of max_replication_slots, for the owner's backups */
-#define DISK_SHARE 4      /* slots take a quarter of the room that there would be without them */
+#define MOVE_MS    10000u    /* a move that takes longer is no reason to let WAL pile up */
+#define MISHAP_MS  60000u    /* for so long one is told of */
+#define GONE_MS    86400000u /* the same for the owner's slots that a copy took */
+#define SPARE      2         /* of max_replication_slots, for the owner's backups */
+#define DISK_SHARE 4         /* slots take a quarter of the room that there would be without them */
 
 /* One row at least. */
 static const char list_sql[] =
@@ -40,7 +41,6 @@ struct plan {
     const PGresult *list;
     bool lasting, converts; /* how slots are made; whether those of the other kind are replaced */
     uint64_t free, kept_bytes, bound_bytes;
-    uint32_t without; /* members for which there is no room */
     struct gtm_buf sql;
 };
 
@@ -131,14 +131,13 @@ static void advance(struct pg *pg, struct plan *plan, int row, const char *membe
     if (lacks <= plan->kept_bytes + segment)
         return;
     if (has.lsn && at / segment > has.lsn / segment)
-        pg_remark(pg->slots.advice, REPL_TEXT_BYTES,
-                  "%s lacks %" PRIu64 " MB of WAL, more than is kept here: it may need a rebuild",
-                  member, lacks >> 20);
+        repl_flaw_add(&pg->slots.flaws, REPL_FLAW_WAL_NOT_KEPT,
+                      pg_path("%s (%" PRIu64 " MB behind)", member, lacks >> 20).s);
     else
-        pg_remark(pg->slots.advice, REPL_TEXT_BYTES,
-                  "it keeps %" PRIu64 " MB of WAL for %s, and gives up at %" PRIu64
-                  " MB: let that member catch up, or remove it",
-                  lacks >> 20, member, plan->bound_bytes >> 20);
+        repl_flaw_add(&pg->slots.flaws, REPL_FLAW_WAL_KEPT,
+                      pg_path("%s (%" PRIu64 " of at most %" PRIu64 " MB)", member, lacks >> 20,
+                              plan->bound_bytes >> 20)
+                          .s);
 }
 
 static void drop(struct plan *plan, int row)
@@ -148,11 +147,15 @@ static void drop(struct plan *plan, int row)
     plan->free++;
 }
 
-static char *new_mishap(struct pg *pg)
+/* Those of one round stand together. */
+static void note_mishap(struct pg *pg, enum repl_flaw kind, const char *detail)
 {
-    pg->slots.mishap_ms = pg_now_ms();
-    pg->slots.mishap[0] = '\0';
-    return pg->slots.mishap;
+    char clean[REPL_DETAIL_BYTES] = "";
+    if (pg->slots.mishap_ms != pg->slots.tended_ms)
+        pg->slots.mishaps = (struct repl_flaws){0};
+    pg->slots.mishap_ms = pg->slots.tended_ms;
+    pg_remark(clean, sizeof(clean), "%s", detail);
+    repl_flaw_add(&pg->slots.mishaps, kind, clean);
 }
 
 static void plan_member(struct pg *pg, struct plan *plan, int m, struct repl_position has)
@@ -167,9 +170,7 @@ static void plan_member(struct pg *pg, struct plan *plan, int m, struct repl_pos
         drop(plan, wrong);
     if (row >= 0 &&
         (pg_flag(plan->list, row, "lost") || !*pg_text(plan->list, row, "restart_lsn"))) {
-        pg_remark(new_mishap(pg), REPL_TEXT_BYTES,
-                  "its slot for %s was invalidated, and is made anew: raise max_slot_wal_keep_size",
-                  member);
+        note_mishap(pg, REPL_FLAW_SLOT_LOST, member);
         drop(plan, row);
         row = -1;
     }
@@ -187,7 +188,7 @@ static void plan_member(struct pg *pg, struct plan *plan, int m, struct repl_pos
                      name.s, temporary);
         plan->free--;
     } else {
-        plan->without |= repl_bit(m);
+        repl_flaw_add(&pg->slots.flaws, REPL_FLAW_NO_SLOT, member);
     }
 }
 
@@ -204,8 +205,6 @@ static bool is_wanted(const struct pg *pg, const char *slot)
 static void plan_all(struct pg *pg, struct plan *plan, const struct repl_database *db)
 {
     const struct repl_spec *spec = pg->call->spec;
-    char names[REPL_SET_BYTES];
-    pg->slots.advice[0] = '\0';
     gtm_buf_adds(&plan->sql, idle_sql);
     for (int row = 0; row < PQntuples(plan->list); row++) {
         const char *slot = pg_text(plan->list, row, "name");
@@ -215,18 +214,11 @@ static void plan_all(struct pg *pg, struct plan *plan, const struct repl_databas
     for (int m = 0; m < spec->members_count; m++)
         if (m != pg->call->me)
             plan_member(pg, plan, m, position_of(pg, db, m));
-    if (plan->without)
-        pg_remark(pg->slots.advice, REPL_TEXT_BYTES,
-                  "no slot keeps WAL for %s: raise max_replication_slots by %u, and restart",
-                  repl_set_text(spec, plan->without, names),
-                  repl_count(plan->without) +
-                      (plan->free < SPARE ? SPARE - (unsigned)plan->free : 0));
 }
 
 static void note_failure(struct pg *pg, const char *why)
 {
-    pg_remark(new_mishap(pg), REPL_TEXT_BYTES,
-              "its slots could not be kept up, which is tried again: %s", why);
+    note_mishap(pg, REPL_FLAW_SLOTS_FAILED, why);
 }
 
 void pg_leave_slots(struct pg *pg)
@@ -256,14 +248,12 @@ static bool is_idle(struct pg *pg)
     return !pg->slots.conn;
 }
 
-/* db NULL: before a handover. */
 static void send_changes(struct pg *pg, const struct repl_database *db)
 {
     struct pg_slots *slots = &pg->slots;
     if (!slots->conn)
         slots->conn = pg_connect_here(pg, "postgres", false);
     slots->postmaster = pg->postmaster;
-    slots->tended_ms = pg_now_ms();
     PGresult *r = slots->conn ? pg_ask(pg, list_sql, NULL) : NULL;
     if (!r) {
         note_failure(pg, pg->err.text);
@@ -271,7 +261,7 @@ static void send_changes(struct pg *pg, const struct repl_database *db)
     }
     struct plan plan = {.list = r,
                         .lasting = !db || *pg_text(r, 0, "most"),
-                        .converts = !db || !pg->call->moving,
+                        .converts = !db || !pg->call->moving || pg->status.standby,
                         .free = pg_number(r, 0, "free"),
                         .kept_bytes = pg_number(r, 0, "kept")};
     plan.bound_bytes = bound_bytes(pg, &plan);
@@ -282,20 +272,30 @@ static void send_changes(struct pg *pg, const struct repl_database *db)
     PQclear(r);
 }
 
+/* db NULL: before a handover. A database that is not the group's gets no slot. */
+static void tend(struct pg *pg, const struct repl_database *db)
+{
+    pg->slots.tended_ms = pg_now_ms();
+    pg->slots.flaws = (struct repl_flaws){0};
+    if (!pg_name_foreign_slots(pg, &pg->slots.flaws))
+        note_failure(pg, pg->err.text);
+    if (pg->call->system_id == pg->control.system_id)
+        send_changes(pg, db);
+    else
+        pg_leave_slots(pg);
+}
+
 void pg_tend_slots(struct pg *pg, const struct repl_database *db, struct repl_findings *findings)
 {
     struct pg_slots *slots = &pg->slots;
     uint64_t now_ms = pg_now_ms();
-    if (!pg->call->system_id || pg->call->system_id != db->system_id) {
-        pg_leave_slots(pg);
-        return;
-    }
     if (now_ms - slots->tended_ms >= (pg->call->moving ? MOVE_MS : TEND_MS) && is_idle(pg))
-        send_changes(pg, db);
-    if (*slots->mishap && now_ms < slots->mishap_ms + MISHAP_MS)
-        pg_remark(findings->advice, REPL_TEXT_BYTES, "%s", slots->mishap);
-    if (*slots->advice)
-        pg_remark(findings->advice, REPL_TEXT_BYTES, "%s", slots->advice);
+        tend(pg, db);
+    repl_flaws_add_all(&findings->flaws, &slots->flaws);
+    if (now_ms < slots->gone_ms + GONE_MS)
+        repl_flaws_add_all(&findings->flaws, &slots->gone);
+    if (now_ms < slots->mishap_ms + MISHAP_MS)
+        repl_flaws_add_all(&findings->flaws, &slots->mishaps);
 }
 
 static bool await_idle(struct pg *pg)
@@ -310,7 +310,7 @@ static bool await_idle(struct pg *pg)
 void pg_make_slots_last(struct pg *pg)
 {
     if (await_idle(pg))
-        send_changes(pg, NULL);
+        tend(pg, NULL);
     if (!await_idle(pg))
         note_failure(pg, pg->err.text);
 }

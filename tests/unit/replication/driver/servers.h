@@ -160,7 +160,7 @@ static inline int start_servers(void **state)
     SH("printf \"shared_buffers=2MB\\nfsync=off\\nautovacuum=off\\nlog_statement=ddl\\n"
        "max_standby_streaming_delay=-1\\ndynamic_shared_memory_type=mmap\\nlisten_addresses='127.0."
        "0.1'\\n"
-       "unix_socket_directories='%s'\\n\" >data0/postgresql.conf",
+       "wal_level=logical\nunix_socket_directories='%s'\\n\" >data0/postgresql.conf",
        root);
     SH("cp -a data0 data1 && touch data1/standby.signal && mv data0/postgresql.conf etc && printf"
        " \"port=%u\\nprimary_conninfo='host=%s port=%u user=postgres'\\nprimary_slot_name=b\\n\""

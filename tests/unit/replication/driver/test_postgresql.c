@@ -393,6 +393,7 @@ STEP(a_rewind_keeps_the_tail)
     DO(B, BRAKE);
     DO(A, REWIND, .member = B, .timeline = 8, .fork = db[B].history.ends[2]);
     SH("test ! -s data0/standby.signal");
+    UNTIL(look(A) && repl_flaw_has(&found[A].flaws, REPL_FLAW_SLOTS_GONE));
     new_agent(A);
     catch_up(A);
     assert_int_equal(sql(A, ROWS), 30000);

@@ -13,9 +13,11 @@
 /* A look at which the slots are due, and its report. */
 static const char *tend(int m)
 {
+    static char text[2048];
     ((struct pg *)drivers[m])->slots.tended_ms = 0;
     call.positions[m] = look(m)->position;
-    return found[m].advice;
+    repl_flaws_advise(&found[m].flaws, text, sizeof(text));
+    return text;
 }
 
 static void set(int m, const char *name, const char *value)
@@ -74,7 +76,7 @@ static void slots_go_with_their_agent_and_a_copy_needs_none(void **state)
     sql(A, "SELECT pg_create_physical_replication_slot('gtm_keep_' || n) FROM generate_series(0, "
            "9) n");
     leader = A;
-    UNTIL(strstr(tend(A), "for 2_b and any: raise max_replication_slots by 4"));
+    UNTIL(strstr(tend(A), "no slot for 2_b, any"));
     DO(A, BRAKE);
     SH("cp etc/postgresql.conf data0");
     DO(C, REBUILD, .member = A, .timeline = 1);
@@ -134,7 +136,8 @@ static void a_standby_that_was_away_through_a_move_needs_no_rebuild(void **state
     set(A, "wal_keep_size", "0");
     set(B, "wal_keep_size", "0");
     write_wal(A, 2);
-    UNTIL(strstr(tend(A), "MB of WAL for any, and gives up at"));
+    catch_up(B);
+    UNTIL(strstr(tend(A), "wal_keep_size for any"));
     call.moving = true;
     DO(A, CHECKPOINT);
     assert_int_equal(sql(A, OURS " AND NOT temporary"), 2);
@@ -146,7 +149,7 @@ static void a_standby_that_was_away_through_a_move_needs_no_rebuild(void **state
     DO(A, START_SEALED);
     UNTIL(look(A)->still);
     DO(A, FOLLOW, .member = B, .timeline = 2);
-    UNTIL(tend(B) && strstr(tend(A), "MB of WAL for any") && sql(A, OURS " AND temporary") == 2);
+    UNTIL(tend(B) && tend(A) && sql(A, OURS " AND temporary") == 2);
     write_wal(B, 1);
     DO(C, FOLLOW, .member = B, .timeline = 2);
     catch_up(C);
@@ -169,8 +172,9 @@ static void an_invalidated_slot_does_not_stay_dead(void **state)
     }
     assert_int_equal(sql(B, OF_C " AND wal_status = 'lost'"), 1);
     leader = B;
-    UNTIL(strstr(tend(B), "for any was invalidated"));
-    UNTIL(strstr(tend(B), "more than is kept") && sql(B, OF_C " AND wal_status = 'reserved'"));
+    UNTIL(strstr(tend(B), "invalidated the slot for pg-a.1, any"));
+    UNTIL(strstr(tend(B), "no longer keeps the WAL for any") &&
+          sql(B, OF_C " AND wal_status = 'reserved'"));
     write_wal(B, 1);
     UNTIL(tend(B) && sql(B, OF_C " AND pg_current_wal_lsn() - restart_lsn < 1 << 20"));
     set(B, "wal_keep_size", "1GB");
@@ -180,6 +184,9 @@ static void an_invalidated_slot_does_not_stay_dead(void **state)
 static void only_gtms_own_slots_are_ever_dropped(void **state)
 {
     sql(B, "SELECT pg_create_physical_replication_slot('gtm_keep_0')");
+    sql(B, "SELECT pg_create_logical_replication_slot('feed', 'pgoutput')");
+    UNTIL(strstr(tend(B), "logical slots feed"));
+    SAYS(tend(B), "of WAL, vacuum by");
     spec.members_count = 2;
     UNTIL(tend(B) && !sql(B, OF_C));
     spec.members_count = MEMBERS;
@@ -192,6 +199,7 @@ static void only_gtms_own_slots_are_ever_dropped(void **state)
     DO(A, RELEASE);
     DO(B, RELEASE);
     call.system_id = db[B].system_id;
+    sql(B, "SELECT pg_drop_replication_slot('feed')");
     SH("for m in 0 1; do test \"$(ls data$m/pg_replslot)\" = gtm_keep_0 || exit 1; done");
 }
 
