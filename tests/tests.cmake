@@ -198,16 +198,34 @@ if(EXISTS ${CMAKE_CURRENT_LIST_DIR}/lint/selftest.py)
 endif()
 
 # --- e2e: real gtmd processes; each file has a network namespace or ports of its own
+option(GTM_TESTS_LONG "e2e tests run in their long forms (tests/e2e/lengths.py)" OFF)
+set(e2e_timeout_s 300)
+if(GTM_TESTS_LONG)
+  set(e2e_timeout_s 1800)
+  list(APPEND GTM_TEST_ENV GTM_TESTS_LONG=1)
+endif()
 file(GLOB e2e_srcs CONFIGURE_DEPENDS ${CMAKE_CURRENT_LIST_DIR}/e2e/test_*.py)
 foreach(src ${e2e_srcs})
   get_filename_component(x ${src} NAME_WE)
   string(REGEX REPLACE "^test_" "" x ${x})
   add_test(NAME e2e/${x} COMMAND ${GTM_PYTHON} -m pytest -q -p no:cacheprovider ${src})
-  gtm_test_properties(e2e/${x} e2e 300)
-  if(x MATCHES "^demo") # three regions that are asked all the time: enough for a small machine
+  gtm_test_properties(e2e/${x} e2e ${e2e_timeout_s})
+  if(x MATCHES "^demo(_broken)?$") # three regions that are asked all the time: enough for a small machine
     set_tests_properties(e2e/${x} PROPERTIES RUN_SERIAL TRUE)
-  elseif(x MATCHES "^(cluster|groups|docs|partitions|chaos|wan|witness|storm)") # up to six gtmd, three etcd
-    set_tests_properties(e2e/${x} PROPERTIES PROCESSORS 2 COST 100) # first, and others beside them
+  elseif(x MATCHES "^(cluster|groups|docs|partitions|chaos|wan|witness|storm|demo)") # up to six gtmd, three etcd
+    set_tests_properties(e2e/${x} PROPERTIES PROCESSORS 2 COST 3000)
+  elseif(x MATCHES "^(balance|handover|gtmctl|hostile_streams|limits|mtls|reload|resolver|secondary|start_.*|traffic)$")
+    set_tests_properties(e2e/${x} PROPERTIES COST 1000)
+  endif()
+endforeach()
+
+# The order, by COST. Clusters come first, two jobs each; they mostly wait, so the odd job that they leave goes to
+# these, which only compute. Then the long ones, so that none of them is left to run alone at the end.
+foreach(name sim/groups/schedules sim/groups/mutants sim/mutants lint/layers lint/sizes lint/banned lint/headers lint/docs
+             lint/format lint/shell lint/selftest unit/dns/geo/geo_truth unit/dns/geo/geodb unit/policies/rules
+             e2e/gtmctl_offline e2e/make_certs e2e/routes e2e/differential)
+  if(TEST ${name})
+    set_tests_properties(${name} PROPERTIES COST 2000)
   endif()
 endforeach()
 

@@ -11,6 +11,7 @@ import subprocess
 import pytest
 
 from harness import BUILD, ROOT
+from lengths import LONG
 
 DEMO = ROOT / "deploy" / "demo"
 
@@ -107,7 +108,7 @@ def check_broken(folder, broken, *args):
 def batches(broken, count):
     """Not all at once: each reads the country database, and a machine may have two cores. All of them with tests/run --long;
     else the first, which shows that the demo can fail at all."""
-    names = list(broken)[:None if os.environ.get("GTM_TESTS_LONG") else 1]
+    names = list(broken)[:None if LONG else 1]
     parts = [{name: broken[name] for name in names[i:i + count]} for i in range(0, len(names), count)]
     return pytest.mark.parametrize("batch", parts, ids=lambda batch: f"{len(batch)} from {next(iter(batch))}")
 

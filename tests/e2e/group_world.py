@@ -2,15 +2,13 @@
 """What the tests of groups share. A file has one world, its fixture `shared`; import the fixtures of this one by name."""
 import contextlib
 import json
-import os
 import signal
 
 import pytest
 
 from group_harness import GROUP, WRITER, check_writers
 from harness import wait_for
-
-long = pytest.mark.skipif(not os.environ.get("GTM_TESTS_LONG"), reason="in tests/run --long")
+from lengths import long  # noqa: F401  for those who import this file
 
 
 @pytest.fixture(name="group")

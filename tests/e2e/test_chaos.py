@@ -7,6 +7,8 @@ import sys
 
 import pytest
 
+from lengths import LONG
+
 HERE = pathlib.Path(__file__).resolve().parent
 sys.path.insert(0, str(HERE / "chaos"))
 
@@ -131,7 +133,7 @@ def test_the_seed_draws_the_faults():
 
 
 def test_a_short_run():
-    done = subprocess.run([sys.executable, str(HERE / "chaos" / "run"), "--seed", "3", "--seconds", "45", "--slack", str(SLACK)],
+    done = subprocess.run([sys.executable, str(HERE / "chaos" / "run"), "--seed", "3", "--seconds", "45" if LONG else "25", "--slack", str(SLACK)],
                           stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=170, check=False)
     if done.returncode == 77:
         pytest.skip(done.stdout.strip().splitlines()[-1])

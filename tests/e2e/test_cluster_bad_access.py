@@ -13,6 +13,7 @@ from bad_store import World, complains, problem
 from certs import Certs
 from cluster_harness import Etcd
 from harness import address, wait_for
+from lengths import one_in
 
 
 def auth_on(etcd):
@@ -118,7 +119,7 @@ def test_the_json_gateway_is_off():
         wait_for(lambda: world.node.mode() in ("follow", "lead"), "it follows", deadline_s=60)
 
 
-@pytest.mark.parametrize("keep", ["cluster", "revision"])
+@pytest.mark.parametrize("keep", one_in(2, ["cluster", "revision"]))
 def test_an_etcd_restored_from_an_older_backup(keep):
     """etcdctl snapshot restore makes another cluster; a copied data folder keeps the id, and its revision goes back."""
     etcd = Etcd(1)
@@ -159,7 +160,7 @@ def test_an_etcd_restored_from_an_older_backup(keep):
         assert json.loads(node.ctl("audit", "verify", "-o", "json").out)["item"]["sound"]
 
 
-@pytest.mark.parametrize("kind", ["expired", "foreign-ca", "server-of-foreign-ca"])
+@pytest.mark.parametrize("kind", one_in(2, ["expired", "foreign-ca", "server-of-foreign-ca"]))
 def test_certificates_towards_etcd(kind):
     folder = tempfile.mkdtemp(prefix="gtm-e2e-certs-")
     with contextlib.ExitStack() as stack:

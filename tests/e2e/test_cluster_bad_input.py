@@ -8,6 +8,7 @@ import pytest
 from bad_store import Front, World, complains, problem
 from cluster_harness import Etcd, Node
 from harness import wait_for
+from lengths import one_in
 
 
 @pytest.fixture(scope="module", name="world")
@@ -32,7 +33,7 @@ def http(body, status="200 OK", kind="application/json", head=""):
             f"{body}").encode()
 
 
-@pytest.mark.parametrize("does, texts", [
+@pytest.mark.parametrize("does, texts", one_in(4, [
     pytest.param("stopped", ["connect"], id="refuses"),
     pytest.param("hang", ["no answer"], id="accepts-and-never-answers"),
     pytest.param(http("<html><title>Gateway</title></html>", kind="text/html"), ["JSON gateway"], id="html"),
@@ -45,7 +46,7 @@ def http(body, status="200 OK", kind="application/json", head=""):
     pytest.param(b"HTTP/1.1 200 OK\r\n\r\n" + b"x" * (1 << 20), ["JSON gateway", "over its bound"], id="too-long"),
     pytest.param(b"\x00\xff\x15\x03\x01 nonsense\r\n\r\n", [""], id="garbage"),
     pytest.param(b"HTTP/1.1 200 OK\r\nContent-Length: 999999\r\n\r\n{", [""], id="cut"),
-])
+]))
 def test_an_endpoint_that_is_no_etcd(world, does, texts):
     with world.stays():
         world.front.set(does)

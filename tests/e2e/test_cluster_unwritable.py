@@ -11,6 +11,7 @@ from bad_store import FIRST, World, complains
 from cluster_harness import Cluster, Etcd
 from etcd_gateway import GRANTS, WRITES, Gateway, error
 from harness import cluster, problem_names, wait_for
+from lengths import one_in
 from test_cluster_bad_access import world_with_users
 
 OUT_S = 12.0  # detection, three seconds without a verdict, and a busy machine
@@ -142,7 +143,7 @@ def fixture_gated():
         yield world
 
 
-@pytest.mark.parametrize("what", REPLIES)
+@pytest.mark.parametrize("what", one_in(4, REPLIES))
 def test_a_gateway_that_lets_reads_pass(gated, what):
     gated.gateway.set(WRITES, REPLIES[what])
     dies(gated, what)

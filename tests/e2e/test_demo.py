@@ -7,6 +7,7 @@ import subprocess
 
 from demo_runs import DEMO, Run, claims, port_of, servers
 from harness import wait_for
+from lengths import long
 
 STEPS = 18
 
@@ -49,6 +50,7 @@ def test_demo_sees_all_that_it_claims_and_goes_on(tmp_path):
     wait_for(lambda: not run.processes() and not servers(port_of(text)), "stopped as it was told")
 
 
+@long
 def test_interrupted_demo_leaves_nothing(tmp_path):
     run = Run(tmp_path, DEMO, "--no-build")
     wait_for(lambda: "[seen] six nodes" in run.text() or run.process.poll() is not None, "it is under way", deadline_s=90)

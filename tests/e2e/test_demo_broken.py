@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Broken copies of the demo of a cluster end at the claim that is not true."""
 from demo_runs import batches, check_broken, only_fast_builds
+from lengths import long
 
 # Each breaks one thing of a copy of the demo: (what is replaced, by what), and the claim that then is not seen. What comes before
 # and has nothing to do with it is left out.
@@ -36,6 +37,7 @@ BROKEN = {
 }
 
 
+@long
 @only_fast_builds
 @batches(BROKEN, 2)
 def test_broken_demos_fail(tmp_path, batch):

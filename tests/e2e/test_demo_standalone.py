@@ -9,6 +9,7 @@ import pytest
 
 from demo_runs import DEMO, Run, batches, check_broken, claims, only_fast_builds, port_of, servers
 from harness import BUILD, wait_for
+from lengths import long
 
 # Each breaks one thing of a copy of the demo: (what is replaced, by what), and the claim that then is not seen.
 BROKEN = {
@@ -83,6 +84,7 @@ def test_interrupted_demo_leaves_nothing(tmp_path, signum, code):
     assert not servers(port_of(run.text()))
 
 
+@long
 def test_keep_leaves_it_running(tmp_path):
     run = Run(tmp_path, DEMO, "--standalone", "--no-build", "--keep", "--quiet")
     assert run.wait() == 0, run.text()

@@ -17,13 +17,12 @@ import pytest
 from harness import DNS_PORT, ZONE, address, cluster, gtmd, health_of, wait_for, webs
 
 LOST_S = 5.0
+QUERY = dns.message.make_query("plain.example.com", "A").to_wire()
 
 
 def question(number):
     """The query as octets, with the number as its id."""
-    query = bytearray(dns.message.make_query("plain.example.com", "A").to_wire())
-    query[0:2] = struct.pack("!H", number & 0xFFFF)
-    return bytes(query)
+    return struct.pack("!H", number & 0xFFFF) + QUERY[2:]
 
 
 class UdpLoad(threading.Thread):

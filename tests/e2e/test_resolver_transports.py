@@ -20,12 +20,15 @@ import dns.rdatatype
 import pytest
 
 from harness import DEADLINE_S, DNS_PORT, ZONE, Gtmd, address, wait_for
+from lengths import LONG
 
 UNBOUND = shutil.which("unbound", path="/usr/sbin:/usr/bin")
 DATABASE = "/usr/share/libloc-location/location.db"
 TLS_PORT = 8853
 WAYS = ["udp", "tcp", "tls"]
 COMBINATIONS = [(mode, way, family) for mode in ("stub", "forward") for way in WAYS for family in (4, 6)]
+if not LONG:
+    COMBINATIONS = [("stub", "udp", 4), ("forward", "tcp", 6), ("stub", "tls", 6)]
 REGIONS = {"us": "us-east", "eu": "eu-west", "ap": "ap-south"}
 V4 = {"us": "192.0.2.1", "eu": "192.0.2.2", "ap": "192.0.2.3"}
 V6 = {"us": "2001:db8::1", "eu": "2001:db8::2", "ap": "2001:db8::3"}

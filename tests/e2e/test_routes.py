@@ -16,6 +16,7 @@ import yaml
 from certs import API_PORT, Certs, Client, context
 from cluster_harness import Etcd, Node
 from harness import METRICS_PORT, ROOT, ZONE, Gtmd, address, cluster, wait_for
+from lengths import one_in
 
 OPENAPI = yaml.safe_load((ROOT / "deploy" / "openapi.yaml").read_text())
 ROLES = ("viewer", "operator", "admin", "breakglass")
@@ -193,7 +194,7 @@ def fixture_certs():
     shutil.rmtree(folder)
 
 
-@pytest.fixture(name="asked", params=KINDS)
+@pytest.fixture(name="asked", params=one_in(3, KINDS))
 def fixture_asked(certs, request):
     with KINDS[request.param](certs) as node:
         with contextlib.closing(Asked(certs, node)) as asked:

@@ -10,6 +10,7 @@ import pytest
 
 from bad_store import FIRST, World, problem
 from harness import BUILD, DNS_PORT, METRICS_PORT, ZONE, Gtmd, address, cluster, wait_for
+from lengths import one_in
 
 US, EU, AP = (address(11 + i) for i in range(3))
 SERVICE = 65534  # the user of the service; what "somebody ran by hand" is root's
@@ -236,7 +237,7 @@ def test_a_state_that_is_another_users():
         assert node.orders() == {"www-ap-south": "drain"}
 
 
-@pytest.mark.parametrize("what", ["newer", "broken disk", "folder"])
+@pytest.mark.parametrize("what", one_in(3, ["newer", "broken disk", "folder"]))
 def test_a_state_that_cannot_be_understood(what):
     with node_of() as node:
         node.data.mkdir()
