@@ -6,6 +6,8 @@
 #include "gtm/base/clock.h"
 #include "tests/unit/replication/driver/servers.h"
 
+#include <sys/resource.h>
+
 #define SLOTS "SELECT count(*) FROM pg_replication_slots WHERE "
 #define OURS  SLOTS PG_OWN_SLOT
 #define OF_C  SLOTS "slot_name LIKE 'gtm_keep_any%'"
@@ -242,8 +244,21 @@ static void the_brake_is_back_during_crash_recovery(void **state)
     assert_true(db[B].braked && db[B].position.timeline == 2);
 }
 
+/* No file of the agent's can grow, as on a full disk. */
+static bool fails_without_room(enum repl_action_kind kind)
+{
+    struct rlimit before;
+    signal(SIGXFSZ, SIG_IGN);
+    assert_int_equal(getrlimit(RLIMIT_FSIZE, &before), 0);
+    assert_int_equal(setrlimit(RLIMIT_FSIZE, &(struct rlimit){0, before.rlim_max}), 0);
+    bool failed = *attempt(B, (struct repl_action){.kind = kind});
+    return !setrlimit(RLIMIT_FSIZE, &before) && failed;
+}
+
 static void a_release_leaves_what_the_owner_had(void **state)
 {
+    assert_true(fails_without_room(REPL_DO_RELEASE) && fails_without_room(REPL_DO_BRAKE));
+    SH("test ! -e data1/standby.signal");
     DO(B, RELEASE);
     SH("test ! -e data1/standby.signal && ! grep restart_after data1/postgresql.auto.conf");
     set(B, "restart_after_crash", "off");
