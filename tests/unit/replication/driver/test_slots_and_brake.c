@@ -99,6 +99,8 @@ static void only_a_standby_that_confirms_proves_a_time(void **state)
     for (int sealed = 0; sealed < 2; sealed++) {
         uint64_t ms = boot_ms();
         UNTIL(c->promised_ms > ms && c->held_ms > ms);
+        leader = REPL_NOBODY; /* no heartbeat: to have confirmed all is no promise */
+        UNTIL(look(A) && !c->flush_lag_bytes);
         if (sealed) {
             DO(C, SEAL);
         } else {
@@ -106,6 +108,8 @@ static void only_a_standby_that_confirms_proves_a_time(void **state)
             UNTIL(pg_is_frozen(receiver));
         }
         ms = boot_ms();
+        UNTIL(look(A) && b->held_ms > ms);
+        leader = A;
         sql(A, "INSERT INTO orders VALUES (1)");
         uint64_t committed_ms = boot_ms();
         UNTIL(b->promised_ms > committed_ms + 250 && b->held_ms > committed_ms);
