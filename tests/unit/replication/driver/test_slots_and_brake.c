@@ -113,9 +113,9 @@ static void only_a_standby_that_confirms_proves_a_time(void **state)
         sql(A, "INSERT INTO orders VALUES (1)");
         uint64_t committed_ms = boot_ms();
         UNTIL(b->promised_ms > committed_ms + 250 && b->held_ms > committed_ms);
-        assert_true(c->promised_ms <= ms && c->held_ms <= committed_ms);
         if (!sealed)
             kill(receiver, SIGCONT);
+        assert_true(c->promised_ms <= ms && c->held_ms <= committed_ms);
     }
 }
 
