@@ -264,6 +264,32 @@ paths:
       parameters: [{$ref: "#/components/parameters/dryRun"}]
       requestBody: {$ref: "#/components/requestBodies/Switchover"}
       responses: {"200": {$ref: "#/components/responses/GroupPlan"}, "202": {$ref: "#/components/responses/GroupPlan"}, "400": {$ref: "#/components/responses/Problem"}, "403": {$ref: "#/components/responses/Problem"}, "404": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
+  /groups/{group}/failback:
+    parameters: [{$ref: "#/components/parameters/group"}]
+    post:
+      summary: "Switch over to the primary before the last move"
+      parameters: [{$ref: "#/components/parameters/dryRun"}]
+      requestBody: {$ref: "#/components/requestBodies/Failback"}
+      responses: {"200": {$ref: "#/components/responses/GroupPlan"}, "202": {$ref: "#/components/responses/GroupPlan"}, "400": {$ref: "#/components/responses/Problem"}, "403": {$ref: "#/components/responses/Problem"}, "404": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
+  /regions/{region}/why:
+    parameters: [{name: region, in: path, required: true, schema: {type: string}}]
+    get:
+      summary: "Every gate of a failover of the region now"
+      responses: {"200": {$ref: "#/components/responses/RegionPlan"}, "404": {$ref: "#/components/responses/Problem"}}
+  /regions/{region}/failover:
+    parameters: [{name: region, in: path, required: true, schema: {type: string}}]
+    post:
+      summary: "Move its users and primaries out of a region"
+      parameters: [{$ref: "#/components/parameters/dryRun"}]
+      requestBody: {$ref: "#/components/requestBodies/RegionFailover"}
+      responses: {"200": {$ref: "#/components/responses/RegionPlan"}, "202": {$ref: "#/components/responses/RegionPlan"}, "400": {$ref: "#/components/responses/Problem"}, "403": {$ref: "#/components/responses/Problem"}, "404": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
+  /regions/{region}/failback:
+    parameters: [{name: region, in: path, required: true, schema: {type: string}}]
+    post:
+      summary: "Bring its primaries and users back to a region"
+      parameters: [{$ref: "#/components/parameters/dryRun"}]
+      requestBody: {$ref: "#/components/requestBodies/RegionFailback"}
+      responses: {"200": {$ref: "#/components/responses/RegionPlan"}, "202": {$ref: "#/components/responses/RegionPlan"}, "400": {$ref: "#/components/responses/Problem"}, "403": {$ref: "#/components/responses/Problem"}, "404": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
   /operations:
     get:
       summary: "The journal: what has not ended, then the newest"
@@ -406,6 +432,43 @@ components:
               override_rules: {type: [array, "null"], items: {type: string}, description: "safety rules that may be broken: role breakglass, and a reason"}
               force: {type: [boolean, "null"], description: although the primary is not confirmed lost}
               accept_loss: {type: [boolean, "null"], description: although acknowledged writes may be lost}
+    Failback:
+      required: true
+      content:
+        application/json:
+          schema:
+            type: object
+            additionalProperties: false
+            properties:
+              reason: {type: [string, "null"], maxLength: 319}
+              override_rules: {type: [array, "null"], items: {type: string}}
+              epoch: {type: [integer, "null"], minimum: 1}
+              plan: {type: [string, "null"], description: "of a dry run: refused if what may be lost has changed"}
+    RegionFailover:
+      required: true
+      content:
+        application/json:
+          schema:
+            type: object
+            additionalProperties: false
+            properties:
+              reason: {type: [string, "null"], maxLength: 319}
+              override_rules: {type: [array, "null"], items: {type: string}}
+              to: {type: [string, "null"], description: "the region of the new primaries"}
+              force: {type: [boolean, "null"]}
+              accept_loss: {type: [boolean, "null"]}
+              plan: {type: [string, "null"], description: "of a dry run: refused if what may be lost has changed"}
+    RegionFailback:
+      required: true
+      content:
+        application/json:
+          schema:
+            type: object
+            additionalProperties: false
+            properties:
+              reason: {type: [string, "null"], maxLength: 319}
+              override_rules: {type: [array, "null"], items: {type: string}}
+              plan: {type: [string, "null"], description: "of a dry run: refused if what may be lost has changed"}
     Switchover:
       required: true
       content:
@@ -513,6 +576,7 @@ components:
     TrafficList: {description: list, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ListEnvelope"}, {properties: {kind: {const: TrafficList}, items: {items: {$ref: "#/components/schemas/Traffic"}}}}]}}}}
     GroupList: {description: list, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ListEnvelope"}, {properties: {kind: {const: GroupList}, items: {items: {$ref: "#/components/schemas/Group"}}}}]}}}}
     Group: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: Group}, item: {allOf: [{$ref: "#/components/schemas/Group"}, {required: [lineage]}]}}}]}}}}
+    RegionPlan: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: RegionPlan}, item: {$ref: "#/components/schemas/RegionPlan"}}}]}}}}
     GroupPlan: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: GroupPlan}, item: {$ref: "#/components/schemas/GroupPlan"}}}]}}}}
     OperationList: {description: list, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ListEnvelope"}, {properties: {kind: {const: OperationList}, items: {items: {oneOf: [{$ref: "#/components/schemas/Operation"}, {type: object, required: [id, state, why], properties: {state: {const: UNREADABLE}}}]}}}}]}}}}
     Operation: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: Operation}, item: {allOf: [{$ref: "#/components/schemas/Operation"}, {required: [steps_dropped, steps, waits_for, ways_out]}]}}}]}}}}
@@ -689,6 +753,29 @@ components:
         name: {type: string}
         state: {enum: [ok, warned, overridden, blocked]}
         text: {type: string}
+    RegionGroup:
+      type: object
+      required: [group, state, primary, operation, text]
+      properties:
+        group: {type: string}
+        state: {enum: [due, moving, blocked, stands, done]}
+        primary: {type: [string, "null"]}
+        operation: {type: [string, "null"]}
+        text: {type: [string, "null"]}
+        plan: {$ref: "#/components/schemas/GroupPlan"}
+    RegionPlan:
+      type: object
+      required: [region, kind, dry_run, operation, gates, blocked_by, users, groups, plan]
+      properties:
+        region: {type: string}
+        kind: {enum: [evacuation, failback]}
+        dry_run: {type: boolean}
+        operation: {type: [string, "null"]}
+        gates: {type: array, items: {$ref: "#/components/schemas/Gate"}, description: "its own, and the safety rules on its users"}
+        blocked_by: {type: array, items: {type: string}}
+        users: {type: object, properties: {order: {enum: [drain, auto, null]}, over_seconds: {type: number}, serving_before: {type: integer}, serving_after: {type: integer}}}
+        groups: {type: array, items: {$ref: "#/components/schemas/RegionGroup"}}
+        plan: {type: string, description: "lossless, or a hash of what its groups risk"}
     GroupPlan:
       type: object
       required: [group, kind, dry_run, epoch, from, to, gates, blocked_by, steps, forecast, failover_needs, operation]
@@ -724,7 +811,9 @@ components:
       required: [id, kind, subject, state, step, by, reason, automatic, accept_loss, owner, from, to, why, began, ended, seconds]
       properties:
         id: {type: string}
-        kind: {type: string, description: "failover, switchover, shift; later versions may have others"}
+        kind: {type: string, description: "failover, switchover, shift, evacuation, failback; later versions may have others"}
+        parent: {type: [string, "null"], description: "the operation of a region that began it"}
+        groups: {type: array, items: {$ref: "#/components/schemas/RegionGroup"}, description: "of an evacuation or failback; not in lists"}
         subject: {type: string}
         state: {enum: [RUNNING, PARKED, DONE, ABORTED]}
         step: {type: string, description: "the present, or last, one"}

@@ -7,6 +7,7 @@
 #define GTM_API_GROUPS_H
 
 #include "gtm/api/api.h"
+#include "gtm/groups/regions.h"
 
 #define GTM_API_UNLINKED "this node does not hear etcd, so what it knows may be old: ask another"
 
@@ -42,5 +43,14 @@ const struct gtm_operation *gtm_api_last_done(const struct gtm_api_parts *d, con
                                               struct gtm_operation *out);
 /* A part of its subject; NULL: that is no group. */
 const char *gtm_api_operation_group(const struct gtm_operation *op);
+
+/* A GroupPlan of a dry run; new. */
+struct gtm_json *gtm_api_plan_json(const struct repl_view *view, const struct gtm_machine *machine,
+                                   const struct repl_plan *plan);
+void gtm_api_add_way_out(struct gtm_json *list, const char *verb, const char *text);
+/* Of the operation of a region: groups, waits_for and ways_out; the whole request for a verb. */
+void gtm_api_region_outlook(struct gtm_api_req *req, const struct gtm_operation *op,
+                            struct gtm_json *item, struct gtm_json *ways_out);
+void gtm_api_region_say(struct gtm_api_req *req, const struct gtm_operation *op, bool aborts);
 
 #endif

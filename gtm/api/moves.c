@@ -171,6 +171,12 @@ static struct gtm_json *plan_json(const struct repl_view *view, const struct gtm
     return item;
 }
 
+struct gtm_json *gtm_api_plan_json(const struct repl_view *view, const struct gtm_machine *machine,
+                                   const struct repl_plan *plan)
+{
+    return plan_json(view, machine, plan, NULL);
+}
+
 void gtm_api_get_group_why(struct gtm_api_req *req)
 {
     struct gtm_operation last;
@@ -370,6 +376,38 @@ void gtm_api_post_switchover(struct gtm_api_req *req)
     begin(req, &repl_switchover, "to epoch reason override_rules");
 }
 
+/* False: there is none, and that was answered. */
+static bool find_way_back(struct move *m)
+{
+    struct gtm_group_now now;
+    if (!look(m->req, m->group, true, NULL, &now))
+        return false;
+    int home = gtm_group_way_back(gtm_api_parts(m->req)->store, &now.group.view, NULL);
+    if (home < 0)
+        gtm_api_problem(m->req, 409, "blocked",
+                        "group %s has not moved, or its former primary is no member any more: "
+                        "gtmctl switchover run %s --to MEMBER",
+                        m->group, m->group);
+    else
+        memcpy(m->to, now.group.view.spec->members[home].name, sizeof(m->to));
+    return home >= 0;
+}
+
+void gtm_api_post_failback(struct gtm_api_req *req)
+{
+    const char *group = gtm_api_path(req, "group");
+    struct move *m = gtm_api_has_group(req, group)
+                         ? move_new(req, group, "epoch plan reason override_rules")
+                         : NULL;
+    if (!m)
+        return;
+    m->machine = &repl_switchover;
+    if (find_way_back(m))
+        go(m);
+    else
+        move_free(m);
+}
+
 static void say(struct gtm_api_req *req, enum repl_verb verb, const char *allowed)
 {
     struct gtm_operation op;
@@ -378,6 +416,10 @@ static void say(struct gtm_api_req *req, enum repl_verb verb, const char *allowe
     if (gtm_operation_ended(&op)) {
         gtm_api_problem(req, 409, "blocked", "cannot %s %s: it has ended as %s",
                         repl_verb_words[verb], op.id, gtm_operation_state_words[op.state]);
+        return;
+    }
+    if (gtm_region_machine(&op) && verb != REPL_RESOLVE) {
+        gtm_api_region_say(req, &op, verb == REPL_ABORT);
         return;
     }
     if (gtm_api_is_shift(&op) && verb != REPL_RESOLVE) {

@@ -12,8 +12,8 @@
 
 #define LIST_MAX 1000
 
-static const struct gtm_machine *const machines[] = {&repl_failover, &repl_switchover,
-                                                     &policy_shift_machine};
+static const struct gtm_machine *const machines[] = {
+    &repl_failover, &repl_switchover, &policy_shift_machine, &repl_evacuation, &repl_failback};
 
 const char *gtm_api_operation_group(const struct gtm_operation *op)
 {
@@ -163,6 +163,7 @@ static struct gtm_json *head_json(const struct gtm_operation *op, int64_t now_ms
     gtm_api_add_text(item, "from", op->from);
     gtm_api_add_text(item, "to", op->to);
     gtm_api_add_text(item, "with", op->with);
+    gtm_api_add_text(item, "parent", op->parent);
     gtm_api_add_text(item, "why", op->why);
     add_times(item, op->began_ms, op->ended_ms, now_ms);
     return item;
@@ -235,6 +236,8 @@ void gtm_api_get_operation(struct gtm_api_req *req)
         add_group_outlook(req, &op, item, ways_out);
     else if (!gtm_operation_ended(&op) && gtm_api_is_shift(&op))
         gtm_api_shift_outlook(req, &op, item, ways_out);
+    else if (gtm_region_machine(&op))
+        gtm_api_region_outlook(req, &op, item, ways_out);
     else
         gtm_json_add_null(item, "waits_for");
     gtm_api_item(req, 200, "Operation", item);

@@ -2,6 +2,7 @@
  *
  * /traffic, /overrides, /rules, /switches and /automation. See deploy/openapi.yaml.
  */
+#include "gtm/api/groups.h"
 #include "gtm/api/handlers.h"
 #include "gtm/api/objects.h"
 #include "gtm/api/orders.h"
@@ -76,6 +77,23 @@ static bool read_present(struct gtm_api_order *o, const char *region, const char
     return true;
 }
 
+/* False: a failover or failback has the region, and 409 was answered. */
+static bool region_is_free(struct gtm_api_req *req, const char *region)
+{
+    const struct gtm_store *store = gtm_api_parts(req)->store;
+    struct gtm_operation op;
+    char subject[sizeof(op.subject)], id[GTM_OPERATION_ID_BYTES];
+    int64_t revision;
+    snprintf(subject, sizeof(subject), GTM_REGION_SUBJECT "%.63s", region);
+    if (!gtm_journal_running(store, subject, id) ||
+        gtm_journal_get(store, id, &op, &revision, NULL) || gtm_api_is_shift(&op))
+        return true;
+    gtm_api_problem(req, 409, "conflict",
+                    "the %s of region %s has not ended: gtmctl operation show %s", op.kind, region,
+                    id);
+    return false;
+}
+
 void gtm_api_put_traffic(struct gtm_api_req *req)
 {
     struct gtm_json *body = NULL;
@@ -104,7 +122,7 @@ void gtm_api_put_traffic(struct gtm_api_req *req)
                         "users of region %s are being moved already: hold, resume or undo that",
                         region);
     } else if (fresh) {
-        fine = read_shift(o, body);
+        fine = read_shift(o, body) && region_is_free(req, region);
         put->shift.done = 1; /* the first step at once */
         put->shift.since_ms = put->since_ms;
         put->shift_unwell = gtm_operations_unwell(facts, (size_t)r);
@@ -143,7 +161,7 @@ static const struct gtm_order *order_of(const struct gtm_facts *facts,
     return strcmp(id, op->id) == 0 ? order : NULL;
 }
 
-static void add_way_out(struct gtm_json *list, const char *verb, const char *text)
+void gtm_api_add_way_out(struct gtm_json *list, const char *verb, const char *text)
 {
     struct gtm_json *one = gtm_json_append_object(list);
     gtm_json_add_str(one, "verb", verb);
@@ -160,8 +178,8 @@ void gtm_api_shift_outlook(struct gtm_api_req *req, const struct gtm_operation *
     if (!order || order->shift.held != (op->state == GTM_OPERATION_PARKED)) {
         waits = BEHIND;
     } else if (order->shift.held) {
-        add_way_out(ways_out, "resume", RESUME_COSTS);
-        add_way_out(ways_out, "abort", ABORT_COSTS);
+        gtm_api_add_way_out(ways_out, "resume", RESUME_COSTS);
+        gtm_api_add_way_out(ways_out, "abort", ABORT_COSTS);
     } else if (gtm_facts_paused(facts_of(req))) {
         waits = "automation is paused: gtmctl automation resume";
     } else {

@@ -28,7 +28,7 @@ static bool is_blocked(const struct gtm_json *plan)
     return gtm_json_first(gtm_json_get(plan, "blocked_by")) != NULL;
 }
 
-static void add_forecast(struct gtm_buf *out, const struct gtm_json *plan)
+void ctl_add_forecast(struct gtm_buf *out, const struct gtm_json *plan)
 {
     const struct gtm_json *forecast = gtm_json_get(plan, "forecast");
     const char *to = gtm_json_str(plan, "to", NULL);
@@ -63,7 +63,7 @@ static int show_plan(const struct ctl *ctl, const struct gtm_json *plan)
         ctl_table(ctl, &out, gtm_json_get(plan, "steps"), step_columns, COUNT(step_columns));
         gtm_buf_addc(&out, '\n');
     }
-    add_forecast(&out, plan);
+    ctl_add_forecast(&out, plan);
     gtm_buf_adds(&out, "(dry run: nothing was changed)\n");
     return ctl_put(&out);
 }
@@ -74,7 +74,8 @@ static int send_move(struct ctl *ctl, const struct gtm_json *seen, struct gtm_js
 {
     struct gtm_json *body = ctl_order_body(ctl, NULL);
 
-    gtm_json_add_str(body, "to", ctl->target);
+    if (ctl->target != NULL)
+        gtm_json_add_str(body, "to", ctl->target);
     if (ctl->force)
         gtm_json_add_bool(body, "force", true);
     /* Who said yes to "loss: none" has accepted none. */
@@ -93,7 +94,7 @@ static int run(struct ctl *ctl, const struct gtm_json *plan)
     struct gtm_json *root = NULL;
     struct gtm_buf out = {0};
 
-    add_forecast(&out, plan);
+    ctl_add_forecast(&out, plan);
     fputs(out.data != NULL ? out.data : "", stderr);
     gtm_buf_fini(&out);
     ctl_tell_gates(gtm_json_get(plan, "gates"));
@@ -142,7 +143,7 @@ static int show_why(const struct ctl *ctl, const struct gtm_json *plan)
     gtm_buf_addc(&out, '\n');
     ctl_table(ctl, &out, gtm_json_get(plan, "gates"), gate_columns, COUNT(gate_columns));
     gtm_buf_addc(&out, '\n');
-    add_forecast(&out, plan);
+    ctl_add_forecast(&out, plan);
     ctl_line(&out, 2, "a failover now needs: %s", gtm_json_str(plan, "failover_needs", "?"));
     return ctl_put(&out);
 }

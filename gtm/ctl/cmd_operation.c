@@ -9,7 +9,7 @@
 #include "gtm/ctl/say.h"
 #include "gtm/ctl/show.h"
 #include "policies/shift_machine.h"
-#include "replication/core/machine.h"
+#include "replication/core/region.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -136,8 +136,8 @@ int ctl_operation_say(struct ctl *ctl)
 
 /* ---- the machines ---- */
 
-static const struct gtm_machine *const machines[] = {&repl_failover, &repl_switchover,
-                                                     &policy_shift_machine};
+static const struct gtm_machine *const machines[] = {
+    &repl_failover, &repl_switchover, &policy_shift_machine, &repl_evacuation, &repl_failback};
 
 static const struct ctl_column state_columns[] = {
     {"STEP", "name", CTL_COL_TEXT, false, false},

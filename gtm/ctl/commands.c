@@ -182,13 +182,19 @@ const struct ctl_command ctl_commands[] = {
      "  FLUSH is the age of the oldest write that is not on a member's disk, REPLAY of the oldest\n"
      "  that its readers do not see. The primary measures both: without its word they are ?.\n",
      ctl_replication_lag},
-    {"failover", "run", "GROUP", 1, 1, MOVE | CTL_OPT_UNCONFIRMED | CTL_OPT_LOSS,
-     "replace a primary that is lost",
+    {"failover", "run", "[GROUP]", 0, 1, CTL_OPT_REGION | MOVE | CTL_OPT_UNCONFIRMED | CTL_OPT_LOSS,
+     "replace a lost primary, or leave a region",
+     "  With --region its users are drained, and every primary there moves.\n"
      "  No acknowledged write is lost, also with --force, unless --accept-loss allows "
      "it.\n" MOVE_HELP,
-     ctl_move_run},
-    {"failover", "why", "GROUP", 1, 1, WATCH, "every gate of an automatic failover now", NULL,
-     ctl_failover_why},
+     ctl_group_or_region},
+    {"failover", "why", "[GROUP]", 0, 1, CTL_OPT_REGION | WATCH,
+     "every gate of an automatic failover now", NULL, ctl_group_or_region},
+    {"failback", "run", "[GROUP]", 0, 1, FOLLOW | CTL_OPT_RULE | CTL_OPT_REGION,
+     "move a primary, or a region, back",
+     "  A switchover to the primary before the last move. With --region: of every group that\n"
+     "  had to leave it; then its users return.\n" MOVE_HELP,
+     ctl_group_or_region},
     {"switchover", "run", "GROUP", 1, 1, MOVE, "let a primary that is well hand over",
      MOVE_HELP "  Example:\n"
                "    gtmctl switchover run orders --to eu-west --reason \"new kernel\"\n",

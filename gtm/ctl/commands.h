@@ -42,6 +42,7 @@ enum ctl_option {
     CTL_OPT_OUTPUT = 16384 /* -o, --no-headers: all but those that print a text of their own */
 };
 /* More of them: an enum has no room beyond an int. */
+#define CTL_OPT_REGION      (UINT64_C(1) << 48)
 #define CTL_OPT_TARGET      (UINT64_C(1) << 32)
 #define CTL_OPT_UNCONFIRMED (UINT64_C(1) << 33)
 #define CTL_OPT_LOSS        (UINT64_C(1) << 34)
@@ -121,7 +122,8 @@ int ctl_automation_order(struct ctl *ctl); /* pause, resume */
 int ctl_replication_list(struct ctl *ctl);
 int ctl_replication_show(struct ctl *ctl);
 int ctl_replication_lag(struct ctl *ctl);
-int ctl_move_run(struct ctl *ctl); /* failover, switchover */
+int ctl_move_run(struct ctl *ctl);        /* failover, switchover */
+int ctl_group_or_region(struct ctl *ctl); /* failover, failback */
 int ctl_failover_why(struct ctl *ctl);
 int ctl_operation_list(struct ctl *ctl);
 int ctl_operation_show(struct ctl *ctl);

@@ -64,6 +64,7 @@ struct ctl {
     const char *reason, *client_address, *resolver, *file, *origin, *pool, *name, *text, *load,
         *connections;
     const char *rules, *steps, *from, *acknowledge;
+    const char *region;
     const char *target; /* a member or a region */
     bool accept_loss, no_wait, graph, timeout_given;
     uint64_t pause_ms, batch;

@@ -46,6 +46,8 @@ static void add_head(struct gtm_buf *out, const struct gtm_json *op)
     ctl_line(out, 4, "  begun %s %sby %s%s%s", gtm_json_str(op, "began", "?"),
              gtm_json_bool(op, "automatic", false) ? "automatically " : "",
              gtm_json_str(op, "by", "?"), reason[0] ? ": " : "", reason);
+    if (gtm_json_str(op, "parent", NULL))
+        ctl_line(out, 4, "  a part of operation %s", gtm_json_str(op, "parent", ""));
     if (gtm_json_str(op, "with", NULL))
         ctl_line(out, 4, "  %s", gtm_json_str(op, "with", ""));
 }
@@ -98,12 +100,30 @@ static void add_ways_out(struct gtm_buf *out, const struct gtm_json *op)
     }
 }
 
+static void add_groups(const struct ctl *ctl, struct gtm_buf *out, const struct gtm_json *groups)
+{
+    static const struct ctl_column columns[] = {
+        {"GROUP", "group", CTL_COL_TEXT, false, false},
+        {"STATE", "state", CTL_COL_WORD, false, false},
+        {"PRIMARY", "primary", CTL_COL_TEXT, false, false},
+        {"OPERATION", "operation", CTL_COL_TEXT, false, false},
+        {"WHY", "text", CTL_COL_LINE, false, false},
+    };
+
+    if (gtm_json_first(groups) == NULL)
+        return;
+    gtm_buf_addc(out, '\n');
+    ctl_table(ctl, out, groups, columns, sizeof(columns) / sizeof(columns[0]));
+    gtm_buf_addc(out, '\n');
+}
+
 static void add_outcome(const struct ctl *ctl, struct gtm_buf *out, const struct gtm_json *op)
 {
     const char *why = gtm_json_str(op, "why", NULL), *to = gtm_json_str(op, "to", NULL);
     struct gtm_buf line = {0};
     char took[CTL_AGE_BYTES];
 
+    add_groups(ctl, out, gtm_json_get(op, "groups"));
     ctl_add_word(ctl, &line, gtm_json_str(op, "state", "?"));
     gtm_buf_addf(&line, " after %s", ctl_took(gtm_json_num(op, "seconds", -1), took));
     if (is(op, "DONE") ? to != NULL : why != NULL) {

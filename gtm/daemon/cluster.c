@@ -109,6 +109,20 @@ int gtmd__start_cluster(struct gtmd *d)
     return ok ? GTMD_OK : gtmd__say(GTMD_FAILED, "out of memory");
 }
 
+static bool serves(void *ctx)
+{
+    const struct gtmd *d = ctx;
+    return d->phase == GTMD_SERVING;
+}
+
+int gtmd__make_regions(struct gtmd *d)
+{
+    const struct gtm_region_parts parts = {&d->common, &d->now,       d->store,
+                                           d->state,   d->operations, d->groups};
+    d->regions = gtm_regions_new(d->loop, &parts, serves, d);
+    return d->regions ? GTMD_OK : gtmd__say(GTMD_FAILED, "out of memory");
+}
+
 /* --- the first answers --- */
 
 #define CATCH_UP_MS      2000

@@ -20,26 +20,7 @@
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/resource.h>
 #include <unistd.h>
-
-#define MMAP_THRESHOLD_BYTES (256 * 1024)
-
-/* --- the process --- */
-
-void gtmd__prepare_process(void)
-{
-    /* Large tables go back to the system when they are freed; glibc would raise the threshold by
-     * itself and keep them. Few threads allocate, so few arenas are enough. */
-    mallopt(M_MMAP_THRESHOLD, MMAP_THRESHOLD_BYTES);
-    mallopt(M_ARENA_MAX, 2);
-    signal(SIGPIPE, SIG_IGN);
-    struct rlimit limit;
-    if (!getrlimit(RLIMIT_NOFILE, &limit) && limit.rlim_cur < limit.rlim_max) {
-        limit.rlim_cur = limit.rlim_max;
-        setrlimit(RLIMIT_NOFILE, &limit);
-    }
-}
 
 /* --- callbacks --- */
 
@@ -123,6 +104,7 @@ static void on_second(void *arg)
         gtm_state_balance(d->state, d->health);
     if (d->phase == GTMD_SERVING) {
         gtm_operations_second(d->operations);
+        gtm_regions_second(d->regions);
         gtm_lost_second(&d->lost);
     }
     gtm_outlook_second(d);
@@ -480,6 +462,7 @@ void gtmd__free_parts(struct gtmd *d)
 {
     gtm_reload_free(d->reload);
     gtm_operations_free(d->operations);
+    gtm_regions_free(d->regions);
     gtm_state_free(d->state);
     gtm_publisher_free(d->publisher);
     gtm_events_free(d->events);
@@ -548,6 +531,8 @@ static int start(struct gtmd *d, bool replace)
         rc = start_health(d);
     if (!rc)
         rc = gtmd__start_cluster(d);
+    if (!rc)
+        rc = gtmd__make_regions(d);
     if (!rc)
         rc = gtmd__share_cookie(d);
     return rc;

@@ -24,6 +24,7 @@
 #include "gtm/daemon/outlook.h"
 #include "gtm/daemon/problems.h"
 #include "gtm/daemon/ready.h"
+#include "gtm/groups/regions.h"
 #include "gtm/heartbeat/heartbeat.h"
 #include "gtm/httpd/httpd.h"
 #include "gtm/model/intent.h"
@@ -71,6 +72,7 @@ struct gtmd {
     struct gtm_outlook outlook;
     struct gtm_state *state;
     struct gtm_operations *operations;
+    struct gtm_regions *regions;
     struct gtm_publisher *publisher;
     struct gtm_reload *reload;
     struct gtm_intent_sync *intent_sync; /* NULL: standalone */
@@ -125,6 +127,7 @@ int gtmd__run_agent(struct gtmd *d, bool replace);
 int gtmd__open_cluster(struct gtmd *d, int lock_fd);
 /* The rest, once d->state is there; standalone: nothing. */
 int gtmd__start_cluster(struct gtmd *d);
+int gtmd__make_regions(struct gtmd *d); /* after that; on a standalone node too */
 /* Answers are served; standalone: nothing. */
 void gtmd__serve_cluster(struct gtmd *d);
 /* For a hand-over; standalone: nothing. */

@@ -49,6 +49,7 @@ struct gtm_operation {
     char kind[GTM_OPERATION_WORD_BYTES];                               /* its machine's */
     char subject[GTM_OPERATION_WORD_BYTES + GTM_OPERATION_NAME_BYTES]; /* "group/orders" */
     enum gtm_operation_state state;
+    char parent[GTM_OPERATION_ID_BYTES]; /* the operation that began it; "" = none */
     char by[GTM_OPERATION_NAME_BYTES], reason[GTM_OPERATION_TEXT_BYTES];
     bool automatic;                       /* nobody asked for it */
     bool accept_loss;                     /* an operator allowed it to go on without its proof */

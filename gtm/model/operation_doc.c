@@ -28,6 +28,7 @@ static const struct gtm_codec_field operation_fields[] = {
     {GTM_CODEC(gtm_operation, from, gtm_codec_text)},
     {GTM_CODEC(gtm_operation, to, gtm_codec_text)},
     {GTM_CODEC(gtm_operation, with, gtm_codec_text)},
+    {GTM_CODEC(gtm_operation, parent, gtm_codec_text)},
     {GTM_CODEC(gtm_operation, why, gtm_codec_text)},
     {GTM_CODEC(gtm_operation, began_ms, gtm_codec_time)},
     {GTM_CODEC(gtm_operation, ended_ms, gtm_codec_time)},

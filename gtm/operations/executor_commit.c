@@ -13,7 +13,7 @@ int gtm_group_commit(struct gtm_store *store, const struct gtm_group_write *writ
                      gtm_store_done_fn *done, void *arg)
 {
     const struct repl_change *change = write->change;
-    struct gtm_store_change changes[REPL_WRITES_MAX + 1];
+    struct gtm_store_change changes[REPL_WRITES_MAX + 2];
     struct repl_writes writes;
     char subject[REPL_KEY_BYTES];
     int rc = repl_writes(write->group, change, &writes);
@@ -21,6 +21,8 @@ int gtm_group_commit(struct gtm_store *store, const struct gtm_group_write *writ
         return rc;
     size_t count = writes.count;
     memcpy(changes, writes.changes, count * sizeof(changes[0]));
+    if (write->only_if)
+        changes[count++] = *write->only_if;
     if (change->gated)
         changes[count++] = (struct gtm_store_change){
             .kind = GTM_STORE_CHECK, .key = GTM_ORDERS_HEAD, .expect = write->orders_head};

@@ -25,6 +25,7 @@ struct gtm_order_change {
     const char *role;                /* of who orders: static text */
     bool guarded; /* the leader's own: not committed unless this node still leads */
     bool ended;   /* cleared because its time is over */
+    const struct gtm_store_change *only_if; /* instead of `guarded`: another guard; may be NULL */
 };
 
 /* What it would do, and what the rules say of that. */

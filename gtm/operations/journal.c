@@ -77,6 +77,7 @@ int gtm_journal_commit(struct gtm_store *store, const struct gtm_journal_write *
 /* --- pruning --- */
 
 struct pruning {
+    const struct gtm_store *store;
     size_t wanted, count;
     struct gtm_store_change changes[PRUNE_MAX];
 };
@@ -88,12 +89,34 @@ static int count_key(void *arg, const struct gtm_store_entry *entry)
     return 0;
 }
 
+/* A parent that has not ended knows by its children what it has tried. */
+static bool is_needed(const struct gtm_store *store, const struct gtm_operation *op)
+{
+    struct gtm_operation parent = {0};
+    int64_t revision;
+    return op->parent[0] && !gtm_journal_get(store, op->parent, &parent, &revision, NULL) &&
+           !gtm_operation_ended(&parent);
+}
+
+static int take_roster(void *arg, const struct gtm_store_entry *entry)
+{
+    struct pruning *p = arg;
+    char key[KEY_BYTES];
+    struct gtm_store_entry op;
+    snprintf(key, sizeof(key), GTM_OPERATION_PREFIX "%.64s",
+             entry->key + strlen(GTM_ROSTER_PREFIX));
+    if (p->count < PRUNE_MAX && gtm_store_get(p->store, key, &op) == GTM_ENOTFOUND)
+        p->changes[p->count++] = (struct gtm_store_change){
+            .kind = GTM_STORE_DELETE, .key = entry->key, .expect = entry->revision};
+    return 0;
+}
+
 static int take_ended(void *arg, const struct gtm_store_entry *entry)
 {
     struct pruning *p = arg;
     struct gtm_operation op;
     if (gtm_operation_parse(entry->value, entry->value_len, &op, NULL) == GTM_OK &&
-        gtm_operation_ended(&op))
+        gtm_operation_ended(&op) && !is_needed(p->store, &op))
         p->changes[p->count++] = (struct gtm_store_change){
             .kind = GTM_STORE_DELETE, .key = entry->key, .expect = entry->revision};
     return p->count == p->wanted || p->count == PRUNE_MAX;
@@ -106,8 +129,9 @@ void gtm_journal_prune(struct gtm_store *store)
         gtm_store_list(store, GTM_RUN_PREFIX, count_key, &running) ||
         all <= running + GTM_JOURNAL_KEEP)
         return;
-    struct pruning p = {.wanted = all - running - GTM_JOURNAL_KEEP};
-    if (gtm_store_list(store, GTM_OPERATION_PREFIX, take_ended, &p) < 0 || !p.count)
+    struct pruning p = {.store = store, .wanted = all - running - GTM_JOURNAL_KEEP};
+    if (gtm_store_list(store, GTM_OPERATION_PREFIX, take_ended, &p) < 0 ||
+        gtm_store_list(store, GTM_ROSTER_PREFIX, take_roster, &p) || !p.count)
         return;
     int rc = gtm_store_commit(store, p.changes, p.count, NULL, NULL);
     if (rc)

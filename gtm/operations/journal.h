@@ -6,6 +6,7 @@
  *
  *     operation/<id>    the document
  *     run/<subject>     {"v":1,"operation":ID}: made only when absent, and deleted with the end
+ *     roster/<id>       the groups of an operation of a region; goes when that has gone
  */
 #ifndef GTM_OPERATIONS_JOURNAL_H
 #define GTM_OPERATIONS_JOURNAL_H
@@ -16,6 +17,7 @@
 
 #define GTM_JOURNAL_KEEP     200 /* operations that have ended; the audit chain has the older */
 #define GTM_JOURNAL_MORE_MAX 16
+#define GTM_ROSTER_PREFIX    "roster/"
 
 /* GTM_ENOTFOUND, GTM_EPARSE, GTM_ENOMEM. err may be NULL. */
 int gtm_journal_get(const struct gtm_store *store, const char *id, struct gtm_operation *ret,

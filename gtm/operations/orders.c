@@ -159,6 +159,8 @@ int gtm_operations_commit(struct gtm_operations *ops, const struct gtm_order_cha
         more[count++] = stamp(GTM_ORDERS_HEAD, text, now, plan->head);
     if (change->guarded && ops->opts.lead.guard(ops->opts.lead.ctx, &more[count++]))
         return GTM_ESTATE; /* another node leads, and does it */
+    if (change->only_if && !change->guarded)
+        more[count++] = *change->only_if;
     gtm_order_plan_names(plan, POLICY_RULE_OVERRIDDEN, broken);
     snprintf(why, sizeof(why), "%s%s%s%s", change->put.reason,
              broken[0] ? " [rules overridden: " : "", broken, broken[0] ? "]" : "");

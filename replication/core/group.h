@@ -141,6 +141,7 @@ struct repl_own {
     int64_t store_epoch;   /* in which all agents have borne this out */
     bool asks;             /* `operation` has changed nothing yet, and waits for an approval */
     bool declined;         /* such a one was aborted: none asks again until the primary was back */
+    bool chosen;           /* its last operation is a switchover, and no part of an evacuation */
     bool unfenced;         /* an operator began `operation` without a proof that `member` stops */
     uint32_t resting;      /* members in maintenance */
     uint32_t rebuilding;   /* the one that an operator wants copied anew */

@@ -67,6 +67,8 @@ static void take_request(const struct repl_world *world, const struct repl_reque
     if (ret->begins) {
         memset(op, 0, offsetof(struct gtm_operation, steps));
         gtm_operation_id(view->wall_ms, world->chance, op->id);
+        if (request->id)
+            snprintf(op->id, sizeof(op->id), "%s", request->id);
     } else {
         gtm_operation_copy(op, world->op);
     }
@@ -75,6 +77,7 @@ static void take_request(const struct repl_world *world, const struct repl_reque
     snprintf(op->from, sizeof(op->from), "%s", repl_member_name(view->spec, view->own->member));
     repl__say(op->reason, "%s", request->reason ? request->reason : "");
     op->automatic = request->automatic;
+    ret->own.chosen = request->machine == &repl_switchover;
     memcpy(ret->own.operation, op->id, sizeof(op->id));
     ret->own.asks = ret->own.declined = false;
 }

@@ -62,6 +62,7 @@ struct repl_request {
     const struct gtm_machine *machine;
     const char *to; /* a member, else a region; NULL or "" = the best */
     const char *by, *reason;
+    const char *id; /* of a new operation; NULL = any */
     const struct gtm_operation
         *last;        /* of this kind that was DONE: for the forecast. May be NULL */
     const char *plan; /* the hash of the plan that was approved; NULL or "" = any */

@@ -1,0 +1,244 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Failover and failback of a region: on a standalone node, with many played groups, and with two real ones."""
+import base64
+import contextlib
+import importlib.util
+import json
+import threading
+import time
+from concurrent.futures import ThreadPoolExecutor
+
+import pytest
+
+import gtmctl
+from cluster_harness import REGIONS, Cluster
+from group_harness import AUTO, MANUAL, NAMES, Group, agent_program, check_writers
+from group_world import long, wait_named
+from harness import ZONE, Web, address, cluster, gtmd, wait_for
+from test_api import check
+from test_groups_api import MEMBERS, QUORUM, World, report
+
+US, EU, AP = REGIONS
+
+
+def ctl(node, words, code=0):
+    ran = gtmctl.run("--socket", str(node.socket), *words.split())
+    print(f"$ gtmctl {words}\n{ran.err}{ran.out[:3000]}")
+    assert ran.code == code, ran.out + ran.err
+    return json.loads(ran.out)["item"] if "-o json" in words else ran.out + ran.err
+
+
+def wait_state(node, op, state):
+    return wait_for(lambda: (shown := node.get(f"/operations/{op['id']}").json.get("item")) and shown["state"] == state and shown,
+                    f"the {op['kind']} is {state}", 60, every_s=0.1)
+
+
+def wait_users(node, at):
+    wait_for(lambda: node.ask("first.example.com").answer[0][0].address == at, f"users are sent to {at}", 60, every_s=0.1)
+
+
+@contextlib.contextmanager
+def alone(text):
+    with contextlib.ExitStack() as stack:
+        for i in range(3):
+            stack.enter_context(contextlib.closing(Web(address(11 + i))))
+        yield stack.enter_context(gtmd(text.replace("interval: 200ms, timeout: 150ms", "interval: 1s, timeout: 900ms"),
+                                       zones={"example.com.zone": ZONE}))
+
+
+def test_a_standalone_node_moves_users_through_the_safety_rules():
+    with alone(cluster(extra="rules: [{name: no-freeze, kind: gate, switch: freeze, allow: off}]\n")) as node:
+        for words, code in (("", 2), (f"orders --region {US}", 2), ("--region mars", 4), (f"--region {US} --to mars", 4)):
+            ctl(node, f"failover run {words} --yes", code)
+        assert node.post(f"/regions/{US}/failover", {"to": US}).status == 400
+        assert node.post(f"/regions/{US}/failover", {"plan": "0123456789ab"}).status == 409
+        assert "drained at once" in ctl(node, f"failover run --region {US} --dry-run")
+        assert node.get("/operations").items == node.get("/overrides").items == []
+        ctl(node, f"traffic shift --from {US} --yes")
+        assert "another operation" in ctl(node, f"failover run --region {US} --yes", 5)
+        ctl(node, f"operation abort {node.get('/operations').items[0]['id']} --yes")
+        ctl(node, "rule switch freeze on")
+        assert check(node.get(f"/regions/{US}/why"), "RegionPlan")["blocked_by"] == ["no-freeze"]
+        assert "no-freeze" in ctl(node, f"failover run --region {US} --yes", 5)
+        ctl(node, f"failover run --region {US} --yes --override-rule no-freeze --reason INC-1")
+        wait_users(node, address(12))
+        ctl(node, f"failback run --region {US} --yes")
+        wait_users(node, address(11))
+        ctl(node, f"region down {US} --yes --override-rule no-freeze --reason INC-1")
+        assert "ends the order 'down'" in ctl(node, f"failback run --region {US} --yes")
+
+
+@long
+def test_a_degraded_region_loses_its_share_in_steps():
+    with alone(cluster().replace("    endpoints:\n", f"    endpoints:\n      - {{name: dead, region: {US}, addresses: [{address(19)}]}}\n")) as node:
+        wait_for(lambda: node.get(f"/regions/{US}").item["health"] == "degraded", "it is degraded")
+        op = ctl(node, f"failover run --region {US} --yes --no-wait -o json")
+        wait_for(lambda: "a part" in (node.get(f"/operations/{op['id']}").item["waits_for"] or ""), "it keeps a part")
+        wait_state(node, op, "DONE")
+        wait_users(node, address(12))
+
+
+@contextlib.contextmanager
+def played(world, count, failover):
+    """Groups whose agents obey nothing. Yields a function by which all primaries fail."""
+    names, over = [f"g{g}" for g in range(count)], threading.Event()
+    put, reports = World(world.etcd, None, None).put, {m: report(m) for m in MEMBERS}
+    own = {"epoch": 1, "state": "ACTIVE", "member": "pg-us", "named": "pg-us", "system_id": "7", "timeline": 1, "history_timeline": 1}
+    world.apply(cluster(addresses=[world.place.web(r) for r in REGIONS], extra="groups:\n" + "".join(
+        f"  - name: {name}\n    driver: postgresql\n    mode: synchronous\n    failover: {failover}\n    members:\n" + "".join(
+            f"      - {{name: {m}, region: {REGIONS[i]}, addresses: [{address(31 + i)}], dsn: port={26000 + g}}}\n" for i, m in enumerate(MEMBERS))
+        for g, name in enumerate(names))))
+    wait_for(lambda: sum(k.endswith("/spec") for k in world.etcd.keys("group/")) == count, "the groups are in the store", every_s=0.3)
+    for name in names:
+        put({f"group/{name}/own": own, f"group/{name}/sync": {"version": 1, "seal": QUORUM, "database": QUORUM}})
+
+    def say():
+        for at in range(0, count, 40):
+            put({f"group/{n}/member/{m}": {**r, "at_ms": int(time.time() * 1000)} for n in names[at:at + 40] for m, r in reports.items()})
+
+    def repeat():
+        while not over.wait(0.8):
+            say()
+
+    def fail():
+        for m in MEMBERS[1:]:
+            reports[m]["db"]["streaming"] = False
+        reports["pg-us"] = report("pg-us", down_ms=60000)
+        say()
+
+    with ThreadPoolExecutor(1) as pool:
+        repeating = pool.submit(repeat)
+        try:
+            yield fail
+        finally:
+            over.set()
+        repeating.result()
+
+
+def wait_claims(world, count):
+    """A failover claims in the commit with which it begins."""
+    keys = {k: base64.b64encode(b"/gtm/v1/run/group" + end).decode() for k, end in (("key", b"/"), ("range_end", b"0"))}
+    wait_for(lambda: int(world.etcd.members[0].post("/v3/kv/range", {**keys, "count_only": True}).get("count", 0)) == count,
+             f"{count} groups are claimed", 60, every_s=0.03)
+
+
+@long
+@pytest.mark.parametrize("count", (10, 100))
+@pytest.mark.parametrize("how", ("region", "automatic", "crash"))
+def test_no_group_waits_for_a_slow_one(count, how):
+    """With -s it prints how long the claims took."""
+    with Cluster(nodes=1) as world, played(world, count, AUTO if how == "automatic" else MANUAL) as fail:
+        node, began = world.nodes[1], time.monotonic()
+        fail()
+        if how != "automatic":
+            wait_for(lambda: all("failover to" in g["text"] for g in node.get(f"/regions/{US}/why").item["groups"]), "all are lost")
+            began = time.monotonic()
+            parent = node.post(f"/regions/{US}/failover", {}).item["operation"]
+        if how == "crash":
+            node.kill()
+        wait_claims(world, count)
+        print(f"\nlast claim of {count}, {how}: {time.monotonic() - began:.2f} s")
+        if how != "automatic":
+            wait_for(lambda: sum(o["parent"] == parent for o in world.nodes[0].get("/operations").items) == count, "each has one operation")
+
+
+def second_group(world):
+    """The harness once more, for the group "carts" on other addresses."""
+    spec = importlib.util.find_spec("group_harness")
+    module = importlib.util.module_from_spec(spec)
+    spec.loader.exec_module(module)
+    vars(module).update(GROUP="carts", WRITER="writer.carts.example.com", address=lambda n: address(n + 10), agent_program=agent_program)
+    group = module.Group(world)
+    for host in group.hosts:
+        host.agent.config.write_text(host.agent.config.read_text().replace("name: db-", "name: carts-"))
+    return group
+
+
+@pytest.fixture(scope="module", name="shared")
+def fixture_shared():
+    with Cluster(nodes=1) as world, Group(world) as orders, second_group(world) as carts:
+        for host in orders.hosts + carts.hosts:
+            host.agent.start()
+        world.apply(orders.intent(AUTO).replace(NAMES, NAMES + NAMES.replace("orders", "carts")) + carts.intent(MANUAL).split("groups:\n")[1])
+        yield world, orders, carts
+
+
+@pytest.fixture(name="both")
+def fixture_both(shared):
+    """Both are written to, by name, through the whole test, and lose nothing."""
+    _, orders, carts = shared
+    orders.heal(), carts.heal()
+    with orders.writer(by_name=True) as one, carts.writer(by_name=True) as other:
+        one.wait(), other.wait()
+        yield shared
+        one.wait(), other.wait()
+    check_writers(orders.primary(), one)
+    check_writers(carts.primary(), other)
+
+
+def wait_writers(both, region):
+    for group, name in zip(both[1:], ("orders", "carts")):
+        wait_named(group, [group[region]], f"writer.{name}.example.com")
+
+
+def fail_back(both):
+    world, orders, carts = both
+    orders.heal(), carts.heal()
+    wait_for(lambda: not world.nodes[1].post(f"/regions/{US}/failback?dryRun=true", {}).item["blocked_by"], "the way back is open")
+    ctl(world.nodes[1], f"failback run --region {US} --yes")
+    wait_writers(both, US)
+    wait_users(world.nodes[1], world.place.web(US))
+
+
+def test_an_evacuation_outlives_its_controller_and_failback_needs_no_journal(both):
+    world = both[0]
+    first, node, doomed = world.nodes
+    assert "has not moved" in ctl(node, "failback run orders --yes", 5)
+    assert ctl(first, f"failover why --region {US}").count("loss: none") == 2
+    op = {"id": check(doomed.post(f"/regions/{US}/failover", {"to": EU}), "RegionPlan", 202)["operation"], "kind": "evacuation"}
+    doomed.kill()
+    done = wait_state(node, op, "DONE")
+    assert [(g["group"], g["primary"]) for g in done["groups"]] == [("carts", "pg-eu"), ("orders", "pg-eu")]
+    assert {g["operation"] for g in done["groups"]} == {o["id"] for o in node.get("/operations").items if o["parent"] == op["id"]}
+    wait_writers(both, EU)
+    wait_users(node, world.place.web(EU))
+    world.etcd.ctl("del", "--prefix", "/gtm/v1/operation/")
+    fail_back(both)
+    assert ctl(node, f"failback run --region {EU} --dry-run -o json")["groups"] == []
+
+
+@long
+def test_a_refused_group_holds_up_no_other(both):
+    world, orders, carts = both
+    node = world.nodes[1]
+    carts[EU].agent.stop()
+    carts.wait(lambda g: g["members"]["pg-eu"]["agent"] != "heard", "its agent is missed", node)
+    ctl(node, f"failover run --region {US} --to {EU} --dry-run", 5)
+    op = ctl(node, f"failover run --region {US} --to {EU} --yes -o json", 5)
+    assert op["state"] == "PARKED" and "carts: pg-eu has a silent agent" in op["why"] and orders.primary().region == EU
+    assert "operation resume" in ctl(node, f"operation show {op['id']}")
+    assert op["id"] in ctl(node, f"traffic shift --from {US} --yes", 6)
+    assert carts.heal().region == US
+    ctl(node, f"operation resume {op['id']} --yes")
+    wait_writers(both, EU)
+    carts.wait_whole()
+    ctl(node, "failback run carts --yes")
+    assert carts.primary(node=node).region == US
+    fail_back(both)
+
+
+@long
+def test_failback_to_a_region_that_is_not_back_yet_is_refused(both):
+    """cnpg#9273: the way back has the gates of the way there."""
+    world, orders, carts = both
+    node = world.nodes[1]
+    carts[US].kill_host()
+    orders.kill_region(US)
+    orders.primary(but=orders[US], node=node)  # by itself; failback takes it along
+    ctl(node, f"failover run --region {US} --yes")
+    assert carts.primary(node=node).region != US
+    wait_named(carts, [carts.primary()], "writer.carts.example.com")
+    wait_users(node, world.place.web(EU))
+    for what in ("carts", f"--region {US}"):
+        assert "pg-us" in ctl(node, f"failback run {what} --yes", 5).split("target:")[1]
+    fail_back(both)
