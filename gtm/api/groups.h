@@ -7,7 +7,6 @@
 #define GTM_API_GROUPS_H
 
 #include "gtm/api/api.h"
-#include "gtm/groups/regions.h"
 
 #define GTM_API_UNLINKED "this node does not hear etcd, so what it knows may be old: ask another"
 

@@ -3,8 +3,6 @@
  * Failover and failback of a region: the plan, its beginning, its report, and operators' words on
  * it. See deploy/openapi.yaml.
  */
-#include "gtm/groups/regions.h"
-
 #include "gtm/api/groups.h"
 #include "gtm/api/handlers.h"
 #include "gtm/api/orders.h"
@@ -225,11 +223,12 @@ static bool plan_users(struct call *c)
         gate(c, "answers", POLICY_RULE_WARNED,
              "nothing of policy %s serves after this: its names answer by its all_down",
              c->r.parts.now->intent->policies[plan.taken.policy].name);
-    bool foreign = strncmp(plan.before.reason, repl_evacuation.kind, strlen(repl_evacuation.kind)) != 0;
+    bool foreign =
+        strncmp(plan.before.reason, repl_evacuation.kind, strlen(repl_evacuation.kind)) != 0;
     if (!stays && plan.had_before)
-        gate(c, "order", foreign ? POLICY_RULE_WARNED : POLICY_RULE_OK, "it ends the order '%s' of %s (%s)",
-             gtm_admin_word(plan.before.admin), plan.before.owner,
-             plan.before.reason[0] ? plan.before.reason : "no reason given");
+        gate(c, "order", foreign ? POLICY_RULE_WARNED : POLICY_RULE_OK,
+             "it ends the order '%s' of %s (%s)", gtm_admin_word(plan.before.admin),
+             plan.before.owner, plan.before.reason[0] ? plan.before.reason : "no reason given");
     struct gtm_json *users = gtm_json_add_object(c->item, "users");
     gtm_json_add_str(users, "order", stays ? NULL : gtm_admin_word(order.put.admin));
     gtm_json_add_num(users, "over_seconds", (double)order.put.over_ms / 1000);

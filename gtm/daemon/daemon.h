@@ -24,7 +24,6 @@
 #include "gtm/daemon/outlook.h"
 #include "gtm/daemon/problems.h"
 #include "gtm/daemon/ready.h"
-#include "gtm/groups/regions.h"
 #include "gtm/heartbeat/heartbeat.h"
 #include "gtm/httpd/httpd.h"
 #include "gtm/model/intent.h"

@@ -129,6 +129,7 @@ static struct gtm_json *collect(const struct gtmd *d, struct gtm_problem_counts 
     if (!own_only) {
         gtm_cluster_problems(d->cluster, &c);
         gtm_groups_problems(d->groups, d->now.intent, &c);
+        gtm_regions_problems(d->regions, &c);
         gtm_in_force_problems(&d->now, &c);
         check_zones(&c, d);
         gtm_state_problems(&age, &c);

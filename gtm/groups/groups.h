@@ -14,6 +14,7 @@
 
 #include "gtm/base/metrics.h"
 #include "gtm/base/problems.h"
+#include "gtm/groups/regions.h"
 #include "gtm/operations/operations.h"
 #include "gtm/publish/publish.h"
 
@@ -57,15 +58,6 @@ struct repl_table *gtm_groups_table(const struct gtm_groups *groups);
 bool gtm_groups_waits(const struct gtm_groups *groups, const struct gtm_intent *intent,
                       const char *group, char out[REPL_TEXT_BYTES]);
 
-/* All that replication/core/machine.h asks for. It points into itself, and is good until control
- * returns to the loop. */
-struct gtm_group_now {
-    struct repl_group group;
-    struct repl_world world;
-    struct gtm_operation op;
-    int64_t op_revision, orders_head;
-    char forbidden[REPL_TEXT_BYTES];
-};
 /* For the safety rules: is the move a planned one, and which of them may be broken ("a,b"; may be
  * NULL). Errors of repl_table_get; GTM_EINVAL: there is no such rule. */
 int gtm_groups_now(const struct gtm_groups *groups, const char *group, bool planned,

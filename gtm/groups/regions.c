@@ -229,6 +229,25 @@ void gtm_regions_second(struct gtm_regions *regions)
     on_tick(regions);
 }
 
+void gtm_regions_problems(const struct gtm_regions *regions, struct gtm_problem_list *list)
+{
+    const char *subject;
+    void *charge;
+    for (size_t it = 0; regions && gtm_map_next(regions->charges, &it, &subject, &charge);) {
+        char id[GTM_OPERATION_ID_BYTES], hint[REPL_TEXT_BYTES];
+        struct gtm_operation op;
+        int64_t revision;
+        if (!gtm_journal_running(regions->parts.store, subject, id) ||
+            gtm_journal_get(regions->parts.store, id, &op, &revision, NULL) ||
+            !gtm_region_machine(&op) || op.state != GTM_OPERATION_PARKED)
+            continue;
+        snprintf(hint, sizeof(hint), "gtmctl operation show %s lists the ways out", id);
+        gtm_problem_add(
+            list, &(struct gtm_problem){GTM_PROBLEM_CRITICAL, "OperationParked", subject, hint, 0},
+            "the %s stands at step %s: %s", op.kind, gtm_operation_step(&op), op.why);
+    }
+}
+
 struct gtm_regions *gtm_regions_new(struct gtm_loop *loop, const struct gtm_region_parts *parts,
                                     bool (*serves)(void *ctx), void *ctx)
 {

@@ -7,7 +7,10 @@
 #ifndef GTM_GROUPS_REGIONS_H
 #define GTM_GROUPS_REGIONS_H
 
-#include "gtm/groups/groups.h"
+#include "gtm/base/problems.h"
+#include "gtm/groups/group_now.h"
+#include "gtm/operations/operations.h"
+#include "gtm/publish/publish.h"
 #include "replication/core/region.h"
 
 #define GTM_REGION_SUBJECT "region/"
@@ -64,6 +67,8 @@ struct gtm_regions;
 struct gtm_regions *gtm_regions_new(struct gtm_loop *loop, const struct gtm_region_parts *parts,
                                     bool (*serves)(void *ctx), void *ctx);
 void gtm_regions_second(struct gtm_regions *regions);
+/* Those that are PARKED. regions may be NULL. */
+void gtm_regions_problems(const struct gtm_regions *regions, struct gtm_problem_list *list);
 void gtm_regions_free(struct gtm_regions *regions); /* after the store was closed; NULL is fine */
 
 #endif

@@ -64,8 +64,8 @@ def test_a_standalone_node_moves_users_through_the_safety_rules():
         wait_users(node, address(12))
         ctl(node, f"failback run --region {US} --yes")
         wait_users(node, address(11))
-        ctl(node, f"region down {US} --yes --override-rule no-freeze --reason INC-1")
-        assert "ends the order 'down'" in ctl(node, f"failback run --region {US} --yes")
+        ctl(node, f"region drain {US} --yes --override-rule no-freeze --reason INC-1")
+        assert "ends the order 'drain'" in ctl(node, f"failback run --region {US} --yes")
 
 
 @long
@@ -74,7 +74,8 @@ def test_a_degraded_region_loses_its_share_in_steps():
         wait_for(lambda: node.get(f"/regions/{US}").item["health"] == "degraded", "it is degraded")
         op = ctl(node, f"failover run --region {US} --yes --no-wait -o json")
         wait_for(lambda: "a part" in (node.get(f"/operations/{op['id']}").item["waits_for"] or ""), "it keeps a part")
-        wait_state(node, op, "DONE")
+        assert "a drain stays" in ctl(node, f"operation abort {op['id']} --yes")
+        wait_state(node, ctl(node, f"failover run --region {US} --yes --no-wait -o json"), "DONE")
         wait_users(node, address(12))
 
 
@@ -217,6 +218,7 @@ def test_a_refused_group_holds_up_no_other(both):
     op = ctl(node, f"failover run --region {US} --to {EU} --yes -o json", 5)
     assert op["state"] == "PARKED" and "carts: pg-eu has a silent agent" in op["why"] and orders.primary().region == EU
     assert "operation resume" in ctl(node, f"operation show {op['id']}")
+    assert ("OperationParked", f"region/{US}") in [(p["name"], p["subject"]) for p in node.get("/problems").items]
     assert op["id"] in ctl(node, f"traffic shift --from {US} --yes", 6)
     assert carts.heal().region == US
     ctl(node, f"operation resume {op['id']} --yes")

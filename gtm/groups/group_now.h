@@ -1,0 +1,20 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * A group at this moment, as gtm_groups_now (groups.h) gives it. Control thread.
+ */
+#ifndef GTM_GROUPS_GROUP_NOW_H
+#define GTM_GROUPS_GROUP_NOW_H
+
+#include "replication/store/table.h"
+
+/* All that replication/core/machine.h asks for. It points into itself, and is good until control
+ * returns to the loop. */
+struct gtm_group_now {
+    struct repl_group group;
+    struct repl_world world;
+    struct gtm_operation op;
+    int64_t op_revision, orders_head;
+    char forbidden[REPL_TEXT_BYTES];
+};
+
+#endif
