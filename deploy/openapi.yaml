@@ -245,6 +245,11 @@ paths:
     get:
       summary: "One group with its lineage"
       responses: {"200": {$ref: "#/components/responses/Group"}, "404": {$ref: "#/components/responses/Problem"}}
+  /groups/{group}/preflight:
+    parameters: [{$ref: "#/components/parameters/group"}]
+    get:
+      summary: "Unsafe settings, and the proofs of an automatic failover"
+      responses: {"200": {$ref: "#/components/responses/GroupPreflight"}, "404": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}}
   /groups/{group}/why:
     parameters: [{$ref: "#/components/parameters/group"}]
     get:
@@ -577,6 +582,7 @@ components:
     GroupList: {description: list, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ListEnvelope"}, {properties: {kind: {const: GroupList}, items: {items: {$ref: "#/components/schemas/Group"}}}}]}}}}
     Group: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: Group}, item: {allOf: [{$ref: "#/components/schemas/Group"}, {required: [lineage]}]}}}]}}}}
     RegionPlan: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: RegionPlan}, item: {$ref: "#/components/schemas/RegionPlan"}}}]}}}}
+    GroupPreflight: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: GroupPreflight}, item: {$ref: "#/components/schemas/GroupPreflight"}}}]}}}}
     GroupPlan: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: GroupPlan}, item: {$ref: "#/components/schemas/GroupPlan"}}}]}}}}
     OperationList: {description: list, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ListEnvelope"}, {properties: {kind: {const: OperationList}, items: {items: {oneOf: [{$ref: "#/components/schemas/Operation"}, {type: object, required: [id, state, why], properties: {state: {const: UNREADABLE}}}]}}}}]}}}}
     Operation: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: Operation}, item: {allOf: [{$ref: "#/components/schemas/Operation"}, {required: [steps_dropped, steps, waits_for, ways_out]}]}}}]}}}}
@@ -667,6 +673,26 @@ components:
           properties: {queries_total: {type: integer}, queries_per_second: {type: number, description: mean of the last ten seconds}, dropped_total: {type: integer}, truncated_total: {type: integer}, servfail_total: {type: integer}, tcp_clients: {type: integer}, rate_limited_per_second: {type: number}, listen: {type: array, items: {type: string}}, tls_listen: {type: array, items: {type: string}}}
         geo: {type: object, required: [loaded, databases, built_at, age_seconds, error], properties: {loaded: {type: boolean}, databases: {type: integer}, built_at: {$ref: "#/components/schemas/Time"}, age_seconds: {type: [number, "null"]}, error: {type: [string, "null"]}}}
         memory: {type: object, required: [rss_bytes], properties: {rss_bytes: {type: integer}}}
+    GroupPreflight:
+      type: object
+      required: [group, ready, verdict, proofs, findings]
+      properties:
+        group: {type: string}
+        ready: {type: boolean, description: "nothing blocks"}
+        verdict: {enum: [ok, note, warning, blocks], description: "the worst"}
+        proofs: {type: array, items: {$ref: "#/components/schemas/GroupCheck"}}
+        findings: {type: array, items: {$ref: "#/components/schemas/GroupCheck"}}
+    GroupCheck:
+      type: object
+      required: [name, member, verdict, found, cost, mend, takes]
+      properties:
+        name: {type: string}
+        member: {type: [string, "null"], description: "null: a proof"}
+        verdict: {enum: [ok, note, warning, blocks]}
+        found: {type: string}
+        cost: {type: [string, "null"]}
+        mend: {type: [string, "null"]}
+        takes: {enum: [reload, restart, null]}
     Group:
       type: object
       required: [name, state, health, why, epoch, timeline, since, writer, named, automatic, acks, voters, seal, settled, failover_needs, lossless, operation, members]

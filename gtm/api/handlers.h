@@ -81,6 +81,7 @@ void gtm_api_get_operations(struct gtm_api_req *req);
 void gtm_api_get_operation(struct gtm_api_req *req);
 /* moves.c */
 void gtm_api_get_group_why(struct gtm_api_req *req);
+void gtm_api_get_group_preflight(struct gtm_api_req *req);
 void gtm_api_post_failover(struct gtm_api_req *req);
 void gtm_api_post_switchover(struct gtm_api_req *req);
 void gtm_api_post_failback(struct gtm_api_req *req);

@@ -178,6 +178,11 @@ const struct ctl_command ctl_commands[] = {
     {"replication", "show", "GROUP", 1, 1, WATCH, "one group, its members and its lineage",
      "  What is not known now, as of a member whose agent is silent, is shown as ?.\n",
      ctl_replication_show},
+    {"replication", "preflight", "GROUP", 1, 1, 0, "unsafe settings, and the proofs of a failover",
+     "  Says what each costs, how to mend it, and whether that needs a restart. Exit status 5: a\n"
+     "  proof is missing, so that auto counts as approve; 9: there are warnings; 0: notes at "
+     "most.\n",
+     ctl_replication_preflight},
     {"replication", "lag", "[GROUP]", 0, 1, WATCH, "how far members are behind their primary",
      "  FLUSH is the age of the oldest write that is not on a member's disk, REPLAY of the oldest\n"
      "  that its readers do not see. The primary measures both: without its word they are ?.\n",

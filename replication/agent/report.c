@@ -127,6 +127,8 @@ static void on_timer(void *arg)
         return;
     if (!m->mind.recalled && group.view.reports[me]) /* nobody else knows it */
         report.reached = group.view.reports[me]->reached;
+    if (!report.flaws.checked && group.view.reports[me]) /* they count most when it is down */
+        report.flaws = group.view.reports[me]->flaws;
     agent__tell(m, report.trouble);
     repl_grant_renew(&m->mind, &group.view, me);
     if (r->in_flight)

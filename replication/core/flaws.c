@@ -11,7 +11,7 @@
 #define RESTART .takes = REPL_TAKES_RESTART
 #define CUT     "..."
 
-_Static_assert(REPL_FLAWS <= 64, "a set of kinds is a uint64_t");
+_Static_assert(REPL_FLAWS < 64, "a set of kinds is a uint64_t");
 
 const struct repl_flaw_kind repl_flaw_kinds[REPL_FLAWS] = {
     [REPL_FLAW_FSYNC] = {"fsync", "fsync is off", "a power cut loses acknowledged writes",
@@ -75,7 +75,7 @@ const struct repl_flaw_kind repl_flaw_kinds[REPL_FLAWS] = {
                                 "a member that is behind wal_keep_size may need a rebuild",
                                 "its agent tries again; if this stays, see the server's log",
                                 .note = true},
-    [REPL_FLAW_PREPARED] = {"prepared_transactions", "prepared transactions are open,",
+    [REPL_FLAW_PREPARED] = {"prepared_transactions", "it has the prepared transactions",
                             "they keep their locks through a failover",
                             "COMMIT PREPARED or ROLLBACK PREPARED, on whoever is the primary",
                             .note = true, .in_move = true},

@@ -7,6 +7,7 @@
 
 #include "gtm/base/assert.h"
 #include "gtm/base/sha.h"
+#include "replication/core/preflight.h"
 
 #include <inttypes.h>
 #include <stdarg.h>
@@ -180,8 +181,6 @@ static void gate_primary(const struct repl_view *view, struct repl_plan *plan)
     else if (report->db.role != REPL_PRIMARY || !report->sound)
         gate(plan, "primary", REPL_GATE_BLOCKED, "%s is %s: gtmctl failover run %s", name,
              repl_role_words[report->db.role], view->spec->name);
-    else if (report->advice[0])
-        gate(plan, "primary", REPL_GATE_WARNED, "%s: %s", name, report->advice);
     else
         gate(plan, "primary", REPL_GATE_OK, "%s works, and its agent can stop it", name);
 }
@@ -330,6 +329,19 @@ static void gate_fence(const struct repl_view *view, bool automatic, struct repl
     }
 }
 
+static void gate_preflight(const struct repl_view *view, const struct repl_request *request,
+                           struct repl_plan *plan)
+{
+    char text[REPL_TEXT_BYTES];
+    bool is_void;
+    enum repl_gate_word word = repl_preflight_gate(view, request, &is_void, text);
+    gate(plan, "preflight", word, "%s", text);
+    if (is_void) {
+        plan->lossless = false;
+        plan->loss_bytes = plan->loss_ms = -1;
+    }
+}
+
 /* The users of a lost primary are never held there for want of room. */
 static void gate_capacity(const struct repl_world *world, bool planned, struct repl_plan *plan)
 {
@@ -460,6 +472,7 @@ void repl_plan(const struct repl_world *world, const struct repl_request *reques
         gate_seal(view, request, ret);
         gate_fence(view, request->automatic, ret);
     }
+    gate_preflight(view, request, ret);
     if (ret->to >= 0 && view->spec->acks)
         gate_voters(view, planned, ret);
     if (ret->to >= 0 && world->has_room)

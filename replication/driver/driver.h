@@ -59,7 +59,7 @@ struct repl_call {
 /* What a look finds for people. */
 struct repl_findings {
     char trouble[REPL_TEXT_BYTES]; /* why it is UNKNOWN, does not start, or does not stream */
-    char advice[REPL_TEXT_BYTES];
+    char advice[REPL_TEXT_BYTES];  /* the next in one line */
     struct repl_flaws flaws;
     struct repl_tail tail; /* the last that was kept */
 };

@@ -66,12 +66,20 @@ void pg_explain_pause(struct pg *pg, char trouble[REPL_TEXT_BYTES])
     pg_remark(trouble, REPL_TEXT_BYTES, "replay is paused: call pg_wal_replay_resume()");
 }
 
-void pg_advise_limits(const char *options, char advice[REPL_TEXT_BYTES])
+bool pg_check_limits(struct pg *pg, const char *options, struct repl_flaws *flaws)
 {
-    const char *at = strstr(options, PG_RAISED "\" ");
-    if (at)
-        pg_remark(
-            advice, REPL_TEXT_BYTES,
-            "set in its configuration what was raised to a primary's values until it stops: %s",
-            at + strlen(PG_RAISED "\" "));
+    const char *raised = strstr(options, PG_RAISED);
+    for (size_t i = 0; i < PG_LIMITS; i++) {
+        PGresult *r = pg_ask(pg, "SELECT current_setting($1) AS value", names[i]);
+        if (!r)
+            return false;
+        uint32_t own = (uint32_t)pg_number(r, 0, "value");
+        uint32_t primary = pg->status.standby ? pg->control.limits[i] : own;
+        PQclear(r);
+        if (own < primary || (raised && strstr(raised, names[i])))
+            pg_flaw(flaws, REPL_FLAW_LIMITS_LOW, "%s=%u", names[i], own < primary ? primary : own);
+        else if (primary < own && pg->control.limits[0])
+            pg_flaw(flaws, REPL_FLAW_LIMITS_HIGH, "%s=%u", names[i], own);
+    }
+    return true;
 }

@@ -288,7 +288,7 @@ static void hasten_checkpoint(struct pg *pg, const struct repl_database *db,
     }
     PGconn *conn = pg_connect_here(pg, "postgres", false);
     if (!conn || !PQsendQuery(conn, "CHECKPOINT"))
-        pg_remark(findings->advice, REPL_TEXT_BYTES, "no checkpoint since its promotion: run one");
+        repl_flaw_add(&findings->flaws, REPL_FLAW_NO_CHECKPOINT, "");
     PQfinish(conn);
     pg->session.hastened = true;
 }
@@ -328,7 +328,7 @@ static bool look_inside(struct pg *pg, struct repl_database *db, struct repl_fin
     db->position = pg->status.position;
     db->set_up = pg->session.set_up &&
                  (pg->status.standby || (pg->session.has_tables && pg->session.has_role));
-    memcpy(findings->advice, pg->session.advice, REPL_TEXT_BYTES);
+    findings->flaws = pg->session.flaws;
     char *conf = pg_read(pg, pg_in_data(pg, "postgresql.auto.conf").s);
     bool ok =
         conf && (pg->status.standby ? look_at_standby : look_at_primary)(pg, conf, db, findings);
@@ -345,7 +345,7 @@ static bool look_inside(struct pg *pg, struct repl_database *db, struct repl_fin
         if (pg_save_configuration(pg))
             pg->saved_for = pg->postmaster;
         else
-            pg_remark_error(pg, findings->advice);
+            pg_flaw(&findings->flaws, REPL_FLAW_UNSAVED, "%s", pg->err.text);
     }
     return ok;
 }
@@ -451,5 +451,6 @@ void pg_look(struct pg *pg, struct repl_database *db, struct repl_findings *find
                      "the server recovers from a crash: see its log");
         }
     }
+    repl_flaws_advise(&findings->flaws, findings->advice, sizeof(findings->advice));
     pg_trim_log(pg);
 }

@@ -61,7 +61,9 @@ struct pg_session {
     uint64_t checked_ms;       /* the costly checks, whose results follow */
     char checked_for[GTM_SHA256_HEX_BYTES];
     bool set_up, has_tables, has_role;
-    char advice[REPL_TEXT_BYTES], hazards[REPL_TEXT_BYTES];
+    struct repl_flaws flaws;
+    uint64_t filled_ms, fill_pause_ms; /* the last try at holes of the archive */
+    char hazards[REPL_TEXT_BYTES];
     char knocked[REPL_HOST_BYTES + sizeof(" port 65535")]; /* what the next is about */
     bool unreachable;
 };
@@ -138,6 +140,7 @@ struct pg_lookup {
     uint64_t due_ms;
     struct gtm_buf rules; /* the beginning of the block for pg_hba.conf */
     bool news;            /* it has ended, with an address that is not let in */
+    bool failed;          /* to start */
 };
 
 struct pg_slots {
@@ -347,7 +350,14 @@ bool pg_await_start(struct pg *pg, unsigned patience_ms);
 void pg_raise_limits(struct pg *pg, const char **argv, struct pg_path room[PG_LIMITS]);
 void pg_explain_pause(struct pg *pg, char trouble[REPL_TEXT_BYTES]);
 /* options: the text of postmaster.opts. */
-void pg_advise_limits(const char *options, char advice[REPL_TEXT_BYTES]);
+bool pg_check_limits(struct pg *pg, const char *options, struct repl_flaws *flaws);
+
+/* --- flaws.c, archive.c --- */
+void pg_flaw(struct repl_flaws *flaws, enum repl_flaw kind, const char *fmt, ...) GTM_PRINTF(3, 4);
+/* By the last status, into the session; after a failure the last ones stay. */
+bool pg_find_flaws(struct pg *pg);
+/* One that leads also keeps track of its archive, and fills holes. */
+bool pg_check_archive(struct pg *pg, struct repl_flaws *flaws);
 
 /* --- look.c --- */
 bool pg_read_status(struct pg *pg);
@@ -374,7 +384,7 @@ void pg_end_inquiry(struct pg *pg);
 bool pg_write_passfile(struct pg *pg);
 bool pg_set_up(struct pg *pg);
 bool pg_stamp(struct pg *pg, const struct repl_action *action);
-/* Brings set_up, has_tables and advice of the session up to date, if they are due. */
+/* Brings set_up, has_tables and flaws of the session up to date, if they are due. */
 bool pg_check_set_up(struct pg *pg);
 /* Of a primary: whether SET_UP has a member's new address to let in. Never waits. */
 bool pg_has_new_address(struct pg *pg, const struct repl_database *db);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * What a server needs to be a member, whether it has that, and advice on the rest.
+ * What a server needs to be a member, and whether it has that.
  */
 #include "replication/driver/postgresql_int.h"
 
@@ -39,6 +39,10 @@ static const char objects_sql[] =
     " AND to_regclass('gtm.epoch') IS NOT NULL AND to_regclass('gtm.heartbeat') IS NOT NULL"
     " AS tables, rolpassword AS verifier, shobj_description(r.oid, 'pg_authid') AS note,"
     " rolcanlogin AND rolreplication"
+    " AND has_database_privilege(r.oid, current_database(), 'connect')"
+    " AND has_function_privilege(r.oid, 'pg_ls_dir(text, bool, bool)', 'execute')"
+    " AND has_function_privilege(r.oid, 'pg_stat_file(text, bool)', 'execute')"
+    " AND has_function_privilege(r.oid, 'pg_read_binary_file(text, int8, int8, bool)', 'execute')"
     " AND has_function_privilege(r.oid, to_regprocedure('gtm.checkpoint()'), 'execute')"
     " AND has_function_privilege(r.oid, 'pg_read_binary_file(text)', 'execute') AS able"
     " FROM (SELECT) one LEFT JOIN pg_authid r ON rolname = '" PG_ROLE "'";
@@ -63,28 +67,6 @@ static const char role_sql[] =
     "GRANT EXECUTE ON FUNCTION gtm.checkpoint(), pg_ls_dir(text, boolean, boolean),"
     " pg_stat_file(text, boolean), pg_read_binary_file(text),"
     " pg_read_binary_file(text, bigint, bigint, boolean) TO " PG_ROLE;
-
-/* The gravest first. This session's own synchronous_commit hides the server's: $1 is the command
- * line, and the files are read. */
-static const char advice_sql[] =
-    "SELECT 'fsync is off: a power cut loses acknowledged writes' AS advice"
-    " WHERE current_setting('fsync') = 'off'"
-    " UNION ALL SELECT 'synchronous_commit is below on for ' || string_agg(who, ', ')"
-    "  || ': a failover may lose such writes' FROM ("
-    "  SELECT 'the server', coalesce(substring($1 FROM '.*synchronous[-_]commit=(\\w+)'),"
-    "   (SELECT setting FROM pg_file_settings WHERE lower(name) = 'synchronous_commit'"
-    "    ORDER BY seqno DESC LIMIT 1))"
-    "  UNION ALL SELECT concat_ws(' in ', coalesce('role ' || nullif(setrole, 0)::regrole, 'all'),"
-    "   'database ' || datname), split_part(c, '=', 2) FROM pg_db_role_setting"
-    "   LEFT JOIN pg_database d ON d.oid = setdatabase, unnest(setconfig) c"
-    "   WHERE c LIKE 'synchronous_commit=%'"
-    " ) s (who, value) WHERE lower(value) NOT IN ('on', 'remote_apply', 'true', 'yes', '1')"
-    " UNION ALL SELECT 'logical slots do not move with the primary: '"
-    "  || string_agg(slot_name, ', ') FROM pg_replication_slots WHERE slot_type = 'logical'"
-    " UNION ALL SELECT 'inactive slots keep WAL until they are dropped: '"
-    "  || string_agg(slot_name, ', ') FROM pg_replication_slots WHERE NOT active"
-    " UNION ALL SELECT 'prepared transactions keep their locks through a failover: '"
-    "  || nullif(count(*), 0) FROM pg_prepared_xacts";
 
 static bool is_whole(struct pg *pg, const struct gtm_buf *buf)
 {
@@ -209,9 +191,7 @@ static void begin_lookup(struct pg *pg)
     }
     lookup->due_ms = pg_now_ms() + LOOKUP_MS;
     lookup->tool = (struct pg_tool){.on_line = note_address, .ctx = &lookup->rules};
-    if (!pg_tool_start(pg, &lookup->tool, argv))
-        pg_remark(pg->session.advice, REPL_TEXT_BYTES,
-                  "members' names are not resolved anew: put getent on the agent's PATH");
+    lookup->failed = !pg_tool_start(pg, &lookup->tool, argv);
 }
 
 static void add_missing_rules(struct gtm_buf *block, const char *from)
@@ -401,30 +381,6 @@ bool pg_stamp(struct pg *pg, const struct repl_action *action)
     return pg->session.has_tables;
 }
 
-static bool advise(struct pg *pg)
-{
-    char *advice = pg->session.advice, *options = pg_read(pg, pg_in_data(pg, "postmaster.opts").s);
-    for (char *c = options; c && *c; c++) /* whatever the encoding of its paths */
-        *c = *c & 0x80 ? '?' : *c;
-    PGresult *r = options ? pg_ask(pg, advice_sql, options) : NULL;
-    if (!r) {
-        gtm_free(options);
-        return false;
-    }
-    advice[0] = '\0';
-    for (int row = 0; row < PQntuples(r); row++)
-        if (*pg_text(r, row, "advice"))
-            pg_remark(advice, REPL_TEXT_BYTES, "%s", pg_text(r, row, "advice"));
-    pg_advise_limits(options, advice);
-    gtm_free(options);
-    if (!pg->control.can_rewind)
-        pg_remark(
-            advice, REPL_TEXT_BYTES,
-            "its rejoin is a rebuild: set wal_log_hints and full_page_writes on, and restart");
-    PQclear(r);
-    return true;
-}
-
 static bool check(struct pg *pg, const char *head)
 {
     struct pg_session *session = &pg->session;
@@ -438,7 +394,7 @@ static bool check(struct pg *pg, const char *head)
     }
     PQclear(wanted);
     PQclear(r);
-    return ok && advise(pg);
+    return ok && pg_find_flaws(pg);
 }
 
 bool pg_check_set_up(struct pg *pg)

@@ -31,6 +31,7 @@ shared_buffers = 8MB
 max_connections = 40
 dynamic_shared_memory_type = mmap
 fsync = off
+gtm.accept = 'fsync'
 autovacuum = off
 jit = off
 max_logical_replication_workers = 0

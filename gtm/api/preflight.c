@@ -1,0 +1,53 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * /groups/{group}/preflight. See deploy/openapi.yaml.
+ */
+#include "replication/core/preflight.h"
+
+#include "gtm/api/groups.h"
+#include "gtm/api/handlers.h"
+
+struct lists {
+    const struct repl_spec *spec;
+    struct gtm_json *proofs, *findings;
+};
+
+static void add_check(void *arg, const struct repl_check *check)
+{
+    static const char *const takes[] = {
+        [REPL_TAKES_RELOAD] = "reload", [REPL_TAKES_RESTART] = "restart"};
+    const struct lists *lists = arg;
+    struct gtm_json *one =
+        gtm_json_append_object(check->member < 0 ? lists->proofs : lists->findings);
+    gtm_json_add_str(one, "name", check->name);
+    gtm_api_add_member(one, "member", lists->spec, check->member);
+    gtm_json_add_str(one, "verdict", repl_verdict_words[check->verdict]);
+    gtm_json_add_str(one, "found", check->found);
+    gtm_json_add_str(one, "cost", check->cost);
+    gtm_json_add_str(one, "mend", check->mend);
+    gtm_json_add_str(one, "takes", takes[check->takes]);
+}
+
+void gtm_api_get_group_preflight(struct gtm_api_req *req)
+{
+    const char *name = gtm_api_path(req, "group");
+    struct gtm_error err = {0};
+    struct gtm_group_now now;
+    if (!gtm_api_has_group(req, name))
+        return;
+    int rc = gtm_api_group_now(gtm_api_parts(req), name, false, NULL, &now, &err);
+    if (rc != GTM_OK || !now.world.view->linked_ms) {
+        gtm_api_problem(req, 409, "conflict", "group %.100s cannot be checked: %s", name,
+                        rc != GTM_OK ? err.text : GTM_API_UNLINKED);
+        return;
+    }
+    struct gtm_json *item = gtm_json_object();
+    struct lists lists = {now.world.view->spec, gtm_json_array(), gtm_json_array()};
+    enum repl_verdict worst = repl_preflight(now.world.view, add_check, &lists);
+    gtm_json_add_str(item, "group", name);
+    gtm_json_add_bool(item, "ready", worst != REPL_CHECK_BLOCKS);
+    gtm_json_add_str(item, "verdict", repl_verdict_words[worst]);
+    gtm_json_add(item, "proofs", lists.proofs);
+    gtm_json_add(item, "findings", lists.findings);
+    gtm_api_item(req, 200, "GroupPreflight", item);
+}

@@ -1,0 +1,351 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * See preflight.h. Flaws count by a member's last report, however old: a lost primary sends no
+ * other.
+ */
+#include "replication/core/preflight.h"
+
+#include "replication/core/core_int.h"
+#include "replication/core/grant.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#define REGIONS_MIN 3u
+#define ASKS        "when the primary's host is lost, the failover waits for an approval"
+
+const char *const repl_verdict_words[REPL_VERDICTS] = {"ok", "note", "warning", "blocks"};
+
+/* Before the founding: the first that is one. */
+static int primary_of(const struct repl_view *view)
+{
+    for (int m = 0; !view->own->epoch && m < view->spec->members_count; m++)
+        if (view->reports[m] && view->reports[m]->db.role == REPL_PRIMARY)
+            return m;
+    return view->own->member;
+}
+
+/* --- members --- */
+
+static bool voids(const struct repl_view *view, int m, enum repl_flaw kind)
+{
+    const struct repl_report *report = view->reports[m];
+    if (!report || !repl_flaw_has(&report->flaws, kind) || repl_flaw_accepted(&report->flaws, kind))
+        return false;
+    if (m == primary_of(view))
+        return view->spec->acks && (kind == REPL_FLAW_COMMIT || kind == REPL_FLAW_TWIN_NAME);
+    /* Without a seal, the bound on the loss rests on what the successor says it has flushed. */
+    return kind == REPL_FLAW_FSYNC && (view->sync->seal.acks ? view->sync->seal.voters & repl_bit(m)
+                                                             : !view->spec->members[m].async);
+}
+
+/* What only the reports together show. */
+static void compare(const struct repl_view *view, int m, struct repl_flaws *flaws)
+{
+    int primary = primary_of(view);
+    const struct repl_report *report = view->reports[m],
+                             *first = primary < 0 ? NULL : view->reports[primary];
+    char text[REPL_TEXT_BYTES];
+    if (report->trouble[0])
+        repl_flaw_add(flaws, REPL_FLAW_TROUBLE, "");
+    if (!flaws->checked)
+        repl_flaw_add(flaws, REPL_FLAW_UNCHECKED,
+                      "its server has not answered, or its agent is of an older version");
+    if (report->db.delayed)
+        repl_flaw_add(flaws, REPL_FLAW_DELAYED, "");
+    if (m == view->own->member && report->db.role == REPL_PRIMARY && !report->db.braked &&
+        !view->own->operation[0])
+        repl_flaw_add(flaws, REPL_FLAW_NO_BRAKE, "");
+    if (first && first->flaws.version && flaws->version && first->flaws.version != flaws->version) {
+        repl__say(text, "%u, the primary's %u", flaws->version, first->flaws.version);
+        repl_flaw_add(flaws, REPL_FLAW_VERSION, text);
+    }
+    uint32_t archiving = 0;
+    for (int other = 0; other < view->spec->members_count; other++)
+        if (view->reports[other] && view->reports[other]->flaws.archives)
+            archiving |= repl_bit(other);
+    if (archiving && flaws->checked && !flaws->archives)
+        repl_flaw_add(flaws, REPL_FLAW_NO_ARCHIVE, repl_set_text(view->spec, archiving, text));
+}
+
+struct walk {
+    repl_check_fn *visit;
+    void *arg;
+    enum repl_verdict worst;
+};
+
+static void tell(struct walk *walk, const struct repl_check *check)
+{
+    if (check->verdict > walk->worst)
+        walk->worst = check->verdict;
+    walk->visit(walk->arg, check);
+}
+
+static void check_member(const struct repl_view *view, int m, struct walk *walk)
+{
+    const struct repl_report *report = view->reports[m];
+    struct repl_flaws flaws = report->flaws;
+    char found[REPL_FOUND_BYTES];
+    compare(view, m, &flaws);
+    for (enum repl_flaw kind = 0; kind < REPL_FLAWS; kind++) {
+        if (!repl_flaw_has(&flaws, kind))
+            continue;
+        const struct repl_flaw_kind *row = &repl_flaw_kinds[kind];
+        struct repl_check check = {.name = row->word,
+                                   .member = m,
+                                   .cost = row->cost,
+                                   .mend = row->mend,
+                                   .takes = row->takes};
+        bool accepted = repl_flaw_accepted(&flaws, kind);
+        check.verdict = voids(view, m, kind)    ? REPL_CHECK_BLOCKS
+                        : row->note || accepted ? REPL_CHECK_NOTE
+                                                : REPL_CHECK_WARNING;
+        repl__say(check.found, "%s%s%s",
+                  kind == REPL_FLAW_TROUBLE ? report->trouble
+                                            : repl_flaw_found(&flaws, kind, found),
+                  accepted ? " (accepted by gtm.accept)" : "",
+                  repl_fresh(view, m) ? "" : " (by its last report)");
+        tell(walk, &check);
+    }
+}
+
+/* --- proofs: each writes its evidence, and judges --- */
+
+static enum repl_verdict there(bool is)
+{
+    return is ? REPL_CHECK_OK : REPL_CHECK_BLOCKS;
+}
+
+static enum repl_verdict prove_founded(const struct repl_view *view, char out[REPL_TEXT_BYTES])
+{
+    bool founded = view->own->epoch && repl_ahead(view) < 0;
+    if (founded)
+        repl__say(out, "%s holds the epoch", repl_member_name(view->spec, view->own->member));
+    else
+        repl__say(out, "%s", view->own->epoch ? "etcd may be behind the agents" : "not yet");
+    return there(founded);
+}
+
+/* Whether a failover can do without them is for `voters` and `successor` to say. */
+static enum repl_verdict prove_agents(const struct repl_view *view, char out[REPL_TEXT_BYTES])
+{
+    char set[REPL_SET_BYTES];
+    uint32_t silent = 0;
+    for (int m = 0; m < view->spec->members_count; m++)
+        silent |= repl_fresh(view, m) ? 0 : repl_bit(m);
+    repl__say(out, "silent: %s", repl_set_text(view->spec, silent, set));
+    return silent ? REPL_CHECK_WARNING : REPL_CHECK_OK;
+}
+
+static enum repl_verdict prove_regions(const struct repl_view *view, char out[REPL_TEXT_BYTES])
+{
+    repl__say(out, "regions that judge whether the primary is lost: %u", view->spec->vantages);
+    return view->spec->vantages >= REGIONS_MIN ? REPL_CHECK_OK : REPL_CHECK_WARNING;
+}
+
+static enum repl_verdict prove_settings(const struct repl_view *view, char out[REPL_TEXT_BYTES])
+{
+    char found[REPL_FOUND_BYTES];
+    for (int m = 0; m < view->spec->members_count; m++)
+        for (enum repl_flaw kind = 0; view->reports[m] && view->reports[m]->flaws.kinds >> kind;
+             kind++)
+            if (voids(view, m, kind)) {
+                repl__say(out, "%s: %s: %s", view->spec->members[m].name,
+                          repl_flaw_found(&view->reports[m]->flaws, kind, found),
+                          repl_flaw_kinds[kind].cost);
+                return REPL_CHECK_BLOCKS;
+            }
+    repl__say(out, "no member reports a setting that voids a proof");
+    return REPL_CHECK_OK;
+}
+
+static uint32_t standbys(const struct repl_view *view)
+{
+    return repl__present(view) & ~repl_bit(view->own->member);
+}
+
+static uint32_t successors(const struct repl_view *view)
+{
+    uint32_t set = standbys(view) & repl__candidates(view, view->own->member);
+    for (int m = 0; m < view->spec->members_count; m++)
+        if (view->reports[m] && view->reports[m]->db.role != REPL_STANDBY)
+            set &= ~repl_bit(m);
+    return set & ~view->own->rebuilding;
+}
+
+static enum repl_verdict prove_voters(const struct repl_view *view, char out[REPL_TEXT_BYTES])
+{
+    char needs[REPL_TEXT_BYTES];
+    if (!repl__would_prove(view, standbys(view))) {
+        repl__say_missed(view, standbys(view), out);
+        return REPL_CHECK_BLOCKS;
+    }
+    repl_needs(view, needs);
+    repl__say(out, "a seal needs %s: there", needs);
+    return REPL_CHECK_OK;
+}
+
+static enum repl_verdict prove_successor(const struct repl_view *view, char out[REPL_TEXT_BYTES])
+{
+    char set[REPL_SET_BYTES];
+    repl__say(out, "%s can take over", repl_set_text(view->spec, successors(view), set));
+    return there(successors(view) != 0);
+}
+
+static enum repl_verdict prove_spread(const struct repl_view *view, char out[REPL_TEXT_BYTES])
+{
+    const char *region = view->spec->members[view->own->member].region;
+    uint32_t left = standbys(view);
+    for (int m = 0; m < view->spec->members_count; m++)
+        if (strcmp(view->spec->members[m].region, region) == 0)
+            left &= ~repl_bit(m);
+    bool enough = (left & successors(view)) && (!view->spec->acks || repl__would_prove(view, left));
+    repl__say(out, "%s members are there outside %s", enough ? "enough" : "too few", region);
+    return enough ? REPL_CHECK_OK : REPL_CHECK_WARNING;
+}
+
+static enum repl_verdict prove_store_loss(const struct repl_view *view, char out[REPL_TEXT_BYTES])
+{
+    bool stops = view->spec->on_store_loss != REPL_KEEP;
+    repl__say(out, "on_store_loss is %s: a primary that is cut off %s",
+              repl_store_loss_words[view->spec->on_store_loss], stops ? "stops" : "writes on");
+    return there(stops);
+}
+
+static enum repl_verdict prove_guard(const struct repl_view *view, char out[REPL_TEXT_BYTES])
+{
+    const char *name = repl_member_name(view->spec, view->own->member);
+    const char *why = repl_unguarded(view, view->own->member);
+    repl__say(out, "%s: %s", name, why ? why : "its guard kills it when its grant ends");
+    for (int m = 0; !why && m < view->spec->members_count; m++)
+        if ((successors(view) & repl_bit(m)) && view->reports[m]->guard_trouble[0]) {
+            repl__say(out, "%s has one; but %s: %s", name, view->spec->members[m].name,
+                      view->reports[m]->guard_trouble);
+            return REPL_CHECK_WARNING;
+        }
+    return there(!why);
+}
+
+/* A primary that is cut off writes until its grant ends. */
+static enum repl_verdict prove_rpo(const struct repl_view *view, char out[REPL_TEXT_BYTES])
+{
+    const struct repl_report *primary = view->reports[view->own->member];
+    uint32_t fit = primary ? successors(view) : 0, lag_ms = fit ? UINT32_MAX : 0;
+    for (int m = 0; primary && m < view->spec->members_count; m++)
+        if ((fit & repl_bit(m)) && primary->db.followers[m].flush_lag_ms < lag_ms)
+            lag_ms = primary->db.followers[m].flush_lag_ms;
+    uint64_t loss_ms = (uint64_t)lag_ms + REPL_WAIT_OUT_MS;
+    repl__say(out,
+              "a failover may lose %.1f s of writes (%.1f s of that is lag); targets.rpo is %.1f s",
+              (double)loss_ms / 1000, lag_ms / 1000.0, (double)view->spec->rpo_ms / 1000);
+    return there(loss_ms <= view->spec->rpo_ms);
+}
+
+static enum repl_verdict prove_mode(const struct repl_view *view, char out[REPL_TEXT_BYTES])
+{
+    repl__say(out, "%s",
+              view->spec->automatic ? "auto"
+              : view->spec->asks    ? "approve, or auto with fewer than three failure domains"
+                                    : "manual");
+    return view->spec->automatic ? REPL_CHECK_OK : REPL_CHECK_NOTE;
+}
+
+enum { FOUNDED = 1, SYNCHRONOUS = 2, ASYNCHRONOUS = 4, STRICT = 8, GUARDED = 16 };
+static const struct proof {
+    const char *name;
+    enum repl_verdict (*prove)(const struct repl_view *view, char out[REPL_TEXT_BYTES]);
+    unsigned only; /* of groups that are all this */
+    bool set_up;   /* it is a matter of that, not of who is away now */
+    const char *cost, *mend;
+} proofs[] = {
+    {"founded", prove_founded, 0, false, "nothing fails over",
+     "gtmctl replication show says what it waits for"},
+    {"agents", prove_agents, 0, false, "such a member can be neither checked, sealed nor promoted",
+     "start gtm-agent there, and see its log. Its user in etcd needs, under /gtm/v1/, readwrite on "
+     "the prefixes group/ and acts/, and read on the prefix store/id"},
+    {"regions", prove_regions, 0, false, "when one is lost, those that are left are no majority",
+     "run controllers in three regions"},
+    {"voters", prove_voters, FOUNDED | SYNCHRONOUS, false,
+     "a failover may lose acknowledged writes", "bring the voters back, or add a member"},
+    {"successor", prove_successor, FOUNDED, false, "nothing fails over",
+     "it takes a standby that is within failover.pairs, and not async, delayed or in maintenance"},
+    {"spread", prove_spread, FOUNDED, false, "the loss of that whole region needs an operator",
+     "have the voters in other regions, or more sync.acks than voters in that one"},
+    {"settings", prove_settings, 0, true, "every failover waits for an approval",
+     "mend what blocks at the members, or put its name into their setting gtm.accept"},
+    {"on_store_loss", prove_store_loss, STRICT, true, ASKS,
+     "take on_store_loss: keep out of the group"},
+    {"guard", prove_guard, FOUNDED | STRICT | GUARDED, true, ASKS,
+     "run gtm-guard beside every member"},
+    {"rpo", prove_rpo, FOUNDED | ASYNCHRONOUS, true, ASKS,
+     "raise targets.rpo, or make the group synchronous"},
+    {"mode", prove_mode, 0, false, "a failover waits for an operator",
+     "if it should not: failover.mode auto, in three failure domains"},
+    {0},
+};
+
+/* False: this group needs no such proof. */
+static bool check_proof(const struct repl_view *view, const struct proof *proof,
+                        struct repl_check *ret)
+{
+    const struct repl_spec *spec = view->spec;
+    unsigned is = (view->own->epoch ? FOUNDED : 0) | (spec->acks ? SYNCHRONOUS : ASYNCHRONOUS) |
+                  (spec->strict ? STRICT : 0) |
+                  (repl_guard_wanted(spec) != REPL_KEEP ? GUARDED : 0);
+    if (proof->only & ~is)
+        return false;
+    *ret = (struct repl_check){.name = proof->name, .member = REPL_NOBODY};
+    ret->verdict = proof->prove(view, ret->found);
+    if (ret->verdict != REPL_CHECK_OK) {
+        ret->cost = proof->cost;
+        ret->mend = proof->mend;
+    }
+    return true;
+}
+
+enum repl_verdict repl_preflight(const struct repl_view *view, repl_check_fn *visit, void *arg)
+{
+    struct walk walk = {visit, arg, REPL_CHECK_OK};
+    struct repl_check check;
+    for (const struct proof *proof = proofs; proof->name; proof++)
+        if (check_proof(view, proof, &check))
+            tell(&walk, &check);
+    for (int m = 0; m < view->spec->members_count; m++)
+        if (view->reports[m])
+            check_member(view, m, &walk);
+    return walk.worst;
+}
+
+bool repl_preflight_asks(const struct repl_view *view, struct repl_check *ret)
+{
+    for (const struct proof *proof = proofs; proof->name; proof++)
+        if (proof->set_up && check_proof(view, proof, ret) && ret->verdict == REPL_CHECK_BLOCKS)
+            return true;
+    return false;
+}
+
+/* --- at the time of need --- */
+
+enum repl_gate_word repl_preflight_gate(const struct repl_view *view,
+                                        const struct repl_request *request, bool *ret_void,
+                                        char out[REPL_TEXT_BYTES])
+{
+    const struct repl_report *primary = view->reports[view->own->member];
+    struct repl_flaws left = primary ? primary->flaws : (struct repl_flaws){0};
+    char why[REPL_TEXT_BYTES], list[REPL_TEXT_BYTES];
+    for (enum repl_flaw kind = 0; left.kinds >> kind; kind++)
+        if (!repl_flaw_kinds[kind].in_move)
+            left.kinds &= ~(UINT64_C(1) << kind);
+    bool unsafe = prove_settings(view, why) != REPL_CHECK_OK;
+    *ret_void = unsafe && request->machine == &repl_failover; /* a switchover hands all over */
+    if (!unsafe && !left.kinds) {
+        repl__say(out, "%s", why);
+        return REPL_GATE_OK;
+    }
+    repl_flaws_advise(&left, list, sizeof(list));
+    repl__say(out, "%s%s%s%s%s: gtmctl replication preflight %s", unsafe ? why : "",
+              unsafe && left.kinds ? "; " : "",
+              left.kinds ? repl_member_name(view->spec, view->own->member) : "",
+              left.kinds ? ": " : "", list, view->spec->name);
+    return *ret_void && request->automatic ? REPL_GATE_BLOCKED : REPL_GATE_WARNED;
+}
