@@ -86,7 +86,7 @@ const struct gtm_api_route gtm_api_routes[] = {
     {GTM_API_GET, V1 "/groups/{group}", gtm_api_get_group, GTM_API_VIEWER, NULL,
      "One group with its lineage", 0},
     {GTM_API_GET, V1 "/groups/{group}/preflight", gtm_api_get_group_preflight, GTM_API_VIEWER, NULL,
-     "Unsafe settings, and the proofs of an automatic failover"},
+     "Unsafe settings, and the proofs of an automatic failover", 0},
     {GTM_API_GET, V1 "/groups/{group}/why", gtm_api_get_group_why, GTM_API_VIEWER, NULL,
      "Every gate of an automatic failover now", 0},
     {GTM_API_POST, V1 "/groups/{group}/failover", gtm_api_post_failover, GTM_API_OPERATOR, NULL,

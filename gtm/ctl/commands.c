@@ -178,7 +178,8 @@ const struct ctl_command ctl_commands[] = {
     {"replication", "show", "GROUP", 1, 1, WATCH, "one group, its members and its lineage",
      "  What is not known now, as of a member whose agent is silent, is shown as ?.\n",
      ctl_replication_show},
-    {"replication", "preflight", "GROUP", 1, 1, 0, "unsafe settings, and the proofs of a failover",
+    {"replication", "preflight", "GROUP", 1, 1, OUT,
+     "unsafe settings, and the proofs of a failover",
      "  Says what each costs, how to mend it, and whether that needs a restart. Exit status 5: a\n"
      "  proof is missing, so that auto counts as approve; 9: there are warnings; 0: notes at "
      "most.\n",

@@ -65,6 +65,9 @@ void gtm_groups__commit(struct gtm_groups *groups, const char *group,
                         const struct gtm_store_change *changes, size_t count);
 void gtm_groups__forget_commit(struct gtm_groups *groups);
 
+/* preflight.c: adds problems. */
+void gtm_groups__preflight(const struct repl_view *view, struct gtm_problem_list *list);
+
 /* sweep.c: if it is due. */
 void gtm_groups__sweep(struct gtm_groups *groups);
 

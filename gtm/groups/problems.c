@@ -294,6 +294,7 @@ static void check_stored(struct check *c, const struct gtm__group *g)
     }
     for (int m = 0; m < group.view.spec->members_count; m++)
         check_member(c, m);
+    gtm_groups__preflight(c->view, c->list);
     c->view = NULL;
 }
 

@@ -81,7 +81,10 @@ static void on_written(void *arg, const struct gtm_store_result *result)
     if (!m->agent->table)
         return;
     if (result->code != GTM_OK && !r->failing)
-        agent__log(m, GTM_LOG_WARN, "cannot report; trying again",
+        agent__log(m, GTM_LOG_WARN,
+                   result->code == GTM_EDENIED
+                       ? "cannot report: give its user in etcd the prefixes that gtmd(8) lists"
+                       : "cannot report; trying again",
                    gtm_kv_str("why", result->err->text));
     else if (result->code == GTM_OK && r->failing)
         agent__log(m, GTM_LOG_INFO, "it reports again", gtm_kv_int("revision", result->revision));

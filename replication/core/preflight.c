@@ -261,8 +261,9 @@ static const struct proof {
     {"founded", prove_founded, 0, false, "nothing fails over",
      "gtmctl replication show says what it waits for"},
     {"agents", prove_agents, 0, false, "such a member can be neither checked, sealed nor promoted",
-     "start gtm-agent there, and see its log. Its user in etcd needs, under /gtm/v1/, readwrite on "
-     "the prefixes group/ and acts/, and read on the prefix store/id"},
+     "start gtm-agent there, and see its log. In etcd it must read the prefixes "
+     "/gtm/v1/group/GROUP/ and store/id, and write group/GROUP/member/MEMBER, group/GROUP/secret "
+     "and acts/agent/NODE/"},
     {"regions", prove_regions, 0, false, "when one is lost, those that are left are no majority",
      "run controllers in three regions"},
     {"voters", prove_voters, FOUNDED | SYNCHRONOUS, false,

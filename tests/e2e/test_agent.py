@@ -43,7 +43,10 @@ def test_life_of_an_agent():
         assert code == 1 and f"locked by another process (pid {node.process.pid})" in said
         node.process.send_signal(signal.SIGHUP)
         node.process.send_signal(signal.SIGUSR2)
+        etcd.ctl("role", "revoke-permission", "db", "--prefix=true", "/gtm/v1/acts/agent/db-1/")
         etcd.ctl("put", "/gtm/v1/group/orders/spec", json.dumps(SPEC))
+        wait_for(lambda: "the prefixes that gtmd(8) lists" in node.log_text(), "its log says that a right is missing")
+        etcd.ctl("role", "grant-permission", "db", "--prefix=true", "readwrite", "/gtm/v1/acts/agent/db-1/")
         assert json.loads(wait_for(lambda: etcd.get("group/orders/member/pg-us"), "a report"))["node"] == "db-1"
         assert "aes-256-gcm" in wait_for(lambda: etcd.get("group/orders/secret"), "a password")
         node.process.terminate()

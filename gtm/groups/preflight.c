@@ -1,0 +1,48 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * What of a group's preflight must not wait until somebody asks: problems.
+ */
+#include "replication/core/preflight.h"
+
+#include "gtm/groups/groups_int.h"
+
+#include <stdio.h>
+
+#define SUBJECT_BYTES (2 * REPL_NAME_BYTES + 8)
+
+static void check_flaw(const struct repl_view *view, int m, enum repl_flaw kind,
+                       struct gtm_problem problem, struct gtm_problem_list *list)
+{
+    const struct repl_report *report = repl_fresh(view, m);
+    char subject[SUBJECT_BYTES], found[REPL_FOUND_BYTES];
+    if (!report || !repl_flaw_has(&report->flaws, kind))
+        return;
+    snprintf(subject, sizeof(subject), REPL_PREFIX "%s/%s", view->spec->name,
+             view->spec->members[m].name);
+    problem.subject = subject;
+    problem.hint = repl_flaw_kinds[kind].mend;
+    gtm_problem_add(list, &problem, "%s: %s", repl_flaw_found(&report->flaws, kind, found),
+                    repl_flaw_kinds[kind].cost);
+}
+
+void gtm_groups__preflight(const struct repl_view *view, struct gtm_problem_list *list)
+{
+    static const struct gtm_problem hole = {GTM_PROBLEM_WARNING, "ArchiveHole", NULL, NULL, 0};
+    static const struct gtm_problem fails = {GTM_PROBLEM_WARNING, "ArchiverFails", NULL, NULL, 0};
+    const struct repl_own *own = view->own;
+    char subject[SUBJECT_BYTES], hint[REPL_TEXT_BYTES];
+    struct repl_check check;
+    for (int m = 0; m < view->spec->members_count; m++) {
+        check_flaw(view, m, REPL_FLAW_ARCHIVE_HOLE, hole, list);
+        check_flaw(view, m, REPL_FLAW_ARCHIVER, fails, list);
+    }
+    if (!view->spec->automatic || !own->epoch || own->operation[0] ||
+        (own->resting & repl_bit(own->member)) || !repl_preflight_asks(view, &check))
+        return;
+    snprintf(subject, sizeof(subject), REPL_PREFIX "%s", view->spec->name);
+    snprintf(hint, sizeof(hint), "%s: gtmctl replication preflight %s", check.mend,
+             view->spec->name);
+    gtm_problem_add(
+        list, &(struct gtm_problem){GTM_PROBLEM_WARNING, "AutoNeedsApproval", subject, hint, 0},
+        "failover.mode auto counts as approve: %s", check.found);
+}

@@ -1,0 +1,150 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * The list of flaws at its bounds, and which flaws and missing proofs hold a failover back.
+ */
+#include "replication/core/preflight.h"
+
+#include "gtm/base/mem.h"
+#include "replication/core/documents.h"
+#include "replication/core/grant.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+enum { PRIMARY, VOTER, SPARE, MEMBERS };
+static struct repl_spec spec;
+static struct repl_own own;
+static struct repl_sync voters;
+static struct repl_report reports[MEMBERS];
+static struct repl_view view;
+static char said[1024];
+
+static int set_up(void **state)
+{
+    spec = (struct repl_spec){
+        .name = "g", .acks = 1, .automatic = true, .vantages = 3, .members_count = MEMBERS};
+    own = (struct repl_own){.epoch = 1, .state = REPL_ACTIVE, .member = PRIMARY};
+    voters = (struct repl_sync){.seal = {1, repl_bit(VOTER)}};
+    view = (struct repl_view){
+        .spec = &spec, .own = &own, .sync = &voters, .now_ms = 1, .linked_ms = 1};
+    for (int m = 0; m < MEMBERS; m++) {
+        spec.members[m] = (struct repl_member){
+            .name = {"abc"[m]}, .region = {"xyz"[m]}, .async = m == SPARE, .successors = 7};
+        reports[m] =
+            (struct repl_report){.sound = true,
+                                 .db = {.role = m ? REPL_STANDBY : REPL_PRIMARY, .braked = !m},
+                                 .flaws = {.checked = true, .version = 15}};
+        view.reports[m] = &reports[m];
+        view.heard_ms[m] = 1;
+    }
+    return 0;
+}
+
+static void note(void *arg, const struct repl_check *check)
+{
+    size_t len = strlen(said);
+    if (check->verdict != REPL_CHECK_OK)
+        snprintf(said + len, sizeof(said) - len, "%s %s;", repl_verdict_words[check->verdict],
+                 check->name);
+}
+
+static const char *preflight(void)
+{
+    said[0] = '\0';
+    repl_preflight(&view, note, NULL);
+    return said;
+}
+
+static enum repl_gate_word gate(bool automatic)
+{
+    bool is_void;
+    return repl_preflight_gate(
+        &view, &(struct repl_request){.machine = &repl_failover, .automatic = automatic}, &is_void,
+        said);
+}
+
+static void test_no_kind_is_left_out_however_long_the_details(void **state)
+{
+    struct repl_report parsed;
+    char found[REPL_FOUND_BYTES];
+    for (enum repl_flaw kind = 0; kind < REPL_FLAWS; kind++)
+        for (int i = 0; i < 40; i++)
+            repl_flaw_add(&reports[0].flaws, kind, "\xC3\xA4\n\xC3\xB6");
+    char *text = repl_report_print(&spec, &reports[0]);
+    assert_int_equal(repl_report_parse(&spec, text, strlen(text), &parsed, NULL), GTM_OK);
+    gtm_free(text);
+    for (enum repl_flaw kind = 0; kind < REPL_FLAWS; kind++) {
+        assert_true(repl_flaw_has(&parsed.flaws, kind));
+        assert_string_equal(repl_flaw_found(&parsed.flaws, kind, found),
+                            repl_flaw_found(&reports[0].flaws, kind, said));
+    }
+    assert_non_null(strstr(repl_flaw_found(&parsed.flaws, REPL_FLAW_COMMIT, found), "..."));
+}
+
+static void test_only_what_voids_a_proof_blocks_and_only_gtm(void **state)
+{
+    assert_string_equal(preflight(), "");
+    repl_flaw_add(&reports[PRIMARY].flaws, REPL_FLAW_FSYNC, "");
+    repl_flaw_add(&reports[SPARE].flaws, REPL_FLAW_FSYNC, "");
+    repl_flaw_add(&reports[VOTER].flaws, REPL_FLAW_COMMIT, "off");
+    assert_int_equal(gate(true), REPL_GATE_OK);
+    repl_flaw_add(&reports[VOTER].flaws, REPL_FLAW_FSYNC, "");
+    snprintf(reports[VOTER].flaws.accepted, sizeof(reports[VOTER].flaws.accepted), "fsyncs");
+    assert_int_equal(gate(true), REPL_GATE_BLOCKED);
+    assert_int_equal(gate(false), REPL_GATE_WARNED);
+    snprintf(reports[VOTER].flaws.accepted, sizeof(reports[VOTER].flaws.accepted), " x, fsync");
+    assert_int_equal(gate(true), REPL_GATE_OK);
+    repl_flaw_add(&reports[PRIMARY].flaws, REPL_FLAW_LOGICAL_SLOTS, "feed");
+    assert_int_equal(gate(true), REPL_GATE_WARNED);
+    assert_non_null(strstr(said, "feed"));
+    repl_flaw_add(&reports[PRIMARY].flaws, REPL_FLAW_COMMIT, "off");
+    view.heard_ms[PRIMARY] = 0;
+    assert_int_equal(gate(true), REPL_GATE_BLOCKED);
+    spec.acks = 0;
+    assert_int_equal(gate(true), REPL_GATE_WARNED);
+}
+
+static void test_an_asynchronous_group_needs_a_guard_and_an_rpo_in_reach(void **state)
+{
+    struct repl_check check;
+    spec.acks = voters.seal.acks = 0;
+    spec.strict = true;
+    assert_string_equal(preflight(), "blocks on_store_loss;blocks rpo;");
+    spec.on_store_loss = REPL_FENCE;
+    spec.rpo_ms = REPL_WAIT_OUT_MS + 2000;
+    assert_string_equal(preflight(), "blocks guard;");
+    assert_true(repl_preflight_asks(&view, &check));
+    reports[PRIMARY].guarded = REPL_FENCE;
+    assert_false(repl_preflight_asks(&view, &check));
+    reports[PRIMARY].db.followers[VOTER].flush_lag_ms = 2001;
+    assert_string_equal(preflight(), "blocks rpo;");
+}
+
+static void test_members_are_compared_and_missed(void **state)
+{
+    reports[PRIMARY].db.braked = false;
+    reports[SPARE].flaws.version = 16;
+    reports[SPARE].db.delayed = true;
+    spec.members[VOTER].region[0] = 'x';
+    assert_string_equal(preflight(), "warning spread;warning brake;warning version;note delayed;");
+    view.reports[VOTER] = NULL;
+    assert_non_null(strstr(preflight(), "warning agents;blocks voters;blocks successor;"));
+    own = repl_own_none;
+    assert_string_equal(preflight(), "blocks founded;warning agents;warning version;note delayed;");
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup(test_no_kind_is_left_out_however_long_the_details, set_up),
+        cmocka_unit_test_setup(test_only_what_voids_a_proof_blocks_and_only_gtm, set_up),
+        cmocka_unit_test_setup(test_an_asynchronous_group_needs_a_guard_and_an_rpo_in_reach,
+                               set_up),
+        cmocka_unit_test_setup(test_members_are_compared_and_missed, set_up),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
