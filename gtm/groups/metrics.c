@@ -4,7 +4,19 @@
  */
 #include "gtm/groups/groups_int.h"
 
-enum family { EPOCH, ACTIVE, LAG_BYTES, LAG_SECONDS, VOTERS, ACKS, OPERATION, RPO, RTO, FAMILIES };
+enum family {
+    EPOCH,
+    ACTIVE,
+    LAG_BYTES,
+    LAG_SECONDS,
+    VOTERS,
+    ACKS,
+    HOLES,
+    OPERATION,
+    RPO,
+    RTO,
+    FAMILIES
+};
 static const struct {
     const char *name, *help;
 } families[FAMILIES] = {
@@ -14,6 +26,7 @@ static const struct {
     {"gtm_group_lag_seconds", "Age of the oldest write that a standby has not replayed yet."},
     {"gtm_group_voters", "Standbys whose acknowledgement counts."},
     {"gtm_group_acks", "Voters that a write waits for."},
+    {"gtm_group_archive_holes", "Files of WAL that the archive may lack, as a member knows."},
     {"gtm_group_operation_in_progress", "1 while a failover or switchover runs or is PARKED."},
     {"gtm_group_target_rpo_seconds", "targets.rpo of a group."},
     {"gtm_group_target_rto_seconds", "targets.rto of a group."},
@@ -38,6 +51,8 @@ static void add_group(struct gtm_metrics by[FAMILIES], const struct repl_view *v
     gtm_metrics_sample(&by[OPERATION], own->operation[0] != '\0', "group", spec->name, NULL);
     for (int i = 0; i < spec->members_count; i++) {
         add_member(&by[ACTIVE], i == active, spec, i);
+        if (repl_fresh(view, i) && view->reports[i]->flaws.archives)
+            add_member(&by[HOLES], view->reports[i]->flaws.archive_holes, spec, i);
         if (!primary || primary->db.role != REPL_PRIMARY || i == active)
             continue;
         add_member(&by[LAG_BYTES], (double)primary->db.followers[i].replay_lag_bytes, spec, i);

@@ -10,8 +10,10 @@
  */
 #include "replication/driver/postgresql_int.h"
 
+#include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
 
@@ -35,7 +37,15 @@ static const char tables_sql[] =
     "SET LOCAL lock_timeout = 20;"
     "ALTER TABLE gtm.heartbeat ADD COLUMN IF NOT EXISTS unarchived text;"
     "CREATE TABLE IF NOT EXISTS gtm.archive_hole (file text PRIMARY KEY, tried timestamptz,"
-    " why text)";
+    " why text);"
+    "CREATE TABLE IF NOT EXISTS gtm.archive_listed (timeline text PRIMARY KEY)";
+
+/* Files that wait here, and that a successor has seen to. */
+static const char settled_sql[] =
+    "SET LOCAL lock_timeout = 20;"
+    "SELECT f FROM pg_ls_dir('pg_wal/archive_status') name, left(name, -6) f"
+    " WHERE name ~ '^[0-9A-F]+(\\.history)?\\.ready$' AND left(f, 8) IN (TABLE gtm.archive_listed)"
+    " AND f NOT IN (SELECT file FROM gtm.archive_hole) LIMIT 1024";
 
 static const char holes_sql[] = "SELECT count(*) AS files, min(file) AS first, max(file) AS last,"
                                 " count(*) - count(tried) AS untried FROM gtm.archive_hole";
@@ -164,6 +174,10 @@ static bool list_holes(struct pg *pg, const char *mark)
                                : part_of(mark, 1) * segments_per_id(pg) + part_of(mark, 2);
         if (!list_timeline(pg, end, first, whole))
             return false;
+        struct pg_path listed = pg_path(
+            "INSERT INTO gtm.archive_listed VALUES ('%08X') ON CONFLICT DO NOTHING", end.timeline);
+        if (end.lsn / pg->control.segment_bytes <= first + LISTED_MAX && !pg_do(pg, listed.s))
+            return false;
     }
     return true;
 }
@@ -204,6 +218,21 @@ static bool name_holes(struct pg *pg, bool fill, struct repl_flaws *flaws)
     return ok;
 }
 
+/* Of a lost primary that is back. After its next promotion its archiver would offer them again. */
+static bool strike_settled(struct pg *pg)
+{
+    PGresult *r = pg_ask(pg, settled_sql, NULL);
+    bool ok = r != NULL;
+    for (int row = 0; ok && row < PQntuples(r); row++) {
+        struct pg_path file =
+            pg_path("%s/pg_wal/archive_status/%s", pg->data, pg_text(r, row, "f"));
+        ok = rename(pg_path("%s.ready", file.s).s, pg_path("%s.done", file.s).s) == 0 ||
+             errno == ENOENT || pg_fail_errno(pg, "rename", file.s);
+    }
+    PQclear(r);
+    return ok;
+}
+
 /* always: it has archived as a standby too. */
 static bool keep_track(struct pg *pg, bool always)
 {
@@ -226,6 +255,8 @@ bool pg_check_archive(struct pg *pg, struct repl_flaws *flaws)
         pg_exists(pg_path("%s/pg_wal/archive_status/%s.ready", pg->data, failed).s))
         pg_flaw(flaws, REPL_FLAW_ARCHIVER, "%s", failed);
     PQclear(r);
+    if (tables && pg->session.has_tables && pg->call->system_id && !always && !strike_settled(pg))
+        return false;
     if (pg->status.standby)
         flaws->archive_holes = pg_unarchived(pg, pg->status.position.timeline - 1);
     if (pg->status.standby || !pg->session.has_tables || !pg->control.segment_bytes)

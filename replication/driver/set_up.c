@@ -407,8 +407,10 @@ bool pg_check_set_up(struct pg *pg)
     bool lacking = !pg->status.standby && !(session->has_tables && session->has_role);
     if (ok && (!session->checked_ms || pg_now_ms() - session->checked_ms >= CHECK_MS ||
                !pg_same(inputs, session->checked_for) || (lacking && !session->was_primary))) {
-        pg_check_hazards(pg);
         ok = check(pg, head.data);
+        struct gtm_error why = pg->err;
+        pg_check_hazards(pg); /* after that, which may have settled its backlog */
+        pg->err = why;
         session->checked_ms = ok ? pg_now_ms() : 0;
         session->was_primary = !pg->status.standby;
         memcpy(session->checked_for, inputs, sizeof(inputs));

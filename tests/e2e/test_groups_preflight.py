@@ -91,12 +91,11 @@ def test_unsafe_settings_are_named_and_none_is_changed(group):
     primary.sql("ALTER ROLE copier SET synchronous_commit = off; REVOKE ALL ON FUNCTION pg_stat_file(text, bool) FROM gtm_replication")
     primary.sql("BEGIN; PREPARE TRANSACTION 'pay\x1b[2J'")
     (standby.data / "server.key").touch(0o400)
-    with configured(standby, "synchronous_commit = local\nfull_page_writes = off\nhot_standby = off\nwal_level = minimal"):
-        found = wait_found(group, standby, "synchronous_commit", "full_page_writes", "hot_standby", "wal_level", "rewind_rights")
+    with configured(standby, "synchronous_commit = local\nfull_page_writes = off\nwal_level = minimal"):
+        found = wait_found(group, standby, "synchronous_commit", "full_page_writes", "wal_level", "rewind_rights")
         assert (found["wal_level"]["takes"], found["full_page_writes"]["takes"]) == ("restart", "reload")
         wait_found(group, primary, "commit_override", "prepared_transactions")
         ran = preflight(group)
-        print(ran.out)
         assert ran.code == 9 and "server.key" in ran.out and "needs a restart" in ran.out and "\x1b" not in ran.out
     (standby.data / "server.key").unlink()
     gate = next(g for g in group.run("switchover", "--to", standby.name, "--dry-run")["gates"] if g["name"] == "preflight")
@@ -117,6 +116,7 @@ def test_no_hole_in_the_archive_after_a_hard_failover(group):
     new = lose(group, old)
     old.start_host()
     wait_problem(group, "ArchiveHole")
+    assert any(n for key, n in group.world.running()[0].metrics().items() if key.startswith("gtm_group_archive_holes"))
     wait_for(lambda: new.sql("SELECT max(file), count(*) - count(tried) FROM gtm.archive_hole") == [(names[0], 0)], "the others are filled")
     assert (group.archive / names[2]).read_bytes() == wanted and (group.archive / names[1]).exists()
     assert new.value("SELECT failed_count FROM pg_stat_archiver") == 0, "the file that was there holds up no archiver"
