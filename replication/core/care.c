@@ -66,6 +66,13 @@ int repl_rest(const struct repl_view *view, uint32_t members, bool rests, struct
     return GTM_OK;
 }
 
+static bool must_vote(const struct repl_view *view, int member)
+{
+    struct repl_quorum without = repl_quorum_of(view->spec, view->own->member, ~repl_bit(member));
+    struct repl_quorum with = repl_quorum_of(view->spec, view->own->member, UINT32_MAX);
+    return (without.voters & repl_bit(member)) || without.acks < with.acks;
+}
+
 int repl_rebuild(const struct repl_view *view, int member, struct repl_change *ret,
                  struct gtm_error *err)
 {
@@ -90,6 +97,8 @@ int repl_rebuild(const struct repl_view *view, int member, struct repl_change *r
         why = "there is no primary to copy: bring one back first";
     else if (repl__whole_without(view, primary, member) <= view->spec->acks)
         why = "too few other members are whole to hold each write: add one, or move its data away";
+    else if (must_vote(view, member))
+        why = "the other members are async, and it cannot leave the voters: let another one vote";
     if (why)
         return gtm_error_set(err, GTM_ESTATE, "%s is not rebuilt, since %s", name, why);
     ret->own.rebuilding = repl_bit(member);
@@ -104,11 +113,13 @@ bool repl__end_rebuild(const struct repl_view *view, struct repl_change *ret)
 {
     int member = view->own->rebuilding ? __builtin_ctz(view->own->rebuilding) : REPL_NOBODY;
     const struct repl_report *report = repl_fresh(view, member);
-    if (!report || report->rebuilds != view->own->rebuilds)
+    bool done = report && report->rebuilds == view->own->rebuilds;
+    if (!done && !(report && must_vote(view, member)))
         return false;
     ret->own = *view->own;
     ret->own.rebuilding = 0;
     ret->has_own = true;
-    repl__say(ret->text, "%s is rebuilt", repl_member_name(view->spec, member));
+    repl__say(ret->text, "%s is %s", repl_member_name(view->spec, member),
+              done ? "rebuilt" : "needed as a voter: its rebuild is called off");
     return true;
 }
