@@ -57,8 +57,7 @@ bool repl_lost(const struct repl_view *view, char out[REPL_TEXT_BYTES])
         repl__say(out, "the agent of %s is starting it again", name);
         return false;
     }
-    if (view->spec->on_store_loss == REPL_FENCE && !report &&
-        view->now_ms - view->linked_ms < REPL_FRESH_MS) {
+    if (view->spec->on_store_loss == REPL_FENCE && view->now_ms - view->linked_ms < REPL_FRESH_MS) {
         repl__say(out, "etcd was away, and %s has a moment to start again", name);
         return false;
     }
