@@ -93,6 +93,8 @@ bool repl__needs_promises(const struct repl_grant *grant, const struct repl_view
 
 /* found.c */
 bool repl__store_is_behind(const struct repl_memory *memory, const struct repl_view *view);
+/* A member whose report shows that; or REPL_NOBODY. */
+int repl__knows_more(const struct repl_view *view);
 /* `own` has come out of a backup. */
 bool repl__restored(const struct repl_view *view);
 bool repl__found(const struct repl_view *view, struct repl_change *ret);

@@ -24,7 +24,7 @@ static bool unheard_since_restore(const struct repl_view *view, int member)
            !(report && report->store_epoch >= view->store_epoch);
 }
 
-int repl_ahead(const struct repl_view *view)
+int repl__knows_more(const struct repl_view *view)
 {
     int64_t mark = repl__mark(view->own->epoch, view->own->state);
     for (int m = 0; m < view->spec->members_count; m++) {
@@ -33,6 +33,14 @@ int repl_ahead(const struct repl_view *view)
                        report->sync_version > view->sync->version))
             return m;
     }
+    return REPL_NOBODY;
+}
+
+int repl_ahead(const struct repl_view *view)
+{
+    int ahead = repl__knows_more(view);
+    if (ahead >= 0)
+        return ahead;
     for (int m = 0; view->own->epoch && m < view->spec->members_count; m++)
         if (unheard_since_restore(view, m))
             return m;

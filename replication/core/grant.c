@@ -59,10 +59,10 @@ void repl_grant_renew(struct repl_mind *mind, const struct repl_view *view, int 
     grant->wanted = own->resting & repl_bit(me) ? REPL_KEEP : repl_guard_wanted(view->spec);
     if (!stored || stored->run != grant->run || stored->sent_ms > grant->sent_ms)
         return;
-    /* A store that has gone back claims nothing: the group is founded anew, on who still writes. */
-    bool named = repl__store_is_behind(&mind->memory, view)
-                     ? mind->memory.led && mind->memory.state != REPL_SEALING
-                     : own->member == me && own->state != REPL_SEALING;
+    /* A store that has gone back claims nothing: the group is founded anew, on whoever writes. */
+    bool named = (own->member == me && own->state != REPL_SEALING) ||
+                 (mind->memory.led &&
+                  (repl__store_is_behind(&mind->memory, view) || repl__knows_more(view) >= 0));
     if (named && stored->sent_ms > grant->stored_ms)
         grant->stored_ms = stored->sent_ms;
     if (stored->sent_ms == grant->sent_ms && (named || (grant->looked_ms && !grant->writes))) {
