@@ -108,6 +108,9 @@ enum gtm_look_word repl__look_fence(void *ctx, const struct gtm_operation *op,
         return GTM_LOOK_DONE;
     }
     if (proves) {
+        /* Only a report from before the claim renews such a grant, and this copy has them all. */
+        waited |= old->guarded == REPL_FENCE && t->view->own->state == REPL_SEALING &&
+                  repl__silent(t->view, own->member, REPL_WAIT_OUT_MS);
         repl__say(look->text, "the grant of %s %s", name,
                   waited ? "has ended, and its guard has killed it" : "has not ended yet");
         return waited ? GTM_LOOK_DONE : GTM_LOOK_WAIT;
