@@ -434,6 +434,8 @@ static enum repl_action_kind under_guard(const struct round *r, enum repl_action
     mind->grant.writes =
         opens || mind->memory.promoting ||
         (ours && mind->memory.led && (r->db->writer || r->db->role == REPL_UNKNOWN));
+    r->action->guarded =
+        mind->grant.owed != REPL_KEEP || repl_grant_guarded(&mind->grant) != REPL_KEEP;
     return opens && !repl__guard_is_ready(&mind->grant, r->view->boot_ms) ? REPL_DO_NOTHING : kind;
 }
 

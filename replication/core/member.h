@@ -34,6 +34,7 @@ struct repl_action {
     struct repl_quorum quorum; /* ARM, PROMOTE, START_PRIMARY */
     struct repl_position fork; /* REWIND, REBUILD: where its own tail begins; may be unknown */
     uint32_t rebuilds;         /* own.rebuilds */
+    bool guarded;              /* START_PRIMARY: a proof rests on the guard; without one it fails */
     struct repl_memory memory; /* REMEMBER */
     char operation[GTM_OPERATION_ID_BYTES]; /* own.operation */
 };
