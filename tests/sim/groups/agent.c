@@ -7,6 +7,10 @@
 #include <stdio.h>
 #include <string.h>
 
+#define MOMENT_MS 200u
+#define HUNG_MS   2000u
+#define COMMIT_MS 3000u
+
 static struct agent {
     struct repl_memory disk;
     struct repl_mind mind;
@@ -14,8 +18,9 @@ static struct agent {
     const struct repl_report *written;
     uint32_t written_at;
     struct repl_action action; /* REPL_DO_NOTHING: the next turn is a look */
-    bool begun;
-    uint32_t due_at;
+    struct repl_database found;
+    bool looks, begun;
+    uint32_t looked_at, due_at;
     const char *failure;
     char traced[2 * REPL_TEXT_BYTES];
 } agents[MEMBERS];
@@ -24,6 +29,7 @@ void agent_begin(int m)
 {
     memset(&agents[m], 0, sizeof(agents[m]));
     agents[m].mind.grant.run = ++sim.runs;
+    guard_loses_agent(m);
 }
 
 void agent_dies(int m)
@@ -36,6 +42,11 @@ void agent_dies(int m)
     sim.db[m].settled = false;
 }
 
+bool agent_looks(int host)
+{
+    return host < MEMBERS && agents[host].looks;
+}
+
 enum repl_action_kind agent_doing(int m)
 {
     return agents[m].begun ? agents[m].action.kind : REPL_DO_NOTHING;
@@ -45,36 +56,89 @@ static void trace_report(int m)
 {
     const struct repl_report *r = &agents[m].report;
     char text[sizeof(agents[m].traced)], at[REPL_POSITION_BYTES];
-    snprintf(text, sizeof(text), "%d %s, %s, upstream %s%s%s%s%s%s%s %s", (int)r->epoch,
+    snprintf(text, sizeof(text), "%d %s, %s, upstream %s%s%s%s%s%s%s%s, %s %s", (int)r->epoch,
              repl_state_words[r->state], repl_role_words[r->db.role], sim_name(r->db.upstream),
              r->db.streaming ? ", streams" : "", r->sound ? "" : ", unsound",
              r->sealed ? ", sealed" : "", r->armed ? ", armed" : "", r->db.torn ? ", torn" : "",
-             r->down_ms ? ", down" : "", r->trouble);
+             r->down_ms ? ", down" : "", r->fenced ? ", fenced" : "",
+             repl_store_loss_words[r->guarded], r->trouble);
     if (strcmp(text, agents[m].traced) != 0)
         sim_trace("%s: reports %s(%s)", sim_name(m), text, repl_position_text(r->db.position, at));
     memcpy(agents[m].traced, text, sizeof(text));
 }
 
+/* What the last look found does not stay true while the driver is at something. */
+static void age_report(struct agent *agent)
+{
+    struct repl_report *r = &agent->report;
+    bool copies = agent->begun &&
+                  (agent->action.kind == REPL_DO_REWIND || agent->action.kind == REPL_DO_REBUILD);
+    bool hung = sim.now - agent->looked_at >= HUNG_MS;
+    r->db.streaming &= !hung;
+    if (!copies && !(hung && agent->looks))
+        return;
+    r->sound &= !copies;
+    r->sealed = r->fenced = r->armed = false;
+    r->down_ms = 0;
+    r->db = (struct repl_database){.upstream = REPL_NOBODY,
+                                   .system_id = r->db.system_id,
+                                   .newest_timeline = r->db.newest_timeline,
+                                   .writer = r->db.writer,
+                                   .torn = r->db.torn};
+}
+
+/* One at a time, as in replication/agent/report.c. */
 static void report(int m, const struct repl_view *view)
 {
     struct agent *agent = &agents[m];
+    if (!agent->looked_at)
+        return;
+    age_report(agent);
+    agent->report.guarded = repl_grant_guarded(&agent->mind.grant);
     bool news = !agent->written || repl_report_is_news(view, m, agent->written, &agent->report);
     if (!news && sim.now - agent->written_at < REPL_REPORT_MS)
         return;
+    if (agent->written && view->reports[m] != agent->written &&
+        sim.now - agent->written_at < COMMIT_MS) {
+        if (sim.now - agent->written_at < sim.latency_ms[m])
+            wake(T_PROCESS + m, agent->written_at + sim.latency_ms[m] - sim.now);
+        return;
+    }
     agent->report.at_ms = view->wall_ms;
     repl_grant_stamp(&agent->mind.grant, view->boot_ms, &agent->report);
+    if (sim.mutant == M_CONTROLLER_GRANTS && sim.suffers[F_STORM])
+        agent->report.run = 0;
     agent->written = store_report(m, &agent->report, news);
     agent->written_at = sim.now;
     if (sim.trace && agent->written)
         trace_report(m);
 }
 
+static void wait_for_driver(int m, const struct repl_view *view)
+{
+    uint32_t ms = agents[m].due_at - sim.now;
+    report(m, view);
+    wake(T_PROCESS + m, ms < MOMENT_MS ? ms : MOMENT_MS);
+}
+
 static void look(int m, const struct repl_view *view)
 {
     struct agent *agent = &agents[m];
-    struct repl_database db;
-    driver_look(m, &db);
-    mutant_member_next(&agent->mind, view, m, &db, &agent->action, &agent->report);
+    if (!agent->looks) {
+        driver_look(m, &agent->found);
+        agent->due_at =
+            sim.now + (suffers(m, F_SLOW_LOOK) ? sim_between(0, one_in(4) ? 9000 : 900) : 0);
+    }
+    agent->looks = sim.now < agent->due_at;
+    if (agent->looks) {
+        wait_for_driver(m, view);
+        return;
+    }
+    agent->looked_at = sim.now;
+    mutant_member_next(&agent->mind, view, m, &agent->found, &agent->action, &agent->report);
+    if (agent->report.armed && !agent->action.kind && !agent->mind.last &&
+        !has(view->own->resting, m))
+        sim.db[m].tended = true;
     report(m, view);
     if (agent->action.kind == REPL_DO_NOTHING) {
         wake(T_PROCESS + m, repl_member_pause_ms(view, m, &agent->report));
@@ -94,7 +158,7 @@ static void begin(int m)
         agent->failure = driver_begin(m, &agent->action, &ms);
     agent->begun = true;
     agent->due_at = sim.now + ms;
-    wake(T_PROCESS + m, ms);
+    wake(T_PROCESS + m, ms < MOMENT_MS ? ms : MOMENT_MS);
     if (agent->action.kind >= REPL_DO_PROMOTE && !agent->failure) {
         TRACE("%s: begins to %s", sim_name(m), repl_action_words[agent->action.kind]);
         fault_aim(m);
@@ -119,7 +183,7 @@ static void end(int m, const struct repl_view *view)
     else
         TRACE("%s: %s: %s", sim_name(m), repl_action_words[action->kind],
               agent->failure ? agent->failure : "done");
-    repl_member_did(&agent->mind, action, agent->failure, sim.now);
+    repl_member_did(&agent->mind, action, agent->failure, view->now_ms);
     cover_action(action->kind, agent->failure != NULL);
     sim.did[m][action->kind] += !agent->failure;
     if (action->kind != REPL_DO_REMEMBER && one_in(2))
@@ -136,6 +200,8 @@ void agent_turn(int m)
     const struct repl_view *view = store_view(m);
     if (!view)
         return;
+    guard_watch(m);
+    repl_grant_renew(&agent->mind, view, m);
     if (agent->action.kind == REPL_DO_NOTHING) {
         look(m, view);
     } else if (!agent->begun) {
@@ -146,7 +212,7 @@ void agent_turn(int m)
         agent->failure = "broken off";
         end(m, view);
     } else {
-        report(m, view);
-        wake(T_PROCESS + m, agent->due_at - sim.now);
+        wait_for_driver(m, view);
     }
+    guard_tell(m, &agent->mind.grant);
 }

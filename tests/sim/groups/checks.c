@@ -15,7 +15,9 @@ const char *const invariant_words[RUNAWAY + 1] = {
     "one-promotion", "majority",   "proof",          "lineage",       "names",
     "bounded",       "cool-down",  "no-false-alarm", "recovery-time", "seal-meets",
     "key-first",     "fenced",     "last-copies",    "take-over",     "storm",
-    "one-operation", "allowed",    "whole",          "story",         "runaway"};
+    "one-operation", "allowed",    "whole",          "braked",        "strict",
+    "loss",          "store-loss", "grant-ends",     "grant-lasts",   "approval",
+    "strict-time",   "story",      "runaway"};
 
 /* What one member has acknowledged in one epoch: its log up to `index`. */
 struct reign {
@@ -34,17 +36,19 @@ static struct {
     uint32_t active;         /* members that have been ACTIVE */
     uint32_t promoted_at;    /* automatically */
     uint32_t moved_at, rogue_since[MEMBERS];
+    int64_t claim_intent; /* the spec at the last claim */
     bool restored; /* and not borne out or founded anew: the store may say what is long over */
 } seen;
 static struct reign reigns[EPOCHS];
 static struct {
     char id[GTM_OPERATION_ID_BYTES];
-    bool accepts_loss, names;
+    bool accepts_loss, names, unfenced;
 } requests[EPOCHS];
 
 void check_begin(void)
 {
     memset(&seen, 0, sizeof(seen));
+    check_fence_begin();
 }
 
 static bool holds(int m, const struct reign *reign)
@@ -97,6 +101,7 @@ void check_acknowledged(int m, int index)
                      sim_name(m), (int)db->epoch, sim_name(r->member), (int)r->epoch);
     }
     must_hold_all(m, db->epoch);
+    check_kept(m, record);
     if (!mine && seen.reigns_count == EPOCHS)
         return;
     if (!mine) {
@@ -111,11 +116,13 @@ void check_acknowledged(int m, int index)
     check_seal_meets();
 }
 
-void check_request(const struct gtm_operation *op, const struct repl_request *request)
+void check_request(const struct gtm_operation *op, const struct repl_request *request,
+                   bool unfenced)
 {
     if (seen.requests_count == LENGTH(requests))
         return;
     memcpy(requests[seen.requests_count].id, op->id, sizeof(op->id));
+    requests[seen.requests_count].unfenced = unfenced;
     requests[seen.requests_count].names = request->to != NULL;
     requests[seen.requests_count++].accepts_loss = request->accept_loss;
 }
@@ -135,13 +142,21 @@ static void check_proof(int old)
 static void check_promotion(const struct revision *before)
 {
     const struct repl_own *own = sim.head->own;
-    bool accepted = false, named = false;
+    bool accepted = false, named = false, unfenced = false;
     for (int n = 0; n < seen.requests_count; n++)
         if (strcmp(requests[n].id, own->operation) == 0) {
             accepted |= requests[n].accepts_loss;
+            unfenced |= requests[n].unfenced;
             named |= requests[n].names;
         }
-    if (accepted && before->op->accept_loss)
+    accepted &= before->op->accept_loss;
+    bool lossy = own->loss.epoch == own->epoch;
+    if (lossy && !seen.restored)
+        check_loss(before->own->member, accepted);
+    if (sim.spec.strict && sim.spec.intent == seen.claim_intent && !accepted &&
+        !(unfenced && before->own->unfenced) && !seen.restored)
+        check_stops(before->own->member);
+    if (accepted || (lossy && sim.spec.rpo_ms))
         seen.waived_below = own->epoch;
     else if (!seen.restored)
         check_proof(before->own->member);
@@ -156,12 +171,11 @@ static void check_promotion(const struct revision *before)
 
 static void check_beginning(const struct revision *before)
 {
-    if (before->op && !gtm_operation_ended(before->op))
-        sim_fail(ONE_OPERATION, "%s is written while %s runs", sim.head->op->id, before->op->id);
     if (!sim.head->op->automatic)
         return;
-    if (!sim.spec.automatic)
-        sim_fail(ALLOWED, "a failover begins by itself in manual mode");
+    if (!sim.spec.automatic || before->own->declined ||
+        has(before->own->resting, before->own->member))
+        sim_fail(ALLOWED, "a failover begins by itself that an operator must decide");
     /* Most regions cannot be wrong about a member unless two of them are disturbed themselves. */
     if (!has(sim.disturbed, before->own->member) && repl_count(sim.disturbed >> MEMBERS) < 2)
         sim_fail(NO_FALSE_ALARM, "nothing has happened to %s", sim_name(before->own->member));
@@ -189,11 +203,15 @@ void check_commit(const struct revision *before, bool lineage)
         sim_fail(EPOCHS_RISE, "sync %d follows %d", (int)sync->version, (int)before->sync->version);
     if (op != before->op) {
         seen.moved_at = sim.now;
-        if (!before->op || strcmp(op->id, before->op->id) != 0)
+        if (before->op && !gtm_operation_ended(before->op) && strcmp(op->id, before->op->id) != 0)
+            sim_fail(ONE_OPERATION, "%s is written while %s runs", op->id, before->op->id);
+        if (moved && own->state != REPL_ACTIVE && (!was->operation[0] || was->asks))
             check_beginning(before);
         if (op->state == GTM_OPERATION_ABORTED && own->cool_since_ms > was->cool_since_ms)
             sim_fail(COOL_DOWN, "an aborted operation has used it up");
     }
+    if (own->epoch != was->epoch)
+        seen.claim_intent = sim.spec.intent;
     if (moved && own->state == REPL_PROMOTING)
         check_promotion(before);
     if (own->store_epoch > sim.head->restores)
@@ -212,6 +230,7 @@ void check_commit(const struct revision *before, bool lineage)
 void check_restore(void)
 {
     seen.restored = true;
+    check_fence_begin();
     seen.lineage = seen.promoted_at = 0;
 }
 
@@ -224,7 +243,7 @@ static void check_copies(int m, int source)
         whole += other != m && !sim.db[other].half_copied && shared &&
                  log->records[shared - 1].timeline == log_last(sim.db[source].log).timeline;
     }
-    if (whole <= sim.spec.acks)
+    if (whole <= sim.copies[m].view.spec->acks)
         sim_fail(LAST_COPIES, "%s is emptied while %u others are whole", sim_name(m), whole);
 }
 
@@ -260,7 +279,7 @@ void check_names(int host, const struct repl_names *names)
 static bool able(int host)
 {
     return !has(sim.dead | sim.paused, host) && talks(host, STORE) && !suffers(host, F_COPY_LATE) &&
-           !suffers(host, F_ACTIONS_FAIL);
+           !suffers(host, F_ACTIONS_FAIL) && !agent_looks(host);
 }
 
 void check_now(void)

@@ -20,9 +20,17 @@ static struct controller {
 
 static struct repl_change change;
 
+/* What an operator has read, and may approve. */
+static struct reading {
+    struct repl_plan plan;
+    int64_t epoch, version;
+    bool accept_loss;
+} readings[HOSTS];
+
 void controller_begin(int host)
 {
     memset(&controllers[host], 0, sizeof(controllers[host]));
+    readings[host].plan.hash[0] = '\0';
 }
 
 static bool answers(int host, int m)
@@ -72,7 +80,7 @@ static struct repl_world world_of(int host)
     bool named = copy->op && strcmp(copy->op->id, copy->view.own->operation) == 0;
     return (struct repl_world){.view = &copy->view,
                                .op = named ? copy->op : NULL,
-                               .op_heard_ms = copy->op_heard_at,
+                               .op_heard_ms = copy->op_heard_ms,
                                .node = sim_name(host),
                                .chance = sim_between(0, UINT32_MAX),
                                .named_epoch = controllers[host].named_epoch};
@@ -139,10 +147,45 @@ bool operator_begins(int host, const struct repl_request *request)
         if (plan.gates[g].word == REPL_GATE_BLOCKED)
             TRACE("  %s: %s", plan.gates[g].name, plan.gates[g].text);
     if (begins) {
-        check_request(&first.op, request);
+        check_request(&first.op, request, plan.unfenced);
         store_commit(host, &first);
     }
     return begins;
+}
+
+const struct repl_plan *operator_plans(int host, bool accept_loss)
+{
+    struct reading *read = &readings[host];
+    if (has(sim.dead | sim.paused, host) || !store_view(host))
+        return NULL;
+    struct repl_world world = world_of(host);
+    repl_plan(&world,
+              &(struct repl_request){
+                  .machine = &repl_failover, .force = true, .accept_loss = accept_loss},
+              &read->plan);
+    read->epoch = world.view->own->epoch;
+    read->version = world.view->sync->version;
+    read->accept_loss = accept_loss;
+    return &read->plan;
+}
+
+bool operator_approves(int host)
+{
+    const struct reading was = readings[host], *is = &readings[host];
+    struct repl_request request = {.machine = &repl_failover,
+                                   .by = "ann",
+                                   .force = true,
+                                   .accept_loss = was.accept_loss,
+                                   .plan = sim.mutant == M_ANY_PLAN ? NULL : was.plan.hash};
+    if (!was.plan.hash[0] || !operator_plans(host, was.accept_loss) ||
+        !operator_begins(host, &request))
+        return false;
+    if (is->epoch != was.epoch || is->version != was.version ||
+        is->plan.lossless < was.plan.lossless || is->plan.unfenced > was.plan.unfenced ||
+        (was.plan.loss_ms >= 0 &&
+         (is->plan.loss_ms < 0 || is->plan.loss_ms > was.plan.loss_ms * 6 / 5 + 1)))
+        sim_fail(APPROVAL, "another plan begins than the one that was approved");
+    return true;
 }
 
 static bool order(int host, int code, const struct repl_change *said, const struct gtm_error *err)
@@ -184,7 +227,7 @@ bool operator_says(int host, enum repl_verb verb)
     if (!taken)
         return false;
     if (verb == REPL_RESOLVE)
-        check_request(world.op, &(struct repl_request){.accept_loss = true});
+        check_request(world.op, &(struct repl_request){.accept_loss = true}, true);
     if (sim.mutant == M_ABORT_COOLS && verb == REPL_ABORT)
         said.own.cool_since_ms = world.view->wall_ms;
     cover_verb(verb);

@@ -10,7 +10,7 @@
 #define STREAM_TIMEOUT_MS 5000u
 
 static struct log logs[MEMBERS];
-static uint32_t written_at[UINT16_MAX + 1];
+static uint32_t written_at[UINT16_MAX + 1], look_before[UINT16_MAX + 1];
 
 struct record log_last(const struct log *log)
 {
@@ -28,6 +28,11 @@ int log_shared(const struct log *a, const struct log *b)
 uint32_t database_written_at(struct record record)
 {
     return written_at[record.id];
+}
+
+uint32_t database_look_before(struct record record)
+{
+    return look_before[record.id];
 }
 
 void database_begin(int m)
@@ -118,6 +123,8 @@ void database_append(int m, uint32_t timeline, int64_t stamp)
         record.stamp_timeline = record.timeline;
     }
     written_at[record.id] = sim.now;
+    look_before[record.id] = db->look_at;
+    check_written(m, record);
     db->log->records[db->log->length++] = record;
     db->replayed = db->log->length;
     wake_followers(m);
@@ -127,9 +134,11 @@ void database_append(int m, uint32_t timeline, int64_t stamp)
 /* They stand on every side of every partition, and ask no name. */
 void clients_write(void)
 {
-    for (int m = 0; m < sim.members; m++)
+    for (int m = 0; m < sim.members; m++) {
+        guard_watch(m);
         if (sim.db[m].role == REPL_PRIMARY && !has(sim.frozen, m))
             database_append(m, 0, 0);
+    }
 }
 
 static void hang_up(int m)
@@ -185,6 +194,9 @@ void database_start(int m)
         db->writer = db->braked = false;
         db->upstream = REPL_NOBODY;
     }
+    if (db->writer && db->tended)
+        sim_fail(BRAKED, "%s comes up as a writer, and its agent has not started it", sim_name(m));
+    db->tended = db->outside = false;
     db->role = REPL_STARTING;
     db->ready_at = sim.now + sim_between(50, db->clean || !one_in(4) ? 400 : 2500);
     db->clean = false;
@@ -259,6 +271,7 @@ static bool connect_to(int m, int u)
                  sim_name(u), length);
     db->connected = true;
     up->flushed[m] = 0;
+    up->sent_after[m] = 0;
     return true;
 }
 
@@ -273,6 +286,7 @@ static void receive(int m)
         return;
     if (reaches(m, u) && up->flushed[m] != db->log->length) {
         up->flushed[m] = db->log->length;
+        up->confirmed_after[m] = up->sent_after[m];
         acknowledge(u);
     }
     if (!reaches(u, m))
@@ -288,6 +302,7 @@ static void receive(int m)
         memcpy(db->log->records + length, up->log->records + length,
                (size_t)more * sizeof(struct record));
         db->log->length += more;
+        up->sent_after[m] = up->look_at;
         if (log_last(db->log).timeline > db->newest_timeline)
             db->newest_timeline = log_last(db->log).timeline;
         wake_stream(m);
@@ -321,6 +336,7 @@ static void replay(int m)
 void database_turn(int m)
 {
     struct database *db = &sim.db[m];
+    guard_watch(m);
     if (!database_runs(m) || has(sim.frozen, m))
         return;
     if (db->role == REPL_STARTING && !due(m, db->ready_at))

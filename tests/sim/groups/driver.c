@@ -30,11 +30,18 @@ static void look_at_history(const struct log *log, struct repl_history *ret)
             ret->ends[ret->count++] = end_of(log, n);
 }
 
+/* Only of its own looks does a driver know when they were. */
+static uint64_t look_ms(int m, uint32_t at)
+{
+    return at >= sim.db[m].first_look_at ? clock_boot_ms(m, at) : 0;
+}
+
 static void look_at_primary(int m, struct repl_database *ret)
 {
     struct database *db = &sim.db[m];
     if (!db->first_look_at)
         db->first_look_at = sim.now;
+    db->look_at = sim.now;
     if (!db->settle_mark && !db->reload_at)
         db->settle_mark = db->log->length;
     if (!db->settled && db->settle_mark)
@@ -56,7 +63,12 @@ static void look_at_primary(int m, struct repl_database *ret)
             .flush_lag_ms = lag_ms(db, flushed),
             .replay_lag_ms = lag_ms(db, replayed),
             .flush_lag_bytes = (uint64_t)(db->log->length - flushed) * RECORD_BYTES,
-            .replay_lag_bytes = (uint64_t)(db->log->length - replayed) * RECORD_BYTES};
+            .replay_lag_bytes = (uint64_t)(db->log->length - replayed) * RECORD_BYTES,
+            .promised_ms = look_ms(m, db->confirmed_after[f])};
+        if (ret->followers[f].connected)
+            ret->followers[f].held_ms = look_ms(
+                m, flushed >= db->log->length ? sim.now
+                                              : database_look_before(db->log->records[flushed]));
     }
 }
 
@@ -224,15 +236,18 @@ static const char *start(int m, const struct repl_action *action)
 {
     struct database *db = &sim.db[m];
     if (action->kind == REPL_DO_START_PRIMARY) {
+        if (action->guarded && !guard_listens(m))
+            return "no guard listens";
         if (db->mute)
             database_arm(m, action->quorum);
         db->writer = true;
-        db->braked = false;
+        db->braked = db->tended = false;
         db->epoch = action->epoch;
     } else {
         depose(m);
     }
     database_start(m);
+    db->outside = !guard_listens(m);
     return database_runs(m) || one_in(2) ? NULL : "it does not start";
 }
 
@@ -272,6 +287,7 @@ const char *driver_end(int m, const struct repl_action *action)
     case REPL_DO_BRAKE:
     case REPL_DO_RELEASE:
         db->braked = action->kind == REPL_DO_BRAKE;
+        db->tended &= db->braked;
         break;
     case REPL_DO_KILL:
         database_crash(m);

@@ -9,16 +9,22 @@
 
 #define EVERYBODY ((UINT32_C(1) << (HOSTS + 1)) - 1)
 
-const char *const fault_words[FAULTS] = {
-    "host lost",       "region lost",     "process dead",    "process paused",  "host paused",
-    "database hung",   "database broken", "region cut",      "host cut",        "link cut",
-    "one way",         "store unheard",   "store unreached", "store down",      "copy late",
-    "journal late",    "commits late",    "answers lost",    "storm",           "clock jump",
-    "slow stream",     "slow replay",     "slow reload",     "actions fail",    "rewinds fail",
-    "rewinds refused", "promotes late",   "database killed", "restart by hand", "promotion by hand",
-    "WAL gone",        "restore",         "switchover",      "failover",        "force",
-    "accept loss",     "two operators",   "maintenance",     "rebuild",         "resume",
-    "abort",           "resolve"};
+const char *const fault_words[FAULTS] = {"host lost",       "region lost",     "process dead",
+                                         "process paused",  "host paused",     "database hung",
+                                         "database broken", "region cut",      "host cut",
+                                         "link cut",        "one way",         "store unheard",
+                                         "store unreached", "store down",      "copy late",
+                                         "journal late",    "commits late",    "answers lost",
+                                         "storm",           "clock jump",      "slow stream",
+                                         "slow replay",     "slow reload",     "actions fail",
+                                         "rewinds fail",    "rewinds refused", "promotes late",
+                                         "slow look",       "guard dead",      "guard late",
+                                         "database killed", "restart by hand", "promotion by hand",
+                                         "WAL gone",        "restore",         "switchover",
+                                         "failover",        "force",           "accept loss",
+                                         "two operators",   "settings",        "approve",
+                                         "maintenance",     "rebuild",         "resume",
+                                         "abort",           "resolve"};
 
 static struct lasting {
     enum fault kind;
@@ -99,7 +105,13 @@ static void work_out(void)
     sim.paused = sim.suffers[F_HOST_PAUSED] | sim.suffers[F_PROCESS_PAUSED];
     sim.frozen = sim.suffers[F_HOST_PAUSED] | sim.suffers[F_DATABASE_HUNG];
     sim.disturbed |= sim.frozen;
+    for (int host = 0; host < HOSTS; host++) {
+        if (has(was_off & ~sim.off, host))
+            clock_boot(host);
+        clock_sleep(host, suffers(host, F_HOST_PAUSED));
+    }
     for (int m = 0; m < sim.members; m++) {
+        guard_watch(m);
         if (has(sim.off | sim.suffers[F_DATABASE_BROKEN], m))
             database_crash(m);
         else if (has(was_off, m) && one_in(2))
@@ -182,6 +194,14 @@ static void once(enum fault kind, int host)
     case F_TWO_OPERATORS:
         ask(F_SWITCHOVER, host);
         ask(one_in(2) ? F_SWITCHOVER : F_FORCE, MEMBERS + any_of(REGIONS));
+        break;
+    case F_SETTINGS:
+        schedule_other_settings();
+        break;
+    case F_APPROVE:
+        operator_approves(host);
+        for (int at = MEMBERS; at < HOSTS; at++)
+            operator_plans(at, one_in(2));
         break;
     case F_MAINTENANCE:
         operator_rests(host, sim_between(1, repl_bit(sim.members) - 1), !one_in(3));

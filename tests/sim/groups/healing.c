@@ -68,6 +68,7 @@ static void allow_everybody(void)
         sim.spec.members[m].async = false;
         sim.spec.members[m].successors = (repl_bit(sim.members) - 1) & ~repl_bit(m);
     }
+    store_spec();
 }
 
 static void accept_loss(void)
@@ -76,8 +77,8 @@ static void accept_loss(void)
         .machine = &repl_failover, .to = sim_name(any_of(sim.members)), .accept_loss = true};
     if (strstr(controller_waits_for(MEMBERS), "failover.pairs"))
         allow_everybody();
-    if (operation_is_parked() ? operator_says(MEMBERS, REPL_RESOLVE)
-                              : operator_begins(MEMBERS, &request))
+    if (operation_is_parked() && !sim.head->own->asks ? operator_says(MEMBERS, REPL_RESOLVE)
+                                                      : operator_begins(MEMBERS, &request))
         cover_help(HELP_ACCEPTS);
     else if (operation_is_parked())
         operator_says(MEMBERS, REPL_RESUME);

@@ -32,6 +32,16 @@ const struct mutant_kind mutant_kinds[] = {
     {"begin-unguarded", M_BEGIN_UNGUARDED, ONE_OPERATION},
     {"no-pairs", M_NO_PAIRS, ALLOWED},
     {"no-rebuild", M_NO_REBUILD, WHOLE},
+    {"no-brake", M_NO_BRAKE, BRAKED},
+    {"guard-spares", M_GUARD_SPARES, STRICT},
+    {"short-wait", M_SHORT_WAIT, STRICT},
+    {"all-held", M_ALL_HELD, LOSS},
+    {"any-rpo", M_ANY_RPO, LOSS},
+    {"no-promises", M_NO_PROMISES, STORE_LOSS},
+    {"false-promises", M_FALSE_PROMISES, GRANT_ENDS},
+    {"controller-grants", M_CONTROLLER_GRANTS, GRANT_LASTS},
+    {"any-plan", M_ANY_PLAN, APPROVAL},
+    {"long-wait", M_LONG_WAIT, STRICT_TIME},
 };
 const int mutant_kinds_count = LENGTH(mutant_kinds);
 
@@ -53,6 +63,17 @@ static void mislead(struct repl_world *world, struct repl_view *view)
     case M_NO_COOL_DOWN:
         spec = sim.spec;
         spec.cooldown_ms = 0;
+        view->spec = &spec;
+        break;
+    case M_SHORT_WAIT:
+        world->op_heard_ms -= (view->now_ms - world->op_heard_ms) / 2;
+        break;
+    case M_LONG_WAIT:
+        world->op_heard_ms += (view->now_ms - world->op_heard_ms) / 4;
+        break;
+    case M_ANY_RPO:
+        spec = sim.spec;
+        spec.rpo_ms *= 100;
         view->spec = &spec;
         break;
     case M_NO_PAIRS:
@@ -143,6 +164,13 @@ void mutant_member_next(struct repl_mind *mind, const struct repl_view *view, in
         db->settled = true;
     if (sim.mutant == M_FOLLOWS_BLINDLY && !db->writer)
         mind->memory.tainted = false;
+    db->braked |= sim.mutant == M_NO_BRAKE;
+    for (int m = 0; sim.mutant && m < sim.members; m++) {
+        if (sim.mutant == M_ALL_HELD)
+            db->followers[m].held_ms = view->boot_ms;
+        if (sim.mutant == M_NO_PROMISES || sim.mutant == M_FALSE_PROMISES)
+            db->followers[m].promised_ms = sim.mutant == M_NO_PROMISES ? 0 : view->boot_ms;
+    }
     repl_member_next(mind, view, me, db, ret_action, ret_report);
     if (sim.mutant)
         act_wrongly(view, db, ret_action);

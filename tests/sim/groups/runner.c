@@ -99,13 +99,16 @@ static int run_mutants(const char *name)
 static int run_scenarios(const char *name)
 {
     bool tried = false, failed = false;
-    for (int n = 0; n < scenarios_count; n++)
-        if (is_meant(name, scenarios[n].name)) {
-            bool passed = all_pass(&scenarios[n]);
-            printf("%s %s\n", passed ? "ok    " : "FAILED", scenarios[n].name);
+    for (int n = 0; n < scenarios_count + grant_scenarios_count; n++) {
+        const struct scenario *scenario =
+            n < scenarios_count ? &scenarios[n] : &grant_scenarios[n - scenarios_count];
+        if (is_meant(name, scenario->name)) {
+            bool passed = all_pass(scenario);
+            printf("%s %s\n", passed ? "ok    " : "FAILED", scenario->name);
             failed |= !passed;
             tried = true;
         }
+    }
     return tried ? failed : 2;
 }
 

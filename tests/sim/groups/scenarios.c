@@ -4,42 +4,32 @@
  * tools have suffered, then what this world has found in gtm. The seed still decides every delay,
  * all invariants hold, and each is healed at its end.
  */
-#include "tests/sim/groups/world.h"
+#include "tests/sim/groups/scenarios.h"
 
 #include <string.h>
 
-enum { A, B, C, D, US = MEMBERS, EU, AP };
-
-#define EXPECT(what) expect(what, #what, __LINE__)
-
-static void expect(bool holds, const char *what, int line)
+void group_of(int members)
 {
-    if (!holds)
-        sim_fail(STORY, "scenarios.c:%d: %s", line, what);
-}
-
-static void group_of(int members)
-{
-    schedule_found(&(struct shape){.members = members, .acks = 1});
+    schedule_found(&(struct shape){.members = members, .acks = 1, .on_store_loss = REPL_PROMISE});
     sim_run(sim_between(100, 1100));
 }
 
-static void suffer(enum fault kind, int host)
+void suffer(enum fault kind, int host)
 {
     fault(kind, host, FOR_GOOD);
 }
 
-static int primary(void)
+int primary(void)
 {
     return sim.head->own->member;
 }
 
-static bool is_promoting(void)
+bool is_promoting(void)
 {
     return sim.head->own->state == REPL_PROMOTING;
 }
 
-static bool is_sealing(void)
+bool is_sealing(void)
 {
     return sim.head->own->state == REPL_SEALING;
 }
@@ -54,7 +44,7 @@ static bool a_rewinds(void)
     return agent_doing(A) == REPL_DO_REWIND;
 }
 
-static bool goes_on(void)
+bool goes_on(void)
 {
     return sim.acked_at == sim.now && sim.acked_by == primary();
 }
@@ -67,7 +57,7 @@ static bool begin(const struct gtm_machine *machine, const char *to)
     return begun;
 }
 
-static void heals_unattended(void)
+void heals_unattended(void)
 {
     faults_heal();
     EXPECT(sim_until(group_is_whole, 20000));
@@ -269,8 +259,10 @@ static void old_site_loops_after_two_failovers(void)
 {
     group_of(5);
     cut_off_a();
+    sim_run(7000); /* d was lost with a, and leaves the voters */
     suffer(F_HOST_CUT, primary());
     sim_run(12000);
+    EXPECT(sim.head->own->epoch == 3);
     heals_unattended();
     EXPECT(sim.did[A][REPL_DO_REWIND] == 1 && !sim.did[A][REPL_DO_REBUILD]);
 }
@@ -502,9 +494,6 @@ static void voter_on_a_new_host_vouches(void)
     voter_comes_back_with_less(true);
 }
 
-/* clang-format off */
-#define SCENARIO(play) {#play, play}
-/* clang-format on */
 const struct scenario scenarios[] = {
     SCENARIO(writes_lost_while_voters_change),
     SCENARIO(promotion_on_an_old_copy),

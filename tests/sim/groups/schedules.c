@@ -6,6 +6,7 @@
 #include "tests/sim/groups/world.h"
 
 #define RECOVERY_MS  4000u
+#define STRICT_MS    10000u
 #define TAKE_OVER_MS 2000u
 #define SET(fault)   (UINT64_C(1) << (fault))
 
@@ -16,17 +17,36 @@ void schedule_found(const struct shape *shape)
         sim_fail(WHOLE, "the group is not founded");
 }
 
+static void any_settings(struct shape *shape)
+{
+    shape->manual = one_in(6);
+    shape->asks = one_in(2);
+    shape->strict = one_in(3);
+    shape->on_store_loss = (enum repl_store_loss)any_of(REPL_STORE_LOSSES);
+    shape->rpo_ms = one_in(shape->acks ? 4 : 1) ? 4000 * sim_between(0, 4) : 0;
+}
+
+void schedule_other_settings(void)
+{
+    struct shape shape = {.acks = one_in(4) ? !sim.spec.acks : sim.spec.acks};
+    any_settings(&shape);
+    sim_set(&shape);
+    store_spec();
+}
+
 static struct shape any_shape(void)
 {
     static const int sizes[] = {2, 3, 3, 3, 3, 4, 4, 5, 6};
     struct shape shape = {.members = sizes[any_of(LENGTH(sizes))]};
     shape.acks = shape.members > 2 && one_in(3) ? 2 : 1;
     shape.go_on_alone = one_in(3);
-    shape.manual = one_in(10);
     shape.shuffled = one_in(2);
     shape.cooldown_ms = one_in(4) ? 20000 : 0;
     for (int m = (int)shape.acks + 1; m < shape.members; m++)
         shape.async |= one_in(6) ? repl_bit(m) : 0;
+    shape.acks = one_in(5) ? 0 : shape.acks;
+    shape.unguarded = one_in(4) ? sim_between(0, UINT32_MAX) : 0;
+    any_settings(&shape);
     return shape;
 }
 
@@ -34,9 +54,12 @@ static struct shape any_shape(void)
 static uint64_t any_repertoire(void)
 {
     static const enum fault movers[] = {F_SWITCHOVER, F_FORCE, F_HOST_LOST, F_REGION_CUT};
+    static const enum fault on_fences[] = {F_HOST_CUT, F_PROCESS_DEAD, F_GUARD_LATE, F_SETTINGS};
     uint64_t set = SET(movers[any_of(LENGTH(movers))]);
     for (int n = 2 + any_of(8); n > 0; n--)
         set |= SET(any_of(FAULTS));
+    for (int n = 0; sim.spec.strict && n < LENGTH(on_fences); n++)
+        set |= one_in(3) ? SET(on_fences[n]) : 0;
     /* After a restore, a promotion by hand is the operator's choice of the primary (healing.c). */
     if (set & SET(F_RESTORE))
         set &= ~SET(F_PROMOTE_BY_HAND);
@@ -74,7 +97,8 @@ bool another_acknowledges(void)
 static void region_lost(void)
 {
     bool storm = one_in(2);
-    schedule_found(&(struct shape){.members = 3 + any_of(4), .acks = 1});
+    schedule_found(
+        &(struct shape){.members = 3 + any_of(4), .acks = 1, .on_store_loss = REPL_PROMISE});
     sim_run(sim_between(0, 1000));
     for (int host = MEMBERS; storm && host < HOSTS; host++)
         fault(F_STORM, host, 10000);
@@ -104,13 +128,94 @@ static void owner_dies(void)
         sim_fail(TAKE_OVER, "nobody has gone on within %u ms", TAKE_OVER_MS);
 }
 
+static bool primary_has_stopped(void)
+{
+    guard_watch(0);
+    return sim.db[0].role != REPL_PRIMARY;
+}
+
+static void store_lost(void)
+{
+    struct shape shape = any_shape();
+    uint32_t ms = sim_between(1000, 14000);
+    schedule_found(&shape);
+    sim_run(sim_between(0, 1500));
+    fault(one_in(2) ? F_STORE_DOWN : one_in(2) ? F_STORE_UNHEARD : F_STORE_UNREACHED, 0, ms);
+    sim_run(ms + 5000);
+    bool fence = shape.on_store_loss == REPL_FENCE;
+    if (!fence && sim.disturbed)
+        sim_fail(STORE_LOSS, "a database was stopped for want of the store");
+    if (sim.head->own->epoch > 1 && (!fence || struck(F_STORE_DOWN)))
+        sim_fail(STORE_LOSS, "a failover for want of the store");
+}
+
+/* It keeps one voter less than it needs. */
+static void primary_cut_off(void)
+{
+    struct shape shape = any_shape();
+    schedule_found(&shape);
+    sim_run(sim_between(500, 1500));
+    fault_between(F_LINK_CUT, 0, STORE, FOR_GOOD);
+    for (int m = (int)shape.acks; m && m < sim.members; m++)
+        fault_between(F_LINK_CUT, 0, m, FOR_GOOD);
+    if (has(sim.guards, 0) && repl_guard_wanted(&sim.spec) && one_in(2))
+        fault(F_PROCESS_PAUSED, 0, FOR_GOOD);
+    if (sim.spec.on_store_loss != REPL_KEEP && !sim_until(primary_has_stopped, REPL_WAIT_OUT_MS) &&
+        !primary_has_stopped())
+        sim_fail(GRANT_ENDS, "it still runs, without the store and without promises");
+}
+
+static void storm_alone(void)
+{
+    struct shape shape = any_shape();
+    schedule_found(&shape);
+    for (int host = MEMBERS; host < HOSTS; host++)
+        fault(one_in(3) ? F_PROCESS_PAUSED : F_STORM, host, FOR_GOOD);
+    if (sim_until(primary_has_stopped, 9000))
+        sim_fail(GRANT_LASTS, "the primary has stopped, and only controllers are busy");
+}
+
+static void strict_region_lost(void)
+{
+    struct shape shape = {.members = 3 + any_of(4), .acks = one_in(2), .strict = true};
+    shape.on_store_loss = shape.acks && one_in(2) ? REPL_PROMISE : REPL_FENCE;
+    shape.rpo_ms = shape.acks ? 0 : 10000;
+    schedule_found(&shape);
+    sim_run(sim_between(1500, 2500));
+    fault(one_in(2) ? F_REGION_LOST : F_REGION_CUT, 0, FOR_GOOD);
+    if (!sim_until(another_acknowledges, STRICT_MS))
+        sim_fail(STRICT_TIME, "no write within %u ms", STRICT_MS);
+}
+
+static void loss_approved(void)
+{
+    schedule_found(
+        &(struct shape){.members = 3, .manual = true, .asks = true, .on_store_loss = REPL_FENCE});
+    for (int m = 1; m < sim.members; m++) {
+        sim_run(sim_between(500, 2000));
+        fault_between(F_LINK_CUT, 0, m, FOR_GOOD);
+    }
+    sim_run(sim_between(0, 4000));
+    fault(F_HOST_CUT, 0, FOR_GOOD);
+    if (one_in(2))
+        fault(F_PROCESS_PAUSED, 0, FOR_GOOD);
+    sim_until(operation_is_parked, 4000);
+    sim_run(100);
+    int64_t loss_ms = operator_plans(MEMBERS, true)->loss_ms;
+    if (!operator_approves(MEMBERS) || !sim_until(operation_has_ended, 12000))
+        sim_fail(STORY, "an approved failover does not happen");
+    if (sim.lost_ms > loss_ms || (int64_t)sim.head->own->loss.most_ms > loss_ms)
+        sim_fail(LOSS, "%u ms are lost, and the plan said %d", sim.lost_ms, (int)loss_ms);
+}
+
 void schedule_by_chance(void)
 {
-    int kind = any_of(40);
-    if (kind == 0)
-        region_lost();
-    else if (kind == 1)
-        owner_dies();
+    static void (*const timed[])(void) = {region_lost,     owner_dies,  store_lost,
+                                          primary_cut_off, storm_alone, strict_region_lost,
+                                          loss_approved};
+    int kind = any_of(80);
+    if (kind < LENGTH(timed))
+        timed[kind]();
     else
         anything();
 }

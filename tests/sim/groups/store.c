@@ -10,6 +10,7 @@
 
 #define REVISIONS  16384
 #define CHANGES    2048
+#define SPECS      64
 #define PARCELS    32
 #define NOTICE_MS  2000u /* a shorter break is not noticed, and the watch goes on */
 #define GIVE_UP_MS 1000u /* on an answer */
@@ -22,11 +23,13 @@ struct parcel {
     const struct repl_own *own, *read_own;
     const struct repl_sync *sync, *read_sync;
     const struct gtm_operation *op, *read_op;
-    const struct repl_report *report;
+    const struct repl_report *report, *read_report;
+    const struct repl_spec *read_spec;
 };
 
 static struct revision revisions[REVISIONS];
 static struct repl_report reports[REVISIONS];
+static struct repl_spec specs[SPECS];
 static struct repl_own owns[CHANGES];
 static struct repl_sync syncs[CHANGES];
 static struct gtm_operation operations[CHANGES];
@@ -39,6 +42,7 @@ void store_begin(void)
     head = reports_count = changes_count = parcels_count = 0;
     revisions[0] = (struct revision){.own = &repl_own_none, .sync = &none};
     sim.head = revisions;
+    store_spec();
     for (int host = 0; host < HOSTS; host++)
         store_forget(host);
 }
@@ -51,23 +55,24 @@ static uint32_t delay_ms(int host, enum fault late)
     return late == F_JOURNAL_LATE ? ms + ms % 3 - 1 : ms;
 }
 
-static void take(struct copy *copy, int number, uint32_t heard_at)
+static void take(struct copy *copy, int number, uint64_t heard_ms)
 {
     const struct revision *old = &revisions[copy->revision], *new = &revisions[number];
     copy->revision = number;
     copy->view.store_epoch = 1 + new->restores;
+    copy->view.spec = new->spec;
     copy->view.own = new->own;
     copy->view.sync = new->sync;
     for (int m = 0; m < sim.members; m++)
         if (copy->view.reports[m] != new->reports[m]) {
             copy->view.reports[m] = new->reports[m];
-            copy->view.heard_ms[m] = heard_at;
+            copy->view.heard_ms[m] = heard_ms;
         }
     for (int r = 0; r < REGIONS; r++)
         if (old->seen[r].at != new->seen[r].at) {
             copy->sightings[r].epoch = new->seen[r].epoch;
             copy->sightings[r].down = new->seen[r].down;
-            copy->sightings[r].heard_ms = heard_at;
+            copy->sightings[r].heard_ms = heard_ms;
         }
 }
 
@@ -75,7 +80,6 @@ void store_forget(int host)
 {
     struct copy *copy = &sim.copies[host];
     *copy = (struct copy){.broken_at = 1};
-    copy->view.spec = &sim.spec;
     copy->view.sightings = copy->sightings;
     copy->view.sightings_count = REGIONS;
     for (int r = 0; r < REGIONS; r++)
@@ -93,7 +97,7 @@ void store_links(void)
         if (copy->broken_at && sim.now - copy->broken_at >= NOTICE_MS) {
             take(copy, head, 0);
             copy->op_revision = head;
-            copy->view.linked_ms = sim.now;
+            copy->view.linked_ms = clock_now_ms(host);
         }
         copy->broken_at = 0;
     }
@@ -103,13 +107,14 @@ void store_links(void)
 const struct repl_view *store_view(int host)
 {
     struct copy *copy = &sim.copies[host];
+    copy->view.now_ms = clock_now_ms(host);
     if (!copy->broken_at) {
         uint32_t late_ms = delay_ms(host, F_COPY_LATE);
         int number = copy->revision;
         while (number < head && revisions[number + 1].at + late_ms <= sim.now)
             number++;
         if (number != copy->revision)
-            take(copy, number, sim.now);
+            take(copy, number, copy->view.now_ms);
         late_ms = delay_ms(host, F_JOURNAL_LATE);
         while (copy->op_revision < head && revisions[copy->op_revision + 1].at + late_ms <= sim.now)
             copy->op_revision++;
@@ -118,9 +123,9 @@ const struct repl_view *store_view(int host)
     }
     if (copy->op != revisions[copy->op_revision].op) {
         copy->op = revisions[copy->op_revision].op;
-        copy->op_heard_at = sim.now;
+        copy->op_heard_ms = copy->view.now_ms;
     }
-    copy->view.now_ms = copy->view.boot_ms = sim.now;
+    copy->view.boot_ms = clock_boot_ms(host, sim.now);
     copy->view.wall_ms = INT64_C(1800000000000) + sim.now + sim.skew_ms[host];
     return copy->view.own ? &copy->view : NULL;
 }
@@ -143,6 +148,17 @@ static void notify(int first_host)
         wake(T_PROCESS + host, delay_ms(host, F_COPY_LATE));
 }
 
+void store_spec(void)
+{
+    if (sim.spec.intent == SPECS) {
+        sim_fail(RUNAWAY, "the store is full of specs");
+        return;
+    }
+    struct repl_spec *kept = &specs[sim.spec.intent++];
+    next_revision()->spec = memcpy(kept, &sim.spec, offsetof(struct repl_spec, members[MEMBERS]));
+    notify(0);
+}
+
 static void send(struct parcel *parcel)
 {
     int host = parcel->host;
@@ -157,12 +173,13 @@ const struct repl_report *store_report(int m, const struct repl_report *report, 
 {
     if (reports_count == REVISIONS)
         sim_fail(RUNAWAY, "the store is full of reports");
-    if (!reaches(m, STORE) || reports_count == REVISIONS)
+    const struct repl_report *read = sim.copies[m].view.reports[m];
+    if (!reaches(m, STORE) || read != sim.head->reports[m] || reports_count == REVISIONS)
         return NULL;
     struct repl_report *kept = &reports[reports_count++];
     *kept = *report;
     if (suffers(m, F_COMMITS_LATE))
-        send(&(struct parcel){.host = m, .report = kept});
+        send(&(struct parcel){.host = m, .report = kept, .read_report = read});
     else
         next_revision()->reports[m] = kept;
     if (news)
@@ -186,6 +203,7 @@ uint32_t store_commit(int host, const struct repl_change *change)
                             .begins = change->begins,
                             .lineage = change->has_lineage,
                             .had_majority = reaches(host, STORE),
+                            .read_spec = copy->view.spec,
                             .read_own = copy->view.own,
                             .read_sync = copy->view.sync,
                             .read_op = copy->op};
@@ -217,7 +235,7 @@ static bool guards_hold(const struct parcel *parcel)
     const struct revision *now = sim.head;
     if (sim.mutant == (parcel->begins ? M_BEGIN_UNGUARDED : M_OWN_UNGUARDED))
         return true;
-    if (parcel->read_own != now->own ||
+    if (parcel->read_own != now->own || parcel->read_spec != now->spec ||
         (parcel->read_sync != now->sync && sim.mutant != M_SYNC_UNGUARDED))
         return false;
     if (parcel->begins)
@@ -253,7 +271,8 @@ static void arrive(const struct parcel *parcel)
     if (!reaches(STORE, STORE))
         return;
     if (parcel->report) {
-        next_revision()->reports[parcel->host] = parcel->report;
+        if (parcel->read_report == sim.head->reports[parcel->host])
+            next_revision()->reports[parcel->host] = parcel->report;
         return;
     }
     if (!guards_hold(parcel))
@@ -297,6 +316,7 @@ void store_restore(const struct revision *backup)
         backup = &revisions[any_of(head + 1)];
     struct revision *new = next_revision();
     *new = *backup;
+    new->spec = old->spec;
     new->restores = old->restores + 1;
     new->at = sim.now;
     parcels_count = 0;

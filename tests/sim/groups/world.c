@@ -60,18 +60,37 @@ void sim_reset(uint64_t seed, enum mutant mutant, enum invariant only, bool trac
         sim.timers[t] = NEVER;
 }
 
+/* As gtm/groups/spec.c. */
+void sim_set(const struct shape *shape)
+{
+    struct repl_spec *spec = &sim.spec;
+    spec->acks = shape->acks;
+    spec->automatic = !shape->manual;
+    spec->asks = shape->asks || !shape->manual;
+    spec->strict = shape->strict || !shape->acks;
+    spec->on_store_loss =
+        shape->acks || shape->on_store_loss == REPL_FENCE ? shape->on_store_loss : REPL_KEEP;
+    spec->rpo_ms = shape->rpo_ms;
+    TRACE("acks %u, %s%s, on_store_loss %s, rpo %u ms", spec->acks,
+          spec->automatic ? "auto"
+          : spec->asks    ? "approve"
+                          : "manual",
+          spec->strict ? ", strict" : "", repl_store_loss_words[spec->on_store_loss],
+          shape->rpo_ms);
+}
+
 static void make_spec(const struct shape *shape)
 {
     struct repl_spec *spec = &sim.spec;
     memcpy(spec->name, "orders", sizeof("orders"));
-    spec->acks = shape->acks;
+    sim_set(shape);
     spec->go_on_alone = shape->go_on_alone;
-    spec->automatic = !shape->manual;
     spec->cooldown_ms = shape->cooldown_ms;
     spec->vantages = REGIONS;
     spec->members_count = shape->members;
-    TRACE("acks %u, %s, %s, cool-down %u ms", spec->acks, spec->go_on_alone ? "continue" : "block",
-          spec->automatic ? "auto" : "manual", shape->cooldown_ms);
+    sim.guards = (repl_bit(sim.members) - 1) & ~shape->unguarded;
+    TRACE("%s, cool-down %u ms, guards %#x", spec->go_on_alone ? "continue" : "block",
+          shape->cooldown_ms, sim.guards);
     bool pairs = shape->shuffled && one_in(2);
     for (int m = 0; m < sim.members; m++) {
         struct repl_member *member = &spec->members[m];
@@ -94,6 +113,7 @@ void sim_build(const struct shape *shape)
     for (int host = 0; host < HOSTS; host++) {
         sim.region[host] = host % REGIONS;
         sim.latency_ms[host] = sim_between(1, 40);
+        clock_boot(host);
     }
     make_spec(shape);
     check_begin();
@@ -102,6 +122,7 @@ void sim_build(const struct shape *shape)
         database_begin(m);
         sim.db[m].can_rewind = !shape->shuffled || !one_in(4);
         agent_begin(m);
+        guard_begin(m);
     }
     for (int host = MEMBERS; host < HOSTS; host++)
         controller_begin(host);

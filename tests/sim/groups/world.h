@@ -50,6 +50,14 @@ enum invariant {
     ONE_OPERATION,
     ALLOWED,
     WHOLE,
+    BRAKED,
+    STRICT,
+    LOSS,
+    STORE_LOSS,
+    GRANT_ENDS,
+    GRANT_LASTS,
+    APPROVAL,
+    STRICT_TIME,
     INVARIANTS,
     STORY = INVARIANTS, /* what one scenario expects */
     RUNAWAY             /* more happens than the world has room for */
@@ -80,7 +88,17 @@ enum mutant {
     M_SHARED_LOOP,
     M_BEGIN_UNGUARDED,
     M_NO_PAIRS,
-    M_NO_REBUILD
+    M_NO_REBUILD,
+    M_NO_BRAKE,
+    M_GUARD_SPARES,
+    M_SHORT_WAIT,
+    M_ALL_HELD,
+    M_ANY_RPO,
+    M_NO_PROMISES,
+    M_FALSE_PROMISES,
+    M_CONTROLLER_GRANTS,
+    M_ANY_PLAN,
+    M_LONG_WAIT
 };
 
 /* --- a database --- */
@@ -106,7 +124,9 @@ struct database {
     int upstream;
     uint32_t newest_timeline;
     bool writer, clean, torn, half_copied, can_rewind, set_up;
-    bool braked; /* a writer that comes up as a standby */
+    bool braked;  /* a writer that comes up as a standby */
+    bool tended;  /* its agent has found nothing more to do for this primary */
+    bool outside; /* its agent started it while no guard listened */
     bool connected, wal_gone, draining;
     uint32_t heard_at; /* from its upstream */
     uint32_t ready_at, replay_at, promote_at, reload_at, drained_at;
@@ -117,7 +137,9 @@ struct database {
     int settle_mark;                  /* 0 = not taken yet */
     bool settled;
     int flushed[MEMBERS]; /* as its standbys have told it */
-    uint32_t first_look_at;
+    uint32_t first_look_at, look_at;
+    /* Its last look before it sent what each standby has, and what that one has confirmed. */
+    uint32_t sent_after[MEMBERS], confirmed_after[MEMBERS];
 };
 
 /* --- the store --- */
@@ -126,6 +148,7 @@ struct database {
 struct revision {
     uint32_t at;
     int restores;
+    const struct repl_spec *spec;
     const struct repl_own *own;
     const struct repl_sync *sync;
     const struct gtm_operation *op; /* the last that was written */
@@ -144,7 +167,7 @@ struct copy {
     struct repl_view view;
     struct repl_sighting sightings[REGIONS];
     const struct gtm_operation *op;
-    uint32_t op_heard_at;
+    uint64_t op_heard_ms;
 };
 
 /* --- faults --- */
@@ -178,6 +201,9 @@ enum fault {
     F_REWINDS_FAIL,
     F_REWINDS_REFUSED,
     F_PROMOTES_LATE,
+    F_SLOW_LOOK,
+    F_GUARD_DEAD,
+    F_GUARD_LATE,
     /* These happen once. */
     F_DATABASE_KILLED,
     F_RESTART_BY_HAND,
@@ -189,6 +215,8 @@ enum fault {
     F_FORCE,
     F_ACCEPT_LOSS,
     F_TWO_OPERATORS,
+    F_SETTINGS,
+    F_APPROVE,
     F_MAINTENANCE,
     F_REBUILD,
     F_RESUME,
@@ -208,6 +236,11 @@ enum timer {
     TIMERS
 };
 
+struct clock {
+    uint32_t first_ms, booted_at, per_mille;
+    uint32_t asleep_at, slept_ms;
+};
+
 struct world {
     uint64_t chance;
     uint32_t now, timers[TIMERS];
@@ -217,7 +250,9 @@ struct world {
     enum invariant broken;
     char failure[512];
 
-    struct repl_spec spec;
+    struct repl_spec spec; /* as store_spec() publishes it */
+    uint32_t guards;       /* members that have one */
+    struct clock clocks[HOSTS];
     int members, region[HOSTS];
     uint32_t latency_ms[HOSTS];
     struct database db[MEMBERS];
@@ -238,6 +273,7 @@ struct world {
     uint32_t disturbed; /* members that were ever down, hung or cut off */
     uint32_t acked_at;  /* the last time */
     int acked_by;
+    uint32_t lost_ms;  /* of acknowledged writes, where gtm has named a bound */
     uint32_t put_back; /* members whose folders a scenario has replaced by older ones */
     unsigned did[MEMBERS][REPL_ACTIONS];
 };
@@ -248,12 +284,16 @@ struct shape {
     unsigned acks;
     uint32_t async;
     bool go_on_alone, manual, shuffled; /* shuffled: regions, pairs and hints by chance */
-    uint32_t cooldown_ms;
+    bool asks, strict;
+    enum repl_store_loss on_store_loss;
+    uint32_t unguarded;
+    uint32_t cooldown_ms, rpo_ms;
 };
 
 /* world.c */
 void sim_reset(uint64_t seed, enum mutant mutant, enum invariant only, bool trace);
 void sim_build(const struct shape *shape); /* member 0 is the primary, and the others follow it */
+void sim_set(const struct shape *shape);   /* what may change while it runs */
 void sim_run(uint32_t ms);
 bool sim_until(bool (*reached)(void), uint32_t within_ms);
 uint32_t sim_between(uint32_t low, uint32_t high);
@@ -310,6 +350,7 @@ void database_arm(int m, struct repl_quorum quorum);
 void database_promote(int m, uint32_t timeline, uint32_t in_ms);
 int database_held(int m, struct repl_quorum quorum); /* so many records, as m was told */
 uint32_t database_written_at(struct record record);
+uint32_t database_look_before(struct record record); /* the last at its writer */
 struct record log_last(const struct log *log);
 int log_shared(const struct log *a, const struct log *b);
 void clients_write(void);
@@ -321,6 +362,7 @@ const char *driver_end(int m, const struct repl_action *action);
 
 /* store.c */
 void store_begin(void);
+void store_spec(void);
 void store_turn(void);
 void store_links(void); /* the network has changed */
 void store_forget(int host);
@@ -336,13 +378,27 @@ void store_restore(const struct revision *backup); /* NULL = one of any age */
 void agent_begin(int m);
 void agent_dies(int m);
 void agent_turn(int m);
+bool agent_looks(int host); /* and that takes time */
 enum repl_action_kind agent_doing(int m);
+
+/* guard.c */
+void clock_boot(int host);
+void clock_sleep(int host, bool sleeps);
+uint64_t clock_boot_ms(int host, uint32_t at);
+uint64_t clock_now_ms(int host); /* monotonic */
+void guard_begin(int m);
+void guard_loses_agent(int m);
+bool guard_listens(int m);
+void guard_watch(int m); /* before its database does anything */
+void guard_tell(int m, struct repl_grant *grant);
 
 /* controller.c. Operators return false when they are refused. */
 void controller_begin(int host);
 void controller_turn(int host);
 const char *controller_waits_for(int host); /* until its next turn */
 bool operator_begins(int host, const struct repl_request *request);
+const struct repl_plan *operator_plans(int host, bool accept_loss); /* NULL: nobody answers */
+bool operator_approves(int host);                                   /* the last such plan */
 bool operator_rests(int host, uint32_t members, bool rests);
 bool operator_rebuilds(int host, int m);
 bool operator_says(int host, enum repl_verb verb);
@@ -362,7 +418,8 @@ extern const char *const invariant_words[RUNAWAY + 1];
 void check_begin(void);
 void check_acknowledged(int m, int index);
 void check_commit(const struct revision *before, bool lineage);
-void check_request(const struct gtm_operation *op, const struct repl_request *request);
+void check_request(const struct gtm_operation *op, const struct repl_request *request,
+                   bool unfenced);
 void check_restore(void);
 void check_action(int m, const struct repl_action *action);
 void check_names(int host, const struct repl_names *names);
@@ -370,6 +427,14 @@ void check_now(void);
 void check_end(void);
 bool group_is_whole(void);
 bool operation_is_parked(void);
+
+/* checks_fence.c */
+void check_fence_begin(void);
+void check_written(int m, struct record record);
+void check_kept(int m, struct record record); /* it is acknowledged */
+/* Another has just been chosen in its place. */
+void check_stops(int m);
+void check_loss(int m, bool accepted);
 
 /* mutants.c: each is the core's function, but for what sim.mutant does to it. */
 struct mutant_kind {
@@ -386,6 +451,7 @@ void mutant_member_next(struct repl_mind *mind, const struct repl_view *view, in
 
 /* schedules.c, healing.c, scenarios.c */
 void schedule_found(const struct shape *shape);
+void schedule_other_settings(void);
 void schedule_heal(void);
 bool another_acknowledges(void); /* than member 0 */
 bool operation_has_ended(void);
@@ -395,8 +461,8 @@ struct scenario {
     const char *name;
     void (*play)(void);
 };
-extern const struct scenario scenarios[];
-extern const int scenarios_count;
+extern const struct scenario scenarios[], grant_scenarios[];
+extern const int scenarios_count, grant_scenarios_count;
 
 /* coverage.c */
 void cover_operation(const struct gtm_operation *before, const struct gtm_operation *op);
