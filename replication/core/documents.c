@@ -253,6 +253,7 @@ static const struct gtm_codec_field own_fields[] = {
     {GTM_CODEC(repl_own, declined, gtm_codec_bool)},
     {GTM_CODEC(repl_own, chosen, gtm_codec_bool)},
     {GTM_CODEC(repl_own, unfenced, gtm_codec_bool)},
+    {GTM_CODEC(repl_own, accepted_ms, gtm_codec_number)},
     {GTM_CODEC(repl_own, resting, loose_set_kind)},
     {GTM_CODEC(repl_own, rebuilding, loose_set_kind)},
     {GTM_CODEC(repl_own, rebuilds, gtm_codec_number)},

@@ -91,6 +91,13 @@ const char *repl_unguarded(const struct repl_view *view, int member)
     return report && report->guard_trouble[0] ? report->guard_trouble : "no guard holds it";
 }
 
+/* The standby that the plan counted on may have gone since. A fifth more voids an approval too. */
+static bool beyond_accepted(const struct repl_view *view, const struct repl_own *own)
+{
+    int64_t ms = repl__loss_ms(view, own, repl__prove(view, own).sealed & repl__present(view));
+    return own->accepted_ms && (ms < 0 || (uint64_t)ms > own->accepted_ms + own->accepted_ms / 5);
+}
+
 enum gtm_look_word repl__look_fence(void *ctx, const struct gtm_operation *op,
                                     struct gtm_look *look)
 {
@@ -103,6 +110,13 @@ enum gtm_look_word repl__look_fence(void *ctx, const struct gtm_operation *op,
     /* Past a seal that was not whole when the wait began, voters may have gone on promising. */
     bool proves = !unguarded && (old->guarded == REPL_FENCE || (whole && !op->accept_loss));
     look->next = whole ? "elect" : "seal";
+    if (op->accept_loss && !whole && beyond_accepted(t->view, own)) {
+        repl__say(look->text,
+                  "more may be lost than the %.1f s that were accepted: bring back who is missing, "
+                  "or resolve",
+                  (double)own->accepted_ms / 1000);
+        return GTM_LOOK_WAIT;
+    }
     if (told(t->view, own) && old->fenced) {
         repl__say(look->text, "the agent of %s has stopped it", name);
         return GTM_LOOK_DONE;

@@ -143,6 +143,7 @@ struct repl_own {
     bool declined;         /* such a one was aborted: none asks again until the primary was back */
     bool chosen;           /* its last operation is a switchover, and no part of an evacuation */
     bool unfenced;         /* an operator began `operation` without a proof that `member` stops */
+    uint64_t accepted_ms;  /* the loss_ms of the plan that `operation` accepted; 0 = any */
     uint32_t resting;      /* members in maintenance */
     uint32_t rebuilding;   /* the one that an operator wants copied anew */
     uint32_t rebuilds;     /* counts those words */

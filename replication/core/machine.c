@@ -51,6 +51,7 @@ static void close_turn(const struct repl_world *world, struct repl_change *chang
     own->next = own->source = REPL_NOBODY;
     own->promotions = 0;
     own->asks = own->unfenced = false;
+    own->accepted_ms = 0;
 }
 
 static const struct repl_request by_itself = {
@@ -97,6 +98,8 @@ bool repl_begin(const struct repl_world *world, const struct repl_request *reque
     take_request(world, request, ret);
     op->accept_loss = ret_plan->accepts_loss; /* only a loss that the plan has shown */
     ret->own.unfenced = ret_plan->unfenced;
+    ret->own.accepted_ms =
+        op->accept_loss && ret_plan->loss_ms > 0 ? (uint64_t)ret_plan->loss_ms : 0;
     if (planned || (request->to && request->to[0])) {
         ret->own.next = ret_plan->to;
         snprintf(op->to, sizeof(op->to), "%s", repl_member_name(world->view->spec, ret_plan->to));
@@ -274,7 +277,8 @@ static int resolve(const struct repl_view *view, struct repl_change *ret, struct
             to = ret->own.next = m;
     if (to < 0)
         return gtm_error_set(err, GTM_ESTATE, "no member is there to go on with: start one");
-    repl__loss(view, repl__present(view), loss);
+    repl__loss(view, repl__by_hand(view, ret->own.next) ? 0 : repl__present(view), loss);
+    ret->own.accepted_ms = 0;
     ret->op.accept_loss = true;
     repl__say(ret->text, "goes on with who is there, and may lose acknowledged writes: %s", loss);
     return GTM_OK;

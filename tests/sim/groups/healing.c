@@ -69,6 +69,7 @@ static void allow_everybody(void)
         sim.spec.members[m].successors = (repl_bit(sim.members) - 1) & ~repl_bit(m);
     }
     store_spec();
+    sim_run(100);
 }
 
 static void accept_loss(void)

@@ -118,6 +118,19 @@ static bool resolves(void)
     return operator_says(EU, REPL_RESOLVE);
 }
 
+static void more_lost_than_was_approved(void)
+{
+    schedule_found(&(struct shape){.members = 3, .manual = true, .on_store_loss = REPL_FENCE});
+    sim_run(2000);
+    fault_between(F_LINK_CUT, A, C, FOR_GOOD);
+    sim_run(20000);
+    suffer(F_HOST_LOST, A);
+    sim_run(3500);
+    EXPECT(operator_plans(EU, true)->loss_ms < 9000 && operator_approves(EU));
+    suffer(F_HOST_LOST, B);
+    EXPECT(resolves() && sim_until(another_acknowledges, 10000));
+}
+
 static void resolve_takes_one_that_is_no_candidate(void)
 {
     schedule_found(
@@ -183,6 +196,7 @@ const struct scenario grant_scenarios[] = {
     SCENARIO(primary_started_behind_a_dead_guard),
     SCENARIO(declined_failover_asks_again),
     SCENARIO(primary_in_maintenance_failed_over),
+    SCENARIO(more_lost_than_was_approved),
     SCENARIO(resolve_takes_one_that_is_no_candidate),
     SCENARIO(second_rebuild_on_the_report_of_the_first),
     SCENARIO(last_copy_cannot_be_taken_twice),
