@@ -319,6 +319,13 @@ paths:
       parameters: [{$ref: "#/components/parameters/dryRun"}]
       requestBody: {$ref: "#/components/requestBodies/Reason"}
       responses: {"200": {$ref: "#/components/responses/OperationChange"}, "400": {$ref: "#/components/responses/Problem"}, "403": {$ref: "#/components/responses/Problem"}, "404": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
+  /operations/{operation}/approve:
+    parameters: [{$ref: "#/components/parameters/operation"}]
+    post:
+      summary: "Let a failover begin that waits for an approval"
+      parameters: [{$ref: "#/components/parameters/dryRun"}]
+      requestBody: {$ref: "#/components/requestBodies/Approve"}
+      responses: {"200": {$ref: "#/components/responses/GroupPlan"}, "202": {$ref: "#/components/responses/GroupPlan"}, "400": {$ref: "#/components/responses/Problem"}, "403": {$ref: "#/components/responses/Problem"}, "404": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
   /operations/{operation}/resolve:
     parameters: [{$ref: "#/components/parameters/operation"}]
     post:
@@ -434,6 +441,7 @@ components:
               reason: {type: [string, "null"], maxLength: 319}
               to: {type: [string, "null"], minLength: 1, maxLength: 63, description: "a member, else a region; null = the best"}
               epoch: {type: [integer, "null"], minimum: 1, description: "of the dry run: 409 conflict when another operation came first"}
+              plan: {type: [string, "null"], minLength: 1, maxLength: 12, description: "a plan_hash: the gate approval blocks any other plan"}
               override_rules: {type: [array, "null"], items: {type: string}, description: "safety rules that may be broken: role breakglass, and a reason"}
               force: {type: [boolean, "null"], description: although the primary is not confirmed lost}
               accept_loss: {type: [boolean, "null"], description: although acknowledged writes may be lost}
@@ -474,6 +482,20 @@ components:
               reason: {type: [string, "null"], maxLength: 319}
               override_rules: {type: [array, "null"], items: {type: string}}
               plan: {type: [string, "null"], description: "of a dry run: refused if what may be lost has changed"}
+    Approve:
+      required: true
+      content:
+        application/json:
+          schema:
+            type: object
+            additionalProperties: false
+            properties:
+              reason: {type: [string, "null"], maxLength: 319}
+              to: {type: [string, "null"], minLength: 1, maxLength: 63, description: "a member, else a region; null = the best"}
+              epoch: {type: [integer, "null"], minimum: 1, description: "of the dry run: 409 conflict when another operation came first"}
+              plan: {type: [string, "null"], minLength: 1, maxLength: 12, description: "a plan_hash: the gate approval blocks any other plan"}
+              override_rules: {type: [array, "null"], items: {type: string}, description: "safety rules that may be broken: role breakglass, and a reason"}
+              accept_loss: {type: [boolean, "null"], description: although acknowledged writes may be lost}
     Switchover:
       required: true
       content:
@@ -485,6 +507,7 @@ components:
               reason: {type: [string, "null"], maxLength: 319}
               to: {type: [string, "null"], minLength: 1, maxLength: 63, description: "a member, else a region; null = the best"}
               epoch: {type: [integer, "null"], minimum: 1, description: "of the dry run: 409 conflict when another operation came first"}
+              plan: {type: [string, "null"], minLength: 1, maxLength: 12, description: "a plan_hash: the gate approval blocks any other plan"}
               override_rules: {type: [array, "null"], items: {type: string}, description: "safety rules that may be broken: role breakglass, and a reason"}
     Reason:
       required: true
@@ -621,6 +644,7 @@ components:
         code: {type: string, description: "stable word: notfound, badrequest, method, mediatype, toolarge, conflict, blocked, denied, invalid, standalone, starting, busy, unavailable, internal"}
         errors: {type: array, items: {$ref: "#/components/schemas/Diagnostic"}}
         hint: {type: string, description: what to do}
+        plan: {type: object, description: "of a move that is blocked: its plan as it is now"}
         blockedBy: {type: array, items: {type: string}, description: "with code blocked: the safety rules, or gates, that refuse"}
         gates: {type: array, items: {$ref: "#/components/schemas/Gate"}}
         rules: {type: array, items: {$ref: "#/components/schemas/Verdict"}}
@@ -663,7 +687,7 @@ components:
         endpoints: {$ref: "#/components/schemas/EndpointCounts"}
         pools: {$ref: "#/components/schemas/HealthCounts"}
         regions: {$ref: "#/components/schemas/HealthCounts"}
-        groups: {allOf: [{$ref: "#/components/schemas/HealthCounts"}, {required: [operations], properties: {operations: {type: integer, description: that run or are PARKED}}}]}
+        groups: {allOf: [{$ref: "#/components/schemas/HealthCounts"}, {required: [operations], properties: {operations: {type: integer, description: that run or are PARKED}, approvals: {type: integer}, maintenance: {type: integer}}}]}
         zones: {type: integer}
         secondaries: {type: object, required: [total, not_fresh], properties: {total: {type: integer}, not_fresh: {type: integer, description: "no copy yet, expired, or no primary answered last"}}}
         problems: {type: object, description: "those of /problems, with other nodes'", required: [critical, warning, note, total], properties: {critical: {type: integer}, warning: {type: integer}, note: {type: integer}, total: {type: integer}}}
@@ -716,6 +740,16 @@ components:
         operation: {type: [string, "null"]}
         members: {type: array, items: {$ref: "#/components/schemas/Member"}}
         lineage: {type: array, items: {$ref: "#/components/schemas/Epoch"}, description: "of the last 20 epochs, oldest first"}
+        mode: {enum: [synchronous, asynchronous, null]}
+        failover_mode: {enum: [auto, approve, manual, null]}
+        strict: {type: [boolean, "null"]}
+        on_store_loss: {enum: [keep, promise, fence, null], description: "as it acts"}
+        awaits_approval: {type: boolean}
+        targets: {type: object, properties: {rpo_seconds: {type: [number, "null"]}, rto_seconds: {type: [number, "null"]}}}
+        exposure_seconds: {type: [number, "null"], description: "age of the oldest acknowledged write that only the primary holds"}
+        outage_so_far_seconds: {type: [number, "null"], description: "since the last sign of life of a primary that is lost"}
+        last: {type: object, properties: {outage_seconds: {type: [number, "null"], description: "of the last failover"}}}
+        loss: {$ref: "#/components/schemas/LostWrites"}
     Quorum:
       type: object
       required: [acks, voters]
@@ -753,6 +787,11 @@ components:
         trouble: {type: [string, "null"], description: "of its last report, as advice and tail"}
         advice: {type: [string, "null"]}
         tail: {oneOf: [{$ref: "#/components/schemas/Tail"}, {type: "null"}], description: "what it had written that the group does not have"}
+        maintenance: {type: boolean}
+        rebuilding: {type: boolean, description: "by an operator's word"}
+        braked: {type: [boolean, "null"], description: "of a primary: who starts it gets a standby"}
+        guarded: {type: [boolean, "null"]}
+        guard_trouble: {type: [string, "null"], description: "why no guard holds it, where one should"}
     Tail:
       type: object
       required: [kept, bytes, transactions, tables, folder]
@@ -802,6 +841,17 @@ components:
         users: {type: object, properties: {order: {enum: [drain, auto, null]}, over_seconds: {type: number}, serving_before: {type: integer}, serving_after: {type: integer}}}
         groups: {type: array, items: {$ref: "#/components/schemas/RegionGroup"}}
         plan: {type: string, description: "lossless, or a hash of what its groups risk"}
+    LostWrites:
+      type: [object, "null"]
+      description: "of the group's last failover that may have lost acknowledged writes"
+      properties:
+        operation: {type: string}
+        member: {type: string, description: "the old primary"}
+        forecast_seconds: {type: [number, "null"], description: "at most"}
+        back: {type: boolean}
+        transactions: {type: [integer, "null"], description: "counted when it came back with a tail"}
+        bytes: {type: [integer, "null"]}
+        text: {type: string}
     GroupPlan:
       type: object
       required: [group, kind, dry_run, epoch, from, to, gates, blocked_by, steps, forecast, failover_needs, operation]
@@ -818,6 +868,12 @@ components:
         forecast: {$ref: "#/components/schemas/Forecast"}
         failover_needs: {type: string}
         operation: {type: [string, "null"], description: "that was begun"}
+        outage_so_far_seconds: {type: [number, "null"], description: "since the last sign of life of a primary that is lost"}
+        accepts_loss: {type: boolean, description: "it rests on accept_loss"}
+        unfenced: {type: boolean, description: "nothing proves that the old primary stops"}
+        plan_hash: {type: [string, "null"], description: "changes with the epoch, the voters, the target asked for, a proof, or a fifth more of loss"}
+        approves: {type: [string, "null"], description: "the operation that asks for this"}
+        plan: {type: object, description: "of why, while an approval is awaited: the GroupPlan to approve"}
     PlannedStep:
       type: object
       required: [name, does, forecast_seconds]
@@ -832,6 +888,8 @@ components:
         outage_seconds: {type: [number, "null"], description: "from the claim until writes are acknowledged"}
         lossless: {type: boolean}
         loss_bytes: {type: [number, "null"], description: "at the primary's last report; null = unknown"}
+        may_use_rpo: {type: boolean, description: "if its proof fails, it may lose up to targets.rpo without asking again"}
+        loss_seconds: {type: [number, "null"], description: "at most the writes of so long; null = unknown"}
     Operation:
       type: object
       required: [id, kind, subject, state, step, by, reason, automatic, accept_loss, owner, from, to, why, began, ended, seconds]
@@ -859,6 +917,10 @@ components:
         steps: {type: array, items: {$ref: "#/components/schemas/Step"}}
         waits_for: {type: [string, "null"]}
         ways_out: {type: array, items: {$ref: "#/components/schemas/WayOut"}, description: "of one that is PARKED"}
+        plan: {$ref: "#/components/schemas/GroupPlan", description: "while it waits for an approval: gates and forecast"}
+        plan_hash: {type: [string, "null"]}
+        asks_because: {type: [string, "null"]}
+        loss: {$ref: "#/components/schemas/LostWrites"}
     Step:
       type: object
       required: [name, does, began, ended, seconds, found]
@@ -873,7 +935,7 @@ components:
       type: object
       required: [verb, possible, text]
       properties:
-        verb: {enum: [resume, abort, resolve]}
+        verb: {enum: [approve, resume, abort, resolve]}
         possible: {type: boolean}
         text: {type: string, description: "what it costs, or why it is not possible"}
     OperationChange:

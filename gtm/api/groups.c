@@ -6,7 +6,6 @@
 #include "gtm/api/groups.h"
 
 #include "gtm/api/handlers.h"
-#include "gtm/groups/actuals.h"
 #include "replication/core/documents.h"
 #include "replication/core/voters.h"
 
@@ -272,6 +271,8 @@ static void add_awaited(const struct gtm_api_parts *d, const char *group, struct
     struct gtm_error err = {0};
     if (gtm_api_group_now(d, group, false, NULL, &now, &err)) {
         gtm_buf_addf(why, ": %s", err.text);
+    } else if (now.group.view.own->asks) {
+        gtm_buf_adds(why, ": a failover waits for an approval");
     } else if (now.world.op && now.op.state == GTM_OPERATION_PARKED) {
         gtm_buf_addf(why, ": its %s is PARKED: %s", now.op.kind, now.op.why);
     } else {
@@ -440,6 +441,20 @@ static void add_view(struct gtm_json *item, const struct repl_view *view)
         add_member(members, view, m);
 }
 
+static void add_targets(struct gtm_json *item, const struct gtm_intent *intent, const char *name,
+                        const struct repl_view *view)
+{
+    int index = gtm_intent_group(intent, name);
+    const struct gtm_group *g = index < 0 ? NULL : &intent->groups[index];
+    struct gtm_json *targets = gtm_json_add_object(item, "targets");
+    gtm_api_add_seconds(targets, "rpo_seconds", g && g->has_rpo ? (int64_t)g->rpo_ms : -1);
+    gtm_api_add_seconds(targets, "rto_seconds", g && g->has_rto ? (int64_t)g->rto_ms : -1);
+    gtm_api_add_seconds(item, "exposure_seconds", gtm_group_exposure_ms(view));
+    gtm_api_add_seconds(item, "outage_so_far_seconds", gtm_group_outage_ms(view));
+    gtm_api_add_seconds(gtm_json_add_object(item, "last"), "outage_seconds",
+                        view->own->outage_ms ? (int64_t)view->own->outage_ms : -1);
+}
+
 static struct gtm_json *group_json(const struct gtm_api_parts *d, const char *name, bool lineage)
 {
     static const struct repl_spec no_spec;
@@ -462,6 +477,7 @@ static struct gtm_json *group_json(const struct gtm_api_parts *d, const char *na
     gtm_api_add_text(item, "why", rc ? err.text : why.data);
     gtm_buf_fini(&why);
     add_view(item, &group.view);
+    add_targets(item, d->now->intent, name, &group.view);
     if (lineage)
         gtm_json_add(item, "lineage", rc ? gtm_json_array() : lineage_json(d, &group.view));
     return item;
@@ -494,7 +510,7 @@ void gtm_api_get_group(struct gtm_api_req *req)
 
 struct counts {
     const struct gtm_api_parts *parts;
-    int64_t total, operations, by_health[HEALTHS];
+    int64_t total, operations, approvals, resting, by_health[HEALTHS];
 };
 
 static void count_one(void *arg, const char *name)
@@ -506,6 +522,8 @@ static void count_one(void *arg, const char *name)
     counts->total++;
     counts->by_health[rc ? UNKNOWN : judge(counts->parts, &group, &why)]++;
     counts->operations += !rc && group.view.own->operation[0];
+    counts->approvals += !rc && group.view.own->asks;
+    counts->resting += !rc && group.view.own->resting;
     gtm_buf_fini(&why);
 }
 
@@ -518,4 +536,6 @@ void gtm_api_groups_status(const struct gtm_api_parts *d, struct gtm_json *item)
     for (int h = 0; h < HEALTHS; h++)
         gtm_json_add_i64(groups, health_words[h], counts.by_health[h]);
     gtm_json_add_i64(groups, "operations", counts.operations);
+    gtm_json_add_i64(groups, "approvals", counts.approvals);
+    gtm_json_add_i64(groups, "maintenance", counts.resting);
 }

@@ -17,6 +17,11 @@ static inline void gtm_api_add_text(struct gtm_json *object, const char *key, co
 }
 /* Null unless it is known. */
 void gtm_api_add_figure(struct gtm_json *object, const char *key, bool known, double value);
+/* Null if it is below 0. */
+static inline void gtm_api_add_seconds(struct gtm_json *object, const char *key, int64_t ms)
+{
+    gtm_api_add_figure(object, key, ms >= 0, (double)ms / 1000);
+}
 /* A member's name, or null. */
 void gtm_api_add_member(struct gtm_json *object, const char *key, const struct repl_spec *spec,
                         int member);
@@ -31,6 +36,8 @@ bool gtm_api_has_group(struct gtm_api_req *req, const char *group);
 int gtm_api_group_now(const struct gtm_api_parts *d, const char *group, bool planned,
                       const char *overridden, struct gtm_group_now *ret,
                       struct gtm_error *err) GTM_MUST_CHECK;
+/* The plan that an approver is shown; new. */
+struct gtm_json *gtm_api_offer(const struct gtm_api_parts *d, const struct repl_world *world);
 /* "groups" of the status. */
 void gtm_api_groups_status(const struct gtm_api_parts *d, struct gtm_json *item);
 

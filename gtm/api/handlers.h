@@ -88,6 +88,7 @@ void gtm_api_post_failback(struct gtm_api_req *req);
 void gtm_api_get_region_why(struct gtm_api_req *req);
 void gtm_api_post_region_failover(struct gtm_api_req *req);
 void gtm_api_post_region_failback(struct gtm_api_req *req);
+void gtm_api_post_operation_approve(struct gtm_api_req *req);
 void gtm_api_post_operation_resume(struct gtm_api_req *req);
 void gtm_api_post_operation_abort(struct gtm_api_req *req);
 void gtm_api_post_operation_resolve(struct gtm_api_req *req);

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * An operator's word on a group: begin a failover or switchover; resume, abort or resolve one. See
- * deploy/openapi.yaml.
+ * An operator's word on a group: begin a failover or switchover; approve, resume, abort or resolve
+ * one. See deploy/openapi.yaml.
  *
  * Controllers change voters and take steps all the time, so a commit may well meet a conflict. The
  * word is then planned again, for as long as it still means what the operator meant: the same epoch
@@ -20,9 +20,10 @@
 struct move {
     struct gtm_api_order *order; /* the request: who, why, overridden rules, dry run */
     struct gtm_api_req *req;
-    const struct gtm_machine *machine; /* to begin; NULL: `verb` on the operation `id` */
+    const struct gtm_machine *machine; /* to begin, or approve `id`; NULL: `verb` on `id` */
     enum repl_verb verb;
     char group[REPL_NAME_BYTES], to[REPL_NAME_BYTES], id[GTM_OPERATION_ID_BYTES];
+    char plan[REPL_HASH_BYTES]; /* that was approved; "" = any */
     bool force, accept_loss;
     int64_t epoch;                       /* that is meant; 0 = the present one */
     char step[GTM_OPERATION_WORD_BYTES]; /* the same; "" = any */
@@ -78,6 +79,7 @@ static bool read_body(struct move *m, const struct gtm_json *body)
     return read_flag(m, body, "force", &m->force) &&
            read_flag(m, body, "accept_loss", &m->accept_loss) &&
            read_name(m, body, "to", m->to, sizeof(m->to)) &&
+           read_name(m, body, "plan", m->plan, sizeof(m->plan)) &&
            read_name(m, body, "step", m->step, sizeof(m->step));
 }
 
@@ -166,6 +168,14 @@ static struct gtm_json *plan_json(const struct repl_view *view, const struct gtm
     gtm_api_add_figure(forecast, "loss_bytes",
                        plan->lossless || (plan->to >= 0 && plan->loss_bytes >= 0),
                        plan->lossless ? 0 : (double)plan->loss_bytes);
+    gtm_api_add_seconds(forecast, "loss_seconds", plan->loss_ms);
+    gtm_json_add_bool(forecast, "may_use_rpo", machine == &repl_failover && view->spec->rpo_ms);
+    gtm_api_add_seconds(item, "outage_so_far_seconds", gtm_group_outage_ms(view));
+    gtm_json_add_bool(item, "accepts_loss", plan->accepts_loss);
+    gtm_json_add_bool(item, "unfenced", plan->unfenced);
+    gtm_api_add_text(item, "plan_hash", plan->hash);
+    gtm_json_add_str(item, "approves",
+                     view->own->asks && machine == &repl_failover ? view->own->operation : NULL);
     gtm_json_add_str(item, "failover_needs", needs);
     gtm_json_add_str(item, "operation", id);
     return item;
@@ -175,6 +185,15 @@ struct gtm_json *gtm_api_plan_json(const struct repl_view *view, const struct gt
                                    const struct repl_plan *plan)
 {
     return plan_json(view, machine, plan, NULL);
+}
+
+struct gtm_json *gtm_api_offer(const struct gtm_api_parts *d, const struct repl_world *world)
+{
+    struct gtm_operation last;
+    struct repl_plan plan;
+    gtm_group_offer(world, gtm_api_last_done(d, world->view->spec->name, &repl_failover, &last),
+                    &plan);
+    return plan_json(world->view, &repl_failover, &plan, NULL);
 }
 
 void gtm_api_get_group_why(struct gtm_api_req *req)
@@ -189,7 +208,10 @@ void gtm_api_get_group_why(struct gtm_api_req *req)
         return;
     request.last = gtm_api_last_done(gtm_api_parts(req), group, &repl_failover, &last);
     repl_plan(&now.world, &request, &plan);
-    gtm_api_item(req, 200, "GroupPlan", plan_json(&now.group.view, &repl_failover, &plan, NULL));
+    struct gtm_json *item = plan_json(&now.group.view, &repl_failover, &plan, NULL);
+    if (now.group.view.own->asks)
+        gtm_json_add(item, "plan", gtm_api_offer(gtm_api_parts(req), &now.world));
+    gtm_api_item(req, 200, "GroupPlan", item);
 }
 
 /* The machine knows only whether a rule refuses; that rules can be, or were, overridden is ours. */
@@ -218,12 +240,20 @@ static bool plan_begin(struct move *m, const struct gtm_group_now *now, struct r
         .machine = m->machine,
         .last = gtm_api_last_done(gtm_api_parts(m->req), m->group, m->machine, &last),
         .to = m->to,
+        .plan = m->plan,
         .by = m->order->order.put.owner,
         .reason = m->order->order.put.reason,
         .force = m->force,
         .accept_loss = m->accept_loss};
     struct repl_plan plan;
-    if (m->epoch && (m->epoch != own->epoch || own->operation[0])) {
+    if (m->id[0] && (!own->asks || strcmp(own->operation, m->id) != 0)) {
+        gtm_api_problem(
+            m->req, 409, m->epoch ? "conflict" : "blocked",
+            "nothing was changed: operation %s waits for no approval; see gtmctl operation show %s",
+            m->id, m->group);
+        return false;
+    }
+    if (m->epoch && (m->epoch != own->epoch || (own->operation[0] && !own->asks))) {
         gtm_api_problem(m->req, 409, "conflict",
                         "nothing was changed: another operation on group %s came first; see gtmctl "
                         "operation show %s",
@@ -232,13 +262,12 @@ static bool plan_begin(struct move *m, const struct gtm_group_now *now, struct r
     }
     m->epoch = own->epoch;
     bool begins = repl_begin(&now->world, &request, &plan, ret) && !m->order->dry_run;
+    gtm_groups_count_refusals(gtm_api_parts(m->req)->groups, m->group, &plan);
     tell_of_rules(&plan, m->order->order.put.rules);
     m->item = plan_json(&now->group.view, m->machine, &plan, begins ? ret->op.id : NULL);
     if (begins || m->order->dry_run)
         return true;
-    gtm_api_problem_gates(m->req, gtm_json_copy(gtm_json_get(m->item, "blocked_by")),
-                          gtm_json_copy(gtm_json_get(m->item, "gates")),
-                          "the operation is blocked; nothing was changed");
+    gtm_api_problem_plan(m->req, m->item, "the operation is blocked; nothing was changed");
     return false;
 }
 
@@ -368,12 +397,33 @@ static void begin(struct gtm_api_req *req, const struct gtm_machine *machine, co
 
 void gtm_api_post_failover(struct gtm_api_req *req)
 {
-    begin(req, &repl_failover, "to force accept_loss epoch reason override_rules");
+    begin(req, &repl_failover, "to plan force accept_loss epoch reason override_rules");
 }
 
 void gtm_api_post_switchover(struct gtm_api_req *req)
 {
-    begin(req, &repl_switchover, "to epoch reason override_rules");
+    begin(req, &repl_switchover, "to plan epoch reason override_rules");
+}
+
+void gtm_api_post_operation_approve(struct gtm_api_req *req)
+{
+    struct gtm_operation op;
+    if (!gtm_api_find_operation(req, &op))
+        return;
+    const char *group = gtm_api_operation_group(&op);
+    if (!group) {
+        gtm_api_problem(
+            req, 409, "blocked",
+            "cannot approve %s: only the failover of a group asks for that; gtmctl operation list",
+            op.id);
+        return;
+    }
+    struct move *m = move_new(req, group, "to plan accept_loss epoch reason override_rules");
+    if (!m)
+        return;
+    m->machine = &repl_failover;
+    memcpy(m->id, op.id, sizeof(m->id));
+    go(m);
 }
 
 /* False: there is none, and that was answered. */

@@ -190,6 +190,8 @@ static void add_steps(struct gtm_json *item, const struct gtm_operation *op, int
 static void add_ways_out(struct gtm_json *list, const struct repl_world *world, const char *who)
 {
     for (int verb = 0; verb < REPL_VERBS; verb++) {
+        if (world->view->own->asks && verb != REPL_ABORT)
+            continue;
         struct gtm_json *one = gtm_json_append_object(list);
         struct repl_change change;
         struct gtm_error err = {0};
@@ -198,6 +200,36 @@ static void add_ways_out(struct gtm_json *list, const struct repl_world *world, 
         gtm_json_add_bool(one, "possible", !rc);
         gtm_json_add_str(one, "text", rc ? err.text : change.text);
     }
+}
+
+static void add_approval(const struct gtm_api_parts *d, const struct repl_world *world,
+                         struct gtm_json *item, struct gtm_json *ways_out)
+{
+    struct gtm_json *plan = gtm_api_offer(d, world), *way = gtm_json_append_object(ways_out);
+    bool open = gtm_json_count(gtm_json_get(plan, "blocked_by")) == 0;
+    struct gtm_buf why = {0};
+    gtm_json_add_str(way, "verb", "approve");
+    gtm_json_add_bool(way, "possible", open);
+    gtm_json_add_str(way, "text",
+                     open ? "the failover begins, unless its plan has changed by then"
+                          : "a gate of its plan is blocked now");
+    gtm_json_add_str(item, "plan_hash", gtm_json_str(plan, "plan_hash", NULL));
+    gtm_json_add(item, "plan", plan);
+    gtm_group_held_by(world, &why);
+    gtm_api_add_text(item, "asks_because", why.data);
+    gtm_buf_fini(&why);
+}
+
+/* A group remembers only its last loss. */
+static void add_loss(const struct gtm_api_parts *d, const struct gtm_operation *op,
+                     struct gtm_json *item)
+{
+    const char *name = gtm_api_operation_group(op);
+    struct repl_group group;
+    if (name && d->groups &&
+        repl_table_get(gtm_groups_table(d->groups), name, &group, NULL) == GTM_OK &&
+        strcmp(group.view.own->loss.operation, op->id) == 0)
+        gtm_api_add_loss(item, &group.view.own->loss);
 }
 
 /* waits_for and ways_out, of an operation on a group that has not ended. */
@@ -216,9 +248,11 @@ static void add_group_outlook(struct gtm_api_req *req, const struct gtm_operatio
         waits = GTM_API_UNLINKED;
     else if (!now.world.op || strcmp(now.op.id, op->id) != 0)
         waits = "its group does not name it any more";
-    else if (op->state == GTM_OPERATION_PARKED)
+    else if (op->state == GTM_OPERATION_PARKED) {
+        if (now.group.view.own->asks)
+            add_approval(gtm_api_parts(req), &now.world, item, ways_out);
         add_ways_out(ways_out, &now.world, who);
-    else if (repl_decide(&now.world, &change))
+    } else if (repl_decide(&now.world, &change))
         waits = "a controller is to take the next step, which is due";
     gtm_api_add_text(item, "waits_for", waits);
 }
@@ -231,6 +265,7 @@ void gtm_api_get_operation(struct gtm_api_req *req)
         return;
     struct gtm_json *item = head_json(&op, now_ms);
     add_steps(item, &op, now_ms);
+    add_loss(gtm_api_parts(req), &op, item);
     struct gtm_json *ways_out = gtm_json_add_array(item, "ways_out");
     if (!gtm_operation_ended(&op) && gtm_api_operation_group(&op))
         add_group_outlook(req, &op, item, ways_out);

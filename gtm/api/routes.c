@@ -109,6 +109,8 @@ const struct gtm_api_route gtm_api_routes[] = {
      GTM_API_OPERATOR, NULL, "Try the step of a PARKED operation again", 0},
     {GTM_API_POST, V1 "/operations/{operation}/abort", gtm_api_post_operation_abort,
      GTM_API_OPERATOR, NULL, "Take an operation back", 0},
+    {GTM_API_POST, V1 "/operations/{operation}/approve", gtm_api_post_operation_approve,
+     GTM_API_OPERATOR, NULL, "Let a failover begin that waits for an approval", 0},
     {GTM_API_POST, V1 "/operations/{operation}/resolve", gtm_api_post_operation_resolve,
      GTM_API_OPERATOR, NULL, "Go on without what is missed, and accept the loss", 0},
     {GTM_API_GET, V1 "/health", gtm_api_get_health, GTM_API_VIEWER, "pool limit after",

@@ -294,7 +294,7 @@ static void keep_findings(struct apply *a, const struct gtm_diags *diags)
     }
 }
 
-/* Groups that the store does not have yet. */
+/* Groups that the store does not have yet, or has without the grants that they ask for. */
 static void list_begins(struct apply *a, const struct gtm_intent *intent)
 {
     a->begins = gtm_json_array();
@@ -302,8 +302,11 @@ static void list_begins(struct apply *a, const struct gtm_intent *intent)
         const struct gtm_group *group = &intent->groups[i];
         struct gtm_store_entry spec;
         char key[REPL_KEY_BYTES];
-        if (!gtm_group_active(group) ||
-            gtm_store_get(a->opts.store, repl_key(group->name, "spec", NULL, key), &spec) == GTM_OK)
+        enum gtm_groups_level level = gtm_group_level(group);
+        bool stored =
+            gtm_store_get(a->opts.store, repl_key(group->name, "spec", NULL, key), &spec) == GTM_OK;
+        if (!gtm_group_active(group) || level > a->next_groups ||
+            (stored && (level < GTM_GROUPS_GRANTS || level <= a->base_groups)))
             continue;
         struct gtm_json *one = gtm_json_append_object(a->begins);
         gtm_json_add_str(one, "kind", "group");
@@ -400,10 +403,10 @@ static int read_base(struct apply *a)
         if (rc)
             return rc;
         a->base_revision = entry.revision;
-        a->base_groups = gtm_intent_cur_has_groups(entry.value, entry.value_len);
+        a->base_groups = gtm_intent_cur_groups(entry.value, entry.value_len);
     }
     /* Who rolls back or deletes after an upgrade does not mean to start anything. */
-    a->next_groups = a->base_groups || a->want.files;
+    a->next_groups = a->want.files ? GTM_GROUPS_GRANTS : a->base_groups;
     if (a->want.has_expect && a->want.expect_rev != a->base_rev)
         return gtm_error_set(&a->err, GTM_ECONFLICT,
                              "revision %lld is in force, and this was based on revision %lld: "

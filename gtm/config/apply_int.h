@@ -33,7 +33,7 @@ struct apply {
     char *next_folder;
     struct gtm_diags findings; /* their files as the operator names them */
     struct gtm_json *diff, *mass, *summary, *again, *begins;
-    bool base_groups, next_groups; /* may its groups begin? */
+    enum gtm_groups_level base_groups, next_groups; /* which of its groups may begin */
     char *manifest_text;
     char sha256[GTM_SHA256_HEX_BYTES]; /* of manifest_text */
     struct gtm_map *known;             /* chunks of manifests in the store */

@@ -1,22 +1,19 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * gtmctl failover and switchover: the plan, the question, and the operation to its end.
+ * gtmctl failover, switchover and operation approve: the plan, the question, and the operation.
  */
 #include "gtm/ctl/client.h"
 #include "gtm/ctl/commands.h"
 #include "gtm/ctl/follow.h"
 #include "gtm/ctl/order.h"
+#include "gtm/ctl/plan.h"
 #include "gtm/ctl/say.h"
 
 #include <stdio.h>
+#include <string.h>
 
 #define COUNT(columns) (sizeof(columns) / sizeof((columns)[0]))
 
-static const struct ctl_column gate_columns[] = {
-    {"GATE", "name", CTL_COL_TEXT, false, false},
-    {"STATE", "state", CTL_COL_WORD, false, false},
-    {"WHY", "text", CTL_COL_LINE, false, false},
-};
 static const struct ctl_column step_columns[] = {
     {"STEP", "name", CTL_COL_TEXT, false, false},
     {"ABOUT", "forecast_seconds", CTL_COL_TOOK, false, true},
@@ -28,42 +25,17 @@ static bool is_blocked(const struct gtm_json *plan)
     return gtm_json_first(gtm_json_get(plan, "blocked_by")) != NULL;
 }
 
-void ctl_add_forecast(struct gtm_buf *out, const struct gtm_json *plan)
-{
-    const struct gtm_json *forecast = gtm_json_get(plan, "forecast");
-    const char *to = gtm_json_str(plan, "to", NULL);
-    double bytes = gtm_json_num(forecast, "loss_bytes", -1);
-    char text[CTL_AGE_BYTES];
-
-    ctl_line(out, 2, "A %s of %s from %s to %s%s", gtm_json_str(plan, "kind", "?"),
-             gtm_json_str(plan, "group", "?"), gtm_json_str(plan, "from", "nobody"),
-             to != NULL ? to : "nobody", to != NULL ? ":" : ": no forecast");
-    if (to == NULL)
-        return;
-    ctl_line(out, 8, "  time: about %s until %s takes writes",
-             ctl_took(gtm_json_num(forecast, "outage_seconds", -1), text), to);
-    if (gtm_json_bool(forecast, "lossless", false))
-        ctl_line(out, 8, "  loss: none, every acknowledged write is kept");
-    else if (bytes < 0)
-        ctl_line(out, 8, "  loss: ACKNOWLEDGED WRITES MAY BE LOST; how many is unknown");
-    else
-        ctl_line(out, 8,
-                 "  loss: ACKNOWLEDGED WRITES MAY BE LOST: %s at the primary's last report, and "
-                 "whatever came since",
-                 ctl_size(bytes, text));
-}
-
 static int show_plan(const struct ctl *ctl, const struct gtm_json *plan)
 {
     struct gtm_buf out = {0};
 
-    ctl_table(ctl, &out, gtm_json_get(plan, "gates"), gate_columns, COUNT(gate_columns));
+    ctl_plan_gates(ctl, &out, plan);
     gtm_buf_addc(&out, '\n');
     if (gtm_json_count(gtm_json_get(plan, "steps")) > 0) {
         ctl_table(ctl, &out, gtm_json_get(plan, "steps"), step_columns, COUNT(step_columns));
         gtm_buf_addc(&out, '\n');
     }
-    ctl_add_forecast(&out, plan);
+    ctl_plan_forecast(&out, plan);
     gtm_buf_adds(&out, "(dry run: nothing was changed)\n");
     return ctl_put(&out);
 }
@@ -73,7 +45,11 @@ static int show_plan(const struct ctl *ctl, const struct gtm_json *plan)
 static int send_move(struct ctl *ctl, const struct gtm_json *seen, struct gtm_json **ret_root)
 {
     struct gtm_json *body = ctl_order_body(ctl, NULL);
+    /* With --yes nobody has read the plan. */
+    const char *hash = ctl->yes ? ctl->plan : gtm_json_str(seen, "plan_hash", ctl->plan);
 
+    if (hash != NULL)
+        gtm_json_add_str(body, "plan", hash);
     if (ctl->target != NULL)
         gtm_json_add_str(body, "to", ctl->target);
     if (ctl->force)
@@ -83,24 +59,48 @@ static int send_move(struct ctl *ctl, const struct gtm_json *seen, struct gtm_js
         gtm_json_add_bool(body, "accept_loss", true);
     if (seen != NULL)
         gtm_json_add_i64(body, "epoch", gtm_json_i64(seen, "epoch", 0));
+    if (strcmp(ctl->command->verb, "approve") == 0)
+        return ctl_post(ctl,
+                        ctl_path("/api/v1/operations/%s/approve?dryRun=%s",
+                                 gtm_json_str(seen, "approves", ctl->argv[0]),
+                                 seen == NULL ? "true" : "false"),
+                        body, ret_root);
     return ctl_post(ctl,
                     ctl_path("/api/v1/groups/%s/%s?dryRun=%s", ctl->argv[0], ctl->command->noun,
                              seen == NULL ? "true" : "false"),
                     body, ret_root);
 }
 
+static void tell_forecast(const struct gtm_json *plan)
+{
+    struct gtm_buf out = {0};
+
+    ctl_plan_forecast(&out, plan);
+    fputs(out.data != NULL ? out.data : "", stderr);
+    gtm_buf_fini(&out);
+}
+
+/* The plan has changed while the question stood. */
+static void tell_new_plan(struct ctl *ctl)
+{
+    struct gtm_json *dry = NULL;
+
+    if (send_move(ctl, NULL, &dry) == CTL_OK)
+        tell_forecast(gtm_json_get(dry, "item"));
+    gtm_json_free(dry);
+}
+
 static int run(struct ctl *ctl, const struct gtm_json *plan)
 {
     struct gtm_json *root = NULL;
-    struct gtm_buf out = {0};
 
-    ctl_add_forecast(&out, plan);
-    fputs(out.data != NULL ? out.data : "", stderr);
-    gtm_buf_fini(&out);
+    tell_forecast(plan);
     ctl_tell_gates(gtm_json_get(plan, "gates"));
     int rc = ctl_confirm(ctl);
     if (rc == CTL_OK)
         rc = send_move(ctl, plan, &root);
+    if (rc == CTL_BLOCKED)
+        tell_new_plan(ctl);
     if (rc == CTL_UNREACHABLE)
         ctl_hint("It may have begun all the same. On any node: gtmctl operation list");
     if (rc == CTL_OK)
@@ -120,9 +120,12 @@ int ctl_move_run(struct ctl *ctl)
         rc = ctl_machine(ctl) ? ctl_show_machine(ctl, dry) : show_plan(ctl, plan);
     if (rc == CTL_OK && is_blocked(plan)) {
         fflush(stdout);
-        ctl_error("the %s of %s %s", ctl->command->noun, ctl->argv[0],
+        ctl_error("the %s of %s %s", gtm_json_str(plan, "kind", "?"),
+                  gtm_json_str(plan, "group", "?"),
                   ctl->dry_run ? "would be blocked" : "is blocked; nothing was changed");
         ctl_tell_gates(gtm_json_get(plan, "gates"));
+        if (ctl->plan != NULL && !ctl->dry_run)
+            tell_forecast(plan);
         rc = CTL_BLOCKED;
     }
     if (rc == CTL_OK && !ctl->dry_run)
@@ -133,6 +136,7 @@ int ctl_move_run(struct ctl *ctl)
 
 static int show_why(const struct ctl *ctl, const struct gtm_json *plan)
 {
+    const struct gtm_json *offer = gtm_json_get(plan, "plan");
     struct gtm_buf out = {0}, names = {0};
 
     ctl_line(&out, 2, "An automatic failover of %s %s%s.", gtm_json_str(plan, "group", "?"),
@@ -141,10 +145,15 @@ static int show_why(const struct ctl *ctl, const struct gtm_json *plan)
              ctl_join(&names, gtm_json_get(plan, "blocked_by")));
     gtm_buf_fini(&names);
     gtm_buf_addc(&out, '\n');
-    ctl_table(ctl, &out, gtm_json_get(plan, "gates"), gate_columns, COUNT(gate_columns));
+    ctl_plan_gates(ctl, &out, plan);
     gtm_buf_addc(&out, '\n');
-    ctl_add_forecast(&out, plan);
+    ctl_plan_forecast(&out, plan);
     ctl_line(&out, 2, "a failover now needs: %s", gtm_json_str(plan, "failover_needs", "?"));
+    if (offer != NULL) {
+        gtm_buf_adds(&out, "\nIt waits for an approval. To give it, or to decline:\n");
+        ctl_plan_approval(&out, offer);
+        ctl_line(&out, 4, "  gtmctl operation abort %s", gtm_json_str(offer, "approves", "?"));
+    }
     return ctl_put(&out);
 }
 

@@ -6,6 +6,7 @@
 #include "gtm/ctl/commands.h"
 #include "gtm/ctl/follow.h"
 #include "gtm/ctl/order.h"
+#include "gtm/ctl/plan.h"
 #include "gtm/ctl/say.h"
 
 #include <inttypes.h>
@@ -53,7 +54,7 @@ static size_t add_plan(struct gtm_buf *out, const struct gtm_json *plan, bool al
     for (const struct gtm_json *g = gtm_json_first(groups); g != NULL; g = gtm_json_next(g)) {
         held += is(g, "blocked") || is(g, "stands");
         if (is(g, "due"))
-            ctl_add_forecast(out, gtm_json_get(g, "plan"));
+            ctl_plan_forecast(out, gtm_json_get(g, "plan"));
         else
             ctl_line(out, 2, "Group %s (%s): %s", gtm_json_str(g, "group", "?"),
                      gtm_json_str(g, "state", "?"), gtm_json_str(g, "text", ""));

@@ -23,6 +23,7 @@ static const struct ctl_column group_columns[] = {
     {"ACKS", "acks", CTL_COL_TEXT, false, true},
     {"VOTERS", "voters", CTL_COL_TEXT, false, false},
     {"SINCE", "since", CTL_COL_AGE, false, true},
+    {"MODE", "mode", CTL_COL_TEXT, true, false},
     {"AUTOMATIC", "automatic", CTL_COL_TEXT, true, false},
     {"OPERATION", "operation", CTL_COL_TEXT, true, false},
     {"A FAILOVER NOW NEEDS", "failover_needs", CTL_COL_NOTE, false, false},
@@ -32,12 +33,14 @@ static const struct ctl_column member_columns[] = {
     {"MEMBER", "name", CTL_COL_TEXT, false, false},
     {"REGION", "region", CTL_COL_TEXT, false, false},
     {"ROLE", "role", CTL_COL_WORD, false, false},
-    {"VOTER", "voter", CTL_COL_TEXT, false, false},
+    {"VOTER", "/shown/voter", CTL_COL_TEXT, false, false},
     {"TIMELINE", "/shown/timeline", CTL_COL_TEXT, false, true},
     {"POSITION", "/shown/position", CTL_COL_TEXT, false, true},
     {"LAG", "/shown/lag_seconds", CTL_COL_TEXT, false, true},
     {"STREAM", "stream", CTL_COL_WORD, false, false},
     {"AGENT", "agent", CTL_COL_WORD, false, false},
+    {"GUARD", "guarded", CTL_COL_TEXT, false, false},
+    {"BRAKE", "braked", CTL_COL_TEXT, false, false},
     {"FOLLOWS", "upstream", CTL_COL_TEXT, true, false},
     {"ASYNC", "async", CTL_COL_TEXT, true, false},
     {"NODE", "node", CTL_COL_TEXT, true, false},
@@ -46,7 +49,7 @@ static const struct ctl_column lag_columns[] = {
     {"GROUP", "group", CTL_COL_TEXT, false, false},
     {"MEMBER", "name", CTL_COL_TEXT, false, false},
     {"ROLE", "role", CTL_COL_WORD, false, false},
-    {"VOTER", "voter", CTL_COL_TEXT, false, false},
+    {"VOTER", "/shown/voter", CTL_COL_TEXT, false, false},
     {"STREAM", "stream", CTL_COL_WORD, false, false},
     {"FLUSH", "/shown/flush_lag_seconds", CTL_COL_TEXT, false, true},
     {"BYTES", "/shown/flush_lag_bytes", CTL_COL_TEXT, false, true},
@@ -89,6 +92,8 @@ static void add_rows(struct gtm_json *rows, const struct gtm_json *group)
          m = gtm_json_next(m)) {
         struct gtm_json *row = gtm_json_copy(m), *shown = gtm_json_add_object(row, "shown");
         gtm_json_add_str(row, "group", gtm_json_str(group, "name", "?"));
+        if (strcmp(gtm_json_str(group, "mode", ""), "asynchronous") != 0)
+            gtm_json_add_bool(shown, "voter", gtm_json_bool(m, "voter", false));
         gtm_json_add_str(shown, "position", gtm_json_str(m, "position", "?"));
         if (gtm_json_i64(m, "timeline", 0) > 0)
             gtm_json_add_i64(shown, "timeline", gtm_json_i64(m, "timeline", 0));
@@ -124,6 +129,12 @@ static void add_notes(struct gtm_buf *out, const struct gtm_json *m)
         ctl_line(out, 4, "  %s: doing: %s, %" PRId64 " %%", name, doing, percent);
     else if (doing != NULL)
         ctl_line(out, 4, "  %s: doing: %s", name, doing);
+    if (gtm_json_bool(m, "maintenance", false))
+        ctl_line(out, 4, "  %s: in maintenance: gtm neither starts nor promotes it", name);
+    if (gtm_json_bool(m, "rebuilding", false))
+        ctl_line(out, 4, "  %s: is copied anew by an operator's word", name);
+    if (gtm_json_str(m, "guard_trouble", NULL) != NULL)
+        ctl_line(out, 4, "  %s: no guard: %s", name, gtm_json_str(m, "guard_trouble", ""));
     if (gtm_json_bool(m, "leaving", false))
         ctl_line(out, 4, "  %s: not in the intent any more; it stays while the group needs it",
                  name);
@@ -200,13 +211,53 @@ static void add_terms(struct gtm_buf *out, const struct gtm_json *group)
         ctl_line(out, 4, "  a write waits for: whom the primary's own setting names");
     gtm_buf_fini(&voters);
     if (gtm_json_str(group, "operation", NULL) != NULL)
-        ctl_line(out, 4, "  under way: gtmctl operation show %s",
+        ctl_line(out, 4, "  %s: gtmctl operation show %s",
+                 gtm_json_bool(group, "awaits_approval", false) ? "to approve or decline"
+                                                                : "under way",
                  gtm_json_str(group, "operation", ""));
     else
         ctl_line(out, 4, "  it fails over %s: gtmctl failover why %s",
                  gtm_json_bool(group, "automatic", false) ? "by itself, unless a gate holds"
-                                                          : "by order only",
+                 : strcmp(gtm_json_str(group, "failover_mode", ""), "approve") == 0
+                     ? "after an approval"
+                     : "by order only",
                  gtm_json_str(group, "name", "?"));
+}
+
+static void add_actual(struct gtm_buf *out, const char *what, double actual_s, double target_s)
+{
+    char actual[CTL_AGE_BYTES], target[CTL_AGE_BYTES];
+
+    if (target_s >= 0)
+        ctl_line(out, 4, "  %s: %s (%s %s)", what, ctl_took(actual_s, actual),
+                 actual_s > target_s ? "BEYOND the target of" : "target",
+                 ctl_took(target_s, target));
+    else if (actual_s >= 0)
+        ctl_line(out, 4, "  %s: %s (no target)", what, ctl_took(actual_s, actual));
+}
+
+static void add_targets(struct gtm_buf *out, const struct gtm_json *group)
+{
+    const struct gtm_json *targets = gtm_json_get(group, "targets");
+    const char *loss = gtm_json_str(gtm_json_get(group, "loss"), "text", NULL);
+    double outage_s = gtm_json_num(group, "outage_so_far_seconds", -1);
+    double rto_s = gtm_json_num(targets, "rto_seconds", -1);
+
+    if (targets == NULL) /* an older gtmd */
+        return;
+    ctl_line(out, 4, "  %s, %s, on_store_loss: %s", gtm_json_str(group, "mode", "?"),
+             gtm_json_bool(group, "strict", false) ? "strict" : "not strict",
+             gtm_json_str(group, "on_store_loss", "?"));
+    add_actual(out, "rpo: writes that only the primary holds",
+               gtm_json_num(group, "exposure_seconds", -1),
+               gtm_json_num(targets, "rpo_seconds", -1));
+    if (outage_s >= 0)
+        add_actual(out, "rto: the outage so far", outage_s, rto_s);
+    else
+        add_actual(out, "rto: the last failover's outage",
+                   gtm_json_num(gtm_json_get(group, "last"), "outage_seconds", -1), rto_s);
+    if (loss != NULL)
+        ctl_line(out, 4, "  last loss: %s", loss);
 }
 
 static int show_group(const struct ctl *ctl, const struct gtm_json *group)
@@ -215,8 +266,10 @@ static int show_group(const struct ctl *ctl, const struct gtm_json *group)
     struct gtm_buf out = {0};
 
     add_verdict(ctl, &out, group);
-    if (gtm_json_i64(group, "epoch", 0) > 0)
+    if (gtm_json_i64(group, "epoch", 0) > 0) {
         add_terms(&out, group);
+        add_targets(&out, group);
+    }
     add_rows(rows, group);
     if (gtm_json_count(rows) > 0) {
         gtm_buf_addc(&out, '\n');

@@ -139,9 +139,13 @@ static void add_groups(const struct ctl *ctl, struct gtm_buf *out, const struct 
         }
     if (at(groups, "/up") < at(groups, "/total"))
         gtm_buf_adds(out, " (gtmctl replication list)");
-    if (at(groups, "/operations") > 0)
+    if (at(groups, "/maintenance") > 0)
+        gtm_buf_addf(out, "  %" PRId64 " in maintenance", at(groups, "/maintenance"));
+    if (at(groups, "/approvals") > 0)
+        gtm_buf_addf(out, "  %" PRId64 " WAITING FOR AN APPROVAL", at(groups, "/approvals"));
+    if (at(groups, "/operations") > at(groups, "/approvals"))
         gtm_buf_addf(out, "  %" PRId64 " in an operation (gtmctl operation list)",
-                     at(groups, "/operations"));
+                     at(groups, "/operations") - at(groups, "/approvals"));
     gtm_buf_addc(out, '\n');
 }
 

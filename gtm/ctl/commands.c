@@ -37,7 +37,7 @@
     "  --override-rule breaks them by name: role breakglass, audited.\n"
 
 #define FOLLOW (GIVE | CTL_OPT_NO_WAIT)
-#define MOVE   (FOLLOW | CTL_OPT_RULE | CTL_OPT_TARGET)
+#define MOVE   (FOLLOW | CTL_OPT_RULE | CTL_OPT_TARGET | CTL_OPT_PLAN)
 #define FOLLOW_HELP                                                                            \
     "  Says what it costs and asks first; without a terminal it needs --yes. Then it follows " \
     "the\n"                                                                                    \
@@ -196,7 +196,7 @@ const struct ctl_command ctl_commands[] = {
      ctl_group_or_region},
     {"failover", "why", "[GROUP]", 0, 1, CTL_OPT_REGION | WATCH,
      "every gate of an automatic failover now", NULL, ctl_group_or_region},
-    {"failback", "run", "[GROUP]", 0, 1, FOLLOW | CTL_OPT_RULE | CTL_OPT_REGION,
+    {"failback", "run", "[GROUP]", 0, 1, FOLLOW | CTL_OPT_RULE | CTL_OPT_REGION | CTL_OPT_PLAN,
      "move a primary, or a region, back",
      "  A switchover to the primary before the last move. With --region: of every group that\n"
      "  had to leave it; then its users return.\n" MOVE_HELP,
@@ -216,6 +216,11 @@ const struct ctl_command ctl_commands[] = {
      "  --timeout was given and is over. Ending gtmctl does not end the operation. With -o json:\n"
      "  one document, at the end.\n",
      ctl_operation_watch},
+    {"operation", "approve", "ID", 1, 1, MOVE | CTL_OPT_LOSS,
+     "let a failover begin that waits for an approval",
+     "  A yes at the terminal, or --plan, holds only for the plan that was shown. To decline it:\n"
+     "  operation abort.\n" MOVE_HELP,
+     ctl_move_run},
     {"operation", "resume", "ID", 1, 1, FOLLOW, "try the step of a PARKED operation again",
      FOLLOW_HELP, ctl_operation_say},
     {"operation", "abort", "ID", 1, 1, FOLLOW, "take an operation back, while there is a way",

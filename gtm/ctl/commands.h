@@ -48,6 +48,7 @@ enum ctl_option {
 #define CTL_OPT_LOSS        (UINT64_C(1) << 34)
 #define CTL_OPT_NO_WAIT     (UINT64_C(1) << 35)
 #define CTL_OPT_GRAPH       (UINT64_C(1) << 36)
+#define CTL_OPT_PLAN        (UINT64_C(1) << 37)
 
 struct ctl_command {
     const char *noun, *verb; /* verb NULL: the noun alone */
@@ -123,7 +124,7 @@ int ctl_replication_list(struct ctl *ctl);
 int ctl_replication_show(struct ctl *ctl);
 int ctl_replication_preflight(struct ctl *ctl);
 int ctl_replication_lag(struct ctl *ctl);
-int ctl_move_run(struct ctl *ctl);        /* failover, switchover */
+int ctl_move_run(struct ctl *ctl);        /* failover, switchover, operation approve */
 int ctl_group_or_region(struct ctl *ctl); /* failover, failback */
 int ctl_failover_why(struct ctl *ctl);
 int ctl_operation_list(struct ctl *ctl);

@@ -63,7 +63,7 @@ struct ctl {
     bool yes, dry_run, wait, verbose, exit_code, follow, up, down, clear, force;
     const char *reason, *client_address, *resolver, *file, *origin, *pool, *name, *text, *load,
         *connections;
-    const char *rules, *steps, *from, *acknowledge;
+    const char *rules, *steps, *from, *acknowledge, *plan;
     const char *region;
     const char *target; /* a member or a region */
     bool accept_loss, no_wait, graph, timeout_given;

@@ -6,6 +6,7 @@
 
 #include "gtm/base/clock.h"
 #include "gtm/ctl/client.h"
+#include "gtm/ctl/plan.h"
 #include "gtm/ctl/say.h"
 #include "gtm/ctl/show.h"
 #include "gtm/model/operation.h"
@@ -91,7 +92,10 @@ static void add_ways_out(struct gtm_buf *out, const struct gtm_json *op)
         gtm_buf_adds(out, "\nWays out:\n");
     for (; way != NULL; way = gtm_json_next(way)) {
         const char *verb = gtm_json_str(way, "verb", "?");
-        if (gtm_json_bool(way, "possible", false))
+        bool possible = gtm_json_bool(way, "possible", false);
+        if (possible && strcmp(verb, "approve") == 0)
+            ctl_plan_approval(out, gtm_json_get(op, "plan"));
+        else if (possible)
             ctl_line(out, 4, "  gtmctl operation %s %s%s", verb, gtm_json_str(op, "id", "?"),
                      strcmp(verb, "resolve") == 0 ? " --accept-loss" : "");
         else
@@ -117,6 +121,21 @@ static void add_groups(const struct ctl *ctl, struct gtm_buf *out, const struct 
     gtm_buf_addc(out, '\n');
 }
 
+static void add_costs(const struct ctl *ctl, struct gtm_buf *out, const struct gtm_json *op)
+{
+    const char *loss = gtm_json_str(gtm_json_get(op, "loss"), "text", NULL);
+    const struct gtm_json *plan = gtm_json_get(op, "plan");
+
+    if (loss != NULL)
+        ctl_line(out, 4, "  %s", loss);
+    if (plan == NULL)
+        return;
+    gtm_buf_addc(out, '\n');
+    ctl_plan_gates(ctl, out, plan);
+    gtm_buf_addc(out, '\n');
+    ctl_plan_forecast(out, plan);
+}
+
 static void add_outcome(const struct ctl *ctl, struct gtm_buf *out, const struct gtm_json *op)
 {
     const char *why = gtm_json_str(op, "why", NULL), *to = gtm_json_str(op, "to", NULL);
@@ -137,6 +156,7 @@ static void add_outcome(const struct ctl *ctl, struct gtm_buf *out, const struct
     gtm_buf_addc(out, '\n');
     out->failed |= line.failed;
     gtm_buf_fini(&line);
+    add_costs(ctl, out, op);
     add_ways_out(out, op);
 }
 
@@ -155,8 +175,10 @@ static int tell(const struct ctl *ctl, const struct gtm_json *root, bool last, s
     if (first)
         add_head(&out, op);
     const struct gtm_json *step = add_steps(&out, op, told);
-    const char *wait = gtm_json_str(
-        op, "waits_for", is(op, "RUNNING") ? gtm_json_str(step, "does", "") : "not finished");
+    const char *wait =
+        gtm_json_str(op, "waits_for",
+                     is(op, "RUNNING") ? gtm_json_str(step, "does", "")
+                                       : gtm_json_str(op, "asks_because", "not finished"));
     if (first || told->steps != before) {
         told->quiet_until_ms = now_ms + PATIENCE_MS;
         told->wait[0] = 0;

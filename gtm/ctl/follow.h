@@ -14,7 +14,5 @@ int ctl_operation_once(struct ctl *ctl, const char *name);
 /* Until it stands or has ended: CTL_BLOCKED unless that is in the state `wanted`. CTL_RUNNING when
  * a --timeout that was given is over before. With --no-wait as above. */
 int ctl_operation_follow(struct ctl *ctl, const char *name, const char *wanted);
-/* Time and loss, of a GroupPlan. */
-void ctl_add_forecast(struct gtm_buf *out, const struct gtm_json *plan);
 
 #endif

@@ -177,7 +177,7 @@ static int measure(void *arg, const struct gtm_blob_ref *blob, const char *text)
     return GTM_OK;
 }
 
-static int send(void *arg, const struct gtm_blob_ref *blob, const char *text)
+static int send_blob(void *arg, const struct gtm_blob_ref *blob, const char *text)
 {
     struct upload *u = arg;
     if (u->rc != CTL_OK || gtm_map_get(u->there, blob->sha256))
@@ -227,7 +227,7 @@ static int send_chunks(struct ctl *ctl, const struct ctl_intent_files *files)
     if (rc == CTL_OK)
         rc = each(files, measure, &u);
     if (rc == CTL_OK)
-        rc = each(files, send, &u);
+        rc = each(files, send_blob, &u);
     if (rc == CTL_OK) {
         flush(&u);
         rc = u.rc;

@@ -50,10 +50,12 @@ static bool serves_revision(void *ctx, int64_t rev, const char *sha256)
     return gtm_intent_sync_serves(d->intent_sync, rev, sha256);
 }
 
-static bool older_than_groups(void *ctx, char ret_node[REPL_NAME_BYTES])
+static bool older_than_groups(void *ctx, enum gtm_groups_level level,
+                              char ret_node[REPL_NAME_BYTES])
 {
     const struct gtmd *d = ctx;
-    return gtm_nodes_older(d->store, GTM_CAN_GROUPS, ret_node);
+    return gtm_nodes_older(d->store, level == GTM_GROUPS_GRANTS ? GTM_CAN_GRANTS : GTM_CAN_GROUPS,
+                           ret_node);
 }
 
 /* --- life --- */

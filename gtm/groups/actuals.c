@@ -8,6 +8,7 @@
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <string.h>
 
 int64_t gtm_group_exposure_ms(const struct repl_view *view)
 {
@@ -60,4 +61,38 @@ const char *gtm_group_loss_text(const struct repl_loss *loss, char out[REPL_TEXT
                  "back",
                  loss->operation, most, loss->member);
     return out;
+}
+
+int64_t gtm_group_outage_ms(const struct repl_view *view)
+{
+    const struct repl_own *own = view->own;
+    bool active = own->state == REPL_ACTIVE;
+    if (!view->linked_ms || !own->epoch || (active ? !repl_lost(view, NULL) : !own->lost_ms))
+        return -1;
+    int64_t ms = view->wall_ms - (own->lost_ms ? own->lost_ms : repl_lost_since_ms(view));
+    return ms > 0 ? ms : 0;
+}
+
+void gtm_group_offer(const struct repl_world *world, const struct gtm_operation *last,
+                     struct repl_plan *ret)
+{
+    struct repl_request request = {.machine = &repl_failover, .last = last};
+    repl_plan(world, &request, ret);
+    request.accept_loss = true;
+    if (ret->blocked && !ret->lossless)
+        repl_plan(world, &request, ret);
+}
+
+void gtm_group_held_by(const struct repl_world *world, struct gtm_buf *out)
+{
+    const struct repl_request request = {.machine = &repl_failover, .automatic = true};
+    struct repl_plan plan;
+    repl_plan(world, &request, &plan);
+    for (struct repl_gate *g = plan.gates; g < plan.gates + plan.gates_count; g++) {
+        char *command = strstr(g->text, ": gtmctl failover run");
+        if (command)
+            *command = '\0';
+        if (g->word == REPL_GATE_BLOCKED)
+            gtm_buf_addf(out, "%s%s", out->len ? "; " : "", g->text);
+    }
 }

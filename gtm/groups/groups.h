@@ -14,6 +14,7 @@
 
 #include "gtm/base/metrics.h"
 #include "gtm/base/problems.h"
+#include "gtm/groups/actuals.h"
 #include "gtm/groups/regions.h"
 #include "gtm/operations/operations.h"
 #include "gtm/publish/publish.h"
@@ -31,8 +32,8 @@ struct gtm_groups_opts {
     int (*publish)(void *ctx);
     /* Is now->intent the revision that intent/cur names so? */
     bool (*serves)(void *ctx, int64_t rev, const char *sha256);
-    /* Is a node registered whose version knows no groups? */
-    bool (*older)(void *ctx, char ret_node[REPL_NAME_BYTES]);
+    /* Is a node registered whose version does not run such groups? */
+    bool (*older)(void *ctx, enum gtm_groups_level level, char ret_node[REPL_NAME_BYTES]);
     void *ctx;
 };
 /* The publisher knows the groups of the store's copy at the return. NULL: out of memory. */
@@ -49,6 +50,9 @@ void gtm_groups_problems(const struct gtm_groups *groups, const struct gtm_inten
                          struct gtm_problem_list *list);
 void gtm_groups_problems_own(const struct gtm_groups *groups, struct gtm_problem_list *list);
 void gtm_groups_metrics(const struct gtm_groups *groups, struct gtm_metrics *m);
+/* For the metrics: the gates that block what an operator has asked for. */
+void gtm_groups_count_refusals(struct gtm_groups *groups, const char *group,
+                               const struct repl_plan *plan);
 
 /* Borrowed. */
 struct repl_table *gtm_groups_table(const struct gtm_groups *groups);

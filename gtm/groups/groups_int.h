@@ -9,6 +9,13 @@
 #include "gtm/groups/groups.h"
 
 #define GTM__LINEAGE_KEEP 100
+#define GTM__REFUSALS_MAX 24 /* kinds of them in one group; further ones are not counted */
+
+struct gtm__refusals {
+    const char *gate; /* static; NULL: this one is free */
+    char rule[REPL_NAME_BYTES];
+    uint64_t count;
+};
 
 /* A group of the intent, or of the store. */
 struct gtm__group {
@@ -21,6 +28,7 @@ struct gtm__group {
     bool due, again;           /* its spec is to be compared with the intent: now; in a second */
     bool by_design;            /* `why` is nothing that went wrong */
     char why[REPL_TEXT_BYTES]; /* the spec is not what the intent says; "" = it is, or soon */
+    struct gtm__refusals refusals[GTM__REFUSALS_MAX];
 };
 
 struct gtm__groups_commit;

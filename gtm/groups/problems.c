@@ -80,18 +80,30 @@ static void check_operation(struct check *c, const struct gtm_operation *op)
                         c->view->own->parked ? ", and nobody can write" : "", op->why);
 }
 
-static void check_lost(struct check *c, const struct repl_world *world)
+static void check_approval(struct check *c, const struct repl_world *world)
 {
-    const struct repl_request request = {
-        .machine = &repl_failover, .by = world->node, .reason = "", .automatic = true};
     char evidence[REPL_TEXT_BYTES];
     struct repl_plan plan;
+    repl_lost(c->view, evidence);
+    gtm_group_offer(world, NULL, &plan);
+    struct gtm_problem *waits =
+        problem(c, GTM_PROBLEM_CRITICAL, "ApprovalWaits",
+                "gtmctl operation show %s has the costs; gtmctl operation approve %s%s begins it",
+                c->name, c->name, plan.accepts_loss ? " --accept-loss" : "");
+    waits->since_ms = world->op->began_ms;
+    gtm_problem_add(c->list, waits, "a failover waits for an approval, and %s: %s",
+                    plan.blocked    ? "cannot begin just now"
+                    : plan.lossless ? "would lose nothing"
+                                    : "may lose acknowledged writes",
+                    evidence);
+}
+
+static void check_lost(struct check *c, const struct repl_world *world)
+{
+    char evidence[REPL_TEXT_BYTES];
     struct gtm_buf why = {0};
     repl_lost(c->view, evidence);
-    repl_plan(world, &request, &plan);
-    for (size_t i = 0; i < plan.gates_count; i++)
-        if (plan.gates[i].word == REPL_GATE_BLOCKED)
-            gtm_buf_addf(&why, "%s%s", why.len ? "; " : "", plan.gates[i].text);
+    gtm_group_held_by(world, &why);
     gtm_problem_add(
         c->list,
         problem(c, GTM_PROBLEM_CRITICAL, "PrimaryLost",
@@ -115,14 +127,29 @@ static bool check_writer(struct check *c)
         return false;
     if (!founded)
         check_founding(c, &now.world);
+    else if (own->asks && now.world.op)
+        check_approval(c, &now.world);
     else if (own->operation[0])
         check_operation(c, now.world.op);
-    else
+    else if (!(own->resting & repl_bit(own->member)))
         check_lost(c, &now.world);
     return false;
 }
 
 /* --- voters --- */
+
+/* What is missed only because an operator has put members to rest is no alarm. */
+static enum gtm_problem_severity unless_meant(const struct repl_view *view,
+                                              enum gtm_problem_severity severity)
+{
+    const struct repl_report *primary = repl_fresh(view, view->own->member);
+    uint32_t meant = (view->own->resting | view->own->rebuilding) & ~repl_bit(view->own->member);
+    for (int m = 0; m < view->spec->members_count; m++)
+        if (m != view->own->member && !(meant & repl_bit(m)) &&
+            !(primary && primary->db.followers[m].connected))
+            return severity;
+    return meant ? GTM_PROBLEM_NOTE : severity;
+}
 
 static void check_standbys(struct check *c)
 {
@@ -139,15 +166,11 @@ static void check_standbys(struct check *c)
             problem(c, GTM_PROBLEM_WARNING, "LagBeyondRpo", "gtmctl replication lag %s", c->name),
             "only %s holds its writes of the last %.1f s; targets.rpo is %.1f s", name,
             (double)gtm_group_exposure_ms(view) / 1000, (double)view->spec->rpo_ms / 1000);
-    uint32_t missed = 0;
-    for (int m = 0; m < view->spec->members_count; m++) {
+    for (int m = 0; m < view->spec->members_count; m++)
         if (primary->db.followers[m].connected)
             return;
-        missed |= repl_bit(m) &
-                  ~(repl_bit(view->own->member) | view->own->resting | view->own->rebuilding);
-    }
     gtm_problem_add(c->list,
-                    problem(c, missed ? GTM_PROBLEM_CRITICAL : GTM_PROBLEM_NOTE, "GroupUnprotected",
+                    problem(c, unless_meant(view, GTM_PROBLEM_CRITICAL), "GroupUnprotected",
                             "bring a standby back: gtmctl replication show %s", c->name),
                     "no standby receives the writes of %s", name);
 }
@@ -156,16 +179,19 @@ static void check_voters(struct check *c)
 {
     const struct repl_view *view = c->view;
     char needs[REPL_TEXT_BYTES];
+    for (int m = 0; m < view->spec->members_count; m++)
+        if (gtm_group_handed_over(view, m))
+            return;
     if (!view->spec->acks)
         check_standbys(c);
     else if (!repl_needs(view, needs))
         gtm_problem_add(c->list,
-                        problem(c, GTM_PROBLEM_CRITICAL, "GroupUnprotected",
+                        problem(c, unless_meant(view, GTM_PROBLEM_CRITICAL), "GroupUnprotected",
                                 "bring a standby back: gtmctl replication show %s", c->name),
                         "a failover without loss needs %s", needs);
     else if (view->sync->database.acks < view->spec->acks)
         gtm_problem_add(c->list,
-                        problem(c, GTM_PROBLEM_WARNING, "GroupUnprotected",
+                        problem(c, unless_meant(view, GTM_PROBLEM_WARNING), "GroupUnprotected",
                                 "bring a standby back: gtmctl replication show %s", c->name),
                         "a write waits for %u of the %u standbys that sync.acks asks for",
                         view->sync->database.acks, view->spec->acks);
@@ -213,6 +239,37 @@ static void check_silent(struct check *c, int m)
                               : "lags are unknown, and the primary cannot hand over");
 }
 
+/* False: an operator has put it to rest, and hears no more of it than this. */
+static bool check_care(struct check *c, int m)
+{
+    const struct repl_own *own = c->view->own;
+    const struct repl_report *report = repl_fresh(c->view, m);
+    if (own->resting & repl_bit(m)) {
+        gtm_problem_add(
+            c->list,
+            problem(c, GTM_PROBLEM_NOTE, "InMaintenance",
+                    "end it when the work is done: gtmctl replication maintenance --help"),
+            "gtm neither starts nor promotes it%s",
+            m != own->member           ? ""
+            : repl_lost(c->view, NULL) ? "; it is the primary and is down, so nobody can write"
+                                       : "; it is the primary, so nothing fails over by itself");
+        return false;
+    }
+    if (own->rebuilding & repl_bit(m))
+        gtm_problem_add(c->list,
+                        problem(c, GTM_PROBLEM_NOTE, "MemberRebuilding",
+                                "gtmctl replication show %s has its progress", c->name),
+                        "it is copied anew by an operator's word, and cannot take over meanwhile");
+    if (report && report->guard_trouble[0])
+        gtm_problem_add(
+            c->list,
+            problem(c, GTM_PROBLEM_WARNING, "GuardMissing", "on %s: systemctl status gtm-guard@%s",
+                    c->view->spec->members[m].host, c->view->spec->members[m].name),
+            "if its host is lost while it is the primary, nothing proves that it has stopped: %s",
+            report->guard_trouble);
+    return true;
+}
+
 static void check_member(struct check *c, int m)
 {
     const struct repl_member *member = &c->view->spec->members[m];
@@ -224,6 +281,9 @@ static void check_member(struct check *c, int m)
             problem(c, GTM_PROBLEM_WARNING, "PrimaryLeaving",
                     "gtmctl switchover run %s --to MEMBER", c->name),
             "it is not in the intent any more, and stays the primary until the writer is moved");
+    /* ApprovalWaits tells what became of the primary. */
+    if (!check_care(c, m) || (c->view->own->asks && m == c->view->own->member))
+        return;
     if (!report && c->listened && c->view->own->epoch > 0)
         check_silent(c, m);
     if (!report)
@@ -256,6 +316,27 @@ static void check_member(struct check *c, int m)
 
 /* --- groups --- */
 
+/* Until the old primary has left the group, or keeps no tail of it any more. */
+static void check_loss(struct check *c)
+{
+    const struct repl_loss *loss = &c->view->own->loss;
+    int m = loss->epoch ? repl_member_find(c->view->spec, loss->member) : REPL_NOBODY;
+    char text[REPL_TEXT_BYTES];
+    if (m < 0)
+        return;
+    const struct repl_report *old = c->view->reports[m];
+    if (loss->back && !(loss->transactions && old && old->tail.kept_ms))
+        return;
+    gtm_problem_add(c->list,
+                    loss->back ? problem(c, GTM_PROBLEM_WARNING, "WritesLost",
+                                         "on %s: read %s with pg_waldump, then remove it",
+                                         c->view->spec->members[m].host, old->tail.folder)
+                               : problem(c, GTM_PROBLEM_WARNING, "WritesLost",
+                                         "bring %s back with its data, or take it out of the group",
+                                         loss->member),
+                    "%s", gtm_group_loss_text(loss, text));
+}
+
 static void check_stored(struct check *c, const struct gtm__group *g)
 {
     struct gtm_error err = {0};
@@ -278,18 +359,20 @@ static void check_stored(struct check *c, const struct gtm__group *g)
                                 " with etcdctl del: it is written anew"),
                         "%s: it is left out", group.unread);
     if (g->why[0])
-        gtm_problem_add(
-            c->list,
-            problem(c, GTM_PROBLEM_WARNING, "GroupWaits", "gtmctl replication show %s", c->name),
-            "it goes on as it was configured before: %s", g->why);
+        gtm_problem_add(c->list,
+                        problem(c, g->by_design ? GTM_PROBLEM_NOTE : GTM_PROBLEM_WARNING,
+                                "GroupWaits", "gtmctl replication show %s", c->name),
+                        "it goes on as it was configured before: %s", g->why);
     c->view = &group.view;
     /* The agent of a new member needs a moment, too. */
     uint64_t since_ms = group.view.linked_ms > g->spec_ms ? group.view.linked_ms : g->spec_ms;
     c->listened = group.view.linked_ms && group.view.now_ms - since_ms > REPL_FRESH_MS;
+    check_loss(c);
     if (check_writer(c)) {
         check_voters(c);
         check_commits(c, false);
-    } else if (group.view.own->operation[0] && group.view.own->state == REPL_ACTIVE) {
+    } else if (group.view.own->operation[0] && !group.view.own->asks &&
+               group.view.own->state == REPL_ACTIVE) {
         check_commits(c, true);
     }
     for (int m = 0; m < group.view.spec->members_count; m++)

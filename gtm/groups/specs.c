@@ -92,9 +92,9 @@ void gtm_groups__forget_commit(struct gtm_groups *groups)
 struct round {
     struct gtm_groups *groups;
     int64_t rev, cur_revision; /* of the intent; of intent/cur in the store */
-    bool may_begin;
-    bool older_known;
-    char older[REPL_NAME_BYTES]; /* such a node; "" = none */
+    enum gtm_groups_level may_begin;
+    enum gtm_groups_level older_than; /* what `older` was last asked for */
+    char older[REPL_NAME_BYTES];      /* such a node; "" = none */
 };
 
 enum { SPEC, LEFT, OWN, SYNC, KEYS };
@@ -153,19 +153,19 @@ static void put(const struct round *round, const struct stored *s, int which, co
 }
 
 /* An upgrade starts nothing. */
-static bool may_begin(struct round *round, struct gtm__group *g)
+static bool may_begin(struct round *round, enum gtm_groups_level level, struct gtm__group *g)
 {
     const struct gtm_groups_opts *opts = &round->groups->opts;
-    if (!round->older_known && !opts->older(opts->ctx, round->older))
+    if (round->older_than != level && !opts->older(opts->ctx, level, round->older))
         round->older[0] = '\0';
-    round->older_known = true;
-    g->by_design = !round->may_begin;
+    round->older_than = level;
+    g->by_design = round->may_begin < level;
     if (round->older[0])
-        snprintf(
-            g->why, sizeof(g->why),
-            "node %s runs an older gtmd, which cannot answer for groups: upgrade it, or stop it%s",
-            round->older, round->may_begin ? "" : "; then gtmctl apply");
-    else if (!round->may_begin)
+        snprintf(g->why, sizeof(g->why),
+                 "node %s runs an older gtmd, which cannot answer for groups like this: upgrade "
+                 "it, or stop it%s",
+                 round->older, g->by_design ? "; then gtmctl apply" : "");
+    else if (g->by_design)
         snprintf(g->why, sizeof(g->why),
                  "it was applied with an older gtmd, and an upgrade starts nothing: gtmctl apply "
                  "-f cluster.yaml begins it, also when the file is unchanged");
@@ -207,7 +207,10 @@ static bool keep(struct round *round, struct stored *s, const struct gtm_group *
     struct gtm_error err = {0};
     struct repl_spec spec;
     bool has_spec = s->entries[SPEC].value != NULL;
-    if (!has_spec && !may_begin(round, g))
+    enum gtm_groups_level level = gtm_group_level(group);
+    bool gains = level == GTM_GROUPS_GRANTS && s->has_old && !s->old.strict &&
+                 s->old.on_store_loss != REPL_FENCE;
+    if ((!has_spec || gains) && !may_begin(round, level, g))
         return true;
     int rc = make_spec(round, s, group, &spec, &err);
     if (rc) {
@@ -280,7 +283,7 @@ static bool begin_round(struct round *round)
         gtm_intent_cur_parse(cur.value, cur.value_len, &round->rev, sha256, NULL))
         return false;
     round->cur_revision = cur.revision;
-    round->may_begin = gtm_intent_cur_has_groups(cur.value, cur.value_len);
+    round->may_begin = gtm_intent_cur_groups(cur.value, cur.value_len);
     return opts->serves(opts->ctx, round->rev, sha256);
 }
 

@@ -148,6 +148,8 @@ void gtm_api_problem_blocked(struct gtm_api_req *req, struct gtm_json *blocked_b
 /* The same of an operation's gates, each of which says itself how to go on. */
 void gtm_api_problem_gates(struct gtm_api_req *req, struct gtm_json *blocked_by,
                            struct gtm_json *gates, const char *detail);
+/* The same from a plan's "blocked_by" and "gates", with a copy of it as "plan". */
+void gtm_api_problem_plan(struct gtm_api_req *req, const struct gtm_json *plan, const char *detail);
 
 /* For a GET whose answer is large, before anything is copied for it: may it be made now? False: the
  * handler returns, and is called again when those before it are done, or the request gets the

@@ -242,6 +242,15 @@ void gtm_api_problem_gates(struct gtm_api_req *req, struct gtm_json *blocked_by,
     problem_send(req, 409, root);
 }
 
+void gtm_api_problem_plan(struct gtm_api_req *req, const struct gtm_json *plan, const char *detail)
+{
+    struct gtm_json *root = problem_new(req, 409, "blocked", detail, NULL);
+    gtm_json_add(root, "blockedBy", gtm_json_copy(gtm_json_get(plan, "blocked_by")));
+    gtm_json_add(root, "gates", gtm_json_copy(gtm_json_get(plan, "gates")));
+    gtm_json_add(root, "plan", gtm_json_copy(plan));
+    problem_send(req, 409, root);
+}
+
 void gtm_api_problem_diags(struct gtm_api_req *req, int status, const char *code,
                            const char *detail, const struct gtm_diags *diags,
                            enum gtm_api_files files)

@@ -26,6 +26,14 @@ bool gtm_group_active(const struct gtm_group *group)
     return group->driver == GTM_DRIVER_POSTGRESQL;
 }
 
+enum gtm_groups_level gtm_group_level(const struct gtm_group *group)
+{
+    return group->mode == GTM_GROUP_ASYNCHRONOUS || group->strict ||
+                   group->on_store_loss == GTM_STORE_LOSS_FENCE
+               ? GTM_GROUPS_GRANTS
+               : GTM_GROUPS_SYNCHRONOUS;
+}
+
 /* --- references --- */
 
 struct gtm_intent *gtm_intent_ref(const struct gtm_intent *intent)

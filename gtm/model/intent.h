@@ -393,6 +393,13 @@ struct gtm_group {
 };
 /* True when this build runs such a group; the others are accepted and shown as not active yet. */
 bool gtm_group_active(const struct gtm_group *group);
+/* Which groups a version runs; each level has those before it. */
+enum gtm_groups_level {
+    GTM_GROUPS_NONE = 0,
+    GTM_GROUPS_SYNCHRONOUS,
+    GTM_GROUPS_GRANTS /* also asynchronous and strict ones, and on_store_loss: fence */
+};
+enum gtm_groups_level gtm_group_level(const struct gtm_group *group);
 
 /* A safety rule: what an order must leave behind. */
 enum gtm_rule_kind {

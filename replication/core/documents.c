@@ -258,6 +258,8 @@ static const struct gtm_codec_field own_fields[] = {
     {GTM_CODEC(repl_own, rebuilding, loose_set_kind)},
     {GTM_CODEC(repl_own, rebuilds, gtm_codec_number)},
     {GTM_CODEC_OBJECT(repl_own, loss, loss_fields)},
+    {GTM_CODEC(repl_own, lost_ms, gtm_codec_time)},
+    {GTM_CODEC(repl_own, outage_ms, gtm_codec_number)},
     {0},
 };
 

@@ -148,6 +148,8 @@ struct repl_own {
     uint32_t rebuilding;   /* the one that an operator wants copied anew */
     uint32_t rebuilds;     /* counts those words */
     struct repl_loss loss;
+    int64_t lost_ms;    /* for people: repl_lost_since_ms as `operation` began */
+    uint64_t outage_ms; /* from then to the end of the last failover; 0 = unknown */
 };
 
 /* --- sync --- */

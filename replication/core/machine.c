@@ -49,6 +49,11 @@ static void close_turn(const struct repl_world *world, struct repl_change *chang
         return;
     own->operation[0] = '\0';
     own->next = own->source = REPL_NOBODY;
+    if (change->op.state == GTM_OPERATION_DONE && machine_of(&change->op) == &repl_failover)
+        own->outage_ms = own->lost_ms && change->op.ended_ms > own->lost_ms
+                             ? (uint64_t)(change->op.ended_ms - own->lost_ms)
+                             : 0;
+    own->lost_ms = 0;
     own->promotions = 0;
     own->asks = own->unfenced = false;
     own->accepted_ms = 0;
@@ -56,6 +61,17 @@ static void close_turn(const struct repl_world *world, struct repl_change *chang
 
 static const struct repl_request by_itself = {
     .machine = &repl_failover, .by = "gtmd", .reason = "the primary is lost", .automatic = true};
+
+int64_t repl_lost_since_ms(const struct repl_view *view)
+{
+    const struct repl_report *last = view->reports[view->own->member];
+    uint64_t heard_ms = view->heard_ms[view->own->member];
+    if (!last || !repl_lost(view, NULL))
+        return view->wall_ms;
+    int64_t ms = (heard_ms ? view->wall_ms - (int64_t)(view->now_ms - heard_ms) : last->at_ms) -
+                 last->down_ms;
+    return ms > view->own->since_ms ? ms : view->own->since_ms;
+}
 
 /* The operation of a request: a new one, or the one that has asked for it. */
 static void take_request(const struct repl_world *world, const struct repl_request *request,
@@ -70,6 +86,7 @@ static void take_request(const struct repl_world *world, const struct repl_reque
         gtm_operation_id(view->wall_ms, world->chance, op->id);
         if (request->id)
             snprintf(op->id, sizeof(op->id), "%s", request->id);
+        ret->own.lost_ms = repl_lost_since_ms(view);
     } else {
         gtm_operation_copy(op, world->op);
     }

@@ -134,6 +134,8 @@ int repl_rebuild(const struct repl_view *view, int member, struct repl_change *r
 
 /* Is the primary of an ACTIVE group confirmed lost? The evidence either way; out may be NULL. */
 bool repl_lost(const struct repl_view *view, char out[REPL_TEXT_BYTES]);
+/* Unix time of the last sign that it served; now, if it is not lost. */
+int64_t repl_lost_since_ms(const struct repl_view *view);
 /* "pg-eu and pg-ap", "2 of a, b and c": whom a failover needs now. False: nobody can vouch for the
  * acknowledged writes but the primary. */
 bool repl_needs(const struct repl_view *view, char out[REPL_TEXT_BYTES]);

@@ -498,7 +498,7 @@ static enum gtm_look_word look_verify(void *ctx, const struct gtm_operation *op,
     if (!report)
         repl__say(look->text, "the agent of %s is silent", op->to);
     else if (!quorum.acks)
-        repl__say(look->text, "writes go on without a voter");
+        repl__say(look->text, "writes go on%s", t->view->spec->acks ? " without a voter" : "");
     else
         repl__say(look->text, "writes %s %u of %s", armed ? "are held by" : "wait for", quorum.acks,
                   repl_set_text(t->view->spec, quorum.voters, set));

@@ -17,16 +17,21 @@ import pytest
 import gtmctl
 from certs import Certs
 from cluster_harness import REGIONS, Etcd, Node
+from group_world import long
 from harness import BUILD, DEADLINE_S, ZONE, UnixConnection, address, cluster, gtmd, wait_for
 from test_api import check, check_problem
 from test_routes import Asked, listening, odd_bodies
 
 MEMBERS = ("pg-us", "pg-eu", "pg-ap")
 GROUPS = ("idle", "shown", "planned", "raced", "again", "asked", "parked", "ruled", "broken")  # no test needs what another has left
+ASYNC = "mode: asynchronous\n    on_store_loss: fence\n    targets: {rpo: 2s, rto: 1s}"
+TERMS = {**dict.fromkeys((*GROUPS, "manual"), "mode: synchronous\n    failover: {mode: manual}"),
+         **dict.fromkeys(("approved", "declined", "withdrawn"), "mode: synchronous"), "lagging": ASYNC, "lossy": ASYNC,
+         "cooled": "mode: synchronous\n    failover: {mode: auto}"}
 INTENT = cluster(extra="groups:\n" + "".join(
-    f"  - name: {group}\n    driver: postgresql\n    mode: synchronous\n    failover: {{mode: manual}}\n    members:\n" + "".join(
+    f"  - name: {group}\n    driver: postgresql\n    {TERMS[group]}\n    members:\n" + "".join(
         f"      - {{name: {m}, region: {REGIONS[i]}, addresses: [{address(31 + 3 * g + i)}], dsn: port=25432}}\n" for i, m in enumerate(MEMBERS))
-    for g, group in enumerate(GROUPS)) + "rules:\n  - {name: no-freeze, kind: gate, switch: freeze, allow: off}\n")
+    for g, group in enumerate(TERMS)) + "rules:\n  - {name: no-freeze, kind: gate, switch: freeze, allow: off}\n")
 QUORUM = {"acks": 1, "voters": ["pg-eu", "pg-ap"]}
 ODD = "größer\x1b[2J\u202e\nDONE %s"
 CLEANED = "größer?[2J??DONE %s"
@@ -58,13 +63,43 @@ class World:
     def ctl(self, *args, code=0):
         ran = self.node.ctl(*args)
         assert ran.code == code, ran.out + ran.err
+        print("$", *args, "\n" + ran.out + ran.err)
         return ran.out + ran.err
+
+    def wait_problems(self, group, *names):
+        def found():
+            return sorted(p["name"] for p in self.node.get("/problems").items if p["subject"].split("/")[:2] == ["group", group])
+        wait_for(lambda: found() == sorted(names), f"{group} has only {names}; at first it had {found()}", every_s=0.1)
+
+    def asking(self, group):
+        return check(self.node.get("/operations/" + self.wait(group, lambda g: g["awaits_approval"])["operation"]), "Operation")
+
+    @contextlib.contextmanager
+    def hesitating(self, *args, code):
+        """Says yes at a terminal, but only after the block."""
+        ours, theirs = os.openpty()
+        with subprocess.Popen([BUILD / "bin" / "gtmctl", "--socket", self.node.socket, *args], stdin=theirs, stdout=theirs, stderr=theirs) as slow:
+            try:
+                said = b""
+                while b"Go on?" not in said:
+                    assert select.select([ours], [], [], DEADLINE_S)[0], said
+                    said += os.read(ours, 4096)
+                yield
+                os.write(ours, b"y\n")
+                assert slow.wait(DEADLINE_S) == code
+            finally:
+                slow.kill()
+                os.close(ours)
+                os.close(theirs)
 
     @contextlib.contextmanager
     def playing(self, group, members=MEMBERS, documents=None, **own):
         """Founds it, and repeats the reports that it yields."""
         own = {"epoch": 1, "state": "ACTIVE", "member": "pg-us", "named": "pg-us", "system_id": "7", "timeline": 1, "history_timeline": 1, **own}
         reports, over = {m: report(m) for m in members}, threading.Event()
+        quorum = {"acks": 0} if TERMS[group] == ASYNC else QUORUM
+        if "pg-us" in reports:
+            reports["pg-us"]["db"]["quorum"] = quorum
 
         def said():
             return {f"group/{group}/member/{m}": {**r, "at_ms": int(time.time() * 1000)} for m, r in reports.copy().items()}
@@ -73,8 +108,8 @@ class World:
             while not over.wait(0.3):
                 self.put(said())
 
-        self.put({f"group/{group}/own": own, f"group/{group}/lineage/1": own, **said(), **(documents or {}),
-                  f"group/{group}/sync": {"version": 1, "seal": QUORUM, "database": QUORUM}})
+        self.put({f"group/{group}/own": own, f"group/{group}/lineage/1": own, **said(),
+                  f"group/{group}/sync": {"version": 1, "seal": quorum, "database": quorum}, **(documents or {})})
         with ThreadPoolExecutor(1) as pool:
             repeating = pool.submit(repeat)
             try:
@@ -96,7 +131,7 @@ def fixture_world(tmp_path_factory):
         wait_for(node.spawn_only().up, "its API answers")
         files = [{"name": "cluster.yaml", "text": INTENT}, {"name": "example.com.zone", "text": ZONE}]
         wait_for(lambda: node.post("/intent", {"files": files}).status == 200, "the intent is applied")
-        wait_for(lambda: sum(bool(g["members"]) for g in node.get("/groups").items) == len(GROUPS), "the groups are in the store")
+        wait_for(lambda: sum(bool(g["members"]) for g in node.get("/groups").items) == len(TERMS), "the groups are in the store")
         with contextlib.closing(Asked(certs, node)) as asked:
             yield World(etcd, node, asked)
         assert node.stop() == 0, node.log_text()[-6000:]
@@ -119,7 +154,7 @@ def test_a_standalone_node_says_what_groups_need():
     with gtmd(INTENT, zones={"example.com.zone": ZONE}) as node:
         for group in check(node.get("/groups"), "GroupList"):
             assert (group["state"], group["health"], group["epoch"]) == ("WAITING", "unknown", None) and "etcd" in group["why"]
-        assert check(node.get("/status"), "Status")["groups"]["unknown"] == len(GROUPS)
+        assert check(node.get("/status"), "Status")["groups"]["unknown"] == len(TERMS)
         assert check(node.get("/groups/idle"), "Group")["lineage"] == []
         assert check(node.get("/operations"), "OperationList") == []
         assert "etcd" in check_problem(node.post("/groups/idle/failover", {}), 409, "blocked")["detail"]
@@ -129,9 +164,10 @@ def test_a_standalone_node_says_what_groups_need():
 def test_a_group_without_agents_says_so(world):
     out = world.ctl("replication", "show", "idle")
     assert "unknown  WAITING" in out and "no agent reports for" in out and "a failover now needs: " in out
-    assert check(world.node.get("/groups/idle/why"), "GroupPlan")["forecast"] == {"outage_seconds": None, "lossless": False, "loss_bytes": None}
+    assert check(world.node.get("/groups/idle/why"), "GroupPlan")["forecast"] == {
+        "outage_seconds": None, "lossless": False, "loss_bytes": None, "loss_seconds": None, "may_use_rpo": False}
     assert "gate group: blocked" in world.ctl("failover", "run", "idle", "--yes", code=5)
-    assert f"Groups {len(GROUPS)}: " in world.ctl("status")
+    assert f"Groups {len(TERMS)}: " in world.ctl("status")
 
 
 def test_members_are_shown_and_unknown_is_not_zero(world):
@@ -209,21 +245,8 @@ def test_a_conflict_that_changes_no_gate_is_not_shown(world):
 
 
 def test_a_yes_holds_only_for_what_was_shown(world):
-    ours, theirs = os.openpty()
-    with world.playing("asked"), subprocess.Popen([BUILD / "bin" / "gtmctl", "--socket", world.node.socket, "switchover", "run", "asked"],
-                                                  stdin=theirs, stdout=theirs, stderr=theirs) as slow:
-        try:
-            said = b""
-            while b"Go on?" not in said:
-                assert select.select([ours], [], [], DEADLINE_S)[0], said
-                said += os.read(ours, 4096)
-            assert "RUNNING" in world.ctl("switchover", "run", "asked", "--yes", "--no-wait")
-            os.write(ours, b"y\n")
-            assert slow.wait(DEADLINE_S) == 6
-        finally:
-            slow.kill()
-            os.close(ours)
-            os.close(theirs)
+    with world.playing("asked"), world.hesitating("switchover", "run", "asked", code=6):
+        assert "RUNNING" in world.ctl("switchover", "run", "asked", "--yes", "--no-wait")
 
 
 def test_one_that_is_parked_names_its_ways_out(world):
@@ -255,12 +278,113 @@ def test_roles_and_rules(world):
         check_problem(post("viewer"), 403, "denied")
         assert check_problem(post("operator"), 409, "blocked")["blockedBy"] == ["rules"]
         assert "--override-rule" in world.ctl("switchover", "run", "ruled", "--yes", code=5)
+        assert world.node.metrics()['gtm_group_refusals_total{group="ruled",gate="rules",rule="no-freeze"}'] == 2
         check_problem(post("operator", override_rules=["no-freeze"], reason="INC-8"), 403, "denied")
         check_problem(post("breakglass", override_rules=["no-freeze"]), 400, "badrequest")
         check_problem(post("breakglass", override_rules=["nope"], reason="INC-8"), 404, "notfound")
         out = world.ctl("switchover", "run", "ruled", "--override-rule", "no-freeze", "--reason", "INC-8", "--yes", "--no-wait")
         assert "gate rules: overridden" in out
         assert "INC-8 [rules overridden: no-freeze]" in world.ctl("audit", "export")
+
+
+def lose(reports, lost=True):
+    """The primary has not served for a minute, says its agent; or it is back."""
+    for member in MEMBERS[1:]:
+        reports[member]["db"]["streaming"] = not lost
+    old = reports["pg-us"]
+    reports["pg-us"] = {**old, "down_ms": 60000 * lost, "trouble": "it does not start" * lost,
+                        "db": {**old["db"], "role": "stopped" if lost else "primary"}}
+
+
+def test_an_approval_holds_for_its_plan_only(world):
+    with world.playing("approved") as reports:
+        lose(reports)
+        first = world.asking("approved")
+        path = f"/operations/{first['id']}/approve"
+        assert first["plan"]["outage_so_far_seconds"] >= 60 and [w["verb"] for w in first["ways_out"]] == ["approve", "abort"]
+        world.wait_problems("approved", "ApprovalWaits")
+        assert world.node.metrics()['gtm_group_approval_waiting{group="approved"}'] == 1
+        assert "WAITING FOR AN APPROVAL" in world.node.ctl("status").out
+        for words in ("operation show", "failover why"):
+            assert f"approve {first['id']} --plan {first['plan_hash']}\n" in world.ctl(*words.split(), "approved")
+        check_problem(world.asked.ask("viewer", {"method": "POST"}, path, "{}"), 403, "denied")
+        world.ctl("operation", "approve", "approved", code=2)
+        with world.hesitating("operation", "approve", "approved", "--no-wait", code=5):
+            world.put({"group/approved/sync": {"version": 2, "seal": QUORUM, "database": QUORUM}})
+            wait_for(lambda: world.asking("approved")["plan_hash"] != first["plan_hash"], "the plan is another")
+        new = check_problem(world.node.post(path, {"plan": first["plan_hash"]}), 409, "blocked")["plan"]["plan_hash"]
+        assert f"plan: {new}" in world.ctl("failover", "run", "approved", "--plan", first["plan_hash"], "--yes", code=5)
+        out = world.ctl("operation", "approve", "approved", "--plan", new, "--yes", "--no-wait")
+        assert f"approved plan {new}" in out and first["id"] in out and "RUNNING" in out
+        assert "waits for no approval" in world.ctl("operation", "approve", "approved", "--yes", code=5)
+
+
+def test_nobody_is_asked_in_manual_mode_or_after_a_no(world):
+    with world.playing("manual") as manual, world.playing("declined") as declined:
+        lose(manual)
+        world.wait_problems("manual", "PrimaryLost", "MemberTrouble")
+        lose(declined)
+        world.asking("declined")
+        world.ctl("operation", "abort", "declined", "--yes")
+        world.wait_problems("declined", "PrimaryLost", "MemberTrouble")
+        world.ctl("operation", "approve", "declined", "--yes", code=5)
+        world.ctl("operation", "approve", "manual", "--yes", code=4)
+
+
+@long
+def test_the_question_is_withdrawn_when_the_primary_is_back(world):
+    with world.playing("withdrawn") as reports:
+        lose(reports)
+        world.asking("withdrawn")
+        with world.hesitating("operation", "approve", "withdrawn", code=6):
+            lose(reports, False)
+            world.wait("withdrawn", lambda g: (g["health"], g["operation"], g["epoch"]) == ("up", None, 1))
+        assert "not lost any more" in world.ctl("operation", "show", "withdrawn")
+
+
+def test_an_aborted_run_does_not_use_up_the_cooldown(world):
+    with world.playing("cooled") as reports:
+        lose(reports)
+        world.wait("cooled", lambda g: g["state"] == "SEALING")
+        world.ctl("operation", "abort", "cooled", "--yes")
+        assert "cooldown" in [g["name"] for g in check(world.node.get("/groups/cooled/why"), "GroupPlan")["gates"] if g["state"] == "ok"]
+
+
+def test_an_asynchronous_group_beside_its_targets(world):
+    with world.playing("lagging", outage_ms=2500) as reports:
+        assert world.wait("lagging", lambda g: g["health"] == "up")["exposure_seconds"] == 0
+        world.wait_problems("lagging")
+        reports["pg-us"]["db"]["followers"] = {"pg-eu": {"connected": True, "flush_lag_ms": 3000}, "pg-ap": {"flush_lag_ms": 9000}}
+        reports["pg-eu"] = report("pg-eu", guard_trouble="nothing listens")
+        world.wait_problems("lagging", "LagBeyondRpo", "GuardMissing")
+        assert world.node.metrics()['gtm_group_exposure_seconds{group="lagging"}'] == 3
+        out = world.ctl("replication", "show", "lagging")
+        assert out.count("BEYOND the target") == 2 and "voter" not in out + world.ctl("failover", "why", "lagging")
+
+
+def test_loss_and_maintenance_are_told(world):
+    loss = {"epoch": 1, "operation": "earlier", "member": "pg-ap", "most_ms": 4200}
+    with world.playing("lossy", MEMBERS[:2], resting=["pg-ap"], loss=loss):
+        world.wait_problems("lossy", "WritesLost", "InMaintenance")
+        assert "at most the last 4.2 s" in world.ctl("replication", "show", "lossy")
+
+
+def test_settings_that_cannot_do_what_they_say_are_warned_of(tmp_path):
+    (tmp_path / "example.com.zone").write_text(ZONE)
+    (tmp_path / "cluster.yaml").write_text(
+        INTENT.replace("fence", "promise\n    failover: {strict: false}").replace("{mode: auto}", "{strict: true}\n    on_store_loss: keep"))
+    ran = gtmctl.run("validate", "-f", str(tmp_path / "cluster.yaml"))
+    assert ran.code == 0 and all(text in ran.out + ran.err for text in ("always strict", "acts as keep", "never stops")), ran.err
+
+
+def test_an_upgrade_begins_no_asynchronous_group(world):
+    """intent/cur as a version leaves it that runs only synchronous groups."""
+    world.put({"intent/cur": {**world.etcd.get("intent/cur"), "grants": False}})
+    world.etcd.members[0].post("/v3/kv/deleterange", {"key": base64.b64encode(b"/gtm/v1/group/lagging/spec").decode()}, timeout=DEADLINE_S)
+    world.wait("lagging", lambda g: "an upgrade starts nothing" in (g["why"] or ""))
+    files = [{"name": "cluster.yaml", "text": INTENT}, {"name": "example.com.zone", "text": ZONE}]
+    assert {"kind": "group", "name": "lagging"} in world.node.post("/intent", {"files": files}).item["begins"]
+    world.wait("lagging", lambda g: g["members"])
 
 
 def test_what_cannot_be_read_is_said(world):

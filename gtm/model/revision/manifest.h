@@ -17,6 +17,7 @@
 #include "gtm/base/err.h"
 #include "gtm/base/json.h"
 #include "gtm/base/sha.h"
+#include "gtm/model/intent.h"
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -100,9 +101,9 @@ int gtm_manifest_parse(const char *text, size_t len, struct gtm_manifest **ret_m
 /* "intent/rev/0000000042"; returns out. */
 const char *gtm_manifest_key(int64_t rev, char out[GTM_MANIFEST_KEY_BYTES]);
 /* What intent/cur holds. The text is new (NULL: out of memory); sha256 is of the manifest's.
- * groups: its groups may begin, since an operator applied it with a version that runs them. */
-char *gtm_intent_cur_print(int64_t rev, const char *sha256, bool groups);
-bool gtm_intent_cur_has_groups(const char *text, size_t len);
+ * groups: which of them may begin, since an operator applied it with a version that runs them. */
+char *gtm_intent_cur_print(int64_t rev, const char *sha256, enum gtm_groups_level groups);
+enum gtm_groups_level gtm_intent_cur_groups(const char *text, size_t len);
 int gtm_intent_cur_parse(const char *text, size_t len, int64_t *ret_rev,
                          char ret_sha256[GTM_SHA256_HEX_BYTES],
                          struct gtm_error *err) GTM_MUST_CHECK;

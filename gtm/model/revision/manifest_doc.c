@@ -56,18 +56,20 @@ const char *gtm_manifest_key(int64_t rev, char out[GTM_MANIFEST_KEY_BYTES])
     return out;
 }
 
-char *gtm_intent_cur_print(int64_t rev, const char *sha256, bool groups)
+char *gtm_intent_cur_print(int64_t rev, const char *sha256, enum gtm_groups_level groups)
 {
-    return gtm_asprintf("{\"v\":1,\"rev\":%lld,\"sha256\":\"%s\"%s}", (long long)rev, sha256,
-                        groups ? ",\"groups\":true" : "");
+    return gtm_asprintf("{\"v\":1,\"rev\":%lld,\"sha256\":\"%s\"%s%s}", (long long)rev, sha256,
+                        groups ? ",\"groups\":true" : "",
+                        groups == GTM_GROUPS_GRANTS ? ",\"grants\":true" : "");
 }
 
-bool gtm_intent_cur_has_groups(const char *text, size_t len)
+enum gtm_groups_level gtm_intent_cur_groups(const char *text, size_t len)
 {
     struct gtm_json *root = gtm_json_parse(text, len, NULL);
-    bool groups = gtm_json_bool(root, "groups", false);
+    bool groups = gtm_json_bool(root, "groups", false),
+         grants = gtm_json_bool(root, "grants", false);
     gtm_json_free(root);
-    return groups;
+    return grants ? GTM_GROUPS_GRANTS : groups ? GTM_GROUPS_SYNCHRONOUS : GTM_GROUPS_NONE;
 }
 
 /* --- reading --- */

@@ -41,6 +41,31 @@ static void complete_group(const struct gtm_yaml_node *node, struct gtm_group *g
         group->on_store_loss = GTM_STORE_LOSS_KEEP;
 }
 
+/* Settings that cannot do what they say. */
+static void warn_of_terms(struct gtm_parse *p, const struct gtm_yaml_node *node, bool synchronous)
+{
+    const struct gtm_yaml_node *failover = gtm_yaml_get(node, "failover");
+    const struct gtm_yaml_node *strict = gtm_yaml_get(failover, "strict");
+    const struct gtm_yaml_node *loss = gtm_yaml_get(node, "on_store_loss");
+    const char *name = text_of(node, "name");
+    bool keeps =
+        synchronous ? is(node, "on_store_loss", "keep") : !is(node, "on_store_loss", "fence");
+    if (strict && !synchronous && is(failover, "strict", "false"))
+        gtm_parse_warn_at(p, (struct gtm_srcpos){strict->line, strict->col},
+                          "group '%s': an asynchronous group is always strict: leave 'strict' out",
+                          name);
+    if (loss && !synchronous && is(node, "on_store_loss", "promise"))
+        gtm_parse_warn_at(p, (struct gtm_srcpos){loss->line, loss->col},
+                          "group '%s': no standby of an asynchronous group can promise, so this "
+                          "acts as keep: write keep or fence",
+                          name);
+    if (strict && keeps && is(failover, "strict", "true"))
+        gtm_parse_warn_at(p, (struct gtm_srcpos){strict->line, strict->col},
+                          "group '%s': with on_store_loss: keep a primary that is cut off never "
+                          "stops, so a strict failover waits for an operator: use %s",
+                          name, synchronous ? "promise or fence" : "fence");
+}
+
 void gtm_check_group(struct gtm_parse *p, const struct gtm_yaml_node *node, void *obj)
 {
     if (obj)
@@ -53,6 +78,7 @@ void gtm_check_group(struct gtm_parse *p, const struct gtm_yaml_node *node, void
     for (const struct gtm_yaml_node *m = members->first; m; m = m->next)
         voters += !is(m, "async", "true");
     bool synchronous = is(node, "mode", "synchronous");
+    warn_of_terms(p, node, synchronous);
     if (!synchronous && sync)
         gtm_parse_key_error(p, sync, "group '%s': 'sync' is only used with mode: synchronous",
                             name);

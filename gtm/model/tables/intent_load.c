@@ -246,8 +246,6 @@ bool gtm_intent_list_inactive(struct gtm_intent *intent, const struct gtm_yaml_n
         const struct gtm_group *g = &intent->groups[i];
         if (!gtm_group_active(g) && g->name)
             add_inactive(&list, "groups", g->name, g->pos);
-        else if (g->on_store_loss == GTM_STORE_LOSS_FENCE && g->name)
-            add_inactive(&list, "on_store_loss fence of group", g->name, g->pos);
     }
     add_sections(&list, root);
     return !list.failed;

@@ -49,11 +49,11 @@ static int make_dsn(const char *dsn)
     return make_new(text);
 }
 
-static void only_synchronous_postgresql_is_active(void **state)
+static void only_postgresql_is_active(void **state)
 {
     struct gtm_intent *intent =
         cluster_parse(HEAD "targets: {rpo: 0s}, members: [" A ", " B "]}, "
-                           "{name: h, driver: postgresql, mode: asynchronous, members: [" A "]}]");
+                           "{name: h, driver: redis, mode: asynchronous, members: [" A "]}]");
     const struct gtm_group *g = &intent->groups[0], *h = &intent->groups[1];
     assert_int_equal(intent->inactive_count, 1);
     assert_string_equal(intent->inactive[0].name, "h");
@@ -62,8 +62,8 @@ static void only_synchronous_postgresql_is_active(void **state)
     assert_int_equal(h->on_store_loss, GTM_STORE_LOSS_KEEP);
     gtm_intent_unref(intent);
     intent = cluster_parse(HEAD "on_store_loss: fence, members: [" A ", " B "]}]");
-    assert_int_equal(intent->inactive_count, 1);
-    assert_string_equal(intent->inactive[0].kind, "on_store_loss fence of group");
+    assert_int_equal(intent->inactive_count, 0);
+    assert_int_equal(gtm_group_level(intent->groups), GTM_GROUPS_GRANTS);
     gtm_intent_unref(intent);
 }
 
@@ -169,7 +169,7 @@ static void members_in_use_stay_and_count(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(only_synchronous_postgresql_is_active),
+        cmocka_unit_test(only_postgresql_is_active),
         cmocka_unit_test(defaults_and_keys),
         cmocka_unit_test(pairs_hold_both_ways_and_none_is_not_all),
         cmocka_unit_test(host_and_port_come_from_the_dsn),
