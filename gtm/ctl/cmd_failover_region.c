@@ -84,7 +84,7 @@ static int send_move(struct ctl *ctl, const struct gtm_json *seen, struct gtm_js
         gtm_json_add_bool(body, "force", true);
     if (ctl->accept_loss)
         gtm_json_add_bool(body, "accept_loss", true);
-    gtm_json_add_str(body, "plan", gtm_json_str(seen, "plan", NULL));
+    gtm_json_add_str(body, "plan", gtm_json_str(seen, "plan", ctl->plan));
     return ctl_post(ctl,
                     ctl_path("/api/v1/regions/%s/%s?dryRun=%s", ctl->region, ctl->command->noun,
                              seen == NULL ? "true" : "false"),

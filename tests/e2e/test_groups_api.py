@@ -97,7 +97,7 @@ class World:
         """Founds it, and repeats the reports that it yields."""
         own = {"epoch": 1, "state": "ACTIVE", "member": "pg-us", "named": "pg-us", "system_id": "7", "timeline": 1, "history_timeline": 1, **own}
         reports, over = {m: report(m) for m in members}, threading.Event()
-        quorum = {"acks": 0} if TERMS[group] == ASYNC else QUORUM
+        quorum = {"acks": 0, "voters": []} if TERMS[group] == ASYNC else QUORUM
         if "pg-us" in reports:
             reports["pg-us"]["db"]["quorum"] = quorum
 
@@ -379,7 +379,7 @@ def test_settings_that_cannot_do_what_they_say_are_warned_of(tmp_path):
 
 def test_an_upgrade_begins_no_asynchronous_group(world):
     """intent/cur as a version leaves it that runs only synchronous groups."""
-    world.put({"intent/cur": {**world.etcd.get("intent/cur"), "grants": False}})
+    world.put({"intent/cur": {**json.loads(world.etcd.get("intent/cur")), "grants": False}})
     world.etcd.members[0].post("/v3/kv/deleterange", {"key": base64.b64encode(b"/gtm/v1/group/lagging/spec").decode()}, timeout=DEADLINE_S)
     world.wait("lagging", lambda g: "an upgrade starts nothing" in (g["why"] or ""))
     files = [{"name": "cluster.yaml", "text": INTENT}, {"name": "example.com.zone", "text": ZONE}]
