@@ -126,5 +126,12 @@ endfunction()
 gtm_program(gtmd gtm/daemon ${gtm_rooms})
 gtm_program(gtmctl gtm/ctl gtm_replication_core gtm_policies gtm_dns_zone gtm_model gtm_base PkgConfig::CURL)
 
+# It is root: nothing but libc.
+file(GLOB guard_srcs CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/gtm/guard/*.c)
+add_executable(gtm-guard ${guard_srcs})
+target_link_libraries(gtm-guard PRIVATE Threads::Threads)
+add_dependencies(gtmd gtm-guard)
+install(TARGETS gtm-guard RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR} COMPONENT gtmd)
+
 include(tests/tests.cmake OPTIONAL)
 include(deploy/package.cmake OPTIONAL)

@@ -5,7 +5,8 @@ if(NOT TARGET gtmd OR NOT TARGET gtmctl)
   return()
 endif()
 
-install(FILES deploy/systemd/gtmd.service deploy/systemd/gtm-agent.service DESTINATION lib/systemd/system COMPONENT gtmd)
+install(FILES deploy/systemd/gtmd.service deploy/systemd/gtm-agent.service deploy/systemd/gtm-guard@.service
+        DESTINATION lib/systemd/system COMPONENT gtmd)
 install(FILES deploy/systemd/gtm.sysusers DESTINATION lib/sysusers.d RENAME gtm.conf COMPONENT gtmd)
 install(PROGRAMS deploy/geoip-update deploy/make-certs DESTINATION ${CMAKE_INSTALL_LIBEXECDIR}/gtm COMPONENT gtmd)
 install(FILES LICENSE DESTINATION ${CMAKE_INSTALL_DOCDIR}d RENAME copyright COMPONENT gtmd)

@@ -36,6 +36,34 @@ static int ask(int fd, const char *path, const struct gtm_buf *request, unsigned
     return strcmp(answer, "ok") == 0 ? GTM_OK : gtm_error_set(err, GTM_ESTATE, "%s", answer);
 }
 
+static bool agrees(const char *path, const char *word, unsigned timeout_ms)
+{
+    struct sockaddr_un to = {.sun_family = AF_UNIX};
+    char answer[4] = "";
+    if (strlen(path) >= sizeof(to.sun_path))
+        return false;
+    memcpy(to.sun_path, path, strlen(path));
+    int fd = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+    if (fd < 0)
+        return false;
+    bool answered = connect(fd, (const struct sockaddr *)&to, sizeof(to)) == 0 &&
+                    send(fd, word, strlen(word) + 1, MSG_NOSIGNAL) > 0 &&
+                    poll(&(struct pollfd){.fd = fd, .events = POLLIN}, 1, (int)timeout_ms) == 1 &&
+                    recv(fd, answer, sizeof(answer) - 1, 0) > 0;
+    close(fd);
+    return answered && strcmp(answer, "ok") == 0;
+}
+
+bool gtm_guard_answers(const char *path, unsigned timeout_ms)
+{
+    return agrees(path, "ping", timeout_ms);
+}
+
+bool gtm_guard_enter(const char *path, unsigned timeout_ms)
+{
+    return agrees(path, "enter", timeout_ms);
+}
+
 int gtm_guard_hold(const struct gtm_guard *guard, uint64_t until_ms, unsigned timeout_ms,
                    struct gtm_error *err)
 {

@@ -14,8 +14,8 @@
 
 #include "gtm/base/err.h"
 
+#include <stdbool.h>
 #include <stdint.h>
-#include <sys/types.h>
 
 #define GTM_GUARD_SOCKET "/run/gtm-guard/%s/socket" /* by the member's name */
 
@@ -25,14 +25,14 @@ struct gtm_guard {
     const char *service; /* its unit; NULL = none */
 };
 
-/* until_ms 0: let go. GTM_OK says that the database, as it runs or would be started by the guard,
- * cannot outlive a deadline, nor the guard. GTM_ESTATE: the deadline is taken, but that proof is
- * missing; err says why, and what to do. */
+/* until_ms 0: let go. GTM_OK says that the database, as it runs or would be started under the
+ * guard, cannot outlive a deadline, nor the guard. GTM_ESTATE: the deadline is taken, but that
+ * proof is missing; err says why, and what to do. */
 int gtm_guard_hold(const struct gtm_guard *guard, uint64_t until_ms, unsigned timeout_ms,
                    struct gtm_error *err) GTM_MUST_CHECK;
-/* Starts the database through its unit. Without one runs argv in a control group of the guard's,
- * as the caller's user, with its output to log_fd. *ret_pid: 0 if the unit has it. */
-int gtm_guard_start(const struct gtm_guard *guard, const char *const *argv, int log_fd,
-                    unsigned timeout_ms, pid_t *ret_pid, struct gtm_error *err) GTM_MUST_CHECK;
+/* Whether a guard answers. */
+bool gtm_guard_answers(const char *path, unsigned timeout_ms);
+/* Puts the calling process under the guard. System calls only: for between fork and exec. */
+bool gtm_guard_enter(const char *path, unsigned timeout_ms);
 
 #endif

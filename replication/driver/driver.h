@@ -81,7 +81,7 @@ struct repl_driver {
 struct repl_driver_opts {
     const char *data;    /* the database's folder */
     const char *state;   /* a folder of the driver's own, outside that one; it exists */
-    const char *guard;   /* the socket of a guard, which starts the server if it listens; or NULL */
+    const char *guard;   /* the socket of a guard, which gets the server if it listens; or NULL */
     const char *service; /* the server's unit, or NULL */
 };
 /* Touches nothing yet. NULL: out of memory. */

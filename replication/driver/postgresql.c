@@ -114,7 +114,7 @@ static bool carry_out(struct pg *pg, const struct repl_action *action)
     case REPL_DO_START_SEALED:
         return pg_start_sealed(pg);
     case REPL_DO_START_PRIMARY:
-        return pg_start_primary(pg, action->quorum);
+        return pg_start_primary(pg, action->quorum, action->guarded);
     case REPL_DO_SEAL:
         return pg_seal(pg);
     case REPL_DO_FOLLOW:
@@ -174,6 +174,7 @@ struct repl_driver *repl_postgresql_open(const struct repl_driver_opts *opts)
     if (!getcwd(here, sizeof(here))) /* the server has another working folder */
         here[0] = '\0';
     pg->driver.ops = &ops;
+    pg->guard = pg_path("%s", opts->guard ? opts->guard : "");
     pg->data = gtm_fs_join(here, opts->data);
     pg->state = gtm_fs_join(here, opts->state);
     if (pg->data && pg->state)

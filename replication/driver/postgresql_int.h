@@ -153,6 +153,8 @@ struct pg_slots {
 struct pg {
     struct repl_driver driver;
     char *data, *state;
+    struct pg_path guard; /* its socket; "" = none */
+    bool needs_guard;     /* for the start in progress */
     const struct repl_call *call;
     struct gtm_error err;
     uint64_t deadline_ms;
@@ -334,7 +336,7 @@ bool pg_kill(struct pg *pg);
 /* Stops it cleanly, leaves no process, and changes no setting. */
 bool pg_shut_down(struct pg *pg);
 bool pg_start_sealed(struct pg *pg);
-bool pg_start_primary(struct pg *pg, struct repl_quorum quorum);
+bool pg_start_primary(struct pg *pg, struct repl_quorum quorum, bool guarded);
 /* Of a running primary: whatever it came from, it is no restored backup any more. */
 bool pg_forget_restore(struct pg *pg);
 /* Starts it as its files are. */

@@ -5,6 +5,7 @@
  */
 #include "replication/driver/postgresql_int.h"
 
+#include "gtm/base/guard_link.h"
 #include "gtm/base/mem.h"
 
 #include <dirent.h>
@@ -23,6 +24,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#define GUARD_MS       2000u
 #define STATUS_BYTES   4096
 #define TOOL_WORDS_MAX (PG_WORDS_MAX + 16)
 
@@ -191,6 +193,14 @@ static _Noreturn void become(const char *const *argv, const char **env, int outp
     _exit(127);
 }
 
+/* After fork, too. */
+static void enter_guard(const struct pg *pg, int output)
+{
+    static const char refused[] = "FATAL:  its guard did not take it: restart gtm-guard\n";
+    if (*pg->guard.s && !gtm_guard_enter(pg->guard.s, GUARD_MS) && pg->needs_guard)
+        _exit(write(output, refused, sizeof(refused) - 1) < 0 ? 127 : 1);
+}
+
 pid_t pg_spawn(struct pg *pg, const char *const *argv, int output, bool tool)
 {
     size_t count = 0;
@@ -212,6 +222,8 @@ pid_t pg_spawn(struct pg *pg, const char *const *argv, int output, bool tool)
     sigfillset(&all);
     pthread_sigmask(SIG_SETMASK, &all, &before);
     pid_t parent = tool ? getpid() : 0, pid = fork();
+    if (pid == 0 && !tool)
+        enter_guard(pg, output);
     if (pid == 0)
         become(argv, env, output, parent);
     if (pid < 0)

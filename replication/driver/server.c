@@ -4,6 +4,7 @@
  */
 #include "replication/driver/postgresql_int.h"
 
+#include "gtm/base/guard_link.h"
 #include "gtm/base/mem.h"
 
 #include <ctype.h>
@@ -418,7 +419,7 @@ bool pg_start_sealed(struct pg *pg)
     return pg->started_sealed;
 }
 
-bool pg_start_primary(struct pg *pg, struct repl_quorum quorum)
+static bool start_primary(struct pg *pg, struct repl_quorum quorum)
 {
     char names[PG_VALUE_BYTES];
     const struct pg_setting armed[] = {{"synchronous_standby_names", names}, {0}};
@@ -440,6 +441,17 @@ bool pg_start_primary(struct pg *pg, struct repl_quorum quorum)
     pg_quorum_text(pg->call->spec, quorum, names);
     return pg_shut_down(pg) && (!deposed || pg_write_settings(pg, armed)) &&
            pg_forget_restore(pg) && pg_remove(pg, brake.s) && pg_start(pg);
+}
+
+bool pg_start_primary(struct pg *pg, struct repl_quorum quorum, bool guarded)
+{
+    if (guarded && !gtm_guard_answers(pg->guard.s, PG_ACT_MS))
+        return pg_fail(pg, GTM_ESTATE, "its guard at %s does not answer: start gtm-guard",
+                       pg->guard.s);
+    pg->needs_guard = guarded;
+    bool started = start_primary(pg, quorum);
+    pg->needs_guard = false;
+    return started;
 }
 
 bool pg_await_start(struct pg *pg, unsigned patience_ms)

@@ -24,6 +24,7 @@ WINGS = {"dns": set(), "health": set(), "policies": set(), "gtm/act": set(), "gt
          "replication": STORE}
 # Programs of their own.
 ALLOWED = {
+    "gtm/guard": set(),
     "gtm/ctl": MODEL | {"policies", "dns", "dns/wire", "dns/zone", "replication/core"},
     "gtm/guard": {"gtm/base"},
     "gtm/solve": MODEL,
