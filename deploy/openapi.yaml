@@ -276,6 +276,20 @@ paths:
       parameters: [{$ref: "#/components/parameters/dryRun"}]
       requestBody: {$ref: "#/components/requestBodies/Failback"}
       responses: {"200": {$ref: "#/components/responses/GroupPlan"}, "202": {$ref: "#/components/responses/GroupPlan"}, "400": {$ref: "#/components/responses/Problem"}, "403": {$ref: "#/components/responses/Problem"}, "404": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
+  /groups/{group}/maintenance:
+    parameters: [{$ref: "#/components/parameters/group"}]
+    post:
+      summary: "Begin or end the maintenance of a member, or of all"
+      parameters: [{$ref: "#/components/parameters/dryRun"}]
+      requestBody: {$ref: "#/components/requestBodies/Maintenance"}
+      responses: {"200": {$ref: "#/components/responses/MemberChange"}, "202": {$ref: "#/components/responses/MemberChange"}, "400": {$ref: "#/components/responses/Problem"}, "403": {$ref: "#/components/responses/Problem"}, "404": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
+  /groups/{group}/rebuild:
+    parameters: [{$ref: "#/components/parameters/group"}]
+    post:
+      summary: "Delete the data of a standby and copy it anew"
+      parameters: [{$ref: "#/components/parameters/dryRun"}]
+      requestBody: {$ref: "#/components/requestBodies/Rebuild"}
+      responses: {"200": {$ref: "#/components/responses/MemberChange"}, "202": {$ref: "#/components/responses/MemberChange"}, "400": {$ref: "#/components/responses/Problem"}, "403": {$ref: "#/components/responses/Problem"}, "404": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
   /regions/{region}/why:
     parameters: [{name: region, in: path, required: true, schema: {type: string}}]
     get:
@@ -496,6 +510,8 @@ components:
               plan: {type: [string, "null"], minLength: 1, maxLength: 12, description: "a plan_hash: the gate approval blocks any other plan"}
               override_rules: {type: [array, "null"], items: {type: string}, description: "safety rules that may be broken: role breakglass, and a reason"}
               accept_loss: {type: [boolean, "null"], description: although acknowledged writes may be lost}
+    Maintenance: {required: true, content: {application/json: {schema: {type: object, additionalProperties: false, required: [maintenance], properties: {maintenance: {type: boolean}, member: {type: string, minLength: 1}, epoch: {type: integer, minimum: 1}, reason: {type: string}}}}}}
+    Rebuild: {required: true, content: {application/json: {schema: {type: object, additionalProperties: false, required: [member], properties: {member: {type: string, minLength: 1}, epoch: {type: integer, minimum: 1}, reason: {type: string}}}}}}
     Switchover:
       required: true
       content:
@@ -610,6 +626,7 @@ components:
     OperationList: {description: list, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ListEnvelope"}, {properties: {kind: {const: OperationList}, items: {items: {oneOf: [{$ref: "#/components/schemas/Operation"}, {type: object, required: [id, state, why], properties: {state: {const: UNREADABLE}}}]}}}}]}}}}
     Operation: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: Operation}, item: {allOf: [{$ref: "#/components/schemas/Operation"}, {required: [steps_dropped, steps, waits_for, ways_out]}]}}}]}}}}
     OperationChange: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: OperationChange}, item: {$ref: "#/components/schemas/OperationChange"}}}]}}}}
+    MemberChange: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: MemberChange}, item: {$ref: "#/components/schemas/MemberChange"}}}]}}}}
     OverrideList: {description: list, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ListEnvelope"}, {properties: {kind: {const: OverrideList}, items: {items: {$ref: "#/components/schemas/Override"}}}}]}}}}
     RuleList: {description: list, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ListEnvelope"}, {properties: {kind: {const: RuleList}, items: {items: {$ref: "#/components/schemas/Rule"}}}}]}}}}
     Automation: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: Automation}, item: {$ref: "#/components/schemas/Automation"}}}]}}}}
@@ -788,6 +805,7 @@ components:
         advice: {type: [string, "null"]}
         tail: {oneOf: [{$ref: "#/components/schemas/Tail"}, {type: "null"}], description: "what it had written that the group does not have"}
         maintenance: {type: boolean}
+        rebuilt: {type: boolean, description: "its agent has made a copy since the last rebuild was ordered"}
         rebuilding: {type: boolean, description: "by an operator's word"}
         braked: {type: [boolean, "null"], description: "of a primary: who starts it gets a standby"}
         guarded: {type: [boolean, "null"]}
@@ -949,6 +967,16 @@ components:
         dry_run: {type: boolean}
         cost: {type: string}
         warning: {type: [string, "null"], description: "of a shift on a standalone node: in force, but not saved, so the journal does not show it yet"}
+    MemberChange:
+      type: object
+      required: [group, member, epoch, dry_run, means, voters_stay]
+      properties:
+        group: {type: string}
+        member: {type: [string, "null"], description: "null: all"}
+        epoch: {type: integer}
+        dry_run: {type: boolean}
+        means: {type: string}
+        voters_stay: {type: boolean, description: "members in maintenance go on voting, as too few others are left"}
     EndpointCounts:
       type: object
       required: [total, serving, up, degraded, down, unknown, overridden, held, partial]

@@ -159,6 +159,9 @@ static void add_care(struct gtm_json *one, const struct repl_view *view, int m)
     const struct repl_report *now = heard(view, m);
     gtm_json_add_bool(one, "maintenance", view->own->resting & repl_bit(m));
     gtm_json_add_bool(one, "rebuilding", view->own->rebuilding & repl_bit(m));
+    gtm_json_add_bool(one, "rebuilt",
+                      view->own->rebuilds && view->reports[m] &&
+                          view->reports[m]->rebuilds == view->own->rebuilds);
     add_flag(one, "braked", now && now->db.writer, now && now->db.braked);
     add_flag(one, "guarded", now, now && now->guarded != REPL_KEEP);
     gtm_api_add_text(one, "guard_trouble", now ? now->guard_trouble : NULL);

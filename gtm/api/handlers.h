@@ -79,6 +79,9 @@ void gtm_api_get_group(struct gtm_api_req *req);
 /* operations.c */
 void gtm_api_get_operations(struct gtm_api_req *req);
 void gtm_api_get_operation(struct gtm_api_req *req);
+/* care.c */
+void gtm_api_post_group_maintenance(struct gtm_api_req *req);
+void gtm_api_post_group_rebuild(struct gtm_api_req *req);
 /* moves.c */
 void gtm_api_get_group_why(struct gtm_api_req *req);
 void gtm_api_get_group_preflight(struct gtm_api_req *req);

@@ -188,6 +188,16 @@ const struct ctl_command ctl_commands[] = {
      "  FLUSH is the age of the oldest write that is not on a member's disk, REPLAY of the oldest\n"
      "  that its readers do not see. The primary measures both: without its word they are ?.\n",
      ctl_replication_lag},
+    {"replication", "maintenance", "GROUP [MEMBER] on|off", 2, 3, FOLLOW,
+     "leave a member, or all, to you",
+     "  gtm neither starts nor promotes it; without MEMBER, any member. Waits until a standby has\n"
+     "  left the voters, or a primary's brake and guard are off; after off, until it runs again.\n",
+     ctl_replication_maintenance},
+    {"replication", "rebuild", "GROUP MEMBER", 2, 2, FOLLOW,
+     "delete a standby's data and copy it anew",
+     "  It leaves the voters first. Waits until it follows again. Exit status 6: it was called "
+     "off.\n",
+     ctl_replication_rebuild},
     {"failover", "run", "[GROUP]", 0, 1, CTL_OPT_REGION | MOVE | CTL_OPT_UNCONFIRMED | CTL_OPT_LOSS,
      "replace a lost primary, or leave a region",
      "  With --region its users are drained, and every primary there moves.\n"

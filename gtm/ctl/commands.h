@@ -123,6 +123,8 @@ int ctl_automation_order(struct ctl *ctl); /* pause, resume */
 int ctl_replication_list(struct ctl *ctl);
 int ctl_replication_show(struct ctl *ctl);
 int ctl_replication_preflight(struct ctl *ctl);
+int ctl_replication_maintenance(struct ctl *ctl);
+int ctl_replication_rebuild(struct ctl *ctl);
 int ctl_replication_lag(struct ctl *ctl);
 int ctl_move_run(struct ctl *ctl);        /* failover, switchover, operation approve */
 int ctl_group_or_region(struct ctl *ctl); /* failover, failback */

@@ -37,6 +37,8 @@ USUAL = {
     "PUT /automation": {"state": "auto", "reason": "over", "until": None},
     "POST /groups/{group}/failover": {"reason": "INC-1"}, "POST /groups/{group}/switchover": {"reason": "INC-1"},  # more in test_groups_api.py
     **{f"POST /operations/{{operation}}/{verb}": {"reason": "INC-1"} for verb in ("approve", "resume", "abort", "resolve")},
+    "POST /groups/{group}/maintenance": {"maintenance": True},
+    "POST /groups/{group}/rebuild": {"member": "pg-eu"},
     **{f"POST {path}": {"reason": "INC-1"} for path in ("/groups/{group}/failback", "/regions/{region}/failover", "/regions/{region}/failback")},
     "POST /health/check": {"pool": "www", "endpoint": "www-us-east"},
     "POST /health/push": {"pool": "www", "endpoint": "www-us-east", "status": "up", "text": "fine", "load": 0.5, "connections": 3},

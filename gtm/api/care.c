@@ -1,0 +1,184 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * An operator's word on members of a group: maintenance, and a new copy. See deploy/openapi.yaml.
+ * Controllers change voters all the time: after a conflict the word is judged again.
+ */
+#include "gtm/api/groups.h"
+#include "gtm/api/handlers.h"
+#include "gtm/api/orders.h"
+#include "gtm/base/mem.h"
+#include "replication/core/voters.h"
+
+#include <stdio.h>
+
+#define TRIES_MAX 5
+
+struct care {
+    struct gtm_api_order *order; /* who, why, dry run */
+    struct gtm_api_req *req;
+    struct gtm_json *body, *item;
+    char group[REPL_NAME_BYTES];
+    bool rebuilds;
+    unsigned tries;
+};
+
+static void care_free(struct care *c)
+{
+    gtm_json_free(c->body);
+    gtm_json_free(c->item);
+    gtm_api_order_drop(c->order);
+    gtm_free(c);
+}
+
+/* NULL: nothing. An empty member is more likely a script's unset variable than "all". */
+static const char *body_fault(const struct care *c)
+{
+    const struct gtm_json *epoch = gtm_json_get(c->body, "epoch");
+    if ((c->rebuilds || gtm_json_get(c->body, "member")) && !gtm_json_str(c->body, "member", "")[0])
+        return "member must be the name of a member";
+    if (!c->rebuilds && gtm_json_type(gtm_json_get(c->body, "maintenance")) != GTM_JSON_BOOL)
+        return "maintenance must be true or false";
+    return epoch && gtm_json_as_i64(epoch, 0) < 1 ? "epoch must be a whole number from 1 on" : NULL;
+}
+
+static void describe(struct care *c, const struct repl_view *view, const struct repl_change *change)
+{
+    uint32_t resting = change->own.resting;
+    gtm_json_free(c->item);
+    c->item = gtm_json_object();
+    gtm_json_add_str(c->item, "group", c->group);
+    gtm_json_add_str(c->item, "member", gtm_json_str(c->body, "member", NULL));
+    gtm_json_add_i64(c->item, "epoch", view->own->epoch);
+    gtm_json_add_bool(c->item, "dry_run", c->order->dry_run);
+    gtm_json_add_str(c->item, "means", change->text);
+    gtm_json_add_bool(c->item, "voters_stay",
+                      repl_quorum_of(view->spec, view->own->member, ~resting).voters & resting);
+}
+
+/* False: it was refused. */
+static bool judge(struct care *c, struct gtm_group_now *now, struct repl_change *ret)
+{
+    const struct repl_view *view = &now->group.view;
+    const char *name = gtm_json_str(c->body, "member", NULL);
+    struct gtm_error err = {0};
+    if (gtm_api_group_now(gtm_api_parts(c->req), c->group, true, NULL, now, &err)) {
+        gtm_api_problem(c->req, 409, "blocked", "group %s: %s", c->group, err.text);
+        return false;
+    }
+    int member = name ? repl_member_find(view->spec, name) : REPL_NOBODY;
+    if (name && member < 0) {
+        gtm_api_problem(c->req, 404, "notfound",
+                        "there is no member '%.100s': gtmctl replication show %s", name, c->group);
+        return false;
+    }
+    if (gtm_json_i64(c->body, "epoch", view->own->epoch) != view->own->epoch) {
+        gtm_api_problem(c->req, 409, "conflict",
+                        "nothing was changed: the group has moved; see gtmctl replication show %s",
+                        c->group);
+        return false;
+    }
+    uint32_t members = 0;
+    for (int m = 0; m < view->spec->members_count; m++)
+        members |= !name || m == member ? repl_bit(m) : 0;
+    bool rests = gtm_json_bool(c->body, "maintenance", false);
+    if (c->rebuilds ? repl_rebuild(view, member, ret, &err)
+                    : repl_rest(view, members, rests, ret, &err)) {
+        gtm_api_problem(c->req, 409, "blocked", "%s", err.text);
+        return false;
+    }
+    describe(c, view, ret);
+    return true;
+}
+
+static void answer(struct care *c)
+{
+    gtm_api_item(c->req, c->order->dry_run ? 200 : 202, "MemberChange", c->item);
+    c->item = NULL;
+}
+
+static void go(struct care *c);
+
+static void on_committed(void *arg, const struct gtm_store_result *result)
+{
+    struct care *c = arg;
+    if (result->code == GTM_ECONFLICT && ++c->tries < TRIES_MAX) {
+        go(c);
+        return;
+    }
+    if (result->code == GTM_ECONFLICT)
+        gtm_api_problem(c->req, 409, "conflict",
+                        "nothing was changed: others came first; look again, then repeat it");
+    else if (result->code)
+        gtm_api_problem(c->req, 503, "unavailable",
+                        "the store has not confirmed it, and may still have taken it (%s): see "
+                        "gtmctl replication show %s before you repeat it",
+                        gtm_err_text(result->code), c->group);
+    else
+        answer(c);
+    care_free(c);
+}
+
+/* False: that was answered. */
+static bool commit(struct care *c, const struct gtm_group_now *now,
+                   const struct repl_change *change)
+{
+    const struct gtm_api_parts *d = gtm_api_parts(c->req);
+    const struct gtm_group_write write = {.group = &now->group,
+                                          .change = change,
+                                          .op_revision = now->op_revision,
+                                          .orders_head = now->orders_head,
+                                          .who = c->order->order.put.owner,
+                                          .role = c->order->order.role,
+                                          .node = d->now->node->name,
+                                          .reason = c->order->order.put.reason};
+    int rc = gtm_group_commit(d->store, &write, on_committed, c);
+    if (rc)
+        gtm_api_problem(c->req, 503, "unavailable", "nothing was changed: %s", gtm_err_text(rc));
+    return !rc;
+}
+
+/* Takes c, and answers. */
+static void go(struct care *c)
+{
+    struct gtm_group_now now;
+    struct repl_change change;
+    if (body_fault(c)) {
+        gtm_api_problem(c->req, 400, "badrequest", "%s", body_fault(c));
+    } else if (judge(c, &now, &change)) {
+        if (c->order->dry_run)
+            answer(c);
+        else if (commit(c, &now, &change))
+            return;
+    }
+    care_free(c);
+}
+
+static void begin(struct gtm_api_req *req, bool rebuilds, const char *allowed)
+{
+    const char *group = gtm_api_path(req, "group");
+    if (!gtm_api_has_group(req, group))
+        return;
+    struct care *c = gtm_calloc(1, sizeof(*c));
+    if (!c) {
+        gtm_api_problem(req, 500, "internal", "out of memory");
+        return;
+    }
+    c->req = req;
+    c->rebuilds = rebuilds;
+    snprintf(c->group, sizeof(c->group), "%s", group);
+    c->order = gtm_api_order_new(req, allowed, &c->body);
+    if (c->order)
+        go(c);
+    else
+        care_free(c);
+}
+
+void gtm_api_post_group_maintenance(struct gtm_api_req *req)
+{
+    begin(req, false, "member maintenance epoch reason");
+}
+
+void gtm_api_post_group_rebuild(struct gtm_api_req *req)
+{
+    begin(req, true, "member epoch reason");
+}

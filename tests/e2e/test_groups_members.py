@@ -1,0 +1,64 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Maintenance and rebuild of members: when gtmctl returns, it is so."""
+import pathlib
+
+import pytest
+
+from cluster_harness import Cluster
+from group_harness import GROUP, Group
+from group_world import fixture_group, fixture_writer, long, nothing_changes, refused  # noqa: F401
+
+
+@pytest.fixture(scope="module", name="shared")
+def fixture_shared():
+    with Cluster(nodes=1) as world, Group(world) as group:
+        group.found()
+        yield group
+
+
+def order(group, verb, *words):
+    ran = group.ctl("replication", verb, GROUP, *words, "--yes", "--reason", "INC-1")
+    assert ran.code == 0, (ran.out, ran.err)
+    return ran.out
+
+
+def test_refusals_and_dry_runs_change_nothing(group):
+    standby = group.standbys()[0].name
+    refused(group, 5, "it is the primary", "replication", "rebuild", GROUP, group.primary().name, "--yes")
+    refused(group, 4, "no member", "replication", "maintenance", GROUP, "nobody", "on", "--yes")
+    refused(group, 2, "on or off", "replication", "maintenance", GROUP, standby)
+    refused(group, 2, "--yes", "replication", "rebuild", GROUP, standby)
+    with nothing_changes(group):
+        assert "deleted" in order(group, "rebuild", standby, "--dry-run")
+        assert group.ctl("replication", "maintenance", GROUP, "", "on", "--yes").code != 0
+
+
+def test_a_standby_in_maintenance_has_left_the_voters(group, writer):
+    primary, standby = group.primary(), group.standbys()[0]
+    assert "You may stop it" in order(group, "maintenance", standby.name, "on")
+    assert standby.name not in primary.value("SHOW synchronous_standby_names")
+    standby.stop()
+    writer.wait()
+    refused(group, 5, "in maintenance", "replication", "rebuild", GROUP, standby.name, "--yes")
+    order(group, "maintenance", standby.name, "off")
+    assert standby.value("SELECT status FROM pg_stat_wal_receiver") == "streaming" and not writer.broken
+
+
+def test_a_rebuild_is_a_new_copy(group, writer):
+    standby = group.standbys()[0]
+    mark = pathlib.Path(standby.data) / "base" / "of_the_old_copy"
+    mark.touch()
+    assert "is rebuilt" in order(group, "rebuild", standby.name)
+    assert not mark.exists() and not writer.broken
+    assert standby.value("SELECT status FROM pg_stat_wal_receiver") == "streaming"
+
+
+@long
+def test_a_primary_in_maintenance_restarts_by_hand_as_the_primary(group, writer):
+    primary = group.primary()
+    assert "nobody takes writes" in order(group, "maintenance", "on")
+    primary.stop()
+    primary.start()
+    writer.wait(primary.address)
+    order(group, "maintenance", "off")
+    assert group.primary() is primary
