@@ -24,6 +24,7 @@
 /* One change, asked for in dry first. */
 struct change {
     int (*ask)(struct ctl *ctl, struct change *c, bool dry_run, struct gtm_json **ret_root);
+    const char *path; /* NULL: the arguments name it */
     struct ctl_intent_files files;
     struct gtm_json *list; /* of files, kept for the second request */
     int64_t base_rev;      /* of --expect-rev or the preview; negative = neither */
@@ -204,7 +205,7 @@ static const char *file_of(const struct ctl *ctl)
 
 static int read_and_upload(struct ctl *ctl, struct change *c)
 {
-    const char *path = file_of(ctl);
+    const char *path = c->path != NULL ? c->path : file_of(ctl);
     int rc = path != NULL ? ctl_files_read(&c->files, path) : CTL_USAGE;
     ctl->sent_file = path;
     ctl->sent_dir = c->files.dir;
@@ -221,6 +222,37 @@ int ctl_apply(struct ctl *ctl)
     int rc = read_and_upload(ctl, &c);
     if (rc == CTL_OK)
         rc = carry_out(ctl, &c);
+    ctl_files_fini(&c.files);
+    gtm_json_free(c.list);
+    return rc;
+}
+
+int ctl_apply_if(struct ctl *ctl, int (*check)(struct ctl *ctl, const struct gtm_json *diff))
+{
+    struct change c = {
+        .ask = ask_apply, .path = ctl->file, .base_rev = -1, .shown = true, .done = "applied"};
+    struct gtm_json *dry = NULL, *root = NULL;
+    if (!ctl->timeout_given)
+        ctl->timeout_ms = PATIENCE_MS;
+    int rc = read_and_upload(ctl, &c);
+    if (rc == CTL_OK)
+        rc = ask_apply(ctl, &c, true, &dry);
+    const struct gtm_json *item = gtm_json_get(dry, "item");
+    if (rc == CTL_OK)
+        rc = check(ctl, gtm_json_get(item, "diff"));
+    if (rc == CTL_OK && !ctl->dry_run) {
+        c.base_rev = gtm_json_i64(item, "base_rev", 0);
+        ctl_tell_changes(item, "gtmctl diff");
+        rc = ctl_confirm(ctl);
+        if (rc == CTL_OK && !ctl->yes) /* the question may have stood for long */
+            rc = check(ctl, gtm_json_get(item, "diff"));
+        if (rc == CTL_OK)
+            rc = ask_apply(ctl, &c, false, &root);
+    }
+    if (rc == CTL_OK)
+        rc = show(ctl, &c, ctl->dry_run ? dry : root);
+    gtm_json_free(dry);
+    gtm_json_free(root);
     ctl_files_fini(&c.files);
     gtm_json_free(c.list);
     return rc;

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * gtmctl replication maintenance and rebuild. Both wait for the agents' word: whoever stops a
- * database next must not find it still a voter, or still guarded.
+ * gtmctl replication maintenance, rebuild, add-member and remove-member. All wait for the agents'
+ * word: whoever stops a database next must not find it still a voter, or still guarded.
  */
 #include "gtm/base/clock.h"
 #include "gtm/ctl/client.h"
@@ -18,7 +18,7 @@
 #define TELL_EVERY_MS 2000u
 
 struct care {
-    enum { REST, RETURN, REBUILD } kind;
+    enum { REST, RETURN, REBUILD, ADD, REMOVE } kind;
     const char *member; /* NULL = all */
     bool voters_stay;   /* too few others are left for it to leave them */
 };
@@ -38,12 +38,23 @@ static bool is_meant(const struct care *care, const struct gtm_json *m)
     return care->member == NULL || says(m, "name", care->member);
 }
 
+static const struct gtm_json *member_of(const struct gtm_json *group, const char *name)
+{
+    const struct gtm_json *m = gtm_json_first(gtm_json_get(group, "members"));
+
+    while (m != NULL && !says(m, "name", name))
+        m = gtm_json_next(m);
+    return m;
+}
+
 /* NULL: nothing. */
 static const char *awaited(const struct care *care, const struct gtm_json *group,
                            const struct gtm_json *m)
 {
     bool writes = says(group, "writer", gtm_json_str(m, "name", "?"));
 
+    if (care->kind == REMOVE)
+        return "the group has not let it go yet";
     if (!says(m, "agent", "heard") && (writes || care->kind != REST))
         return "its agent is not heard";
     if (care->kind == REST) {
@@ -55,7 +66,7 @@ static const char *awaited(const struct care *care, const struct gtm_json *group
                    ? "the primary has not confirmed voters without it"
                    : NULL;
     }
-    if (flag(m, "rebuilding"))
+    if (flag(m, "rebuilding") || says(m, "doing", "rebuild"))
         return says(m, "doing", "rebuild") ? "it is being copied" : "it is to be copied";
     if (writes)
         return says(m, "role", "primary") ? NULL : "it does not run as the primary";
@@ -67,11 +78,17 @@ static int judge(const struct care *care, const struct gtm_json *group, struct g
 {
     int rc = CTL_CONFLICT;
 
+    if (care->kind == ADD && member_of(group, care->member) == NULL) {
+        gtm_buf_adds(waits, "the group has not taken it up yet; if that lasts: gtmctl status");
+        return CTL_RUNNING;
+    }
+    if (care->kind == REMOVE && member_of(group, care->member) == NULL)
+        return gtm_json_count(gtm_json_get(group, "members")) > 0 ? CTL_OK : CTL_CONFLICT;
     for (const struct gtm_json *m = gtm_json_first(gtm_json_get(group, "members")); m != NULL;
          m = gtm_json_next(m)) {
         if (!is_meant(care, m))
             continue;
-        if (flag(m, "maintenance") != (care->kind == REST) ||
+        if ((care->kind != REMOVE && flag(m, "maintenance") != (care->kind == REST)) ||
             (care->kind == REBUILD && !flag(m, "rebuilding") && !flag(m, "rebuilt")))
             return CTL_CONFLICT;
         const char *text = awaited(care, group, m);
@@ -103,9 +120,15 @@ static int show_done(const struct ctl *ctl, const struct care *care, const struc
                          : "You may stop it: no write waits for it.");
         else if (is_meant(care, m))
             ctl_line(&out, 2, "%s is %s, and runs as %s.", name,
-                     care->kind == REBUILD ? "rebuilt" : "out of maintenance",
+                     care->kind == REBUILD ? "rebuilt"
+                     : care->kind == ADD   ? "a member"
+                                           : "out of maintenance",
                      gtm_json_str(m, "role", "?"));
     }
+    if (care->kind == REMOVE)
+        ctl_line(&out, 2,
+                 "%s has left, and keeps its data. You may stop its agent and its database.",
+                 care->member);
     if (care->kind == REST)
         ctl_line(&out, 2, "Afterwards: gtmctl replication maintenance %s%s%s off", ctl->argv[0],
                  care->member != NULL ? " " : "", care->member != NULL ? care->member : "");
@@ -129,7 +152,10 @@ static int follow(struct ctl *ctl, const struct care *care)
             rc = judge(care, group, &waits);
         const char *text = waits.data != NULL ? waits.data : "";
         if (rc == CTL_OK) {
-            rc = ctl_machine(ctl) ? ctl_show_machine(ctl, root) : show_done(ctl, care, group);
+            if (!ctl_machine(ctl))
+                rc = show_done(ctl, care, group);
+            else if (care->kind != ADD && care->kind != REMOVE) /* those have shown their change */
+                rc = ctl_show_machine(ctl, root);
         } else if (rc == CTL_CONFLICT) {
             ctl_error("it was called off meanwhile: gtmctl replication show %s", ctl->argv[0]);
         } else if (rc != CTL_RUNNING) {
@@ -216,4 +242,87 @@ int ctl_replication_maintenance(struct ctl *ctl)
 int ctl_replication_rebuild(struct ctl *ctl)
 {
     return run(ctl, &(struct care){.kind = REBUILD, .member = ctl->argv[1]});
+}
+
+/* ---- members come and go by the operator's own file, so that it and the cluster stay alike ----
+ */
+
+/* absent: the side, "before" or "after", that lacks the member. */
+static int check_diff(const struct ctl *ctl, const struct gtm_json *diff, const char *absent)
+{
+    const struct gtm_json *objects = gtm_json_get(diff, "objects"),
+                          *group = gtm_json_first(objects);
+    const struct gtm_json *fields = gtm_json_get(group, "fields"), *field = gtm_json_first(fields);
+    char path[CTL_NAME_BYTES];
+
+    snprintf(path, sizeof(path), "members/%s", ctl->argv[1]);
+    if (gtm_json_count(objects) == 1 && gtm_json_count(fields) == 1 &&
+        gtm_json_count(gtm_json_get(diff, "files")) == 0 && says(group, "kind", "groups") &&
+        says(group, "name", ctl->argv[0]) && says(field, "path", path) && says(field, absent, ""))
+        return CTL_OK;
+    ctl_error("nothing was changed: %s must differ from what is in force only in that %s %s the "
+              "member %s",
+              ctl->file, ctl->argv[0], strcmp(absent, "before") == 0 ? "gains" : "loses",
+              ctl->argv[1]);
+    ctl_hint("Edit it so, and see: gtmctl diff -f %s. Other changes go by gtmctl apply.",
+             ctl->file);
+    return CTL_BLOCKED;
+}
+
+static int may_add(struct ctl *ctl, const struct gtm_json *diff)
+{
+    return check_diff(ctl, diff, "before");
+}
+
+/* NULL: it is not. */
+static const char *why_needed(const struct gtm_json *group, const char *name)
+{
+    int64_t others = 0;
+
+    for (const struct gtm_json *m = gtm_json_first(gtm_json_get(group, "members")); m != NULL;
+         m = gtm_json_next(m))
+        others += !says(m, "name", name) && flag(m, "connected") &&
+                  says(m, "stream", "streaming") && !flag(m, "async") && !flag(m, "leaving") &&
+                  !flag(m, "maintenance") && !flag(m, "rebuilding");
+    if (says(group, "writer", name))
+        return "it is the primary: switch it over first";
+    if (!says(group, "operation", ""))
+        return "an operation has the group: wait for its end";
+    if (flag(member_of(group, name), "voter") && others < gtm_json_i64(group, "acks", 0))
+        return "too few others could vote in its place: add one, or bring one back";
+    return NULL;
+}
+
+static int may_remove(struct ctl *ctl, const struct gtm_json *diff)
+{
+    struct gtm_json *root = NULL;
+    int rc = check_diff(ctl, diff, "after");
+
+    if (rc == CTL_OK)
+        rc = ctl_get(ctl, ctl_path("/api/v1/groups/%s", ctl->argv[0]), &root);
+    const char *why = rc == CTL_OK ? why_needed(gtm_json_get(root, "item"), ctl->argv[1]) : NULL;
+    if (why != NULL)
+        ctl_error("%s is not removed, since %s", ctl->argv[1], why);
+    gtm_json_free(root);
+    return why != NULL ? CTL_BLOCKED : rc;
+}
+
+static int change_members(struct ctl *ctl, const struct care *care)
+{
+    if (ctl->file == NULL) {
+        ctl_error("members live in the intent: edit your file, and name it: -f cluster.yaml");
+        return CTL_USAGE;
+    }
+    int rc = ctl_apply_if(ctl, care->kind == ADD ? may_add : may_remove);
+    return rc != CTL_OK || ctl->dry_run || ctl->no_wait ? rc : follow(ctl, care);
+}
+
+int ctl_replication_add_member(struct ctl *ctl)
+{
+    return change_members(ctl, &(struct care){.kind = ADD, .member = ctl->argv[1]});
+}
+
+int ctl_replication_remove_member(struct ctl *ctl)
+{
+    return change_members(ctl, &(struct care){.kind = REMOVE, .member = ctl->argv[1]});
 }

@@ -188,6 +188,16 @@ const struct ctl_command ctl_commands[] = {
      "  FLUSH is the age of the oldest write that is not on a member's disk, REPLAY of the oldest\n"
      "  that its readers do not see. The primary measures both: without its word they are ?.\n",
      ctl_replication_lag},
+    {"replication", "add-member", "GROUP MEMBER", 2, 2, FOLLOW | CTL_OPT_FILE,
+     "apply a file that has one more member",
+     "  The file of -f must differ in nothing else (exit status 5).\n"
+     "  Waits until the member follows; its agent fills an empty folder.\n",
+     ctl_replication_add_member},
+    {"replication", "remove-member", "GROUP MEMBER", 2, 2, FOLLOW | CTL_OPT_FILE,
+     "apply a file that has one member less",
+     "  The file of -f must differ in nothing else. Waits until the member has left; it runs on.\n"
+     "  Exit status 5 for the primary, and for a voter whose place nobody can take.\n",
+     ctl_replication_remove_member},
     {"replication", "maintenance", "GROUP [MEMBER] on|off", 2, 3, FOLLOW,
      "leave a member, or all, to you",
      "  gtm neither starts nor promotes it; without MEMBER, any member. Waits until a standby has\n"

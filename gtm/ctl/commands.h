@@ -68,6 +68,9 @@ const char *ctl_command_text(const struct ctl_command *command, char out[CTL_COM
 
 int ctl_status(struct ctl *ctl);
 int ctl_apply(struct ctl *ctl);
+/* Applies ctl->file if check says CTL_OK of its differences, and nobody applies in between. */
+struct gtm_json;
+int ctl_apply_if(struct ctl *ctl, int (*check)(struct ctl *ctl, const struct gtm_json *diff));
 int ctl_diff(struct ctl *ctl);
 int ctl_rollback(struct ctl *ctl);
 int ctl_delete(struct ctl *ctl);
@@ -125,6 +128,8 @@ int ctl_replication_show(struct ctl *ctl);
 int ctl_replication_preflight(struct ctl *ctl);
 int ctl_replication_maintenance(struct ctl *ctl);
 int ctl_replication_rebuild(struct ctl *ctl);
+int ctl_replication_add_member(struct ctl *ctl);
+int ctl_replication_remove_member(struct ctl *ctl);
 int ctl_replication_lag(struct ctl *ctl);
 int ctl_move_run(struct ctl *ctl);        /* failover, switchover, operation approve */
 int ctl_group_or_region(struct ctl *ctl); /* failover, failback */

@@ -1,12 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Maintenance and rebuild of members: when gtmctl returns, it is so."""
-import pathlib
+"""Members come, go, rest and are rebuilt: when gtmctl returns, it is so."""
+import shutil
 
 import pytest
 
 from cluster_harness import Cluster
-from group_harness import GROUP, Group
+from group_harness import GROUP, MANUAL, Group
 from group_world import fixture_group, fixture_writer, long, nothing_changes, refused  # noqa: F401
+from harness import ZONE
 
 
 @pytest.fixture(scope="module", name="shared")
@@ -46,11 +47,38 @@ def test_a_standby_in_maintenance_has_left_the_voters(group, writer):
 
 def test_a_rebuild_is_a_new_copy(group, writer):
     standby = group.standbys()[0]
-    mark = pathlib.Path(standby.data) / "base" / "of_the_old_copy"
+    mark = standby.data / "base" / "of_the_old_copy"
     mark.touch()
     assert "is rebuilt" in order(group, "rebuild", standby.name)
     assert not mark.exists() and not writer.broken
     assert standby.value("SELECT status FROM pg_stat_wal_receiver") == "streaming"
+
+
+def test_a_member_goes_and_comes_by_the_file(group, writer, tmp_path):
+    primary, standby = group.primary(), group.standbys()[0]
+    other, path = group.standbys()[1], tmp_path / "cluster.yaml"
+    (tmp_path / "example.com.zone").write_text(ZONE)
+
+    def without(name, **kw):
+        path.write_text("".join(line for line in group.intent(**kw).splitlines(True) if f"name: {name}," not in line))
+        return "-f", str(path)
+    remove = ("replication", "remove-member", GROUP, "--yes")
+    refused(group, 5, "it is the primary", *remove, primary.name, *without(primary.name))
+    refused(group, 5, "must differ", *remove, standby.name, *without(other.name))
+    refused(group, 5, "must differ", *remove, standby.name, *without(standby.name, failover=MANUAL))
+    refused(group, 5, "must differ", "replication", "add-member", GROUP, standby.name, "--yes", *without(standby.name))
+    order(group, "maintenance", other.name, "on")
+    refused(group, 5, "too few others", *remove, standby.name, *without(standby.name))
+    order(group, "maintenance", other.name, "off")
+    order(group, "remove-member", standby.name, *without(standby.name), "--dry-run")
+    assert "has left" in order(group, "remove-member", standby.name, *without(standby.name))
+    assert standby.name not in primary.value("SHOW synchronous_standby_names")
+    standby.agent.stop()
+    standby.stop()
+    shutil.rmtree(standby.agent.state)
+    standby.agent.start()
+    assert "is a member" in order(group, "add-member", standby.name, *without("nobody"))
+    assert standby.value("SELECT status FROM pg_stat_wal_receiver") == "streaming" and not writer.broken
 
 
 @long
