@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#define AT_ONCE .takes = REPL_TAKES_NOTHING
 #define RELOAD  .takes = REPL_TAKES_RELOAD
 #define RESTART .takes = REPL_TAKES_RESTART
 #define CUT     "..."
@@ -30,7 +31,8 @@ const struct repl_flaw_kind repl_flaw_kinds[REPL_FLAWS] = {
         {"archive_hole", "the archive may lack",
          "older backups cannot be recovered past a missing file",
          "TABLE gtm.archive_hole in database postgres lists them. Archive those that are missing "
-         "from a member's pg_wal, or take a base backup; then DELETE FROM gtm.archive_hole"},
+         "from a member's pg_wal, or take a base backup; then DELETE FROM gtm.archive_hole",
+         AT_ONCE},
     [REPL_FLAW_ARCHIVER] = {"archiver", "its archiver fails at",
                             "backups fall behind, and WAL fills its disk",
                             "see the server's log, and mend archive_command or the archive", RELOAD,
@@ -49,7 +51,8 @@ const struct repl_flaw_kind repl_flaw_kinds[REPL_FLAWS] = {
                                  .in_move = true},
     [REPL_FLAW_IDLE_SLOTS] = {"idle_slots", "nobody reads the slots",
                               "they keep WAL until they are dropped",
-                              "pg_drop_replication_slot(), if their readers are gone for good"},
+                              "pg_drop_replication_slot(), if their readers are gone for good",
+                              AT_ONCE},
     [REPL_FLAW_PHYSICAL_SLOTS] =
         {"physical_slots", "it has the physical slots",
          "they do not move with the primary, and would pile up WAL here",
@@ -63,10 +66,10 @@ const struct repl_flaw_kind repl_flaw_kinds[REPL_FLAWS] = {
                              "raise max_slot_wal_keep_size", RELOAD},
     [REPL_FLAW_WAL_NOT_KEPT] = {"wal_not_kept", "it no longer keeps the WAL for",
                                 "that member may need a rebuild",
-                                "bring that member back, or remove it"},
+                                "bring that member back, or remove it", AT_ONCE},
     [REPL_FLAW_WAL_KEPT] = {"wal_kept", "it keeps WAL beyond wal_keep_size for",
                             "at that bound it gives up, and that member needs a rebuild",
-                            "let that member catch up, or remove it"},
+                            "let that member catch up, or remove it", AT_ONCE},
     [REPL_FLAW_NO_SLOT] =
         {"no_slot", "max_replication_slots leaves no slot for",
          "a member that falls behind wal_keep_size needs a rebuild",
@@ -94,7 +97,7 @@ const struct repl_flaw_kind repl_flaw_kinds[REPL_FLAWS] = {
          "take that off the server's command line", RESTART},
     [REPL_FLAW_FILE_RIGHTS] = {"rewind_rights", "in its data folder it cannot read and write",
                                "a rewind fails, and so may a rebuild",
-                               "give these files to the server's user, or move them away"},
+                               "give these files to the server's user, or move them away", AT_ONCE},
     [REPL_FLAW_NO_HINTS] = {"wal_log_hints", "it has neither checksums nor wal_log_hints",
                             "its rejoin is a rebuild", "set wal_log_hints = on", RESTART,
                             .note = true},
@@ -111,24 +114,24 @@ const struct repl_flaw_kind repl_flaw_kinds[REPL_FLAWS] = {
                                  .note = true},
     [REPL_FLAW_NO_LOOKUP] = {"lookup", "members' names are not resolved anew",
                              "one with a new address is not let in",
-                             "put getent on the agent's PATH"},
+                             "put getent on the agent's PATH", AT_ONCE},
     [REPL_FLAW_UNSAVED] = {"configuration_copy", "its agent has no copy of its configuration:",
                            "a rebuild from nothing lacks it",
-                           "let the agent read it, and write into its own data_dir"},
+                           "let the agent read it, and write into its own data_dir", AT_ONCE},
     [REPL_FLAW_UNCHECKED] = {"unchecked",
                              "not all could be checked:", "something unsafe may go unnamed",
-                             "see the logs of its server and its agent"},
+                             "see the logs of its server and its agent", AT_ONCE},
     [REPL_FLAW_TROUBLE] = {"trouble", "its agent says:", "it may be of no use in a failover",
-                           "see its agent's log"},
+                           "see its agent's log", AT_ONCE},
     [REPL_FLAW_VERSION] = {"version", "its major version is", "it cannot follow the primary",
                            "install the primary's version, and copy it anew", RESTART},
     [REPL_FLAW_NO_ARCHIVE] = {"archive_mode", "it would not archive, unlike",
                               "the archive gets nothing while it is the primary",
                               "set archive_mode and archive_command on all members", RESTART},
-    [REPL_FLAW_NO_BRAKE] =
-        {"brake", "no standby.signal lies beside this primary",
-         "whoever starts it after a failover starts a second writer",
-         "its agent lays it, unless it is in maintenance or of an older version"},
+    [REPL_FLAW_NO_BRAKE] = {"brake", "no standby.signal lies beside this primary",
+                            "whoever starts it after a failover starts a second writer",
+                            "its agent lays it, unless it is in maintenance or of an older version",
+                            AT_ONCE},
     [REPL_FLAW_DELAYED] = {"delayed", "it replays late on purpose",
                            "it is no voter, and cannot take over",
                            "if it should: reset recovery_min_apply_delay", RELOAD, .note = true},

@@ -81,7 +81,7 @@ def test_an_upgrade_starts_nothing(world):
     apply(world, intent("up"))
     wait_for(lambda: all("node old-1 runs an older gtmd" in waits(n) for n in world.nodes), "the older node is named")
     assert node.ask(WRITER).rcode() == dns.rcode.SERVFAIL
-    put(world, {"intent/cur": {k: v for k, v in json.loads(world.etcd.get("intent/cur")).items() if k != "groups"}})  # as it writes it
+    put(world, {"intent/cur": {k: v for k, v in json.loads(world.etcd.get("intent/cur")).items() if k in ("v", "rev", "sha256")}})  # as it writes
     world.etcd.ctl("del", "/gtm/v1/node/old-1")
     back = node.ctl("rollback", "--to", str(cur["rev"]), "--yes", "--wait")
     assert back.code == 0 and "begins" not in back.err + back.out

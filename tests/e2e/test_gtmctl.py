@@ -119,11 +119,11 @@ def test_a_node_that_stands_alone_has_its_file(ctl, tmp_path):
 
 def test_every_command_of_the_table_is_tried(ctl):
     """A command that is added to the table must come into these files."""
-    told = {re.match(r"  (\S+(?: [a-z]+)?)", line).group(1) for line in ctl("help").out.splitlines()[2:]
+    told = {re.match(r"  (\S+(?: [a-z]+(?:-[a-z]+)?)?)", line).group(1) for line in ctl("help").out.splitlines()[2:]
             if re.match(r"  [a-z]", line)}
     folder = pathlib.Path(__file__).parent
-    text = "".join(p.read_text() for p in [*folder.glob("test_gtmctl*.py"), *(folder / f"test_{n}.py" for n in
-                                                                                 ("operate", "rules", "traffic", "mtls_cluster", "groups_api"))])
+    text = "".join(p.read_text() for p in [*folder.glob("test_gtmctl*.py"), *folder.glob("test_groups*.py"),
+                                           *(folder / f"test_{n}.py" for n in ("operate", "rules", "traffic", "mtls_cluster"))])
     tried = {c for c in told if re.search(rf'"{c}\b', text) or re.search('"' + '",\\s*"'.join(c.split()) + '"', text)}
     assert len(told) > 35
     assert told - tried == set()

@@ -26,7 +26,6 @@ WINGS = {"dns": set(), "health": set(), "policies": set(), "gtm/act": set(), "gt
 ALLOWED = {
     "gtm/guard": set(),
     "gtm/ctl": MODEL | {"policies", "dns", "dns/wire", "dns/zone", "replication/core"},
-    "gtm/guard": {"gtm/base"},
     "gtm/solve": MODEL,
 }
 

@@ -40,6 +40,7 @@ static void look(struct repl_driver *driver, const struct repl_call *call,
                                   .system_id = 7,
                                   .position = {1, 100},
                                   .writer = true,
+                                  .braked = true,
                                   .set_up = true,
                                   .upstream = REPL_NOBODY,
                                   .stamped_epoch = 9};
