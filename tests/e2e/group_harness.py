@@ -18,6 +18,7 @@ import subprocess
 import sys
 
 from cluster_harness import REGIONS, Cluster, OverWan
+from group_guard import Guard
 from group_servers import AS_OWNER, ENV, PG_PORT, Server, give, shared_folder, signal_family
 from group_writer import Writer, check_writers
 from harness import BUILD, DEADLINE_S, ROOT, address, cluster, wait_for
@@ -29,6 +30,7 @@ NAMES = """\
       - {name: reader.orders, types: [A], group: orders, role: reader, max_lag: 2s}
 """
 AUTO, MANUAL = "{mode: auto, cooldown: 0s}", "{mode: manual}"
+STRICT = "{mode: auto, cooldown: 0s, strict: true}"
 WHOLE_S = 3 * DEADLINE_S  # a rebuild on a busy machine
 SANITIZER = re.compile(r"(ERROR|WARNING): \w+Sanitizer|: runtime error: ")
 
@@ -96,14 +98,14 @@ class Host(Server):
 
     def __init__(self, name, region, at, urls, secret, **kw):
         super().__init__(at, **kw)
-        self.name, self.region = name, region
+        self.name, self.region, self.guard = name, region, None
         self.agent = Agent(self, urls, secret)
 
     def __repr__(self):
         return self.name
 
     def signal_host(self, signum):
-        """Server, agent and what that has started. The agent sees nothing of it."""
+        """Server, agent and what that has started. The agent sees nothing of it. A guard goes on."""
         if signum != signal.SIGCONT:
             self.agent.signal(signal.SIGSTOP)
         self.signal(signum)
@@ -113,17 +115,23 @@ class Host(Server):
     def kill_host(self):
         self.signal_host(signal.SIGKILL)
         self.agent.kill()
+        if self.guard:
+            self.guard.stop()
 
     def start_host(self):
         """The agent starts the server."""
+        if self.guard:
+            self.guard.start()
         self.agent.start()
 
 
 class Group:
     """Use as a context inside a Cluster's: pg-us, the primary, pg-eu and pg-ap run then; found() hands them to gtm.
-    spare: also pg-spare, an asynchronous standby. settings: more lines of postgresql.conf."""
+    spare: also pg-spare, an asynchronous standby. settings: more lines of postgresql.conf. guards: a gtm-guard on each host,
+    or the test is skipped."""
 
-    def __init__(self, world, spare=False, settings=""):
+    def __init__(self, world, spare=False, settings="", guards=False):
+        self.guards = guards
         self.world, self.etcd, self.hosts = world, world.etcd, []
         self.wan = world.place.wan if isinstance(world.place, OverWan) else None
         self.voters = len(REGIONS) - 1
@@ -142,6 +150,9 @@ class Group:
             self.hosts[0].create().start()
             for host in self.hosts[1:]:
                 host.create(self.hosts[0]).start()
+            for host in self.hosts if self.guards else ():
+                host.guard = self.stack.enter_context(Guard(host))
+                self.stack.callback(host.agent.stop)  # before its guard goes
             self.stack = self.stack.pop_all()
         return self
 
@@ -184,6 +195,10 @@ class Group:
             host.agent.start()
         self.apply(**kw)
         return self.wait_whole()
+
+    def wait_guarded(self):
+        """In a group that wants guards."""
+        self.wait(lambda g: all(m["guarded"] for m in g["members"].values()), "a guard holds every member")
 
     def ctl(self, *args, node=None):
         return (node or self.world.running()[0]).ctl(*args)
@@ -304,11 +319,13 @@ class Group:
 
 
 @contextlib.contextmanager
-def gtm_group(nodes=1, spare=False, settings="", failover=AUTO, **kw):
-    """A whole group on a cluster of its own; kw as of Cluster."""
-    with Cluster(nodes=nodes, **kw) as world, Group(world, spare, settings) as group:
-        group.found(failover=failover)
+def gtm_group(nodes=1, spare=False, settings="", failover=AUTO, guards=False, mode="synchronous", more="", **kw):
+    """A whole group on a cluster of its own; kw as of Cluster. gtm_group(guards=True, failover=STRICT) fails over by its guards."""
+    with Cluster(nodes=nodes, **kw) as world, Group(world, spare, settings, guards) as group:
+        group.found(failover=failover, mode=mode, more=more)
+        if guards and (failover == STRICT or mode != "synchronous"):
+            group.wait_guarded()
         yield group
 
 
-__all__ = ["AUTO", "GROUP", "Group", "MANUAL", "PG_PORT", "READER", "WRITER", "Writer", "check_writers", "gtm_group"]
+__all__ = ["AUTO", "GROUP", "Group", "MANUAL", "PG_PORT", "READER", "STRICT", "WRITER", "Writer", "check_writers", "gtm_group"]
