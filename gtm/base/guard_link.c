@@ -68,8 +68,9 @@ int gtm_guard_hold(const struct gtm_guard *guard, uint64_t until_ms, unsigned ti
                    struct gtm_error *err)
 {
     struct gtm_buf request = {0};
-    gtm_buf_addf(&request, "hold%c%" PRIu64 "%c%s%c%s%c%" PRIu64 "%c", 0, gtm_boot_ns(), 0,
-                 guard->data, 0, guard->service ? guard->service : "", 0, until_ms, 0);
+    gtm_buf_addf(&request, "hold%c%" PRIu64 "%c%s%c%s%c%" PRIu64 "%c%d%c", 0, gtm_boot_ns(), 0,
+                 guard->data, 0, guard->service ? guard->service : "", 0, until_ms, 0,
+                 guard->needed, 0);
     int fd = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     int rc = fd < 0 || request.failed
                  ? gtm_error_set(err, GTM_ENOMEM, "out of memory or descriptors")

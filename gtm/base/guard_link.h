@@ -22,7 +22,8 @@
 struct gtm_guard {
     const char *socket;
     const char *data;    /* the database's folder; absolute */
-    const char *service; /* its unit; NULL = none */
+    const char *service; /* its unit, if that may be killed whole; NULL = none */
+    bool needed; /* somebody may rely on the guard. Else one that is asked to stop lets go */
 };
 
 /* until_ms 0: let go. GTM_OK says that the database, as it runs or would be started under the

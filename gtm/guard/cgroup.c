@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * The database's control group, below the guard's own, and who belongs in it.
+ * The control groups that a kill empties: one below the guard's own, and the server's unit if that
+ * holds nothing else. Moving is the last resort: each move waits for the kernel, new connections
+ * wait meanwhile, and the unit's limits stay behind.
  */
 #include "gtm/guard/guard_int.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -13,68 +14,85 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define DELEGATE "run gtm-guard as root, or in a delegated control group of version 2"
+#define DELEGATE                                                                              \
+    "run gtm-guard as root, in a delegated control group of version 2, or as process 1 of a " \
+    "container"
+#define GATHER_NS 300000000u /* renewals wait meanwhile */
 
-const char *guard_failed(const char *what, const char *next_step)
+/* "" for the top one; NULL: it has none, or one outside this namespace. Points into `text`. */
+static const char *group_of(pid_t pid, char text[PATH_MAX])
 {
-    static char text[256];
-    snprintf(text, sizeof(text), "the guard cannot %s (%s): %s", what, strerror(errno), next_step);
-    return text;
-}
-
-bool guard_read(int folder, const char *name, char *out, size_t bytes)
-{
-    int fd = openat(folder, name, O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
-    ssize_t len = fd < 0 ? -1 : read(fd, out, bytes - 1);
-    out[len > 0 ? len : 0] = '\0';
-    if (fd >= 0)
-        close(fd);
-    return len >= 0;
+    char path[64];
+    snprintf(path, sizeof(path), "/proc/%d/cgroup", pid);
+    text[0] = '\n';
+    guard_read(AT_FDCWD, path, text + 1, PATH_MAX - 1);
+    char *name = strstr(text, "\n0::/");
+    if (!name || !strchr(name + 1, '\n') || strstr(name, "/.."))
+        return NULL;
+    name += name[5] == '\n' ? 5 : 4;
+    name[strcspn(name, "\n")] = '\0';
+    return name;
 }
 
 const char *guard_open_group(struct guard *g)
 {
-    char text[8192] = "\n", path[PATH_MAX];
-    guard_read(AT_FDCWD, "/proc/self/cgroup", text + 1, sizeof(text) - 1);
-    char *own = strstr(text, "\n0::/");
-    if (!own)
+    char text[PATH_MAX], path[PATH_MAX], name[64];
+    struct stat state;
+    const char *own = group_of(getpid(), text);
+    if (!own || fstat(g->state_fd, &state) != 0)
         return "there is no control group: " DELEGATE;
-    own += own[5] == '\n' ? 5 : 4;
-    own[strcspn(own, "\n")] = '\0';
-    if (!*own)
-        return "the top control group is everybody's: give each guard one of its own";
+    /* Two guards may share a group, as the top one of a container; they never share a FOLDER. */
+    snprintf(name, sizeof(name), "database-%jx-%jx", (uintmax_t)state.st_dev,
+             (uintmax_t)state.st_ino);
     bool unified = access("/sys/fs/cgroup/cgroup.controllers", F_OK) == 0;
-    snprintf(g->group, sizeof(g->group), "\n0::%.4000s/database\n", own);
-    snprintf(path, sizeof(path), "/sys/fs/cgroup%s%.4000s/database", unified ? "" : "/unified",
-             own);
+    g->top = unified ? "/sys/fs/cgroup" : "/sys/fs/cgroup/unified";
+    snprintf(g->group, sizeof(g->group), "\n0::%.3900s/%s\n", own, name);
+    snprintf(path, sizeof(path), "%s%.3900s/%s", g->top, own, name);
     if (mkdir(path, 0755) != 0 && errno != EEXIST)
         return guard_failed("make a control group", DELEGATE);
     g->group_fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    g->events_fd = openat(g->group_fd, "cgroup.events", O_RDONLY | O_CLOEXEC);
-    g->kill_fd = openat(g->group_fd, "cgroup.kill", O_WRONLY | O_CLOEXEC);
-    return g->events_fd < 0 || g->kill_fd < 0
-               ? guard_failed("open cgroup.kill", "use Linux 5.14 or later")
+    return faccessat(g->group_fd, "cgroup.kill", W_OK, 0) != 0
+               ? guard_failed("use cgroup.kill", "use Linux 5.14 or later")
                : NULL;
 }
 
-static bool proc_has(pid_t pid, const char *name, const char *line)
+/* Whether it was empty. */
+static bool kill_group(int folder)
 {
-    char path[64], text[8192] = "\n";
-    snprintf(path, sizeof(path), "/proc/%d/%s", pid, name);
-    return guard_read(AT_FDCWD, path, text + 1, sizeof(text) - 1) && strstr(text, line);
+    char text[128];
+    if (guard_read(folder, "cgroup.events", text, sizeof(text))
+            ? strstr(text, "populated 0") != NULL
+            : errno == ENOENT)
+        return true;
+    int fd = openat(folder, "cgroup.kill", O_WRONLY | O_CLOEXEC);
+    if (fd >= 0) {
+        ssize_t written = write(fd, "1", 1); /* callers try again */
+        (void)written;
+        close(fd);
+    }
+    return false;
 }
 
-static bool is_owners(const struct guard *g, pid_t pid)
+bool guard_kill_groups(const struct guard *g)
 {
-    char line[64];
-    snprintf(line, sizeof(line), "\nUid:\t%u\t%u\t", g->owner, g->owner);
-    return proc_has(pid, "status", line);
+    bool empty = kill_group(g->group_fd);
+    if (!g->shared->has_unit)
+        return empty;
+    /* By its name: systemd makes it anew with each start of the unit. */
+    int unit = open(g->shared->unit, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (unit < 0)
+        return empty && errno == ENOENT;
+    empty = kill_group(unit) && empty;
+    close(unit);
+    return empty;
 }
 
 const char *guard_take(const struct guard *g, pid_t pid)
 {
-    if (!is_owners(g, pid))
+    if (!guard_is_owners(g, pid))
         return "that is no process of the database's owner: check the guard's USER";
+    if (g->first)
+        return NULL;
     int fd = openat(g->group_fd, "cgroup.procs", O_WRONLY | O_CLOEXEC);
     const char *trouble = fd < 0 || (dprintf(fd, "%d", pid) < 0 && errno != ESRCH)
                               ? guard_failed("move the server", DELEGATE)
@@ -84,44 +102,97 @@ const char *guard_take(const struct guard *g, pid_t pid)
     return trouble;
 }
 
-static const char *gather_once(const struct guard *g, const struct stat *data, bool *ret_found)
+/* --- the server's unit --- */
+
+/* 0: there is none; -1: nobody can tell. In a unit that was named, the owner's other programs are
+ * none. Root never kills another user's on the agent's word. */
+static pid_t stranger_in(const struct guard *g, int folder, bool named)
 {
-    const char *trouble = NULL;
-    DIR *dir = opendir("/proc");
-    if (!dir)
-        return guard_failed("read /proc", "mount it");
-    for (const struct dirent *entry; (entry = readdir(dir));) {
-        char path[64];
-        struct stat cwd;
-        pid_t pid = (pid_t)strtol(entry->d_name, NULL, 10);
-        /* postgres, or postmaster */
-        if (pid <= 0 || !proc_has(pid, "comm", "\npost") || proc_has(pid, "cgroup", g->group) ||
-            !is_owners(g, pid))
-            continue;
-        snprintf(path, sizeof(path), "/proc/%d/cwd", pid);
-        if (stat(path, &cwd) != 0) {
-            if (errno == EACCES && proc_has(pid, "status", "\nVmSize:")) /* else it is ending */
-                trouble = guard_failed("look at the server", "give it CAP_SYS_PTRACE");
-        } else if (cwd.st_dev == data->st_dev && cwd.st_ino == data->st_ino) {
-            const char *failed = guard_take(g, pid);
-            trouble = failed && is_owners(g, pid) ? failed : trouble;
-            *ret_found = true;
-        }
+    char line[4096];
+    if (!guard_read(folder, "cgroup.stat", line, sizeof(line)) ||
+        !strstr(line, "nr_descendants 0\n") || faccessat(folder, "cgroup.kill", W_OK, 0) != 0)
+        return -1;
+    int fd = openat(folder, "cgroup.procs", O_RDONLY | O_CLOEXEC);
+    FILE *file = fd < 0 ? NULL : fdopen(fd, "r");
+    pid_t stranger = file ? 0 : -1;
+    while (!stranger && fgets(line, sizeof(line), file)) {
+        pid_t pid = (pid_t)strtol(line, NULL, 10); /* 0: of another namespace */
+        bool fits = guard_is_owners(g, pid) && (named || guard_place_of(g, pid) == GUARD_IN_DATA);
+        if (!pid || (!fits && guard_place_of(g, pid) != GUARD_ENDED))
+            stranger = pid ? pid : -1;
     }
-    closedir(dir);
-    return trouble;
+    if (file)
+        fclose(file);
+    else if (fd >= 0)
+        close(fd);
+    return stranger;
 }
 
-const char *guard_gather(const struct guard *g)
+static bool adopt(struct guard *g, pid_t pid)
 {
+    char text[PATH_MAX], path[PATH_MAX];
+    const char *group = group_of(pid, text), *unit = group ? strrchr(group, '/') : NULL;
+    const char *kind = unit ? strrchr(++unit, '.') : NULL;
+    if (g->shared->has_unit || !kind || strcmp(kind, ".service") != 0 ||
+        (size_t)snprintf(path, sizeof(path), "%s%s", g->top, group) >= sizeof(path))
+        return false;
+    size_t len = strlen(g->service);
+    bool named = len && strncmp(unit, g->service, len) == 0 && (!unit[len] || unit + len == kind);
+    int folder = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    pid_t stranger = stranger_in(g, folder, named);
+    if (folder >= 0)
+        close(folder);
+    if (stranger > 0)
+        fprintf(stderr, "gtm-guard: the server is moved out of %s, which has process %d too\n",
+                unit, stranger);
+    if (stranger)
+        return false;
+    fprintf(stderr, "gtm-guard: the server stays in %s, and is killed there\n", unit);
+    memcpy(g->shared->unit, path, sizeof(path));
+    g->shared->has_unit = true;
+    snprintf(g->unit, sizeof(g->unit), "\n0::%.4000s\n", group);
+    return true;
+}
+
+/* --- gathering --- */
+
+struct gathering {
+    struct guard *g;
+    bool may_adopt;
+    uint64_t until_ns;
+    const char *trouble;
+};
+
+static void gather_one(pid_t pid, void *arg)
+{
+    struct gathering *it = arg;
+    if (it->trouble)
+        return;
+    if (guard_place_of(it->g, pid) == GUARD_HIDDEN) {
+        it->trouble = "the guard cannot look at the server: give it CAP_SYS_PTRACE";
+        return;
+    }
+    bool stays = it->may_adopt && adopt(it->g, pid);
+    it->may_adopt = false;
+    const char *failed = stays ? NULL : guard_take(it->g, pid);
+    if (failed && guard_is_owners(it->g, pid)) /* else it has just ended */
+        it->trouble = failed;
+    else if (guard_now_ns() > it->until_ns)
+        it->trouble = "the guard is still taking the server in: if that lasts, see whether two "
+                      "guards have it";
+}
+
+const char *guard_gather(struct guard *g, bool may_adopt)
+{
+    struct gathering it = {g, may_adopt, guard_now_ns() + GATHER_NS, NULL};
     struct stat data;
+    if (g->first)
+        return NULL;
     if (stat(g->data, &data) != 0 || data.st_uid != g->owner)
         return "the guard finds no such folder of the database's owner: check `data`";
-    for (int round = 0; round < 8; round++) { /* the server forks meanwhile */
-        bool found = false;
-        const char *trouble = gather_once(g, &data, &found);
-        if (trouble || !found)
-            return trouble;
-    }
-    return "the server keeps leaving the guard's control group: see whether two guards have it";
+    int found;
+    do /* the server forks meanwhile */
+        found = guard_each_server(g, gather_one, &it);
+    while (found > 0 && !it.trouble);
+    return found < 0 ? guard_failed("read /proc", "mount it") : it.trouble;
 }

@@ -11,11 +11,13 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
+#include <sys/un.h>
 #include <unistd.h>
 
 #define MALFORMED "the guard does not know that request: use gtmd and gtm-guard of one version"
 
-enum { VERB, STAMP, DATA, SERVICE, UNTIL, WORDS };
+enum { VERB, STAMP, DATA, SERVICE, UNTIL, NEEDED, WORDS };
 
 static bool number(const char *text, uint64_t *ret)
 {
@@ -28,8 +30,9 @@ static const char *mark(struct guard *g, bool armed)
 {
     if (armed == g->marked)
         return NULL;
-    int fd =
-        armed ? openat(g->state_fd, "armed", O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW, 0600) : -1;
+    int fd = armed ? openat(g->state_fd, "armed",
+                            O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC, 0600)
+                   : -1;
     bool done = armed ? fd >= 0 && dprintf(fd, "%s", g->data) > 0 && fsync(fd) == 0
                       : unlinkat(g->state_fd, "armed", 0) == 0 || errno == ENOENT;
     const char *trouble =
@@ -42,24 +45,27 @@ static const char *mark(struct guard *g, bool armed)
 
 static const char *hold(struct guard *g, const char *const *words)
 {
-    uint64_t stamp_ns, until_ms;
+    uint64_t stamp_ns, until_ms, needed;
     if (!number(words[STAMP], &stamp_ns) || !number(words[UNTIL], &until_ms) ||
-        words[DATA][0] != '/')
+        !number(words[NEEDED], &needed) || words[DATA][0] != '/')
         return MALFORMED;
     if (stamp_ns <= g->asked_ns || stamp_ns > guard_now_ns())
         return "the guard ignores a request out of order: run one agent, on the guard's clock";
-    if (*g->until_ms && *g->data && strcmp(g->data, words[DATA]) != 0)
+    if (g->shared->until_ms && *g->data && strcmp(g->data, words[DATA]) != 0)
         return "the guard holds another database: give each member its own";
     g->asked_ns = stamp_ns;
     snprintf(g->data, sizeof(g->data), "%s", words[DATA]);
-    if (*g->until_ms == GUARD_PASSED && (!until_ms || until_ms > stamp_ns / 1000000u))
-        fputs("gtm-guard: a deadline had passed: the database was kept down until now\n", stderr);
+    snprintf(g->service, sizeof(g->service), "%s", words[SERVICE]);
+    /* The agent hears this answer, says in etcd that it has no guard, and then needs it no more. */
+    bool leaves = g->leaving && !g->command;
+    if (leaves && !needed)
+        until_ms = 0;
+    if (g->shared->until_ms == GUARD_PASSED && (!until_ms || until_ms > stamp_ns / 1000000u))
+        fputs("gtm-guard: the server may run again\n", stderr);
     const char *trouble = guard_set_deadline(g, until_ms);
     trouble = trouble ? trouble : mark(g, until_ms != 0);
-    trouble = trouble ? trouble : guard_gather(g);
-    if (!trouble && *words[SERVICE])
-        return "a unit could start it outside its guard: disable that unit, and remove `service`";
-    return trouble;
+    trouble = trouble ? trouble : guard_gather(g, true);
+    return !trouble && leaves ? "its guard is being stopped: start it again" : trouble;
 }
 
 static const char *answer(struct guard *g, int client)
@@ -86,6 +92,23 @@ static const char *answer(struct guard *g, int client)
     if (count == 1 && strcmp(packet, "enter") == 0)
         return guard_take(g, peer.pid);
     return count == WORDS && strcmp(packet, "hold") == 0 ? hold(g, words) : MALFORMED;
+}
+
+const char *guard_listen(const struct guard *g, const char *path, int *ret_fd)
+{
+    struct sockaddr_un at = {.sun_family = AF_UNIX};
+    struct stat old;
+    if (strlen(path) >= sizeof(at.sun_path))
+        return "SOCKET is too long: shorten it";
+    memcpy(at.sun_path, path, strlen(path));
+    if (lstat(path, &old) == 0 && S_ISSOCK(old.st_mode))
+        unlink(path);
+    mode_t mask = umask(0177);
+    int fd = *ret_fd = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+    bool good = fd >= 0 && bind(fd, (struct sockaddr *)&at, sizeof(at)) == 0 &&
+                lchown(path, g->owner, (gid_t)-1) == 0 && listen(fd, 16) == 0;
+    umask(mask);
+    return good ? NULL : guard_failed("listen at SOCKET", "check its folder");
 }
 
 void guard_serve(struct guard *g, int client)

@@ -85,10 +85,8 @@ bool agent__prepare(struct agent__member *m, char why[REPL_TEXT_BYTES])
     }
     if (!recall(m, why))
         return false;
-    m->driver = agent->opts.open_driver(&(struct repl_driver_opts){.data = m->data_path,
-                                                                   .state = m->state_path,
-                                                                   .guard = m->guard_path,
-                                                                   .service = m->config->service});
+    m->driver = agent->opts.open_driver(&(struct repl_driver_opts){
+        .data = m->data_path, .state = m->state_path, .guard = m->guard_path});
     if (!m->driver)
         agent__say(why, "its agent is out of memory");
     return m->driver != NULL;

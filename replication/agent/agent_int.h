@@ -44,11 +44,11 @@ struct agent__password {
     bool in_flight;
 };
 
-/* While it is busy, `order`, `code` and `err` are its worker's. */
+/* While it is busy, `order`, `needed`, `code` and `err` are its worker's. */
 struct agent__guard {
     struct agent__worker *worker;
     struct gtm_timer *timer;
-    bool busy;
+    bool busy, needed;
     uint64_t told_ms;
     struct repl_guard_order order;
     int code;

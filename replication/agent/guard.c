@@ -14,7 +14,7 @@ static void tell(void *arg)
 {
     struct agent__member *m = arg;
     struct agent__guard *g = &m->guard;
-    const struct gtm_guard guard = {m->guard_path, m->data_path, m->config->service};
+    const struct gtm_guard guard = {m->guard_path, m->data_path, m->config->service, g->needed};
     g->err = (struct gtm_error){0};
     g->code = gtm_guard_hold(&guard, g->order.until_ms, TIMEOUT_MS, &g->err);
 }
@@ -55,6 +55,8 @@ static void on_timer(void *arg)
     if (same && now_ms - g->told_ms < AGENT__AGAIN_MS)
         return;
     g->order = order;
+    /* Without `holds` no report says that it is guarded, until the answer has come. */
+    g->needed = m->mind.grant.holds || m->mind.grant.owed != REPL_KEEP;
     g->told_ms = now_ms;
     g->busy = true;
     agent__worker_run(g->worker);

@@ -79,10 +79,9 @@ struct repl_driver {
 
 /* Copied. */
 struct repl_driver_opts {
-    const char *data;    /* the database's folder */
-    const char *state;   /* a folder of the driver's own, outside that one; it exists */
-    const char *guard;   /* the socket of a guard, which gets the server if it listens; or NULL */
-    const char *service; /* the server's unit, or NULL */
+    const char *data;  /* the database's folder */
+    const char *state; /* a folder of the driver's own, outside that one; it exists */
+    const char *guard; /* the socket of a guard, which gets the server if it listens; or NULL */
 };
 /* Touches nothing yet. NULL: out of memory. */
 struct repl_driver *repl_postgresql_open(const struct repl_driver_opts *opts);

@@ -10,6 +10,17 @@ from signal import SIGKILL
 import pytest
 from harness import BUILD, DEADLINE_S, wait_for
 
+PROGRAM = BUILD / "bin" / "gtm-guard"
+
+
+def within(cgroup):
+    """The words before a command that is to run there."""
+    return ["sh", "-c", 'echo $$ >"$0" && exec "$@"', str(cgroup / "cgroup.procs")]
+
+
+def pids_of(cgroup):
+    return [int(p) for p in (cgroup / "cgroup.procs").read_text().split()]
+
 
 class Guard:
     def __init__(self, host):
@@ -33,15 +44,18 @@ class Guard:
             link.send("".join(f"{w}\0" for w in words).encode())
             return link.recv(1024).decode()
 
-    def start(self):
+    def start(self, prefix=()):
         if self.process is None:
-            self.process = subprocess.Popen(["sh", "-c", 'echo $$ >"$0" && exec "$@"', self.cgroup / "cgroup.procs",
-                                             BUILD / "bin" / "gtm-guard", self.host.dir.owner(), self.dir / "socket", self.dir])
+            self.process = subprocess.Popen([*within(self.cgroup), *prefix, PROGRAM, self.host.dir.owner(), self.dir / "socket", self.dir])
             wait_for(lambda: self.ask("ping"), "the guard listens")
         return self
 
     def pids(self):
-        return [int(p) for p in (self.cgroup / "cgroup.procs").read_text().split()]
+        return pids_of(self.cgroup)
+
+    def held(self):
+        """The processes that it has taken in."""
+        return [pid for group in self.cgroup.glob("database-*") for pid in pids_of(group)]
 
     def signal(self, signum, both=False):
         """Its first process; both: as when the whole host freezes."""
@@ -49,11 +63,12 @@ class Guard:
             os.kill(pid, signum)
 
     def stop(self, signum=SIGKILL):
-        """While armed, the server dies with it."""
+        """Killed while armed, it takes the server along. SIGTERM is the orderly stop."""
         if self.process is not None:
             self.process.send_signal(signum)
-            self.process.wait(DEADLINE_S)
+            code = self.process.wait(DEADLINE_S)
             self.process = None
+            assert signum == SIGKILL or code == 0, f"the guard ended with {code}"
             wait_for(lambda: not self.pids(), "its second process ends")
 
     def close(self):
@@ -61,7 +76,7 @@ class Guard:
         (self.cgroup / "cgroup.kill").write_text("1")
         self.stop()
         wait_for(lambda: "populated 0" in (self.cgroup / "cgroup.events").read_text(), "the control group is empty")
-        for path in (*self.cgroup.glob("database"), self.cgroup):
+        for path in (*filter(Path.is_dir, self.cgroup.iterdir()), self.cgroup):
             path.rmdir()
 
     def __enter__(self):

@@ -99,10 +99,20 @@ class Writer:
 
 
 def check_writers(server, *writers):
-    """Nothing acknowledged is lost, each timeline had one writer, and none acknowledged what was sent after a later one did."""
+    """Nothing acknowledged is lost, and check_epochs()."""
     for writer in writers:
         lost = writer.lost(server)
         assert not lost, f"{len(lost)} of {len(writer.acks)} acknowledged rows are lost: {lost[:3]}"
+    check_epochs(*writers)
+
+
+def lost_s(lost):
+    """For how long acknowledged writes were lost, at least: from the first answer to the last request."""
+    return max(0.0, max(a.sent for a in lost) - min(a.at for a in lost)) if lost else 0.0
+
+
+def check_epochs(*writers):
+    """Each timeline had one writer, and none acknowledged what was sent after a later one did."""
     first, last = {}, {}
     for ack in sorted((a for w in writers for a in w.acks), key=lambda a: a.at):
         assert first.setdefault(ack.timeline, ack).address == ack.address, f"two writers: {first[ack.timeline]} and {ack}"

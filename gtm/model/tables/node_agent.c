@@ -17,7 +17,9 @@ static const struct gtm_field member_fields[] = {
     MEMBER_TEXT(group, GTM_F_REQUIRED, gtm_form_name, "the group"),
     MEMBER_TEXT(member, GTM_F_REQUIRED, gtm_form_name, "which of its members runs on this host"),
     MEMBER_TEXT(data, 0, gtm_form_path, "the database's data folder"),
-    TEXT("service", 0, 256, "the systemd unit of the database, which its guard starts and kills",
+    TEXT("service", 0, 256,
+         "the database's systemd unit, if other programs of its owner run in it: its guard then "
+         "kills all of them",
          GTM_AT(struct gtm_node_member, service)),
     MEMBER_TEXT(guard, 0, gtm_form_path,
                 "the socket of its guard; default: /run/gtm-guard/MEMBER/socket"),
