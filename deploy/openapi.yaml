@@ -756,6 +756,17 @@ components:
         lossless: {type: boolean, description: "a failover that has what it needs loses nothing"}
         operation: {type: [string, "null"]}
         members: {type: array, items: {$ref: "#/components/schemas/Member"}}
+        poolers:
+          type: array
+          items:
+            type: object
+            required: [name, member, paused, reported, trouble]
+            properties:
+              name: {type: string}
+              member: {type: [string, "null"], description: "to which it sent its clients at its last report"}
+              paused: {type: boolean}
+              reported: {$ref: "#/components/schemas/Time"}
+              trouble: {type: [string, "null"], description: "why its clients may not follow a move"}
         lineage: {type: array, items: {$ref: "#/components/schemas/Epoch"}, description: "of the last 20 epochs, oldest first"}
         mode: {enum: [synchronous, asynchronous, null]}
         failover_mode: {enum: [auto, approve, manual, null]}

@@ -7,6 +7,7 @@
 
 #include "gtm/api/handlers.h"
 #include "replication/core/documents.h"
+#include "replication/core/pooler.h"
 #include "replication/core/voters.h"
 
 #include <stdio.h>
@@ -205,6 +206,20 @@ static void add_member(struct gtm_json *list, const struct repl_view *view, int 
     gtm_api_add_text(one, "advice", last ? last->advice : NULL);
     add_tail(one, last);
     add_care(one, view, m);
+}
+
+static void add_poolers(struct gtm_json *item, const struct repl_view *view)
+{
+    struct gtm_json *list = gtm_json_add_array(item, "poolers");
+    for (size_t i = 0; i < view->poolers_count; i++) {
+        const struct repl_pooler_report *pooler = &view->poolers[i];
+        struct gtm_json *one = gtm_json_append_object(list);
+        gtm_json_add_str(one, "name", pooler->name);
+        gtm_api_add_text(one, "member", pooler->member);
+        gtm_json_add_bool(one, "paused", pooler->paused);
+        gtm_json_add_time(one, "reported", pooler->at_ms);
+        gtm_api_add_text(one, "trouble", repl_pooler_ailment(view, pooler));
+    }
 }
 
 /* --- a word for the whole group --- */
@@ -442,6 +457,7 @@ static void add_view(struct gtm_json *item, const struct repl_view *view)
     struct gtm_json *members = gtm_json_add_array(item, "members");
     for (int m = 0; m < view->spec->members_count; m++)
         add_member(members, view, m);
+    add_poolers(item, view);
 }
 
 static void add_targets(struct gtm_json *item, const struct gtm_intent *intent, const char *name,

@@ -167,6 +167,20 @@ static void add_said(struct gtm_buf *out, const struct gtm_json *members, const 
     }
 }
 
+static void add_poolers(struct gtm_buf *out, const struct gtm_json *poolers)
+{
+    for (const struct gtm_json *p = gtm_json_first(poolers); p != NULL; p = gtm_json_next(p)) {
+        const char *name = gtm_json_str(p, "name", "?");
+        if (gtm_json_str(p, "trouble", NULL) != NULL)
+            ctl_line(out, 4, "  pooler %s: trouble: %s", name, gtm_json_str(p, "trouble", ""));
+        else
+            ctl_line(out, 4, "  pooler %s: %s %s", name,
+                     gtm_json_bool(p, "paused", false) ? "paused, in front of"
+                                                       : "sends its clients to",
+                     gtm_json_str(p, "member", "no member"));
+    }
+}
+
 /* ---- groups ---- */
 
 static void add_verdict(const struct ctl *ctl, struct gtm_buf *out, const struct gtm_json *group)
@@ -279,6 +293,7 @@ static int show_group(const struct ctl *ctl, const struct gtm_json *group)
         add_notes(&out, m);
     add_said(&out, rows, "trouble");
     add_said(&out, rows, "advice");
+    add_poolers(&out, gtm_json_get(group, "poolers"));
     if (gtm_json_count(gtm_json_get(group, "lineage")) > 0) {
         gtm_buf_addc(&out, '\n');
         ctl_table(ctl, &out, gtm_json_get(group, "lineage"), lineage_columns,

@@ -5,6 +5,7 @@
 #include "gtm/daemon/daemon.h"
 
 #include "gtm/base/log.h"
+#include "gtm/daemon/agent_checks.h"
 #include "gtm/daemon/sdnotify.h"
 #include "replication/agent/agent.h"
 
@@ -16,22 +17,41 @@
 #define STATUS_BYTES_MAX 2000u /* the manager drops a long message whole */
 
 struct service {
+    struct repl_agent_opts opts;
     struct repl_agent *agent;
+    struct gtmd_checks *checks;
+    struct gtm_error unheard; /* why there are none */
     struct gtm_timer *timer;
     uint64_t watchdog_ms;
 };
 
+/* A port that is taken must not leave a database without its agent. */
+static void open_checks(struct service *s)
+{
+    struct gtm_error err = {0};
+    if (s->checks || !s->opts.node->has_agent_listen)
+        return;
+    s->checks = gtmd_checks_new(&s->opts, s->agent, &err);
+    if (!s->checks && !s->unheard.code)
+        gtm_log(GTM_LOG_ERROR, "agent", "proxies get no answer; free the port, it is tried again",
+                gtm_kv_str("why", err.text));
+    s->unheard = err;
+}
+
 static void on_beat(void *arg)
 {
-    const struct service *s = arg;
+    struct service *s = arg;
     struct gtm_buf status = {0};
     /* As process 1 of a container this thread inherits orphans; the drivers' children are theirs.
      */
     while (getpid() == 1 && waitpid(-1, NULL, WNOHANG | __WNOTHREAD) > 0)
         continue;
+    open_checks(s);
     if (s->watchdog_ms)
         gtm_sdnotify("WATCHDOG=1");
     gtm_buf_adds(&status, "STATUS=");
+    if (s->unheard.code)
+        gtm_buf_addf(&status, "%s; ", s->unheard.text);
     repl_agent_status(s->agent, &status);
     gtm_sdnotify(status.failed || status.len > STATUS_BYTES_MAX ? "STATUS=see the log"
                                                                 : status.data);
@@ -57,11 +77,12 @@ static int serve(struct gtmd *d, struct service *s)
     for (size_t i = 0; i < sizeof(signals) / sizeof(signals[0]); i++)
         if (gtm_loop_signal(d->loop, signals[i], on_signal, d->loop) != GTM_OK)
             return gtmd__say(GTMD_FAILED, "cannot handle signals");
-    const struct repl_agent_opts opts = {.loop = d->loop,
-                                         .clock = d->clock,
-                                         .node = d->now.node,
-                                         .open_driver = repl_postgresql_open};
-    s->agent = repl_agent_new(&opts, &err);
+    s->opts = (struct repl_agent_opts){.loop = d->loop,
+                                       .clock = d->clock,
+                                       .node = d->now.node,
+                                       .open_driver = repl_postgresql_open,
+                                       .open_pooler = repl_pgbouncer_open};
+    s->agent = repl_agent_new(&s->opts, &err);
     if (!s->agent)
         return gtmd__say_error(GTMD_FAILED, &err);
     d->served = true;
@@ -84,6 +105,7 @@ int gtmd__run_agent(struct gtmd *d, bool replace)
     s.timer = gtm_timer_new(d->loop, on_beat, &s);
     int rc = s.timer ? serve(d, &s) : gtmd__say(GTMD_FAILED, "out of memory");
     gtm_timer_free(s.timer);
+    gtmd_checks_free(s.checks);
     if (!repl_agent_free(s.agent)) {
         gtm_log0(GTM_LOG_WARN, "agent",
                  "a database or its disk hangs: ending without waiting for it");

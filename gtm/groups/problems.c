@@ -6,6 +6,7 @@
 #include "gtm/coord/store_etcd.h"
 #include "gtm/groups/actuals.h"
 #include "gtm/groups/groups_int.h"
+#include "replication/core/pooler.h"
 #include "replication/core/voters.h"
 
 #include <inttypes.h>
@@ -337,6 +338,20 @@ static void check_loss(struct check *c)
                     "%s", gtm_group_loss_text(loss, text));
 }
 
+static void check_poolers(struct check *c)
+{
+    for (size_t i = 0; i < c->view->poolers_count; i++) {
+        const struct repl_pooler_report *pooler = &c->view->poolers[i];
+        const char *ailment = repl_pooler_ailment(c->view, pooler);
+        snprintf(c->subject, sizeof(c->subject), REPL_PREFIX "%s/%s", c->name, pooler->name);
+        if (ailment)
+            gtm_problem_add(c->list,
+                            problem(c, GTM_PROBLEM_WARNING, "PoolerTrouble",
+                                    "journalctl -u gtm-agent on its host"),
+                            "its clients may not follow the primary: %s", ailment);
+    }
+}
+
 static void check_stored(struct check *c, const struct gtm__group *g)
 {
     struct gtm_error err = {0};
@@ -377,6 +392,7 @@ static void check_stored(struct check *c, const struct gtm__group *g)
     }
     for (int m = 0; m < group.view.spec->members_count; m++)
         check_member(c, m);
+    check_poolers(c);
     gtm_groups__preflight(c->view, c->list);
     c->view = NULL;
 }

@@ -1,15 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * Deletes what groups leave behind: reports of members that are gone, sightings of groups that are,
- * and the oldest lineage.
+ * reports of poolers that have long been silent, and the oldest lineage.
  */
 #include "gtm/groups/groups_int.h"
+#include "replication/core/documents.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#define SWEEP_MS 300000u /* an agent may have written once more */
+#define SWEEP_MS  300000u  /* an agent may have written once more */
+#define POOLER_MS 86400000 /* silent for so long, it is taken to be gone */
 
 struct sweep {
     struct gtm_groups *groups;
@@ -52,6 +54,15 @@ static bool is_gone(const struct sweep *s, const char *member)
            (rc == GTM_OK && member && repl_member_find(group.view.spec, member) == REPL_NOBODY);
 }
 
+/* One that is only wrong about the time is back with its next report. */
+static bool pooler_is_gone(const struct sweep *s, const struct gtm_store_entry *entry)
+{
+    struct repl_pooler_report report;
+    return is_gone(s, NULL) ||
+           (repl_pooler_report_parse(entry->value, entry->value_len, &report, NULL) == GTM_OK &&
+            gtm_wall_ms(s->groups->opts.common) - report.at_ms > POOLER_MS);
+}
+
 /* What follows the prefix; NULL: it begins otherwise. */
 static const char *after(const char *text, const char *prefix)
 {
@@ -72,7 +83,9 @@ static int visit(void *arg, const struct gtm_store_entry *entry)
     const char *epoch = after(name + len, "/lineage/"), *member = after(name + len, "/member/");
     if (epoch)
         keep_newest(s, entry, epoch);
-    else if ((member || after(name + len, "/seen/")) && is_gone(s, member))
+    else if (after(name + len, "/pooler/")
+                 ? pooler_is_gone(s, entry)
+                 : (member || after(name + len, "/seen/")) && is_gone(s, member))
         doom(s, entry);
     return s->count == GTM_STORE_CHANGES_MAX;
 }

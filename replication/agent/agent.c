@@ -20,6 +20,7 @@
 #include <unistd.h>
 
 #define MEMORY_BYTES_MAX 4096u
+#define GROUPS_MAX       (GTM_NODE_MEMBERS_MAX + GTM_NODE_POOLERS_MAX)
 #define END_MS           3000u /* for a driver to break off */
 
 void agent__say(char out[REPL_TEXT_BYTES], const char *fmt, ...)
@@ -98,6 +99,9 @@ static void on_changed(void *ctx, const char *group)
     for (size_t i = 0; i < agent->members_count; i++)
         if (!group || strcmp(agent->members[i].config->group, group) == 0)
             agent__round_changed(&agent->members[i]);
+    for (size_t i = 0; i < agent->poolers_count; i++)
+        if (!group || strcmp(agent->poolers[i].config->group, group) == 0)
+            agent__pooler_changed(&agent->poolers[i]);
 }
 
 static void on_link(void *ctx, enum gtm_store_link link)
@@ -109,12 +113,14 @@ static void on_link(void *ctx, enum gtm_store_link link)
 static int open_store(struct repl_agent *agent, struct gtm_error *err)
 {
     const struct gtm_node *node = agent->opts.node;
-    char texts[GTM_NODE_MEMBERS_MAX][REPL_KEY_BYTES], name[REPL_TEXT_BYTES];
-    const char *prefixes[GTM_NODE_MEMBERS_MAX + 1] = {NULL};
+    char texts[GROUPS_MAX][REPL_KEY_BYTES], name[REPL_TEXT_BYTES];
+    const char *prefixes[GROUPS_MAX + 1] = {NULL};
     struct gtm_error damage;
-    for (size_t i = 0; i < node->members_count; i++) {
+    for (size_t i = 0; i < node->members_count + node->poolers_count; i++) {
         size_t at = 0;
-        repl_key(node->members[i].group, "", NULL, texts[i]);
+        repl_key(i < node->members_count ? node->members[i].group
+                                         : node->poolers[i - node->members_count].group,
+                 "", NULL, texts[i]);
         while (prefixes[at] && strcmp(prefixes[at], texts[i]) != 0)
             at++;
         prefixes[at] = texts[i];
@@ -145,7 +151,7 @@ static bool start_members(struct repl_agent *agent, const char *data_dir)
     agent->members = gtm_calloc(node->members_count, sizeof(*agent->members));
     struct gtm_rand chance;
     gtm_rand_seed_os(&chance);
-    bool good = agent->table && agent->members;
+    bool good = agent->table && (agent->members || !node->members_count);
     for (size_t i = 0; good && i < node->members_count; i++) {
         struct agent__member *m = &agent->members[agent->members_count++];
         m->agent = agent;
@@ -162,6 +168,20 @@ static bool start_members(struct repl_agent *agent, const char *data_dir)
     return good;
 }
 
+static bool start_poolers(struct repl_agent *agent, const char *data_dir)
+{
+    const struct gtm_node *node = agent->opts.node;
+    agent->poolers = gtm_calloc(node->poolers_count, sizeof(*agent->poolers));
+    bool good = agent->poolers || !node->poolers_count;
+    for (size_t i = 0; good && i < node->poolers_count; i++) {
+        struct agent__pooler *p = &agent->poolers[agent->poolers_count++];
+        p->agent = agent;
+        p->config = &node->poolers[i];
+        good = agent__pooler_start(p, data_dir);
+    }
+    return good;
+}
+
 static int start(struct repl_agent *agent, const char *data_dir, struct gtm_error *err)
 {
     if (gtm_store_file_lock(data_dir, &agent->lock_fd, err) == GTM_ESTATE) {
@@ -170,7 +190,7 @@ static int start(struct repl_agent *agent, const char *data_dir, struct gtm_erro
     }
     agent__host_id(data_dir, agent->host);
     int rc = open_store(agent, err);
-    if (rc == GTM_OK && !start_members(agent, data_dir))
+    if (rc == GTM_OK && !(start_members(agent, data_dir) && start_poolers(agent, data_dir)))
         return gtm_error_set(err, GTM_ENOMEM, "out of memory, threads or descriptors");
     return rc;
 }
@@ -200,6 +220,13 @@ void repl_agent_status(const struct repl_agent *agent, struct gtm_buf *out)
         gtm_buf_addf(out, "%s%s of %s: ", i ? "; " : "", m->config->member, m->config->group);
         gtm_utf8_clean(out, text, strlen(text), false);
     }
+    for (size_t i = 0; i < agent->poolers_count; i++) {
+        const struct agent__pooler *p = &agent->poolers[i];
+        const char *text = p->latest.trouble[0] ? p->latest.trouble : p->latest.member;
+        gtm_buf_addf(out, "%spooler of %s: ", i || agent->members_count ? "; " : "",
+                     p->config->group);
+        gtm_utf8_clean(out, text, strlen(text), false);
+    }
 }
 
 bool repl_agent_free(struct repl_agent *agent)
@@ -211,6 +238,9 @@ bool repl_agent_free(struct repl_agent *agent)
     for (size_t i = 0; i < agent->members_count; i++)
         if (!agent__worker_free(agent->members[i].worker, END_MS) ||
             !agent__worker_free(agent->members[i].guard.worker, END_MS))
+            return false;
+    for (size_t i = 0; i < agent->poolers_count; i++)
+        if (!agent__worker_free(agent->poolers[i].worker, END_MS))
             return false;
     repl_table_free(agent->table);
     agent->table = NULL;
@@ -229,6 +259,9 @@ bool repl_agent_free(struct repl_agent *agent)
         gtm_free(m->state_path);
         explicit_bzero(m, sizeof(*m));
     }
+    for (size_t i = 0; i < agent->poolers_count; i++)
+        agent__pooler_free(&agent->poolers[i]);
+    gtm_free(agent->poolers);
     if (agent->lock_fd >= 0)
         close(agent->lock_fd);
     gtm_free(agent->members);

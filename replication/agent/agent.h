@@ -5,6 +5,7 @@
  *
  *     GROUP@MEMBER.json   its memory
  *     GROUP@MEMBER/       its driver's
+ *     GROUP@POOLER.paused while it holds a pooler, for each of which it runs the round of pooler.h
  *
  * The loop's thread.
  */
@@ -16,6 +17,7 @@
 #include "gtm/base/loop.h"
 #include "gtm/model/tables/node.h"
 #include "replication/driver/driver.h"
+#include "replication/driver/pooler_driver.h"
 
 struct repl_agent;
 
@@ -24,12 +26,23 @@ struct repl_agent_opts {
     const struct gtm_clock *clock;
     const struct gtm_node *node;
     struct repl_driver *(*open_driver)(const struct repl_driver_opts *opts);
+    struct repl_pooler_driver *(*open_pooler)(const struct repl_pooler_opts *opts);
 };
 /* NULL with err; GTM_ESTATE: another process has data_dir. Whatever else is wrong with the host is
  * reported, and tried again. */
 struct repl_agent *repl_agent_new(const struct repl_agent_opts *opts, struct gtm_error *err);
 /* Appends a line, without its end, on how each member stands. */
 void repl_agent_status(const struct repl_agent *agent, struct gtm_buf *out);
+/* What a proxy asks. */
+struct repl_question {
+    const char *group, *member; /* NULL = any */
+    bool writes;                /* else reads, within `lag` */
+    struct repl_lag_bound lag;
+};
+/* GTM_OK: the member serves that. GTM_ESTATE: it does not, or nobody knows. GTM_ENOTFOUND: no
+ * member is meant; GTM_EINVAL: several are. out says why in each case. */
+int repl_agent_serves(struct repl_agent *agent, const struct repl_question *question,
+                      char out[REPL_TEXT_BYTES]);
 /* Breaks off what is being done; the databases run on. False: a driver hangs, so nothing was freed
  * and the process must end without freeing the loop. NULL is fine. */
 bool repl_agent_free(struct repl_agent *agent);

@@ -80,6 +80,33 @@ struct agent__member {
     struct agent__guard guard;
 };
 
+struct agent__pooler {
+    struct repl_agent *agent;
+    const struct gtm_node_pooler *config;
+    const char *name;
+    char *mark_path;
+    struct repl_pooler_driver *driver;
+    struct agent__worker *worker;
+    struct gtm_timer *timer; /* the next look */
+    struct repl_pooler_mind mind;
+    int64_t own_revision;         /* of the last decision */
+    enum repl_pooler_action last; /* decided */
+    uint64_t tried_ms;
+    char failure[REPL_TEXT_BYTES]; /* of that */
+    struct repl_pooler_report latest, sent;
+    uint64_t sent_ms;
+    bool in_flight, failing;
+
+    bool busy;                      /* the rest is the worker's */
+    enum repl_pooler_action action; /* NOTHING: a look */
+    struct repl_spec spec;
+    int64_t spec_revision; /* 0 = there is none */
+    int primary;
+    struct repl_pooler seen;
+    int code;
+    struct gtm_error err;
+};
+
 struct repl_agent {
     struct repl_agent_opts opts;
     char host[REPL_HOST_ID_BYTES];
@@ -89,6 +116,8 @@ struct repl_agent {
     struct repl_table *table; /* NULL: it is ending */
     struct agent__member *members;
     size_t members_count;
+    struct agent__pooler *poolers;
+    size_t poolers_count;
 };
 
 #define agent__log(m, level, msg, ...)                                    \
@@ -128,6 +157,11 @@ void agent__report_trouble(struct agent__member *m, const struct repl_spec *spec
                            const char *trouble);
 /* Logs it if it is another than the last; "" = none. */
 void agent__tell(struct agent__member *m, const char *trouble);
+
+/* pooler.c. False: out of memory. It is freed after its worker, and after the store. */
+bool agent__pooler_start(struct agent__pooler *p, const char *data_dir);
+void agent__pooler_changed(struct agent__pooler *p);
+void agent__pooler_free(struct agent__pooler *p);
 
 /* password.c: brings m->password up to date, and gives the group one if it has none. */
 void agent__password(struct agent__member *m);

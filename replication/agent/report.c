@@ -169,6 +169,41 @@ void agent__report_trouble(struct agent__member *m, const struct repl_spec *spec
     agent__report(m, spec, &report);
 }
 
+static int find_meant(struct repl_agent *agent, const struct repl_question *question,
+                      struct agent__member **ret, char out[REPL_TEXT_BYTES])
+{
+    size_t count = 0;
+    for (size_t i = 0; i < agent->members_count; i++) {
+        const struct gtm_node_member *config = agent->members[i].config;
+        if ((!question->group || strcmp(question->group, config->group) == 0) &&
+            (!question->member || strcmp(question->member, config->member) == 0) && !count++)
+            *ret = &agent->members[i];
+    }
+    agent__say(out, "%zu members of this host are meant: name one by group= and member=", count);
+    return count == 1 ? GTM_OK : count ? GTM_EINVAL : GTM_ENOTFOUND;
+}
+
+int repl_agent_serves(struct repl_agent *agent, const struct repl_question *question,
+                      char out[REPL_TEXT_BYTES])
+{
+    struct agent__member *m = NULL;
+    struct repl_group group;
+    struct repl_report report;
+    int rc = find_meant(agent, question, &m, out);
+    if (rc != GTM_OK)
+        return rc;
+    int me = agent__admit(m, &group, out);
+    if (me < 0 || !compose(m, &group.view, &report)) {
+        /* Its reasons name files of this host, and anybody may ask here. */
+        agent__say(out, "its agent does not know what it is: see that one's log");
+        return GTM_ESTATE;
+    }
+    return (question->writes ? repl_serves_writes(&group.view, me, &report, out)
+                             : repl_serves_reads(&group.view, me, &report, question->lag, out))
+               ? GTM_OK
+               : GTM_ESTATE;
+}
+
 bool agent__reporter_start(struct agent__member *m)
 {
     m->reporter.timer = gtm_timer_new(m->agent->opts.loop, on_timer, m);

@@ -74,6 +74,20 @@ void repl__note_loss(const struct repl__turn *t, const struct gtm_operation *op)
 /* True: the old primary is back, and there is a change. */
 bool repl__count_loss(const struct repl_view *view, struct repl_change *ret);
 
+/* pooler.c */
+unsigned repl__poolers_well(const struct repl_view *view);
+/* Each that is well knows of the operation, or has had its time. */
+bool repl__poolers_are_heard(const struct repl_view *view, const struct gtm_operation *op,
+                             uint64_t waited_ms);
+/* Does any take part in it? */
+bool repl__has_poolers(const struct repl_view *view, const struct gtm_operation *op);
+void repl__act_pause(void *ctx, struct gtm_operation *op);
+enum gtm_look_word repl__look_pause(void *ctx, const struct gtm_operation *op,
+                                    struct gtm_look *look);
+void repl__act_reconnect(void *ctx, struct gtm_operation *op);
+enum gtm_look_word repl__look_reconnect(void *ctx, const struct gtm_operation *op,
+                                        struct gtm_look *look);
+
 /* care.c. report may be NULL. */
 bool repl__is_whole(const struct repl_view *view, int member, const struct repl_report *report);
 /* The primary, and the other standbys that keep up with it. */

@@ -253,6 +253,7 @@ static const struct gtm_codec_field own_fields[] = {
     {GTM_CODEC(repl_own, declined, gtm_codec_bool)},
     {GTM_CODEC(repl_own, chosen, gtm_codec_bool)},
     {GTM_CODEC(repl_own, unfenced, gtm_codec_bool)},
+    {GTM_CODEC(repl_own, pausing, gtm_codec_bool)},
     {GTM_CODEC(repl_own, accepted_ms, gtm_codec_number)},
     {GTM_CODEC(repl_own, resting, loose_set_kind)},
     {GTM_CODEC(repl_own, rebuilding, loose_set_kind)},
@@ -464,7 +465,7 @@ int repl_report_parse(const struct repl_spec *spec, const char *text, size_t len
     return rc;
 }
 
-/* --- a region's sighting, an agent's memory --- */
+/* --- a region's sighting, a pooler's report, an agent's memory --- */
 
 static const struct gtm_codec_field sighting_fields[] = {
     {GTM_CODEC(repl_sighting, region, gtm_codec_name), .required = true},
@@ -484,6 +485,29 @@ int repl_sighting_parse(const char *text, size_t len, struct repl_sighting *ret,
 {
     memset(ret, 0, sizeof(*ret));
     return gtm_codec_parse(sighting_fields, text, len, ret, NULL, err);
+}
+
+static const struct gtm_codec_field pooler_fields[] = {
+    {GTM_CODEC(repl_pooler_report, name, gtm_codec_name), .required = true},
+    {GTM_CODEC(repl_pooler_report, operation, gtm_codec_name)},
+    {GTM_CODEC(repl_pooler_report, member, gtm_codec_name)},
+    {GTM_CODEC(repl_pooler_report, paused, gtm_codec_bool)},
+    {GTM_CODEC(repl_pooler_report, drained, gtm_codec_bool)},
+    {GTM_CODEC(repl_pooler_report, trouble, gtm_codec_text)},
+    {GTM_CODEC(repl_pooler_report, at_ms, gtm_codec_time)},
+    {0},
+};
+
+char *repl_pooler_report_print(const struct repl_pooler_report *report)
+{
+    return gtm_codec_print(pooler_fields, report, NULL);
+}
+
+int repl_pooler_report_parse(const char *text, size_t len, struct repl_pooler_report *ret,
+                             struct gtm_error *err)
+{
+    memset(ret, 0, sizeof(*ret));
+    return gtm_codec_parse(pooler_fields, text, len, ret, NULL, err);
 }
 
 /* All required: a key that damage has changed must not read as "nothing to remember". */

@@ -20,6 +20,7 @@ char *repl_own_print(const struct repl_spec *spec, const struct repl_own *own);
 char *repl_sync_print(const struct repl_spec *spec, const struct repl_sync *sync);
 char *repl_report_print(const struct repl_spec *spec, const struct repl_report *report);
 char *repl_sighting_print(const struct repl_sighting *sighting);
+char *repl_pooler_report_print(const struct repl_pooler_report *report);
 char *repl_memory_print(const struct repl_memory *memory);
 
 int repl_spec_parse(const char *text, size_t len, struct repl_spec *ret,
@@ -32,6 +33,8 @@ int repl_report_parse(const struct repl_spec *spec, const char *text, size_t len
                       struct repl_report *ret, struct gtm_error *err) GTM_MUST_CHECK;
 int repl_sighting_parse(const char *text, size_t len, struct repl_sighting *ret,
                         struct gtm_error *err) GTM_MUST_CHECK;
+int repl_pooler_report_parse(const char *text, size_t len, struct repl_pooler_report *ret,
+                             struct gtm_error *err) GTM_MUST_CHECK;
 int repl_memory_parse(const char *text, size_t len, struct repl_memory *ret,
                       struct gtm_error *err) GTM_MUST_CHECK;
 

@@ -7,6 +7,7 @@
 
 #include "gtm/base/assert.h"
 #include "gtm/base/sha.h"
+#include "replication/core/pooler.h"
 #include "replication/core/preflight.h"
 
 #include <inttypes.h>
@@ -372,6 +373,21 @@ static void gate_voters(const struct repl_view *view, bool planned, struct repl_
         gate(plan, "voters", REPL_GATE_OK, "%u of %s will hold each write", then.acks, set);
 }
 
+static void gate_poolers(const struct repl_view *view, struct repl_plan *plan)
+{
+    size_t well = repl__poolers_well(view), i = 0;
+    plan->pooled = well > 0;
+    if (well == view->poolers_count) {
+        gate(plan, "poolers", REPL_GATE_OK, "%zu of %zu will follow", well, well);
+        return;
+    }
+    while (!repl_pooler_ailment(view, &view->poolers[i]))
+        i++;
+    gate(plan, "poolers", REPL_GATE_WARNED,
+         "%zu of %zu will follow; the clients of %s may fail: %s", well, view->poolers_count,
+         view->poolers[i].name, repl_pooler_ailment(view, &view->poolers[i]));
+}
+
 /* --- the plan --- */
 
 /* Rises at the latest when the amount has grown by a fifth. */
@@ -412,6 +428,10 @@ static const struct gtm_step_kind *step_after(const struct gtm_machine *machine,
 {
     if (plan->fences && strcmp(step->name, "seal") == 0)
         return gtm_machine_step(machine, "fence");
+    if (plan->pooled && strcmp(step->name, "prepare") == 0)
+        return gtm_machine_step(machine, "pause");
+    if (plan->pooled && strcmp(step->name, "activate") == 0)
+        return gtm_machine_step(machine, "reconnect");
     return gtm_machine_after(machine, step);
 }
 
@@ -476,6 +496,8 @@ void repl_plan(const struct repl_world *world, const struct repl_request *reques
         gate_voters(view, planned, ret);
     if (ret->to >= 0 && world->has_room)
         gate_capacity(world, planned, ret);
+    if (view->poolers_count)
+        gate_poolers(view, ret);
     if (!request->automatic)
         gate_approval(view, request, ret);
     forecast(world, request, ret);

@@ -8,6 +8,7 @@
  *     lineage/<epoch>  `own` as that epoch became ACTIVE     "
  *     seen/<region>    whether that region reaches the primary
  *     member/<name>    what its agent finds                written by that agent
+ *     pooler/<name>    where a pooler sends its clients    written by its agent
  *     secret           the password of replication, sealed written by the first agent
  *
  * There are no commands: `own` and `sync` are the state that every agent works towards.
@@ -143,6 +144,7 @@ struct repl_own {
     bool declined;         /* such a one was aborted: none asks again until the primary was back */
     bool chosen;           /* its last operation is a switchover, and no part of an evacuation */
     bool unfenced;         /* an operator began `operation` without a proof that `member` stops */
+    bool pausing;          /* poolers are to hold their clients back */
     uint64_t accepted_ms;  /* the loss_ms of the plan that `operation` accepted; 0 = any */
     uint32_t resting;      /* members in maintenance */
     uint32_t rebuilding;   /* the one that an operator wants copied anew */
@@ -300,6 +302,19 @@ struct repl_sighting {
     uint64_t heard_ms; /* not in the document: as in struct repl_view */
 };
 
+/* --- pooler --- */
+
+#define REPL_POOLERS_MAX 256
+struct repl_pooler_report {
+    char name[REPL_NAME_BYTES];
+    char operation[GTM_OPERATION_ID_BYTES]; /* own's, as it last saw it */
+    char member[REPL_NAME_BYTES];           /* to which it sends its clients; "" = not to one */
+    bool paused, drained;                   /* drained: paused, and no transaction is open */
+    char trouble[REPL_TEXT_BYTES];
+    int64_t at_ms;     /* Unix time */
+    uint64_t heard_ms; /* not in the document: as in struct repl_view */
+};
+
 /* --- all of it, as one process knows it; perhaps late, but of one revision --- */
 
 struct repl_view {
@@ -312,6 +327,8 @@ struct repl_view {
     uint64_t heard_ms[REPL_MEMBERS_MAX];
     const struct repl_sighting *sightings;
     size_t sightings_count;
+    const struct repl_pooler_report *poolers;
+    size_t poolers_count;
     uint64_t linked_ms;  /* since when the store is heard without a break; 0 = it is not */
     int64_t store_epoch; /* 1 at first, and more with each restore; 0 = unknown */
     uint64_t now_ms;

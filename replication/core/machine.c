@@ -55,7 +55,7 @@ static void close_turn(const struct repl_world *world, struct repl_change *chang
                              : 0;
     own->lost_ms = 0;
     own->promotions = 0;
-    own->asks = own->unfenced = false;
+    own->asks = own->unfenced = own->pausing = false;
     own->accepted_ms = 0;
 }
 

@@ -91,6 +91,7 @@ struct repl_plan {
     int64_t
         loss_ms; /* … and for how long at most the old primary wrote what is lost. -1 = unknown */
     bool accepts_loss; /* it rests on the request's accept_loss */
+    bool pooled;       /* it has the steps for poolers (pooler.h) */
     bool fences;       /* it has the step fence */
     bool unfenced;     /* … for which there is no proof: who begins it answers for that */
     /* Of what an operator weighs. Another with the epoch, the voters, the target that was asked

@@ -136,8 +136,10 @@ static enum gtm_look_word look_prepare(void *ctx, const struct gtm_operation *op
     const struct repl_follower *follower = &old->db.followers[own->next];
     repl__say(look->text, "%s has made a checkpoint; %s is %" PRIu32 " ms behind", from, to,
               follower->replay_lag_ms);
-    if (current(t, own->next) && follower->connected && follower->replay_lag_ms < REPL_CAUGHT_UP_MS)
-        return done(look, "claim");
+    if (current(t, own->next) && follower->connected &&
+        follower->replay_lag_ms < REPL_CAUGHT_UP_MS &&
+        repl__poolers_are_heard(t->view, op, look->waited_ms))
+        return done(look, repl__has_poolers(t->view, op) ? "pause" : "claim");
     return follower->replay_lag_ms > REPL_AWAY_MS || look->waited_ms > PREPARE_MS ? GTM_LOOK_GIVE_UP
                                                                                   : GTM_LOOK_WAIT;
 }
@@ -466,7 +468,8 @@ static enum gtm_look_word look_activate(void *ctx, const struct gtm_operation *o
 {
     const struct repl__turn *t = ctx;
     repl__say(look->text, "%s holds epoch %" PRId64, op->to, t->change->own.epoch);
-    return done(look, "cutover");
+    bool pooled = t->change->own.pausing || repl__has_poolers(t->view, op);
+    return done(look, pooled ? "reconnect" : "cutover");
 }
 
 static enum gtm_look_word look_cutover(void *ctx, const struct gtm_operation *op,
@@ -550,7 +553,9 @@ static uint32_t forecast_fence(const void *ctx)
     {"promote", "The chosen member gets its voters, then a timeline of its own; the others follow it. No way back from here: if it fails, the next epoch seals it.", \
      "activate claim", 2 * PROMOTE_MS, act_promote, look_promote, NULL, forecast_server}, \
     {"activate", "The epoch and its history go into the lineage.", \
-     "cutover", 0, act_activate, look_activate, NULL, NULL}, \
+     "cutover reconnect", 0, act_activate, look_activate, NULL, NULL}, \
+    {"reconnect", "Poolers point at the new primary, and let their clients go on. Not waited for beyond two seconds.", \
+     "cutover", 0, repl__act_reconnect, repl__look_reconnect, NULL, forecast_commit}, \
     {"cutover", "Each node answers the writer's name with the new primary; the first that does ends the step.", \
      "verify claim", VERIFY_MS, NULL, look_cutover, NULL, forecast_commit}, \
     {"verify", "The voters hold the new primary's first write.", \
@@ -571,7 +576,9 @@ static const struct gtm_step_kind switchover_steps[] = {
     {"gate", "The rules allow it, the primary works, and the target streams from it.",
      "prepare", 0, NULL, look_gate, undo, NULL},
     {"prepare", "The primary makes a checkpoint and the target catches up, while writes go on. Gives up after ten minutes.",
-     "claim", 0, NULL, look_prepare, undo, forecast_replay},
+     "claim pause", 0, NULL, look_prepare, undo, forecast_replay},
+    {"pause", "Poolers hold new transactions back, and open ones end. After two seconds it goes on anyway.",
+     "claim", 0, repl__act_pause, repl__look_pause, undo, forecast_commit},
     {"claim", "Takes the next epoch.",
      "handover seal", 0, act_claim, look_claim, undo, forecast_commit},
     {"handover", "The primary ends its sessions and stops, and the target gets its last record. After ten seconds the seal does it instead.",

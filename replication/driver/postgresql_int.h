@@ -287,6 +287,7 @@ bool pg_forget_foreign_timelines(struct pg *pg);
 /* --- session.c --- */
 /* name: the application_name. */
 bool pg_conninfo(struct pg *pg, int member, const char *name, char out[PG_VALUE_BYTES]);
+PGconn *pg_open(struct pg *pg, struct gtm_buf *conninfo); /* frees conninfo */
 PGconn *pg_connect_member(struct pg *pg, int member);
 PGconn *pg_connect_here(struct pg *pg, const char *database, bool replication);
 /* Makes pg->session.conn, unless it stands. */

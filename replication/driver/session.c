@@ -87,8 +87,7 @@ static void ignore_notice(void *ctx, const char *text)
     (void)ctx, (void)text;
 }
 
-/* Frees conninfo. */
-static PGconn *open_connection(struct pg *pg, struct gtm_buf *conninfo)
+PGconn *pg_open(struct pg *pg, struct gtm_buf *conninfo)
 {
     gtm_buf_adds(conninfo, " target_session_attrs=any client_encoding=UTF8");
     PGconn *conn = conninfo->failed ? NULL : PQconnectStart(conninfo->data);
@@ -117,7 +116,7 @@ PGconn *pg_connect_member(struct pg *pg, int member)
         return NULL;
     gtm_buf_addf(&buf, "hostaddr='' password='' %s", conninfo); /* not the environment's */
     add_option(&buf, "options", OPTIONS);
-    return open_connection(pg, &buf);
+    return pg_open(pg, &buf);
 }
 
 PGconn *pg_connect_here(struct pg *pg, const char *database, bool replication)
@@ -134,7 +133,7 @@ PGconn *pg_connect_here(struct pg *pg, const char *database, bool replication)
     add_option(&buf, "options", OPTIONS SUPERUSER_OPTIONS);
     gtm_buf_addf(&buf, " hostaddr='' port=%u%s", pg->lock.port,
                  replication ? " replication=database" : "");
-    return open_connection(pg, &buf);
+    return pg_open(pg, &buf);
 }
 
 bool pg_connect(struct pg *pg)

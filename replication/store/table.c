@@ -16,16 +16,17 @@
 
 #define SIGHTINGS_MAX 256
 
-enum kind { SPEC, OWN, SYNC, REPORT, SIGHTING };
+enum kind { SPEC, OWN, SYNC, REPORT, SIGHTING, POOLER };
 
 struct doc {
     int64_t revision; /* that was parsed; 0 = none */
     uint64_t serial;  /* of that parsing: who is below the spec's has other indexes */
     uint64_t heard_ms;
     void *parsed;
-    char *unread;                    /* key and why; NULL = it parses */
-    struct repl_sighting *sightings; /* a spec's: room for the view */
-    size_t sightings_cap;
+    char *unread;                       /* key and why; NULL = it parses */
+    struct repl_sighting *sightings;    /* a spec's: room for the view */
+    struct repl_pooler_report *poolers; /* the same */
+    size_t sightings_cap, poolers_cap;
 };
 
 struct repl_table {
@@ -77,6 +78,7 @@ static void free_doc(void *arg)
     gtm_free(doc->parsed);
     gtm_free(doc->unread);
     gtm_free(doc->sightings);
+    gtm_free(doc->poolers);
     gtm_free(doc);
 }
 
@@ -95,9 +97,9 @@ static struct doc *doc_of(struct repl_table *table, const char *key)
 static int parse(enum kind kind, const struct repl_spec *spec, const struct gtm_store_entry *entry,
                  struct doc *doc, struct gtm_error *err)
 {
-    static const size_t bytes[] = {sizeof(struct repl_spec), sizeof(struct repl_own),
-                                   sizeof(struct repl_sync), sizeof(struct repl_report),
-                                   sizeof(struct repl_sighting)};
+    static const size_t bytes[] = {sizeof(struct repl_spec),     sizeof(struct repl_own),
+                                   sizeof(struct repl_sync),     sizeof(struct repl_report),
+                                   sizeof(struct repl_sighting), sizeof(struct repl_pooler_report)};
     if (!doc->parsed)
         doc->parsed = gtm_malloc(bytes[kind]);
     if (!doc->parsed)
@@ -111,6 +113,8 @@ static int parse(enum kind kind, const struct repl_spec *spec, const struct gtm_
         return repl_sync_parse(spec, entry->value, entry->value_len, doc->parsed, err);
     case REPORT:
         return repl_report_parse(spec, entry->value, entry->value_len, doc->parsed, err);
+    case POOLER:
+        return repl_pooler_report_parse(entry->value, entry->value_len, doc->parsed, err);
     default:
         return repl_sighting_parse(entry->value, entry->value_len, doc->parsed, err);
     }
@@ -174,6 +178,26 @@ static int read_sighting(void *arg, const struct gtm_store_entry *entry)
     return GTM_OK;
 }
 
+static int read_pooler(void *arg, const struct gtm_store_entry *entry)
+{
+    struct reading *r = arg;
+    struct repl_view *view = &r->group->view;
+    const struct doc *doc = read_entry(r, POOLER, entry);
+    if (!doc)
+        return GTM_ENOMEM;
+    if (doc->unread || view->poolers_count == REPL_POOLERS_MAX) {
+        r->group->unread = doc->unread ? doc->unread : "a pooler beyond the first 256";
+        return GTM_OK;
+    }
+    if (gtm_grow((void **)&r->spec->poolers, &r->spec->poolers_cap, view->poolers_count + 1,
+                 sizeof(*view->poolers)) != GTM_OK)
+        return GTM_ENOMEM;
+    r->spec->poolers[view->poolers_count] = *(const struct repl_pooler_report *)doc->parsed;
+    r->spec->poolers[view->poolers_count++].heard_ms = doc->heard_ms;
+    view->poolers = r->spec->poolers;
+    return GTM_OK;
+}
+
 static void read_words(struct reading *r)
 {
     struct repl_view *view = &r->group->view;
@@ -188,6 +212,8 @@ static void read_words(struct reading *r)
         }
     }
     if (gtm_store_list(r->table->opts.store, repl_key(r->name, "seen", "", prefix), read_sighting,
+                       r) != GTM_OK ||
+        gtm_store_list(r->table->opts.store, repl_key(r->name, "pooler", "", prefix), read_pooler,
                        r) != GTM_OK)
         r->no_memory = true;
 }

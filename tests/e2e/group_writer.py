@@ -16,7 +16,7 @@ from harness import DEADLINE_S, wait_for
 from netns_harness import in_netns
 
 Ack = collections.namedtuple("Ack", "n sent at address timeline")  # times by time.monotonic()
-INSERT = "INSERT INTO orders VALUES (%s, %s) RETURNING left(pg_walfile_name(pg_current_wal_insert_lsn()), 8)"
+INSERT = "INSERT INTO orders VALUES (%s, %s) RETURNING host(inet_server_addr()), left(pg_walfile_name(pg_current_wal_insert_lsn()), 8)"
 
 
 class Writer:
@@ -60,7 +60,8 @@ class Writer:
                 try:
                     cursor.execute(INSERT, (self.name, n))
                     self._finish(con)
-                    self.acks.append(Ack(n, sent, time.monotonic(), address, int(cursor.fetchone()[0], 16)))
+                    server, timeline = cursor.fetchone()  # not `address` behind a pooler
+                    self.acks.append(Ack(n, sent, time.monotonic(), server, int(timeline, 16)))
                 except (psycopg2.Error, TimeoutError) as e:
                     self.unknown.append(n)
                     self.broken += not isinstance(e, TimeoutError)

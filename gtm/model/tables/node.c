@@ -191,6 +191,8 @@ static void resolve_paths(struct gtm_parse *p, struct gtm_node *node)
         gtm_config_resolve(p, dir, &node->members[i].data);
         gtm_config_resolve(p, dir, &node->members[i].guard);
     }
+    for (size_t i = 0; i < node->poolers_count; i++)
+        gtm_config_resolve(p, dir, &node->poolers[i].file);
     gtm_free(dir);
 }
 

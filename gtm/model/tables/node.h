@@ -95,6 +95,14 @@ struct gtm_node_member {
     struct gtm_srcpos pos;
 };
 
+/* A pgbouncer of this host, for one group. */
+#define GTM_NODE_POOLERS_MAX 64
+struct gtm_node_pooler {
+    char *group, *file;
+    char *name, *dsn; /* or NULL */
+    struct gtm_srcpos pos;
+};
+
 struct gtm_node {
     char *name, *region;
     unsigned roles;     /* bits of enum gtm_role; default dns, health, controller; witness brings
@@ -110,6 +118,10 @@ struct gtm_node {
                          it; NULL = nothing secret is kept there */
     struct gtm_node_member *members; /* of `agent` */
     size_t members_count;
+    struct gtm_node_pooler *poolers; /* the same */
+    size_t poolers_count;
+    bool has_agent_listen;
+    struct gtm_listen agent_listen;
     struct gtm_listen *dns_listen;
     size_t dns_listen_count;
     unsigned dns_threads; /* 0 = auto: one per core */

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * The section `agent` of the node file. Its checks only warn: such files were accepted when the
- * section did nothing. See node.h.
+ * The section `agent` of the node file. Its checks of members only warn: such files were accepted
+ * when the section did nothing. See node.h.
  */
 #include "gtm/model/tables/node_tables.h"
 
@@ -28,15 +28,55 @@ static const struct gtm_table member_table = {.title = "member",
                                               GTM_FIELDS(member_fields),
                                               .pos_offset = offsetof(struct gtm_node_member, pos)};
 static const struct gtm_field member_item = OBJECT_ITEM(member_table);
+
+static const struct gtm_field pooler_fields[] = {
+    {.key = "group",
+     .doc = "the group",
+     .type = GTM_T_FORM,
+     .flags = GTM_F_REQUIRED,
+     GTM_AT(struct gtm_node_pooler, group),
+     .form = &gtm_form_name},
+    {.key = "file",
+     .doc = "which pgbouncer.ini includes: the lines of the group's databases. The agent keeps "
+            "their host and port",
+     .type = GTM_T_FORM,
+     .flags = GTM_F_REQUIRED,
+     GTM_AT(struct gtm_node_pooler, file),
+     .form = &gtm_form_path},
+    {.key = "name",
+     .doc = "unique among the group's poolers; default: the node's",
+     .type = GTM_T_FORM,
+     GTM_AT(struct gtm_node_pooler, name),
+     .form = &gtm_form_name},
+    TEXT("dsn", 0, 1024,
+         "its console, in libpq's keywords; default: the unix socket, port=6432 user=pgbouncer",
+         GTM_AT(struct gtm_node_pooler, dsn)),
+};
+static const struct gtm_table pooler_table = {.title = "pooler",
+                                              GTM_FIELDS(pooler_fields),
+                                              .pos_offset = offsetof(struct gtm_node_pooler, pos)};
+static const struct gtm_field pooler_item = OBJECT_ITEM(pooler_table);
+
 static const struct gtm_field agent_fields[] = {
     {.key = "members",
      .doc = "the databases of this host",
      .type = GTM_T_LIST,
-     .flags = GTM_F_REQUIRED,
      GTM_LIST_AT(struct gtm_node, members, members_count),
      .item = &member_item,
      .min = 1,
      .max = GTM_NODE_MEMBERS_MAX},
+    {.key = "poolers",
+     .doc = "the pgbouncers of this host, which are to follow a group's primary",
+     .type = GTM_T_LIST,
+     GTM_LIST_AT(struct gtm_node, poolers, poolers_count),
+     .item = &pooler_item,
+     .min = 1,
+     .max = GTM_NODE_POOLERS_MAX},
+    {.key = "listen",
+     .doc = "where proxies ask for /primary and /replica, by plain HTTP",
+     .type = GTM_T_LISTEN,
+     GTM_AT(struct gtm_node, agent_listen),
+     .has_offset = offsetof(struct gtm_node, has_agent_listen)},
 };
 const struct gtm_table gtm_node_agent_table = {.title = "agent", GTM_FIELDS(agent_fields)};
 
@@ -47,7 +87,7 @@ bool gtm_node_is_agent(const struct gtm_node *node)
 
 const char *gtm_node_agent_off(const struct gtm_node *node)
 {
-    if (!node->members_count || gtm_node_is_agent(node))
+    if ((!node->members_count && !node->poolers_count) || gtm_node_is_agent(node))
         return NULL;
     return node->has_etcd ? "an agent is a process of its own, with no other role"
                           : "an agent needs etcd, and this node is standalone";
@@ -67,6 +107,21 @@ bool gtm_node_member_twice(const struct gtm_node *node, const struct gtm_node_me
     return false;
 }
 
+/* Two that write one file, or one report, would undo each other's work. */
+static void check_poolers(struct gtm_parse *p, const struct gtm_node *node)
+{
+    for (size_t i = 0; i < node->poolers_count; i++) {
+        const struct gtm_node_pooler *b = &node->poolers[i];
+        for (const struct gtm_node_pooler *a = node->poolers; a < b; a++)
+            if (!same(a->group, b->group)
+                    ? same(a->file, b->file)
+                    : same(a->name ? a->name : node->name, b->name ? b->name : node->name))
+                gtm_parse_error_at(
+                    p, b->pos,
+                    "each group needs a 'file' of its own, and each of its poolers a 'name'");
+    }
+}
+
 void gtm_node_check_agent(struct gtm_parse *p, const struct gtm_yaml_node *root,
                           const struct gtm_node *node)
 {
@@ -75,12 +130,16 @@ void gtm_node_check_agent(struct gtm_parse *p, const struct gtm_yaml_node *root,
     if (!section && node->roles & GTM_ROLE_AGENT)
         gtm_parse_error_at(p, gtm_node_place(root, "roles", NULL),
                            "the role agent needs the section 'agent'");
+    if (section && !gtm_yaml_get(section, "members") && !gtm_yaml_get(section, "poolers"))
+        gtm_parse_error_at(p, gtm_node_place(root, "agent", NULL),
+                           "'agent' needs 'members' or 'poolers'");
+    check_poolers(p, node);
     if (section && off)
         gtm_diags_add(p->diags, GTM_SEV_NOTE, p->file, section->key_line, section->key_col,
                       "'agent' is off: %s", off);
     if (!section || !gtm_node_is_agent(node))
         return;
-    if (!node->secret_key)
+    if (!node->secret_key && node->members_count)
         gtm_parse_warn_at(p, gtm_node_place(root, "agent", NULL),
                           "an agent needs 'secret_key' for the password of replication");
     for (size_t i = 0; i < node->members_count; i++) {

@@ -20,6 +20,8 @@ static const struct {
     {"node.region", GTM_NODE_KEY_RESTART},
     {"roles", GTM_NODE_KEY_RESTART},
     {"agent.members", GTM_NODE_KEY_TAKEN}, /* who reloads is no agent */
+    {"agent.poolers", GTM_NODE_KEY_TAKEN},
+    {"agent.listen", GTM_NODE_KEY_TAKEN},
     {"exec_dir", GTM_NODE_KEY_RESTART},
     {"data_dir", GTM_NODE_KEY_RESTART},
     {"cluster_file", GTM_NODE_KEY_TAKEN},

@@ -23,9 +23,12 @@ ETCD_AWAY_S, LONGEST_S = 60, 90
 EVENTS = {  # title, the bar of the outage in seconds, how many worlds of each of PEERS
     "switchover": ("Planned switchover", 0.3, (2, 1)),
     "hanging": ("Planned switchover while a fourth, asynchronous standby hangs 8 MB behind", 0.3, (5, 1)),
+    "pooled": ("Planned switchover, the client behind pgbouncer (transaction pooling)", 1.0, (0, 0)),
     "postgres": ("PostgreSQL killed, its host alive", 1.5, (2, 1)),
     "host": ("The primary's host lost (killed: connections are reset)", 4.0, (5, 4)),
     "region": ("Its region lost with both leaders (killed: connections are reset)", 4.0, (5, 4)),
+    "host-strict": ("The primary's host lost, with failover.strict and guards", 10.0, (0, 0)),
+    "region-strict": ("Its region lost with both leaders, with failover.strict and guards", 10.0, (0, 0)),
     "cut": ("Its region cut off with both leaders, clients on both sides (silent: packets vanish)", None, (5, 4)),
     "region-storm": ("Its region lost with both leaders (killed) while 100,000 endpoints go down, as 3 played vantages tell", None, (0, 0)),
     "etcd": (f"etcd away for {ETCD_AWAY_S} s (all members killed)", None, (1, 1)),
@@ -111,7 +114,8 @@ def total(rounds, key):
 
 def table(report, event, rounds):
     counts = {"promoted": "promotions", "rows": "rows acknowledged", "lost": "lost",
-              **{"cut": {"cut_off": "acknowledged behind the cut"}, "etcd": {"failed_writes": "failed writes"}}.get(event, {})}
+              **{"cut": {"cut_off": "acknowledged behind the cut"},
+                 **dict.fromkeys(("etcd", "pooled"), {"failed_writes": "failed writes"})}.get(event, {})}
     rows, steps = [], {}
     for system, its in rounds.items():
         for label, key in [(system, "outage_s")] + [("gtm, by name", "named_s")] * (system == GTM):
@@ -142,6 +146,8 @@ def bars(report, event, ours):
     none("acknowledged rows lost", "lost")
     if event == "cut":
         none("acknowledged behind the cut, before the seal or after", "cut_off")
+    elif event == "pooled":
+        none("failed transactions", "failed_writes")
     elif event == "etcd":
         none("failed writes, promotions", "failed_writes", "promoted")
     elif event == "region-storm" and "region" in ours:
@@ -161,8 +167,8 @@ def run(options, report, scratch, net):  # pylint: disable=unused-argument
     common.BENCH.mkdir(exist_ok=True)
     ours, missed = {}, []
     for event in [e for e in EVENTS if e in (options.scenario or EVENTS)]:
-        if event == "cut" and os.geteuid() != 0:
-            missed.append("cut (network namespaces need root)")
+        if event.endswith(("cut", "strict")) and os.geteuid() != 0:
+            missed.append(f"{event} (network namespaces and control groups need root)")
             continue
         worlds = {GTM: 1, **{peer: copies for peer, copies in zip(PEERS, EVENTS[event][2]) if copies and not options.no_peers}}
         rounds, began = {system: [] for system in worlds}, time.monotonic()

@@ -6,7 +6,8 @@ import re
 
 import storm
 from cluster_harness import CLIENT_PORT, REGIONS, Cluster, OverWan
-from group_harness import NAMES, Group
+from group_harness import AUTO, NAMES, STRICT, Group
+from group_poolers import Pgbouncer
 from harness import wait_for
 
 
@@ -14,16 +15,23 @@ class World:
     period_s = 1.0  # of its slowest timer: events are spread over it
     roles = None
 
-    def __init__(self, stack, wan, spare, settings):
+    def __init__(self, stack, wan, spare, settings, strict=False):
+        self.pooler, self.failover = None, STRICT if strict else AUTO
         self.cluster = stack.enter_context(Cluster(nodes=1, place=wan and OverWan(wan), roles=self.roles))
-        self.group = stack.enter_context(Group(self.cluster, spare, settings))
+        self.group = stack.enter_context(Group(self.cluster, spare, settings, guards=strict))
         self.wan, self.hosts, self.etcd = wan, self.group.hosts, self.group.etcd
         self.found()
 
     def found(self):
-        self.group.found()
+        self.group.found(failover=self.failover)
+
+    def add_pooler(self, stack):
+        self.pooler = stack.enter_context(Pgbouncer(self.group))
+        return self
 
     def wait_whole(self):
+        if self.failover == STRICT:
+            self.group.wait_guarded()
         return self.group.wait_whole()
 
     def gather_leaders(self):

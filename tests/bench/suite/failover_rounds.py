@@ -55,7 +55,8 @@ def make_world(stack, event, system):
     if event == "region-storm":
         return failover_gtm.StormWorld(stack, SETTINGS)
     if system == failover.GTM:
-        return failover_gtm.World(stack, wan, event == "hanging", SETTINGS)
+        world = failover_gtm.World(stack, wan, event == "hanging", SETTINGS, event.endswith("-strict"))
+        return world.add_pooler(stack) if event == "pooled" else world
     tuning = {**failover.PEERS[system], "failsafe_mode": system == failover.FASTEST and event == "etcd"}
     eager = EAGER if system == failover.FASTEST else ""
     return failover_patroni.World(stack, wan, event == "hanging", SETTINGS + eager, tuning)
@@ -65,7 +66,7 @@ class Round:
     """Fills `found` as it goes, so that a failure keeps what was seen before it."""
 
     def __init__(self, world, order, found):
-        self.world, self.event, self.found, self.scratch = world, order["event"], found, pathlib.Path(order["scratch"])
+        self.world, self.event, self.found, self.scratch = world, order["event"].removesuffix("-strict"), found, pathlib.Path(order["scratch"])
         self.idles = self.event in IDLE[order["system"]]
         self.old = self.new = world.wait_whole()
         if self.event in ("region", "cut", "region-storm"):
@@ -77,6 +78,8 @@ class Round:
         self.hung, self.began, self.struck = [], 0.0, 0.0
 
     def writer(self, region, **kw):
+        if self.event == "pooled":
+            return Writer([self.world.pooler.address], timeout_s=failover.LONGEST_S)
         return Writer([h.address for h in self.world.hosts], netns=self.world.wan and self.world.wan.names[region], **kw)
 
     def hang_spare(self):
@@ -88,7 +91,7 @@ class Round:
                  "the other standbys have caught up", every_s=0.1)
 
     def strike(self):
-        if self.event in ("switchover", "hanging"):
+        if self.event in ("switchover", "hanging", "pooled"):
             self.world.switchover(self.old)
         elif self.event == "postgres":
             self.old.kill()
@@ -187,7 +190,7 @@ def main(order):
             for n in order["rounds"]:
                 found = {}
                 this = Round(world, order, found)
-                if order["event"] in ("postgres", *failover.LOSSES):
+                if this.event in ("postgres", *failover.LOSSES):
                     time.sleep(world.period_s * (n + 0.5) / order["of"])  # faults meet its timers at every phase
                 this.play()
                 print(json.dumps(found), flush=True)

@@ -1,0 +1,205 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * The round of one pooler (replication/core/pooler.h), and its report. It goes on without the
+ * store and without the group: a pause must end in any case.
+ */
+#include "replication/agent/agent_int.h"
+
+#include "gtm/base/mem.h"
+#include "replication/core/documents.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#define LOOK_MS       500u
+#define LOOK_QUICK_MS 2u /* while transactions end */
+#define RETRY_MS      200u
+
+#define pooler_log(p, level, msg, ...)                                    \
+    gtm_log(level, "agent", msg, gtm_kv_str("group", (p)->config->group), \
+            gtm_kv_str("pooler", (p)->name), __VA_ARGS__)
+
+static void work(void *arg)
+{
+    struct agent__pooler *p = arg;
+    const struct repl_spec *spec = p->spec_revision ? &p->spec : NULL;
+    p->err = (struct gtm_error){0};
+    p->code = p->action == REPL_POOLER_NOTHING
+                  ? p->driver->ops->look(p->driver, spec, p->primary, &p->seen, &p->err)
+                  : p->driver->ops->act(p->driver, spec, p->primary, p->action, &p->err);
+}
+
+/* Without a spec where it cannot be read. */
+static void get_group(const struct agent__pooler *p, struct repl_group *ret)
+{
+    if (repl_table_get(p->agent->table, p->config->group, ret, NULL) == GTM_OK)
+        return;
+    ret->view.spec = NULL;
+    ret->view.own = &repl_own_none;
+    ret->spec_revision = 0;
+}
+
+static int primary_of(const struct repl_group *group)
+{
+    return group->view.own->epoch ? group->view.own->named : REPL_NOBODY;
+}
+
+static void run(struct agent__pooler *p, enum repl_pooler_action action)
+{
+    p->action = action;
+    p->busy = true;
+    gtm_timer_stop(p->timer);
+    agent__worker_run(p->worker);
+}
+
+static void look(void *arg)
+{
+    struct agent__pooler *p = arg;
+    struct repl_group group;
+    get_group(p, &group);
+    if (group.view.spec && group.spec_revision != p->spec_revision)
+        p->spec = *group.view.spec;
+    p->spec_revision = group.spec_revision;
+    p->primary = primary_of(&group);
+    run(p, REPL_POOLER_NOTHING);
+}
+
+/* --- the report --- */
+
+static void send_report(struct agent__pooler *p);
+
+static void on_written(void *arg, const struct gtm_store_result *result)
+{
+    struct agent__pooler *p = arg;
+    if (!p->agent->table)
+        return;
+    if (result->code != GTM_OK && !p->failing)
+        pooler_log(p, GTM_LOG_WARN, "cannot report; trying again",
+                   gtm_kv_str("why", result->err->text));
+    p->failing = result->code != GTM_OK;
+    p->in_flight = false;
+    if (!p->failing)
+        send_report(p);
+}
+
+static bool is_news(const struct repl_pooler_report *was, const struct repl_pooler_report *is)
+{
+    /* Nobody waits for the beginning of a pause, and its end would queue behind that. */
+    return was->drained != is->drained || (was->paused && !is->paused) ||
+           strcmp(was->member, is->member) != 0 || strcmp(was->operation, is->operation) != 0 ||
+           strcmp(was->trouble, is->trouble) != 0;
+}
+
+static void send_report(struct agent__pooler *p)
+{
+    const struct gtm_clock *clock = p->agent->opts.clock;
+    uint64_t due_ms = p->sent_ms + (p->failing ? RETRY_MS : REPL_POOLER_REPORT_MS);
+    char key[REPL_KEY_BYTES];
+    if (p->in_flight || !p->spec_revision ||
+        (p->sent_ms && gtm_mono_ms(clock) < due_ms &&
+         (p->failing || !is_news(&p->sent, &p->latest))))
+        return;
+    p->sent = p->latest;
+    p->sent.at_ms = gtm_wall_ms(clock);
+    p->sent_ms = gtm_mono_ms(clock);
+    char *text = repl_pooler_report_print(&p->sent);
+    const struct gtm_store_change put = {.key = repl_key(p->config->group, "pooler", p->name, key),
+                                         .value = text,
+                                         .value_len = text ? strlen(text) : 0,
+                                         .expect = GTM_STORE_ANY};
+    p->in_flight = text && gtm_store_commit(p->agent->store, &put, 1, on_written, p) == GTM_OK;
+    p->failing |= !p->in_flight;
+    gtm_free(text);
+}
+
+static void tell(struct agent__pooler *p, const struct repl_pooler_report *report)
+{
+    if (strcmp(report->trouble, p->latest.trouble) != 0 && report->trouble[0])
+        pooler_log(p, GTM_LOG_WARN, "trouble", gtm_kv_str("why", report->trouble));
+    else if (p->latest.trouble[0] && !report->trouble[0])
+        pooler_log(p, GTM_LOG_INFO, "the trouble is over", gtm_kv_str("was", p->latest.trouble));
+    p->latest = *report;
+    snprintf(p->latest.name, sizeof(p->latest.name), "%s", p->name);
+    send_report(p);
+}
+
+/* --- the round --- */
+
+static void looked(struct agent__pooler *p)
+{
+    struct repl_group group;
+    struct repl_pooler_report report;
+    get_group(p, &group);
+    if (group.spec_revision != p->spec_revision || primary_of(&group) != p->primary) {
+        look(p); /* it was of another primary */
+        return;
+    }
+    p->own_revision = group.own_revision;
+    enum repl_pooler_action action = repl_pooler_next(&p->mind, &group.view, &p->seen, &report);
+    /* What has failed, or gone well without helping, is not hammered. */
+    bool again = action != REPL_POOLER_NOTHING && action == p->last;
+    if (!again)
+        p->failure[0] = '\0';
+    agent__say(report.trouble, "%s", p->code ? p->err.text : p->failure);
+    if (!report.trouble[0] && !group.view.spec && group.view.linked_ms)
+        agent__say(report.trouble, "the cluster runs no such group: correct `group` in %s",
+                   p->agent->opts.node->path);
+    tell(p, &report);
+    bool drains = report.paused && !report.drained && group.view.own->pausing;
+    gtm_timer_start(p->timer, drains ? LOOK_QUICK_MS : LOOK_MS);
+    if (again && group.view.now_ms - p->tried_ms < AGENT__AGAIN_MS)
+        return;
+    p->last = action;
+    p->tried_ms = group.view.now_ms;
+    if (action != REPL_POOLER_NOTHING)
+        run(p, action);
+}
+
+static void on_done(void *arg)
+{
+    struct agent__pooler *p = arg;
+    p->busy = false;
+    if (p->action == REPL_POOLER_NOTHING) {
+        looked(p);
+        return;
+    }
+    if (!p->code)
+        pooler_log(p, GTM_LOG_INFO, "done",
+                   gtm_kv_str("action", repl_pooler_action_words[p->action]),
+                   gtm_kv_str("primary", repl_member_name(&p->spec, p->primary)));
+    agent__say(p->failure, "%s", p->code ? p->err.text : "");
+    look(p);
+}
+
+void agent__pooler_changed(struct agent__pooler *p)
+{
+    struct repl_group group;
+    if (p->busy)
+        return;
+    get_group(p, &group);
+    if (p->seen.held || group.own_revision != p->own_revision ||
+        group.spec_revision != p->spec_revision)
+        look(p);
+}
+
+bool agent__pooler_start(struct agent__pooler *p, const char *data_dir)
+{
+    p->name = p->config->name ? p->config->name : p->agent->opts.node->name;
+    p->mark_path = gtm_asprintf("%s/%s@%s.paused", data_dir, p->config->group, p->name);
+    if (p->mark_path)
+        p->driver = p->agent->opts.open_pooler(&(struct repl_pooler_opts){
+            .file = p->config->file, .dsn = p->config->dsn, .mark = p->mark_path});
+    p->timer = gtm_timer_new(p->agent->opts.loop, look, p);
+    p->worker = agent__worker_new(p->agent->opts.loop, work, on_done, p);
+    if (p->timer)
+        gtm_timer_start(p->timer, 0);
+    return p->driver && p->timer && p->worker;
+}
+
+void agent__pooler_free(struct agent__pooler *p)
+{
+    if (p->driver)
+        p->driver->ops->close(p->driver);
+    gtm_timer_free(p->timer);
+    gtm_free(p->mark_path);
+}

@@ -1,0 +1,221 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * See pooler.h; and core_int.h for the steps.
+ */
+#include "replication/core/pooler.h"
+
+#include "replication/core/core_int.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#define SILENT_MS    (3 * REPL_POOLER_REPORT_MS)
+#define HEAR_MS      1000u /* for an agent to answer a new operation */
+#define RECONNECT_MS 2000u
+
+const char *const repl_pooler_action_words[REPL_POOLER_ACTIONS] = {"nothing", "pause", "point",
+                                                                   "cut", "resume"};
+
+/* --- its agent --- */
+
+/* A pooler that fails to connect once refuses its clients for many seconds. */
+static bool is_open(const struct repl_view *view)
+{
+    const struct repl_report *primary = view->reports[view->own->member];
+    return view->own->state == REPL_ACTIVE && primary && primary->epoch == view->own->epoch &&
+           primary->db.role == REPL_PRIMARY;
+}
+
+enum repl_pooler_action repl_pooler_next(struct repl_pooler_mind *mind,
+                                         const struct repl_view *view,
+                                         const struct repl_pooler *pooler,
+                                         struct repl_pooler_report *ret_report)
+{
+    const struct repl_own *own = view->spec ? view->own : &repl_own_none;
+    *ret_report = (struct repl_pooler_report){.paused = pooler->paused,
+                                              .drained = pooler->paused && pooler->drained};
+    memcpy(ret_report->operation, own->operation, sizeof(own->operation));
+    if (view->spec && pooler->member >= 0)
+        memcpy(ret_report->member, view->spec->members[pooler->member].name, REPL_NAME_BYTES);
+    if (!pooler->held || !mind->held_ms)
+        mind->held_ms = pooler->held ? view->now_ms : 0;
+    bool overdue = pooler->held && view->now_ms - mind->held_ms > REPL_HOLD_MS;
+    if (overdue)
+        memcpy(mind->spent, own->operation, sizeof(own->operation));
+    if (overdue && pooler->answers)
+        return REPL_POOLER_RESUME;
+    if (!own->epoch || own->named < 0)
+        return REPL_POOLER_NOTHING;
+    /* Connections to a lost primary may hang, and those to a deposed one serve old reads. */
+    if ((pooler->reached & ~repl_bit(own->named)) && !ret_report->drained)
+        return REPL_POOLER_CUT;
+    if (!pooler->filed || (pooler->answers && pooler->member != own->named))
+        return REPL_POOLER_POINT;
+    if (!pooler->answers)
+        return REPL_POOLER_NOTHING;
+    if (own->pausing && strcmp(mind->spent, own->operation) != 0)
+        return pooler->paused ? REPL_POOLER_NOTHING : REPL_POOLER_PAUSE;
+    return pooler->held && is_open(view) ? REPL_POOLER_RESUME : REPL_POOLER_NOTHING;
+}
+
+/* --- controllers --- */
+
+const char *repl_pooler_ailment(const struct repl_view *view, const struct repl_pooler_report *of)
+{
+    uint64_t heard_ms = of->heard_ms > view->linked_ms ? of->heard_ms : view->linked_ms;
+    if (view->linked_ms && view->now_ms - heard_ms > SILENT_MS)
+        return "its agent is silent: start gtm-agent there";
+    return of->trouble[0] ? of->trouble : NULL;
+}
+
+unsigned repl__poolers_well(const struct repl_view *view)
+{
+    unsigned count = 0;
+    for (size_t i = 0; i < view->poolers_count; i++)
+        count += !repl_pooler_ailment(view, &view->poolers[i]);
+    return count;
+}
+
+static bool takes_part(const struct repl_pooler_report *pooler, const struct gtm_operation *op)
+{
+    return strcmp(pooler->operation, op->id) == 0 && !pooler->trouble[0];
+}
+
+/* Before anybody is paused: then nobody's clients wait for an agent that is gone. */
+bool repl__poolers_are_heard(const struct repl_view *view, const struct gtm_operation *op,
+                             uint64_t waited_ms)
+{
+    for (size_t i = 0; waited_ms <= HEAR_MS && i < view->poolers_count; i++)
+        if (!repl_pooler_ailment(view, &view->poolers[i]) && !takes_part(&view->poolers[i], op))
+            return false;
+    return true;
+}
+
+bool repl__has_poolers(const struct repl_view *view, const struct gtm_operation *op)
+{
+    for (size_t i = 0; i < view->poolers_count; i++)
+        if (takes_part(&view->poolers[i], op))
+            return true;
+    return false;
+}
+
+struct tally {
+    unsigned done;
+    const char *late, *absent; /* the first of each; NULL = none */
+};
+
+/* member NULL: done is who is drained. Else who sends its clients there. */
+static struct tally count(const struct repl_view *view, const struct gtm_operation *op,
+                          const char *member)
+{
+    struct tally tally = {0};
+    for (size_t i = view->poolers_count; i-- > 0;) {
+        const struct repl_pooler_report *pooler = &view->poolers[i];
+        if (member ? !pooler->paused && strcmp(pooler->member, member) == 0
+                   : pooler->drained && takes_part(pooler, op))
+            tally.done++;
+        else if (takes_part(pooler, op))
+            tally.late = pooler->name;
+        else
+            tally.absent = pooler->name;
+    }
+    return tally;
+}
+
+static void say(const struct repl_view *view, struct tally tally, const char *done,
+                const char *late, struct gtm_look *look)
+{
+    const char *other = tally.late ? tally.late : tally.absent;
+    if (other)
+        repl__say(look->text, "%u of %zu poolers %s; %s %s", tally.done, view->poolers_count, done,
+                  other, tally.late ? late : "takes no part");
+    else
+        repl__say(look->text, "%u of %zu poolers %s", tally.done, view->poolers_count, done);
+}
+
+void repl__act_pause(void *ctx, struct gtm_operation *op)
+{
+    (void)op;
+    ((struct repl__turn *)ctx)->change->own.pausing = true;
+}
+
+enum gtm_look_word repl__look_pause(void *ctx, const struct gtm_operation *op,
+                                    struct gtm_look *look)
+{
+    const struct repl_view *view = ((const struct repl__turn *)ctx)->view;
+    struct tally tally = count(view, op, NULL);
+    say(view, tally, "hold their clients back",
+        "still has connections in use, which end with the primary", look);
+    look->next = "claim";
+    return tally.late && look->waited_ms <= REPL_DRAIN_MS ? GTM_LOOK_WAIT : GTM_LOOK_DONE;
+}
+
+void repl__act_reconnect(void *ctx, struct gtm_operation *op)
+{
+    (void)op;
+    ((struct repl__turn *)ctx)->change->own.pausing = false;
+}
+
+enum gtm_look_word repl__look_reconnect(void *ctx, const struct gtm_operation *op,
+                                        struct gtm_look *look)
+{
+    const struct repl_view *view = ((const struct repl__turn *)ctx)->view;
+    struct tally tally = count(view, op, op->to);
+    say(view, tally, "send their clients to the new primary", "does not yet", look);
+    look->next = "cutover";
+    return tally.late && look->waited_ms <= RECONNECT_MS ? GTM_LOOK_WAIT : GTM_LOOK_DONE;
+}
+
+/* --- proxies --- */
+
+bool repl_serves_writes(const struct repl_view *view, int me, const struct repl_report *report,
+                        char out[REPL_TEXT_BYTES])
+{
+    const struct repl_own *own = view->own;
+    const char *name = repl_member_name(view->spec, me);
+    /* One that is slow to answer is not down, and nobody else could take its clients. */
+    bool writes = report->db.role == REPL_PRIMARY ||
+                  (report->db.role == REPL_UNKNOWN && report->db.writer && own->epoch);
+    bool leads = own->epoch ? own->member == me && own->state >= REPL_PROMOTING
+                            : !report->epoch; /* before the founding all is as its owner has it */
+    if (!leads)
+        repl__say(out, "epoch %" PRId64 " is %s, with %s", own->epoch, repl_state_words[own->state],
+                  repl_member_name(view->spec, own->member));
+    else
+        repl__say(out, "%s is %s%s in epoch %" PRId64, name, repl_role_words[report->db.role],
+                  report->sound ? "" : ", without the group's data,", own->epoch);
+    return leads && writes && report->sound;
+}
+
+bool repl_serves_reads(const struct repl_view *view, int me, const struct repl_report *report,
+                       struct repl_lag_bound most, char out[REPL_TEXT_BYTES])
+{
+    const struct repl_own *own = view->own;
+    const char *name = repl_member_name(view->spec, me);
+    bool bounded = most.ms != UINT64_MAX || most.bytes != UINT64_MAX;
+    struct repl_names names;
+    if (report->db.role != REPL_STANDBY || !report->sound) {
+        repl__say(out, "%s is %s%s", name, repl_role_words[report->db.role],
+                  report->sound ? "" : ", without the group's data");
+        return false;
+    }
+    if ((own->resting | own->rebuilding) & repl_bit(me) || view->spec->members[me].leaving) {
+        repl__say(out, "%s is in maintenance, to be rebuilt, or leaving", name);
+        return false;
+    }
+    repl_names(view, &names);
+    /* Only the primary measures. Its last word holds while it is heard, or the stream stands. */
+    bool known = names.lag_ms[me] != REPL_NO_READER &&
+                 (report->db.streaming || repl_fresh(view, own->named) || names.moving);
+    if (!known) {
+        repl__say(out, "%s %s, and its lag is not known", name,
+                  report->db.streaming ? "streams" : "does not stream");
+        return !bounded && (report->db.streaming || names.lag_ms[me] != REPL_NO_READER);
+    }
+    const struct repl_report *primary = own->named < 0 ? NULL : view->reports[own->named];
+    uint64_t bytes = primary ? primary->db.followers[me].replay_lag_bytes : 0;
+    repl__say(out, "%s is a standby, %" PRIu32 " ms and %" PRIu64 " bytes behind", name,
+              names.lag_ms[me], bytes);
+    return names.lag_ms[me] <= most.ms && bytes <= most.bytes;
+}

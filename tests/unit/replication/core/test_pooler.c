@@ -1,0 +1,145 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * What a pooler does and what proxies are told, in moments that real servers pass too quickly.
+ */
+#include "replication/core/pooler.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+enum { OLD, NEW };
+static const struct repl_spec spec = {.members_count = 2,
+                                      .members = {{.name = "a"}, {.name = "b"}}};
+static const struct repl_sync voters;
+static struct repl_own own;
+static struct repl_report reports[2];
+static struct repl_view view;
+static struct repl_pooler pooler;
+static struct repl_pooler_mind mind;
+
+static int set_up(void **state)
+{
+    own = (struct repl_own){.epoch = 1, .state = REPL_ACTIVE, .operation = "op"};
+    reports[OLD] = (struct repl_report){
+        .epoch = 1, .sound = true, .db = {.role = REPL_PRIMARY, .writer = true}};
+    reports[NEW] = (struct repl_report){.epoch = 1, .sound = true, .db.role = REPL_STANDBY};
+    view = (struct repl_view){.spec = &spec,
+                              .own = &own,
+                              .sync = &voters,
+                              .reports = {&reports[OLD], &reports[NEW]},
+                              .heard_ms = {1, 1},
+                              .now_ms = 1,
+                              .linked_ms = 1};
+    pooler = (struct repl_pooler){.answers = true, .filed = true, .reached = repl_bit(OLD)};
+    mind = (struct repl_pooler_mind){0};
+    return 0;
+}
+
+static enum repl_pooler_action next(void)
+{
+    struct repl_pooler_report report;
+    return repl_pooler_next(&mind, &view, &pooler, &report);
+}
+
+static void hold(bool held)
+{
+    pooler.held = pooler.paused = pooler.drained = held;
+}
+
+static void after_an_abort_it_waits_until_the_primary_runs_again(void **state)
+{
+    hold(true);
+    own.epoch = 3;
+    assert_int_equal(next(), REPL_POOLER_NOTHING);
+    reports[OLD].epoch = 3;
+    reports[OLD].db.role = REPL_STOPPED;
+    assert_int_equal(next(), REPL_POOLER_NOTHING);
+    reports[OLD].db.role = REPL_PRIMARY;
+    assert_int_equal(next(), REPL_POOLER_RESUME);
+}
+
+static void a_pause_that_ran_out_is_not_begun_again(void **state)
+{
+    own.pausing = true;
+    assert_int_equal(next(), REPL_POOLER_PAUSE);
+    hold(true);
+    assert_int_equal(next(), REPL_POOLER_NOTHING);
+    view.now_ms += REPL_HOLD_MS + 1;
+    assert_int_equal(next(), REPL_POOLER_RESUME);
+    hold(false);
+    assert_int_equal(next(), REPL_POOLER_NOTHING);
+    own.operation[0] = 'x';
+    assert_int_equal(next(), REPL_POOLER_PAUSE);
+}
+
+static void it_ends_without_a_group_too(void **state)
+{
+    view.spec = NULL;
+    hold(true);
+    assert_int_equal(next(), REPL_POOLER_NOTHING);
+    view.now_ms += REPL_HOLD_MS + 1;
+    assert_int_equal(next(), REPL_POOLER_RESUME);
+}
+
+static void only_connections_to_another_member_are_cut(void **state)
+{
+    own.member = own.named = NEW;
+    assert_int_equal(next(), REPL_POOLER_CUT);
+    hold(true);
+    assert_int_equal(next(), REPL_POOLER_POINT);
+    hold(false);
+    pooler.member = REPL_NOBODY; /* as its owner had it */
+    pooler.reached = 0;
+    assert_int_equal(next(), REPL_POOLER_POINT);
+}
+
+static void a_pooler_is_silent_only_while_the_store_is_heard(void **state)
+{
+    const struct repl_pooler_report report = {.heard_ms = 1};
+    assert_null(repl_pooler_ailment(&view, &report));
+    view.now_ms = 40000;
+    assert_non_null(repl_pooler_ailment(&view, &report));
+    view.linked_ms = 39000;
+    assert_null(repl_pooler_ailment(&view, &report));
+}
+
+static void a_primary_serves_while_it_holds_the_epoch(void **state)
+{
+    view.linked_ms = 0;
+    reports[OLD].db.role = REPL_UNKNOWN;
+    assert_true(repl_serves_writes(&view, OLD, &reports[OLD], NULL));
+    reports[OLD].db.role = reports[NEW].db.role = REPL_PRIMARY;
+    assert_false(repl_serves_writes(&view, NEW, &reports[NEW], NULL));
+    own.state = REPL_SEALING;
+    assert_false(repl_serves_writes(&view, OLD, &reports[OLD], NULL));
+}
+
+static void a_lag_that_nobody_measures_is_not_zero(void **state)
+{
+    const struct repl_lag_bound any = {UINT64_MAX, UINT64_MAX}, second = {1000, UINT64_MAX};
+    own.operation[0] = '\0';
+    reports[OLD].db.followers[NEW].connected = reports[NEW].db.streaming = true;
+    view.now_ms = 60000;
+    assert_true(repl_serves_reads(&view, NEW, &reports[NEW], second, NULL));
+    reports[NEW].db.streaming = false;
+    assert_false(repl_serves_reads(&view, NEW, &reports[NEW], second, NULL));
+    assert_true(repl_serves_reads(&view, NEW, &reports[NEW], any, NULL));
+    own.resting = repl_bit(NEW);
+    assert_false(repl_serves_reads(&view, NEW, &reports[NEW], any, NULL));
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup(after_an_abort_it_waits_until_the_primary_runs_again, set_up),
+        cmocka_unit_test_setup(a_pause_that_ran_out_is_not_begun_again, set_up),
+        cmocka_unit_test_setup(it_ends_without_a_group_too, set_up),
+        cmocka_unit_test_setup(only_connections_to_another_member_are_cut, set_up),
+        cmocka_unit_test_setup(a_pooler_is_silent_only_while_the_store_is_heard, set_up),
+        cmocka_unit_test_setup(a_primary_serves_while_it_holds_the_epoch, set_up),
+        cmocka_unit_test_setup(a_lag_that_nobody_measures_is_not_zero, set_up)};
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
