@@ -233,8 +233,10 @@ bool repl_agent_free(struct repl_agent *agent)
 {
     if (!agent)
         return true;
-    for (size_t i = 0; i < agent->members_count; i++)
+    for (size_t i = 0; i < agent->members_count; i++) {
         atomic_store(&agent->members[i].job.cancel, true);
+        agent__guard_leave(&agent->members[i]);
+    }
     for (size_t i = 0; i < agent->members_count; i++)
         if (!agent__worker_free(agent->members[i].worker, END_MS) ||
             !agent__worker_free(agent->members[i].guard.worker, END_MS))

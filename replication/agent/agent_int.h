@@ -147,6 +147,8 @@ void agent__round_changed(struct agent__member *m);
 
 /* guard.c. False: out of memory. */
 bool agent__guard_start(struct agent__member *m);
+/* Warns of what the guard will do without this agent. */
+void agent__guard_leave(const struct agent__member *m);
 
 /* report.c. False: out of memory. */
 bool agent__reporter_start(struct agent__member *m);

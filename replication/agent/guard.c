@@ -62,6 +62,15 @@ static void on_timer(void *arg)
     agent__worker_run(g->worker);
 }
 
+void agent__guard_leave(const struct agent__member *m)
+{
+    const struct repl_grant *grant = &m->mind.grant;
+    uint64_t now_ms = gtm_boot_ns() / 1000000u;
+    if (grant->holds && grant->held.until_ms > now_ms)
+        agent__log(m, GTM_LOG_WARN, "its guard kills this primary unless an agent is back in time",
+                   gtm_kv_int("ms", grant->held.until_ms - now_ms));
+}
+
 bool agent__guard_start(struct agent__member *m)
 {
     m->guard.timer = gtm_timer_new(m->agent->opts.loop, on_timer, m);

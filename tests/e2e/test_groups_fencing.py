@@ -115,8 +115,23 @@ def test_restarts_of_agent_and_guard_cost_a_healthy_primary_nothing(group, old, 
     group.wait_guarded()
     old.agent.stop()
     old.agent.start()
+    assert "its guard kills this primary" in old.agent.log_text()
     wait_writes_for(writer, GRANT_S + 1)
     assert [h.pid() for h in group.hosts] == pids and group.show()["epoch"] == epoch and not writer.broken
+
+
+@long
+def test_an_agent_restarts_in_time_while_its_nearest_etcd_member_hangs(group, old, writer):
+    near = group.etcd.members[REGIONS.index(old.region)]
+    other = next(m for m in group.etcd.members if m is not near)
+    group.etcd.ctl("move-leader", f"{int(other.status()['header']['member_id']):x}")
+    pid = old.pid()
+    with frozen(near):
+        wait_writes_for(writer, GRANT_S)
+        old.agent.stop()
+        old.agent.start()
+        wait_writes_for(writer, GRANT_S + 1)
+    assert old.pid() == pid and not writer.broken
 
 
 @long
