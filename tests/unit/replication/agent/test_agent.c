@@ -102,7 +102,7 @@ static void start(int h, const char *name, const char *member)
     hosts[h].node = gtm_node_parse(path_of(h, "db.yaml"), text, strlen(text), &diags);
     assert_non_null(hosts[h].node);
     hosts[h].agent = repl_agent_new(
-        &(struct repl_agent_opts){loop, gtm_clock_system(), hosts[h].node, open_driver},
+        &(struct repl_agent_opts){loop, gtm_clock_system(), hosts[h].node, open_driver, NULL},
         &(struct gtm_error){0});
     assert_non_null(hosts[h].agent);
     gtm_diags_fini(&diags);
