@@ -250,6 +250,16 @@ paths:
     get:
       summary: "Unsafe settings, and the proofs of an automatic failover"
       responses: {"200": {$ref: "#/components/responses/GroupPreflight"}, "404": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}}
+  /groups/{group}/trial:
+    parameters: [{$ref: "#/components/parameters/group"}]
+    get:
+      summary: "What an adoption would change, or why it is refused; 409 blocked on a standalone node, and for a group that is applied"
+      responses: {"200": {$ref: "#/components/responses/GroupTrial"}, "409": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
+    post:
+      summary: "Let the agents look at a group of an intent that is not applied. They change nothing, and answer for five to ten minutes; POST /intent adopts it"
+      parameters: [{$ref: "#/components/parameters/dryRun"}]
+      requestBody: {required: true, description: at most 64 MiB, content: {application/json: {schema: {$ref: "#/components/schemas/IntentProposal"}}}}
+      responses: {"200": {$ref: "#/components/responses/GroupTrial"}, "202": {$ref: "#/components/responses/GroupTrial"}, "400": {$ref: "#/components/responses/Problem"}, "403": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}, "413": {$ref: "#/components/responses/Problem"}, "422": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
   /groups/{group}/why:
     parameters: [{$ref: "#/components/parameters/group"}]
     get:
@@ -622,6 +632,7 @@ components:
     Group: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: Group}, item: {allOf: [{$ref: "#/components/schemas/Group"}, {required: [lineage]}]}}}]}}}}
     RegionPlan: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: RegionPlan}, item: {$ref: "#/components/schemas/RegionPlan"}}}]}}}}
     GroupPreflight: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: GroupPreflight}, item: {$ref: "#/components/schemas/GroupPreflight"}}}]}}}}
+    GroupTrial: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: GroupTrial}, item: {$ref: "#/components/schemas/GroupTrial"}}}]}}}}
     GroupPlan: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: GroupPlan}, item: {$ref: "#/components/schemas/GroupPlan"}}}]}}}}
     OperationList: {description: list, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ListEnvelope"}, {properties: {kind: {const: OperationList}, items: {items: {oneOf: [{$ref: "#/components/schemas/Operation"}, {type: object, required: [id, state, why], properties: {state: {const: UNREADABLE}}}]}}}}]}}}}
     Operation: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: Operation}, item: {allOf: [{$ref: "#/components/schemas/Operation"}, {required: [steps_dropped, steps, waits_for, ways_out]}]}}}]}}}}
@@ -723,6 +734,22 @@ components:
         verdict: {enum: [ok, note, warning, blocks], description: "the worst"}
         proofs: {type: array, items: {$ref: "#/components/schemas/GroupCheck"}}
         findings: {type: array, items: {$ref: "#/components/schemas/GroupCheck"}}
+    GroupTrial:
+      type: object
+      required: [group, trial]
+      properties:
+        group: {type: string}
+        trial: {type: [integer, "null"], description: "its revision; null: there is none. All that follows comes only with a GET of one"}
+        primary: {type: [string, "null"], description: "null: the adoption is refused"}
+        silent: {$ref: "#/components/schemas/MemberTexts", description: "agents that have not answered yet"}
+        refusals: {$ref: "#/components/schemas/MemberTexts"}
+        changes: {$ref: "#/components/schemas/MemberTexts"}
+        after_restart: {$ref: "#/components/schemas/MemberTexts"}
+        proofs: {type: array, items: {$ref: "#/components/schemas/GroupCheck"}}
+        findings: {type: array, items: {$ref: "#/components/schemas/GroupCheck"}}
+    MemberTexts:
+      type: array
+      items: {type: object, required: [member, text], properties: {member: {type: [string, "null"], description: "null: the whole group"}, text: {type: string}}}
     GroupCheck:
       type: object
       required: [name, member, verdict, found, cost, mend, takes]

@@ -7,6 +7,7 @@
  * gtm/model/revision/manifest.h does; it uploads the chunks that no revision has, some at a time,
  * and names them: {"files":[{"name":…,"bytes":…,"sha256":…,"blobs":[…]}]}. Both forms may be mixed.
  */
+#include "gtm/api/groups.h"
 #include "gtm/api/handlers.h"
 #include "gtm/base/assert.h"
 #include "gtm/base/loop.h"
@@ -58,7 +59,15 @@ static void answer_blocked(struct gtm_api_req *req, const struct gtm_intent_outc
 struct apply_wait {
     struct gtm_api_req *req;
     bool dry_run;
+    bool tries; /* the intent stays, whatever dry_run says: a group of it is looked at */
+    struct gtm_api_trial trial;
 };
+
+static void on_compiled(void *arg, const struct gtm_intent *intent)
+{
+    struct apply_wait *wait = arg;
+    gtm_api_trial_make(wait->req, intent, &wait->trial);
+}
 
 static void on_outcome(void *arg, struct gtm_intent_outcome *outcome)
 {
@@ -71,6 +80,8 @@ static void on_outcome(void *arg, struct gtm_intent_outcome *outcome)
                                                             : gtm_err_word(outcome->code);
         gtm_api_problem_diags(wait->req, status_of(outcome->code), word, outcome->text,
                               outcome->findings, GTM_API_FILES_SENT);
+    } else if (wait->tries) {
+        gtm_api_trial_begin(wait->req, &wait->trial, wait->dry_run);
     } else {
         struct gtm_json *item = gtm_json_object();
         gtm_json_add_bool(item, "dry_run", wait->dry_run);
@@ -93,6 +104,7 @@ static void on_outcome(void *arg, struct gtm_intent_outcome *outcome)
         outcome->diff = outcome->mass = outcome->summary = outcome->again = NULL;
         gtm_api_item(wait->req, 200, "IntentChange", item);
     }
+    gtm_free(wait->trial.spec);
     gtm_free(wait);
 }
 
@@ -102,7 +114,9 @@ static void propose(struct gtm_api_req *req, struct gtm_intent_proposal *proposa
     struct apply_wait *wait = gtm_calloc(1, sizeof(*wait));
     int rc = GTM_ENOMEM;
     if (wait) {
-        *wait = (struct apply_wait){req, proposal->dry_run};
+        *wait = (struct apply_wait){
+            .req = req, .dry_run = proposal->dry_run, .tries = proposal->compiled != NULL};
+        proposal->dry_run = proposal->dry_run || wait->tries;
         rc = gtm_intent_apply(gtm_api_parts(req)->intent_sync, proposal, on_outcome, wait);
     } else {
         gtm_intent_proposal_fini(proposal);
@@ -249,6 +263,13 @@ static void work_apply(void *arg)
     gtm_json_free(root);
 }
 
+static void work_trial(void *arg)
+{
+    struct request *r = arg;
+    work_apply(r);
+    r->proposal.compiled = on_compiled;
+}
+
 static void work_rollback(void *arg)
 {
     struct request *r = arg;
@@ -330,6 +351,12 @@ static void post(struct gtm_api_req *req, const char *verb, void (*work)(void *a
 void gtm_api_post_intent(struct gtm_api_req *req)
 {
     post(req, "intent apply", work_apply, work_done);
+}
+
+void gtm_api_post_group_trial(struct gtm_api_req *req)
+{
+    if (gtm_api_may_try(req))
+        post(req, "intent apply", work_trial, work_done);
 }
 
 void gtm_api_post_intent_rollback(struct gtm_api_req *req)

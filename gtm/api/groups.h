@@ -38,6 +38,18 @@ int gtm_api_group_now(const struct gtm_api_parts *d, const char *group, bool pla
                       struct gtm_error *err) GTM_MUST_CHECK;
 /* The plan that an approver is shown; new. */
 struct gtm_json *gtm_api_offer(const struct gtm_api_parts *d, const struct repl_world *world);
+/* "proofs" and "findings" of its preflight; returns the worst verdict's word. */
+const char *gtm_api_add_preflight(struct gtm_json *item, const struct repl_view *view);
+/* trial.c: the end of POST /groups/{group}/trial, as the callbacks of a proposal in dry. */
+struct gtm_api_trial {
+    char *spec; /* NULL: err says why there is none */
+    struct gtm_error err;
+};
+void gtm_api_trial_make(struct gtm_api_req *req, const struct gtm_intent *intent,
+                        struct gtm_api_trial *ret);
+void gtm_api_trial_begin(struct gtm_api_req *req, const struct gtm_api_trial *trial, bool dry_run);
+/* False: the group cannot be tried, and that was answered. */
+bool gtm_api_may_try(struct gtm_api_req *req);
 /* "groups" of the status. */
 void gtm_api_groups_status(const struct gtm_api_parts *d, struct gtm_json *item);
 

@@ -85,6 +85,7 @@ void gtm_api_post_group_rebuild(struct gtm_api_req *req);
 /* moves.c */
 void gtm_api_get_group_why(struct gtm_api_req *req);
 void gtm_api_get_group_preflight(struct gtm_api_req *req);
+void gtm_api_get_group_trial(struct gtm_api_req *req);
 void gtm_api_post_failover(struct gtm_api_req *req);
 void gtm_api_post_switchover(struct gtm_api_req *req);
 void gtm_api_post_failback(struct gtm_api_req *req);
@@ -127,6 +128,7 @@ void gtm_api_get_intent_revision(struct gtm_api_req *req);
 void gtm_api_get_intent_blob(struct gtm_api_req *req);
 /* apply.c */
 void gtm_api_post_intent(struct gtm_api_req *req);
+void gtm_api_post_group_trial(struct gtm_api_req *req);
 void gtm_api_post_intent_blobs(struct gtm_api_req *req);
 void gtm_api_post_intent_rollback(struct gtm_api_req *req);
 void gtm_api_delete_intent_object(struct gtm_api_req *req);

@@ -28,6 +28,15 @@ static void add_check(void *arg, const struct repl_check *check)
     gtm_json_add_str(one, "takes", takes[check->takes]);
 }
 
+const char *gtm_api_add_preflight(struct gtm_json *item, const struct repl_view *view)
+{
+    struct lists lists = {view->spec, gtm_json_array(), gtm_json_array()};
+    enum repl_verdict worst = repl_preflight(view, add_check, &lists);
+    gtm_json_add(item, "proofs", lists.proofs);
+    gtm_json_add(item, "findings", lists.findings);
+    return repl_verdict_words[worst];
+}
+
 void gtm_api_get_group_preflight(struct gtm_api_req *req)
 {
     const char *name = gtm_api_path(req, "group");
@@ -42,12 +51,9 @@ void gtm_api_get_group_preflight(struct gtm_api_req *req)
         return;
     }
     struct gtm_json *item = gtm_json_object();
-    struct lists lists = {now.world.view->spec, gtm_json_array(), gtm_json_array()};
-    enum repl_verdict worst = repl_preflight(now.world.view, add_check, &lists);
     gtm_json_add_str(item, "group", name);
-    gtm_json_add_bool(item, "ready", worst != REPL_CHECK_BLOCKS);
-    gtm_json_add_str(item, "verdict", repl_verdict_words[worst]);
-    gtm_json_add(item, "proofs", lists.proofs);
-    gtm_json_add(item, "findings", lists.findings);
+    const char *worst = gtm_api_add_preflight(item, now.world.view);
+    gtm_json_add_bool(item, "ready", worst != repl_verdict_words[REPL_CHECK_BLOCKS]);
+    gtm_json_add_str(item, "verdict", worst);
     gtm_api_item(req, 200, "GroupPreflight", item);
 }

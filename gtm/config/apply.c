@@ -320,6 +320,8 @@ static void on_checked(void *arg, const struct gtm_reload_result *result)
     keep_findings(a, result->diags);
     if (!result->code) {
         list_begins(a, result->intent);
+        if (a->want.compiled && result->intent)
+            a->want.compiled(a->arg, result->intent);
         next_work(a, apply__work_compare, compared);
         return;
     }

@@ -27,6 +27,7 @@
 #define GTM_INTENT_HISTORY_MAX 50 /* revisions that can be rolled back to */
 #define GTM_INTENT_APPLIES_MAX 8  /* at a time */
 
+struct gtm_intent;
 struct gtm_intent_sync;
 
 /* What is proposed: files, or a change of what is in force. */
@@ -42,6 +43,8 @@ struct gtm_intent_proposal {
     const char *verb; /* "intent apply"; a constant */
     char who[128];
     const char *role; /* a constant, or NULL */
+    /* Is lent what the proposal compiles to, ahead of `done` and with its arg. May be NULL. */
+    void (*compiled)(void *arg, const struct gtm_intent *intent);
 };
 void gtm_intent_proposal_fini(struct gtm_intent_proposal *proposal);
 

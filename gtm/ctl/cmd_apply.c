@@ -227,7 +227,7 @@ int ctl_apply(struct ctl *ctl)
     return rc;
 }
 
-int ctl_apply_if(struct ctl *ctl, int (*check)(struct ctl *ctl, const struct gtm_json *diff))
+int ctl_apply_if(struct ctl *ctl, int (*check)(struct ctl *ctl, const struct ctl_proposal *what))
 {
     struct change c = {
         .ask = ask_apply, .path = ctl->file, .base_rev = -1, .shown = true, .done = "applied"};
@@ -239,18 +239,21 @@ int ctl_apply_if(struct ctl *ctl, int (*check)(struct ctl *ctl, const struct gtm
         rc = ask_apply(ctl, &c, true, &dry);
     const struct gtm_json *item = gtm_json_get(dry, "item");
     if (rc == CTL_OK)
-        rc = check(ctl, gtm_json_get(item, "diff"));
+        rc = check(ctl, &(struct ctl_proposal){item, c.list, false});
     if (rc == CTL_OK && !ctl->dry_run) {
         c.base_rev = gtm_json_i64(item, "base_rev", 0);
         ctl_tell_changes(item, "gtmctl diff");
         rc = ctl_confirm(ctl);
         if (rc == CTL_OK && !ctl->yes) /* the question may have stood for long */
-            rc = check(ctl, gtm_json_get(item, "diff"));
+            rc = check(ctl, &(struct ctl_proposal){item, c.list, true});
         if (rc == CTL_OK)
             rc = ask_apply(ctl, &c, false, &root);
     }
-    if (rc == CTL_OK)
+    /* One document: that of an adoption is its trial. */
+    if (rc == CTL_OK && !(ctl_machine(ctl) && ctl->command->run == ctl_replication_adopt))
         rc = show(ctl, &c, ctl->dry_run ? dry : root);
+    if (rc == CTL_OK && root != NULL && !ctl->no_wait)
+        rc = wait_served(ctl, gtm_json_i64(gtm_json_get(root, "item"), "rev", 0));
     gtm_json_free(dry);
     gtm_json_free(root);
     ctl_files_fini(&c.files);

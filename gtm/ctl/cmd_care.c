@@ -18,7 +18,7 @@
 #define TELL_EVERY_MS 2000u
 
 struct care {
-    enum { REST, RETURN, REBUILD, ADD, REMOVE } kind;
+    enum { REST, RETURN, REBUILD, ADD, REMOVE, ADOPT } kind;
     const char *member; /* NULL = all */
     bool voters_stay;   /* too few others are left for it to leave them */
 };
@@ -70,7 +70,15 @@ static const char *awaited(const struct care *care, const struct gtm_json *group
         return says(m, "doing", "rebuild") ? "it is being copied" : "it is to be copied";
     if (writes)
         return says(m, "role", "primary") ? NULL : "it does not run as the primary";
+    if (care->kind == ADOPT && !says(m, "upstream", gtm_json_str(group, "writer", "?")))
+        return "it is not on gtm's stream yet";
     return says(m, "stream", "streaming") && flag(m, "connected") ? NULL : "it does not follow yet";
+}
+
+static bool is_protected(const struct gtm_json *group)
+{
+    return flag(group, "settled") &&
+           (flag(group, "lossless") || says(group, "mode", "asynchronous"));
 }
 
 /* CTL_RUNNING, with what is waited for; CTL_CONFLICT: the word does not stand any more. */
@@ -80,6 +88,10 @@ static int judge(const struct care *care, const struct gtm_json *group, struct g
 
     if (care->kind == ADD && member_of(group, care->member) == NULL) {
         gtm_buf_adds(waits, "the group has not taken it up yet; if that lasts: gtmctl status");
+        return CTL_RUNNING;
+    }
+    if (care->kind == ADOPT && says(group, "writer", "")) {
+        gtm_buf_adds(waits, gtm_json_str(group, "why", ""));
         return CTL_RUNNING;
     }
     if (care->kind == REMOVE && member_of(group, care->member) == NULL)
@@ -102,6 +114,10 @@ static int judge(const struct care *care, const struct gtm_json *group, struct g
         if (!says(m, "trouble", ""))
             gtm_buf_addf(waits, " (%s)", gtm_json_str(m, "trouble", ""));
     }
+    if (rc == CTL_OK && care->kind == ADOPT && !is_protected(group)) {
+        gtm_buf_adds(waits, "the primary has not confirmed its voters");
+        return CTL_RUNNING;
+    }
     return rc;
 }
 
@@ -121,7 +137,7 @@ static int show_done(const struct ctl *ctl, const struct care *care, const struc
         else if (is_meant(care, m))
             ctl_line(&out, 2, "%s is %s, and runs as %s.", name,
                      care->kind == REBUILD ? "rebuilt"
-                     : care->kind == ADD   ? "a member"
+                     : care->kind >= ADD   ? "a member"
                                            : "out of maintenance",
                      gtm_json_str(m, "role", "?"));
     }
@@ -129,6 +145,9 @@ static int show_done(const struct ctl *ctl, const struct care *care, const struc
         ctl_line(&out, 2,
                  "%s has left, and keeps its data. You may stop its agent and its database.",
                  care->member);
+    if (care->kind == ADOPT)
+        ctl_line(&out, 2, "%s is adopted. Next: gtmctl replication preflight %s", ctl->argv[0],
+                 ctl->argv[0]);
     if (care->kind == REST)
         ctl_line(&out, 2, "Afterwards: gtmctl replication maintenance %s%s%s off", ctl->argv[0],
                  care->member != NULL ? " " : "", care->member != NULL ? care->member : "");
@@ -154,7 +173,7 @@ static int follow(struct ctl *ctl, const struct care *care)
         if (rc == CTL_OK) {
             if (!ctl_machine(ctl))
                 rc = show_done(ctl, care, group);
-            else if (care->kind != ADD && care->kind != REMOVE) /* those have shown their change */
+            else if (care->kind < ADD) /* the others have shown their change */
                 rc = ctl_show_machine(ctl, root);
         } else if (rc == CTL_CONFLICT) {
             ctl_error("it was called off meanwhile: gtmctl replication show %s", ctl->argv[0]);
@@ -173,6 +192,11 @@ static int follow(struct ctl *ctl, const struct care *care)
         if (rc != CTL_RUNNING || late)
             return rc;
     }
+}
+
+int ctl_await_whole(struct ctl *ctl)
+{
+    return follow(ctl, &(struct care){.kind = ADOPT});
 }
 
 /* seen: the dry run, whose epoch goes along; NULL: this is the dry run. */
@@ -269,9 +293,9 @@ static int check_diff(const struct ctl *ctl, const struct gtm_json *diff, const 
     return CTL_BLOCKED;
 }
 
-static int may_add(struct ctl *ctl, const struct gtm_json *diff)
+static int may_add(struct ctl *ctl, const struct ctl_proposal *what)
 {
-    return check_diff(ctl, diff, "before");
+    return check_diff(ctl, gtm_json_get(what->item, "diff"), "before");
 }
 
 /* NULL: it is not. */
@@ -293,10 +317,10 @@ static const char *why_needed(const struct gtm_json *group, const char *name)
     return NULL;
 }
 
-static int may_remove(struct ctl *ctl, const struct gtm_json *diff)
+static int may_remove(struct ctl *ctl, const struct ctl_proposal *what)
 {
     struct gtm_json *root = NULL;
-    int rc = check_diff(ctl, diff, "after");
+    int rc = check_diff(ctl, gtm_json_get(what->item, "diff"), "after");
 
     if (rc == CTL_OK)
         rc = ctl_get(ctl, ctl_path("/api/v1/groups/%s", ctl->argv[0]), &root);

@@ -46,7 +46,7 @@ static void add_check(struct gtm_buf *out, const struct gtm_json *all, const str
                                             : "");
 }
 
-static void add_checks(struct gtm_buf *out, const char *heading, const struct gtm_json *all)
+void ctl_add_checks(struct gtm_buf *out, const char *heading, const struct gtm_json *all)
 {
     gtm_buf_addf(out, "\n%s\n%s", heading, gtm_json_count(all) > 0 ? "" : "  nothing found\n");
     for (const struct gtm_json *one = gtm_json_first(all); one != NULL; one = gtm_json_next(one))
@@ -61,8 +61,8 @@ static int show_preflight(const struct gtm_json *item)
              gtm_json_bool(item, "ready", false)
                  ? "has every proof that an automatic failover needs"
                  : "lacks a proof that an automatic failover needs");
-    add_checks(&out, "Proofs", gtm_json_get(item, "proofs"));
-    add_checks(&out, "Members", gtm_json_get(item, "findings"));
+    ctl_add_checks(&out, "Proofs", gtm_json_get(item, "proofs"));
+    ctl_add_checks(&out, "Members", gtm_json_get(item, "findings"));
     return ctl_put(&out);
 }
 

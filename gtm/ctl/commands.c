@@ -188,6 +188,12 @@ const struct ctl_command ctl_commands[] = {
      "  FLUSH is the age of the oldest write that is not on a member's disk, REPLAY of the oldest\n"
      "  that its readers do not see. The primary measures both: without its word they are ?.\n",
      ctl_replication_lag},
+    {"replication", "adopt", "GROUP", 1, 1, FOLLOW | CTL_OPT_FILE,
+     "bring running databases under gtm",
+     "  The file of -f has the group, and its agents run. They look first: it says what will be\n"
+     "  changed and what is unsafe, applies the file, and waits until every member follows.\n"
+     "  No server is restarted. Exit status 5: it is refused, and nothing was changed.\n",
+     ctl_replication_adopt},
     {"replication", "add-member", "GROUP MEMBER", 2, 2, FOLLOW | CTL_OPT_FILE,
      "apply a file that has one more member",
      "  The file of -f must differ in nothing else (exit status 5).\n"

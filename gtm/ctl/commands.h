@@ -68,9 +68,13 @@ const char *ctl_command_text(const struct ctl_command *command, char out[CTL_COM
 
 int ctl_status(struct ctl *ctl);
 int ctl_apply(struct ctl *ctl);
-/* Applies ctl->file if check says CTL_OK of its differences, and nobody applies in between. */
+/* Applies ctl->file if check says CTL_OK of its dry run, and nobody applies in between. */
 struct gtm_json;
-int ctl_apply_if(struct ctl *ctl, int (*check)(struct ctl *ctl, const struct gtm_json *diff));
+struct ctl_proposal {
+    const struct gtm_json *item, *files; /* the IntentChange; as they were sent */
+    bool again;                          /* the operator has said yes since the first check */
+};
+int ctl_apply_if(struct ctl *ctl, int (*check)(struct ctl *ctl, const struct ctl_proposal *what));
 int ctl_diff(struct ctl *ctl);
 int ctl_rollback(struct ctl *ctl);
 int ctl_delete(struct ctl *ctl);
@@ -128,6 +132,12 @@ int ctl_replication_show(struct ctl *ctl);
 int ctl_replication_preflight(struct ctl *ctl);
 int ctl_replication_maintenance(struct ctl *ctl);
 int ctl_replication_rebuild(struct ctl *ctl);
+int ctl_replication_adopt(struct ctl *ctl);
+/* Until every member of the group of argv[0] follows, and the voters are settled. */
+int ctl_await_whole(struct ctl *ctl);
+/* Appends checks of a preflight. */
+struct gtm_buf;
+void ctl_add_checks(struct gtm_buf *out, const char *heading, const struct gtm_json *all);
 int ctl_replication_add_member(struct ctl *ctl);
 int ctl_replication_remove_member(struct ctl *ctl);
 int ctl_replication_lag(struct ctl *ctl);

@@ -19,6 +19,12 @@
 #include "gtm/operations/operations.h"
 #include "gtm/publish/publish.h"
 
+#define GTM_GROUPS_STANDALONE                                                             \
+    "a standalone node holds no groups, since agents cannot share its store. One node "   \
+    "and one etcd make a cluster: start an etcd, give the node file an etcd: section in " \
+    "place of cluster_file, and the role controller, restart gtmd, then gtmctl apply -f " \
+    "cluster.yaml"
+
 struct gtm_groups;
 
 struct gtm_groups_opts {
@@ -61,6 +67,11 @@ struct repl_table *gtm_groups_table(const struct gtm_groups *groups);
  * NULL: a standalone node. */
 bool gtm_groups_waits(const struct gtm_groups *groups, const struct gtm_intent *intent,
                       const char *group, char out[REPL_TEXT_BYTES]);
+
+/* The text of a trial (replication/core/adopt.h) for a group of an intent that is not in force; for
+ * gtm_free. NULL, with err: the group could not begin, and what to do. */
+char *gtm_groups_trial(const struct gtm_groups *groups, const struct gtm_intent *intent,
+                       const char *group, struct gtm_error *err);
 
 /* For the safety rules: is the move a planned one, and which of them may be broken ("a,b"; may be
  * NULL). Errors of repl_table_get; GTM_EINVAL: there is no such rule. */

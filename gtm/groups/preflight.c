@@ -29,12 +29,14 @@ void gtm_groups__preflight(const struct repl_view *view, struct gtm_problem_list
 {
     static const struct gtm_problem hole = {GTM_PROBLEM_WARNING, "ArchiveHole", NULL, NULL, 0};
     static const struct gtm_problem fails = {GTM_PROBLEM_WARNING, "ArchiverFails", NULL, NULL, 0};
+    static const struct gtm_problem idle = {GTM_PROBLEM_WARNING, "SlotIdle", NULL, NULL, 0};
     const struct repl_own *own = view->own;
     char subject[SUBJECT_BYTES], hint[REPL_TEXT_BYTES];
     struct repl_check check;
     for (int m = 0; m < view->spec->members_count; m++) {
         check_flaw(view, m, REPL_FLAW_ARCHIVE_HOLE, hole, list);
         check_flaw(view, m, REPL_FLAW_ARCHIVER, fails, list);
+        check_flaw(view, m, REPL_FLAW_IDLE_SLOTS, idle, list);
     }
     if (!view->spec->automatic || !own->epoch || own->operation[0] ||
         (own->resting & repl_bit(own->member)) || !repl_preflight_asks(view, &check))

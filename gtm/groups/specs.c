@@ -307,6 +307,24 @@ void gtm_groups__on_specs(void *arg)
     }
 }
 
+char *gtm_groups_trial(const struct gtm_groups *groups, const struct gtm_intent *intent,
+                       const char *group, struct gtm_error *err)
+{
+    int index = gtm_intent_group(intent, group);
+    struct gtm__spec_source source = {.intent = intent,
+                                      .group = index < 0 ? NULL : &intent->groups[index]};
+    char older[REPL_NAME_BYTES], *text = NULL;
+    struct repl_spec spec;
+    if (!source.group || !gtm_group_active(source.group))
+        gtm_error_set(err, GTM_ENOTFOUND,
+                      "the file has no such group with driver: postgresql: add it under `groups`");
+    else if (groups->opts.older(groups->opts.ctx, gtm_group_level(source.group), older))
+        gtm_error_set(err, GTM_ESTATE, "node %s runs an older gtmd: upgrade it, or stop it", older);
+    else if (gtm_groups__spec(&source, &spec, err) == GTM_OK && !(text = repl_spec_print(&spec)))
+        gtm_error_set(err, GTM_ENOMEM, "out of memory");
+    return text;
+}
+
 bool gtm_groups_waits(const struct gtm_groups *groups, const struct gtm_intent *intent,
                       const char *group, char out[REPL_TEXT_BYTES])
 {
@@ -321,10 +339,7 @@ bool gtm_groups_waits(const struct gtm_groups *groups, const struct gtm_intent *
     else if (!gtm_group_active(&intent->groups[index]))
         why = "it is accepted but not active yet: this version runs groups with driver: postgresql";
     else if (!groups)
-        why = "a standalone node holds no groups, since agents cannot share its store. One node "
-              "and one etcd make a cluster: start an etcd, give the node file an etcd: section in "
-              "place of cluster_file, and the role controller, restart gtmd, then gtmctl apply -f "
-              "cluster.yaml";
+        why = GTM_GROUPS_STANDALONE;
     else if (g && g->why[0])
         why = g->why;
     snprintf(out, REPL_TEXT_BYTES, "%s", why);

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * Deletes what groups leave behind: reports of members that are gone, sightings of groups that are,
- * reports of poolers that have long been silent, and the oldest lineage.
+ * reports of poolers that have long been silent, trials that are over, and the oldest lineage.
  */
 #include "gtm/groups/groups_int.h"
 #include "replication/core/documents.h"
@@ -45,12 +45,19 @@ static void keep_newest(struct sweep *s, const struct gtm_store_entry *entry, co
     s->kept[oldest] = s->kept[--s->kept_count];
 }
 
+static bool is_tried(const struct sweep *s)
+{
+    struct repl_group group;
+    return repl_table_get_trial(s->groups->table, s->group, &group, NULL) == GTM_OK &&
+           group.trial_ms && group.view.now_ms - group.trial_ms < SWEEP_MS;
+}
+
 /* member NULL: the group. */
 static bool is_gone(const struct sweep *s, const char *member)
 {
     struct repl_group group;
     int rc = repl_table_get(s->groups->table, s->group, &group, NULL);
-    return rc == GTM_ENOTFOUND ||
+    return (rc == GTM_ENOTFOUND && !is_tried(s)) ||
            (rc == GTM_OK && member && repl_member_find(group.view.spec, member) == REPL_NOBODY);
 }
 
@@ -83,8 +90,8 @@ static int visit(void *arg, const struct gtm_store_entry *entry)
     const char *epoch = after(name + len, "/lineage/"), *member = after(name + len, "/member/");
     if (epoch)
         keep_newest(s, entry, epoch);
-    else if (after(name + len, "/pooler/")
-                 ? pooler_is_gone(s, entry)
+    else if (strcmp(name + len, "/trial") == 0 ? !is_tried(s)
+ : after(name + len, "/pooler/") ? pooler_is_gone(s, entry)
                  : (member || after(name + len, "/seen/")) && is_gone(s, member))
         doom(s, entry);
     return s->count == GTM_STORE_CHANGES_MAX;

@@ -69,6 +69,7 @@ struct agent__member {
     bool waits;       /* for something of the store: any change wakes it */
     uint64_t gone_ms; /* since when the store has no such group; 0 = it has, or is away */
     bool released;    /* since then: brake and guard were taken off */
+    int64_t trial;    /* the revision of the one that the driver was opened for; 0 = none */
     bool has_rival;   /* another agent was heard speaking for it */
     uint64_t began_ms, looked_ms;                       /* the job; the end of the last look */
     int64_t spec_revision, own_revision, sync_revision; /* of the last decision */

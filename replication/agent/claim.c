@@ -77,13 +77,15 @@ int agent__admit(struct agent__member *m, struct repl_group *ret, char why[REPL_
     struct gtm_error err = {0};
     char names[REPL_SET_BYTES];
     int rc = repl_table_get(m->agent->table, m->config->group, ret, &err);
-    const struct repl_spec *spec = ret->view.spec;
-    int me = rc == GTM_OK ? repl_member_find(spec, m->config->member) : REPL_NOBODY;
     if (rc != GTM_ENOTFOUND || !ret->view.linked_ms)
         m->gone_ms = 0;
     else if (!m->gone_ms)
         m->gone_ms = agent__now_ms(m);
     m->released = m->released && rc == GTM_ENOTFOUND;
+    if (rc == GTM_ENOTFOUND)
+        rc = repl_table_get_trial(m->agent->table, m->config->group, ret, &err);
+    const struct repl_spec *spec = ret->view.spec;
+    int me = rc == GTM_OK ? repl_member_find(spec, m->config->member) : REPL_NOBODY;
     if (gtm_node_member_twice(node, m->config))
         agent__say(
             why, "this member or its folder is named twice, and only the first counts: correct %s",
@@ -91,10 +93,11 @@ int agent__admit(struct agent__member *m, struct repl_group *ret, char why[REPL_
     else if (rc == GTM_ENOTFOUND && !ret->view.linked_ms)
         why[0] = '\0'; /* the store tells of its link */
     else if (rc == GTM_ENOTFOUND)
-        agent__say(why,
-                   "the cluster runs no such group: apply a cluster file that has it (gtmctl "
-                   "replication list says what it waits for), or correct `group` in %s",
-                   node->path);
+        agent__say(
+            why,
+            "the cluster runs no such group: adopt or apply a cluster file that has it (gtmctl "
+            "replication list says what it waits for), or correct `group` in %s",
+            node->path);
     else if (rc != GTM_OK)
         agent__say(why, "nothing is done while the group cannot be read (see gtmctl problems): %s",
                    err.text);

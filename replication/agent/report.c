@@ -37,6 +37,7 @@ static void know_nothing(const struct agent__member *m, struct repl_report *repo
     report->sync_version = m->mind.memory.sync_version;
     report->sealed = report->fenced = report->armed = false;
     report->down_ms = 0;
+    report->outlook.trial = m->trial;
     report->db = (struct repl_database){.upstream = REPL_NOBODY,
                                         .system_id = report->db.system_id,
                                         .writer = report->db.writer,
@@ -133,7 +134,8 @@ static void on_timer(void *arg)
     if (!report.flaws.checked && group.view.reports[me]) /* they count most when it is down */
         report.flaws = group.view.reports[me]->flaws;
     agent__tell(m, report.trouble);
-    repl_grant_renew(&m->mind, &group.view, me);
+    if (!group.trial)
+        repl_grant_renew(&m->mind, &group.view, me);
     if (r->in_flight)
         return;
     uint64_t due_ms = r->sent_ms + (r->failing ? RETRY_MS : REPL_REPORT_MS);

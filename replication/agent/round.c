@@ -59,7 +59,7 @@ static void run(struct agent__member *m, const struct repl_group *group, int me,
     struct agent__job *job = &m->job;
     const struct repl_own *own = group->view.own;
     const struct repl_memory *memory = &m->mind.memory;
-    if (!m->released)
+    if (!m->released || group->trial)
         agent__password(m);
     memcpy(job->password, m->password.text, sizeof(job->password));
     job->spec = *group->view.spec;
@@ -73,6 +73,7 @@ static void run(struct agent__member *m, const struct repl_group *group, int me,
                                             memory->led == own->timeline && !memory->tainted,
                                    .cancel = &job->cancel,
                                    .percent = &job->percent};
+    job->call.trial = group->trial;
     job->call.moving = own->state != REPL_ACTIVE || (own->operation[0] && !own->asks);
     for (int other = 0; other < job->spec.members_count; other++)
         job->call.positions[other] = position_of(group->view.reports[other]);
@@ -102,6 +103,17 @@ static void release(struct agent__member *m)
     run(m, &group, 0, &(struct repl_action){.kind = REPL_DO_RELEASE});
 }
 
+/* Each trial finds all anew, and none leaves a session behind. */
+static void follow_trial(struct agent__member *m, int64_t trial)
+{
+    if (m->driver && trial != m->trial) {
+        m->driver->ops->close(m->driver);
+        m->driver = NULL;
+        m->password.tried_ms = 0;
+    }
+    m->trial = trial;
+}
+
 static void look(void *arg)
 {
     struct agent__member *m = arg;
@@ -110,10 +122,14 @@ static void look(void *arg)
     int me = agent__admit(m, &group, why);
     m->waits = me < 0;
     gtm_timer_start(m->timer, AGENT__AGAIN_MS);
+    follow_trial(m, me >= 0 && group.trial ? group.spec_revision : 0);
+    if (me < 0 || group.trial)
+        release(m);
     if (me < 0) {
         m->reporter.has_latest = false;
         agent__tell(m, why);
-        release(m);
+    } else if (m->busy) {
+        return;
     } else if (!agent__prepare(m, why)) {
         agent__report_trouble(m, group.view.spec, why);
     } else {
@@ -133,6 +149,26 @@ static void add_findings(const struct agent__member *m, struct repl_report *repo
     report->flaws = found->flaws;
 }
 
+/* The mind is left out of it: nothing is decided, and no grant begins. */
+static void answer_trial(struct agent__member *m, const struct repl_view *view)
+{
+    const struct repl_memory *memory = &m->mind.memory;
+    const struct repl_database *db = &m->job.db;
+    struct repl_report report = {.epoch = memory->epoch,
+                                 .state = memory->state,
+                                 .sync_version = memory->sync_version,
+                                 .store_epoch = memory->promoting ? 0 : view->store_epoch,
+                                 .sound = !db->torn && db->role != REPL_EMPTY && !memory->tainted,
+                                 .reached = m->mind.reached,
+                                 .db = *db,
+                                 .outlook = m->job.findings.outlook};
+    if (m->password.text[0] || m->password.trouble[0]) /* else it may yet be another key's */
+        report.outlook.trial = m->trial;
+    add_findings(m, &report);
+    agent__report(m, view->spec, &report);
+    gtm_timer_start(m->timer, REPL_REPORT_MS / 2);
+}
+
 static void looked(struct agent__member *m)
 {
     struct repl_group group;
@@ -148,6 +184,10 @@ static void looked(struct agent__member *m)
     m->looked_ms = view->now_ms;
     m->own_revision = group.own_revision;
     m->sync_revision = group.sync_revision;
+    if (group.trial) {
+        answer_trial(m, view);
+        return;
+    }
     m->waits = !agent__wrote(m->agent, view->reports[me]);
     repl_member_next(&m->mind, view, me, &m->job.db, &action, &report);
     gtm_timer_start(m->timer, repl_member_pause_ms(view, me, &report));
@@ -198,7 +238,7 @@ void agent__round_changed(struct agent__member *m)
     struct repl_group group;
     char why[REPL_TEXT_BYTES];
     int me = agent__admit(m, &group, why);
-    if (me >= 0)
+    if (me >= 0 && !group.trial)
         repl_grant_renew(&m->mind, &group.view, me);
     if (m->busy) {
         if (me < 0 ? !m->released : repl_member_overtaken(&m->mind, &group.view, &m->job.action))

@@ -113,6 +113,11 @@ int repl__knows_more(const struct repl_view *view);
 bool repl__restored(const struct repl_view *view);
 bool repl__found(const struct repl_view *view, struct repl_change *ret);
 
+/* adopt.c. Does that standby go from its owner's stream to gtm's without a seal in between? */
+bool repl__changes_stream(const struct repl_view *view, int member, const struct repl_database *db);
+/* One at a time, so that the others acknowledge meanwhile. */
+bool repl__has_turn(const struct repl_view *view, int member);
+
 /* lineage.c: is all that a member holds part of that timeline? */
 enum repl__lineage { REPL__UNTOLD = 0, REPL__WITHIN, REPL__DIVERGED };
 enum repl__lineage repl__lineage(const struct repl_own *own, uint32_t timeline,

@@ -392,6 +392,7 @@ static const struct gtm_codec_field database_fields[] = {
     {GTM_CODEC(repl_database, set_up, gtm_codec_bool)},
     {GTM_CODEC(repl_database, upstream, upstream_kind)},
     {GTM_CODEC(repl_database, streaming, gtm_codec_bool)},
+    {GTM_CODEC(repl_database, inherited, gtm_codec_bool)},
     {GTM_CODEC(repl_database, still, gtm_codec_bool)},
     {GTM_CODEC(repl_database, wal_gone, gtm_codec_bool)},
     {GTM_CODEC(repl_database, unreachable, gtm_codec_bool)},
@@ -412,6 +413,14 @@ static const struct gtm_codec_field tail_fields[] = {
     {GTM_CODEC(repl_tail, transactions, gtm_codec_number)},
     {GTM_CODEC(repl_tail, tables, gtm_codec_text)},
     {GTM_CODEC(repl_tail, folder, gtm_codec_text)},
+    {0},
+};
+
+static const struct gtm_codec_field outlook_fields[] = {
+    {GTM_CODEC(repl_outlook, trial, gtm_codec_number)},
+    {GTM_CODEC(repl_outlook, changes, gtm_codec_text)},
+    {GTM_CODEC(repl_outlook, later, gtm_codec_text)},
+    {GTM_CODEC(repl_outlook, obstacle, gtm_codec_text)},
     {0},
 };
 
@@ -445,6 +454,7 @@ static const struct gtm_codec_field report_fields[] = {
     {GTM_CODEC(repl_report, advice, gtm_codec_text)},
     {GTM_CODEC_OBJECT(repl_report, flaws, repl_flaws_fields)},
     {GTM_CODEC_OBJECT(repl_report, tail, tail_fields)},
+    {GTM_CODEC_OBJECT(repl_report, outlook, outlook_fields)},
     {0},
 };
 

@@ -3,6 +3,7 @@
  * The words of a replicated group, as they stand under "group/<name>/" in the store:
  *
  *     spec             what the intent says of it          written by controllers
+ *     trial            a spec that is only looked at, ahead of an adoption (adopt.h)
  *     own              who may write, and what is going on   "
  *     sync             who must hold a write                 "
  *     lineage/<epoch>  `own` as that epoch became ACTIVE     "
@@ -208,6 +209,7 @@ struct repl_database {
     /* STANDBY */
     int upstream;   /* REPL_NOBODY only when nothing comes in, nor would after a reload or start */
     bool streaming; /* from its upstream, with a message within REPL_SILENT_MS */
+    bool inherited; /* its upstream is a stranger, and has let it in */
     bool still;     /* without upstream, and all that it has is replayed: `position` is final */
     bool wal_gone;  /* its upstream no longer has what it needs next */
     bool delayed;   /* replays late on purpose: no voter, no candidate */
@@ -253,6 +255,13 @@ struct repl_tail {
     char tables[160]; /* "orders, items" */
     char folder[REPL_HOST_BYTES];
 };
+/* What its agent would do to a database, as that is now. Sentences, with "; " between them. */
+struct repl_outlook {
+    int64_t trial; /* the revision of the one that this answers; 0 = none */
+    char changes[1024];
+    char later[REPL_TEXT_BYTES];    /* what waits for its next restart */
+    char obstacle[REPL_TEXT_BYTES]; /* why that would fail or take a restart, and what to do */
+};
 #define REPL_HOST_ID_BYTES 13
 struct repl_report {
     /* The newest that its agent has on disk, and obeys. */
@@ -289,6 +298,7 @@ struct repl_report {
     char advice[REPL_TEXT_BYTES];        /* `flaws` in one line; "" = none */
     char guard_trouble[REPL_TEXT_BYTES]; /* why no guard holds it, where one should */
     struct repl_tail tail;
+    struct repl_outlook outlook;
     struct repl_flaws flaws; /* as its server last answered; the gate preflight reads them too */
 };
 

@@ -291,6 +291,8 @@ static enum repl_action_kind stand_by(const struct round *r)
     if (db->upstream == REPL_STRANGER && r->own->state == REPL_ACTIVE &&
         !(primary && primary->db.set_up))
         return REPL_DO_NOTHING;
+    if (repl__changes_stream(r->view, r->me, db))
+        return repl__has_turn(r->view, r->me) ? REPL_DO_FOLLOW : REPL_DO_NOTHING;
     if (db->upstream != REPL_NOBODY && db->upstream != from)
         return REPL_DO_SEAL;
     if (from < 0 || (db->upstream != from && !db->still && !db->delayed))
@@ -482,6 +484,7 @@ void repl_member_next(struct repl_mind *mind, const struct repl_view *view, int 
                                        .timeline = own->timeline,
                                        .quorum = view->sync->database,
                                        .rebuilds = own->rebuilds,
+                                       .untouched = view->sync->untouched,
                                        .memory = *memory};
     memcpy(ret_action->operation, own->operation, sizeof(own->operation));
     r.trouble[0] = '\0';

@@ -35,6 +35,7 @@ struct repl_action {
     struct repl_position fork; /* REWIND, REBUILD: where its own tail begins; may be unknown */
     uint32_t rebuilds;         /* own.rebuilds */
     bool guarded;              /* START_PRIMARY: a proof rests on the guard; without one it fails */
+    bool untouched;            /* SET_UP: no quorum is gtm's yet, so no seal rests on one */
     struct repl_memory memory; /* REMEMBER */
     char operation[GTM_OPERATION_ID_BYTES]; /* own.operation */
 };

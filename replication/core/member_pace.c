@@ -57,16 +57,17 @@ bool repl_report_is_news(const struct repl_view *view, int me, const struct repl
     for (int m = 0; is->role == REPL_PRIMARY && m < view->spec->members_count; m++)
         if (was->followers[m].connected != is->followers[m].connected)
             return true;
-    return written->epoch != report->epoch || written->sound != report->sound ||
-           written->set_back != report->set_back || written->sealed != report->sealed ||
-           written->armed != report->armed || written->guarded != report->guarded ||
+    return written->outlook.trial != report->outlook.trial || written->epoch != report->epoch ||
+           written->sound != report->sound || written->set_back != report->set_back ||
+           written->sealed != report->sealed || written->armed != report->armed ||
+           written->guarded != report->guarded ||
            (view->own->member == me && written->fenced != report->fenced) ||
            (report->armed && written->sync_version != report->sync_version) ||
            (written->down_ms < REPL_RESTART_MS && report->down_ms >= REPL_RESTART_MS) ||
            strcmp(written->prepared, report->prepared) != 0 || was->role != is->role ||
            was->writer != is->writer || was->streaming != is->streaming ||
-           was->set_up != is->set_up || was->wal_gone != is->wal_gone ||
-           was->stamped_epoch != is->stamped_epoch ||
+           was->inherited != is->inherited || was->set_up != is->set_up ||
+           was->wal_gone != is->wal_gone || was->stamped_epoch != is->stamped_epoch ||
            was->position.timeline != is->position.timeline ||
            (watched && was->position.lsn != is->position.lsn);
 }

@@ -5,7 +5,8 @@
  * thread at a time. An action may be repeated, and the process may die at any point of it.
  *
  *   SET_UP         lets the other members in, and sets what replication needs; on a primary also
- *                  makes the role and the tables. Needs no restart, and waits for no voter
+ *                  makes the role and the tables. Needs no restart, and waits for no voter. While
+ *                  `untouched`, members also count where the owner's standbys do
  *   STAMP          primary: writes the epoch into its table of epochs; waits for no voter
  *   ARM            primary: writes wait for `quorum` from now on
  *   CHECKPOINT     primary: so that a STOP is short, and the way of the others to the next timeline
@@ -19,7 +20,8 @@
  *                  Both refuse a backup that was restored in a writer's place
  *   SEAL           standby: takes in nothing more, by stream or archive, also after a restart
  *   FOLLOW         standby: streams from `member`, which may be a standby yet. Were it promoted by
- *                  hand, it would acknowledge nothing
+ *                  hand, it would acknowledge nothing. A stream that stands is kept, and the
+ *                  action fails, unless `member` lets the agent in
  *   PROMOTE        standby: ARM first, then begins exactly `timeline` (fails if it has heard of
  *                  that one or a later one), STAMP, and forgets its upstream. After a failure it
  *                  may still become a primary
@@ -50,6 +52,7 @@ struct repl_call {
     const char *password; /* of replication; NULL = not known yet */
     bool leads;  /* it is the primary by right: looks write the heartbeat. Else they write no row */
     bool moving; /* the primary changes, or is about to: looks put off what can wait */
+    bool trial;  /* looks also say what would be changed */
     /* How far each member is known to be; looks keep the log from there. Unknown during a copy. */
     struct repl_position positions[REPL_MEMBERS_MAX];
     const atomic_bool *cancel; /* set by another thread: end soon, as a failure */
@@ -61,7 +64,8 @@ struct repl_findings {
     char trouble[REPL_TEXT_BYTES]; /* why it is UNKNOWN, does not start, or does not stream */
     char advice[REPL_TEXT_BYTES];  /* the next in one line */
     struct repl_flaws flaws;
-    struct repl_tail tail; /* the last that was kept */
+    struct repl_outlook outlook; /* in a trial */
+    struct repl_tail tail;       /* the last that was kept */
 };
 
 struct repl_driver;

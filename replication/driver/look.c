@@ -237,6 +237,7 @@ static bool look_at_standby(struct pg *pg, const char *conf, struct repl_databas
     db->delayed = pg->status.delayed;
     db->upstream = find_upstream(pg, conf);
     db->streaming = pg->status.streaming;
+    db->inherited = db->upstream == REPL_STRANGER && pg->status.sender_port && *pg->status.conninfo;
     db->still = db->upstream == REPL_NOBODY && pg_is_still(pg);
     if (!find_stamp(pg, db, findings))
         return false;
@@ -339,6 +340,7 @@ static bool look_inside(struct pg *pg, struct repl_database *db, struct repl_fin
     if (*pg->session.hazards)
         pg_remark(findings->trouble, REPL_TEXT_BYTES, "%s", pg->session.hazards);
     db->newest_timeline = pg->heard_timeline;
+    ok = ok && (!pg->call->trial || pg_foresee(pg, &findings->outlook));
     if (ok)
         pg_tend_slots(pg, db, findings);
     if (ok && pg->saved_for != pg->postmaster) { /* for the day when the folder is found empty */

@@ -100,7 +100,7 @@ static bool carry_out(struct pg *pg, const struct repl_action *action)
         return false;
     switch (action->kind) {
     case REPL_DO_SET_UP:
-        return pg_set_up(pg);
+        return pg_set_up(pg, action);
     case REPL_DO_STAMP:
         return pg_expect(pg, REPL_PRIMARY) && pg_stamp(pg, action);
     case REPL_DO_ARM:

@@ -289,6 +289,8 @@ bool pg_forget_foreign_timelines(struct pg *pg);
 bool pg_conninfo(struct pg *pg, int member, const char *name, char out[PG_VALUE_BYTES]);
 PGconn *pg_open(struct pg *pg, struct gtm_buf *conninfo); /* frees conninfo */
 PGconn *pg_connect_member(struct pg *pg, int member);
+/* As a standby would. */
+PGconn *pg_connect_sender(struct pg *pg, int member);
 PGconn *pg_connect_here(struct pg *pg, const char *database, bool replication);
 /* Makes pg->session.conn, unless it stands. */
 bool pg_connect(struct pg *pg);
@@ -385,13 +387,25 @@ void pg_end_inquiry(struct pg *pg);
 
 /* --- set_up.c --- */
 bool pg_write_passfile(struct pg *pg);
-bool pg_set_up(struct pg *pg);
+bool pg_set_up(struct pg *pg, const struct repl_action *action);
+/* Rows of name, value and present: the settings that it changes. */
+PGresult *pg_ask_wanted(struct pg *pg);
+/* Is it the first, of a server that could not be rewound? Then it also sets wal_log_hints. */
+bool pg_wants_hints(struct pg *pg);
 bool pg_stamp(struct pg *pg, const struct repl_action *action);
 /* Brings set_up, has_tables and flaws of the session up to date, if they are due. */
 bool pg_check_set_up(struct pg *pg);
 /* Of a primary: whether SET_UP has a member's new address to let in. Never waits. */
 bool pg_has_new_address(struct pg *pg, const struct repl_database *db);
 void pg_end_lookup(struct pg *pg);
+
+/* --- adopt.c --- */
+/* By the last status. Changes nothing. */
+bool pg_foresee(struct pg *pg, struct repl_outlook *ret);
+/* Of a primary: members count where its owner's standbys do, which are about to change names. */
+bool pg_widen_standby_names(struct pg *pg);
+/* Does that member, of this database, let the agent's role stream? */
+bool pg_prove_login(struct pg *pg, int member);
 
 /* --- roles.c --- */
 bool pg_expect(struct pg *pg, enum repl_role role);

@@ -172,6 +172,8 @@ bool pg_follow(struct pg *pg, const struct repl_action *action)
 {
     /* One that replays late is behind the timelines that it knows all the time. */
     return pg_expect(pg, REPL_STANDBY) &&
+           (!pg->status.sender_port || action->timeline != pg->status.position.timeline ||
+            pg_prove_login(pg, action->member)) &&
            ((pg->status.delayed && !pg->status.replay_idle) || leave_unreached_timelines(pg)) &&
            pg_point_at(pg, action, true);
 }

@@ -108,15 +108,25 @@ PGconn *pg_open(struct pg *pg, struct gtm_buf *conninfo)
     return conn;
 }
 
-PGconn *pg_connect_member(struct pg *pg, int member)
+static PGconn *connect_member(struct pg *pg, int member, bool replication)
 {
     char conninfo[PG_VALUE_BYTES];
     struct gtm_buf buf = {0};
     if (!pg_conninfo(pg, member, PG_AGENT_NAME, conninfo))
         return NULL;
     gtm_buf_addf(&buf, "hostaddr='' password='' %s", conninfo); /* not the environment's */
-    add_option(&buf, "options", OPTIONS);
+    add_option(&buf, replication ? "replication" : "options", replication ? "true" : OPTIONS);
     return pg_open(pg, &buf);
+}
+
+PGconn *pg_connect_member(struct pg *pg, int member)
+{
+    return connect_member(pg, member, false);
+}
+
+PGconn *pg_connect_sender(struct pg *pg, int member)
+{
+    return connect_member(pg, member, true);
 }
 
 PGconn *pg_connect_here(struct pg *pg, const char *database, bool replication)

@@ -20,7 +20,7 @@
 
 /* What is out of its range, and can be changed by a file. Version 13 has no syncfs. */
 static const char wanted_sql[] =
-    "SELECT name, value FROM pg_settings JOIN (VALUES"
+    "SELECT name, value, current_setting(name) AS present FROM pg_settings JOIN (VALUES"
     " ('wal_retrieve_retry_interval', '500ms', 1, 500),"
     " ('wal_receiver_status_interval', '1s', 1, 1),"
     " ('wal_receiver_timeout', '10s', 1, 10000), ('wal_sender_timeout', '10s', 1, 10000),"
@@ -342,10 +342,22 @@ static bool fill_again(struct pg *pg)
     return !pg_has_setting(pg, PG_UNFILLED) || pg_write_settings(pg, unset);
 }
 
+PGresult *pg_ask_wanted(struct pg *pg)
+{
+    return pg_ask(pg, wanted_sql, NULL);
+}
+
+/* Once, so that its owner can take it out again. */
+bool pg_wants_hints(struct pg *pg)
+{
+    return repl_flaw_has(&pg->session.flaws, REPL_FLAW_NO_HINTS) &&
+           !pg_exists(pg_in_state(pg, "hba").s) && pg_has_setting(pg, "wal_log_hints", NULL);
+}
+
 static bool set_wanted(struct pg *pg)
 {
     struct pg_setting settings[WANTED_MAX + 1] = {0};
-    PGresult *r = pg_ask(pg, wanted_sql, NULL);
+    PGresult *r = pg_ask_wanted(pg);
     for (int row = 0; row < PQntuples(r) && row < WANTED_MAX; row++)
         settings[row] = (struct pg_setting){pg_text(r, row, "name"), pg_text(r, row, "value")};
     bool ok = r && fill_again(pg) && pg_apply_settings(pg, settings);
@@ -353,12 +365,15 @@ static bool set_wanted(struct pg *pg)
     return ok;
 }
 
-bool pg_set_up(struct pg *pg)
+bool pg_set_up(struct pg *pg, const struct repl_action *action)
 {
+    static const struct pg_setting hints[] = {{"wal_log_hints", "on"}, {0}};
     PGresult *r = pg_read_status(pg) ? pg_ask(pg, objects_sql, NULL) : NULL;
     bool ok = r && (!pg->call->password || pg_write_passfile(pg)) && set_wanted(pg);
     if (ok && !pg->status.standby)
-        ok = pg_do(pg, tables_sql) && (!lacks_role(pg, r) || make_role(pg));
+        ok = pg_do(pg, tables_sql) && (!lacks_role(pg, r) || make_role(pg)) &&
+             (!action->untouched || pg_widen_standby_names(pg));
+    ok = ok && (!pg_wants_hints(pg) || pg_write_settings(pg, hints));
     ok = ok && let_members_in(pg, pg_text(r, 0, "hba"));
     PQclear(r);
     pg->session.checked_ms = 0;
@@ -384,8 +399,7 @@ bool pg_stamp(struct pg *pg, const struct repl_action *action)
 static bool check(struct pg *pg, const char *head)
 {
     struct pg_session *session = &pg->session;
-    PGresult *wanted = pg_ask(pg, wanted_sql, NULL),
-             *r = wanted ? pg_ask(pg, objects_sql, NULL) : NULL;
+    PGresult *wanted = pg_ask_wanted(pg), *r = wanted ? pg_ask(pg, objects_sql, NULL) : NULL;
     bool ok = r != NULL;
     if (ok) {
         session->has_tables = pg_flag(r, 0, "tables");

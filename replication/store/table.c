@@ -20,7 +20,8 @@ enum kind { SPEC, OWN, SYNC, REPORT, SIGHTING, POOLER };
 
 struct doc {
     int64_t revision; /* that was parsed; 0 = none */
-    uint64_t serial;  /* of that parsing: who is below the spec's has other indexes */
+    uint64_t serial;  /* of that parsing */
+    uint64_t under;   /* the serial of the spec or trial whose indexes it has */
     uint64_t heard_ms;
     void *parsed;
     char *unread;                       /* key and why; NULL = it parses */
@@ -125,7 +126,7 @@ static struct doc *read_entry(struct reading *r, enum kind kind,
                               const struct gtm_store_entry *entry)
 {
     struct doc *doc = doc_of(r->table, entry->key);
-    if (doc && doc->revision == entry->revision && (!r->spec || doc->serial > r->spec->serial))
+    if (doc && doc->revision == entry->revision && (!r->spec || doc->under == r->spec->serial))
         return doc;
     struct gtm_error err = {0};
     int rc = doc ? parse(kind, r->group->view.spec, entry, doc, &err) : GTM_ENOMEM;
@@ -140,6 +141,7 @@ static struct doc *read_entry(struct reading *r, enum kind kind,
     doc->unread = unread;
     doc->revision = entry->revision;
     doc->serial = ++r->table->serial;
+    doc->under = r->spec ? r->spec->serial : 0;
     return doc;
 }
 
@@ -222,7 +224,7 @@ static int read_group(struct reading *r, struct gtm_error *err)
 {
     struct repl_group *group = r->group;
     if (strlen(r->name) < REPL_NAME_BYTES && !strchr(r->name, '/'))
-        r->spec = read_key(r, SPEC, "spec", NULL);
+        r->spec = read_key(r, SPEC, group->trial ? "trial" : "spec", NULL);
     if (!r->spec)
         return gtm_error_set(err, GTM_ENOTFOUND, "the store has no group %s", r->name);
     group->spec_revision = r->spec->revision;
@@ -232,6 +234,11 @@ static int read_group(struct reading *r, struct gtm_error *err)
     if (strcmp(spec->name, r->name) != 0)
         return gtm_error_set(err, GTM_EPARSE, REPL_PREFIX "%s/spec is another group's", r->name);
     group->view.spec = spec;
+    if (group->trial) {
+        group->trial_ms = r->spec->heard_ms;
+        read_words(r);
+        return GTM_OK;
+    }
     const struct doc *own = read_key(r, OWN, "own", NULL), *sync = read_key(r, SYNC, "sync", NULL);
     group->own_revision = own ? own->revision : 0;
     group->sync_revision = sync ? sync->revision : 0;
@@ -248,8 +255,8 @@ static int read_group(struct reading *r, struct gtm_error *err)
     return GTM_OK;
 }
 
-int repl_table_get(struct repl_table *table, const char *group, struct repl_group *ret,
-                   struct gtm_error *err)
+static int get(struct repl_table *table, const char *group, bool trial, struct repl_group *ret,
+               struct gtm_error *err)
 {
     static const struct repl_sync no_sync;
     *ret = (struct repl_group){.view = {.own = &repl_own_none,
@@ -258,10 +265,25 @@ int repl_table_get(struct repl_table *table, const char *group, struct repl_grou
                                         .store_epoch = gtm_store_etcd_epoch(table->opts.store),
                                         .now_ms = gtm_mono_ms(table->opts.clock),
                                         .wall_ms = gtm_wall_ms(table->opts.clock),
-                                        .boot_ms = gtm_boot_ns() / 1000000u}};
+                                        .boot_ms = gtm_boot_ns() / 1000000u},
+                               .trial = trial};
     struct reading r = {.table = table, .group = ret, .name = group};
     int rc = read_group(&r, err);
     return r.no_memory ? gtm_error_set(err, GTM_EPARSE, "out of memory") : rc;
+}
+
+int repl_table_get(struct repl_table *table, const char *group, struct repl_group *ret,
+                   struct gtm_error *err)
+{
+    return get(table, group, false, ret, err);
+}
+
+int repl_table_get_trial(struct repl_table *table, const char *group, struct repl_group *ret,
+                         struct gtm_error *err)
+{
+    if (get(table, group, false, ret, NULL) != GTM_ENOTFOUND)
+        return gtm_error_set(err, GTM_ENOTFOUND, "group %s is past its trial", group);
+    return get(table, group, true, ret, err);
 }
 
 struct walk {

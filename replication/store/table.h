@@ -32,6 +32,8 @@ void repl_table_free(struct repl_table *table); /* before the store is closed; N
 struct repl_group {
     struct repl_view view;
     int64_t spec_revision, own_revision, sync_revision; /* 0 = absent */
+    bool trial;         /* its spec is one; then it has neither own nor sync */
+    uint64_t trial_ms;  /* when that was seen to be written; 0 = it was not */
     const char *unread; /* a report or sighting that does not parse, and is left out; NULL = none */
 };
 /* GTM_ENOTFOUND; GTM_EPARSE, with err (may be NULL): spec, own or sync cannot be read, or only one
@@ -39,6 +41,9 @@ struct repl_group {
  * not heard is of unknown age. */
 int repl_table_get(struct repl_table *table, const char *group, struct repl_group *ret,
                    struct gtm_error *err) GTM_MUST_CHECK;
+/* The same of a group that has no spec, by its trial (replication/core/adopt.h). */
+int repl_table_get_trial(struct repl_table *table, const char *group, struct repl_group *ret,
+                         struct gtm_error *err) GTM_MUST_CHECK;
 /* By name. */
 void repl_table_each(struct repl_table *table, void (*visit)(void *arg, const char *group),
                      void *arg);

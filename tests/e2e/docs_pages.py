@@ -9,16 +9,20 @@ Blocks of a page, by the word behind their fence:
     sh        for another host, root or a package manager: not run
 Loopback addresses 127.0.0.N become ones of this shell alone; what the packages install is taken from the tree.
 """
+import contextlib
 import os
 import pathlib
 import re
 import secrets
+import shutil
 import signal
 import subprocess
 import tempfile
 import threading
 import time
 
+from group_harness import agent_program
+from group_servers import AS_OWNER, give, proc, signal_family
 from harness import BUILD, ROOT
 
 DOCS = ROOT / "deploy" / "docs"
@@ -84,14 +88,20 @@ def matches(want, got):
 
 
 class Shell:
-    """A shell in a folder of its own, with all that it starts; close() ends them and removes the folder."""
+    """A shell in a folder of its own, with all that it starts; close() ends them and removes the folder. ordinary: not root's."""
 
-    def __init__(self):
-        self.scratch = tempfile.TemporaryDirectory(prefix="gtm-e2e-docs-")
+    def __init__(self, ordinary=False):
+        self.scratch = tempfile.TemporaryDirectory(prefix="gtm-e2e-docs-", dir="/tmp" if ordinary else None)
         self.folder = pathlib.Path(self.scratch.name)
         env = {k: v for k, v in os.environ.items() if not k.startswith(("GTM_", "LC_", "XDG_")) and k not in ("COLUMNS", "NO_COLOR")}
         env.update(PATH=f"{BUILD}/bin:{env['PATH']}", HOME=str(self.folder), LC_ALL="C.UTF-8")
-        self.process = subprocess.Popen(["bash", "--noprofile", "--norc"], cwd=self.folder, env=env, start_new_session=True,
+        if ordinary:  # who may be unable to read the checkout
+            program, its = agent_program()
+            programs = pathlib.Path(shutil.copy(BUILD / "bin" / "gtmctl", pathlib.Path(program).parent)).parent
+            env = {k: v for k, v in env.items() if k in its}
+            env.update(PATH=f"{programs}:{its['PATH']}", TSAN_OPTIONS=its["TSAN_OPTIONS"])
+            give(self.folder)
+        self.process = subprocess.Popen([*AS_OWNER * ordinary, "bash", "--noprofile", "--norc"], cwd=self.folder, env=env, start_new_session=True,
                                         stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
         pid = self.process.pid
         self.network = f"127.{16 + (pid >> 8) % 200}.{pid & 255}."
@@ -156,6 +166,10 @@ class Shell:
                 self.run("kill $(jobs -p); for i in $(seq 100); do pgrep -g $$ -x gtmd || break; sleep 0.1; done")
         finally:
             self.kill()
+            for lock in self.folder.glob("*/data/postmaster.pid"):  # a database has a session of its own
+                with contextlib.suppress(OSError, ValueError, IndexError):
+                    pid = int(lock.read_text().split()[0])
+                    signal_family(pid if str(self.folder) in proc(pid, "cmdline") else None, signal.SIGKILL)
             self.process.wait()
             self.process.stdin.close()
             self.process.stdout.close()

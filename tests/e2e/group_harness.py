@@ -62,7 +62,7 @@ class Agent:
         if self.process is None:
             program, env = agent_program()
             with open(self.log, "ab") as log:
-                self.process = subprocess.Popen([*self.host.prefix, *AS_OWNER, program, "--config", str(self.config)], env=env,
+                self.process = subprocess.Popen([*self.host.prefix, *AS_OWNER, program, "--config", str(self.config)], env=env | self.host.env,
                                                 cwd=self.host.dir, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
 
     def log_text(self):
@@ -95,6 +95,7 @@ class Agent:
 
 class Host(Server):
     """A member: kill(), stop(), start() and signal() are its server's, the same of .agent its agent's."""
+    env = {}  # more of it for the agent
 
     def __init__(self, name, region, at, urls, secret, **kw):
         super().__init__(at, **kw)
@@ -130,7 +131,7 @@ class Group:
     spare: also pg-spare, an asynchronous standby. settings: more lines of postgresql.conf. guards: a gtm-guard on each host,
     or the test is skipped."""
 
-    def __init__(self, world, spare=False, settings="", guards=False):
+    def __init__(self, world, spare=False, settings="", guards=False, host_class=Host):
         self.guards = guards
         self.world, self.etcd, self.hosts = world, world.etcd, []
         self.wan = world.place.wan if isinstance(world.place, OverWan) else None
@@ -139,8 +140,8 @@ class Group:
         secret, urls = secrets.token_hex(32) + "\n", world.etcd.urls
         for i, (name, region) in enumerate([("pg-" + r[:2], r) for r in REGIONS] + [("pg-spare", REGIONS[-1])] * spare):
             near = REGIONS.index(region) % len(urls)
-            host = Host(name, region, self.wan.address(region, 15 + i) if self.wan else address(31 + i), urls[near:] + urls[:near],
-                        secret, prefix=world.place.prefix(region), settings=settings)
+            host = host_class(name, region, self.wan.address(region, 15 + i) if self.wan else address(31 + i), urls[near:] + urls[:near],
+                              secret, prefix=world.place.prefix(region), settings=settings)
             self.hosts.append(host)
             self.stack.callback(host.close)
             self.stack.callback(host.agent.stop)  # sanitizers report leaks at a clean end

@@ -13,7 +13,7 @@ import yaml
 from docs_pages import DOCS, FENCE, Shell, blocks, pages
 from harness import BUILD, ROOT
 
-FIRST = DOCS / "first-cluster.md"
+FIRST, GROUP = DOCS / "first-cluster.md", DOCS / "first-group.md"
 OF_THE_SOURCE = ("CONTRIBUTING.md", "etcdc.md")  # not installed
 PAGES = pytest.mark.parametrize("page", pages(), ids=lambda p: p.stem)
 
@@ -41,7 +41,7 @@ def fixture_cluster():
 def with_commands():
     """In the order of the README's table: who reads on from page to page finds the cluster as it says, too."""
     order = (ROOT / "README.md").read_text().find
-    return sorted((p for p in pages() if p.parent == DOCS and p != FIRST and any(b.kind == "console" for b in blocks(p))),
+    return sorted((p for p in pages() if p.parent == DOCS and p not in (FIRST, GROUP) and any(b.kind == "console" for b in blocks(p))),
                   key=lambda p: order(f"/{p.name})"))
 
 
@@ -49,6 +49,14 @@ def test_readme():
     shell = Shell()
     try:
         shell.follow(ROOT / "README.md")
+    finally:
+        shell.close()
+
+
+def test_first_group():
+    shell = Shell(ordinary=True)
+    try:
+        shell.follow(GROUP)
     finally:
         shell.close()
 

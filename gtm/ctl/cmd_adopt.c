@@ -1,0 +1,182 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * gtmctl replication adopt: an apply that is preceded by the agents' look at the databases.
+ */
+#include "gtm/base/clock.h"
+#include "gtm/ctl/client.h"
+#include "gtm/ctl/commands.h"
+#include "gtm/ctl/say.h"
+#include "gtm/ctl/show.h"
+
+#include <stdio.h>
+#include <string.h>
+#include <time.h>
+
+#define LOOK_EVERY_MS 100
+#define PATIENCE_MS   8000u /* an agent that has just started listens for a rival first */
+
+static const char *text_of(const struct gtm_json *object, const char *key)
+{
+    return gtm_json_str(object, key, "");
+}
+
+static int get_trial(struct ctl *ctl, struct gtm_json **ret_root)
+{
+    return ctl_get(ctl, ctl_path("/api/v1/groups/%s/trial", ctl->argv[0]), ret_root);
+}
+
+/* Until all agents have answered, or should have. */
+static int try_files(struct ctl *ctl, const struct gtm_json *files, struct gtm_json **ret_root)
+{
+    struct gtm_json *body = gtm_json_object();
+    gtm_json_add(body, "files", gtm_json_copy(files));
+    int rc = ctl_post(ctl, ctl_path("/api/v1/groups/%s/trial", ctl->argv[0]), body, ret_root);
+    int64_t ours = gtm_json_i64(gtm_json_get(*ret_root, "item"), "trial", 0);
+    uint64_t end_ms = gtm_mono_ms(gtm_clock_system()) + PATIENCE_MS;
+
+    while (rc == CTL_OK) {
+        nanosleep(&(struct timespec){.tv_nsec = LOOK_EVERY_MS * 1000000L}, NULL);
+        gtm_json_free(*ret_root);
+        *ret_root = NULL;
+        rc = get_trial(ctl, ret_root);
+        const struct gtm_json *item = gtm_json_get(*ret_root, "item");
+        int64_t trial = gtm_json_i64(item, "trial", 0);
+        bool late = gtm_mono_ms(gtm_clock_system()) >= end_ms;
+        if (rc == CTL_OK && trial == ours &&
+            (late || gtm_json_count(gtm_json_get(item, "silent")) == 0))
+            break;
+        if (rc == CTL_OK && (late || trial > ours)) {
+            ctl_error("nothing was changed: somebody else is adopting %s; ask them, then repeat it",
+                      ctl->argv[0]);
+            rc = CTL_CONFLICT;
+        }
+    }
+    return rc;
+}
+
+static void tell_refusals(const struct gtm_json *list)
+{
+    for (const struct gtm_json *one = gtm_json_first(list); one != NULL; one = gtm_json_next(one))
+        ctl_hint("%s%s%s", text_of(one, "member"), text_of(one, "member")[0] != 0 ? ": " : "",
+                 text_of(one, "text"));
+}
+
+static void add_changes(struct gtm_buf *out, const struct gtm_json *item)
+{
+    const char *member = "";
+
+    for (const struct gtm_json *one = gtm_json_first(gtm_json_get(item, "changes")); one != NULL;
+         one = gtm_json_next(one)) {
+        if (strcmp(member, text_of(one, "member")) != 0) {
+            member = text_of(one, "member");
+            gtm_buf_adds(out, "\n");
+            ctl_line(out, 2, "On %s%s, its agent", member,
+                     strcmp(member, text_of(item, "primary")) == 0 ? ", the primary" : "");
+        }
+        ctl_line(out, 4, "  - %s", text_of(one, "text"));
+    }
+}
+
+/* What several members have is said once. */
+static void add_later(struct gtm_buf *out, const struct gtm_json *all)
+{
+    gtm_buf_addf(out, "\nWaits for the next restart\n%s",
+                 gtm_json_count(all) > 0 ? "" : "  nothing\n");
+    for (const struct gtm_json *one = gtm_json_first(all); one != NULL; one = gtm_json_next(one)) {
+        struct gtm_buf who = {0};
+        const struct gtm_json *first = NULL;
+        for (const struct gtm_json *o = gtm_json_first(all); o != NULL; o = gtm_json_next(o)) {
+            if (strcmp(text_of(o, "text"), text_of(one, "text")) != 0)
+                continue;
+            gtm_buf_addf(&who, "%s%s", first != NULL ? ", " : "", text_of(o, "member"));
+            first = first != NULL ? first : o;
+        }
+        if (first == one)
+            ctl_line(out, 4, "  - on %s: %s", who.data != NULL ? who.data : "",
+                     text_of(one, "text"));
+        gtm_buf_fini(&who);
+    }
+}
+
+/* But for what the adoption itself mends. */
+static void take_unsafe(struct gtm_json *unsafe, const struct gtm_json *item, const char *key)
+{
+    bool hints = gtm_json_count(gtm_json_get(item, "after_restart")) > 0;
+
+    for (const struct gtm_json *one = gtm_json_first(gtm_json_get(item, key)); one != NULL;
+         one = gtm_json_next(one))
+        if (strcmp(text_of(one, "verdict"), "ok") != 0 &&
+            strcmp(text_of(one, "name"), "founded") != 0 &&
+            !(hints && strcmp(text_of(one, "name"), "wal_log_hints") == 0))
+            gtm_json_append(unsafe, gtm_json_copy(one));
+}
+
+static int show_plan(const struct gtm_json *item)
+{
+    struct gtm_json *unsafe = gtm_json_array();
+    struct gtm_buf out = {0};
+
+    ctl_line(&out, 2, "Group %s can be adopted. %s stays the primary, and no server is restarted.",
+             text_of(item, "group"), text_of(item, "primary"));
+    add_changes(&out, item);
+    add_later(&out, gtm_json_get(item, "after_restart"));
+    take_unsafe(unsafe, item, "proofs");
+    take_unsafe(unsafe, item, "findings");
+    ctl_add_checks(&out, "Unsafe or worth knowing, and left as it is", unsafe);
+    gtm_buf_adds(&out, "\n");
+    gtm_json_free(unsafe);
+    int rc = ctl_put(&out);
+    fflush(stdout); /* ahead of the question */
+    return rc;
+}
+
+/* NULL: none. */
+static const char *other_group(const struct ctl *ctl, const struct gtm_json *change)
+{
+    const struct gtm_json *one = gtm_json_first(gtm_json_get(change, "begins"));
+
+    while (one != NULL && strcmp(text_of(one, "name"), ctl->argv[0]) == 0)
+        one = gtm_json_next(one);
+    return one != NULL ? text_of(one, "name") : NULL;
+}
+
+static int may_adopt(struct ctl *ctl, const struct ctl_proposal *what)
+{
+    struct gtm_json *root = NULL;
+    const char *other = other_group(ctl, what->item);
+
+    if (other != NULL) {
+        ctl_error("nothing was changed: %s would also begin the group %s, without a look at it",
+                  ctl->file, other);
+        ctl_hint("Add one group at a time to the file, or correct the name %s.", ctl->argv[0]);
+        return CTL_BLOCKED;
+    }
+    int rc = try_files(ctl, what->files, &root);
+    const struct gtm_json *item = gtm_json_get(root, "item");
+    bool refused = rc == CTL_OK && text_of(item, "primary")[0] == 0;
+    if (rc == CTL_OK && !what->again && (ctl_machine(ctl) || !refused))
+        rc = ctl_machine(ctl) ? ctl_show_machine(ctl, root) : show_plan(item);
+    if (refused) {
+        ctl_error("%s is not adopted, and nothing was changed", ctl->argv[0]);
+        tell_refusals(gtm_json_get(item, "silent"));
+        tell_refusals(gtm_json_get(item, "refusals"));
+    }
+    gtm_json_free(root);
+    return refused ? CTL_BLOCKED : rc;
+}
+
+int ctl_replication_adopt(struct ctl *ctl)
+{
+    struct gtm_json *root = NULL;
+
+    if (ctl->file == NULL) {
+        ctl_error("a group lives in the intent: add it to your file, and name that: -f "
+                  "cluster.yaml");
+        return CTL_USAGE;
+    }
+    int rc = get_trial(ctl, &root); /* a standalone node says so, before files are sent */
+    gtm_json_free(root);
+    if (rc == CTL_OK)
+        rc = ctl_apply_if(ctl, may_adopt);
+    return rc != CTL_OK || ctl->dry_run || ctl->no_wait ? rc : ctl_await_whole(ctl);
+}

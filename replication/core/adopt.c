@@ -1,0 +1,142 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * See adopt.h; and how standbys go over to gtm's streams afterwards. An adoption is stricter than
+ * a founding: it goes on only where no server is restarted and no data is taken back.
+ */
+#include "replication/core/adopt.h"
+
+#include "replication/core/core_int.h"
+
+#include <inttypes.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+
+struct hearing {
+    const struct repl_view *view;
+    repl_saying_fn *visit;
+    void *arg;
+    bool refused;
+};
+
+static void say(struct hearing *h, enum repl_saying kind, int member, const char *fmt, ...)
+    GTM_PRINTF(4, 5);
+static void say(struct hearing *h, enum repl_saying kind, int member, const char *fmt, ...)
+{
+    char text[2 * REPL_TEXT_BYTES];
+    va_list args;
+    va_start(args, fmt);
+    vsnprintf(text, sizeof(text), fmt, args);
+    va_end(args);
+    h->refused = h->refused || kind <= REPL_SAY_REFUSAL;
+    h->visit(h->arg, kind, member, text);
+}
+
+static void say_each(struct hearing *h, enum repl_saying kind, int member, const char *all)
+{
+    while (*all) {
+        const char *end = strstr(all, "; ");
+        size_t len = end ? (size_t)(end - all) : strlen(all);
+        say(h, kind, member, "%.*s", (int)len, all);
+        all += end ? len + 2 : len;
+    }
+}
+
+static void judge_alone(struct hearing *h, int m, int64_t trial)
+{
+    const struct repl_report *report = repl_fresh(h->view, m);
+    if (!report || report->outlook.trial != trial)
+        say(h, REPL_SAY_SILENT, m,
+            "its agent does not answer: start gtm-agent there, in this version of gtm; if it runs, "
+            "its log says why");
+    else if (report->trouble[0])
+        say(h, REPL_SAY_REFUSAL, m, "%s", report->trouble);
+    else if (report->outlook.obstacle[0])
+        say(h, REPL_SAY_REFUSAL, m, "%s", report->outlook.obstacle);
+    else if (report->db.role < REPL_STANDBY && report->db.role != REPL_EMPTY)
+        say(h, REPL_SAY_REFUSAL, m,
+            "its server does not take connections, so nobody knows what it holds: start it, or "
+            "empty its folder to get a copy");
+}
+
+static void judge_standby(struct hearing *h, int m, const struct repl_own *own)
+{
+    const struct repl_report *report = h->view->reports[m], *first = h->view->reports[own->member];
+    const char *primary = h->view->spec->members[own->member].name;
+    struct repl_position fork;
+    if (report->flaws.version != first->flaws.version)
+        say(h, REPL_SAY_REFUSAL, m,
+            "it runs PostgreSQL %u, and %s runs %u: install that version, and give it an empty "
+            "folder",
+            report->flaws.version, primary, first->flaws.version);
+    else if (report->db.system_id != own->system_id)
+        say(h, REPL_SAY_REFUSAL, m,
+            "it holds another database than %s (system identifier %" PRIu64 ", not %" PRIu64
+            "): correct `data` in its agent's file, or stop it and move its data away",
+            primary, report->db.system_id, own->system_id);
+    else if (!report->sound ||
+             repl__lineage(own, own->timeline, report->db.position, &fork) != REPL__WITHIN)
+        say(h, REPL_SAY_REFUSAL, m,
+            "it may hold writes that %s has not (timeline %u, the primary's is %u): if they are of "
+            "no use, stop it and move its data away",
+            primary, report->db.position.timeline, own->timeline);
+}
+
+static void say_changes(struct hearing *h, int m, int primary)
+{
+    const struct repl_spec *spec = h->view->spec;
+    const struct repl_report *report = h->view->reports[m];
+    struct repl_quorum quorum = repl_quorum_of(spec, primary, UINT32_MAX);
+    char set[REPL_SET_BYTES];
+    if (report->db.role == REPL_EMPTY)
+        say(h, REPL_SAY_CHANGE, m, "copies %s into its empty folder, and starts it",
+            spec->members[primary].name);
+    say_each(h, REPL_SAY_CHANGE, m, report->outlook.changes);
+    if (m == primary && quorum.acks)
+        say(h, REPL_SAY_CHANGE, m, "lets commits wait for %u of %s, once they have caught up",
+            quorum.acks, repl_set_text(spec, quorum.voters, set));
+    else if (m == primary)
+        say(h, REPL_SAY_CHANGE, m, "lets commits wait for no standby");
+    say_each(h, REPL_SAY_LATER, m, report->outlook.later);
+}
+
+int repl_adoption(const struct repl_view *view, int64_t trial, repl_saying_fn *visit, void *arg)
+{
+    struct hearing h = {view, visit, arg, false};
+    struct repl_change founding = {0};
+    for (int m = 0; m < view->spec->members_count; m++)
+        judge_alone(&h, m, trial);
+    if (!h.refused && !repl__found(view, &founding))
+        say(&h, REPL_SAY_REFUSAL, REPL_NOBODY, "%s", founding.text);
+    for (int m = 0; founding.has_own && m < view->spec->members_count; m++)
+        if (m != founding.own.member && view->reports[m]->db.role != REPL_EMPTY)
+            judge_standby(&h, m, &founding.own);
+    if (h.refused)
+        return REPL_NOBODY;
+    for (int m = 0; m < view->spec->members_count; m++)
+        say_changes(&h, m, founding.own.member);
+    return founding.own.member;
+}
+
+/* --- afterwards --- */
+
+/* A seal is there to fix a position for the lineage; on the group's own timeline any will do. */
+bool repl__changes_stream(const struct repl_view *view, int member, const struct repl_database *db)
+{
+    const struct repl_own *own = view->own;
+    return db->inherited && own->state == REPL_ACTIVE && own->member != member &&
+           db->position.timeline == own->timeline && db->newest_timeline <= own->timeline;
+}
+
+/* Who fails says so in its trouble, and holds up nobody from then on. */
+bool repl__has_turn(const struct repl_view *view, int member)
+{
+    for (int m = 0; m < member; m++) {
+        const struct repl_report *report = repl_fresh(view, m);
+        if (report && !report->trouble[0] && report->db.role == REPL_STANDBY &&
+            (repl__changes_stream(view, m, &report->db) ||
+             (report->db.upstream >= 0 && !report->db.streaming && !report->db.set_up)))
+            return false;
+    }
+    return true;
+}

@@ -1,0 +1,198 @@
+# SPDX-License-Identifier: Apache-2.0
+"""gtmctl replication adopt, on Debian's layout. The tests go through one cluster's life, in their order."""
+import contextlib
+import json
+import shutil
+
+import pytest
+
+import gtmctl
+from test_api import check
+from cluster_harness import Cluster
+from group_debian import DebianHost
+from group_harness import GROUP, MANUAL, Group, check_writers
+from group_servers import PG_BIN
+from harness import ZONE, cluster, gtmd, wait_for
+from lengths import long
+
+OWNERS = "ANY 1 (old_eu, old_ap)"
+
+
+@contextlib.contextmanager
+def running(folder, names=OWNERS):
+    with Cluster(nodes=1) as world, Group(world, host_class=DebianHost) as group:
+        group.file = folder / "cluster.yaml"
+        group.file.write_text(group.intent(MANUAL))
+        (folder / "example.com.zone").write_text(ZONE)
+        group.hosts[0].set("synchronous_standby_names", names)
+        for host in group.hosts:
+            host.agent.start()
+        yield group
+
+
+@pytest.fixture(scope="module", name="shared")
+def fixture_shared(tmp_path_factory):
+    with running(tmp_path_factory.mktemp("adopt")) as group:
+        yield group
+
+
+@pytest.fixture(name="group")
+def fixture_group(shared):
+    yield shared
+    shared.tell()  # pytest shows it if the test has failed
+
+
+def adopt(group, *args, name=GROUP):
+    return group.ctl("replication", "adopt", name, "-f", str(group.file), *args)
+
+
+@contextlib.contextmanager
+def untouched(group):
+    def state():
+        files = [p.read_bytes() for h in group.hosts for p in (*h.etc.glob("*.conf"), *h.data.glob("*.conf"), *h.data.glob("*.signal"))]
+        inside = group.hosts[0].sql("SELECT to_regrole('gtm_replication'), to_regnamespace('gtm'), array_agg(slot_name::text ORDER BY slot_name)"
+                                    " FROM pg_replication_slots")
+        return files, inside, [h.pid() for h in group.hosts], group.etcd.keys("intent/rev"), group.etcd.keys(f"group/{GROUP}/own")
+    before = state()
+    yield
+    assert state() == before
+
+
+def refused(group, *causes, **kw):
+    with untouched(group):
+        ran = adopt(group, "--yes", **kw)
+    assert ran.code == 5 and all(cause in " ".join(ran.err.split()) for cause in causes), (ran.code, ran.out, ran.err)
+
+
+@contextlib.contextmanager
+def replaced(host, primary):
+    """By a database of its own."""
+    host.stop()
+    kept = host.data.rename(host.dir / "kept")
+    try:
+        host.debian(PG_BIN / "initdb", "-D", host.data, "--no-sync", "--wal-segsize=1")
+        host.start()
+        if not primary:
+            host.stop()
+            host.debian("touch", host.data / "standby.signal")
+            host.start()
+        yield
+    finally:
+        host.stop()
+        shutil.rmtree(host.data)
+        kept.rename(host.data)
+        host.start()
+
+
+def test_a_standalone_node_names_the_way():
+    with gtmd(cluster(), zones={"example.com.zone": ZONE}) as node:
+        ran = gtmctl.run("--socket", str(node.socket), "replication", "adopt", GROUP, "-f", "cluster.yaml", "--yes")
+        assert ran.code == 5 and "start an etcd" in " ".join(ran.err.split()), ran.err
+
+
+@long
+@pytest.mark.parametrize("names", [OWNERS, "old_ap", "FIRST 2 (old_ap, old_eu)"])
+def test_it_returns_when_the_group_is_whole(tmp_path, names):
+    """On a cluster of its own, and so ahead of the shared one."""
+    with running(tmp_path, names) as group, group.writer(timeout_s=30, pause_s=0.002) as writer:
+        writer.wait()
+        ran = adopt(group, "--yes")
+        assert ran.code == 0 and "orders is adopted" in ran.out, ran.out + ran.err
+        assert senders(group.hosts[0]) == {"pg-eu", "pg-ap"} and group.show()["lossless"]
+        writer.wait()
+        print(f"the longest commit took {max(a.at - a.sent for a in writer.acks):.3f} s")
+        assert not writer.unknown
+
+
+def test_a_dry_run_says_what_the_agents_find_and_changes_nothing(group):
+    with untouched(group):
+        ran = adopt(group, "--dry-run")
+        said = " ".join(ran.out.split())
+        assert ran.code == 0, ran.out + ran.err
+        for text in ("pg-us stays the primary", f"{group.hosts[1].etc}/pg_hba.conf", "wal_keep_size=1GB (now 0)", OWNERS, "as old_eu",
+                     "slot old_ap", "until you drop them", "on pg-us, pg-eu, pg-ap: wal_log_hints=on", "fsync is off"):
+            assert text in said, ran.out
+        assert json.loads(adopt(group, "--dry-run", "-o", "json").out)["item"]["primary"] == "pg-us"
+        check(group.world.running()[0].get(f"/groups/{GROUP}/trial"), "GroupTrial")
+        asked = adopt(group)
+        assert asked.code == 2 and "--yes" in asked.err and "On pg-eu" in asked.out
+
+
+def test_refusals_name_the_cause(group):
+    primary, standby, _ = group.hosts
+    refused(group, "would also begin the group orders", name="other")
+    standby.etc.chmod(0o555)
+    try:
+        refused(group, "pg-eu: its agent cannot replace", "pg_hba.conf")
+    finally:
+        standby.etc.chmod(0o755)
+    version = standby.data / "PG_VERSION"
+    version.write_text("12\n")
+    try:
+        refused(group, "is of PostgreSQL 12")
+    finally:
+        version.write_text("15\n")
+    primary.sql("ALTER ROLE postgres NOLOGIN")
+    try:
+        refused(group, "pg-us:", "must get in as a superuser")
+    finally:
+        primary.sql("ALTER ROLE postgres LOGIN")
+
+
+@long
+def test_two_primaries_and_another_database_are_refused(group):
+    standby = group.hosts[1]
+    with replaced(standby, primary=True):
+        refused(group, "pg-us and pg-eu are each a primary")
+    with replaced(standby, primary=False):
+        refused(group, "pg-eu: it holds another database", "move its data away")
+
+
+@long
+def test_a_silent_agent_a_stopped_standby_and_another_key_are_refused(group):
+    standby = group.hosts[2]
+    standby.agent.stop()
+    refused(group, "pg-ap: its agent does not answer")
+    key = standby.dir / "secret.key"
+    secret = key.read_text()
+    key.write_text("ab" * 32 + "\n")
+    standby.agent.start()
+    refused(group, "the same secret_key")
+    key.write_text(secret)
+    standby.stop()
+    refused(group, "pg-ap: its server does not take connections")
+    standby.start()
+
+
+def senders(primary):
+    return {name for name, in primary.sql("SELECT application_name FROM pg_stat_replication WHERE state = 'streaming'")}
+
+
+def test_under_load_nothing_restarts_breaks_or_hangs(group):
+    """Also: pg-eu, which does not get in as gtm_replication at first, keeps the stream that it has."""
+    primary, first, second = group.hosts
+    wait_for(lambda: senders(primary) == {"old_eu", "old_ap"}, "the owner's standbys stream")
+    pids, receiver = [h.pid() for h in group.hosts], first.value("SELECT pid FROM pg_stat_wal_receiver")
+    primary.sql("CREATE ROLE gtm_replication VALID UNTIL '2000-01-01'")
+    with group.writer(timeout_s=30) as writer:
+        writer.wait()
+        assert adopt(group, "--yes", "--no-wait").code == 0
+        group.wait(lambda g: all("keeps its present stream" in (g["members"][h.name]["trouble"] or "") for h in (first, second)), "they say so")
+        writer.wait()
+        assert first.value("SELECT pid FROM pg_stat_wal_receiver") == receiver
+        assert primary.value("SHOW synchronous_standby_names") == 'ANY 1 (old_eu, old_ap, "pg-eu", "pg-ap")'
+        primary.sql("ALTER ROLE gtm_replication VALID UNTIL 'infinity'")
+        group.wait_whole()
+        writer.wait()
+    assert not writer.unknown and [h.pid() for h in group.hosts] == pids and senders(primary) == {"pg-eu", "pg-ap"}
+    wait_for(lambda: all("wal_log_hints = 'on'" in (h.data / "postgresql.auto.conf").read_text() for h in group.hosts), "hints are set")
+    check_writers(primary, writer)
+    refused(group, "applied already")
+
+
+def test_the_owners_slots_are_named_after_a_move_and_never_dropped(group):
+    old = group.hosts[0]
+    group.run("switchover", "--to", "pg-eu")
+    wait_for(lambda: "SlotIdle" in (out := group.ctl("problems").out) and "pg_drop_replication_slot('old_" in out, "they are named", every_s=0.2)
+    assert old.value("SELECT count(*) FROM pg_replication_slots WHERE slot_name LIKE 'old%%'") == 2
+    assert old.value("SHOW wal_log_hints") == "on" and old.value("SHOW hba_file") == str(old.etc / "pg_hba.conf")
