@@ -78,7 +78,7 @@ def verbs():
     """Noun → verbs of gtmctl; a noun that stands alone has None."""
     found = {}
     for line in output("gtmctl", "help").split("\nOptions of every command")[0].splitlines():
-        words = re.match(r"  ([a-z]+)(?: ([a-z]+)(?![\w|\]]))?", line)
+        words = re.match(r"  ([a-z]+)(?: ([a-z]+(?:-[a-z]+)?)(?![\w|\]]))?", line)
         if words:
             found.setdefault(words[1], set()).add(words[2])
     return found

@@ -169,15 +169,15 @@ def senders(primary):
 
 
 def test_under_load_nothing_restarts_breaks_or_hangs(group):
-    """Also: pg-eu, which does not get in as gtm_replication at first, keeps the stream that it has."""
-    primary, first, second = group.hosts
+    """Also: standbys keep the streams that they have while gtm_replication does not get in."""
+    primary, first, _ = group.hosts
     wait_for(lambda: senders(primary) == {"old_eu", "old_ap"}, "the owner's standbys stream")
     pids, receiver = [h.pid() for h in group.hosts], first.value("SELECT pid FROM pg_stat_wal_receiver")
     primary.sql("CREATE ROLE gtm_replication VALID UNTIL '2000-01-01'")
     with group.writer(timeout_s=30) as writer:
         writer.wait()
         assert adopt(group, "--yes", "--no-wait").code == 0
-        group.wait(lambda g: all("keeps its present stream" in (g["members"][h.name]["trouble"] or "") for h in (first, second)), "they say so")
+        group.wait(lambda g: sum("keeps its present stream" in (m["trouble"] or "") for m in g["members"].values()) == 2, "both say so")
         writer.wait()
         assert first.value("SELECT pid FROM pg_stat_wal_receiver") == receiver
         assert primary.value("SHOW synchronous_standby_names") == 'ANY 1 (old_eu, old_ap, "pg-eu", "pg-ap")'
