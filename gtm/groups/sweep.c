@@ -91,7 +91,8 @@ static int visit(void *arg, const struct gtm_store_entry *entry)
     if (epoch)
         keep_newest(s, entry, epoch);
     else if (strcmp(name + len, "/trial") == 0 ? !is_tried(s)
- : after(name + len, "/pooler/") ? pooler_is_gone(s, entry)
+             : after(name + len, "/pooler/")
+                 ? pooler_is_gone(s, entry)
                  : (member || after(name + len, "/seen/")) && is_gone(s, member))
         doom(s, entry);
     return s->count == GTM_STORE_CHANGES_MAX;
