@@ -161,13 +161,34 @@ static void sum_up(const struct bouncer *b, const struct repl_spec *spec, struct
 
 /* --- actions --- */
 
-/* It need not outlast a boot, which ends the pause too. */
+/* The mark has a line for each database that the driver has paused. New; NULL: there is none. */
+static char *read_mark(const struct bouncer *b)
+{
+    char *text = NULL;
+    size_t len;
+    return gtm_fs_read(b->opts.mark, REPL_POOLED_BYTES_MAX, &text, &len, &(struct gtm_error){0})
+               ? NULL
+               : text;
+}
+
+/* Of all that are not paused yet. It need not outlast a boot, which ends the pause too. */
 static bool mark(struct bouncer *b)
 {
-    if (gtm_fs_write_quick(b->opts.mark, "", 0, 0600, &b->waits.err) == GTM_OK)
-        return true;
-    gtm_error_wrap(&b->waits.err, "let the agent write into its data_dir");
-    return false;
+    struct gtm_buf names = {0};
+    char *before = read_mark(b);
+    gtm_buf_adds(&names, before ? before : "\n");
+    gtm_free(before);
+    for (size_t i = 0; i < b->pooled.count && !names.failed; i++)
+        if (!is_paused(b, b->pooled.names[i]) &&
+            !strstr(names.data, pg_path("\n%s\n", b->pooled.names[i]).s))
+            gtm_buf_addf(&names, "%s\n", b->pooled.names[i]);
+    int rc = names.failed
+                 ? gtm_error_set(&b->waits.err, GTM_ENOMEM, "out of memory")
+                 : gtm_fs_write_quick(b->opts.mark, names.data, names.len, 0600, &b->waits.err);
+    gtm_buf_fini(&names);
+    if (rc)
+        gtm_error_wrap(&b->waits.err, "let the agent write into its data_dir");
+    return !rc;
 }
 
 /* PAUSE is answered only when the last transaction has ended, so it goes over a connection that is
@@ -193,10 +214,12 @@ static bool pause_all(struct bouncer *b)
 
 static bool resume_all(struct bouncer *b)
 {
-    bool ok = show(b);
-    for (size_t i = 0; ok && i < b->pooled.count; i++)
-        ok = !is_paused(b, b->pooled.names[i]) ||
-             order(b, pg_path("RESUME \"%s\"", b->pooled.names[i]).s);
+    char *names = read_mark(b), *rest = NULL;
+    bool ok = names ? show(b) : pg_fail(&b->waits, GTM_EIO, "let the agent read %s", b->opts.mark);
+    for (char *name = ok ? strtok_r(names, "\n", &rest) : NULL; ok && name;
+         name = strtok_r(NULL, "\n", &rest))
+        ok = !is_paused(b, name) || order(b, pg_path("RESUME \"%s\"", name).s);
+    gtm_free(names);
     return ok && (unlink(b->opts.mark) == 0 || errno == ENOENT ||
                   pg_fail_errno(&b->waits, "remove", b->opts.mark));
 }
@@ -251,7 +274,7 @@ static int look(struct repl_pooler_driver *driver, const struct repl_spec *spec,
                  : failure(b, err);
     gtm_buf_fini(&wanted);
     /* A file that went wrong during a pause must not keep it from ending. */
-    if (!b->pooled.count)
+    if (!b->pooled.count && !ret->held)
         return rc;
     if (!show(b))
         return rc ? rc : failure(b, err);
@@ -273,7 +296,7 @@ static int act(struct repl_pooler_driver *driver, const struct repl_spec *spec, 
 static void close_driver(struct repl_pooler_driver *driver)
 {
     struct bouncer *b = enter(driver);
-    if (b->pooled.count && access(b->opts.mark, F_OK) == 0)
+    if (access(b->opts.mark, F_OK) == 0)
         resume_all(b); /* else the mark stays for the next agent */
     PQclear(b->shown);
     PQfinish(b->console);

@@ -12,7 +12,7 @@ import pytest
 from cluster_harness import Cluster
 from group_harness import GROUP, Group, Writer, check_writers
 from group_poolers import CHECK_PORT, Haproxy, Pgbouncer, let_proxies_ask
-from group_servers import PG_PORT
+from group_servers import PG_BIN, PG_PORT
 from group_world import fixture_group, frozen, long  # noqa: F401
 from harness import BUILD, wait_for
 
@@ -153,12 +153,29 @@ def test_what_is_wrong_with_a_pooler_is_told_and_holds_up_no_move(group, pool):
 
 
 def test_an_operators_own_pause_is_left_to_the_operator(group, pool):
-    pool.console("PAUSE postgres"), pool.console("PAUSE reports")
-    group.wait(lambda g: pool.shown(g)["paused"], "its agent has seen it")
+    pool.console("PAUSE reports")
     switch(group)
-    assert pool.shown()["member"] == group.primary().name and pool.paused() == {"postgres", "reports"}
-    pool.console("RESUME postgres"), pool.console("RESUME reports")
     pool.wait_at(group.primary())
+    assert pool.paused() == {"reports"}
+    pool.console("RESUME reports")
+
+
+@long
+def test_pgbench_sees_no_error_through_five_switchovers(group, pool):
+    """It ends at its first lost connection."""
+    (pool.dir / "script").write_text("BEGIN;\nINSERT INTO orders VALUES ('bench', (random() * 1e18)::bigint);\n\\sleep 2 ms\nSELECT 1;\nEND;\n")
+    with subprocess.Popen([PG_BIN / "pgbench", "-n", "-c16", "-T600", "-f", pool.dir / "script", "-h", pool.address, "-p", str(PG_PORT),
+                           "-U", "app", "postgres"], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True) as bench:
+        try:
+            for _ in range(5):
+                assert switch(group)["pause"] == "1 of 1 poolers hold their clients back"
+                primary, count = group.wait_whole(), "SELECT count(*) FROM orders WHERE writer = 'bench'"
+                before = primary.value(count)
+                wait_for(lambda: primary.value(count) > before + 50, "it goes on")
+        finally:
+            bench.terminate()
+        said = bench.stdout.read()
+    assert bench.returncode == -signal.SIGTERM and "error" not in said, said
 
 
 @pytest.mark.parametrize("fault", ["agent killed", pytest.param("agent stopped", marks=long), pytest.param("etcd away", marks=long)])

@@ -16,6 +16,7 @@ enum {
     DOC_SIGHTING,
     DOC_MEMORY,
     DOC_OPERATION,
+    DOC_POOLER,
     DOC_KINDS
 };
 
@@ -30,6 +31,7 @@ static inline char *reprint(int kind, const char *text, size_t len, struct gtm_e
     struct repl_report report;
     struct repl_sighting seen;
     struct repl_memory memory;
+    struct repl_pooler_report pooler;
     struct gtm_operation op;
     switch (kind) {
     case DOC_SPEC:
@@ -45,6 +47,10 @@ static inline char *reprint(int kind, const char *text, size_t len, struct gtm_e
         return repl_sighting_parse(text, len, &seen, err) ? NULL : repl_sighting_print(&seen);
     case DOC_MEMORY:
         return repl_memory_parse(text, len, &memory, err) ? NULL : repl_memory_print(&memory);
+    case DOC_POOLER:
+        return repl_pooler_report_parse(text, len, &pooler, err)
+                   ? NULL
+                   : repl_pooler_report_print(&pooler);
     default:
         return gtm_operation_parse(text, len, &op, err) ? NULL : gtm_operation_print(&op);
     }
