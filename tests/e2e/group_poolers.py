@@ -75,7 +75,7 @@ class Front:
 
 class Pgbouncer(Front):
     """Transaction pooling with its other defaults, and an agent that has only this pooler."""
-    prefix = ()
+    prefix, env = (), {}
 
     def __init__(self, group, name="pool-1", number=41):
         super().__init__(name, number)
