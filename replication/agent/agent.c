@@ -212,8 +212,18 @@ struct repl_agent *repl_agent_new(const struct repl_agent_opts *opts, struct gtm
 
 void repl_agent_status(const struct repl_agent *agent, struct gtm_buf *out)
 {
-    if (!gtm_store_etcd_linked_ms(agent->store))
-        gtm_buf_adds(out, "without etcd; ");
+    struct gtm_store_etcd_info store;
+    gtm_store_etcd_info(agent->store, &store);
+    bool linked = gtm_store_etcd_linked_ms(agent->store) != 0;
+    const char *why = linked ? store.unwritable : store.why;
+    if (!linked || why[0]) {
+        gtm_buf_adds(out, linked ? "it cannot report" : "without etcd");
+        gtm_buf_adds(out, why[0] ? ": " : "");
+        gtm_utf8_clean(out, why, strlen(why), false);
+        if (strstr(why, etcdc_text(ETCDC_E_DENIED)))
+            gtm_buf_adds(out, ": give its user in etcd the prefixes that gtmd(8) lists");
+        gtm_buf_adds(out, "; ");
+    }
     for (size_t i = 0; i < agent->members_count; i++) {
         const struct agent__member *m = &agent->members[i];
         const char *text = m->said[0] ? m->said : repl_role_words[m->reporter.sent.db.role];

@@ -5,6 +5,8 @@ import json
 import re
 import signal
 
+import pytest
+
 from cluster_harness import Etcd
 from harness import DEADLINE_S, ROOT, ZONE, Gtmd, cluster, gtmd, problem_names, wait_for
 from manager import Manager
@@ -24,15 +26,34 @@ def grant_as_the_manual_says(etcd):
     etcd.user = "root:pw"
 
 
+def write_node_file(node, etcd):
+    for name, text in (("key", "0f" * 32), ("password", "secret")):
+        node.write(name, text)
+        (node.dir / name).chmod(0o600)
+    node.write("db.yaml", node.node_text.replace("test-1", "db-1").replace("cluster_file: cluster.yaml", "roles: [agent]") + AGENT +
+               f"secret_key: {{file: key}}\netcd: {{endpoints: {json.dumps(etcd.urls)}, user: db, password: {{file: password}}}}\n")
+
+
+@pytest.mark.parametrize("lacks", ["store/id", "group/orders/", "group/orders/member/pg-us"])
+def test_an_agent_with_too_few_rights_or_those_of_another_member_says_so(lacks):
+    """With certificates etcd takes the user from the certificate, so another's comes to the same."""
+    with Etcd(1, extra=("--bcrypt-cost", "4")) as etcd, contextlib.closing(Gtmd("")) as node, Manager(node.dir) as manager:
+        etcd.ctl("put", "/gtm/v1/store/id", '{"v":1,"id":"a","epoch":1}')
+        etcd.ctl("put", "/gtm/v1/group/orders/spec", json.dumps(SPEC))
+        grant_as_the_manual_says(etcd)
+        etcd.ctl("role", "revoke-permission", "db", "--prefix=true", f"/gtm/v1/{lacks}")
+        etcd.ctl("role", "grant-permission", "db", "--prefix=true", "readwrite", "/gtm/v1/group/orders/member/pg-eu")
+        write_node_file(node, etcd)
+        node.process = node.spawn("--config", "db.yaml")
+        assert "permission denied" in manager.wait_status("the prefixes that gtmd(8) lists")
+        assert not etcd.keys("group/orders/member/")
+
+
 def test_life_of_an_agent():
     with Etcd(1, extra=("--bcrypt-cost", "4")) as etcd, contextlib.closing(Gtmd("")) as node:
         etcd.ctl("put", "/gtm/v1/store/id", '{"v":1,"id":"a","epoch":1}')
         grant_as_the_manual_says(etcd)
-        for name, text in (("key", "0f" * 32), ("password", "secret")):
-            node.write(name, text)
-            (node.dir / name).chmod(0o600)
-        node.write("db.yaml", node.node_text.replace("test-1", "db-1").replace("cluster_file: cluster.yaml", "roles: [agent]") + AGENT +
-                   f"secret_key: {{file: key}}\netcd: {{endpoints: {json.dumps(etcd.urls)}, user: db, password: {{file: password}}}}\n")
+        write_node_file(node, etcd)
         assert node.run("--check", "--config", "db.yaml")[0] == 0
         with Manager(node.dir, watchdog_s=4) as manager:
             node.process = node.spawn("--config", "db.yaml")
