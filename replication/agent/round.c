@@ -74,6 +74,8 @@ static void run(struct agent__member *m, const struct repl_group *group, int me,
                                    .cancel = &job->cancel,
                                    .percent = &job->percent};
     job->call.trial = group->trial;
+    job->call.history_timeline = memory->tainted ? 0 : own->history_timeline;
+    job->call.history = own->history;
     job->call.moving = own->state != REPL_ACTIVE || (own->operation[0] && !own->asks);
     for (int other = 0; other < job->spec.members_count; other++)
         job->call.positions[other] = position_of(group->view.reports[other]);

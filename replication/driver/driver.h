@@ -53,6 +53,9 @@ struct repl_call {
     bool leads;  /* it is the primary by right: looks write the heartbeat. Else they write no row */
     bool moving; /* the primary changes, or is about to: looks put off what can wait */
     bool trial;  /* looks also say what would be changed */
+    /* Of the group's timeline, for a member that has lost its own record of it; 0 = none. */
+    uint32_t history_timeline;
+    struct repl_history history;
     /* How far each member is known to be; looks keep the log from there. Unknown during a copy. */
     struct repl_position positions[REPL_MEMBERS_MAX];
     const atomic_bool *cancel; /* set by another thread: end soon, as a failure */

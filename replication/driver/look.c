@@ -12,6 +12,7 @@
 #include <stdlib.h>
 
 #define ARCHIVE_MS  60000u /* after a STOP; an archiver that takes longer hangs */
+#define UNREAD_MS   3000u
 #define BEAT_MS     250u
 #define STALL_MS    250u /* between two glances at replay */
 #define STALLS_MAX  12u
@@ -204,7 +205,8 @@ static int find_upstream(struct pg *pg, const char *conf)
     return REPL_STRANGER;
 }
 
-/* After `still`, so that a stamp which is missing then stays missing. */
+/* After `still`, so that a stamp which is missing then stays missing. That may cost a rebuild, so
+ * an error counts as such only when it lasts. */
 static bool find_stamp(struct pg *pg, struct repl_database *db, struct repl_findings *findings)
 {
     struct pg_session *session = &pg->session;
@@ -219,7 +221,10 @@ static bool find_stamp(struct pg *pg, struct repl_database *db, struct repl_find
             return false;
         session->stamped_timeline = (uint32_t)pg_number(r, 0, "timeline");
         session->unstamped_lsn = r ? db->position.lsn : 0;
+        if (r || !session->unread_ms)
+            session->unread_ms = r ? 0 : pg_now_ms();
         if (!r) {
+            db->still &= pg_now_ms() - session->unread_ms > UNREAD_MS;
             gtm_error_wrap(&pg->err, "gtm.epoch cannot be read, so its timeline is not vouched for "
                                      "(see the server's log)");
             pg_remark_error(pg, findings->trouble);
@@ -323,6 +328,8 @@ static bool look_inside(struct pg *pg, struct repl_database *db, struct repl_fin
 {
     if (!pg_read_status(pg))
         return false;
+    if (!pg_mend_history(pg))
+        pg_remark_error(pg, findings->trouble);
     if (!pg_check_set_up(pg))
         pg_remark_error(pg, findings->trouble);
     pg->death[0] = '\0';

@@ -52,6 +52,7 @@ struct pg_session {
     bool prepared, followers_prepared, was_primary;
     uint32_t replay_timeline, stamped_timeline;
     uint64_t unstamped_lsn;        /* where the stamp was last looked for in vain */
+    uint64_t unread_ms;            /* since when it cannot be read; 0 = it can */
     uint64_t woken_lsn, still_lsn; /* replay was woken there; and found nothing more */
     bool checkpointer_told, commits_wait;
     char settling[PG_VALUE_BYTES]; /* the quorum that the next three are about */
@@ -275,6 +276,8 @@ bool pg_name_foreign_slots(struct pg *pg, struct repl_flaws *flaws);
 /* --- timelines.c --- */
 struct pg_path pg_history_path(const struct pg *pg, uint32_t timeline);
 bool pg_read_history(struct pg *pg, uint32_t timeline, struct repl_history *ret);
+/* Puts the history of its timeline back from the call's, if the file is gone. */
+bool pg_mend_history(struct pg *pg);
 bool pg_scan_timelines(struct pg *pg);
 bool pg_fill_timelines(struct pg *pg, uint32_t present, uint32_t next);
 /* After its promotion to that one: standbys can stream through the one before. */

@@ -110,6 +110,14 @@ static void a_standby_finds_only_the_stamp_of_its_timeline(void **state)
     new_agent(B);
     UNTIL(look(B)->role == REPL_STANDBY);
     SAYS(found[B].trouble, "gtm.epoch cannot be read");
+    /* Sealed, it keeps that lock. Who is still without a stamp may be rebuilt. */
+    DO(B, SEAL);
+    new_agent(B);
+    uint64_t sealed_ms = pg_now_ms();
+    while (!look(B)->still)
+        assert_true(goes_on(sealed_ms));
+    assert_true(pg_now_ms() - sealed_ms >= 3000);
+    DO(B, FOLLOW, .member = A);
     PQfinish(holder);
     sql(A, "INSERT INTO orders VALUES (4)");
     UNTIL(sql(B, "SELECT count(*) FROM gtm.epoch"));
