@@ -61,6 +61,7 @@ static bool judge(struct care *c, struct gtm_group_now *now, struct repl_change 
     const struct repl_view *view = &now->group.view;
     const char *name = gtm_json_str(c->body, "member", NULL);
     struct gtm_error err = {0};
+    char older[REPL_NAME_BYTES];
     if (gtm_api_group_now(gtm_api_parts(c->req), c->group, true, NULL, now, &err)) {
         gtm_api_problem(c->req, 409, "blocked", "group %s: %s", c->group, err.text);
         return false;
@@ -81,6 +82,12 @@ static bool judge(struct care *c, struct gtm_group_now *now, struct repl_change 
     for (int m = 0; m < view->spec->members_count; m++)
         members |= !name || m == member ? repl_bit(m) : 0;
     bool rests = gtm_json_bool(c->body, "maintenance", false);
+    if ((c->rebuilds || rests) && gtm_groups_older(gtm_api_parts(c->req)->groups, older)) {
+        gtm_api_problem(c->req, 409, "blocked",
+                        "node %s runs an older gtmd, which would not heed this: upgrade it first",
+                        older);
+        return false;
+    }
     if (c->rebuilds ? repl_rebuild(view, member, ret, &err)
                     : repl_rest(view, members, rests, ret, &err)) {
         gtm_api_problem(c->req, 409, "blocked", "%s", err.text);

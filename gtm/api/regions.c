@@ -183,7 +183,7 @@ static void gate_region(struct call *c)
 {
     const struct gtm_facts *facts = gtm_state_facts(c->r.parts.state);
     const char *region = c->r.roster.region, *to = c->r.op.to;
-    char id[GTM_OPERATION_ID_BYTES], key[GTM_ORDER_KEY_BYTES];
+    char id[GTM_OPERATION_ID_BYTES], key[GTM_ORDER_KEY_BYTES], older[REPL_NAME_BYTES];
     struct gtm_store_status status;
     int target = gtm_intent_region(facts->intent, to);
     gtm_store_status(c->r.parts.store, &status);
@@ -200,6 +200,10 @@ static void gate_region(struct call *c)
              region);
     else
         gate(c, "region", POLICY_RULE_OK, "no other operation has %s", region);
+    if (gtm_groups_older(c->r.parts.groups, older))
+        gate(c, "versions", POLICY_RULE_WARNED,
+             "node %s runs an older gtmd: this goes on only while an upgraded controller runs",
+             older);
 }
 
 /* False: that was answered. */

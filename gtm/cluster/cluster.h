@@ -79,6 +79,8 @@ void gtm_cluster_free(struct gtm_cluster *cluster);
 /* Is there anything that this node should wait for before it answers (gtm_verdicts_caught_up)? Not
  * without etcd, nor without a vote. */
 bool gtm_cluster_caught_up(const struct gtm_cluster *cluster);
+/* Writes something: a node that does not cannot know that etcd takes no changes. */
+void gtm_cluster_try_store(struct gtm_cluster *cluster);
 /* Answers are served. */
 void gtm_cluster_serve(struct gtm_cluster *cluster);
 /* Another process is taking over: this one writes its entry no more. false: it goes on after all.

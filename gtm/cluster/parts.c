@@ -195,6 +195,11 @@ bool gtm_cluster_caught_up(const struct gtm_cluster *cluster)
            gtm_verdicts_caught_up(cluster->verdicts);
 }
 
+void gtm_cluster_try_store(struct gtm_cluster *cluster)
+{
+    gtm_registry_rewrite(cluster->registry);
+}
+
 void gtm_cluster_serve(struct gtm_cluster *cluster)
 {
     gtm_invariant(cluster->life == GTM_CLUSTER__STARTED, "a node begins to serve once");

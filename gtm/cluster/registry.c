@@ -281,6 +281,14 @@ static int put_entry(struct gtm_registry *registry, const char *key, const char 
     return rc;
 }
 
+/* Only a write that goes well ends that. */
+static bool is_refused(const struct gtm_cluster *c)
+{
+    struct gtm_store_etcd_info info;
+    gtm_store_etcd_info(c->store, &info);
+    return info.unwritable[0] != '\0';
+}
+
 static void on_timer(void *arg)
 {
     struct gtm_registry *registry = arg;
@@ -306,8 +314,8 @@ static void on_timer(void *arg)
         set_name(registry, GTM_NAME_UNKNOWN);
     char *text = make_text(registry);
     /* Not what was written last: one of the same name that is gone may take the entry along. */
-    bool same = text && there && !registry->session_changed && entry.value_len == strlen(text) &&
-                memcmp(entry.value, text, entry.value_len) == 0;
+    bool same = text && there && !registry->session_changed && !is_refused(c) &&
+                entry.value_len == strlen(text) && memcmp(entry.value, text, entry.value_len) == 0;
     if (!same) {
         registry->writing =
             text && put_entry(registry, key, text, there ? entry.revision : 0) == GTM_OK;
@@ -377,6 +385,12 @@ void gtm_registry_poke(struct gtm_registry *registry)
     if (!registry->writing)
         gtm_timer_start(registry->timer,
                         registry->written_ms && next_ms > now_ms ? next_ms - now_ms : SOON_MS);
+}
+
+void gtm_registry_rewrite(struct gtm_registry *registry)
+{
+    registry->session_changed = true;
+    gtm_registry_poke(registry);
 }
 
 void gtm_registry_session(struct gtm_registry *registry)

@@ -63,6 +63,8 @@ struct gtm_registry *gtm_registry_new(struct gtm_cluster *cluster); /* NULL: out
 void gtm_registry_free(struct gtm_registry *registry);              /* NULL is fine */
 /* Something of this node's entry may have changed. */
 void gtm_registry_poke(struct gtm_registry *registry);
+/* Writes the entry although it is the same. */
+void gtm_registry_rewrite(struct gtm_registry *registry);
 /* The session is another: the entry needs its lease. */
 void gtm_registry_session(struct gtm_registry *registry);
 /* Whose is this node's name? */

@@ -44,6 +44,12 @@ static int publish_groups(void *ctx)
     return rc;
 }
 
+static void try_store(void *ctx)
+{
+    const struct gtmd *d = ctx;
+    gtm_cluster_try_store(d->cluster);
+}
+
 static bool serves_revision(void *ctx, int64_t rev, const char *sha256)
 {
     const struct gtmd *d = ctx;
@@ -105,6 +111,7 @@ int gtmd__start_cluster(struct gtmd *d)
                                                          .publish = publish_groups,
                                                          .serves = serves_revision,
                                                          .older = older_than_groups,
+                                                         .try_store = try_store,
                                                          .ctx = d});
     bool ok = d->intent_sync && d->groups && d->collector &&
               gtm_cluster_start(d->cluster, d->state, d->events) == GTM_OK;

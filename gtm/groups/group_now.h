@@ -14,7 +14,7 @@ struct gtm_group_now {
     struct repl_world world;
     struct gtm_operation op;
     int64_t op_revision, orders_head;
-    char forbidden[REPL_TEXT_BYTES];
+    char forbidden[REPL_TEXT_BYTES], unwritable[REPL_TEXT_BYTES];
 };
 
 #endif

@@ -163,6 +163,7 @@ static void on_changed(void *arg, const char *name)
         groups->sweep_ms = 0;
     if (spec)
         g->spec_ms = gtm_mono_ms(groups->opts.clock);
+    groups->heard_ms = gtm_mono_ms(groups->opts.clock);
     g->untold = true;
     gtm_timer_soon(groups->names_timer, spec || own ? 0 : LAGS_MS);
     if (rc || spec || own || now.sync_revision != g->sync_revision) {
@@ -208,6 +209,11 @@ void gtm_groups_second(struct gtm_groups *groups)
 {
     if (groups->incomplete)
         take_all(groups);
+    if (groups->heard_ms &&
+        gtm_mono_ms(groups->opts.clock) - groups->heard_ms > REPL_FRESH_MS - REPL_REPORT_MS) {
+        groups->heard_ms = 0;
+        groups->opts.try_store(groups->opts.ctx);
+    }
     gtm_groups__sweep(groups);
     look_soon(groups, false);
 }

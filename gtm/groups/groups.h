@@ -40,6 +40,8 @@ struct gtm_groups_opts {
     bool (*serves)(void *ctx, int64_t rev, const char *sha256);
     /* Is a node registered whose version does not run such groups? */
     bool (*older)(void *ctx, enum gtm_groups_level level, char ret_node[REPL_NAME_BYTES]);
+    /* All agents have fallen silent: a write of this node's shows whether etcd is the cause. */
+    void (*try_store)(void *ctx);
     void *ctx;
 };
 /* The publisher knows the groups of the store's copy at the return. NULL: out of memory. */
@@ -59,6 +61,10 @@ void gtm_groups_metrics(const struct gtm_groups *groups, struct gtm_metrics *m);
 /* For the metrics: the gates that block what an operator has asked for. */
 void gtm_groups_count_refusals(struct gtm_groups *groups, const char *group,
                                const struct repl_plan *plan);
+
+/* Does a node run that knows nothing of maintenance, approvals and operations of regions? It drops
+ * them from what it writes. groups NULL: a standalone node. */
+bool gtm_groups_older(const struct gtm_groups *groups, char ret_node[REPL_NAME_BYTES]);
 
 /* Borrowed. */
 struct repl_table *gtm_groups_table(const struct gtm_groups *groups);

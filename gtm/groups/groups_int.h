@@ -42,7 +42,8 @@ struct gtm_groups {
     struct gtm_timer *names_timer, *specs_timer, *orders_timer;
     struct gtm_store_watch *head_watch;
     struct gtm__groups_commit *commit; /* under way; one at a time */
-    uint64_t sweep_ms;                 /* when the next is due; monotonic */
+    uint64_t heard_ms; /* from any group; monotonic. 0 = not since the store was tried */
+    uint64_t sweep_ms; /* when the next is due; monotonic */
     struct gtm_executor *executor;
     struct gtm_error executor_error; /* why it cannot be started */
 };

@@ -4,6 +4,7 @@
  * store's copy, not from the state that follows it, so that they are those of "head/orders".
  */
 #include "gtm/base/rand.h"
+#include "gtm/coord/store_etcd.h"
 #include "gtm/groups/groups_int.h"
 #include "policies/rules.h"
 
@@ -91,9 +92,28 @@ static void ask_gates(const struct gtm_groups *groups, bool planned, const bool 
 
 /* --- for those who decide --- */
 
+bool gtm_groups_older(const struct gtm_groups *groups, char ret_node[REPL_NAME_BYTES])
+{
+    return groups && groups->opts.older(groups->opts.ctx, GTM_GROUPS_GRANTS, ret_node);
+}
+
+/* Not after a time-out: the next commit may go well. Returns out, or NULL. */
+static const char *unwritable(const struct gtm_groups *groups, char out[REPL_TEXT_BYTES])
+{
+    struct gtm_store_etcd_info info;
+    gtm_store_etcd_info(groups->opts.store, &info);
+    snprintf(out, REPL_TEXT_BYTES, "%s", info.unwritable);
+    return info.unwritable_code == ETCDC_E_NO_SPACE || info.unwritable_code == ETCDC_E_DENIED ||
+                   info.unwritable_code == ETCDC_E_CORRUPT
+               ? out
+               : NULL;
+}
+
 void gtm_groups__orders(const struct gtm_groups *groups, struct gtm_executor_orders *ret)
 {
+    char node[REPL_NAME_BYTES];
     *ret = (struct gtm_executor_orders){.head = head(groups),
+                                        .older = gtm_groups_older(groups, node),
                                         .paused = paused(groups),
                                         .vantage = is_vantage(groups),
                                         .decides = gtm_groups__controls(groups)};
@@ -122,7 +142,8 @@ int gtm_groups_now(const struct gtm_groups *groups, const char *group, bool plan
                                      .chance = (uint32_t)gtm_rand_next(&rand),
                                      .named_epoch = g ? g->named_epoch : 0,
                                      .paused = paused(groups),
-                                     .forbidden = ret->forbidden};
+                                     .forbidden = ret->forbidden,
+                                     .unwritable = unwritable(groups, ret->unwritable)};
     if (view->own->operation[0] && !gtm_journal_get(groups->opts.store, view->own->operation,
                                                     &ret->op, &ret->op_revision, NULL))
         ret->world.op = &ret->op;

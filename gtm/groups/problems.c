@@ -271,6 +271,25 @@ static bool check_care(struct check *c, int m)
     return true;
 }
 
+/* Its agent stops it at once, unless it cannot, or the database came to the group like this. */
+static void check_second_primary(struct check *c, int m)
+{
+    const struct repl_own *own = c->view->own;
+    const struct repl_report *report = repl_fresh(c->view, m);
+    if (!report || report->db.role != REPL_PRIMARY || m == own->member || !own->epoch ||
+        own->state != REPL_ACTIVE || report->db.system_id != own->system_id ||
+        repl_ahead(c->view) >= 0)
+        return;
+    gtm_problem_add(c->list,
+                    problem(c, GTM_PROBLEM_CRITICAL, "SecondPrimary",
+                            "stop its server on %s; gtmctl replication show %s says why its agent "
+                            "has not",
+                            c->view->spec->members[m].host, c->name),
+                    "it runs as a primary, but %s holds epoch %" PRId64
+                    ": what clients write to it does not reach the group",
+                    repl_member_name(c->view->spec, own->member), own->epoch);
+}
+
 static void check_member(struct check *c, int m)
 {
     const struct repl_member *member = &c->view->spec->members[m];
@@ -282,6 +301,7 @@ static void check_member(struct check *c, int m)
             problem(c, GTM_PROBLEM_WARNING, "PrimaryLeaving",
                     "gtmctl switchover run %s --to MEMBER", c->name),
             "it is not in the intent any more, and stays the primary until the writer is moved");
+    check_second_primary(c, m);
     /* ApprovalWaits tells what became of the primary. */
     if (!check_care(c, m) || (c->view->own->asks && m == c->view->own->member))
         return;

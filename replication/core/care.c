@@ -43,12 +43,28 @@ static int open_change(const struct repl_view *view, bool idle, struct repl_chan
     return GTM_OK;
 }
 
+/* An agent of a version without these words would start and stop its server as ever. */
+static int check_agents(const struct repl_view *view, uint32_t members, struct gtm_error *err)
+{
+    for (int m = 0; m < view->spec->members_count; m++) {
+        const struct repl_report *report = repl_fresh(view, m);
+        if ((members & repl_bit(m)) && report && !report->run)
+            return gtm_error_set(
+                err, GTM_ESTATE,
+                "the agent of %s is of an older version, and would not heed this: upgrade it first",
+                view->spec->members[m].name);
+    }
+    return GTM_OK;
+}
+
 int repl_rest(const struct repl_view *view, uint32_t members, bool rests, struct repl_change *ret,
               struct gtm_error *err)
 {
     const struct repl_own *own = view->own;
     char set[REPL_SET_BYTES];
     int rc = open_change(view, rests, ret, err);
+    if (!rc && rests)
+        rc = check_agents(view, members, err);
     if (rc)
         return rc;
     ret->own.resting = rests ? own->resting | members : own->resting & ~members;
@@ -81,6 +97,8 @@ int repl_rebuild(const struct repl_view *view, int member, struct repl_change *r
     const struct repl_report *report = repl_fresh(view, member);
     const char *name = repl_member_name(view->spec, member), *why = NULL;
     int rc = open_change(view, true, ret, err);
+    if (!rc)
+        rc = check_agents(view, repl_bit(member), err);
     if (rc)
         return rc;
     if (member == own->member)

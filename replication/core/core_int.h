@@ -54,6 +54,12 @@ bool repl__by_hand(const struct repl_view *view, int member);
 bool repl__would_prove(const struct repl_view *view, uint32_t members);
 /* Who is missed for that, and since when. */
 void repl__say_missed(const struct repl_view *view, uint32_t members, char out[REPL_TEXT_BYTES]);
+/* By which its last report says that it would be of no use as a primary; REPL_FLAWS: by none. */
+enum repl_flaw repl__useless(const struct repl_view *view, int member);
+/* How long that standby needs for what it has not replayed, by the primary's last report. */
+uint32_t repl__replay_ms(const struct repl_view *view, int member);
+/* The same for the slowest of the voters that a seal must wait for. */
+uint32_t repl__seal_ms(const struct repl_view *view);
 /* Who may take over from that member without being named by an operator. */
 uint32_t repl__candidates(const struct repl_view *view, int from);
 /* Of members that have reports; REPL_NOBODY of none. */

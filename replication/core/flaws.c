@@ -27,6 +27,12 @@ const struct repl_flaw_kind repl_flaw_kinds[REPL_FLAWS] = {
                                    "a failover may lose such writes",
                                    "ALTER ROLE or ALTER DATABASE ... RESET synchronous_commit",
                                    .in_move = true},
+    [REPL_FLAW_UNWRITABLE] = {"unwritable", "there is no room, or no right to write, in",
+                              "it can neither take over nor hand over",
+                              "make room there, or let the server's user write"},
+    [REPL_FLAW_READ_ONLY] = {"read_only", "default_transaction_read_only is on",
+                             "as a primary it refuses its clients' writes",
+                             "reset it: a standby is read-only without", RELOAD},
     [REPL_FLAW_ARCHIVE_HOLE] =
         {"archive_hole", "the archive may lack",
          "older backups cannot be recovered past a missing file",

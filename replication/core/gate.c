@@ -104,6 +104,10 @@ static bool gate_group(const struct repl_world *world, bool planned, struct repl
     int ahead = repl_ahead(view);
     if (!view->linked_ms)
         gate(plan, "group", REPL_GATE_BLOCKED, "this node does not hear etcd: ask another one");
+    else if (world->unwritable)
+        gate(plan, "group", REPL_GATE_BLOCKED,
+             "etcd takes no changes, so no journal can be kept (%.160s): gtmctl problems",
+             world->unwritable);
     else if (ahead >= 0)
         gate(plan, "group", REPL_GATE_BLOCKED,
              "the agent of %s may know a later state than etcd, which was restored: gtmctl "
@@ -174,13 +178,19 @@ static void gate_primary(const struct repl_view *view, struct repl_plan *plan)
 {
     const struct repl_report *report = repl_fresh(view, plan->from);
     const char *name = repl_member_name(view->spec, plan->from);
+    char found[REPL_FOUND_BYTES];
     if (!report)
         gate(plan, "primary", REPL_GATE_BLOCKED,
              "the agent of %s is silent: start it, or gtmctl failover run %s", name,
              view->spec->name);
     else if (report->db.role != REPL_PRIMARY || !report->sound)
-        gate(plan, "primary", REPL_GATE_BLOCKED, "%s is %s: gtmctl failover run %s", name,
-             repl_role_words[report->db.role], view->spec->name);
+        gate(plan, "primary", REPL_GATE_BLOCKED, "%s is %s%s%.170s: gtmctl failover run %s", name,
+             repl_role_words[report->db.role], report->trouble[0] ? "; " : "", report->trouble,
+             view->spec->name);
+    else if (repl__useless(view, plan->from) == REPL_FLAW_UNWRITABLE)
+        gate(plan, "primary", REPL_GATE_BLOCKED,
+             "%s might not stop cleanly: %s. Mend that, or gtmctl failover run %s --force", name,
+             repl_flaw_found(&report->flaws, REPL_FLAW_UNWRITABLE, found), view->spec->name);
     else
         gate(plan, "primary", REPL_GATE_OK, "%s works, and its agent can stop it", name);
 }
@@ -216,7 +226,36 @@ static const char *unfit(const struct repl_view *view, int member, bool planned)
         return "does not stream from the primary";
     if (planned && primary && primary->db.followers[member].replay_lag_ms >= REPL_AWAY_MS)
         return "is more than 5 s behind";
+    if (planned && report->epoch < view->own->epoch &&
+        view->wall_ms - view->own->since_ms > REPL_FRESH_MS)
+        return "has an agent that obeys an old epoch";
+    if (planned && repl__useless(view, member) != REPL_FLAWS)
+        return "would be of no use as the primary";
     return NULL;
+}
+
+/* With what the agents know of the cause. */
+static void refuse_target(const struct repl_view *view, uint32_t asked, bool planned,
+                          struct repl_plan *plan)
+{
+    int member = __builtin_ctz(asked);
+    const struct repl_report *report = repl_fresh(view, member);
+    const struct repl_report *primary = repl_fresh(view, view->own->member);
+    const char *name = view->spec->members[member].name;
+    enum repl_flaw flaw = report ? repl__useless(view, member) : REPL_FLAWS;
+    char cause[REPL_TEXT_BYTES] = "", found[REPL_FOUND_BYTES];
+    if (report && report->trouble[0])
+        repl__say(cause, "; %s", report->trouble);
+    else if (report && flaw != REPL_FLAWS)
+        repl__say(cause, "; %s (%s)", repl_flaw_found(&report->flaws, flaw, found),
+                  repl_flaw_kinds[flaw].mend);
+    else if (report && report->db.role == REPL_STANDBY && report->db.upstream == REPL_STRANGER)
+        repl__say(cause, "; it follows another server, until its agent turns it back");
+    else if (primary && strstr(primary->trouble, name))
+        repl__say(cause, "; %s", primary->trouble);
+    gate(plan, "target", REPL_GATE_BLOCKED, "%s %s%s%s: gtmctl replication show %s", name,
+         unfit(view, member, planned), repl_count(asked) > 1 ? ", and no other can take over" : "",
+         cause, view->spec->name);
 }
 
 /* The members that `to` can mean. */
@@ -251,9 +290,7 @@ static void gate_target(const struct repl_view *view, const struct repl_request 
         gate(plan, "target", REPL_GATE_OK, "%s in %s can take over", spec->members[plan->to].name,
              spec->members[plan->to].region);
     else if (asked)
-        gate(plan, "target", REPL_GATE_BLOCKED, "%s %s%s: gtmctl replication show %s",
-             spec->members[__builtin_ctz(asked)].name, unfit(view, __builtin_ctz(asked), planned),
-             repl_count(asked) > 1 ? ", and no other can take over" : "", spec->name);
+        refuse_target(view, asked, planned, plan);
     else if (request->to && request->to[0])
         gate(plan, "target", REPL_GATE_BLOCKED,
              "'%.64s' is neither a member nor the region of one: gtmctl replication show %s",
@@ -363,7 +400,8 @@ static void gate_voters(const struct repl_view *view, bool planned, struct repl_
     repl_set_text(view->spec, then.voters, set);
     if (there < then.acks)
         gate(plan, "voters", planned ? REPL_GATE_BLOCKED : REPL_GATE_WARNED,
-             "writes will wait until %u of %s are there (when_no_voter: block); now %u are",
+             "writes will wait until %u of %s are there (when_no_voter: block); now %u are: "
+             "bring one back",
              then.acks, set, there);
     else if (then.acks < view->spec->acks)
         gate(plan, "voters", REPL_GATE_WARNED,
@@ -474,6 +512,7 @@ void repl_plan(const struct repl_world *world, const struct repl_request *reques
         .from = view->own->member, .to = REPL_NOBODY, .loss_bytes = -1, .loss_ms = -1};
     if (!gate_group(world, planned, ret))
         return;
+    ret->seals = !planned;
     ret->lossless = true;
     ret->loss_bytes = ret->loss_ms = 0;
     if (planned)

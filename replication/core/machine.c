@@ -187,7 +187,7 @@ static bool ask(const struct repl_world *world, struct repl_change *ret)
     const struct repl_own *own = world->view->own;
     struct repl_plan plan;
     struct repl__turn ctx;
-    if (!world->view->spec->asks || own->asks || own->declined ||
+    if (!world->view->spec->asks || world->older || own->asks || own->declined ||
         (own->resting & repl_bit(own->member)))
         return false;
     repl_plan(world, &by_word, &plan);

@@ -34,6 +34,8 @@ struct repl_world {
     int64_t named_epoch;            /* the ACTIVE epoch that this node's names answer by */
     bool paused;                    /* an operator has paused all automation */
     const char *forbidden; /* why the safety rules refuse this move now; NULL or "" = they do not */
+    const char *unwritable; /* why the store surely refuses a commit; NULL: it may take one */
+    bool older;             /* a node runs that knows nothing of approvals, and would drop them */
     /* The capacity gate: has that region room for the group's users? From memory, with the evidence
      * either way. NULL: nobody knows. */
     bool (*has_room)(void *ctx, const char *region, char why[REPL_TEXT_BYTES]);
@@ -92,6 +94,7 @@ struct repl_plan {
         loss_ms; /* … and for how long at most the old primary wrote what is lost. -1 = unknown */
     bool accepts_loss; /* it rests on the request's accept_loss */
     bool pooled;       /* it has the steps for poolers (pooler.h) */
+    bool seals;        /* it is a failover, and waits for voters */
     bool fences;       /* it has the step fence */
     bool unfenced;     /* … for which there is no proof: who begins it answers for that */
     /* Of what an operator weighs. Another with the epoch, the voters, the target that was asked

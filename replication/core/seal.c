@@ -6,6 +6,8 @@
 
 #include <inttypes.h>
 
+#define FORECAST_MAX_MS 86400000u
+
 int repl__furthest(const struct repl_view *view, uint32_t members)
 {
     int best = REPL_NOBODY;
@@ -89,6 +91,51 @@ bool repl__by_hand(const struct repl_view *view, int member)
            (member == own->member && timeline + taken > own->floor.timeline);
 }
 
+static bool has_flaw(const struct repl_view *view, int member, enum repl_flaw kind)
+{
+    const struct repl_report *report = view->reports[member];
+    return report && repl_flaw_has(&report->flaws, kind) &&
+           !repl_flaw_accepted(&report->flaws, kind);
+}
+
+enum repl_flaw repl__useless(const struct repl_view *view, int member)
+{
+    if (has_flaw(view, member, REPL_FLAW_UNWRITABLE))
+        return REPL_FLAW_UNWRITABLE;
+    /* Where the primary is so too, it is meant, and the clients know. */
+    return has_flaw(view, member, REPL_FLAW_READ_ONLY) &&
+                   !has_flaw(view, view->own->member, REPL_FLAW_READ_ONLY)
+               ? REPL_FLAW_READ_ONLY
+               : REPL_FLAWS;
+}
+
+uint32_t repl__replay_ms(const struct repl_view *view, int member)
+{
+    const struct repl_report *primary = view->reports[view->own->member];
+    if (!primary || member < 0)
+        return 0;
+    const struct repl_follower *follower = &primary->db.followers[member];
+    /* One whose speed is not known is taken to replay as fast as it was written. */
+    double ms = follower->replay_bytes_per_s ? (double)follower->replay_lag_bytes * 1000 /
+                                                   (double)follower->replay_bytes_per_s
+                                             : follower->replay_lag_ms;
+    return ms < FORECAST_MAX_MS ? (uint32_t)ms : FORECAST_MAX_MS;
+}
+
+uint32_t repl__seal_ms(const struct repl_view *view)
+{
+    uint32_t left = view->sync->seal.voters & repl__present(view), ms = 0;
+    for (unsigned n = repl_seal_size(view->sync->seal); left && n > 0; n--) {
+        int quickest = __builtin_ctz(left);
+        for (uint32_t set = left; set; set &= set - 1)
+            if (repl__replay_ms(view, __builtin_ctz(set)) < repl__replay_ms(view, quickest))
+                quickest = __builtin_ctz(set);
+        ms = repl__replay_ms(view, quickest);
+        left &= ~repl_bit(quickest);
+    }
+    return ms;
+}
+
 uint32_t repl__candidates(const struct repl_view *view, int from)
 {
     uint32_t candidates =
@@ -97,7 +144,12 @@ uint32_t repl__candidates(const struct repl_view *view, int from)
         if (view->spec->members[m].async || view->spec->members[m].leaving ||
             (view->reports[m] && view->reports[m]->db.unreachable))
             candidates &= ~repl_bit(m);
-    return candidates;
+    /* A poor one is better than none. */
+    uint32_t good = candidates;
+    for (uint32_t set = candidates; set; set &= set - 1)
+        if (repl__useless(view, __builtin_ctz(set)) != REPL_FLAWS)
+            good &= ~repl_bit(__builtin_ctz(set));
+    return good != candidates && (good & repl__present(view)) ? good : candidates;
 }
 
 bool repl_needs(const struct repl_view *view, char out[REPL_TEXT_BYTES])

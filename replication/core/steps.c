@@ -525,10 +525,9 @@ static uint32_t forecast_server(const void *ctx)
 static uint32_t forecast_replay(const void *ctx)
 {
     const struct repl__turn *t = ctx;
-    const struct repl_report *primary = t->view->reports[t->plan->from];
-    uint32_t lag_ms =
-        primary && t->plan->to >= 0 ? primary->db.followers[t->plan->to].replay_lag_ms : 0;
-    return forecast_server(ctx) + (lag_ms < REPLAY_MS ? lag_ms : REPLAY_MS);
+    uint32_t ms = repl__replay_ms(t->view, t->plan->to);
+    uint32_t seal_ms = t->plan->seals ? repl__seal_ms(t->view) : 0;
+    return forecast_server(ctx) + (ms > seal_ms ? ms : seal_ms);
 }
 
 static uint32_t forecast_fence(const void *ctx)

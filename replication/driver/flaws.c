@@ -17,21 +17,24 @@
 #define ON "('on', 'true', 'yes', '1', 't', 'y', 'remote_apply')"
 
 /* Rows of a kind's word and a detail. `next` is what the next start would have, by the command line
- * ($1) and the files; this session's own synchronous_commit hides the server's. A walsender whose
+ * ($1) and the files; this session's own settings hide the server's. A walsender whose
  * standby has come back on another connection hears no more of it, and is no twin. */
 static const char flaws_sql[] =
     "WITH files AS MATERIALIZED (SELECT lower(name) AS name, setting, seqno FROM pg_file_settings),"
     " next AS (SELECT name, lower(coalesce("
     "  substring($1 FROM '.*' || replace(name, '_', '[-_]') || '=(\\w+)'),"
     "  (SELECT setting FROM files f WHERE f.name = n.name ORDER BY seqno DESC LIMIT 1))) AS value"
-    "  FROM unnest('{synchronous_commit,wal_log_hints,wal_level,hot_standby}'::text[]) n (name))"
+    "  FROM unnest('{synchronous_commit,wal_log_hints,wal_level,hot_standby,"
+    "default_transaction_read_only}'::text[]) n (name))"
     " SELECT name AS kind, '' AS detail FROM unnest('{fsync,full_page_writes}'::text[]) name"
     "  WHERE current_setting(name) = 'off'"
     " UNION ALL SELECT name, value FROM next WHERE name = 'synchronous_commit'"
     "  AND value NOT IN " ON " UNION ALL SELECT name, 'minimal' FROM next WHERE name = 'wal_level'"
     "  AND 'minimal' IN (value, current_setting(name))"
     " UNION ALL SELECT name, '' FROM next WHERE name = 'hot_standby' AND value NOT IN " ON
-    " UNION ALL SELECT name || CASE WHEN value IN " ON " THEN '_pending' ELSE '' END, '' FROM next"
+    " UNION ALL SELECT 'read_only', '' FROM next WHERE name = 'default_transaction_read_only'"
+    "  AND value IN " ON " UNION ALL SELECT name || CASE WHEN value IN " ON
+    " THEN '_pending' ELSE '' END, '' FROM next"
     "  WHERE name = 'wal_log_hints' AND current_setting('data_checksums') = 'off'"
     "  AND current_setting(name) = 'off'"
     " UNION ALL SELECT 'application_name', lower(application_name) FROM pg_stat_replication"

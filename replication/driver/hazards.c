@@ -13,7 +13,7 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
-#define ROOM_BYTES      (64u << 20) /* the agent's memory, and a short tail */
+#define ROOM_BYTES      (64u << 20) /* the agent's memory and a short tail; a promotion's WAL */
 #define KNOCK_MS        10
 #define SEGMENT_LETTERS 24
 
@@ -58,15 +58,17 @@ static void check_listening(struct pg *pg)
             place);
 }
 
-static void check_room(struct pg *pg)
+static void check_room(struct pg *pg, const char *folder, const char *who)
 {
     struct statvfs disk;
-    bool full = statvfs(pg->state, &disk) == 0 && disk.f_blocks &&
+    bool full = statvfs(folder, &disk) == 0 && disk.f_blocks &&
                 (disk.f_bavail * disk.f_frsize < ROOM_BYTES || (disk.f_files && !disk.f_favail));
-    if (full || access(pg->state, W_OK) != 0)
-        pg_remark(pg->session.hazards, REPL_TEXT_BYTES,
-                  "an agent that cannot write holds up a failover: %s %s",
-                  full ? "make room in" : "let it write into", pg->state);
+    if (!full && access(folder, W_OK) == 0)
+        return;
+    pg_remark(pg->session.hazards, REPL_TEXT_BYTES,
+              "%s that cannot write holds up a failover: %s %s", who,
+              full ? "make room in" : "let it write into", folder);
+    pg_flaw(&pg->session.flaws, REPL_FLAW_UNWRITABLE, "%s", folder);
 }
 
 struct backlog {
@@ -108,6 +110,8 @@ void pg_check_hazards(struct pg *pg)
 {
     pg->session.hazards[0] = '\0';
     check_listening(pg);
-    check_room(pg);
+    check_room(pg, pg->state, "an agent");
+    check_room(pg, pg->data, "a server");
+    check_room(pg, pg_in_data(pg, "pg_wal").s, "a server");
     check_archive(pg);
 }

@@ -23,10 +23,10 @@ from test_api import check, check_problem
 from test_routes import Asked, listening, odd_bodies
 
 MEMBERS = ("pg-us", "pg-eu", "pg-ap")
-GROUPS = ("idle", "shown", "planned", "raced", "again", "asked", "parked", "ruled", "broken")  # no test needs what another has left
+GROUPS = ("idle", "shown", "planned", "raced", "again", "asked", "parked", "ruled", "twice", "broken")  # no test needs what another has left
 ASYNC = "mode: asynchronous\n    on_store_loss: fence\n    targets: {rpo: 2s, rto: 1s}"
 TERMS = {**dict.fromkeys((*GROUPS, "manual"), "mode: synchronous\n    failover: {mode: manual}"),
-         **dict.fromkeys(("approved", "declined", "withdrawn"), "mode: synchronous"), "lagging": ASYNC, "lossy": ASYNC,
+         **dict.fromkeys(("approved", "declined", "withdrawn", "mixed"), "mode: synchronous"), "lagging": ASYNC, "lossy": ASYNC,
          "cooled": "mode: synchronous\n    failover: {mode: auto}"}
 INTENT = cluster(extra="groups:\n" + "".join(
     f"  - name: {group}\n    driver: postgresql\n    {TERMS[group]}\n    members:\n" + "".join(
@@ -342,6 +342,13 @@ def test_the_question_is_withdrawn_when_the_primary_is_back(world):
         assert "not lost any more" in world.ctl("operation", "show", "withdrawn")
 
 
+def test_two_primaries_and_nobody_is_paged(world):
+    with world.playing("twice") as reports:
+        reports["pg-eu"] = report("pg-eu", sound=False, trouble="kill: Operation not permitted", db=reports["pg-us"]["db"])
+        world.wait_problems("twice", "SecondPrimary", "MemberTrouble")
+        assert "critical" in next(line for line in world.ctl("problems").splitlines() if "SecondPrimary" in line).lower()
+
+
 def test_an_aborted_run_does_not_use_up_the_cooldown(world):
     with world.playing("cooled") as reports:
         lose(reports)
@@ -385,6 +392,27 @@ def test_an_upgrade_begins_no_asynchronous_group(world):
     files = [{"name": "cluster.yaml", "text": INTENT}, {"name": "example.com.zone", "text": ZONE}]
     assert {"kind": "group", "name": "lagging"} in world.node.post("/intent", {"files": files}).item["begins"]
     world.wait("lagging", lambda g: g["members"])
+
+
+def test_nothing_begins_that_an_older_node_or_agent_would_not_heed(world):
+    with world.playing("mixed") as reports:
+        for words in ("maintenance mixed pg-eu on", "maintenance mixed on", "rebuild mixed pg-eu"):
+            assert "is of an older version" in world.ctl("replication", *words.split(), "--yes", code=5)
+        reports.update({m: {**r, "run": 1} for m, r in reports.items()})
+        wait_for(lambda: not world.node.ctl("replication", "maintenance", "mixed", "on", "--dry-run").code, "the agents are upgraded")
+        world.put({"node/old-1": {"node": "old-1", "region": "us-east", "can": ["groups"]}})
+        try:
+            wait_for(lambda: "old-1" in world.ctl("failover", "why", "--region", "us-east"), "the older node is named")
+            assert "old-1" in world.ctl("replication", "maintenance", "mixed", "on", "--yes", code=5)
+            world.wait_problems("mixed")
+            at_ms = time.time() * 1000
+            wait_for(lambda: json.loads(world.etcd.get("group/mixed/member/pg-us"))["at_ms"] > at_ms + 1500, "its executor has heard of it")
+            lose(reports)
+            world.wait_problems("mixed", "PrimaryLost", "MemberTrouble")
+            assert world.ctl("failover", "run", "mixed", "--dry-run") and not world.wait("mixed", bool)["operation"]
+        finally:
+            world.etcd.ctl("del", "/gtm/v1/node/old-1")
+        world.asking("mixed")
 
 
 def test_what_cannot_be_read_is_said(world):

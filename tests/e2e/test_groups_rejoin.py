@@ -164,6 +164,6 @@ def test_member_that_returns_as_a_database_of_its_own_is_left_alone(group):
     pid = host.pid()
     group.apply(MANUAL)
     group.wait(lambda g: "primary of its own" in (g["members"].get(host.name, {}).get("trouble") or ""), "it is named")
-    assert host.pid() == pid
+    assert host.pid() == pid and "SecondPrimary" in group.ctl("problems").out
     host.stop()
     host.data.rename(host.dir / "its own")

@@ -7,7 +7,7 @@ import dns.rcode
 import pytest
 
 from group_harness import GROUP, MANUAL, WRITER, gtm_group
-from group_world import fixture_group, fixture_writer, frozen, operation, refused, wait_named  # noqa: F401
+from group_world import fixture_group, fixture_writer, frozen, long, operation, refused, wait_named  # noqa: F401
 from harness import wait_for
 from test_cluster_restored import live_on, restore
 
@@ -58,6 +58,16 @@ def test_aborted_failover_leaves_the_old_primary_and_the_next_asks_about_the_los
     group.wait(lambda g: all(g["members"][h.name]["agent"] == "silent" for h in (old, missed)), "two are missed")
     refused(group, 5, "--accept-loss", "failover", "run", GROUP, "--force", "--yes")
     assert group.heal() is old and operation(group)["state"] == "ABORTED"
+
+
+@long
+def test_old_primary_started_by_hand_in_the_middle_of_a_failover_takes_no_write(group, writer):
+    old, missed, _ = stick(group)
+    old.start()
+    assert old.role() == "standby" and operation(group)["state"] in ("RUNNING", "PARKED")
+    refused(group, 5, "another operation", "switchover", "run", GROUP, "--to", old.name, "--yes")
+    missed.agent.signal(signal.SIGCONT)
+    writer.wait(group.primary(but=old).address)
 
 
 def test_no_failing_over_for_days_it_parks_names_who_is_missed_and_is_resumed(group, writer):

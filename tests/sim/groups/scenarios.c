@@ -44,6 +44,11 @@ static bool a_rewinds(void)
     return agent_doing(A) == REPL_DO_REWIND;
 }
 
+static bool b_is_promoted(void)
+{
+    return sim.db[B].role == REPL_PRIMARY;
+}
+
 bool goes_on(void)
 {
     return sim.acked_at == sim.now && sim.acked_by == primary();
@@ -285,6 +290,19 @@ static void standby_without_wal_stays_dead(void)
     EXPECT(sim.did[C][REPL_DO_REBUILD] == 1);
 }
 
+static void last_good_voter_restarted_in_its_replay(void)
+{
+    group_of(3);
+    suffer(F_HOST_LOST, C);
+    suffer(F_SLOW_REPLAY, B);
+    suffer(F_SLOW_LOOK, B);
+    sim_run(30000);
+    EXPECT(!operator_rebuilds(EU, B));
+    suffer(F_HOST_LOST, A);
+    EXPECT(sim_until(b_is_promoted, 60000));
+    EXPECT(!sim.did[B][REPL_DO_STOP] && !sim.did[B][REPL_DO_KILL] && !sim.did[B][REPL_DO_REBUILD]);
+}
+
 static void elected_but_never_promoted(void)
 {
     group_of(4);
@@ -516,6 +534,7 @@ const struct scenario scenarios[] = {
     SCENARIO(old_site_loops_after_two_failovers),
     SCENARIO(way_back_refused),
     SCENARIO(standby_without_wal_stays_dead),
+    SCENARIO(last_good_voter_restarted_in_its_replay),
     SCENARIO(elected_but_never_promoted),
     SCENARIO(refused_rewind_tried_for_ever),
     SCENARIO(two_standbys_emptied_at_once),

@@ -70,6 +70,12 @@ static const char *metrics(void)
     return shown.data;
 }
 
+static bool none_is_older(void *ctx, enum gtm_groups_level level, char ret_node[REPL_NAME_BYTES])
+{
+    ret_node[0] = '\0';
+    return false;
+}
+
 static int open_room(void **state)
 {
     struct gtm_error err = {0};
@@ -96,7 +102,8 @@ static int open_room(void **state)
                                                       .common = &fake.clock,
                                                       .store = nodes[0].store,
                                                       .now = &in_force,
-                                                      .publisher = publisher});
+                                                      .publisher = publisher,
+                                                      .older = none_is_older});
     return groups ? 0 : -1;
 }
 

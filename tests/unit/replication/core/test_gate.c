@@ -1,0 +1,127 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * Forecasts and targets of a plan, for a group whose primary is "a".
+ */
+#include "replication/core/machine.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#define NOW_MS    100000
+#define MINUTE_MS 60000u
+
+enum { A, B, C, MEMBERS };
+
+static struct repl_spec spec;
+static struct repl_own own;
+static struct repl_report reports[MEMBERS];
+static struct repl_view view;
+static const struct repl_world world = {.view = &view, .node = "n1"};
+static struct repl_plan plan;
+
+static int setup(void **state)
+{
+    static const struct repl_sync voters = {.seal = {1, 6}, .database = {1, 6}, .version = 1};
+    spec = (struct repl_spec){.name = "orders",
+                              .acks = 1,
+                              .vantages = 1,
+                              .members_count = MEMBERS,
+                              .members = {{.name = "a"}, {.name = "b"}, {.name = "c"}}};
+    own = repl_own_none;
+    own.epoch = 2;
+    own.system_id = own.timeline = own.history_timeline = 1;
+    own.state = REPL_ACTIVE;
+    own.member = own.named = A;
+    view = (struct repl_view){.spec = &spec,
+                              .own = &own,
+                              .sync = &voters,
+                              .linked_ms = 1,
+                              .now_ms = NOW_MS,
+                              .wall_ms = NOW_MS};
+    for (int m = 0; m < MEMBERS; m++) {
+        spec.members[m].successors = 7;
+        reports[m] = (struct repl_report){.epoch = 2,
+                                          .state = REPL_ACTIVE,
+                                          .sync_version = 1,
+                                          .sound = true,
+                                          .db = {.role = m ? REPL_STANDBY : REPL_PRIMARY,
+                                                 .system_id = 1,
+                                                 .position = {1, 900u - (unsigned)m}}};
+        reports[A].db.followers[m].connected = m != A;
+        view.reports[m] = &reports[m];
+        view.heard_ms[m] = NOW_MS;
+    }
+    return 0;
+}
+
+static const struct repl_plan *plan_of(const struct gtm_machine *machine, const char *to)
+{
+    repl_plan(&world, &(struct repl_request){.machine = machine, .to = to, .force = true}, &plan);
+    return &plan;
+}
+
+static void is_refused(const char *to, const char *cause)
+{
+    assert_true(plan_of(&repl_switchover, to)->blocked);
+    for (size_t i = 0; i < plan.gates_count; i++)
+        if (plan.gates[i].word == REPL_GATE_BLOCKED && !strstr(plan.gates[i].text, cause))
+            fail_msg("%s", plan.gates[i].text);
+}
+
+static void forecast_hides_an_hour_of_replay(void **state)
+{
+    struct repl_follower *c = &reports[A].db.followers[C];
+    assert_in_range(plan_of(&repl_failover, "b")->outage_ms, 1, 1000);
+    c->replay_lag_ms = 4000;
+    assert_in_range(plan_of(&repl_failover, "b")->outage_ms, 4000, 5000);
+    c->replay_lag_bytes = UINT64_C(3120) << 20;
+    c->replay_bytes_per_s = 1 << 20;
+    /* The seal waits for it, whoever takes over; a switchover does not. */
+    assert_int_equal(plan_of(&repl_failover, "b")->outage_ms / MINUTE_MS, 52);
+    assert_in_range(plan_of(&repl_switchover, "b")->outage_ms, 1, 1000);
+    c->replay_lag_bytes = UINT64_MAX;
+    assert_int_equal(plan_of(&repl_failover, "c")->outage_ms / MINUTE_MS, 24 * 60);
+}
+
+static void a_failover_takes_a_member_that_cannot_write_only_for_want_of_another(void **state)
+{
+    assert_int_equal(plan_of(&repl_failover, NULL)->to, B);
+    repl_flaw_add(&reports[B].flaws, REPL_FLAW_UNWRITABLE, "/data");
+    assert_int_equal(plan_of(&repl_failover, NULL)->to, C);
+    is_refused("b", "/data");
+    view.heard_ms[C] = 1;
+    assert_int_equal(plan_of(&repl_failover, NULL)->to, B);
+}
+
+static void a_read_only_target_is_refused_unless_the_primary_is_so_too(void **state)
+{
+    repl_flaw_add(&reports[B].flaws, REPL_FLAW_READ_ONLY, "");
+    is_refused("b", "default_transaction_read_only");
+    repl_flaw_add(&reports[A].flaws, REPL_FLAW_READ_ONLY, "");
+    assert_false(plan_of(&repl_switchover, "b")->blocked);
+}
+
+static void a_target_that_has_diverged_or_is_in_an_old_epoch_is_refused(void **state)
+{
+    reports[C].epoch = 1;
+    is_refused("c", "old epoch");
+    own.timeline = own.history_timeline = 2;
+    own.history = (struct repl_history){1, {{1, 800}}};
+    is_refused("b", "diverged");
+}
+
+#define TEST(f) cmocka_unit_test_setup(f, setup)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(forecast_hides_an_hour_of_replay),
+        TEST(a_failover_takes_a_member_that_cannot_write_only_for_want_of_another),
+        TEST(a_read_only_target_is_refused_unless_the_primary_is_so_too),
+        TEST(a_target_that_has_diverged_or_is_in_an_old_epoch_is_refused),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
