@@ -176,7 +176,7 @@ foreach(x schedules scenarios mutants)
 endforeach()
 
 # --- lint: each takes the tree as its argument; selftest proves that each can go red
-foreach(check layers sizes banned headers layout docs)
+foreach(check layers sizes banned headers layout docs complaints)
   if(EXISTS ${CMAKE_CURRENT_LIST_DIR}/lint/check_${check}.py)
     add_test(NAME lint/${check} COMMAND ${GTM_PYTHON} ${CMAKE_CURRENT_LIST_DIR}/lint/check_${check}.py
                                         ${CMAKE_SOURCE_DIR})
