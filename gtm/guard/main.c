@@ -11,6 +11,7 @@
 #include <pwd.h>
 #include <signal.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
 #include <sys/signalfd.h>
@@ -32,6 +33,8 @@ static const char *open_state(struct guard *g, const char *user, const char *fol
     g->owners_group = owner->pw_gid;
     if (g->command && getgrouplist(user, g->owners_group, g->groups, &count) < 0)
         return "USER is in too many groups: take it out of some";
+    if (g->command && setenv("HOME", owner->pw_dir, 1) != 0) /* libpq fails on root's */
+        return guard_failed("start", "raise its limits");
     g->groups_count = (size_t)count;
     g->state_fd = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (g->state_fd < 0)

@@ -66,7 +66,6 @@ def steps(group):
 
 # --- the brake
 
-@long
 def test_a_server_started_by_hand_after_a_reboot_takes_no_write(group, old):
     old.guard.stop(signal.SIGTERM)  # the brake alone
     old.kill_host()
@@ -105,11 +104,12 @@ def test_a_cut_off_primary_is_dead_before_another_is_promoted(group, old, agent)
 
 # --- agents and guards come and go
 
+@long
 def test_restarts_of_agent_and_guard_cost_a_healthy_primary_nothing(group, old, writer):
     pids, epoch = [h.pid() for h in group.hosts], group.show()["epoch"]
     for host in (old, group.standbys()[0]):
         host.guard.stop(signal.SIGTERM)
-        assert host is not old or not group.show()["members"][old.name]["guarded"]
+        group.wait(lambda g, h=host: not g["members"][h.name]["guarded"], "etcd knows that it has no guard")
         host.guard.start()
         wait_for(lambda h=host: h is not old or (h.guard.dir / "armed").exists(), "the new guard has the grant")
     group.wait_guarded()
@@ -144,6 +144,29 @@ def test_a_primary_does_not_outlive_its_agent_or_guard(group, old, writer, part)
         old.guard.stop()
     wait_for(lambda: not alive(pid), "the server is dead")
     writer.wait()
+
+
+@long
+def test_in_maintenance_a_primary_outlives_its_agent(group, old, writer):
+    def maintenance(word):
+        ran = group.ctl("replication", "maintenance", GROUP, old.name, word, "--yes")
+        assert ran.code == 0, ran.out + ran.err
+    maintenance("on")
+    old.agent.stop()  # at once, as an operator's script would
+    wait_writes_for(writer, GRANT_S + 1)
+    assert not writer.broken
+    old.agent.start()
+    maintenance("off")
+    group.wait_guarded()
+
+
+@long
+def test_a_group_that_leaves_the_intent_is_let_go(group, old, writer):
+    group.world.apply(args=["--allow-mass-delete"])
+    wait_for(lambda: not (old.guard.dir / "armed").exists() and not (old.data / "standby.signal").exists(), "guard and brake are off")
+    wait_writes_for(writer, GRANT_S + 1)
+    assert not writer.broken
+    group.apply(STRICT)
 
 
 @long

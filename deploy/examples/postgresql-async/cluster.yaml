@@ -14,7 +14,7 @@ groups:
     driver: postgresql
     mode: asynchronous
     on_store_loss: fence                    # a primary that loses etcd stops, so that another may take over
-    targets: {rpo: 5s, rto: 30s}
+    targets: {rpo: 10s, rto: 30s}           # a primary that is cut off writes for up to 6.6 s
     members:                                # addresses are for clients, dsn is for the other members
       - {name: pg-us, region: us-east, addresses: [10.0.1.9], dsn: "host=10.0.1.9 port=5432"}
       - {name: pg-eu, region: eu-west, addresses: [10.0.2.9], dsn: "host=10.0.2.9 port=5432"}
