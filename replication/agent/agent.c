@@ -96,9 +96,13 @@ bool agent__prepare(struct agent__member *m, char why[REPL_TEXT_BYTES])
 static void on_changed(void *ctx, const char *group)
 {
     struct repl_agent *agent = ctx;
-    for (size_t i = 0; i < agent->members_count; i++)
-        if (!group || strcmp(agent->members[i].config->group, group) == 0)
-            agent__round_changed(&agent->members[i]);
+    for (size_t i = 0; i < agent->members_count; i++) {
+        if (group && strcmp(agent->members[i].config->group, group) != 0)
+            continue;
+        agent__round_changed(&agent->members[i]);
+        /* Who reads there that the guard has let go may stop this agent next. */
+        gtm_timer_soon(agent->members[i].guard.timer, 0);
+    }
     for (size_t i = 0; i < agent->poolers_count; i++)
         if (!group || strcmp(agent->poolers[i].config->group, group) == 0)
             agent__pooler_changed(&agent->poolers[i]);
