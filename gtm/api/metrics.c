@@ -466,6 +466,7 @@ void gtm_api_get_metrics(struct gtm_api_req *req)
     gtm_chunks_collector_metrics(d->collector, &job->m);
     gtm_intent_sync_metrics(d->intent_sync, &job->m);
     gtm_groups_metrics(d->groups, &job->m);
+    gtm_regions_metrics(d->store, d->now->intent, &job->m);
     add_geo(&job->m, d);
     add_dns(&job->m, d);
     one(&job->m, "gtm_endpoint_transitions_total", "counter",

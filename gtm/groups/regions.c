@@ -248,6 +248,19 @@ void gtm_regions_problems(const struct gtm_regions *regions, struct gtm_problem_
     }
 }
 
+void gtm_regions_metrics(const struct gtm_store *store, const struct gtm_intent *intent,
+                         struct gtm_metrics *m)
+{
+    gtm_metrics_family(m, "gtm_region_operation_in_progress", "gauge",
+                       "1 while a shift, failover or failback of a region runs or is PARKED.");
+    for (size_t i = 0; i < intent->regions_count; i++) {
+        char subject[REPL_KEY_BYTES], id[GTM_OPERATION_ID_BYTES];
+        snprintf(subject, sizeof(subject), GTM_REGION_SUBJECT "%s", intent->regions[i].name);
+        gtm_metrics_sample(m, gtm_journal_running(store, subject, id), "region",
+                           intent->regions[i].name, NULL);
+    }
+}
+
 struct gtm_regions *gtm_regions_new(struct gtm_loop *loop, const struct gtm_region_parts *parts,
                                     bool (*serves)(void *ctx), void *ctx)
 {

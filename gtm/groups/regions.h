@@ -7,6 +7,7 @@
 #ifndef GTM_GROUPS_REGIONS_H
 #define GTM_GROUPS_REGIONS_H
 
+#include "gtm/base/metrics.h"
 #include "gtm/base/problems.h"
 #include "gtm/groups/group_now.h"
 #include "gtm/operations/operations.h"
@@ -69,6 +70,8 @@ struct gtm_regions *gtm_regions_new(struct gtm_loop *loop, const struct gtm_regi
 void gtm_regions_second(struct gtm_regions *regions);
 /* Those that are PARKED. regions may be NULL. */
 void gtm_regions_problems(const struct gtm_regions *regions, struct gtm_problem_list *list);
+void gtm_regions_metrics(const struct gtm_store *store, const struct gtm_intent *intent,
+                         struct gtm_metrics *m);
 void gtm_regions_free(struct gtm_regions *regions); /* after the store was closed; NULL is fine */
 
 #endif

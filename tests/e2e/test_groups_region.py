@@ -56,6 +56,7 @@ def test_a_standalone_node_moves_users_through_the_safety_rules():
         assert node.get("/operations").items == node.get("/overrides").items == []
         ctl(node, f"traffic shift --from {US} --yes")
         assert "another operation" in ctl(node, f"failover run --region {US} --yes", 5)
+        assert [node.metrics()[f'gtm_region_operation_in_progress{{region="{r}"}}'] for r in REGIONS] == [1, 0, 0]
         ctl(node, f"operation abort {node.get('/operations').items[0]['id']} --yes")
         ctl(node, "rule switch freeze on")
         assert check(node.get(f"/regions/{US}/why"), "RegionPlan")["blocked_by"] == ["no-freeze"]

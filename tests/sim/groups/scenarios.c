@@ -295,8 +295,9 @@ static void last_good_voter_restarted_in_its_replay(void)
     group_of(3);
     suffer(F_HOST_LOST, C);
     suffer(F_SLOW_REPLAY, B);
-    suffer(F_SLOW_LOOK, B);
-    sim_run(30000);
+    sim_run(10000);
+    fault(F_DATABASE_HUNG, B, 15000);
+    sim_run(25000);
     EXPECT(!operator_rebuilds(EU, B));
     suffer(F_HOST_LOST, A);
     EXPECT(sim_until(b_is_promoted, 60000));
