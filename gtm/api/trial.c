@@ -53,7 +53,9 @@ static void on_begun(void *req, const struct gtm_store_result *result)
 void gtm_api_trial_begin(struct gtm_api_req *req, const struct gtm_api_trial *trial, bool dry_run)
 {
     const char *name = gtm_api_path(req, "group");
-    char key[REPL_KEY_BYTES], spec_key[REPL_KEY_BYTES];
+    char key[REPL_KEY_BYTES], spec_key[REPL_KEY_BYTES], own_key[REPL_KEY_BYTES],
+        secret_key[REPL_KEY_BYTES];
+    struct gtm_store_entry own;
     if (!gtm_api_may_try(req))
         return;
     if (!trial->spec) {
@@ -70,8 +72,15 @@ void gtm_api_trial_begin(struct gtm_api_req *req, const struct gtm_api_trial *tr
                                                 .expect = GTM_STORE_ANY},
                                                {.kind = GTM_STORE_CHECK,
                                                 .key = repl_key(name, "spec", NULL, spec_key),
-                                                .expect = GTM_STORE_ABSENT}};
-    int rc = gtm_store_commit(gtm_api_parts(req)->store, changes, 2, on_begun, req);
+                                                .expect = GTM_STORE_ABSENT},
+                                               {.kind = GTM_STORE_DELETE,
+                                                .key = repl_key(name, "secret", NULL, secret_key),
+                                                .expect = GTM_STORE_ANY}};
+    struct gtm_store *store = gtm_api_parts(req)->store;
+    /* A password that only an earlier trial has made would bind the agents to their keys of then.
+     */
+    bool in_use = gtm_store_get(store, repl_key(name, "own", NULL, own_key), &own) == GTM_OK;
+    int rc = gtm_store_commit(store, changes, in_use ? 2 : 3, on_begun, req);
     if (rc)
         on_begun(req, &(struct gtm_store_result){.code = rc});
 }

@@ -46,7 +46,8 @@ static int try_files(struct ctl *ctl, const struct gtm_json *files, struct gtm_j
             (late || gtm_json_count(gtm_json_get(item, "silent")) == 0))
             break;
         if (rc == CTL_OK && (late || trial > ours)) {
-            ctl_error("nothing was changed: somebody else is adopting %s; ask them, then repeat it",
+            ctl_error("nothing was changed: the look at %s has ended, or somebody else has begun "
+                      "another; repeat it",
                       ctl->argv[0]);
             rc = CTL_CONFLICT;
         }

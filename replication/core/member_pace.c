@@ -39,6 +39,7 @@ bool repl_member_overtaken(const struct repl_mind *mind, const struct repl_view 
                repl__needs_promises(&mind->grant, view);
     case REPL_DO_STOP:
         return own->state == REPL_SEALING;
+    case REPL_DO_FOLLOW: /* it may wait for a login at a primary that is lost */
     case REPL_DO_PROMOTE:
         return action->epoch != own->epoch;
     case REPL_DO_REWIND:

@@ -10,7 +10,7 @@ import gtmctl
 from test_api import check
 from cluster_harness import Cluster
 from group_debian import DebianHost
-from group_harness import GROUP, MANUAL, Group, check_writers
+from group_harness import GROUP, MANUAL, NAMES, Group, check_writers
 from group_servers import PG_BIN
 from harness import ZONE, cluster, gtmd, wait_for
 from lengths import long
@@ -154,11 +154,14 @@ def test_a_silent_agent_a_stopped_standby_and_another_key_are_refused(group):
     standby.agent.stop()
     refused(group, "pg-ap: its agent does not answer")
     key = standby.dir / "secret.key"
-    secret = key.read_text()
     key.write_text("ab" * 32 + "\n")
     standby.agent.start()
     refused(group, "the same secret_key")
-    key.write_text(secret)
+    for host in group.hosts:  # nothing is left of the key that they had
+        host.agent.stop()
+        (host.dir / "secret.key").write_text("cd" * 32 + "\n")
+        host.agent.start()
+    assert adopt(group, "--dry-run").code == 0
     standby.stop()
     refused(group, "pg-ap: its server does not take connections")
     standby.start()
@@ -188,6 +191,7 @@ def test_under_load_nothing_restarts_breaks_or_hangs(group):
     wait_for(lambda: all("wal_log_hints = 'on'" in (h.data / "postgresql.auto.conf").read_text() for h in group.hosts), "hints are set")
     check_writers(primary, writer)
     refused(group, "applied already")
+    wait_for(lambda: not group.etcd.keys(f"group/{GROUP}/trial"), "the trial is swept away", every_s=0.2)
 
 
 def test_the_owners_slots_are_named_after_a_move_and_never_dropped(group):
@@ -196,3 +200,20 @@ def test_the_owners_slots_are_named_after_a_move_and_never_dropped(group):
     wait_for(lambda: "SlotIdle" in (out := group.ctl("problems").out) and "pg_drop_replication_slot('old_" in out, "they are named", every_s=0.2)
     assert old.value("SELECT count(*) FROM pg_replication_slots WHERE slot_name LIKE 'old%%'") == 2
     assert old.value("SHOW wal_log_hints") == "on" and old.value("SHOW hba_file") == str(old.etc / "pg_hba.conf")
+
+
+@long
+def test_a_group_that_has_left_is_adopted_again_with_an_empty_member(group):
+    primary, empty = group.wait_whole(), group["pg-ap"]
+    text = group.intent(MANUAL)
+    without = group.file.with_name("without.yaml")
+    without.write_text(text[:text.index(NAMES)])
+    assert group.ctl("apply", "-f", str(without), "--yes", "--allow-mass-delete").code == 0
+    wait_for(lambda: not (primary.data / "standby.signal").exists(), "its brake is off")
+    empty.stop()
+    shutil.rmtree(empty.data)
+    with group.writer(timeout_s=30) as writer:
+        writer.wait()
+        ran = adopt(group, "--yes", "--timeout", "90s")
+        assert ran.code == 0 and f"copies {primary.name} into its empty folder" in ran.out, ran.out + ran.err
+    assert group.wait_whole() is primary and not writer.unknown

@@ -130,7 +130,11 @@ static void test_standbys_change_streams_in_turns_and_without_a_seal(void **stat
     reports[SECOND].db.newest_timeline = 3;
     assert_int_equal(next_of(SECOND), REPL_DO_SEAL);
     reports[SECOND].db.newest_timeline = 2;
+    const struct repl_action follow = {.kind = REPL_DO_FOLLOW, .epoch = own.epoch};
+    assert_false(repl_member_overtaken(&(struct repl_mind){0}, &view, &follow));
+    own.epoch++;
     own.state = REPL_SEALING;
+    assert_true(repl_member_overtaken(&(struct repl_mind){0}, &view, &follow));
     assert_int_equal(next_of(SECOND), REPL_DO_SEAL);
 }
 
