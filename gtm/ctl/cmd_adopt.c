@@ -32,7 +32,8 @@ static int try_files(struct ctl *ctl, const struct gtm_json *files, struct gtm_j
     gtm_json_add(body, "files", gtm_json_copy(files));
     int rc = ctl_post(ctl, ctl_path("/api/v1/groups/%s/trial", ctl->argv[0]), body, ret_root);
     int64_t ours = gtm_json_i64(gtm_json_get(*ret_root, "item"), "trial", 0);
-    uint64_t end_ms = gtm_mono_ms(gtm_clock_system()) + PATIENCE_MS;
+    uint64_t end_ms =
+        gtm_mono_ms(gtm_clock_system()) + (ctl->timeout_given ? ctl->timeout_ms : PATIENCE_MS);
 
     while (rc == CTL_OK) {
         nanosleep(&(struct timespec){.tv_nsec = LOOK_EVERY_MS * 1000000L}, NULL);

@@ -192,7 +192,8 @@ const struct ctl_command ctl_commands[] = {
      "bring running databases under gtm",
      "  The file of -f has the group, and its agents run. They look first: it says what will be\n"
      "  changed and what is unsafe, applies the file, and waits until every member follows.\n"
-     "  No server is restarted. Exit status 5: it is refused, and nothing was changed.\n",
+     "  No server is restarted. Exit status 5: it is refused, and nothing was changed. Agents\n"
+     "  have 8 s to answer, or as long as --timeout says.\n",
      ctl_replication_adopt},
     {"replication", "add-member", "GROUP MEMBER", 2, 2, FOLLOW | CTL_OPT_FILE,
      "apply a file that has one more member",

@@ -42,8 +42,8 @@ def fixture_group(shared):
     shared.tell()  # pytest shows it if the test has failed
 
 
-def adopt(group, *args, name=GROUP):
-    return group.ctl("replication", "adopt", name, "-f", str(group.file), *args)
+def adopt(group, *args, name=GROUP, timeout="50s"):
+    return group.ctl("replication", "adopt", name, "-f", str(group.file), "--timeout", timeout, *args)
 
 
 @contextlib.contextmanager
@@ -152,7 +152,7 @@ def test_two_primaries_and_another_database_are_refused(group):
 def test_a_silent_agent_a_stopped_standby_and_another_key_are_refused(group):
     standby = group.hosts[2]
     standby.agent.stop()
-    refused(group, "pg-ap: its agent does not answer")
+    refused(group, "pg-ap: its agent does not answer", timeout="5s")
     key = standby.dir / "secret.key"
     key.write_text("ab" * 32 + "\n")
     standby.agent.start()
@@ -214,6 +214,6 @@ def test_a_group_that_has_left_is_adopted_again_with_an_empty_member(group):
     shutil.rmtree(empty.data)
     with group.writer(timeout_s=30) as writer:
         writer.wait()
-        ran = adopt(group, "--yes", "--timeout", "90s")
+        ran = adopt(group, "--yes")
         assert ran.code == 0 and f"copies {primary.name} into its empty folder" in ran.out, ran.out + ran.err
     assert group.wait_whole() is primary and not writer.unknown

@@ -52,8 +52,9 @@ def test_a_rebuilt_standby_keeps_its_configuration_and_debians_tools(group, writ
     assert "online,recovery" in standby.debian("pg_lsclusters")
     group.wait_whole()
     order(group, "maintenance", standby.name, "on")
-    standby.debian("pg_ctlcluster", "15", "main", "restart")
+    standby.stop()
     order(group, "maintenance", standby.name, "off")
+    assert standby.role() == "standby"
 
 
 @pytest.mark.parametrize("empty", [True, False])
