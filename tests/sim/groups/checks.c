@@ -17,7 +17,7 @@ const char *const invariant_words[RUNAWAY + 1] = {
     "key-first",     "fenced",     "last-copies",    "take-over",     "storm",
     "one-operation", "allowed",    "whole",          "braked",        "strict",
     "loss",          "store-loss", "grant-ends",     "grant-lasts",   "approval",
-    "strict-time",   "story",      "runaway"};
+    "strict-time",   "pooled",     "story",          "runaway"};
 
 /* What one member has acknowledged in one epoch: its log up to `index`. */
 struct reign {

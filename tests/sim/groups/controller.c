@@ -31,6 +31,7 @@ void controller_begin(int host)
 {
     memset(&controllers[host], 0, sizeof(controllers[host]));
     readings[host].plan.hash[0] = '\0';
+    pooler_forget(host);
 }
 
 static bool answers(int host, int m)
@@ -118,6 +119,8 @@ void controller_turn(int host)
     const struct repl_view *view = store_view(host);
     if (!view || (sim.mutant == M_SHARED_LOOP && suffers(host, F_STORM)))
         return;
+    if (sim.pooled)
+        pooler_turn(host);
     watch(host, view->own);
     publish(host, view);
     wake(T_PROCESS + host, c->failing_since || view->own->operation[0] ? TICK_MS : IDLE_MS);

@@ -108,4 +108,6 @@ void schedule_heal(void)
     }
     if (!sim.broken)
         check_end();
+    if (!sim.broken && sim.pooled)
+        pooler_check_end();
 }

@@ -41,6 +41,7 @@ const struct mutant_kind mutant_kinds[] = {
     {"false-promises", M_FALSE_PROMISES, GRANT_ENDS},
     {"controller-grants", M_CONTROLLER_GRANTS, GRANT_LASTS},
     {"any-plan", M_ANY_PLAN, APPROVAL},
+    {"endless-pause", M_ENDLESS_PAUSE, POOLED},
     {"long-wait", M_LONG_WAIT, STRICT_TIME},
 };
 const int mutant_kinds_count = LENGTH(mutant_kinds);

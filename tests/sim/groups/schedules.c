@@ -214,6 +214,8 @@ void schedule_by_chance(void)
                                           primary_cut_off, storm_alone, strict_region_lost,
                                           loss_approved};
     int kind = any_of(80);
+    if (kind >= 60)
+        pooler_begin();
     if (kind < LENGTH(timed))
         timed[kind]();
     else

@@ -58,6 +58,7 @@ enum invariant {
     GRANT_LASTS,
     APPROVAL,
     STRICT_TIME,
+    POOLED,
     INVARIANTS,
     STORY = INVARIANTS, /* what one scenario expects */
     RUNAWAY             /* more happens than the world has room for */
@@ -98,6 +99,7 @@ enum mutant {
     M_FALSE_PROMISES,
     M_CONTROLLER_GRANTS,
     M_ANY_PLAN,
+    M_ENDLESS_PAUSE,
     M_LONG_WAIT
 };
 
@@ -166,6 +168,7 @@ struct copy {
     uint32_t broken_at; /* 0 = it hears the store */
     struct repl_view view;
     struct repl_sighting sightings[REGIONS];
+    struct repl_pooler_report pooler;
     const struct gtm_operation *op;
     uint64_t op_heard_ms;
 };
@@ -251,7 +254,8 @@ struct world {
     char failure[512];
 
     struct repl_spec spec; /* as store_spec() publishes it */
-    uint32_t guards;       /* members that have one */
+    bool pooled;
+    uint32_t guards; /* members that have one */
     struct clock clocks[HOSTS];
     int members, region[HOSTS];
     uint32_t latency_ms[HOSTS];
@@ -391,6 +395,12 @@ void guard_loses_agent(int m);
 bool guard_listens(int m);
 void guard_watch(int m); /* before its database does anything */
 void guard_tell(int m, struct repl_grant *grant);
+
+/* pooler.c */
+void pooler_begin(void);
+void pooler_forget(int host); /* its process begins anew */
+void pooler_turn(int host);   /* with a view that is up to date */
+void pooler_check_end(void);
 
 /* controller.c. Operators return false when they are refused. */
 void controller_begin(int host);
