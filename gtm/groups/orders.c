@@ -125,6 +125,7 @@ int gtm_groups_now(const struct gtm_groups *groups, const char *group, bool plan
 {
     const struct gtm__group *g = gtm_map_get(groups->all, group);
     bool broken[POLICY_RULES_MAX] = {0};
+    char older[REPL_NAME_BYTES];
     struct gtm_rand rand;
     int rc = repl_table_get(groups->table, group, &ret->group, err);
     if (!rc)
@@ -137,6 +138,7 @@ int gtm_groups_now(const struct gtm_groups *groups, const char *group, bool plan
     ret->orders_head = head(groups);
     ret->op_revision = 0;
     ret->world = (struct repl_world){.view = view,
+                                     .older = gtm_groups_older(groups, older),
                                      .op_heard_ms = view->now_ms,
                                      .node = groups->opts.now->node->name,
                                      .chance = (uint32_t)gtm_rand_next(&rand),

@@ -85,8 +85,8 @@ unsigned repl__poolers_well(const struct repl_view *view);
 /* Each that is well knows of the operation, or has had its time. */
 bool repl__poolers_are_heard(const struct repl_view *view, const struct gtm_operation *op,
                              uint64_t waited_ms);
-/* Does any take part in it? */
-bool repl__has_poolers(const struct repl_view *view, const struct gtm_operation *op);
+/* Does any take part in it? None beside an older node, which could not go on from those steps. */
+bool repl__has_poolers(const struct repl_world *world, const struct gtm_operation *op);
 void repl__act_pause(void *ctx, struct gtm_operation *op);
 enum gtm_look_word repl__look_pause(void *ctx, const struct gtm_operation *op,
                                     struct gtm_look *look);

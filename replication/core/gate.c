@@ -411,9 +411,15 @@ static void gate_voters(const struct repl_view *view, bool planned, struct repl_
         gate(plan, "voters", REPL_GATE_OK, "%u of %s will hold each write", then.acks, set);
 }
 
-static void gate_poolers(const struct repl_view *view, struct repl_plan *plan)
+static void gate_poolers(const struct repl_world *world, struct repl_plan *plan)
 {
+    const struct repl_view *view = world->view;
     size_t well = repl__poolers_well(view), i = 0;
+    if (world->older) {
+        gate(plan, "poolers", REPL_GATE_WARNED,
+             "they follow, but their clients lose their connections until every node is upgraded");
+        return;
+    }
     plan->pooled = well > 0;
     if (well == view->poolers_count) {
         gate(plan, "poolers", REPL_GATE_OK, "%zu of %zu will follow", well, well);
@@ -536,7 +542,7 @@ void repl_plan(const struct repl_world *world, const struct repl_request *reques
     if (ret->to >= 0 && world->has_room)
         gate_capacity(world, planned, ret);
     if (view->poolers_count)
-        gate_poolers(view, ret);
+        gate_poolers(world, ret);
     if (!request->automatic)
         gate_approval(view, request, ret);
     forecast(world, request, ret);

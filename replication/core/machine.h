@@ -35,7 +35,7 @@ struct repl_world {
     bool paused;                    /* an operator has paused all automation */
     const char *forbidden; /* why the safety rules refuse this move now; NULL or "" = they do not */
     const char *unwritable; /* why the store surely refuses a commit; NULL: it may take one */
-    bool older;             /* a node runs that knows nothing of approvals, and would drop them */
+    bool older;             /* a node runs that knows neither approvals nor poolers */
     /* The capacity gate: has that region room for the group's users? From memory, with the evidence
      * either way. NULL: nobody knows. */
     bool (*has_room)(void *ctx, const char *region, char why[REPL_TEXT_BYTES]);

@@ -139,7 +139,7 @@ static enum gtm_look_word look_prepare(void *ctx, const struct gtm_operation *op
     if (current(t, own->next) && follower->connected &&
         follower->replay_lag_ms < REPL_CAUGHT_UP_MS &&
         repl__poolers_are_heard(t->view, op, look->waited_ms))
-        return done(look, repl__has_poolers(t->view, op) ? "pause" : "claim");
+        return done(look, repl__has_poolers(t->world, op) ? "pause" : "claim");
     return follower->replay_lag_ms > REPL_AWAY_MS || look->waited_ms > PREPARE_MS ? GTM_LOOK_GIVE_UP
                                                                                   : GTM_LOOK_WAIT;
 }
@@ -468,7 +468,7 @@ static enum gtm_look_word look_activate(void *ctx, const struct gtm_operation *o
 {
     const struct repl__turn *t = ctx;
     repl__say(look->text, "%s holds epoch %" PRId64, op->to, t->change->own.epoch);
-    bool pooled = t->change->own.pausing || repl__has_poolers(t->view, op);
+    bool pooled = t->change->own.pausing || repl__has_poolers(t->world, op);
     return done(look, pooled ? "reconnect" : "cutover");
 }
 

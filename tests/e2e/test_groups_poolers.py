@@ -5,6 +5,7 @@ import json
 import signal
 import socket
 import subprocess
+import time
 
 import psycopg2
 import pytest
@@ -194,6 +195,20 @@ def test_a_pause_ends_whatever_happens(group, pool, fault):
         new = group.primary(but=old)
     pool.start()
     assert pool.server() == new.address
+
+
+def test_no_step_begins_that_an_older_node_could_not_end(group, pool):
+    """The last that uses the group: executors hear of nodes a second late."""
+    group.etcd.ctl("put", "/gtm/v1/node/old-1", json.dumps({"v": 1, "node": "old-1", "region": "us-east", "can": ["groups"]}))
+    try:
+        for node in group.world.running():
+            wait_for(lambda n=node: "until every node is upgraded" in group.ctl("switchover", "run", GROUP, "--dry-run", node=n).out, "it is told")
+        key, at_ms = f"group/{GROUP}/member/pg-us", time.time() * 1000
+        wait_for(lambda: json.loads(group.etcd.get(key))["at_ms"] > at_ms + 2500, "every executor has heard of it", every_s=0.2)
+        assert not {"pause", "reconnect"} & set(switch(group))
+        pool.wait_at(group.primary())
+    finally:
+        group.etcd.ctl("del", "/gtm/v1/node/old-1")
 
 
 @pytest.mark.parametrize("section, cause", [
