@@ -76,6 +76,7 @@ def test_a_server_started_by_hand_after_a_reboot_takes_no_write(group, old):
 
 # --- strict
 
+@long
 def test_strict_failover_of_a_lost_host_waits_out_its_grant(group, old, writer):
     began = time.monotonic()
     old.kill_host()

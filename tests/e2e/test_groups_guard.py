@@ -88,6 +88,7 @@ def test_a_guard_that_is_stopped_lets_go_only_when_nobody_relies_on_it(guard, ne
     wait_for(lambda: "being stopped" in hold(guard, FAR_MS), "the guard says that it goes")
     assert "being stopped" in hold(guard, 300, needed=needed)
     guard.stop(signal.SIGTERM)
+    assert (pid in guard.held()) == (not needed)
     subprocess.run([PROGRAM, "--kill", OWNER.pw_name, guard.dir], check=True, timeout=DEADLINE_S)
     assert alive(pid) == (not needed) and (guard.dir / "armed").exists() == bool(needed)
 
