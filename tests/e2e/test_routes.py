@@ -45,6 +45,7 @@ USUAL = {
     "PUT /policies/{policy}/latency": "network,us-east,eu-west\n192.0.2.0/24,10,20\n",
     "POST /config/validate": cluster(),
     "POST /intent": {"files": [{"name": "cluster.yaml", "text": cluster()}, {"name": "example.com.zone", "text": ZONE}], "reason": "first"},
+    "POST /groups/{group}/trial": {"files": [{"name": "cluster.yaml", "text": cluster()}, {"name": "example.com.zone", "text": ZONE}]},
     "POST /intent/blobs": {"texts": ["$TTL 60\n"]},
     "POST /intent/rollback": {"to": 1, "reason": "INC-2"},
 }
