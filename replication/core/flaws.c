@@ -29,7 +29,7 @@ const struct repl_flaw_kind repl_flaw_kinds[REPL_FLAWS] = {
                                    .in_move = true},
     [REPL_FLAW_UNWRITABLE] = {"unwritable", "there is no room, or no right to write, in",
                               "it can neither take over nor hand over",
-                              "make room there, or let the server's user write"},
+                              "make room there, or let the server's user write", AT_ONCE},
     [REPL_FLAW_READ_ONLY] = {"read_only", "default_transaction_read_only is on",
                              "as a primary it refuses its clients' writes",
                              "reset it: a standby is read-only without", RELOAD},

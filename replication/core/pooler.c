@@ -106,15 +106,14 @@ struct tally {
     const char *late, *absent; /* the first of each; NULL = none */
 };
 
-/* member NULL: done is who is drained. Else who sends its clients there. */
-static struct tally count(const struct repl_view *view, const struct gtm_operation *op,
-                          const char *member)
+/* Done is who is drained; after the move, who sends its clients to the new primary. */
+static struct tally count(const struct repl_view *view, const struct gtm_operation *op, bool moved)
 {
     struct tally tally = {0};
     for (size_t i = view->poolers_count; i-- > 0;) {
         const struct repl_pooler_report *pooler = &view->poolers[i];
-        if (member ? !pooler->paused && strcmp(pooler->member, member) == 0
-                   : pooler->drained && takes_part(pooler, op))
+        if (moved ? !pooler->paused && strcmp(pooler->member, op->to) == 0
+                  : pooler->drained && takes_part(pooler, op))
             tally.done++;
         else if (takes_part(pooler, op))
             tally.late = pooler->name;
@@ -145,7 +144,7 @@ enum gtm_look_word repl__look_pause(void *ctx, const struct gtm_operation *op,
                                     struct gtm_look *look)
 {
     const struct repl_view *view = ((const struct repl__turn *)ctx)->view;
-    struct tally tally = count(view, op, NULL);
+    struct tally tally = count(view, op, false);
     say(view, tally, "hold their clients back",
         "still has connections in use, which end with the primary", look);
     look->next = "claim";
@@ -162,7 +161,7 @@ enum gtm_look_word repl__look_reconnect(void *ctx, const struct gtm_operation *o
                                         struct gtm_look *look)
 {
     const struct repl_view *view = ((const struct repl__turn *)ctx)->view;
-    struct tally tally = count(view, op, op->to);
+    struct tally tally = count(view, op, true);
     say(view, tally, "send their clients to the new primary", "does not yet", look);
     look->next = "cutover";
     return tally.late && look->waited_ms <= RECONNECT_MS ? GTM_LOOK_WAIT : GTM_LOOK_DONE;
