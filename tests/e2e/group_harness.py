@@ -75,8 +75,9 @@ class Agent:
         """The agent alone: its server runs on."""
         if self.process is None:
             return
+        if signum != signal.SIGKILL:
+            self.signal(signal.SIGCONT)  # first: LeakSanitizer hangs when one meets its check at the exit
         self.signal(signum)
-        self.signal(signal.SIGCONT)
         process, self.process = self.process, None
         try:
             code = process.wait(DEADLINE_S)
