@@ -89,6 +89,16 @@ bool gtm_api__admit(struct gtm_api_req *req)
     return false;
 }
 
+bool gtm_api__still_admitted(struct gtm_api_req *req, struct gtm_error *err)
+{
+    struct gtm_identity id;
+    if (req->listener != &req->api->listeners[GTM_API_TLS] ||
+        check_certificate(req, &id, err) == GTM_OK)
+        return true;
+    err->code = GTM_EDENIED;
+    return false;
+}
+
 void gtm_api__refused(struct gtm_api_req *req, const char *why)
 {
     char what[256], from[INET6_ADDRSTRLEN];

@@ -76,6 +76,9 @@ uint64_t gtm_api__revision(const struct gtm_api_req *req);
 void gtm_api__dispatch(struct gtm_api_listener *listener, struct evhttp_request *http);
 /* Who asks, and whether the route is for them: else 403 was answered. */
 bool gtm_api__admit(struct gtm_api_req *req);
+/* For a request that stays open: may its owner still read? Cheap. False: err says why in words for
+ * people; GTM_EDENIED is 403 "denied" (the certificate), GTM_ESTATE is 401 "session". */
+bool gtm_api__still_admitted(struct gtm_api_req *req, struct gtm_error *err);
 /* Somebody was answered 403: a line in the log. */
 void gtm_api__refused(struct gtm_api_req *req, const char *why);
 /* It is answered with that status. */
