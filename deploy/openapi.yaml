@@ -90,6 +90,15 @@ paths:
       summary: Every check (endpoint, address family, monitor) with its evidence
       parameters: [{name: pool, in: query, schema: {type: string}}, {$ref: "#/components/parameters/limit"}, {$ref: "#/components/parameters/after"}]
       responses: {"200": {$ref: "#/components/responses/HealthList"}, "404": {$ref: "#/components/responses/Problem"}}
+  /health/votes:
+    get:
+      summary: "Endpoints with the vote of each vantage region, and their last day. Any node answers; a standalone one is its own only vantage"
+      parameters:
+        - {name: pool, in: query, schema: {type: string}}
+        - {name: only, in: query, description: "unwell: those that are checked and not up, fail in a panic, do not serve, or are under an order", schema: {enum: [unwell]}}
+        - {name: limit, in: query, description: "with hundreds of vantages or monitors a page ends earlier", schema: {type: integer, minimum: 1, maximum: 1000, default: 200}}
+        - {$ref: "#/components/parameters/after"}
+      responses: {"200": {$ref: "#/components/responses/VoteList"}, "400": {$ref: "#/components/responses/Problem"}, "404": {$ref: "#/components/responses/Problem"}}
   /health/check:
     post:
       summary: Probe now
@@ -610,6 +619,7 @@ components:
     Endpoint: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: Endpoint}, item: {$ref: "#/components/schemas/Endpoint"}}}]}}}}
     AdminChange: {description: done, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: AdminChange}, item: {$ref: "#/components/schemas/AdminChange"}}}]}}}}
     HealthList: {description: list, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ListEnvelope"}, {properties: {kind: {const: HealthList}, items: {items: {$ref: "#/components/schemas/Health"}}}}]}}}}
+    VoteList: {description: list, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ListEnvelope"}, {required: [vantages, total, next, history_until], properties: {kind: {const: VoteList}, vantages: {type: array, items: {$ref: "#/components/schemas/Vantage"}}, total: {type: integer, description: of all pages}, history_until: {$ref: "#/components/schemas/Time"}, items: {items: {$ref: "#/components/schemas/Votes"}}}}]}}}}
     HealthCheck: {description: started, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: HealthCheck}, item: {$ref: "#/components/schemas/HealthCheck"}}}]}}}}
     ZoneList: {description: list, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ListEnvelope"}, {properties: {kind: {const: ZoneList}, items: {items: {$ref: "#/components/schemas/Zone"}}}}]}}}}
     Zone: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: Zone}, item: {allOf: [{$ref: "#/components/schemas/Zone"}, {required: [dynamic_names]}]}}}]}}}}
@@ -1139,7 +1149,7 @@ components:
       properties: {name: {type: string}, kind: {type: string}, state: {enum: [ok, warned, overridden, blocked]}, text: {type: string, description: "with the numbers, and how to go on"}}
     Pool:
       type: object
-      required: [name, health, admin, monitors, endpoints_total, endpoints_serving, serving_ipv4, serving_ipv6, since, panic, sheds]
+      required: [name, health, admin, monitors, endpoints_total, endpoints_serving, serving_ipv4, serving_ipv6, unwell, since, panic, sheds]
       properties:
         name: {type: string}
         health: {$ref: "#/components/schemas/HealthWord"}
@@ -1149,6 +1159,7 @@ components:
         endpoints_serving: {type: integer}
         serving_ipv4: {type: integer}
         serving_ipv6: {type: integer}
+        unwell: {type: integer, description: "endpoints that /health/votes?only=unwell lists"}
         since: {$ref: "#/components/schemas/Time"}
         panic: {type: boolean, description: failures of content are not believed just now}
         sheds: {type: array, description: "regions that are full, and the share of their users that goes on", items: {type: object, required: [region, share], properties: {region: {type: string}, share: {type: number, minimum: 0, maximum: 1}}}}
@@ -1219,6 +1230,50 @@ components:
         load_error: {type: [string, "null"], description: why its last report could not be read in full}
         certificate_expires: {$ref: "#/components/schemas/Time", description: of the certificate seen last}
         shared: {type: integer, description: further targets that the same probe serves}
+    Vantage:
+      type: object
+      required: [region, nodes, fit, why]
+      properties:
+        region: {type: string}
+        nodes: {type: [integer, "null"], description: "that are there; null = not known, as while this node does not hear etcd"}
+        fit: {type: [integer, "null"], description: "of these, those that have a vote"}
+        why: {type: [string, "null"], description: "why none has, or nothing is known"}
+    Votes:
+      type: object
+      required: [pool, endpoint, region, health, effective_admin, admin, serves, unwell, since, why, checks, verdict, agree, needs, of, votes, history]
+      properties:
+        pool: {type: string}
+        endpoint: {type: string}
+        region: {type: string}
+        health: {$ref: "#/components/schemas/HealthWord"}
+        effective_admin: {$ref: "#/components/schemas/AdminWord"}
+        admin: {$ref: "#/components/schemas/Admin", description: "the order that holds for it: its own, its pool's or its region's, or a shift"}
+        serves: {type: boolean}
+        unwell: {type: boolean}
+        since: {$ref: "#/components/schemas/Time"}
+        why: {type: [string, "null"], description: "what votes do not tell: held after a recovery, draining, a panic, this node's own checks"}
+        checks: {type: array, maxItems: 16, items: {type: string}}
+        verdict: {type: string, description: "of the worst of its checks: one that is down, else the one that fewest regions see up"}
+        agree: {type: [integer, "null"], description: "regions, on that check; null = nothing checks it, or votes are not known"}
+        needs: {type: [integer, "null"]}
+        of: {type: [integer, "null"]}
+        votes:
+          type: array
+          description: in the order of vantages
+          items:
+            type: object
+            required: [region, vote, evidence, latency_seconds]
+            properties:
+              region: {type: string}
+              vote: {enum: [up, degraded, down, unknown, silent], description: "silent = no node of the region has a vote"}
+              evidence: {type: [string, "null"], description: "of a check that fails there; begins with a node's name when its region outvotes it"}
+              latency_seconds: {type: [number, "null"], description: "moving average of the slowest check that passes. Of other regions: only for the first 200 endpoints of the intent, and right within a quarter or 5 ms after a minute"}
+        history:
+          type: array
+          description: "half hours as this node saw them, oldest first; the last ends at history_until. Shares of the time in which its health was known; null = it never was"
+          minItems: 48
+          maxItems: 48
+          items: {type: [object, "null"], required: [down, degraded], properties: {down: {type: number, minimum: 0, maximum: 1}, degraded: {type: number, minimum: 0, maximum: 1}}}
     HealthCheck:
       type: object
       required: [pool, endpoint, started]

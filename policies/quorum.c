@@ -87,6 +87,15 @@ struct policy_quorum policy_quorum(const struct policy_vote *votes, size_t votes
     return q;
 }
 
+void policy_quorum_regions(const struct policy_vote *votes, size_t votes_count, unsigned regions,
+                           enum gtm_health before, uint8_t ret[POLICY_VANTAGE_REGIONS_MAX])
+{
+    struct tally tallies[POLICY_VANTAGE_REGIONS_MAX];
+    tally_all(votes, votes_count, clip(regions), tallies);
+    for (unsigned r = 0; r < clip(regions); r++)
+        ret[r] = (uint8_t)region_vote(&tallies[r], before);
+}
+
 /* --- the text --- */
 
 struct text {

@@ -48,6 +48,9 @@ struct policy_quorum {
  * believed, also where (`any`) enough say up. Degraded, in a vote and before, counts as up. */
 struct policy_quorum policy_quorum(const struct policy_vote *votes, size_t count, unsigned regions,
                                    enum gtm_quorum kind, enum gtm_health before);
+/* The vote of each of `regions` (enum gtm_health), as policy_quorum counts it. */
+void policy_quorum_regions(const struct policy_vote *votes, size_t count, unsigned regions,
+                           enum gtm_health before, uint8_t ret[POLICY_VANTAGE_REGIONS_MAX]);
 /* "down: 2 of 3 regions (needs 2): eu-west refused (connection refused), ap-south timeout; up:
  * us-east". region_names by index. A vantage is named where its region has several that vote. Well
  * formed UTF-8 when the names and evidences are; cut with "…". Returns out. */

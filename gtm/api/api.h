@@ -73,6 +73,7 @@ struct gtm_api_parts {
     struct gtm_events *events;
     struct gtm_lost *lost;
     struct gtm_state *state;
+    struct gtm_history *history;
     struct gtm_operations *operations;
     struct gtm_groups *groups;
     struct gtm_publisher *publisher;

@@ -100,6 +100,8 @@ void gtm_api_post_operation_resolve(struct gtm_api_req *req);
 void gtm_api_get_health(struct gtm_api_req *req);
 void gtm_api_post_health_check(struct gtm_api_req *req);
 void gtm_api_post_health_push(struct gtm_api_req *req);
+/* votes.c */
+void gtm_api_get_votes(struct gtm_api_req *req);
 /* zones.c */
 void gtm_api_get_zones(struct gtm_api_req *req);
 void gtm_api_get_zone(struct gtm_api_req *req);

@@ -183,6 +183,10 @@ struct gtm_json *gtm_api_pool(const struct gtm_facts *facts, size_t p, bool with
                      (int64_t)gtm_facts_serving_family(facts, p, GTM_FAMILY_V4));
     gtm_json_add_i64(one, "serving_ipv6",
                      (int64_t)gtm_facts_serving_family(facts, p, GTM_FAMILY_V6));
+    int64_t unwell = 0;
+    for (size_t e = 0; e < pool->endpoints_count; e++)
+        unwell += gtm_facts_unwell(facts, p, e);
+    gtm_json_add_i64(one, "unwell", unwell);
     gtm_json_add_bool(one, "panic", facts->panic[p * 2] || facts->panic[p * 2 + 1]);
     add_sheds(one, facts, p);
     if (with_endpoints)

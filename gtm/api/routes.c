@@ -123,6 +123,8 @@ const struct gtm_api_route gtm_api_routes[] = {
      GTM_API_OPERATOR, NULL, "Go on without what is missed, and accept the loss", 0},
     {GTM_API_GET, V1 "/health", gtm_api_get_health, GTM_API_VIEWER, "pool limit after",
      "Every check with its evidence", 0},
+    {GTM_API_GET, V1 "/health/votes", gtm_api_get_votes, GTM_API_VIEWER, "pool limit after only",
+     "Endpoints with the vote of each vantage region, and their last day", 0},
     {GTM_API_POST, V1 "/health/check", gtm_api_post_health_check, GTM_API_OPERATOR, NULL,
      "Probe now", 0},
     {GTM_API_POST, V1 "/health/push", gtm_api_post_health_push, GTM_API_OPERATOR, NULL,

@@ -49,6 +49,7 @@
 struct gtm_cluster;
 struct gtm_events;
 struct gtm_state;
+struct gtm_verdicts;
 struct health_engine;
 
 struct gtm_cluster_opts {
@@ -97,6 +98,8 @@ void gtm_cluster_intent_changed(struct gtm_cluster *cluster);
 struct gtm_lead gtm_cluster_lead(struct gtm_cluster *cluster);
 struct gtm_resign *gtm_cluster_resign(struct gtm_cluster *cluster);
 
+/* NULL before gtm_cluster_start and after gtm_cluster_stop. */
+const struct gtm_verdicts *gtm_cluster_verdicts(const struct gtm_cluster *cluster);
 enum policy_role_mode gtm_cluster_mode(const struct gtm_cluster *cluster);
 /* The view/rev and the intent revision that are served here; 0 = none yet. */
 int64_t gtm_cluster_view(const struct gtm_cluster *cluster);

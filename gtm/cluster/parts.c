@@ -222,6 +222,11 @@ void gtm_cluster_second(struct gtm_cluster *cluster, struct health_engine *engin
 
 /* --- what others ask --- */
 
+const struct gtm_verdicts *gtm_cluster_verdicts(const struct gtm_cluster *cluster)
+{
+    return cluster->verdicts;
+}
+
 int64_t gtm_cluster_view(const struct gtm_cluster *cluster)
 {
     return cluster->verdicts ? gtm_follower_view(gtm_verdicts_follower(cluster->verdicts)) : 0;

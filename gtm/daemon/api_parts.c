@@ -41,6 +41,7 @@ static void renew(struct gtm_api_parts *parts)
         .events = d->events,
         .lost = &d->lost,
         .state = d->state,
+        .history = d->history,
         .operations = d->operations,
         .groups = d->groups,
         .publisher = d->publisher,

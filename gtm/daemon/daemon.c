@@ -107,6 +107,7 @@ static void on_second(void *arg)
         gtm_regions_second(d->regions);
         gtm_lost_second(&d->lost);
     }
+    gtm_history_look(d->history, gtm_state_facts(d->state));
     gtm_outlook_second(d);
     d->queries_at = (d->queries_at + 1) % (GTMD_QPS_SECONDS + 1);
     d->queries[d->queries_at] =
@@ -380,7 +381,8 @@ static int make_parts(struct gtmd *d)
                                          .ctx = d};
     d->state = d->cluster ? gtm_state_new_follower(&state) : gtm_state_new_alone(&state);
     struct gtm_state_next *next = NULL;
-    if (!d->state || gtm_state_restore(d->state) ||
+    d->history = gtm_history_new(d->clock);
+    if (!d->state || !d->history || gtm_state_restore(d->state) ||
         !(next = gtm_state_prepare(d->state, d->now.intent)))
         return gtmd__say(GTMD_FAILED, "out of memory");
     gtm_state_commit(d->state, next);
@@ -464,6 +466,7 @@ void gtmd__free_parts(struct gtmd *d)
     gtm_operations_free(d->operations);
     gtm_regions_free(d->regions);
     gtm_state_free(d->state);
+    gtm_history_free(d->history);
     gtm_publisher_free(d->publisher);
     gtm_events_free(d->events);
     gtm_told_fini(&d->told);

@@ -70,6 +70,7 @@ struct gtmd {
     struct gtm_lost lost;      /* standalone: what was lost with a damaged file */
     struct gtm_outlook outlook;
     struct gtm_state *state;
+    struct gtm_history *history;
     struct gtm_operations *operations;
     struct gtm_regions *regions;
     struct gtm_publisher *publisher;

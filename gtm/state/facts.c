@@ -325,8 +325,7 @@ const char *gtm_facts_share_text(const struct gtm_facts *facts, size_t pool, siz
 
 /* --- combined health --- */
 
-/* Counts of words → the word for all of them. */
-static enum gtm_health combine(const size_t n[GTM_HEALTH_COUNT])
+enum gtm_health gtm_facts_combine(const size_t n[GTM_HEALTH_COUNT])
 {
     size_t good = n[GTM_HEALTH_UP], bad = n[GTM_HEALTH_DOWN];
     if (n[GTM_HEALTH_DEGRADED] || (bad && (good || n[GTM_HEALTH_UNKNOWN])))
@@ -346,7 +345,7 @@ enum gtm_health gtm_facts_endpoint_health(const struct gtm_facts *facts, size_t 
             n[gtm_facts_believed(facts, pool, endpoint, f)
                   ? GTM_HEALTH_DOWN
                   : gtm_states_get(facts->states, pool, endpoint, f).health]++;
-    return combine(n);
+    return gtm_facts_combine(n);
 }
 
 bool gtm_facts_endpoint_serves(const struct gtm_facts *facts, size_t pool, size_t endpoint)
@@ -401,7 +400,8 @@ bool gtm_facts_update_pool(struct gtm_facts *facts, size_t pool, int64_t now_ms)
         n[health] += !out;
         tally(facts, pool, e, out ? GTM_HEALTH_COUNT + health : health);
     }
-    enum gtm_health health = p->endpoints_count && !serving ? GTM_HEALTH_DOWN : combine(n);
+    enum gtm_health health =
+        p->endpoints_count && !serving ? GTM_HEALTH_DOWN : gtm_facts_combine(n);
     if (health == GTM_HEALTH_DOWN && serving)
         health = GTM_HEALTH_DEGRADED; /* users go to what an operator forced up */
     bool changed = facts->pools[pool].health != health;
@@ -416,7 +416,7 @@ void gtm_facts_update_regions(struct gtm_facts *facts, int64_t now_ms)
         bool out = true; /* what an operator took out counts only when nothing else is there */
         for (unsigned h = 0; h < GTM_HEALTH_COUNT; h++)
             out = out && n[h] == 0;
-        move(&facts->regions[r], combine(out ? n + GTM_HEALTH_COUNT : n), now_ms);
+        move(&facts->regions[r], gtm_facts_combine(out ? n + GTM_HEALTH_COUNT : n), now_ms);
     }
 }
 

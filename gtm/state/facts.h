@@ -176,11 +176,27 @@ bool gtm_facts_serves(const struct gtm_facts *facts, size_t pool, size_t endpoin
 bool gtm_facts_update_pool(struct gtm_facts *facts, size_t pool, int64_t now_ms);
 void gtm_facts_update_regions(struct gtm_facts *facts, int64_t now_ms);
 
+/* Counts of words → the word for all of them. Pure. */
+enum gtm_health gtm_facts_combine(const size_t n[GTM_HEALTH_COUNT]);
+/* The endpoint's health in an entry of `tallied`. */
+static inline enum gtm_health gtm_facts_tallied_health(uint8_t tallied)
+{
+    return tallied ? (enum gtm_health)((tallied - 1) % GTM_HEALTH_COUNT) : GTM_HEALTH_UNKNOWN;
+}
 /* Up and down together are degraded; unknown counts only when nothing else is known. */
 enum gtm_health gtm_facts_endpoint_health(const struct gtm_facts *facts, size_t pool,
                                           size_t endpoint);
 /* In any family. */
 bool gtm_facts_endpoint_serves(const struct gtm_facts *facts, size_t pool, size_t endpoint);
+/* The same, but true also of one that serves with nothing but a host. */
+bool gtm_facts_gets_users(const struct gtm_facts *facts, size_t pool, size_t endpoint);
+/* Does it deserve a look? It is checked and not up, fails in a panic, does not serve, or is under
+ * an order. */
+bool gtm_facts_unwell(const struct gtm_facts *facts, size_t pool, size_t endpoint);
+/* Of the orders for it, its pool and its region, and a shift: the one that holds, else the nearest.
+ * NULL: none. */
+const struct gtm_order *gtm_facts_order_over(const struct gtm_facts *facts, size_t pool,
+                                             size_t endpoint);
 /* Endpoints of a pool that get users, in any family or in one. */
 size_t gtm_facts_serving(const struct gtm_facts *facts, size_t pool);
 size_t gtm_facts_serving_family(const struct gtm_facts *facts, size_t pool, enum gtm_family family);

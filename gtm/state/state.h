@@ -24,6 +24,7 @@
 #include "gtm/state/events.h"
 #include "gtm/state/facts.h"
 #include "gtm/state/follow.h"
+#include "gtm/state/history.h"
 #include "gtm/state/live.h"
 #include "gtm/state/lost.h"
 

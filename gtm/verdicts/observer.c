@@ -384,10 +384,14 @@ void gtm_observer_info(const struct gtm_observer *observer, struct gtm_observer_
     *ret = observer->info;
 }
 
+bool gtm_observer_idle(const struct gtm_observer *observer)
+{
+    return observer->lease && !observer->flight && observer->info.waiting == 0;
+}
+
 bool gtm_observer_told(const struct gtm_observer *observer)
 {
-    return observer->lease && !observer->flight && observer->info.waiting == 0 &&
-           gtm_state_unheard(observer->opts.state) == 0;
+    return gtm_observer_idle(observer) && gtm_state_unheard(observer->opts.state) == 0;
 }
 
 struct gtm_observer *gtm_observer_new(const struct gtm_observer_opts *opts)

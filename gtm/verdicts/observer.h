@@ -51,6 +51,8 @@ struct gtm_observer_info {
     size_t waiting;                      /* pools that are not written yet */
 };
 void gtm_observer_info(const struct gtm_observer *observer, struct gtm_observer_info *ret);
+/* It has a session, and nothing waits to be written. */
+bool gtm_observer_idle(const struct gtm_observer *observer);
 /* All that its probes see now is in the store. */
 bool gtm_observer_told(const struct gtm_observer *observer);
 

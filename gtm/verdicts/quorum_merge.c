@@ -328,6 +328,20 @@ const char *gtm_quorum_table_text(const struct gtm_quorum_table *table,
     return policy_quorum_text(&q, table->votes, votes, names, out);
 }
 
+size_t quorum__votes(const struct gtm_quorum_table *table, const struct gtm_quorum_target *target,
+                     struct policy_quorum *ret, uint8_t ret_regions[POLICY_VANTAGE_REGIONS_MAX])
+{
+    size_t t = quorum__index(table, target);
+    int64_t since_ms = 0;
+    gtm_invariant(t != SIZE_MAX, "votes are asked for a target of the table's intent");
+    size_t votes = votes_on(table, target->pool, t, &since_ms);
+    enum gtm_health before =
+        (enum gtm_health)(table->pools[target->pool].results[t] & QUORUM__HEALTH);
+    *ret = decide(table, votes, before);
+    policy_quorum_regions(table->votes, votes, ret->regions, before, ret_regions);
+    return votes;
+}
+
 void gtm_quorum_table_votes(const struct gtm_quorum_table *table,
                             const struct gtm_quorum_target *target,
                             void (*visit)(void *ctx, const struct gtm_quorum_vote *vote), void *ctx)

@@ -98,6 +98,10 @@ void quorum__mark_all(struct gtm_quorum_table *table);
 void quorum__merge_due(struct gtm_quorum_table *table);
 struct gtm_quorum_target quorum__target(const struct gtm_quorum_table *table, size_t pool,
                                         size_t target);
+/* Of a target of the intent: fills table->votes, with evidence, and returns how many; what they
+ * come to, and what each region says. */
+size_t quorum__votes(const struct gtm_quorum_table *table, const struct gtm_quorum_target *target,
+                     struct policy_quorum *ret, uint8_t ret_regions[POLICY_VANTAGE_REGIONS_MAX]);
 /* SIZE_MAX: the intent has no such one. */
 size_t quorum__index(const struct gtm_quorum_table *table, const struct gtm_quorum_target *target);
 

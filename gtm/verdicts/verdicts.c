@@ -10,6 +10,8 @@
 #include "gtm/base/mem.h"
 #include "gtm/verdicts/verdicts_int.h"
 
+#include <stdio.h>
+
 /* An intent comes into force, the table takes it, the conductor takes it: three long steps. What
  * has waited for one is done before the next. */
 #define BREATH_TURNS 4 /* of the loop: a request is accepted, read, handled and answered */
@@ -67,6 +69,8 @@ struct gtm_verdicts *gtm_verdicts_new(const struct gtm_verdicts_opts *opts)
         return NULL;
     v->store = opts->store;
     v->state = opts->state;
+    v->clock = opts->clock ? opts->clock : gtm_clock_system();
+    snprintf(v->rtt.node, sizeof(v->rtt.node), "%s", opts->node);
     v->table = gtm_quorum_table_new(&(struct gtm_quorum_table_opts){.loop = opts->loop,
                                                                     .clock = opts->clock,
                                                                     .store = opts->store,
@@ -184,6 +188,9 @@ void gtm_verdicts_second(struct gtm_verdicts *verdicts, struct health_engine *en
     if (verdicts->failed)
         gtm_verdicts__take_intent(verdicts, false);
     gtm_conductor_second(verdicts->conductor, engine);
+    if (verdicts->observer && gtm_observer_idle(verdicts->observer)) /* what decides goes first */
+        gtm_rtt_second(&verdicts->rtt, verdicts->store, gtm_state_facts(verdicts->state)->intent,
+                       engine, gtm_mono_ms(verdicts->clock));
 }
 
 /* --- own checks --- */

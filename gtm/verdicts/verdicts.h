@@ -27,6 +27,7 @@
 #define GTM_VERDICTS_VERDICTS_H
 
 #include "gtm/coord/leader.h"
+#include "gtm/verdicts/ballot.h"
 #include "gtm/verdicts/follower.h"
 #include "gtm/verdicts/quorum_table.h"
 

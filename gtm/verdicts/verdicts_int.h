@@ -7,6 +7,7 @@
 
 #include "gtm/verdicts/conductor.h"
 #include "gtm/verdicts/observer.h"
+#include "gtm/verdicts/rtt.h"
 #include "gtm/verdicts/verdicts.h"
 
 struct gtm_verdicts {
@@ -16,6 +17,8 @@ struct gtm_verdicts {
     struct gtm_observer *observer; /* NULL: it does not observe */
     struct gtm_conductor *conductor;
     struct gtm_follower *follower;
+    const struct gtm_clock *clock;
+    struct gtm_rtt rtt;
     int64_t revision; /* of the intent in force */
     bool owed;        /* table and conductor have yet to take that one */
     bool failed;      /* they had no memory for it */

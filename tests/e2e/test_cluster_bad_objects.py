@@ -192,13 +192,13 @@ def test_random_changes_of_every_kind_of_object(world):
             assert said and set(said) <= known, (node.name, key, said)
     assert done > 20
     for key in set(world.etcd.keys()) - set(originals):
-        if not key.startswith(("blob/", "leader/", "node/", "obs/")):
+        if not key.startswith(("blob/", "leader/", "node/", "obs/", "rtt/")):
             world.etcd.ctl("del", PREFIX + key)
     for key, text in originals.items():
-        if not key.startswith(("leader/", "node/", "obs/")):
+        if not key.startswith(("leader/", "node/", "obs/", "rtt/")):
             put(world, key, text)
     for key in world.etcd.keys():
-        if key.startswith(("leader/", "node/", "obs/")):
+        if key.startswith(("leader/", "node/", "obs/", "rtt/")):
             world.etcd.ctl("del", PREFIX + key)
     print(done, "changes")
     for node in world.nodes:

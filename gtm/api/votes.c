@@ -1,0 +1,335 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * /health/votes: endpoints, with what each vantage region says of them. The loop's thread gathers
+ * one page; its histories are written out, and all is printed, beside the loop. See
+ * deploy/openapi.yaml.
+ */
+#include "gtm/api/handlers.h"
+#include "gtm/api/objects.h"
+#include "gtm/base/mem.h"
+#include "gtm/coord/store_etcd.h"
+#include "gtm/verdicts/verdicts.h"
+
+#include <arpa/inet.h>
+#include <math.h>
+#include <stdio.h>
+#include <string.h>
+
+#define LIMIT_DEFAULT  200
+#define LIMIT_MAX      1000
+#define INLINE_ROWS    30
+#define CHECKS_SHOWN   16     /* of one endpoint */
+#define VOTES_READ_MAX 100000 /* a page with hundreds of vantages or monitors ends earlier */
+
+struct row {
+    struct gtm_json *item;
+    struct gtm_history_step history[GTM_HISTORY_STEPS];
+};
+
+struct votes_job {
+    uint64_t revision, total;
+    uint64_t next; /* 0: there is no more */
+    int64_t until_ms;
+    struct gtm_json *vantages;
+    struct row *rows;
+    size_t count;
+};
+
+struct asking {
+    size_t first, end; /* pools */
+    bool only_unwell;
+    struct gtm_api_page page;
+};
+
+/* --- on the loop's thread --- */
+
+static struct gtm_json *vantages_json(const struct gtm_ballots *ballots)
+{
+    size_t count;
+    const struct gtm_ballot_vantage *vantages = gtm_ballots_vantages(ballots, &count);
+    struct gtm_json *list = gtm_json_array();
+    for (size_t r = 0; r < count; r++) {
+        struct gtm_json *one = gtm_json_append_object(list);
+        gtm_json_add_str(one, "region", vantages[r].region);
+        if (vantages[r].known) {
+            gtm_json_add_i64(one, "nodes", vantages[r].nodes);
+            gtm_json_add_i64(one, "fit", vantages[r].fit);
+        } else {
+            gtm_json_add_null(one, "nodes");
+            gtm_json_add_null(one, "fit");
+        }
+        gtm_json_add_str(one, "why", vantages[r].why[0] ? vantages[r].why : NULL);
+    }
+    return list;
+}
+
+/* "10.0.0.1:443, https /healthz every 1 s" */
+static void add_check(struct gtm_json *list, const struct gtm_endpoint *endpoint,
+                      enum gtm_family family, const struct gtm_monitor *monitor)
+{
+    char address[INET6_ADDRSTRLEN], port[8] = "", text[300];
+    enum gtm_monitor_kind kind = monitor->kind;
+    bool http = kind == GTM_MONITOR_HTTP || kind == GTM_MONITOR_HTTPS;
+    bool has_port = monitor->port > 0 && kind != GTM_MONITOR_ICMP && kind != GTM_MONITOR_PUSH;
+    bool brackets = has_port && family == GTM_FAMILY_V6, in_ms = monitor->interval_ms < 1000;
+    /* A query may hold a token, and says little. */
+    int path_len = http && monitor->path ? (int)strcspn(monitor->path, "?") : 0;
+    if (has_port)
+        snprintf(port, sizeof(port), ":%u", monitor->port);
+    snprintf(text, sizeof(text), "%s%s%s%s, %s%s%.*s every %g %s", brackets ? "[" : "",
+             gtm_endpoint_address(endpoint, family, address, sizeof(address)), brackets ? "]" : "",
+             port, gtm_monitor_kind_words[kind], path_len ? " " : "",
+             path_len < 160 ? path_len : 160, path_len ? monitor->path : "",
+             monitor->interval_ms / (in_ms ? 1.0 : 1000.0), in_ms ? "ms" : "s");
+    gtm_json_append_str(list, text);
+}
+
+static void add_checks(struct gtm_json *one, const struct gtm_intent *intent, size_t p, size_t e)
+{
+    const struct gtm_pool *pool = &intent->pools[p];
+    struct gtm_json *list = gtm_json_add_array(one, "checks");
+    for (size_t t = 0, shown = 0; t < pool->monitors_count * 2 && shown < CHECKS_SHOWN; t++) {
+        const struct gtm_monitor *monitor = &intent->monitors[pool->monitors[t / 2]];
+        enum gtm_family family = (enum gtm_family)(t % 2);
+        if (!gtm_endpoint_has(&pool->endpoints[e], family) ||
+            !gtm_monitor_kind_active(monitor->kind))
+            continue;
+        add_check(list, &pool->endpoints[e], family, monitor);
+        shown++;
+    }
+}
+
+static void add_ballot(struct gtm_json *one, const struct gtm_ballots *ballots,
+                       const struct gtm_ballot *ballot)
+{
+    static const char *const keys[] = {"agree", "needs", "of"};
+    const unsigned numbers[] = {ballot->agree, ballot->needs, ballot->of};
+    size_t count;
+    const struct gtm_ballot_vantage *vantages = gtm_ballots_vantages(ballots, &count);
+    gtm_json_add_str(one, "verdict", ballot->verdict);
+    for (size_t i = 0; i < sizeof(keys) / sizeof(keys[0]); i++) {
+        if (ballot->counted)
+            gtm_json_add_i64(one, keys[i], numbers[i]);
+        else
+            gtm_json_add_null(one, keys[i]);
+    }
+    struct gtm_json *votes = gtm_json_add_array(one, "votes");
+    for (size_t r = 0; r < count; r++) {
+        const struct gtm_ballot_vote *vote = &ballot->votes[r];
+        struct gtm_json *to = gtm_json_append_object(votes);
+        gtm_json_add_str(to, "region", vantages[r].region);
+        gtm_json_add_str(to, "vote", vote->silent ? "silent" : gtm_health_word(vote->health));
+        gtm_json_add_str(to, "evidence", vote->evidence[0] ? vote->evidence : NULL);
+        if (vote->latency_us)
+            gtm_json_add_num(to, "latency_seconds", (double)vote->latency_us / 1e6);
+        else
+            gtm_json_add_null(to, "latency_seconds");
+    }
+}
+
+/* What votes and orders do not tell: why it gets users all the same, or fewer. NULL: nothing. */
+static const char *why_of(const struct gtm_api_parts *d, const struct gtm_facts *facts, size_t p,
+                          size_t e, char out[GTM_SHARE_TEXT_BYTES])
+{
+    for (unsigned f = 0; f < GTM_FAMILY_COUNT; f++) {
+        if (!gtm_endpoint_has(&facts->intent->pools[p].endpoints[e], f))
+            continue;
+        if (d->cluster && gtm_state_taken_out(d->state, p, e, f))
+            return "taken out by this node's own checks";
+        if (facts->panic_held[(facts->base[p] + e) * 2 + f] && !gtm_facts_believed(facts, p, e, f))
+            return "panic: its failures are not believed";
+        if (gtm_states_get(facts->states, p, e, f).health != GTM_HEALTH_DOWN &&
+            gtm_facts_share_text(facts, p, e, f, d->clock, out)[0])
+            return out;
+    }
+    return NULL;
+}
+
+static struct gtm_json *endpoint_json(const struct gtm_api_parts *d, size_t p, size_t e)
+{
+    const struct gtm_facts *facts = gtm_api_facts(d);
+    const struct gtm_pool *pool = &facts->intent->pools[p];
+    const int64_t *since_ms = &facts->since_ms[(facts->base[p] + e) * 2];
+    char why[GTM_SHARE_TEXT_BYTES];
+    struct gtm_json *one = gtm_json_object();
+    gtm_json_add_str(one, "pool", pool->name);
+    gtm_json_add_str(one, "endpoint", pool->endpoints[e].name);
+    gtm_json_add_str(one, "region", facts->intent->regions[pool->endpoints[e].region].name);
+    gtm_json_add_str(one, "health", gtm_health_word(gtm_facts_endpoint_health(facts, p, e)));
+    gtm_json_add_str(
+        one, "effective_admin",
+        gtm_admin_word(gtm_states_effective(facts->states, p, e, GTM_FAMILY_V4).admin));
+    gtm_json_add(one, "admin", gtm_api_order(gtm_facts_order_over(facts, p, e)));
+    gtm_json_add_bool(one, "serves", gtm_facts_gets_users(facts, p, e));
+    gtm_json_add_bool(one, "unwell", gtm_facts_unwell(facts, p, e));
+    gtm_json_add_time(one, "since", since_ms[0] > since_ms[1] ? since_ms[0] : since_ms[1]);
+    gtm_json_add_str(one, "why", why_of(d, facts, p, e, why));
+    add_checks(one, facts->intent, p, e);
+    return one;
+}
+
+/* `after` is a place among all endpoints, so that a page begins where the one before ended although
+ * others have become well meanwhile. */
+static void gather(struct votes_job *job, const struct gtm_api_parts *d, const struct asking *ask,
+                   struct gtm_ballots *ballots)
+{
+    const struct gtm_facts *facts = gtm_api_facts(d);
+    size_t votes_read = 0;
+    for (size_t p = ask->first; p < ask->end; p++) {
+        for (size_t e = 0; e < facts->intent->pools[p].endpoints_count; e++) {
+            size_t at = facts->base[p] + e;
+            if (ask->only_unwell && !gtm_facts_unwell(facts, p, e))
+                continue;
+            job->total++;
+            if (at < ask->page.after || job->next)
+                continue;
+            if (job->count == ask->page.limit || votes_read > VOTES_READ_MAX) {
+                job->next = at;
+                continue;
+            }
+            const struct gtm_ballot *ballot = gtm_ballots_count(ballots, p, e);
+            struct row *row = &job->rows[job->count++];
+            row->item = endpoint_json(d, p, e);
+            add_ballot(row->item, ballots, ballot);
+            gtm_history_read(d->history, at, row->history);
+            votes_read += ballot->votes_read;
+        }
+    }
+}
+
+/* --- beside it --- */
+
+/* Four places: a second of half an hour still shows. */
+static double share_of(unsigned part_s, unsigned known_s)
+{
+    return round(1e4 * part_s / known_s) / 1e4;
+}
+
+static void print_history(struct gtm_buf *out, const struct gtm_history_step *steps)
+{
+    gtm_buf_adds(out, ",\"history\":[");
+    for (size_t i = 0; i < GTM_HISTORY_STEPS; i++) {
+        const struct gtm_history_step *step = &steps[i];
+        gtm_buf_adds(out, i ? "," : "");
+        if (step->known_s == 0)
+            gtm_buf_adds(out, "null");
+        else if (step->down_s == 0 && step->degraded_s == 0)
+            gtm_buf_adds(out, "{\"down\":0,\"degraded\":0}");
+        else
+            gtm_buf_addf(out, "{\"down\":%g,\"degraded\":%g}",
+                         share_of(step->down_s, step->known_s),
+                         share_of(step->degraded_s, step->known_s));
+    }
+    gtm_buf_addc(out, ']');
+}
+
+/* The object without its closing brace. */
+static void print_open(struct gtm_buf *out, const struct gtm_json *object)
+{
+    char *text = gtm_json_print(object, false);
+    if (text)
+        gtm_buf_add(out, text, strlen(text) - 1);
+    else
+        out->failed = true;
+    gtm_free(text);
+}
+
+static char *votes_build(void *arg)
+{
+    struct votes_job *job = arg;
+    struct gtm_buf out = {0};
+    struct gtm_json *head = gtm_json_object();
+    gtm_json_add_str(head, "apiVersion", "gtm/v1");
+    gtm_json_add_str(head, "kind", "VoteList");
+    gtm_json_add_i64(head, "revision", (int64_t)job->revision);
+    gtm_json_add(head, "vantages", job->vantages);
+    job->vantages = NULL;
+    gtm_json_add_i64(head, "total", (int64_t)job->total);
+    if (job->next)
+        gtm_json_add_i64(head, "next", (int64_t)job->next);
+    else
+        gtm_json_add_null(head, "next");
+    gtm_json_add_time(head, "history_until", job->until_ms);
+    print_open(&out, head);
+    gtm_json_free(head);
+    gtm_buf_adds(&out, ",\"items\":[");
+    for (size_t i = 0; i < job->count; i++) {
+        gtm_buf_adds(&out, i ? "," : "");
+        print_open(&out, job->rows[i].item);
+        print_history(&out, job->rows[i].history);
+        gtm_buf_addc(&out, '}');
+        gtm_json_free(job->rows[i].item);
+        job->rows[i].item = NULL;
+    }
+    gtm_buf_adds(&out, "]}");
+    char *text = gtm_buf_take(&out);
+    gtm_buf_fini(&out);
+    return text;
+}
+
+static void votes_fini(void *arg)
+{
+    struct votes_job *job = arg;
+    for (size_t i = 0; i < job->count; i++)
+        gtm_json_free(job->rows[i].item);
+    gtm_json_free(job->vantages);
+    gtm_free(job->rows);
+    gtm_free(job);
+}
+
+/* --- the request --- */
+
+/* False: it was answered. */
+static bool read_asking(struct gtm_api_req *req, const struct gtm_intent *intent,
+                        struct asking *ret)
+{
+    const char *name = gtm_api_query(req, "pool"), *only = gtm_api_query(req, "only");
+    int pool = name ? gtm_intent_pool(intent, name) : 0;
+    if (pool < 0) {
+        gtm_api_problem(req, 404, "notfound", "there is no pool '%.100s'", name);
+        return false;
+    }
+    if (only && strcmp(only, "unwell") != 0) {
+        gtm_api_problem(req, 400, "badrequest", "only must be unwell, or left out");
+        return false;
+    }
+    *ret = (struct asking){.first = (size_t)pool,
+                           .end = name ? (size_t)pool + 1 : intent->pools_count,
+                           .only_unwell = only != NULL};
+    return gtm_api_query_u64(req, "limit", LIMIT_DEFAULT, 1, LIMIT_MAX, &ret->page.limit) &&
+           gtm_api_query_u64(req, "after", 0, 0, INT64_MAX, &ret->page.after);
+}
+
+void gtm_api_get_votes(struct gtm_api_req *req)
+{
+    const struct gtm_api_parts *d = gtm_api_parts(req);
+    const struct gtm_facts *facts = gtm_api_facts(d);
+    struct asking ask;
+    bool big = facts->endpoints > INLINE_ROWS;
+    if (!read_asking(req, facts->intent, &ask) || (big && !gtm_api_large(req)))
+        return;
+    struct gtm_ballots *ballots = gtm_ballots_open(
+        &(struct gtm_ballots_opts){.verdicts = d->cluster ? gtm_cluster_verdicts(d->cluster) : NULL,
+                                   .cluster = d->now->node->has_etcd,
+                                   .heard = d->cluster && gtm_store_etcd_linked_ms(d->store) != 0,
+                                   .facts = facts,
+                                   .engine = d->health,
+                                   .region = d->now->node->region});
+    struct votes_job *job = gtm_calloc(1, sizeof(*job));
+    if (job)
+        job->rows = gtm_calloc(ask.page.limit, sizeof(*job->rows));
+    if (!ballots || !job || !job->rows) {
+        gtm_ballots_close(ballots);
+        if (job)
+            votes_fini(job);
+        gtm_api_problem(req, 500, "internal", "out of memory");
+        return;
+    }
+    gtm_history_look(d->history, facts);
+    job->revision = gtm_publisher_revision(d->publisher);
+    job->until_ms = gtm_history_until_ms(d->history);
+    job->vantages = vantages_json(ballots);
+    gather(job, d, &ask, ballots);
+    gtm_ballots_close(ballots);
+    gtm_api_build(req, big, votes_build, votes_fini, job);
+}
