@@ -109,6 +109,13 @@ foreach(line "publish state httpd" "config verdicts operations heartbeat" "clust
   endforeach()
 endforeach()
 
+# The operators' page is committed as it was built, and compiled in.
+file(GLOB page_files CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/gtm/ui/dist/*)
+add_custom_command(OUTPUT page_files.c DEPENDS ${page_files} gtm/api/embed.cmake
+                   COMMAND ${CMAKE_COMMAND} -DFROM=${CMAKE_SOURCE_DIR}/gtm/ui/dist -DTO=${CMAKE_BINARY_DIR}/page_files.c
+                           -P ${CMAKE_SOURCE_DIR}/gtm/api/embed.cmake VERBATIM)
+target_sources(gtm_api PRIVATE ${CMAKE_BINARY_DIR}/page_files.c)
+
 # A program is main.c plus a library of the rest, so that tests can link the rest.
 function(gtm_program name dir)
   file(GLOB srcs CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/${dir}/*.c)

@@ -19,10 +19,13 @@ info:
     Long lists are best read in pages (?limit=N, then &after=NEXT). Large answers are made one at a time, and who asks for the
     same while one is being made gets the next one together: many readers delay neither checks nor DNS, but wait for each other.
     Mutations take ?dryRun=true (all checks, no effect) and the header If-Match: "REVISION" (412 when it is not the present one).
+    Browsers: what Origin or Sec-Fetch-Site shows to come from another site is 403 "denied", and so is what has one of them but
+    not the header X-Gtm-Page (but for a GET of an address that was typed). With that header everything but GET and /session is 403
+    "readonly" unless the node file has ui.actions. Without a certificate and a session everything but POST /session is 401 "session".
 servers:
   - {url: "http+unix://%2Frun%2Fgtm%2Fgtmd.sock/api/v1"}
   - {url: "https://{node}/api/v1", variables: {node: {default: "gtm1.example.com:8443"}}, description: mutual TLS}
-security: [{}, {certificate: []}]
+security: [{}, {certificate: []}, {cookie: [], key: []}]
 paths:
   /routes:
     get: {summary: The routes of this API, responses: {"200": {$ref: "#/components/responses/RouteList"}}}
@@ -48,6 +51,30 @@ paths:
     get: {summary: Version of the daemon, responses: {"200": {$ref: "#/components/responses/Version"}}}
   /node:
     get: {summary: The node file as it is in force, responses: {"200": {$ref: "#/components/responses/Node"}}}
+  /session:
+    get: {summary: "Who asks, until when, and whether the page may act", responses: {"200": {$ref: "#/components/responses/Session"}, "401": {$ref: "#/components/responses/Problem"}}}
+    post:
+      summary: "Use a link: begin a session"
+      description: On api.listen, for everybody. Sets the cookie; the answer has the key. A dry run leaves the link as it is.
+      parameters: [{$ref: "#/components/parameters/dryRun"}]
+      requestBody: {required: true, content: {application/json: {schema: {type: object, required: [link], additionalProperties: false, properties: {link: {type: string, description: "what stands behind #link="}}}}}}
+      responses: {"200": {$ref: "#/components/responses/Session"}, "400": {$ref: "#/components/responses/Problem"}, "401": {$ref: "#/components/responses/Problem"}, "403": {$ref: "#/components/responses/Problem"}}
+    delete:
+      summary: "End one's own session"
+      parameters: [{$ref: "#/components/parameters/dryRun"}]
+      responses: {"200": {$ref: "#/components/responses/Session"}, "401": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}}
+  /session/links:
+    post:
+      summary: Make a one-time link for a browser without a certificate
+      description: One use, one minute. Not for browsers and nodes (403); needs api.listen (409); 512 links and sessions at most (429).
+      parameters: [{$ref: "#/components/parameters/dryRun"}]
+      requestBody: {required: true, content: {application/json: {schema: {type: object, additionalProperties: false, properties: {address: {type: [string, "null"], description: "HOST:PORT by which the browser reaches this node; null = by the node file and the certificate"}}}}}}
+      responses: {"200": {$ref: "#/components/responses/Link"}, "400": {$ref: "#/components/responses/Problem"}, "403": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}, "429": {$ref: "#/components/responses/Problem"}}
+  /sessions:
+    delete:
+      summary: "End the links and sessions of one person, or of all"
+      parameters: [{name: name, in: query, description: whose; without it everybody's, schema: {type: string}}, {$ref: "#/components/parameters/dryRun"}]
+      responses: {"200": {$ref: "#/components/responses/SessionsEnd"}, "403": {$ref: "#/components/responses/Problem"}}
   /peer:
     get: {summary: What this node tells the others of itself, responses: {"200": {$ref: "#/components/responses/Peer"}}}
   /peers:
@@ -452,6 +479,8 @@ paths:
 components:
   securitySchemes:
     certificate: {type: mutualTLS, description: "a client certificate with the URI gtm:user/ROLE/NAME or gtm:node/REGION/NAME"}
+    cookie: {type: apiKey, in: cookie, name: __Host-gtm-NODE, description: "of a session, set by POST /session; NODE is the node's name"}
+    key: {type: apiKey, in: header, name: X-Gtm-Page, description: "the key of the same session"}
   parameters:
     pool: {name: pool, in: path, required: true, schema: {type: string}}
     endpoint: {name: endpoint, in: path, required: true, schema: {type: string}}
@@ -611,6 +640,9 @@ components:
     EventList: {description: list, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ListEnvelope"}, {properties: {kind: {const: EventList}, items: {items: {$ref: "#/components/schemas/Event"}}}}]}}}}
     Version: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: Version}, item: {$ref: "#/components/schemas/Version"}}}]}}}}
     Node: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: Node}, item: {$ref: "#/components/schemas/Node"}}}]}}}}
+    Session: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: Session}, item: {$ref: "#/components/schemas/Session"}}}]}}}}
+    Link: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: Link}, item: {$ref: "#/components/schemas/Link"}}}]}}}}
+    SessionsEnd: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: SessionsEnd}, item: {$ref: "#/components/schemas/SessionsEnd"}}}]}}}}
     Peer: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: Peer}, item: {$ref: "#/components/schemas/PeerSelf"}}}]}}}}
     PeerList: {description: list, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ListEnvelope"}, {properties: {kind: {const: PeerList}, items: {items: {$ref: "#/components/schemas/Peer"}}}}]}}}}
     PoolList: {description: list, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ListEnvelope"}, {properties: {kind: {const: PoolList}, items: {items: {$ref: "#/components/schemas/Pool"}}}}]}}}}
@@ -671,6 +703,32 @@ components:
       type: object
       required: [apiVersion, kind, revision, item]
       properties: {apiVersion: {const: gtm/v1}, kind: {type: string}, revision: {type: integer}, item: {type: object}}
+    Session:
+      type: object
+      required: [name, role, by, ends, actions]
+      properties:
+        name: {type: string}
+        role: {enum: [viewer, operator, admin, breakglass]}
+        by: {enum: [certificate, link, gtmctl], description: "gtmctl: the unix socket, or through gtmctl ui"}
+        ends: {type: [string, "null"], format: date-time, description: "of the session or the certificate; null = never"}
+        actions: {type: boolean, description: ui.actions of this node}
+        key: {type: string, description: "only from POST: the value of X-Gtm-Page from now on"}
+    Link:
+      type: object
+      required: [url, address, address_certified, name, role, ends]
+      properties:
+        url: {type: [string, "null"], description: "https://ADDRESS/#link=TOKEN; null in a dry run"}
+        address: {type: string}
+        address_certified: {type: boolean, description: "the node's certificate names that host; else a browser warns"}
+        name: {type: string}
+        role: {enum: [viewer, operator, admin], description: "the maker's, at most admin"}
+        ends: {type: [string, "null"], format: date-time, description: "of the link; null in a dry run"}
+    SessionsEnd:
+      type: object
+      required: [ended, dry_run]
+      properties:
+        ended: {type: integer, description: links and sessions}
+        dry_run: {type: boolean}
     ProblemDetails:
       type: object
       required: [type, title, status, detail, code]
@@ -679,7 +737,7 @@ components:
         title: {type: string}
         status: {type: integer}
         detail: {type: string}
-        code: {type: string, description: "stable word: notfound, badrequest, method, mediatype, toolarge, conflict, blocked, denied, invalid, standalone, starting, busy, unavailable, internal"}
+        code: {type: string, description: "stable word: notfound, badrequest, method, mediatype, toolarge, conflict, blocked, denied, readonly, session, invalid, standalone, starting, busy, unavailable, internal"}
         errors: {type: array, items: {$ref: "#/components/schemas/Diagnostic"}}
         hint: {type: string, description: what to do}
         plan: {type: object, description: "of a move that is blocked: its plan as it is now"}
@@ -1078,6 +1136,7 @@ components:
         api_certificate: {type: [string, "null"]}
         api_certificate_expires: {$ref: "#/components/schemas/Time"}
         metrics_listen: {type: [string, "null"], description: as bound}
+        ui_actions: {type: boolean}
         log_level: {enum: [error, warn, info, debug]}
         pid: {type: integer}
         dns:

@@ -35,6 +35,9 @@ extern const struct gtm_api_route gtm_api_routes[];
 extern const size_t gtm_api_routes_count;
 extern const struct gtm_api_route gtm_api_metrics_routes[];
 extern const size_t gtm_api_metrics_routes_count;
+extern const struct gtm_api_file gtm_api_ui_files[]; /* of gtm/ui/dist, by embed.cmake */
+extern const size_t gtm_api_ui_files_count;
+#define GTM_API_SESSION_PATH "/api/v1/session"
 
 /* May users be sent to this node? */
 #define GTM_READY_TEXT_BYTES 256

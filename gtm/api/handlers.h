@@ -21,6 +21,11 @@ void gtm_api_post_acknowledge(struct gtm_api_req *req);
 void gtm_api_get_events(struct gtm_api_req *req);
 void gtm_api_get_version(struct gtm_api_req *req);
 void gtm_api_get_node(struct gtm_api_req *req);
+void gtm_api_get_session(struct gtm_api_req *req);
+void gtm_api_post_session(struct gtm_api_req *req);
+void gtm_api_delete_session(struct gtm_api_req *req);
+void gtm_api_post_link(struct gtm_api_req *req);
+void gtm_api_delete_sessions(struct gtm_api_req *req);
 /* Resident memory of this process; 0 = unknown. */
 int64_t gtm_api_rss_bytes(void);
 /* peers.c */

@@ -331,6 +331,7 @@ void gtm_api_get_node(struct gtm_api_req *req)
     gtm_json_add_str(item, "metrics_listen", node->has_metrics ? text : NULL);
     unsigned level = (unsigned)node->log_level;
     gtm_json_add_str(item, "log_level", level < GTM_LOG_LEVEL_COUNT ? levels[level] : "info");
+    gtm_json_add_bool(item, "ui_actions", node->ui_actions);
     gtm_json_add_i64(item, "pid", getpid());
     gtm_api_item(req, 200, "Node", item);
 }

@@ -10,6 +10,8 @@
 /* Bodies larger than GTM_API_BODY_MAX. */
 #define TABLE_BYTES  (64 * 1024 * 1024) /* a pushed table of latencies, an intent */
 #define CHUNKS_BYTES (4 * 1024 * 1024)  /* uploaded chunks */
+/* Smaller: it is parsed for whoever comes. */
+#define LINK_BYTES 1024
 
 const struct gtm_api_route gtm_api_routes[] = {
     {GTM_API_GET, V1 "/routes", gtm_api_get_routes, GTM_API_VIEWER, NULL, "The routes of this API",
@@ -26,6 +28,16 @@ const struct gtm_api_route gtm_api_routes[] = {
      0},
     {GTM_API_GET, V1 "/node", gtm_api_get_node, GTM_API_VIEWER, NULL,
      "The node file as it is in force", 0},
+    {GTM_API_GET, GTM_API_SESSION_PATH, gtm_api_get_session, GTM_API_VIEWER, NULL,
+     "Who asks, until when, and whether the page may act", 0},
+    {GTM_API_POST, GTM_API_SESSION_PATH, gtm_api_post_session, GTM_API_VIEWER, NULL,
+     "Use a link: begin a session", LINK_BYTES},
+    {GTM_API_DELETE, GTM_API_SESSION_PATH, gtm_api_delete_session, GTM_API_VIEWER, NULL,
+     "End one's own session", 0},
+    {GTM_API_POST, V1 "/session/links", gtm_api_post_link, GTM_API_VIEWER, NULL,
+     "Make a one-time link for a browser without a certificate", 0},
+    {GTM_API_DELETE, V1 "/sessions", gtm_api_delete_sessions, GTM_API_ADMIN, "name",
+     "End the links and sessions of one person, or of all", 0},
     {GTM_API_GET, V1 "/peer", gtm_api_get_peer, GTM_API_VIEWER, NULL,
      "What this node tells the others of itself", 0},
     {GTM_API_GET, V1 "/peers", gtm_api_get_peers, GTM_API_VIEWER, NULL,

@@ -274,14 +274,12 @@ int gtm_tls_cert_uri(const X509 *cert, char out[GTM_TLS_URI_MAX], struct gtm_err
                          "node/REGION/NAME or " IDENTITY "user/ROLE/NAME");
 }
 
-int gtm_tls_recheck(SSL_CTX *ctx, const SSL *ssl, struct gtm_error *err)
+static int recheck(SSL_CTX *ctx, X509 *cert, STACK_OF(X509) * sent, struct gtm_error *err)
 {
-    X509 *cert = SSL_get0_peer_certificate(ssl);
     X509_STORE_CTX *store = X509_STORE_CTX_new();
     int why = X509_V_ERR_OUT_OF_MEM;
     bool ok = cert && store &&
-              X509_STORE_CTX_init(store, SSL_CTX_get_cert_store(ctx), cert,
-                                  SSL_get_peer_cert_chain(ssl)) == 1 &&
+              X509_STORE_CTX_init(store, SSL_CTX_get_cert_store(ctx), cert, sent) == 1 &&
               X509_STORE_CTX_set_default(store, "ssl_client") == 1;
     if (ok) {
         X509_VERIFY_PARAM_set_auth_level(X509_STORE_CTX_get0_param(store), SECURITY_LEVEL);
@@ -299,6 +297,53 @@ int gtm_tls_recheck(SSL_CTX *ctx, const SSL *ssl, struct gtm_error *err)
     return ok ? GTM_OK
               : gtm_error_set(err, GTM_EDENIED, "the certificate is not trusted any more: %s",
                               X509_verify_cert_error_string(why));
+}
+
+int gtm_tls_recheck(SSL_CTX *ctx, const SSL *ssl, struct gtm_error *err)
+{
+    return recheck(ctx, SSL_get0_peer_certificate(ssl), SSL_get_peer_cert_chain(ssl), err);
+}
+
+char *gtm_tls_peer_text(const SSL *ssl, size_t max_bytes, struct gtm_error *err)
+{
+    STACK_OF(X509) *sent = SSL_get_peer_cert_chain(ssl); /* at a server, without the first */
+    BIO *out = BIO_new(BIO_s_mem());
+    bool ok = out && PEM_write_bio_X509(out, SSL_get0_peer_certificate(ssl)) == 1;
+    for (int i = 0; ok && i < sk_X509_num(sent); i++)
+        ok = PEM_write_bio_X509(out, sk_X509_value(sent, i)) == 1;
+    char *data = NULL;
+    size_t len = ok ? (size_t)BIO_get_mem_data(out, &data) : 0;
+    char *text = ok && len <= max_bytes ? gtm_asprintf("%.*s", (int)len, data) : NULL;
+    if (len > max_bytes)
+        gtm_error_set(err, GTM_ELIMIT, "the certificate with its chain is longer than %zu bytes",
+                      max_bytes);
+    else if (!text)
+        gtm_error_set(err, GTM_ENOMEM, "out of memory");
+    BIO_free(out);
+    ERR_clear_error();
+    return text;
+}
+
+int gtm_tls_recheck_text(SSL_CTX *ctx, const char *text, struct gtm_error *err)
+{
+    STACK_OF(X509) *all = sk_X509_new_null();
+    BIO *in = BIO_new_mem_buf(text, -1);
+    X509 *one;
+    while (in && all && (one = PEM_read_bio_X509(in, NULL, NULL, NULL)) != NULL)
+        if (sk_X509_push(all, one) <= 0)
+            X509_free(one);
+    int rc = sk_X509_num(all) > 0
+                 ? recheck(ctx, sk_X509_value(all, 0), all, err)
+                 : gtm_error_set(err, GTM_EDENIED, "the certificate cannot be read any more");
+    sk_X509_pop_free(all, X509_free);
+    BIO_free(in);
+    ERR_clear_error();
+    return rc;
+}
+
+void gtm_tls_allow_none(SSL *ssl)
+{
+    SSL_set_verify(ssl, SSL_VERIFY_PEER, on_client);
 }
 
 /* --- clients --- */

@@ -53,6 +53,14 @@ const char *gtm_tls_claimed(const SSL *ssl);
 /* Does the client's certificate of this connection still chain to what ctx trusts, and has it not
  * ended meanwhile? For connections that are older than ctx. GTM_EDENIED (err says why). */
 int gtm_tls_recheck(SSL_CTX *ctx, const SSL *ssl, struct gtm_error *err) GTM_MUST_CHECK;
+/* The client's certificate with the chain that it sent, as PEM; new (gtm_free). NULL with err:
+ * GTM_ELIMIT, GTM_ENOMEM. */
+char *gtm_tls_peer_text(const SSL *ssl, size_t max_bytes, struct gtm_error *err);
+/* gtm_tls_recheck of such a text, when its connection is long gone. */
+int gtm_tls_recheck_text(SSL_CTX *ctx, const char *text, struct gtm_error *err) GTM_MUST_CHECK;
+/* This connection of a server with a CA may come without a certificate; one that is shown must be
+ * good as ever. Before its handshake. */
+void gtm_tls_allow_none(SSL *ssl);
 
 /* After a client's handshake failed: is there anything wrong with its own files (cert and key may
  * be NULL)? GTM_EIO (err names the file and says why). Blocks for the files. */

@@ -89,6 +89,9 @@ struct gtm_api *gtmd__new_api(struct gtmd *d)
         .routes_count = gtm_api_routes_count,
         .metrics_routes = gtm_api_metrics_routes,
         .metrics_routes_count = gtm_api_metrics_routes_count,
+        .files = gtm_api_ui_files,
+        .files_count = gtm_api_ui_files_count,
+        .session_path = GTM_API_SESSION_PATH,
         .revision = revision,
         .ctx = &d->api_parts,
     });

@@ -22,6 +22,7 @@
 #include "gtm/base/err.h"
 #include "gtm/base/json.h"
 #include "gtm/base/metrics.h"
+#include "gtm/base/passes.h"
 #include "gtm/httpd/listener.h"
 #include "gtm/httpd/refusals.h"
 #include "gtm/httpd/route.h"
@@ -42,6 +43,9 @@
 #define GTM_API_BODY_MAX        (1024 * 1024) /* of a route that says no other */
 #define GTM_API_TIMEOUT_S       30
 #define GTM_API_OWNER_MAX       64 /* bytes of who asks, with the NUL; longer ones are cut */
+#define GTM_API_GUEST_BODY_MAX  (64 * 1024) /* of whoever has no certificate, with a session too */
+#define GTM_API_LINK_MS         60000
+#define GTM_API_SESSION_MS      (UINT64_C(10) * 3600 * 1000)
 
 struct gtm_api;
 struct gtm_api_req;
@@ -50,18 +54,33 @@ struct gtm_loop;
 
 /* --- the server --- */
 
+/* A file of the page, as it is and compressed. */
+struct gtm_api_file {
+    const char *path, *type; /* "/app.js"; its Content-Type */
+    const char *tag;         /* changes with its content; at most 32 letters and digits */
+    const unsigned char *plain;
+    size_t plain_bytes;
+    const unsigned char *gzip;
+    size_t gzip_bytes;
+};
+
 /* All borrowed. Until the loop has ended, handlers that answer late use them. */
 struct gtm_httpd_opts {
     struct gtm_loop *loop;
     const struct gtm_clock *clock; /* monotonic */
     struct gtm_faults *faults;     /* gets the listeners that cannot be opened */
     /* Where the node file in force stands, which may be another one later. Read: api.socket,
-     * api.listen, metrics.listen. */
+     * api.listen, metrics.listen, ui.actions, its name and data_dir. */
     struct gtm_node *const *node;
     const struct gtm_api_route *routes;
     size_t routes_count;
     const struct gtm_api_route *metrics_routes; /* the other table: of the metrics listener */
     size_t metrics_routes_count;
+    const struct gtm_api_file *files; /* not of the metrics listener; must outlive the server */
+    size_t files_count;
+    /* The path of the routes that begin (POST) and end a session, or NULL. They are no actions, and
+     * the POST is for everybody: its handler must answer at once. */
+    const char *session_path;
     uint64_t (*revision)(void *ctx); /* of what is answered from: for ETag, If-Match, envelopes */
     void *ctx;                       /* of revision, and the handlers' (gtm_api_context) */
 };
@@ -120,6 +139,33 @@ enum gtm_api_role gtm_api_role(const struct gtm_api_req *req);
 /* Did it come over the network? Whoever asks there may have no right to see this host's files. */
 bool gtm_api_is_remote(const struct gtm_api_req *req);
 
+enum gtm_api_way { GTM_API_BY_CERTIFICATE = 0, GTM_API_BY_LINK, GTM_API_BY_GTMCTL };
+/* How they came in. The socket counts as gtmctl, and so does what `gtmctl ui` passes on. */
+enum gtm_api_way gtm_api_way_in(const struct gtm_api_req *req);
+/* When their certificate or session ends, Unix time; 0 = never. */
+int64_t gtm_api_admitted_until_ms(const struct gtm_api_req *req);
+
+/* --- links and sessions: the way in for a browser without a certificate --- */
+
+struct gtm_api_link {
+    char token[GTM_PASS_SECRET_BYTES]; /* "" after a dry run */
+    enum gtm_api_role role;            /* the maker's, at most admin */
+    int64_t ends_ms;                   /* Unix time; 0 after a dry run */
+};
+/* In the name of who asks. GTM_EDENIED (a browser, a node), GTM_ESTATE (no api.listen), GTM_ELIMIT,
+ * GTM_ENOMEM, GTM_EIO. */
+int gtm_api_link_make(struct gtm_api_req *req, bool dry_run, struct gtm_api_link *ret,
+                      struct gtm_error *err) GTM_MUST_CHECK;
+/* Uses a link up: the request is its maker's from here on, and its answer sets the cookie. A dry
+ * run does only the second. GTM_ESTATE (used, late, unknown), GTM_EIO. */
+int gtm_api_session_begin(struct gtm_api_req *req, const char *token, bool dry_run,
+                          char ret_key[GTM_PASS_SECRET_BYTES],
+                          struct gtm_error *err) GTM_MUST_CHECK;
+/* That of the request; its answer removes the cookie. */
+void gtm_api_session_end(struct gtm_api_req *req);
+/* Links and sessions of that name, NULL = of all. Returns how many. */
+size_t gtm_api_sessions_end(struct gtm_api_req *req, const char *name, bool dry_run);
+
 /* Whose files findings are about. */
 enum gtm_api_files {
     GTM_API_FILES_SENT, /* who asks has sent them; those with an absolute path are this host's */
@@ -142,6 +188,8 @@ void gtm_api_problem_diags(struct gtm_api_req *req, int status, const char *code
                            const char *detail, const struct gtm_diags *diags,
                            enum gtm_api_files files);
 
+/* 401 "session". */
+void gtm_api_problem_session(struct gtm_api_req *req, const char *detail);
 /* 409 "blocked": the names of the rules that refuse, and what all rules say; both taken. */
 void gtm_api_problem_blocked(struct gtm_api_req *req, struct gtm_json *blocked_by,
                              struct gtm_json *rules, const char *fmt, ...) GTM_PRINTF(4, 5);

@@ -6,6 +6,7 @@
 #ifndef GTM_HTTPD_HTTPD_INT_H
 #define GTM_HTTPD_HTTPD_INT_H
 
+#include "gtm/base/browser.h"
 #include "gtm/httpd/httpd.h"
 
 #include <event2/http.h>
@@ -36,7 +37,8 @@ struct gtm_api_listener {
 struct gtm_api {
     struct gtm_httpd_opts opts;
     struct gtm_api_listener listeners[GTM_API_LISTENERS];
-    struct gtm_api_tls *tls;      /* NULL: no api.listen */
+    struct gtm_api_tls *tls; /* NULL: no api.listen */
+    unsigned tls_count;      /* how many it has had: what was checked by another is checked again */
     struct gtm_api_req *requests; /* not answered yet */
     size_t alive;                 /* requests, with those that got 503 while handlers had them */
     bool ended;                   /* by gtm_api_free; the last request takes the rest with it */
@@ -45,6 +47,11 @@ struct gtm_api {
     dev_t socket_dev; /* of the file we made: only that one is removed at the end */
     ino_t socket_ino;
     bool socket_made;
+    struct { /* sessions.c; empty while api.listen is closed */
+        struct gtm_passes passes;
+        struct gtm_sessions_file *file;
+        struct gtm_timer *sweep;
+    } sessions;
     struct { /* turns.c */
         struct gtm_timer *timer;
         uint64_t spent_ns;         /* on reading, in this turn of the loop */
@@ -62,6 +69,11 @@ struct gtm_api_req {
     uint64_t started_ns;
     enum gtm_api_role role;        /* of who asks */
     char owner[GTM_API_OWNER_MAX]; /* "" = by the socket's peer credentials, when asked for */
+    enum gtm_sender sender;
+    bool is_node;
+    uint64_t session_id; /* 0 = it has none */
+    int64_t ends_ms;     /* of its session or certificate, Unix time; 0 = never */
+    unsigned checked;    /* tls_count when its certificate was found good */
     struct gtm_api_req *prev, *next;
     bool large;                  /* its answer is the large one that is being made */
     struct gtm_api_req *twins;   /* get the same answer */
@@ -74,6 +86,13 @@ size_t gtm_api__body_max(const struct gtm_api_route *route);
 uint64_t gtm_api__revision(const struct gtm_api_req *req);
 /* Finds the route and calls its handler, or answers the error. */
 void gtm_api__dispatch(struct gtm_api_listener *listener, struct evhttp_request *http);
+/* A header of the request, or NULL. */
+const char *gtm_api__header(const struct gtm_api_req *req, const char *name);
+/* Its address, as gtm_listener_from has it. */
+const char *gtm_api__from(const struct gtm_api_req *req, char *out, size_t out_bytes);
+/* Before anything is said, even that there is no such route: is it somebody at all, or on the way
+ * in? Else 401 was answered. */
+bool gtm_api__greet(struct gtm_api_req *req);
 /* Who asks, and whether the route is for them: else 403 was answered. */
 bool gtm_api__admit(struct gtm_api_req *req);
 /* For a request that stays open: may its owner still read? Cheap. False: err says why in words for
@@ -89,6 +108,19 @@ unsigned gtm_api__connections(const struct gtm_api *api);
 void gtm_api__abandon(struct gtm_api_req *req);
 /* It is answered, or nobody will any more. */
 void gtm_api__req_free(struct gtm_api_req *req);
+
+/* files.c */
+bool gtm_api__serve_file(struct gtm_api_listener *listener,
+                         struct evhttp_request *http); /* it was one */
+void gtm_api__add_browser_headers(struct evhttp_request *http);
+
+/* sessions.c */
+int gtm_api__sessions_init(struct gtm_api *api) GTM_MUST_CHECK; /* GTM_ENOMEM */
+void gtm_api__sessions_open(struct gtm_api *api);  /* with api.listen; reads the disk */
+void gtm_api__sessions_close(struct gtm_api *api); /* waits for it */
+/* True: the request has a session, and its name and role. */
+bool gtm_api__session_take(struct gtm_api_req *req);
+bool gtm_api__session_holds(const struct gtm_api_req *req);
 
 /* turns.c */
 int gtm_api__turns_init(struct gtm_api *api) GTM_MUST_CHECK; /* GTM_ENOMEM */

@@ -5,7 +5,6 @@
 #include "gtm/httpd/listener.h"
 
 #include "gtm/base/assert.h"
-#include "gtm/base/faults.h"
 #include "gtm/base/log.h"
 #include "gtm/base/loop.h"
 #include "gtm/base/mem.h"
@@ -21,14 +20,12 @@
 #include <limits.h>
 #include <netdb.h>
 #include <netinet/in.h>
-#include <netinet/tcp.h>
 #include <openssl/err.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
 #define FLUSH_PARTS 16
-#define BACKLOG     1024 /* a full one is an error for who does not block */
 #define SWEEP_MS    1000
 #define FULL_MS     100   /* between looks while nobody else can come in */
 #define FIRST_MS    10000 /* until something is said at all */
@@ -37,16 +34,23 @@
 #define PATIENCE_MS      500
 #define PATIENCE_TLS_MS  2000
 #define PATIENCE_TALK_MS 5000
+/* A stranger has so much to fetch the page and to use a link. */
+#define STRANGER_MS       30000
+#define STRANGER_REQUESTS 32
+#define RECORD_BYTES      16384 /* of TLS: so much may come at once behind a whole request */
 
 struct connection {
     struct gtm_listener *listener;
     struct evhttp_connection *evcon;
     struct sockaddr_storage from;
-    uint64_t seen_ms; /* its start, or the end of its last request */
-    bool busy;        /* a request waits for its answer */
-    bool asked;       /* there was a request */
-    bool talks;       /* something came since then */
-    bool late;        /* it is closed for its silence */
+    uint64_t seen_ms;          /* its start, or the end of its last request */
+    bool busy;                 /* a request waits for its answer */
+    bool asked;                /* there was a request */
+    bool talks;                /* something came since then */
+    bool late;                 /* it is closed for its silence */
+    bool vouched;              /* gtm_listener_vouch */
+    uint64_t strange_ms;       /* its start, or when it lost its session */
+    unsigned strange_requests; /* since then */
     struct connection *prev, *next;
 };
 
@@ -83,6 +87,28 @@ static SSL *ssl_of(struct evhttp_connection *evcon)
 {
     struct bufferevent *bev = evcon ? evhttp_connection_get_bufferevent(evcon) : NULL;
     return bev ? bufferevent_openssl_get_ssl(bev) : NULL;
+}
+
+/* It has come in without a certificate. */
+static bool is_guest(const struct connection *con)
+{
+    const SSL *ssl = con->listener->opts.expects_guests ? ssl_of(con->evcon) : NULL;
+    return ssl && SSL_is_init_finished(ssl) && !SSL_get0_peer_certificate(ssl);
+}
+
+static bool is_stranger(const struct connection *con)
+{
+    return !con->vouched && is_guest(con);
+}
+
+static struct connection *connection_of(const struct gtm_listener *listener,
+                                        struct evhttp_request *http)
+{
+    const struct evhttp_connection *evcon = evhttp_request_get_connection(http);
+    struct connection *con = listener->connections;
+    while (con && con->evcon != evcon)
+        con = con->next;
+    return con;
 }
 
 const char *gtm_listener_from(const struct sockaddr *from, char *out, size_t out_bytes)
@@ -136,11 +162,25 @@ static void look_back(const struct connection *con)
     tell_refused(listener, &con->from, refusal, gtm_tls_claimed(ssl), why);
 }
 
+/* Before evhttp sees them. */
 static void on_bytes(struct evbuffer *in, const struct evbuffer_cb_info *info, void *arg)
 {
-    (void)in;
     struct connection *con = arg;
-    con->talks |= info->n_added > 0;
+    const struct gtm_listener_opts *opts = &con->listener->opts;
+    if (!info->n_added)
+        return;
+    con->talks = true;
+    if (!is_guest(con))
+        return;
+    evhttp_connection_set_max_body_size(con->evcon, (ev_ssize_t)opts->guest_body_max);
+    /* evhttp bounds neither the line that begins a chunk nor what comes while it answers. It may
+     * not be freed from here: it finds the connection's end by itself. */
+    if (evbuffer_get_length(in) <= opts->header_max + opts->guest_body_max + RECORD_BYTES)
+        return;
+    const struct linger reset = {.l_onoff = 1}; /* or the sender waits for room for ever */
+    int fd = bufferevent_getfd(evhttp_connection_get_bufferevent(con->evcon));
+    setsockopt(fd, SOL_SOCKET, SO_LINGER, &reset, sizeof(reset));
+    shutdown(fd, SHUT_RDWR);
 }
 
 static struct evbuffer *input_of(struct evhttp_connection *evcon)
@@ -213,6 +253,21 @@ static unsigned make_room(struct gtm_listener *listener, const struct sockaddr_s
     return n;
 }
 
+/* The same of strangers, whatever they are doing: their answers were all given at once. */
+static unsigned end_strangers(struct gtm_listener *listener, const struct sockaddr_storage *from,
+                              unsigned max)
+{
+    unsigned n = 0;
+    for (struct connection *con = listener->oldest, *newer; con && n < max; con = newer) {
+        newer = con->prev;
+        if (!is_stranger(con) || (from && !same_address(&con->from, from)))
+            continue;
+        end_late(con);
+        n++;
+    }
+    return n;
+}
+
 /* Too many of this address, and none of them makes room. */
 static bool crowded(struct gtm_listener *listener, const struct sockaddr_storage *from)
 {
@@ -221,8 +276,8 @@ static bool crowded(struct gtm_listener *listener, const struct sockaddr_storage
         return false;
     for (const struct connection *con = listener->connections; con; con = con->next)
         n += same_address(&con->from, from);
-    return n >= listener->opts.per_address_max && !make_room(listener, from, false, 1) &&
-           !make_room(listener, from, true, 1);
+    return n >= listener->opts.per_address_max && !end_strangers(listener, from, 1) &&
+           !make_room(listener, from, false, 1) && !make_room(listener, from, true, 1);
 }
 
 static bool take_address(struct evhttp_connection *evcon, struct sockaddr_storage *ret)
@@ -249,7 +304,7 @@ static void admit(struct gtm_listener *listener, struct evhttp_connection *evcon
     }
     con->listener = listener;
     con->evcon = evcon;
-    con->seen_ms = gtm_mono_ms(listener->opts.clock);
+    con->seen_ms = con->strange_ms = gtm_mono_ms(listener->opts.clock);
     con->next = listener->connections;
     if (con->next)
         con->next->prev = con;
@@ -276,6 +331,8 @@ static struct bufferevent *make_bev(struct gtm_listener *listener, struct event_
     SSL *ssl = SSL_new(listener->tls);
     if (!ssl)
         return NULL;
+    if (listener->opts.expects_guests && listener->opts.expects_guests(listener->opts.arg))
+        gtm_tls_allow_none(ssl);
     struct bufferevent *bev = bufferevent_openssl_socket_new(
         base, -1, ssl, BUFFEREVENT_SSL_ACCEPTING, BEV_OPT_CLOSE_ON_FREE);
     if (!bev)
@@ -305,6 +362,8 @@ static bool overdue(const struct connection *con, uint64_t now_ms)
         return true;
     if (!con->asked && !con->talks && idle_ms >= FIRST_MS)
         return true;
+    if (now_ms - con->strange_ms >= STRANGER_MS && is_stranger(con))
+        return true;
     return !con->busy && idle_ms >= opts->idle_ms;
 }
 
@@ -318,7 +377,9 @@ static void on_sweep(void *arg)
         if (overdue(con, now_ms))
             end_late(con);
     }
-    /* Whoever never said a word goes first; else some of those who may come back when they have to
+    if (listener->full)
+        end_strangers(listener, NULL, UINT_MAX);
+    /* Then whoever never said a word; else some of those who may come back when they have to
      * say something. */
     if (listener->full && !make_room(listener, NULL, false, UINT_MAX))
         make_room(listener, NULL, true, listener->opts.connections_max / 8);
@@ -348,10 +409,7 @@ static void on_answered(struct evhttp_request *http, void *arg)
 static void on_request(struct evhttp_request *http, void *arg)
 {
     struct gtm_listener *listener = arg;
-    struct evhttp_connection *evcon = evhttp_request_get_connection(http);
-    struct connection *con = listener->connections;
-    while (con && con->evcon != evcon)
-        con = con->next;
+    struct connection *con = connection_of(listener, http);
     if (!con) { /* not counted: there was no memory for it */
         evhttp_send_error(http, 503, NULL);
         return;
@@ -363,51 +421,26 @@ static void on_request(struct evhttp_request *http, void *arg)
         evhttp_send_error(http, 400, "Transfer-Encoding must be chunked");
         return;
     }
+    if (is_stranger(con) && ++con->strange_requests >= STRANGER_REQUESTS)
+        evhttp_add_header(evhttp_request_get_output_headers(http), "Connection", "close");
     con->busy = con->asked = true;
     evhttp_request_set_on_complete_cb(http, on_answered, con);
     listener->opts.request(http, listener->opts.arg);
 }
 
-/* --- the socket --- */
-
-int gtm_listener_socket(const struct gtm_listen *at, const char *what, struct gtm_error *err)
+void gtm_listener_vouch(struct gtm_listener *listener, struct evhttp_request *http, bool known)
 {
-    int one = 1;
-    int fd = socket(at->addr.ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-    if (fd >= 0) {
-        setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &one, sizeof(one));
-        /* Inherited by what is accepted; without it a kept-alive request waits 40 ms for the
-         * client's delayed acknowledgement. */
-        setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &one, sizeof(one));
-        if (at->addr.ss_family == AF_INET6)
-            setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &one, sizeof(one));
-        if (bind(fd, (const struct sockaddr *)&at->addr, at->addr_len) == 0 &&
-            listen(fd, BACKLOG) == 0)
-            return fd;
-    }
-    int e = errno;
-    if (fd >= 0)
-        close(fd);
-    gtm_error_set(err, e == EADDRINUSE ? GTM_EEXIST : gtm_err_from_errno(e), "%s %s: %s", what,
-                  at->text, strerror(e));
-    return -1;
-}
-
-void gtm_listener_tell(struct gtm_faults *faults, const char *name, const char *what,
-                       const struct gtm_error *err)
-{
-    if (!err->code) {
-        gtm_faults_clear(faults, name, what);
+    struct connection *con = connection_of(listener, http);
+    if (!con)
         return;
+    if (con->vouched && !known) {
+        con->strange_ms = gtm_mono_ms(listener->opts.clock);
+        con->strange_requests = 0;
     }
-    gtm_faults_set(faults,
-                   &(struct gtm_fault){
-                       .name = name,
-                       .subject = what,
-                       .detail = err->text,
-                       .hint = "it opens by itself when it can; ss -lntp shows who has a port",
-                   });
+    con->vouched = known;
 }
+
+/* --- life --- */
 
 static void set_up(struct gtm_listener *listener)
 {

@@ -6,6 +6,10 @@
  * and those that say nothing make room, the oldest first: silence keeps nobody out for long. Loop's
  * thread only.
  *
+ * While its owner expects guests, TLS lets in who shows no certificate. Such a connection brings
+ * only small bodies. Until the owner vouches for it, it is a stranger's: it lasts 30 s and 32
+ * requests at most, and is the first to go when a place is needed, also in the middle of an answer.
+ *
  * evhttp tells neither a connection's start nor whose it is: the start is learnt in the turn of the
  * loop in which it was accepted (newcomers.h), the end through the close callback, and that a
  * request was answered through its completion.
@@ -43,6 +47,9 @@ struct gtm_listener_opts {
      * certificate says, trusted or not, or "". May be NULL. */
     void (*refused)(void *arg, enum gtm_refusal refusal, const char *who, const char *from,
                     const char *why);
+    /* Asked for each new connection over TLS; NULL = the context alone says who comes in. */
+    bool (*expects_guests)(void *arg);
+    size_t guest_body_max;
     void *arg;
 };
 
@@ -64,6 +71,9 @@ void gtm_listener_free(struct gtm_listener *listener);
 void gtm_listener_set_tls(struct gtm_listener *listener, SSL_CTX *tls);
 SSL_CTX *gtm_listener_tls(const struct gtm_listener *listener); /* NULL = plain */
 unsigned gtm_listener_count(const struct gtm_listener *listener);
+/* Whether a guest's request is of somebody who is known. One that is not must be answered at once.
+ */
+void gtm_listener_vouch(struct gtm_listener *listener, struct evhttp_request *http, bool known);
 /* As bound, host order; 0 = none. */
 uint16_t gtm_listener_port(const struct gtm_listener *listener);
 /* An address without its port, "here" for the unix socket; `out` may be INET6_ADDRSTRLEN long.

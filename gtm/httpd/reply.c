@@ -45,6 +45,7 @@ static const char *status_title(int status)
     } titles[] = {{200, "OK"},
                   {202, "Accepted"},
                   {400, "Bad Request"},
+                  {401, "Unauthorized"},
                   {403, "Forbidden"},
                   {404, "Not Found"},
                   {405, "Method Not Allowed"},

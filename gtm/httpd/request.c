@@ -55,6 +55,8 @@ static void answer_no_route(struct gtm_api_req *req, unsigned allowed, const cha
 
 void gtm_api__dispatch(struct gtm_api_listener *listener, struct evhttp_request *http)
 {
+    if (gtm_api__serve_file(listener, http))
+        return;
     struct gtm_api_req *req = gtm_calloc(1, sizeof(*req));
     if (!req) {
         evhttp_send_error(http, 500, NULL);
@@ -77,6 +79,8 @@ void gtm_api__dispatch(struct gtm_api_listener *listener, struct evhttp_request 
                            (enum gtm_api_method)method_of(http), uri ? uri : "", &req->target,
                            &match, &err);
     req->route = match.route;
+    if (!gtm_api__greet(req))
+        return;
     const char *unknown =
         !rc && match.route ? gtm_api_query_unknown(match.route, &req->target.query) : NULL;
     if (rc)
@@ -156,14 +160,14 @@ bool gtm_api_query_dry_run(struct gtm_api_req *req, bool *ret_dry_run)
     return gtm_api_query_bool(req, "dryRun", ret_dry_run);
 }
 
-static const char *in_header(const struct gtm_api_req *req, const char *name)
+const char *gtm_api__header(const struct gtm_api_req *req, const char *name)
 {
     return evhttp_find_header(evhttp_request_get_input_headers(req->http), name);
 }
 
 bool gtm_api_if_match(struct gtm_api_req *req)
 {
-    const char *want = in_header(req, "If-Match");
+    const char *want = gtm_api__header(req, "If-Match");
     char have[32], bare[32];
     unsigned long long revision = gtm_api__revision(req);
     snprintf(have, sizeof(have), "\"%llu\"", revision);
@@ -183,7 +187,7 @@ const char *gtm_api_body(struct gtm_api_req *req, size_t *ret_len)
 
 const char *gtm_api_content_type(const struct gtm_api_req *req)
 {
-    return in_header(req, "Content-Type");
+    return gtm_api__header(req, "Content-Type");
 }
 
 static bool is_json_type(const char *type)

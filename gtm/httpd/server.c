@@ -7,6 +7,7 @@
 
 #include "gtm/base/assert.h"
 #include "gtm/base/fs.h"
+#include "gtm/base/loop.h"
 #include "gtm/base/mem.h"
 
 #include <errno.h>
@@ -127,6 +128,12 @@ static void on_refused(void *arg, enum gtm_refusal refusal, const char *who, con
                                                .why = why});
 }
 
+static bool expects_guests(void *arg)
+{
+    const struct gtm_api_listener *listener = arg;
+    return gtm_passes_any(&listener->api->sessions.passes);
+}
+
 /* What only one route takes is refused to the others by the dispatch. */
 static size_t largest_body(const struct gtm_api_listener *listener)
 {
@@ -153,6 +160,8 @@ static struct gtm_listener *serve(struct gtm_api *api, unsigned i, int fd, struc
         .body_max = largest_body(&api->listeners[i]),
         .request = on_request,
         .refused = on_refused,
+        .expects_guests = remote ? expects_guests : NULL,
+        .guest_body_max = GTM_API_GUEST_BODY_MAX,
         .arg = &api->listeners[i],
     };
     return gtm_listener_new(&opts, fd, remote ? api->tls->ctx : NULL, err);
@@ -182,6 +191,8 @@ void gtm_api_open(struct gtm_api *api)
             continue;
         int fd = open_socket(api, i, &why);
         api->listeners[i].listener = fd >= 0 ? serve(api, i, fd, &why) : NULL;
+        if (i == GTM_API_TLS && api->listeners[i].listener)
+            gtm_api__sessions_open(api);
         gtm_listener_tell(api->opts.faults, faults[i], keys[i], &why);
     }
 }
@@ -213,6 +224,7 @@ void gtm_api_close(struct gtm_api *api)
         gtm_listener_free(api->listeners[i].listener);
         api->listeners[i].listener = NULL;
     }
+    gtm_api__sessions_close(api);
 }
 
 /* --- life --- */
@@ -238,6 +250,10 @@ struct gtm_api *gtm_api_new(const struct gtm_httpd_opts *opts)
         gtm_free(api);
         return NULL;
     }
+    if (gtm_api__sessions_init(api) != GTM_OK) {
+        gtm_api_free(api);
+        return NULL;
+    }
     for (size_t i = 0; i < GTM_API_LISTENERS; i++) {
         struct gtm_api_listener *at = &api->listeners[i];
         bool metrics = i == GTM_API_METRICS;
@@ -261,6 +277,7 @@ void gtm_api_free(struct gtm_api *api)
         return;
     gtm_api_close(api);
     gtm_api__turns_fini(api);
+    gtm_timer_free(api->sessions.sweep);
     gtm_free(api->listeners[GTM_API_UNIX].stats); /* shared with TLS */
     gtm_free(api->listeners[GTM_API_METRICS].stats);
     gtm_api_tls_free(api->tls);
@@ -275,6 +292,7 @@ void gtm_api_set_tls(struct gtm_api *api, struct gtm_api_tls *tls)
 {
     gtm_api_tls_free(api->tls);
     api->tls = tls;
+    api->tls_count++;
     if (api->listeners[GTM_API_TLS].listener)
         gtm_listener_set_tls(api->listeners[GTM_API_TLS].listener, tls->ctx);
 }

@@ -11,6 +11,7 @@
 #include "gtm/model/tables/node.h"
 
 #include <openssl/ssl.h>
+#include <stdbool.h>
 #include <stdint.h>
 
 struct gtm_api_tls {
@@ -25,5 +26,11 @@ struct gtm_api_tls {
 struct gtm_api_tls *gtm_api_tls_new(const struct gtm_node *node, int64_t now_ms,
                                     struct gtm_error *err);
 void gtm_api_tls_free(struct gtm_api_tls *tls); /* NULL is fine */
+
+/* Where a browser best asks for this node, "HOST:PORT": api.advertise or api.listen, but a host of
+ * the certificate when that does not name them. New; NULL: out of memory. */
+char *gtm_api_tls_address(const struct gtm_api_tls *tls, const struct gtm_node *node);
+/* Does the certificate name the host of "HOST:PORT"? Browsers go by that; gtm's own do not. */
+bool gtm_api_tls_names(const struct gtm_api_tls *tls, const char *address);
 
 #endif

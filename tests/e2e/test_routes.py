@@ -40,6 +40,7 @@ USUAL = {
     "POST /groups/{group}/maintenance": {"maintenance": True},
     "POST /groups/{group}/rebuild": {"member": "pg-eu"},
     **{f"POST {path}": {"reason": "INC-1"} for path in ("/groups/{group}/failback", "/regions/{region}/failover", "/regions/{region}/failback")},
+    "POST /session": {"link": "0" * 64}, "POST /session/links": {"address": "gtm1.example.com:8443"},
     "POST /health/check": {"pool": "www", "endpoint": "www-us-east"},
     "POST /health/push": {"pool": "www", "endpoint": "www-us-east", "status": "up", "text": "fine", "load": 0.5, "connections": 3},
     "PUT /policies/{policy}/latency": "network,us-east,eu-west\n192.0.2.0/24,10,20\n",
@@ -221,7 +222,8 @@ def ask_as(who):
         dry = "?dryRun=true" if route["method"] != "GET" else ""
         for body in (None, usual_text(route)):
             reply = asked.ask(who, route, filled(route) + dry, body)
-            assert (reply.status == 403) == (rank < ROLES.index(route["role"])), (who, route, reply.body)
+            no_person = who == "node" and body and key_of(route) == "POST /session/links"
+            assert (reply.status == 403) == bool(rank < ROLES.index(route["role"]) or no_person), (who, route, reply.body)
 
     return ask
 

@@ -67,6 +67,15 @@ static const struct gtm_field metrics_fields[] = {
 };
 static const struct gtm_table metrics_table = {.title = "metrics", GTM_FIELDS(metrics_fields)};
 
+static const struct gtm_field ui_fields[] = {
+    {.key = "actions",
+     .doc = "whether people may change things from a browser, as far as their roles go",
+     .type = GTM_T_BOOL,
+     GTM_AT(struct gtm_node, ui_actions),
+     .def = "false"},
+};
+static const struct gtm_table ui_table = {.title = "ui", GTM_FIELDS(ui_fields)};
+
 static const struct gtm_field log_fields[] = {
     {.key = "level",
      .doc = "what is logged",
@@ -103,6 +112,7 @@ static const struct gtm_field node_fields[] = {
     SECTION("push", 0, push_table, "where heartbeats of push monitors come in"),
     SECTION("geo", 0, geo_table, "where clients are"),
     SECTION("api", GTM_F_DEFAULTS, gtm_node_api_table, "where operators reach it"),
+    SECTION("ui", GTM_F_DEFAULTS, ui_table, "the operators' page"),
     SECTION("metrics", 0, metrics_table, "figures for Prometheus"),
     SECTION("log", GTM_F_DEFAULTS, log_table, "what is logged"),
 };

@@ -130,6 +130,7 @@ struct gtm_node {
     char **geo_databases; /* default the libloc database's path */
     size_t geo_databases_count;
     char *api_socket; /* default /run/gtm/gtmd.sock */
+    bool ui_actions;  /* browsers may change things */
     bool has_metrics;
     struct gtm_listen metrics_listen;
     int log_level; /* enum gtm_log_level */
@@ -141,8 +142,8 @@ struct gtm_node *gtm_node_load(const char *path, struct gtm_diags *diags);
 struct gtm_node *gtm_node_parse(const char *path, const char *text, size_t len,
                                 struct gtm_diags *diags);
 /* The same for a start. What is wrong in a section that answering does not need (agent, exec_dir,
- * secret_key, push, geo, metrics, log, api) goes to faults, with all other findings, and the node
- * is as if the section was missing; of `api` the socket stays. */
+ * secret_key, push, geo, metrics, log, api, ui) goes to faults, with all other findings, and the
+ * node is as if the section was missing; of `api` the socket stays. */
 struct gtm_node *gtm_node_load_on(const char *path, struct gtm_diags *diags,
                                   struct gtm_diags *faults);
 struct gtm_node *gtm_node_parse_on(const char *path, const char *text, size_t len,

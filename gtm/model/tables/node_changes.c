@@ -63,6 +63,7 @@ static const struct {
     {"api.tls.cert", GTM_NODE_KEY_TAKEN},
     {"api.tls.key", GTM_NODE_KEY_TAKEN},
     {"api.tls.crl", GTM_NODE_KEY_TAKEN},
+    {"ui.actions", GTM_NODE_KEY_TAKEN},
     {"metrics.listen", GTM_NODE_KEY_RESTART},
     {"log.level", GTM_NODE_KEY_TAKEN},
 };

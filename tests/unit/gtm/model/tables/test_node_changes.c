@@ -102,6 +102,7 @@ static const struct {
     {"api.tls.crl", STANDALONE API,
      STANDALONE "api: {listen: \"127.0.0.1:1\", tls: {ca: a, cert: b, key: c, crl: x}}\n"},
     {"metrics.listen", STANDALONE, STANDALONE "metrics: {listen: \"127.0.0.1:1\"}\n"},
+    {"ui.actions", STANDALONE, STANDALONE "ui: {actions: true}\n"},
     {"log.level", STANDALONE, STANDALONE "log: {level: debug}\n"},
 };
 #define CHANGES (sizeof(changes) / sizeof(changes[0]))

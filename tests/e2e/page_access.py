@@ -1,0 +1,104 @@
+# SPDX-License-Identifier: Apache-2.0
+"""What the tests of the ways to the page share: a node with api.listen, and a client that asks as the page does in a browser."""
+import contextlib
+import http.client
+import json
+import urllib.parse
+
+from certs import API_PORT, Client, context
+from harness import DEADLINE_S, ZONE, Gtmd, Reply, address, cluster
+
+DRAIN = ("PUT", "/pools/www/endpoints/www-us-east/admin", {"state": "drain", "reason": "from the page"})
+
+
+class Node(Gtmd):
+    """Standalone, on the n-th address, which its certificate names."""
+
+    def __init__(self, certs, n=1, actions=True):
+        super().__init__(cluster(), zones={"example.com.zone": ZONE})
+        self.certs, self.address = certs, address(n)
+        self.server = f"{self.address}:{API_PORT}"
+        certs.make("node", "us-east", "test-1", address(1), address(2))
+        certs.user("viewer", "gone")
+        if not (certs.dir / "ca.crl").exists():
+            certs.make("revoke", "gone")
+        pem, key = certs.pair("test-1")
+        tls = f"tls: {{ca: {certs.ca}, cert: {pem}, key: {key}, crl: {certs.dir}/ca.crl}}"
+        self.node_text = self.node_text.replace(address(1) + ":", self.address + ":").replace(address(1) + ",", self.address + ",")
+        self.node_text = self.node_text.replace(f"socket: {self.socket}", f"socket: {self.socket}, listen: \"{self.server}\", {tls}")
+        self.write("node.yaml", self.node_text + ("ui: {actions: true}\n" if actions else ""))
+
+    @contextlib.contextmanager
+    def without_actions(self):
+        before = (self.dir / "node.yaml").read_text()
+        self.write("node.yaml", self.node_text)
+        assert self.post("/reload").status == 200
+        try:
+            yield
+        finally:
+            self.write("node.yaml", before)
+            assert self.post("/reload").status == 200
+
+    def flags(self, name):
+        """gtmctl's, for asking as that person."""
+        cert, key = self.certs.pair(name)
+        return "--server", self.server, "--ca", self.certs.ca, "--cert", cert, "--key", key
+
+
+class Browser:
+    """Keeps the cookie and the key, and sends the headers that a browser adds. A header given as None is left out."""
+
+    def __init__(self, url, ca=None, pair=None):
+        parts = urllib.parse.urlsplit(url)
+        self.origin, self.token = f"{parts.scheme}://{parts.netloc}", parts.fragment.removeprefix("link=")
+        self.cookie, self.key, self.set_cookie = None, "1", None
+        self.connect = (lambda: Client(parts.hostname, context(ca, pair))) if parts.scheme == "https" else \
+            (lambda: http.client.HTTPConnection(parts.hostname, parts.port, timeout=DEADLINE_S))
+
+    def send(self, con, method, path, body=None, headers=None):
+        usual = {"X-Gtm-Page": self.key, "Cookie": self.cookie, "Sec-Fetch-Site": "same-origin", "Origin": None if method == "GET" else self.origin,
+                 "Content-Type": None if body is None else "application/json"}
+        con.request(method, path, body=json.dumps(body) if isinstance(body, dict) else body,
+                    headers={k: v for k, v in {**usual, **(headers or {})}.items() if v is not None})
+        return con.getresponse()
+
+    def fetch(self, method, path, body=None, headers=None, con=None):
+        """The body stays bytes."""
+        with contextlib.nullcontext(con) if con else contextlib.closing(self.connect()) as used:
+            reply = self.send(used, method, path, body, headers)
+            return Reply(reply.status, reply.headers, reply.read())
+
+    def ask(self, method, path, body=None, headers=None, con=None):
+        return self.fetch(method, "/api/v1" + path, body, headers, con)
+
+    def use_link(self):
+        reply = self.ask("POST", "/session", {"link": self.token})
+        if reply.status == 200:
+            self.set_cookie = reply.headers["Set-Cookie"]
+            self.cookie, self.key = self.set_cookie.split(";")[0], reply.item["key"]
+        return reply
+
+    def enter(self):
+        reply = self.use_link()
+        assert reply.status == 200, reply.body
+        return self
+
+    @contextlib.contextmanager
+    def stream(self):
+        with contextlib.closing(self.connect()) as con:
+            with contextlib.closing(self.send(con, "GET", "/api/v1/events", headers={"Accept": "text/event-stream"})) as reply:
+                assert (reply.status, reply.headers.get_content_type()) == (200, "text/event-stream")
+                yield reply
+
+
+def next_event(stream, name):
+    """The data of the next event of that name."""
+    for line in stream:
+        if line == f"event: {name}\n".encode():
+            return json.loads(next(x for x in stream if x.startswith(b"data:"))[5:])
+    raise AssertionError(f"the stream has ended without {name}")
+
+
+def refusal(reply):
+    assert reply.headers["Content-Type"] == "application/problem+json" and reply.json["detail"], reply.body
+    return reply.status, reply.json["code"]
