@@ -685,7 +685,7 @@ components:
     Automation: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: Automation}, item: {$ref: "#/components/schemas/Automation"}}}]}}}}
     Geo: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: Geo}, item: {$ref: "#/components/schemas/Geo"}}}]}}}}
     GeoLookup: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: GeoLookup}, item: {$ref: "#/components/schemas/GeoLookup"}}}]}}}}
-    Explain: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: Explain}, item: {type: object}}}]}}}}
+    Explain: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: Explain}, item: {$ref: "#/components/schemas/Explain"}}}]}}}}
     Config: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: Config}, item: {$ref: "#/components/schemas/Config"}}}]}}}}
     ConfigSchema: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: ConfigSchema}, item: {type: object}}}]}}}}
     Validation: {description: checked, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: Validation}, item: {$ref: "#/components/schemas/Validation"}}}]}}}}
@@ -1450,6 +1450,65 @@ components:
         latitude: {type: [number, "null"]}
         longitude: {type: [number, "null"]}
         asn: {type: [integer, "null"]}
+    Explain:
+      type: object
+      required: [name, type, revision, client, answer, zone, steps, stages, route]
+      properties:
+        name: {type: string}
+        type: {type: string}
+        revision: {type: integer, description: of the answers}
+        client:
+          type: object
+          required: [subnet]
+          description: "beside subnet, what geography knows of it"
+          properties: {subnet: {type: string}, country: {type: [string, "null"]}, country_name: {type: [string, "null"]}, continent: {type: [string, "null"]}, subdivision: {type: [string, "null"]}, asn: {type: integer}, latitude: {type: number}, longitude: {type: number}}
+        answer:
+          type: object
+          required: [rcode, records]
+          description: "as a resolver gets it; of a weighted name one of those that clients get"
+          properties:
+            rcode: {type: string}
+            records: {type: array, items: {type: object, required: [name, type, ttl_seconds, data], properties: {name: {type: string}, type: {type: string}, ttl_seconds: {type: integer}, data: {type: string}}}}
+            scope: {type: integer, description: of the client subnet in the answer}
+            extended_error: {type: object, required: [code, text], properties: {code: {type: integer}, text: {type: string}}}
+        zone: {type: [string, "null"]}
+        steps: {type: array, items: {type: string}}
+        stages:
+          type: array
+          description: "the steps with their kind: passed = users do not go there, or get no answer; reached = this answers"
+          items: {type: object, required: [text, kind], properties: {text: {type: string}, kind: {enum: [info, passed, reached]}}}
+        route:
+          type: array
+          description: "this client's regions in order, each once, those that it never came to last; of a group's name the regions of its members; empty for a static name"
+          items:
+            type: object
+            required: [region, state, why, km, share]
+            properties:
+              region: {type: string}
+              state: {enum: [skipped, chosen, later]}
+              why: {enum: [down, ordered, drained, held, standby, empty, full, shifted, lagging, unavailable, null], description: "ordered = down by an order; held = after a recovery; standby = weight 0; empty = no address of the family; unavailable = its group has no writer. Of a chosen one: why some go on (full, shifted), or what it is although nothing is better"}
+              km: {type: [number, "null"], description: "null where the place is unknown or decides nothing"}
+              share: {type: [number, "null"], minimum: 0, maximum: 1, description: "of such clients; null unless chosen"}
+        alias: {type: string, description: whose records it has}
+        group: {type: string}
+        policy: {type: string, description: "of the first steered name on the way, as are all that follow"}
+        steer: {type: string}
+        class: {type: integer}
+        preferences: {type: array, description: of each geographic policy, items: {type: object, required: [policy, regions], properties: {policy: {type: string}, regions: {type: array, items: {type: string}}, route_policy: {type: string}}}}
+        scope: {type: integer}
+        mode: {enum: [normal, backup, held, last_good, fail_open, fail_closed, nodata, inactive]}
+        fail_open: {type: boolean}
+        options:
+          type: array
+          items:
+            type: object
+            required: [share, answers, endpoints]
+            properties:
+              share: {type: number}
+              answers: {type: integer}
+              endpoints: {type: array, items: {type: object, required: [pool, endpoint, region, address, weight], properties: {pool: {type: string}, endpoint: {type: string}, region: {type: string}, address: {type: string}, weight: {type: integer}}}}
+              bucket: {type: integer, description: "sticky: the client's"}
+              buckets: {type: integer}
     Config:
       type: object
       required: [path, sha256, loaded_at, intent, inactive]

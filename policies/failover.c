@@ -111,11 +111,13 @@ static void say_regions(const struct policy__walk *walk, unsigned policy,
     for (unsigned i = 0; list && i < list->count && list->region[i] != chosen; i++) {
         if (list->region[i] & POLICY_TARGET_BIT) {
             int target = policy_route_target(intent, policy, list->region[i] & ~POLICY_TARGET_BIT);
-            policy__say(walk->env, "the route's policy %s has nothing usable: the default holds",
-                        target < 0 ? "?" : intent->policies[target].name);
+            policy__passed(walk->env, "the route's policy %s has nothing usable: the default holds",
+                           target < 0 ? "?" : intent->policies[target].name);
+            if (target >= 0)
+                policy__meet_policy(walk, (unsigned)target);
         } else {
-            policy__say(walk->env, "region %s is preferred but has no usable endpoint",
-                        intent->regions[list->region[i]].name);
+            policy__passed(walk->env, "region %s is preferred but has no usable endpoint",
+                           intent->regions[list->region[i]].name);
         }
     }
 }
@@ -159,8 +161,8 @@ static void from_elsewhere(struct policy__walk *walk, unsigned policy,
     if (p->has_backup && p->all_down == GTM_ALL_DOWN_BACKUP &&
         walk->level <= POLICY_LEVEL_SERVING &&
         policy__target_any(walk->env, &p->backup, walk->level)) {
-        policy__say(walk->env, "pool %s has nothing usable: the backup %s answers",
-                    intent->pools[p->pool].name, policy__target_text(intent, &p->backup, text));
+        policy__passed(walk->env, "pool %s has nothing usable: the backup %s answers",
+                       intent->pools[p->pool].name, policy__target_text(intent, &p->backup, text));
         policy__from_target(walk, &p->backup, p->answers, share);
         return;
     }
@@ -168,8 +170,8 @@ static void from_elsewhere(struct policy__walk *walk, unsigned policy,
         if (!((look->targets[n / 64] >> (n % 64)) & 1))
             continue;
         unsigned target = (unsigned)policy_route_target(intent, policy, n);
-        policy__say(walk->env, "pool %s has nothing usable: policy %s of another route answers",
-                    intent->pools[p->pool].name, intent->policies[target].name);
+        policy__passed(walk->env, "pool %s has nothing usable: policy %s of another route answers",
+                       intent->pools[p->pool].name, intent->policies[target].name);
         policy__resolve(walk, target, share);
         return;
     }
@@ -200,6 +202,7 @@ void policy__from_region(struct policy__walk *walk, unsigned policy,
     }
     policy__say_skipped(walk->env, p->pool, walk->level);
     say_regions(walk, policy, list, path.count > 0 ? path.step[0] : -1);
+    policy__meet_pool(walk, policy, p->pool, list, &path);
     if (path.count > 0)
         from_path(walk, policy, &path, &usable, share);
     else

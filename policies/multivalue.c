@@ -42,22 +42,22 @@ static void say_member(const struct policy__walk *walk, size_t policy, unsigned 
     double part = policy__factor(env, pool, endpoint);
     bool balanced = policy != POLICY__NO_POLICY && gtm_states_balance(env->states, policy);
     if (standby)
-        policy__say(
+        policy__reached(
             env, "endpoint %s can answer, weight 1 (a standby of weight 0: nothing else is left)",
             ep->name);
     else if (part < 1)
-        policy__say(env, "endpoint %s can answer, weight %.4g (%.4g %% of its %s weight:%s%s)",
-                    ep->name, weight, part * 100, balanced ? "balanced" : "full",
-                    gtm_states_share(env->states, pool, endpoint, env->family) < GTM_SHARE_FULL
-                        ? " ramping up or draining"
-                        : "",
-                    gtm_states_effective(env->states, pool, endpoint, env->family).health ==
-                            GTM_HEALTH_DEGRADED
-                        ? " degraded"
-                        : "");
+        policy__reached(env, "endpoint %s can answer, weight %.4g (%.4g %% of its %s weight:%s%s)",
+                        ep->name, weight, part * 100, balanced ? "balanced" : "full",
+                        gtm_states_share(env->states, pool, endpoint, env->family) < GTM_SHARE_FULL
+                            ? " ramping up or draining"
+                            : "",
+                        gtm_states_effective(env->states, pool, endpoint, env->family).health ==
+                                GTM_HEALTH_DEGRADED
+                            ? " degraded"
+                            : "");
     else
-        policy__say(env, "endpoint %s can answer, weight %.4g%s", ep->name, weight,
-                    balanced ? " (balanced)" : "");
+        policy__reached(env, "endpoint %s can answer, weight %.4g%s", ep->name, weight,
+                        balanced ? " (balanced)" : "");
 }
 
 void policy__member(struct policy__walk *walk, size_t policy, unsigned pool, unsigned endpoint,
@@ -88,6 +88,7 @@ static void from_pool(struct policy__walk *walk, size_t policy, unsigned pool, u
     if (u.count == 0)
         return;
     policy__say_skipped(walk->env, pool, walk->level);
+    policy__meet_pool(walk, policy, pool, NULL, NULL);
     policy__option(walk, share, answers);
     for (size_t i = 0; i < u.count; i++)
         policy__member(walk, policy, pool, u.endpoints[i], u.standby);

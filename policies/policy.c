@@ -168,7 +168,7 @@ void policy_look(const struct policy_env *env, unsigned policy, const struct pol
     }
 }
 
-static const struct policy_regions *list_of(const struct policy__walk *walk, unsigned policy)
+const struct policy_regions *policy__list_of(const struct policy__walk *walk, unsigned policy)
 {
     const struct policy_parts *parts = walk->class_->parts;
     for (size_t i = 0; i < parts->count; i++)
@@ -182,7 +182,7 @@ static void say_policy(const struct policy__walk *walk, unsigned policy)
 {
     const struct gtm_intent *intent = walk->env->intent;
     const struct gtm_policy *p = &intent->policies[policy];
-    const struct policy_regions *list = list_of(walk, policy);
+    const struct policy_regions *list = policy__list_of(walk, policy);
     char text[POLICY_SENTENCE_BYTES];
     if (!walk->env->say)
         return;
@@ -213,8 +213,9 @@ void policy__resolve(struct policy__walk *walk, unsigned policy, double share)
             return;
         if (p->has_pool)
             policy__say_skipped(walk->env, p->pool, walk->level);
-        policy__say(walk->env, "nothing of policy %s serves: its backup %s answers", p->name,
-                    policy__target_text(walk->env->intent, &p->backup, text));
+        policy__meet_policy(walk, policy);
+        policy__passed(walk->env, "nothing of policy %s serves: its backup %s answers", p->name,
+                       policy__target_text(walk->env->intent, &p->backup, text));
         policy__from_target(walk, &p->backup, p->answers, share);
         return;
     }
@@ -223,7 +224,7 @@ void policy__resolve(struct policy__walk *walk, unsigned policy, double share)
     case GTM_STEER_GEO:
     case GTM_STEER_LATENCY:
     case GTM_STEER_FAILOVER:
-        policy__from_region(walk, policy, list_of(walk, policy), share);
+        policy__from_region(walk, policy, policy__list_of(walk, policy), share);
         break;
     case GTM_STEER_WEIGHTED:
         if (p->has_pool)
@@ -246,35 +247,35 @@ static void say_mode(const struct policy_env *env, unsigned policy, enum policy_
     int site;
     switch (mode) {
     case POLICY_HELD:
-        policy__say(env,
-                    "nothing of policy %s serves but what is held back after a recovery: that "
-                    "answers rather than what is down",
-                    p->name);
+        policy__passed(env,
+                       "nothing of policy %s serves but what is held back after a recovery: that "
+                       "answers rather than what is down",
+                       p->name);
         break;
     case POLICY_LAST_GOOD:
-        policy__say(env, "nothing of policy %s serves; last_good: those that served last answer",
-                    p->name);
+        policy__passed(env, "nothing of policy %s serves; last_good: those that served last answer",
+                       p->name);
         break;
     case POLICY_FAIL_OPEN:
-        policy__say(env, "nothing of policy %s serves%s; fail_open: all answer rather than none",
-                    p->name,
-                    p->all_down == GTM_ALL_DOWN_BACKUP      ? ", its backup neither"
-                    : p->all_down == GTM_ALL_DOWN_LAST_GOOD ? ", and no last good one may"
-                                                            : "");
+        policy__passed(env, "nothing of policy %s serves%s; fail_open: all answer rather than none",
+                       p->name,
+                       p->all_down == GTM_ALL_DOWN_BACKUP      ? ", its backup neither"
+                       : p->all_down == GTM_ALL_DOWN_LAST_GOOD ? ", and no last good one may"
+                                                               : "");
         break;
     case POLICY_FAIL_CLOSED:
-        policy__say(env, "nothing of policy %s serves; fail_closed: SERVFAIL", p->name);
+        policy__passed(env, "nothing of policy %s serves; fail_closed: SERVFAIL", p->name);
         break;
     case POLICY_NODATA:
         if (policy__waits_for_ipv4(env, policy, &site))
-            policy__say(env,
-                        "%s %s answers, which has no IPv6 address: AAAA is empty, so that both "
-                        "families lead to one site",
-                        site < 0 ? "the backup of" : "region",
-                        site < 0 ? p->name : env->intent->regions[site].name);
+            policy__passed(env,
+                           "%s %s answers, which has no IPv6 address: AAAA is empty, so that both "
+                           "families lead to one site",
+                           site < 0 ? "the backup of" : "region",
+                           site < 0 ? p->name : env->intent->regions[site].name);
         else
-            policy__say(env, "no endpoint of policy %s has an %s: NODATA", p->name,
-                        policy__family_text(env->family));
+            policy__passed(env, "no endpoint of policy %s has an %s: NODATA", p->name,
+                           policy__family_text(env->family));
         break;
     default:
         break;
@@ -316,6 +317,7 @@ int policy_choose(const struct policy_env *env, unsigned policy, const struct po
     if (ret->mode > POLICY_FAIL_OPEN) {
         if (ret->mode == POLICY_FAIL_CLOSED)
             say_all_skipped(env, policy);
+        policy__meet_policy(&walk, policy);
         return GTM_OK;
     }
     policy__resolve(&walk, policy, 1.0);

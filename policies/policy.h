@@ -35,6 +35,13 @@
 struct policy_orders;  /* sticky.h */
 struct policy_latency; /* latency.h */
 
+/* What a sentence of an explanation tells. */
+enum policy_stage {
+    POLICY_INFO = 0,
+    POLICY_PASSED, /* users do not go there, or get no answer */
+    POLICY_REACHED /* this answers */
+};
+
 /* What all functions that look at states work on. */
 struct policy_env {
     const struct gtm_intent *intent;
@@ -45,7 +52,11 @@ struct policy_env {
      */
     const struct policy_orders *orders;
     /* One sentence for every step and everything skipped, in order; NULL = say nothing. */
-    void (*say)(void *ctx, const char *sentence);
+    void (*say)(void *ctx, enum policy_stage kind, const char *sentence);
+    /* The client's regions in order, of each pool on the way; NULL = nobody asks. why: what keeps
+     * users from it or sends some on, one static word (down, ordered, drained, held, standby,
+     * empty, full), or NULL. passed: its turn came, and that was so. */
+    void (*meet)(void *ctx, unsigned region, const char *why, bool passed);
     void *say_ctx;
 };
 

@@ -125,9 +125,27 @@ static inline bool policy__is_geographic(enum gtm_steer steer)
 /* Adds the options of a policy at the walk's level. */
 void policy__resolve(struct policy__walk *walk, unsigned policy, double share);
 
+/* The client's list of a geographic policy; else NULL. */
+const struct policy_regions *policy__list_of(const struct policy__walk *walk, unsigned policy);
+
+/* meet.c: nothing without env->meet. */
+/* The regions of a pool in the policy's order (POLICY__NO_POLICY: as declared). path: where the
+ * client goes among them; NULL = no region comes before another. list may be NULL. */
+void policy__meet_pool(const struct policy__walk *walk, size_t policy, unsigned pool,
+                       const struct policy_regions *list, const struct policy_path *path);
+/* Of a policy that is not resolved: its own pool or its targets. */
+void policy__meet_policy(const struct policy__walk *walk, unsigned policy);
+/* why: of an endpoint, instead of its own word; or NULL. */
+void policy__meet_target(const struct policy__walk *walk, const struct gtm_target *target,
+                         const char *why);
+
 /* say.c */
 #define POLICY_SENTENCE_BYTES 400
-void policy__say(const struct policy_env *env, const char *fmt, ...) GTM_PRINTF(2, 3);
+void policy__say_as(const struct policy_env *env, enum policy_stage kind, const char *fmt, ...)
+    GTM_PRINTF(3, 4);
+#define policy__say(env, ...)     policy__say_as(env, POLICY_INFO, __VA_ARGS__)
+#define policy__passed(env, ...)  policy__say_as(env, POLICY_PASSED, __VA_ARGS__)
+#define policy__reached(env, ...) policy__say_as(env, POLICY_REACHED, __VA_ARGS__)
 /* "IPv4 address", … */
 const char *policy__family_text(enum gtm_family family);
 /* A sentence for every endpoint of the pool that is not used at the level, with its reason. */

@@ -9,7 +9,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
-void policy__say(const struct policy_env *env, const char *fmt, ...)
+void policy__say_as(const struct policy_env *env, enum policy_stage kind, const char *fmt, ...)
 {
     if (!env->say)
         return;
@@ -18,7 +18,7 @@ void policy__say(const struct policy_env *env, const char *fmt, ...)
     va_start(args, fmt);
     vsnprintf(text, sizeof(text), fmt, args);
     va_end(args);
-    env->say(env->say_ctx, text);
+    env->say(env->say_ctx, kind, text);
 }
 
 const char *policy__family_text(enum gtm_family family)
@@ -61,9 +61,9 @@ void policy__say_skipped(const struct policy_env *env, unsigned pool, enum polic
             continue;
         }
         const char *reason = skip_reason(env, pool, e, level);
-        policy__say(env, "endpoint %s in %s skipped: %s", p->endpoints[e].name,
-                    env->intent->regions[p->endpoints[e].region].name,
-                    reason ? reason : "unusable");
+        policy__passed(env, "endpoint %s in %s skipped: %s", p->endpoints[e].name,
+                       env->intent->regions[p->endpoints[e].region].name,
+                       reason ? reason : "unusable");
     }
 }
 

@@ -33,6 +33,7 @@ void policy__from_target(struct policy__walk *walk, const struct gtm_target *tar
         policy__from_pool(walk, target->index, answers, share);
         break;
     case GTM_TARGET_ENDPOINT:
+        policy__meet_target(walk, target, NULL);
         policy__option(walk, share, 1);
         policy__member(walk, POLICY__NO_POLICY, target->index, target->endpoint, false);
         break;
@@ -61,8 +62,9 @@ void policy__from_targets(struct policy__walk *walk, unsigned policy, double sha
             total += weight_of(walk, &p->to[i]);
             usable++;
         } else if (walk->env->say) {
-            policy__say(walk->env, "%s has nothing usable: its share goes to the others",
-                        policy__target_text(intent, &p->to[i], text));
+            policy__passed(walk->env, "%s has nothing usable: its share goes to the others",
+                           policy__target_text(intent, &p->to[i], text));
+            policy__meet_target(walk, &p->to[i], NULL);
         }
     }
     for (size_t i = 0; i < p->to_count && walk->rc == GTM_OK; i++) {
@@ -72,8 +74,9 @@ void policy__from_targets(struct policy__walk *walk, unsigned policy, double sha
         if (!policy__target_any(walk->env, target, walk->level))
             continue;
         if (part <= 0) {
-            policy__say(walk->env, "%s has weight 0 and others are usable: no users",
-                        policy__target_text(intent, target, text));
+            policy__passed(walk->env, "%s has weight 0 and others are usable: no users",
+                           policy__target_text(intent, target, text));
+            policy__meet_target(walk, target, "standby");
             continue;
         }
         if (walk->env->say)

@@ -206,7 +206,8 @@ void gtm_api_get_explain(struct gtm_api_req *req)
                                       .prefix_len = client.prefix_len,
                                       .loc = locate(d, &client, &prefix_len),
                                       .from_family = (uint8_t)resolver.family,
-                                      .from_loc = locate(d, &resolver, &prefix_len)};
+                                      .from_loc = locate(d, &resolver, &prefix_len),
+                                      .shifted = gtm_api_facts(d)->shifted};
     memcpy(query.addr, client.addr, sizeof(query.addr));
     memcpy(query.from, resolver.addr, sizeof(query.from));
     struct gtm_error err = {0};

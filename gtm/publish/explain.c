@@ -7,6 +7,7 @@
 #include "gtm/base/mem.h"
 #include "gtm/base/prefix.h"
 #include "gtm/publish/explain_int.h"
+#include "gtm/publish/explain_trace.h"
 #include "policies/latency.h"
 
 #include <arpa/inet.h>
@@ -38,6 +39,8 @@ static void add_client(const struct gtm__explain *x)
     if (!l)
         return;
     gtm_json_add_str(client, "country", l->country[0] ? l->country : NULL);
+    const struct gtm_country *country = l->country[0] ? gtm_country_find(l->country) : NULL;
+    gtm_json_add_str(client, "country_name", country ? country->name : NULL);
     gtm_json_add_str(client, "continent", l->continent[0] ? l->continent : NULL);
     gtm_json_add_str(client, "subdivision", l->subdivision[0] ? l->subdivision : NULL);
     if (l->asn)
@@ -64,11 +67,6 @@ static int find_zone(const struct gtm__explain *x)
         }
     }
     return best;
-}
-
-static void add_step(void *ctx, const char *sentence)
-{
-    gtm_json_append_str(ctx, sentence);
 }
 
 static void add_lists(const struct gtm__explain *x, const struct policy_parts *parts,
@@ -108,7 +106,7 @@ static const char *address_of(const struct gtm_endpoint *ep, enum gtm_family fam
 /* Which bucket the client's network falls into, and whose it is. */
 static void add_bucket(const struct gtm__explain *x, const struct policy_choice *choice,
                        const struct policy_option *o, struct gtm_json *option,
-                       struct gtm_json *steps)
+                       struct gtm__trace *trace)
 {
     const struct gtm_intent *intent = x->pub->state->compiled->intent;
     char text[INET6_ADDRSTRLEN], sentence[GTM_NAME_MAX + 200];
@@ -123,7 +121,8 @@ static void add_bucket(const struct gtm__explain *x, const struct policy_choice 
     snprintf(sentence, sizeof(sentence),
              "the client's network %s/%u falls into bucket %zu of %zu, which endpoint %s has", text,
              bits, bucket, o->buckets_count, intent->pools[m->pool].endpoints[m->endpoint].name);
-    gtm_json_append_str(steps, sentence);
+    gtm__trace_say(trace, POLICY_REACHED, sentence);
+    gtm__trace_send(trace, intent->pools[m->pool].endpoints[m->endpoint].region, o->share);
     gtm_json_add_i64(option, "bucket", (int64_t)bucket);
     gtm_json_add_i64(option, "buckets", (int64_t)o->buckets_count);
 }
@@ -146,8 +145,24 @@ static void add_members(const struct gtm__explain *x, const struct policy_choice
     }
 }
 
+/* By weight; alike where every answer has them all. */
+static void send_option(const struct gtm__explain *x, const struct policy_choice *choice,
+                        const struct policy_option *o, struct gtm__trace *trace)
+{
+    const struct gtm_pool *pools = x->pub->state->compiled->intent->pools;
+    const struct policy_member *members = &choice->members[o->first];
+    double total = 0;
+    for (size_t m = 0; m < o->count; m++)
+        total += members[m].weight;
+    for (size_t m = 0; m < o->count; m++) {
+        double part = o->answers >= o->count ? 1.0 / (double)o->count : members[m].weight / total;
+        gtm__trace_send(trace, pools[members[m].pool].endpoints[members[m].endpoint].region,
+                        o->share * part);
+    }
+}
+
 static void add_choice(const struct gtm__explain *x, const struct policy_choice *choice,
-                       enum gtm_family family, struct gtm_json *steps)
+                       enum gtm_family family, struct gtm__trace *trace)
 {
     struct gtm_json *options = gtm_json_add_array(x->root, "options");
     for (size_t i = 0; i < choice->options_count; i++) {
@@ -157,7 +172,9 @@ static void add_choice(const struct gtm__explain *x, const struct policy_choice 
         gtm_json_add_i64(one, "answers", o->answers < o->count ? o->answers : (int64_t)o->count);
         add_members(x, choice, o, family, gtm_json_add_array(one, "endpoints"));
         if (o->buckets_count > 0)
-            add_bucket(x, choice, o, one, steps);
+            add_bucket(x, choice, o, one, trace);
+        else
+            send_option(x, choice, o, trace);
     }
 }
 
@@ -170,7 +187,7 @@ struct decider {
 };
 
 /* how: bits of enum dns_classmap_how; says what is unusual. */
-static void find_decider(const struct gtm__explain *x, unsigned how, struct gtm_json *steps,
+static void find_decider(const struct gtm__explain *x, unsigned how, struct gtm__trace *trace,
                          struct decider *ret)
 {
     const struct gtm_explain_query *q = x->query;
@@ -190,7 +207,7 @@ static void find_decider(const struct gtm__explain *x, unsigned how, struct gtm_
                  "%s/%u (%s) says nothing about the place: the address of the resolver decides, "
                  "here %s (--resolver)",
                  client, q->prefix_len, s ? s->what : "special", other);
-        gtm_json_append_str(steps, sentence);
+        gtm__trace_say(trace, POLICY_INFO, sentence);
     }
     const struct dns_special *in = dns_special_find(ret->family, ret->addr, 128);
     if (how & DNS_BY_INNER4) {
@@ -199,7 +216,7 @@ static void find_decider(const struct gtm__explain *x, unsigned how, struct gtm_
         inet_ntop(AF_INET, ret->addr, other, sizeof(other));
         snprintf(sentence, sizeof(sentence), "the IPv4 address inside (%s), %s, says where it is",
                  in ? in->what : "special", other);
-        gtm_json_append_str(steps, sentence);
+        gtm__trace_say(trace, POLICY_INFO, sentence);
     } else if (in && in->kind == DNS_SPECIAL_HOLDS4) {
         loc = NULL; /* a route names its network, which then counts as any other */
     }
@@ -225,7 +242,7 @@ static void add_dead_routes(const struct gtm__explain *x, const struct policy_en
             continue;
         snprintf(sentence, sizeof(sentence), "policy %s: route %u matches nobody: %s",
                  env->intent->policies[policy].name, dead[i].route + 1, dead[i].why);
-        env->say(env->say_ctx, sentence);
+        env->say(env->say_ctx, POLICY_INFO, sentence);
         said++;
     }
 }
@@ -276,7 +293,8 @@ static unsigned scope_of(const struct gtm__explain *x, const struct gtm_policy *
     return sticky && leaf < bits ? bits : leaf;
 }
 
-static int add_policy(struct gtm__explain *x, uint32_t table, uint16_t type, struct gtm_json *steps)
+static int add_policy(struct gtm__explain *x, uint32_t table, uint16_t type,
+                      struct gtm__trace *trace)
 {
     const struct gtm__serving *s = x->pub->state;
     const struct gtm__table *t = &s->compiled->tables[table];
@@ -287,8 +305,9 @@ static int add_policy(struct gtm__explain *x, uint32_t table, uint16_t type, str
                              .family = gtm__family_of(dns_kind_of(type)),
                              .alone = t->alone,
                              .orders = s->compiled->orders->orders,
-                             .say = add_step,
-                             .say_ctx = steps};
+                             .say = gtm__trace_say,
+                             .meet = gtm__trace_meet,
+                             .say_ctx = trace};
     struct dns_steer_lookup at;
     struct policy_parts parts;
     struct policy_choice choice = {.mode = POLICY_NORMAL};
@@ -307,14 +326,16 @@ static int add_policy(struct gtm__explain *x, uint32_t table, uint16_t type, str
         add_lists(x, &parts, lists);
     }
     if (parts.count > 0)
-        find_decider(x, at.how, steps, &by);
+        find_decider(x, at.how, trace, &by);
     add_ranking(x, &env, &parts, &by);
     int rc = policy_choose(&env, t->index, &class_, &choice);
     if (first) { /* what lies behind a dynamic CNAME is told in the steps only */
         gtm_json_add_i64(x->root, "scope", scope_of(x, p, &choice, at.scope));
         gtm_json_add_str(x->root, "mode", policy_mode_word(choice.mode));
         gtm_json_add_bool(x->root, "fail_open", choice.mode == POLICY_FAIL_OPEN);
-        add_choice(x, &choice, env.family, steps);
+        add_choice(x, &choice, env.family, trace);
+        trace->from = by.loc;
+        trace->routed = true;
     }
     policy_choice_fini(&choice);
     return rc;
@@ -322,13 +343,14 @@ static int add_policy(struct gtm__explain *x, uint32_t table, uint16_t type, str
 
 #define SENTENCE_BYTES (2 * DNS_NAME_TEXT_MAX + 80)
 
-static int add_table(struct gtm__explain *x, uint32_t table, uint16_t type, struct gtm_json *steps)
+static int add_table(struct gtm__explain *x, uint32_t table, uint16_t type,
+                     struct gtm__trace *trace)
 {
     const struct gtm_compiled *c = x->pub->state->compiled;
     const struct gtm__table *t = &c->tables[table];
     char sentence[SENTENCE_BYTES];
     if (t->of == GTM__TABLE_POLICY)
-        return add_policy(x, table, type, steps);
+        return add_policy(x, table, type, trace);
     if (t->of == GTM__TABLE_FIXED) {
         if (t->fixed->count > 0)
             snprintf(sentence, sizeof(sentence), "%u records, from a zone file, TTL %u s",
@@ -337,18 +359,18 @@ static int add_table(struct gtm__explain *x, uint32_t table, uint16_t type, stru
             snprintf(sentence, sizeof(sentence), "%s%s",
                      t->fixed->why[0] ? t->fixed->why : "it has none of this type: NODATA",
                      t->fixed->why[0] ? ": SERVFAIL" : "");
-        gtm_json_append_str(steps, sentence);
+        gtm__trace_say(trace, t->fixed->count > 0 ? POLICY_REACHED : POLICY_PASSED, sentence);
         return GTM_OK;
     }
     struct gtm__group_answer answer;
     gtm_json_add_str(x->root, "group", c->intent->groups[t->index].name);
-    gtm__group_answer(x->pub->state, t, (enum dns_kind)dns_kind_of(type), steps, &answer);
+    gtm__group_answer(x->pub->state, t, (enum dns_kind)dns_kind_of(type), trace, &answer);
     return GTM_OK;
 }
 
 /* A dynamic name, of the type asked or a CNAME. */
 static int add_dynamic(struct gtm__explain *x, int zone, const char *name, uint32_t slot,
-                       uint16_t type, struct gtm_json *steps)
+                       uint16_t type, struct gtm__trace *trace)
 {
     const struct gtm__zone *z = &x->pub->state->compiled->zones[zone];
     const struct gtm_dynamic_name *alias = z->aliases[slot].name;
@@ -356,18 +378,18 @@ static int add_dynamic(struct gtm__explain *x, int zone, const char *name, uint3
     if (alias) {
         snprintf(sentence, sizeof(sentence), "%s is an alias: its %s records are those of %s", name,
                  gtm__explain_type(type, word), alias->alias);
-        gtm_json_append_str(steps, sentence);
+        gtm__trace_say(trace, POLICY_INFO, sentence);
         gtm_json_add_str(x->root, "alias", alias->alias);
     } else if (type != x->query->type) {
         snprintf(sentence, sizeof(sentence), "%s is a dynamic %s, which answers every type", name,
                  gtm__explain_type(type, word));
-        gtm_json_append_str(steps, sentence);
+        gtm__trace_say(trace, POLICY_INFO, sentence);
     }
-    return add_table(x, z->tables[slot], type, steps);
+    return add_table(x, z->tables[slot], type, trace);
 }
 
 /* One name on the way. *ret_on: a CNAME leads on, and x->qname is its target. */
-static int add_name(struct gtm__explain *x, struct gtm_json *steps, bool *ret_on)
+static int add_name(struct gtm__explain *x, struct gtm__trace *trace, bool *ret_on)
 {
     const struct gtm_compiled *c = x->pub->state->compiled;
     char sentence[SENTENCE_BYTES], name[DNS_NAME_TEXT_MAX], target[DNS_NAME_TEXT_MAX];
@@ -377,7 +399,9 @@ static int add_name(struct gtm__explain *x, struct gtm_json *steps, bool *ret_on
     dns_name_text(x->qname, name);
     if (zone < 0) {
         snprintf(sentence, sizeof(sentence), "%s is in no zone of this node", name);
-        gtm_json_append_str(steps, sentence);
+        /* Behind a CNAME that is the end of the way, and no refusal. */
+        gtm__trace_say(trace, dns_name_equal(x->qname, x->asked) ? POLICY_PASSED : POLICY_INFO,
+                       sentence);
         return GTM_OK;
     }
     if (x->pub->state->view_zones[zone].expired) {
@@ -386,14 +410,14 @@ static int add_name(struct gtm__explain *x, struct gtm_json *steps, bool *ret_on
                      ? "the file of zone %s is wrong and never was good here: SERVFAIL"
                      : "the copy of zone %s has expired or has not come yet: SERVFAIL",
                  c->intent->zones[zone].name);
-        gtm_json_append_str(steps, sentence);
+        gtm__trace_say(trace, POLICY_PASSED, sentence);
         return GTM_OK;
     }
     dns_zone_look(c->zones[zone].zone, x->qname, x->query->type, &found);
     if (found.what == DNS_ZONE_DYNAMIC)
-        return add_dynamic(x, zone, name, found.slot, x->query->type, steps);
+        return add_dynamic(x, zone, name, found.slot, x->query->type, trace);
     if (found.what == DNS_ZONE_DYNAMIC_CNAME) {
-        int rc = add_dynamic(x, zone, name, found.slot, DNS_TYPE_CNAME, steps);
+        int rc = add_dynamic(x, zone, name, found.slot, DNS_TYPE_CNAME, trace);
         *ret_on = rc == GTM_OK && gtm__explain_cname(x, x->qname);
         return rc;
     }
@@ -405,20 +429,25 @@ static int add_name(struct gtm__explain *x, struct gtm_json *steps, bool *ret_on
     } else {
         snprintf(sentence, sizeof(sentence), "%s is answered from the zone file", name);
     }
-    gtm_json_append_str(steps, sentence);
+    gtm__trace_say(trace, *ret_on ? POLICY_INFO : POLICY_REACHED, sentence);
     return GTM_OK;
 }
 
 static int add_why(struct gtm__explain *x)
 {
     const struct gtm_compiled *c = x->pub->state->compiled;
-    struct gtm_json *steps = gtm_json_add_array(x->root, "steps");
+    struct gtm__trace *trace = gtm_malloc(sizeof(*trace));
     int zone = find_zone(x), rc = GTM_OK;
     bool on = true;
+    if (!trace)
+        return GTM_ENOMEM;
+    gtm__trace_begin(trace, x->root);
     gtm_json_add_str(x->root, "zone", zone < 0 ? NULL : c->intent->zones[zone].name);
     memcpy(x->qname, x->asked, sizeof(x->qname));
     for (unsigned hop = 0; rc == GTM_OK && on && hop <= GTM__EXPLAIN_CHAIN_MAX; hop++)
-        rc = add_name(x, steps, &on);
+        rc = add_name(x, trace, &on);
+    gtm__trace_end(trace, c->intent, x->query->shifted, x->root);
+    gtm_free(trace);
     return rc;
 }
 

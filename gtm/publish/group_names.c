@@ -6,6 +6,7 @@
 
 #include "gtm/base/map.h"
 #include "gtm/base/mem.h"
+#include "gtm/publish/explain_trace.h"
 #include "gtm/publish/publish_int.h"
 
 #include <arpa/inet.h>
@@ -69,31 +70,74 @@ int gtm_publisher_group(struct gtm_publisher *pub, const char *group,
 
 /* --- the answer --- */
 
+/* What came of each member of the intent's group, for who asks why. */
+struct fates {
+    const char *why[REPL_MEMBERS_MAX]; /* it was passed over */
+    bool answers[REPL_MEMBERS_MAX];
+};
+
 struct choosing {
     const struct gtm_group *group;
     const struct gtm_group_names *names;
     uint8_t family;
-    struct gtm_json *steps; /* NULL: nobody asks why */
+    struct gtm__trace *trace; /* NULL: nobody asks why */
     struct gtm__group_answer *answer;
+    struct fates *fates;
 };
 
-static void say(const struct choosing *c, const char *fmt, ...) GTM_PRINTF(2, 3);
-static void say(const struct choosing *c, const char *fmt, ...)
+static void say(const struct choosing *c, enum policy_stage kind, const char *fmt, ...)
+    GTM_PRINTF(3, 4);
+static void say(const struct choosing *c, enum policy_stage kind, const char *fmt, ...)
 {
     char sentence[REPL_TEXT_BYTES];
     va_list args;
-    if (!c->steps)
+    if (!c->trace)
         return;
     va_start(args, fmt);
     vsnprintf(sentence, sizeof(sentence), fmt, args);
     va_end(args);
-    gtm_json_append_str(c->steps, sentence);
+    gtm__trace_say(c->trace, kind, sentence);
+}
+
+/* why NULL: it answers. */
+static void note(const struct choosing *c, const char *member, const char *why)
+{
+    int index = c->trace ? gtm_group_member(c->group, member) : -1;
+    if (index < 0 || index >= REPL_MEMBERS_MAX)
+        return;
+    c->fates->why[index] = why;
+    c->fates->answers[index] = !why;
+}
+
+/* Those that were passed over, those that answer, the rest. rest_why: of these, or NULL. */
+static void tell_route(const struct choosing *c, const char *rest_why)
+{
+    const struct gtm_member *members = c->group->members;
+    size_t count = c->group->members_count, answering = 0;
+    if (!c->trace)
+        return;
+    count = count < REPL_MEMBERS_MAX ? count : REPL_MEMBERS_MAX;
+    for (size_t m = 0; m < count; m++) {
+        answering += c->fates->answers[m];
+        if (c->fates->why[m])
+            gtm__trace_meet(c->trace, members[m].region, c->fates->why[m], true);
+    }
+    for (size_t m = 0; m < count; m++) {
+        if (!c->fates->answers[m])
+            continue;
+        gtm__trace_meet(c->trace, members[m].region, NULL, false);
+        gtm__trace_send(c->trace, members[m].region, 1.0 / (double)answering);
+    }
+    for (size_t m = 0; m < count; m++)
+        if (!c->trace->stops[members[m].region].met)
+            gtm__trace_meet(c->trace, members[m].region, rest_why, rest_why != NULL);
+    c->trace->routed = true;
 }
 
 static void fail(const struct choosing *c, const char *why)
 {
     snprintf(c->answer->why, sizeof(c->answer->why), "group %s %s", c->group->name, why);
-    say(c, "%s: SERVFAIL", c->answer->why);
+    say(c, POLICY_PASSED, "%s: SERVFAIL", c->answer->why);
 }
 
 /* Each once: members may share a host (RFC 2181 5). */
@@ -114,9 +158,13 @@ static bool add_member(const struct choosing *c, const char *name)
     if (index < 0)
         return false;
     const struct gtm_member *member = &c->group->members[index];
-    for (size_t i = 0; i < member->addresses_count; i++)
-        if (member->addresses[i].family == c->family)
-            add_address(c, member->addresses[i].addr);
+    note(c, name, "empty");
+    for (size_t i = 0; i < member->addresses_count; i++) {
+        if (member->addresses[i].family != c->family)
+            continue;
+        add_address(c, member->addresses[i].addr);
+        note(c, name, NULL);
+    }
     return member->addresses_count > 0;
 }
 
@@ -125,17 +173,18 @@ static void add_standbys(const struct choosing *c, uint32_t max_lag_ms)
     for (size_t i = 0; i < c->names->standbys_count; i++) {
         const char *name = c->names->standbys[i].name;
         uint32_t lag_ms = c->names->standbys[i].lag_ms;
+        note(c, name, "lagging"); /* unless add_member says otherwise */
         if (max_lag_ms > 0 && lag_ms > max_lag_ms)
-            say(c, "standby %s lags %u ms, more than max_lag (%u ms): left out", name, lag_ms,
-                max_lag_ms);
+            say(c, POLICY_PASSED, "standby %s lags %u ms, more than max_lag (%u ms): left out",
+                name, lag_ms, max_lag_ms);
         else if (add_member(c, name))
-            say(c, "standby %s lags %u ms: it takes readers", name, lag_ms);
+            say(c, POLICY_REACHED, "standby %s lags %u ms: it takes readers", name, lag_ms);
         else
-            say(c, "standby %s has no address in the intent: left out", name);
+            say(c, POLICY_PASSED, "standby %s has no address in the intent: left out", name);
     }
     if (c->answer->count == 0)
-        say(c, "no standby with an IPv%u address can take readers: they go to the writer",
-            c->family);
+        say(c, POLICY_PASSED,
+            "no standby with an IPv%u address can take readers: they go to the writer", c->family);
 }
 
 static void add_writer(const struct choosing *c)
@@ -151,35 +200,44 @@ static void add_writer(const struct choosing *c)
             fail(c, "has a writer without an address");
             return;
         }
-        say(c, "the intent has no address of %s: the group knows it as %s", names->writer,
-            names->address);
-        if (inet_pton(c->family == 4 ? AF_INET : AF_INET6, names->address, addr) == 1)
+        say(c, POLICY_INFO, "the intent has no address of %s: the group knows it as %s",
+            names->writer, names->address);
+        if (inet_pton(c->family == 4 ? AF_INET : AF_INET6, names->address, addr) == 1) {
             add_address(c, addr);
+            note(c, names->writer, NULL);
+        }
     }
     if (c->answer->count == 0)
-        say(c, "%s has no IPv%u address: NODATA", names->writer, c->family);
+        say(c, POLICY_PASSED, "%s has no IPv%u address: NODATA", names->writer, c->family);
 }
 
 void gtm__group_answer(const struct gtm__serving *s, const struct gtm__table *table,
-                       enum dns_kind kind, struct gtm_json *steps, struct gtm__group_answer *ret)
+                       enum dns_kind kind, struct gtm__trace *trace, struct gtm__group_answer *ret)
 {
     const struct gtm_group *group = &s->compiled->intent->groups[table->index];
     const struct gtm_group_names *names = gtm_map_get(s->groups, group->name);
-    const struct choosing c = {group, names, kind == DNS_KIND_A ? 4 : 6, steps, ret};
+    struct fates fates = {.why = {NULL}};
+    const struct choosing c = {group, names, kind == DNS_KIND_A ? 4 : 6, trace, ret, &fates};
     *ret = (struct gtm__group_answer){.ttl_s = table->ttl_s};
     if (!names) {
         fail(&c, gtm_group_active(group) ? "has not begun: gtmctl problems" : "is not active yet");
+        tell_route(&c, "unavailable");
         return;
     }
     if (names->epoch > 0)
-        say(&c, "group %s, epoch %" PRId64 ": the writer is %s", group->name, names->epoch,
+        say(&c,
+            !names->writer[0] ? POLICY_PASSED
+            : table->reader   ? POLICY_INFO
+                              : POLICY_REACHED,
+            "group %s, epoch %" PRId64 ": the writer is %s", group->name, names->epoch,
             names->writer[0] ? names->writer : "nobody");
     if (names->moving) {
         ret->ttl_s = ret->ttl_s < MOVING_TTL_S ? ret->ttl_s : MOVING_TTL_S;
-        say(&c, "an operation moves the writer: TTL %u s", ret->ttl_s);
+        say(&c, POLICY_INFO, "an operation moves the writer: TTL %u s", ret->ttl_s);
     }
     if (table->reader)
         add_standbys(&c, table->max_lag_ms);
     if (ret->count == 0)
         add_writer(&c);
+    tell_route(&c, ret->why[0] ? "unavailable" : NULL);
 }

@@ -323,9 +323,10 @@ struct gtm__group_answer {
     char why[DNS_EDE_TEXT_MAX + GTM_NAME_MAX + 1];
     uint8_t rdata[REPL_MEMBERS_MAX * GTM_MEMBER_ADDRESSES_MAX * 16];
 };
-/* Of a group's table, for A or AAAA. steps: an array that gets the reasons, or NULL. */
+/* Of a group's table, for A or AAAA. trace: gets the reasons, or NULL. */
+struct gtm__trace;
 void gtm__group_answer(const struct gtm__serving *s, const struct gtm__table *table,
-                       enum dns_kind kind, struct gtm_json *steps, struct gtm__group_answer *ret);
+                       enum dns_kind kind, struct gtm__trace *trace, struct gtm__group_answer *ret);
 /* Makes group_first and group_next. False: out of memory. */
 bool gtm__groups_index(struct gtm__serving *s);
 

@@ -229,6 +229,7 @@ struct gtm_explain_query {
     uint8_t from_family;
     uint8_t from[16];
     const struct gtm_location *from_loc;
+    const unsigned *shifted; /* by region: above 0 where an order moves users away; may be NULL */
 };
 /* What that client gets and why: the answer by dns_answer on the published view, the class, the ECS
  * scope, the client's regions, and each step in the words of policies/. states as in the last flip.

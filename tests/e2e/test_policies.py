@@ -5,6 +5,7 @@ import random
 import pytest
 
 from harness import NO_RULES, ZONE, gtmd, wait_for
+from test_api import check
 
 ENDPOINTS = {f"192.0.2.{i + 1}": (f"w{i}", region) for i, region in
              enumerate(["us-east", "us-east", "eu-west", "eu-west", "ap-south"])}
@@ -119,3 +120,23 @@ def test_a_route_leads_to_a_policy_and_to_the_default_when_that_is_out(node):
     wait_for(lambda: routed(node, "198.51.100.0/24") == AP, "the default")
     order(node, "own", "own", "auto")
     wait_for(lambda: routed(node, "198.51.100.0/24") == ["192.0.2.100"], "the policy again")
+
+
+def route(node, name, net):
+    said = check(node.get(f"/explain?name={name}.example.com&client={net}"), "Explain")
+    assert [stage["text"] for stage in said["stages"]] == said["steps"]
+    return [(stop["region"], stop["state"], stop["why"]) for stop in said["route"]]
+
+
+def test_the_route_of_an_explanation_leads_where_the_answer_does(node):
+    for i in range(12):
+        net = f"198.51.{i}.0/24"
+        answered, = node.addresses("stick.example.com", "A", net)
+        assert [r for r, state, _ in route(node, "stick", net) if state == "chosen"] == [ENDPOINTS[answered][1]]
+    assert route(node, "routed", "198.51.100.0/24") == [("eu-west", "chosen", None)]
+    assert route(node, "plain", "198.51.100.0/24") == []
+    order(node, "own", "own", "drain")
+    assert route(node, "routed", "198.51.100.0/24") == [("eu-west", "skipped", "drained"), ("ap-south", "chosen", None),
+                                                        ("us-east", "later", None)]
+    assert node.put("/traffic/ap-south", {"state": "shift", "steps": [50], "reason": "test"}).status == 200
+    wait_for(lambda: ("ap-south", "chosen", "shifted") in route(node, "routed", "203.0.113.0/24"), "half of its users go on")

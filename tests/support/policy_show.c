@@ -9,9 +9,10 @@
 
 static char said[8192];
 
-static void say(void *ctx, const char *sentence)
+static void say(void *ctx, enum policy_stage kind, const char *sentence)
 {
     (void)ctx;
+    (void)kind;
     size_t at = strlen(said);
     snprintf(said + at, sizeof(said) - at, "%s\n", sentence);
 }

@@ -103,6 +103,9 @@ static void explain_names_each_step(void **state)
     } rows[] = {
         {"near.example.com", "\"subnet\":\"10.2.2.0/24\""},
         {"near.example.com", "\"country\":\"IE\""},
+        {"near.example.com", "\"country_name\":\"Ireland\""},
+        {"near.example.com",
+         "{\"region\":\"eu\",\"state\":\"skipped\",\"why\":\"down\",\"km\":118,"},
         {"near.example.com", "\"regions\":[\"eu\",\"us\",\"ap\"]"},
         {"near.example.com", "policy near: distances from 53.0, -8.0 (IE): eu "},
         {"near.example.com", "endpoint p0-eu in eu skipped: down"},
@@ -124,6 +127,92 @@ static void explain_names_each_step(void **state)
         assert_non_null(strstr(text, rows[i].has));
         gtm_free(text);
     }
+}
+
+/* "eu skipped down, us chosen 100%, ap later | iippir": the route, and the kinds of the stages. */
+static const char *way(struct fixture *f, const char *label, uint16_t type, const unsigned *shifted)
+{
+    static char out[400];
+    char name[64];
+    struct gtm_buf text = {0};
+    struct gtm_error err = {0};
+    snprintf(name, sizeof(name), "%s.example.com", label);
+    struct gtm_explain_query q = {.name = name,
+                                  .type = type,
+                                  .family = 4,
+                                  .addr = {10, 2, 2, 77},
+                                  .prefix_len = 24,
+                                  .shifted = shifted};
+    struct gtm_json *said = gtm_explain(f->pub, f->states, &q, &err);
+    const struct gtm_json *one = gtm_json_first(gtm_json_get(said, "route"));
+    for (; one; one = gtm_json_next(one)) {
+        const char *why = gtm_json_str(one, "why", NULL);
+        gtm_buf_addf(&text, "%s %s%s%s", gtm_json_str(one, "region", "?"),
+                     gtm_json_str(one, "state", "?"), why ? " " : "", why ? why : "");
+        if (gtm_json_num(one, "share", 0) > 0)
+            gtm_buf_addf(&text, " %.0f%%", gtm_json_num(one, "share", 0) * 100);
+        gtm_buf_adds(&text, gtm_json_next(one) ? ", " : " ");
+    }
+    gtm_buf_adds(&text, "| ");
+    const struct gtm_json *step = gtm_json_first(gtm_json_get(said, "steps"));
+    for (one = gtm_json_first(gtm_json_get(said, "stages")); one; one = gtm_json_next(one)) {
+        assert_string_equal(gtm_json_str(one, "text", "?"), gtm_json_as_str(step));
+        gtm_buf_addc(&text, gtm_json_str(one, "kind", "?")[0]);
+        step = gtm_json_next(step);
+    }
+    assert_null(step);
+    snprintf(out, sizeof(out), "%s", text.data);
+    gtm_buf_fini(&text);
+    gtm_json_free(said);
+    return out;
+}
+
+#define WAY(label, expected) assert_string_equal(way(f, label, A, NULL), expected)
+
+static void the_route_says_what_came_of_each_region(void **state)
+{
+    struct fixture *f = *state;
+    WAY("near", "eu chosen 100%, us later, ap later | iiir");
+    WAY("static", "| r");
+    WAY("alias", "eu chosen 100%, us later, ap later | iiiir");
+    WAY("split", "eu chosen 90%, ap chosen 10%, us later | iiiiirir");
+    publish_set(f, 0, AP, GTM_HEALTH_DOWN);
+    WAY("near", "eu chosen 100%, us later, ap later down | iipir");
+    WAY("multi", "us chosen 50%, eu chosen 50%, ap skipped down | iprr");
+    WAY("split", "eu chosen 90%, ap chosen 10%, us later | iiiipirir");
+    gtm_states_set_admin(f->states, 0, EU, GTM_ADMIN_DRAIN, NULL);
+    WAY("near", "eu skipped drained, us chosen 100%, ap later down | iipppir");
+    gtm_states_set_admin(f->states, 0, EU, GTM_ADMIN_DOWN, NULL);
+    WAY("far", "eu skipped ordered, us chosen 100%, ap later down | iiipppir");
+    gtm_states_set_admin(f->states, 0, EU, GTM_ADMIN_AUTO, NULL);
+    gtm_states_set_share(f->states, 0, US, GTM_FAMILY_ANY, 0, NULL);
+    WAY("last", "us skipped held, eu chosen 100%, ap later down | ipppir");
+    assert_string_equal(way(f, "multi", AAAA, NULL),
+                        "us skipped empty, eu chosen 100%, ap skipped empty | ippr");
+}
+
+static void a_region_that_sheds_is_full_unless_an_order_shifts_it(void **state)
+{
+    struct fixture *f = *state;
+    const unsigned shifted[] = {[EU] = 300, [AP] = 0};
+    gtm_states_set_shed(f->states, 0, EU, 300, NULL);
+    WAY("near", "eu chosen full 70%, us chosen 30%, ap later | iiiirir");
+    assert_string_equal(way(f, "near", A, shifted),
+                        "eu chosen shifted 70%, us chosen 30%, ap later | iiiirir");
+    gtm_states_set_shed(f->states, 0, EU, GTM_SHARE_FULL, NULL);
+    WAY("near", "eu skipped full, us chosen 100%, ap later | iiiir");
+}
+
+static void the_route_when_nothing_of_the_pool_serves(void **state)
+{
+    struct fixture *f = *state;
+    publish_set(f, 1, EU, GTM_HEALTH_DOWN);
+    publish_set(f, 1, US, GTM_HEALTH_DOWN);
+    publish_set_pool(f, 0, GTM_HEALTH_DOWN);
+    WAY("near", "eu chosen down 100%, us later down, ap later down | ipiir");
+    WAY("closed", "eu skipped down, us skipped down, ap skipped down | ipppp");
+    WAY("backed", "eu skipped down, us skipped down, ap chosen 100% | iippppppr");
+    WAY("split", "eu skipped down, us skipped down, ap chosen 100% | iipir");
 }
 
 static void explain_refuses_what_is_no_question(void **state)
@@ -148,6 +237,9 @@ int main(void)
     const struct CMUnitTest tests[] = {
         T(explain_says_what_clients_get),
         T(explain_names_each_step),
+        T(the_route_says_what_came_of_each_region),
+        T(a_region_that_sheds_is_full_unless_an_order_shifts_it),
+        T(the_route_when_nothing_of_the_pool_serves),
         T(explain_refuses_what_is_no_question),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

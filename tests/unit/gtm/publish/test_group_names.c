@@ -28,10 +28,10 @@ static void install(const char *more_members)
     struct gtm_error err = {0};
     struct gtm_diags diags = {0};
     char *text =
-        gtm_asprintf("regions: [{name: us}]\n"
+        gtm_asprintf("regions: [{name: us}, {name: eu}, {name: ap}]\n"
                      "groups: [{name: g, driver: postgresql, mode: synchronous, members: [%s\n"
-                     "  {name: b, region: us, addresses: 192.0.2.2},\n"
-                     "  {name: c, region: us, addresses: [192.0.2.2, 192.0.2.3]}]}]\n"
+                     "  {name: b, region: eu, addresses: 192.0.2.2},\n"
+                     "  {name: c, region: ap, addresses: [192.0.2.2, 192.0.2.3]}]}]\n"
                      "zones: [{name: example.com, file: %s, names: [\n"
                      "  {name: w, group: g, role: writer}, {name: slow, alias: w, ttl: 30s},\n"
                      "  {name: r, group: g, role: reader, max_lag: 2s},\n"
@@ -136,6 +136,39 @@ static void explain_has_epoch_member_and_lags(void **state)
     gtm_json_free(why);
 }
 
+#define STOP(region, state, why, share)                               \
+    "{\"region\":\"" region "\",\"state\":\"" state "\",\"why\":" why \
+    ",\"km\":null,\"share\":" share "}"
+
+static const char *route(const char *name, uint16_t type)
+{
+    static char out[400];
+    struct gtm_error err = {0};
+    struct gtm_json *why =
+        gtm_explain(f->pub, f->states,
+                    &(struct gtm_explain_query){.name = name, .type = type, .family = 4}, &err);
+    char *text = gtm_json_print(gtm_json_get(why, "route"), false);
+    snprintf(out, sizeof(out), "%s", text);
+    gtm_free(text);
+    gtm_json_free(why);
+    return out;
+}
+
+static void the_route_has_the_regions_of_the_members(void **state)
+{
+    HAS(route("w.example.com", A),
+        "[" STOP("us", "chosen", "null", "1") "," STOP("eu", "later", "null", "null"));
+    HAS(route("r.example.com", A),
+        "[" STOP("ap", "skipped", "\"lagging\"", "null") "," STOP("eu", "chosen", "null", "1"));
+    HAS(route("any.example.com", A), STOP("ap", "chosen", "null", "0.5"));
+    HAS(route("any.example.com", AAAA),
+        STOP("ap", "skipped", "\"empty\"", "null") "," STOP("us", "chosen", "null", "1"));
+    names.writer[0] = '\0';
+    names.why = "has no writer";
+    tell();
+    HAS(route("w.example.com", A), "[" STOP("us", "skipped", "\"unavailable\"", "null"));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -146,6 +179,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_writer_that_left_the_intent_is_still_answered, setup,
                                         publish_teardown),
         cmocka_unit_test_setup_teardown(explain_has_epoch_member_and_lags, setup, publish_teardown),
+        cmocka_unit_test_setup_teardown(the_route_has_the_regions_of_the_members, setup,
+                                        publish_teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
