@@ -204,7 +204,7 @@ static struct ctl_client *client_of(struct ctl *ctl)
 /* Nodes move and keep their names: the certificate names the node, not the host. */
 static int check_identity(void *arg, const char *uri, struct gtm_error *err)
 {
-    const struct ctl *ctl = arg;
+    const char *node = arg;
     struct gtm_identity id;
     int rc = gtm_identity_parse(uri, &id, err);
 
@@ -212,24 +212,21 @@ static int check_identity(void *arg, const char *uri, struct gtm_error *err)
         return rc;
     if (id.kind != GTM_IDENTITY_NODE)
         return gtm_error_set(err, GTM_EDENIED, "it is %s, no node", uri);
-    if (ctl->node != NULL && strcmp(ctl->node, id.name) != 0)
-        return gtm_error_set(err, GTM_EDENIED, "it is node %s, not %s", id.name, ctl->node);
+    if (node != NULL && strcmp(node, id.name) != 0)
+        return gtm_error_set(err, GTM_EDENIED, "it is node %s, not %s", id.name, node);
     return GTM_OK;
 }
 
 static CURLcode on_tls(CURL *curl, void *tls, void *arg)
 {
-    struct ctl_client *c = arg;
-
     (void)curl;
-    return gtm_tls_expect(tls, &c->expect) == GTM_OK ? CURLE_OK : CURLE_OUT_OF_MEMORY;
+    return gtm_tls_expect(tls, arg) == GTM_OK ? CURLE_OK : CURLE_OUT_OF_MEMORY;
 }
 
-static void set_tls(struct ctl *ctl)
+void ctl_client_tls(const struct ctl *ctl, void *curl, const char *node,
+                    struct gtm_tls_expect *expect)
 {
-    CURL *curl = ctl->client->curl;
-
-    ctl->client->expect = (struct gtm_tls_expect){.check = check_identity, .arg = ctl};
+    *expect = (struct gtm_tls_expect){.check = check_identity, .arg = (void *)node};
     curl_easy_setopt(curl, CURLOPT_PROTOCOLS_STR, "https");
     curl_easy_setopt(curl, CURLOPT_SSLVERSION, (long)CURL_SSLVERSION_TLSv1_2);
     curl_easy_setopt(curl, CURLOPT_SSL_SESSIONID_CACHE, 0L);
@@ -239,7 +236,7 @@ static void set_tls(struct ctl *ctl)
     curl_easy_setopt(curl, CURLOPT_SSLCERT, ctl->cert);
     curl_easy_setopt(curl, CURLOPT_SSLKEY, ctl->key);
     curl_easy_setopt(curl, CURLOPT_SSL_CTX_FUNCTION, on_tls);
-    curl_easy_setopt(curl, CURLOPT_SSL_CTX_DATA, ctl->client);
+    curl_easy_setopt(curl, CURLOPT_SSL_CTX_DATA, expect);
 }
 
 static void set_common(struct ctl *ctl, const char *url)
@@ -250,7 +247,7 @@ static void set_common(struct ctl *ctl, const char *url)
     ctl->client->why[0] = 0;
     curl_easy_setopt(curl, CURLOPT_ERRORBUFFER, ctl->client->why);
     if (ctl->server != NULL)
-        set_tls(ctl);
+        ctl_client_tls(ctl, curl, ctl->node, &ctl->client->expect);
     else
         curl_easy_setopt(curl, CURLOPT_UNIX_SOCKET_PATH, ctl->socket);
     curl_easy_setopt(curl, CURLOPT_URL, url);

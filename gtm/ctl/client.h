@@ -36,6 +36,12 @@ char *ctl_path(const char *format, ...);
 /* The exit code for a problem document; detail not needed. Pure. */
 int ctl_exit_of(long http_status, const struct gtm_json *problem);
 
+/* Sets a libcurl handle up for mutual TLS with ctl's files. node: the name that the server
+ * must have, or NULL. It and expect are borrowed until the handle ends. */
+struct gtm_tls_expect;
+void ctl_client_tls(const struct ctl *ctl, void *curl, const char *node,
+                    struct gtm_tls_expect *expect);
+
 void ctl_client_free(struct ctl_client *client); /* NULL is fine */
 
 #endif

@@ -53,6 +53,13 @@ const struct ctl_command ctl_commands[] = {
      "  Others' problems are those that they say of themselves.\n", ctl_problems},
     {"events", NULL, "", 0, 0, OUT | CTL_OPT_FOLLOW | CTL_OPT_LIMIT, "what happened, oldest first",
      "  With -f and -o json: one event a line.\n", ctl_events},
+    {"ui", NULL, "", 0, 0, OUT | CTL_OPT_UI, "the operators' page, in your browser",
+     "  Opens a port on 127.0.0.1 with your own rights and prints a link to it, good for one use\n"
+     "  within an hour. Enter or SIGUSR1 prints another; with -o json each is one line. When a\n"
+     "  node that is asked over TLS is lost, it goes on through another, unless --node is given.\n"
+     "  With --link: for a browser without a certificate, one use within a minute, then 10 hours\n"
+     "  with your name and role, at most admin. The browser must trust the CA.\n",
+     ctl_ui},
     {"explain", NULL, "NAME [TYPE]", 1, 2, OUT | CTL_OPT_CLIENT,
      "what a client gets, and why, step by step",
      "  TYPE is A when it is left out. Example:\n"

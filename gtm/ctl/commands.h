@@ -49,6 +49,7 @@ enum ctl_option {
 #define CTL_OPT_NO_WAIT     (UINT64_C(1) << 35)
 #define CTL_OPT_GRAPH       (UINT64_C(1) << 36)
 #define CTL_OPT_PLAN        (UINT64_C(1) << 37)
+#define CTL_OPT_UI          (UINT64_C(1) << 47)
 
 struct ctl_command {
     const char *noun, *verb; /* verb NULL: the noun alone */
@@ -89,6 +90,7 @@ int ctl_describe(struct ctl *ctl);
 /* "pools" for "pool" and "pools"; NULL after having said that there is no such kind. */
 const char *ctl_kind(const char *word);
 int ctl_problems(struct ctl *ctl);
+int ctl_ui(struct ctl *ctl);
 int ctl_events(struct ctl *ctl);
 int ctl_explain(struct ctl *ctl);
 int ctl_validate(struct ctl *ctl);

@@ -67,6 +67,9 @@ struct ctl {
     const char *region;
     const char *target; /* a member or a region */
     bool accept_loss, no_wait, graph, timeout_given;
+    bool link;
+    const char *whose; /* sessions are ended */
+    uint64_t port;     /* 0 = any */
     uint64_t pause_ms, batch;
     uint64_t timeout_ms, watch_ms, for_ms, over_ms,
         limit; /* 0: watch once, no end, no limit given */
