@@ -42,11 +42,28 @@ paths:
       responses: {"200": {$ref: "#/components/responses/Acknowledgement"}, "400": {$ref: "#/components/responses/Problem"}, "404": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
   /events:
     get:
-      summary: What happened, oldest first (the last 1000)
+      summary: What happened, oldest first (the last 1000); with Accept text/event-stream as it happens
+      description: |
+        With `Accept: text/event-stream` the answer is a stream of server-sent events, each with one line of JSON as its data.
+
+        | event | data | when |
+        |---|---|---|
+        | `event` | Event; it has an `id:` | on connecting those after `Last-Event-ID`, without that header the last 200; then as they happen |
+        | `overview` | Overview | on connecting; about 250 ms after a change; else every 5 s, which is the sign of life |
+        | `reset` | `{}` | events were missed: forget those that you have, the last 200 follow. `Last-Event-ID` is of an earlier process or older than the last 1000, or more than 200 have happened at once |
+        | `end` | ProblemDetails | before gtmd closes it: the certificate (403 `denied`) or session (401 `session`) has ended, or gtmd stops or hands over (503 `unavailable`) |
+
+        Among the last 200, up to 100 places go to events that are not about single endpoints or pools, so ids may have gaps.
+        Making and sending overviews takes about 4 % of the control thread at most: with very many endpoints or readers changes come later.
+        A reader is dropped, without `end`, when more than 1 MiB waits for it or it takes nothing for 30 s. A node takes 384
+        streams over TLS and 224 on its socket; further ones get 503 `busy`.
       parameters:
+        - {name: Last-Event-ID, in: header, description: "of a stream: the last `id:` as it was sent, which is not the Event's id alone", schema: {type: string}}
         - {name: after, in: query, description: only events with a higher id, schema: {type: integer, minimum: 0}}
         - {name: limit, in: query, description: "at most so many, the oldest first", schema: {type: integer, minimum: 1, maximum: 1000}}
-      responses: {"200": {$ref: "#/components/responses/EventList"}}
+      responses: {"200": {$ref: "#/components/responses/EventList"}, "400": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
+  /overview:
+    get: {summary: "Are users served, what is out, and what waits for a person", responses: {"200": {$ref: "#/components/responses/Overview"}}}
   /version:
     get: {summary: Version of the daemon, responses: {"200": {$ref: "#/components/responses/Version"}}}
   /node:
@@ -637,7 +654,8 @@ components:
     Status: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: Status}, item: {$ref: "#/components/schemas/Status"}}}]}}}}
     ProblemList: {description: list, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ListEnvelope"}, {properties: {kind: {const: ProblemList}, items: {items: {$ref: "#/components/schemas/Problem"}}}}]}}}}
     Acknowledgement: {description: done, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: Acknowledgement}, item: {type: object, required: [name, dry_run], properties: {name: {type: string}, dry_run: {type: boolean}}}}}]}}}}
-    EventList: {description: list, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ListEnvelope"}, {properties: {kind: {const: EventList}, items: {items: {$ref: "#/components/schemas/Event"}}}}]}}}}
+    EventList: {description: list, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ListEnvelope"}, {properties: {kind: {const: EventList}, items: {items: {$ref: "#/components/schemas/Event"}}}}]}}, text/event-stream: {schema: {type: string}}}}
+    Overview: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: Overview}, item: {$ref: "#/components/schemas/Overview"}}}]}}}}
     Version: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: Version}, item: {$ref: "#/components/schemas/Version"}}}]}}}}
     Node: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: Node}, item: {$ref: "#/components/schemas/Node"}}}]}}}}
     Session: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: Session}, item: {$ref: "#/components/schemas/Session"}}}]}}}}
@@ -778,6 +796,7 @@ components:
         state: {enum: [starting, serving, stopping]}
         started_at: {$ref: "#/components/schemas/Time"}
         uptime_seconds: {type: number}
+        cluster: {$ref: "#/components/schemas/ClusterStatus"}
         revision: {type: integer, description: rises with every change of the answers}
         intent: {type: object, required: [path, sha256, loaded_at], properties: {path: {type: string}, sha256: {type: string}, loaded_at: {$ref: "#/components/schemas/Time"}}}
         endpoints: {$ref: "#/components/schemas/EndpointCounts"}
@@ -1091,11 +1110,92 @@ components:
       type: object
       required: [total, up, degraded, down, unknown]
       properties: {total: {type: integer}, up: {type: integer}, degraded: {type: integer}, down: {type: integer}, unknown: {type: integer}}
+    ClusterStatus:
+      type: object
+      description: only on a node with etcd
+      required: [mode, why, mode_since, view, intent, drained, vantage, leader, store, nodes]
+      properties:
+        mode: {enum: [start, follow, lead, merge, isolated, held], description: "what this node's answers follow"}
+        why: {type: string}
+        mode_since: {$ref: "#/components/schemas/Time"}
+        view: {type: integer, description: "revision of the verdicts that are served; 0 = none yet"}
+        intent: {type: integer, description: "revision of the intent that is served; 0 = none yet"}
+        drained: {type: boolean}
+        vantage: {type: object, required: [fit, why], properties: {fit: {type: boolean, description: its checks count}, why: {type: string}}}
+        leader: {type: object, required: [node, region, fence, since], properties: {node: {type: [string, "null"]}, region: {type: [string, "null"]}, fence: {type: integer}, since: {$ref: "#/components/schemas/Time"}}}
+        store:
+          type: object
+          required: [link, since, why, age_seconds, saved_copy, cluster_id, epoch, revision, alien_objects, endpoints]
+          properties:
+            link: {enum: [connecting, fresh, away, refused]}
+            since: {$ref: "#/components/schemas/Time"}
+            why: {type: [string, "null"]}
+            age_seconds: {type: [number, "null"], description: since a quorum was heard}
+            saved_copy: {type: boolean, description: "what it knows is from this node's disk"}
+            cluster_id: {type: string}
+            epoch: {type: integer}
+            revision: {type: integer}
+            alien_objects: {type: integer, description: keys that cannot be read}
+            alien_key: {type: string, description: one of them}
+            alien_why: {type: string}
+            endpoints: {type: array, items: {type: object, required: [url, chosen, ejected_seconds, latency_seconds, version, error], properties: {url: {type: string}, chosen: {type: boolean}, ejected_seconds: {type: number}, latency_seconds: {type: number}, version: {type: string}, error: {type: [string, "null"]}}}}
+        nodes: {type: object, required: [total, vantages, fit, controllers], properties: {total: {type: integer}, vantages: {type: integer, description: with the role health}, fit: {type: integer, description: of those}, controllers: {type: integer}}}
+    Overview:
+      type: object
+      required: [now, status, regions, problems, problems_more, groups, operations, last_failover, automation, etcd, elsewhere, versions]
+      properties:
+        now: {$ref: "#/components/schemas/Time"}
+        status: {$ref: "#/components/schemas/Status"}
+        regions: {type: array, items: {$ref: "#/components/schemas/Region"}}
+        problems: {type: array, maxItems: 50, items: {$ref: "#/components/schemas/Problem"}, description: "the worst; the cause of each is among them"}
+        problems_more: {type: integer, minimum: 0}
+        groups:
+          type: array
+          maxItems: 50
+          description: those that are not well first
+          items:
+            type: object
+            required: [name, health, why, writer, region, awaits_approval, operation, outage_so_far_seconds]
+            properties: {name: {type: string}, health: {$ref: "#/components/schemas/HealthWord"}, why: {type: [string, "null"]}, writer: {type: [string, "null"]}, region: {type: [string, "null"], description: "of the writer, or of the one that was lost"}, awaits_approval: {type: boolean}, operation: {type: [string, "null"]}, outage_so_far_seconds: {type: [number, "null"]}}
+        operations: {type: array, maxItems: 20, items: {$ref: "#/components/schemas/Operation"}, description: "not ended, without steps; those that are PARKED first, with waits_for, ways_out and, for an approval, plan"}
+        last_failover:
+          type: [object, "null"]
+          description: the newest of a group that is DONE and still in the journal
+          required: [operation, group, ended, outage_seconds, rto_seconds, lossless]
+          properties: {operation: {type: string}, group: {type: string}, ended: {$ref: "#/components/schemas/Time"}, outage_seconds: {type: [number, "null"]}, rto_seconds: {type: [number, "null"], description: "the group's target"}, lossless: {type: boolean, description: "false: acknowledged writes were, or may have been, lost"}}
+        automation: {$ref: "#/components/schemas/Automation"}
+        etcd: {type: [object, "null"], required: [members, up], description: "of etcd.endpoints; a member counts as up until it has missed two questions, ten seconds apart", properties: {members: {type: integer}, up: {type: integer}}}
+        elsewhere: {type: array, maxItems: 10, description: "other nodes with api.listen, one of each region first", items: {type: object, required: [name, region, api], properties: {name: {type: string}, region: {type: string}, api: {type: string, description: "HOST:PORT"}}}}
+        versions:
+          type: object
+          description: "Each is another number when its subject has changed, and after a restart; they do not count upwards. Lags, latencies and rates are no change."
+          required: [health, names, groups, operations, intent, audit]
+          additionalProperties: {type: integer}
+    ProblemName:
+      type: string
+      description: "x-extensible-enum has those of this version, which problems.md explains; later versions may have others, and other nodes may tell them"
+      x-extensible-enum: [
+        AddressMissing, AgentOff, AgentSilent, AliasWrong, ApiNotListening, ApprovalWaits, ArchiveHole, ArchiverFails,
+        AutoNeedsApproval, AutomationPaused, CertificateExpiresSoon, CertificateWrong, CheckNotMade, ClockOff, ConfigReloadFailed,
+        CopiesNotKept, DiskNearlyFull, DnsNotListening, EndpointHeld, EndpointsNotChecked, ExecutorNotRunning, GeoDatabaseMissing,
+        GeoDatabaseStale, GroupNotFounded, GroupStoreBehind, GroupUnprotected, GroupUnreadable, GroupWaits, GuardMissing,
+        HealthUnknown, InMaintenance, IntentDamaged, IntentNotServed, IsolatedFrozen, KindNotActive, LagBeyondRpo,
+        LatencyTableMissing, LatencyTableWrong, LoadReportsStale, MemberAdvice, MemberRebuilding, MemberTrouble,
+        MetricsNotListening, NoLeader, NoVerdict, NoZones, NodeDrained, NodeFileWrong, NodeNameTaken, NothingApplied,
+        NothingServed, ObservationsDamaged, OperationParked, OverrideActive, PanicHeld, PoolDegraded, PoolDown, PoolNotChecked,
+        PoolerTrouble, PrimaryLeaving, PrimaryLost, PushNotListening, PushTokenMissing, RateLimiting, RegionDown, RegionFull,
+        RestartWouldFail, RevocationsOld, RouteMatchesNobody, RuleOverridden, SecondPrimary, SecretNotUsed, SecretWrong,
+        ShiftHeld, SlotIdle, StateDamaged, StateLost, StateNotSaved, StoreAlienObjects, StoreAway, StoreFull, StoreLarge,
+        StoreMemberAway, StoreNotWritable, StoreRefused, TailKept, UpgradeFailed, VantageMissing, VantageQuorumLost, VantageUnfit,
+        VerdictsDamaged, WritesLost, WritesWait, ZoneBehind, ZoneExpired, ZoneFileWrong, ZoneNotSaved, ZoneNotTransferred,
+        ZoneRefreshFailed, ZoneSerial, ZoneSerialWentBack, ZoneShrunk, ZoneSigned]
     Problem:
       type: object
-      required: [name, severity, subject, since, detail, hint, nodes]
+      required: [name, title, because_of, severity, subject, since, detail, hint, nodes]
       properties:
-        name: {type: string, description: "what kind of problem: PoolDown, ZoneFileWrong, StoreAway, …; later versions may have others"}
+        name: {$ref: "#/components/schemas/ProblemName"}
+        title: {type: string, description: "a few plain words: eu-west is out"}
+        because_of: {type: [object, "null"], required: [name, subject], description: "the listed problem from which this one follows, and which itself follows from none", properties: {name: {$ref: "#/components/schemas/ProblemName"}, subject: {type: string}}}
         severity: {enum: [critical, warning, note]}
         subject: {type: string, description: "pool/www, region/us-east, endpoint/www/www-us, config, geo, …"}
         since: {$ref: "#/components/schemas/Time"}
@@ -1108,11 +1208,11 @@ components:
       properties:
         id: {type: integer}
         time: {$ref: "#/components/schemas/Time"}
-        type: {enum: [Started, HealthChanged, Panic, Recovery, Spillover, AdminChanged, OverrideExpired, ConfigReloaded, ConfigReloadFailed, GeoLoaded, GeoFailed, ModeChanged]}
+        type: {enum: [Started, HealthChanged, Panic, Recovery, Spillover, AdminChanged, OverrideExpired, ConfigReloaded, ConfigReloadFailed, GeoLoaded, GeoFailed, ModeChanged, RegionChanged, GroupChanged, OperationChanged, LeaderChanged]}
         severity: {enum: [info, warning, error]}
         subject: {type: string}
         from: {type: [string, "null"]}
-        to: {type: [string, "null"]}
+        to: {type: [string, "null"], description: "a health or state; of LeaderChanged a node; of GroupChanged a health, or the new writer"}
         cause: {type: string, description: "evidence, or who and why"}
     Version:
       type: object
@@ -1417,8 +1517,8 @@ components:
       properties: {kind: {enum: [pool, policy, endpoint]}, name: {type: string, description: "an endpoint as pool/endpoint"}, weight: {type: integer}}
     Region:
       type: object
-      required: [name, latitude, longitude, failure_domain, health, admin, effective_admin, moved, endpoints_total, endpoints_serving]
-      properties: {name: {type: string}, latitude: {type: [number, "null"]}, longitude: {type: [number, "null"]}, failure_domain: {type: [string, "null"]}, health: {$ref: "#/components/schemas/HealthWord"}, admin: {$ref: "#/components/schemas/Admin"}, effective_admin: {enum: [auto, up, down, drain, mixed]}, moved: {type: number, minimum: 0, maximum: 1, description: of its users, by a traffic shift}, endpoints_total: {type: integer}, endpoints_serving: {type: integer}}
+      required: [name, latitude, longitude, failure_domain, health, since, why, admin, effective_admin, moved, endpoints_total, endpoints_serving]
+      properties: {name: {type: string}, latitude: {type: [number, "null"]}, longitude: {type: [number, "null"]}, failure_domain: {type: [string, "null"]}, health: {$ref: "#/components/schemas/HealthWord"}, since: {$ref: "#/components/schemas/Time", description: "of its health, as this node has seen it"}, why: {type: [string, "null"], description: it is not up}, admin: {$ref: "#/components/schemas/Admin"}, effective_admin: {enum: [auto, up, down, drain, mixed]}, moved: {type: number, minimum: 0, maximum: 1, description: of its users, by a traffic shift}, endpoints_total: {type: integer}, endpoints_serving: {type: integer}}
     Geo:
       type: object
       required: [loaded, loaded_at, error, databases, networks_ipv4, networks_ipv6, locations, class_maps]

@@ -12,6 +12,8 @@
 #ifndef GTM_API_API_H
 #define GTM_API_API_H
 
+#include "gtm/api/chronicle.h"
+#include "gtm/api/feed.h"
 #include "gtm/base/problems.h"
 #include "gtm/cluster/cluster.h"
 #include "gtm/config/config.h"
@@ -92,6 +94,8 @@ struct gtm_api_parts {
     struct gtm_cluster *cluster;
     struct gtm_intent_sync *intent_sync;
     const struct gtm_chunks_collector *collector;
+    struct gtm_api_chronicle *chronicle;
+    struct gtm_api_feed *feed;
 
     /* The daemon itself. */
     const char *phase; /* "serving", … */

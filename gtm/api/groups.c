@@ -57,9 +57,8 @@ int gtm_api_group_now(const struct gtm_api_parts *d, const char *group, bool pla
     return rc;
 }
 
-/* Those of the store, then those that only the intent has. */
-static void each(const struct gtm_api_parts *d, void (*visit)(void *arg, const char *group),
-                 void *arg)
+void gtm_api_groups_each(const struct gtm_api_parts *d, void (*visit)(void *arg, const char *group),
+                         void *arg)
 {
     struct repl_group found;
     if (d->groups)
@@ -474,26 +473,36 @@ static void add_targets(struct gtm_json *item, const struct gtm_intent *intent, 
                         view->own->outage_ms ? (int64_t)view->own->outage_ms : -1);
 }
 
-static struct gtm_json *group_json(const struct gtm_api_parts *d, const char *name, bool lineage)
+const char *gtm_api_group_health(const struct gtm_api_parts *d, const char *name,
+                                 struct repl_group *ret, struct gtm_buf *why)
 {
     static const struct repl_spec no_spec;
     static const struct repl_sync no_sync;
-    struct gtm_json *item = gtm_json_object();
     struct gtm_error err = {0};
-    struct gtm_buf why = {0};
-    struct repl_group group;
-    int rc = get(d, name, &group, &err);
+    int rc = get(d, name, ret, &err);
+    if (!rc)
+        return health_words[judge(d, ret, why)];
     if (rc == GTM_ENOTFOUND)
         why_absent(d, name, &err);
-    if (rc)
-        group.view = (struct repl_view){.spec = &no_spec, .own = &repl_own_none, .sync = &no_sync};
+    *ret = (struct repl_group){.view = {.spec = &no_spec, .own = &repl_own_none, .sync = &no_sync}};
+    gtm_buf_adds(why, err.text);
+    return health_words[UNKNOWN];
+}
+
+static struct gtm_json *group_json(const struct gtm_api_parts *d, const char *name, bool lineage)
+{
+    struct gtm_json *item = gtm_json_object();
+    struct gtm_buf why = {0};
+    struct repl_group group;
+    int rc = get(d, name, &group, NULL);
+    const char *health = gtm_api_group_health(d, name, &group, &why);
     gtm_json_add_str(item, "name", name);
     gtm_json_add_str(item, "state",
                      rc && rc != GTM_ENOTFOUND ? "UNREADABLE"
                      : group.view.own->epoch   ? repl_state_words[group.view.own->state]
                                                : "WAITING");
-    gtm_json_add_str(item, "health", health_words[rc ? UNKNOWN : judge(d, &group, &why)]);
-    gtm_api_add_text(item, "why", rc ? err.text : why.data);
+    gtm_json_add_str(item, "health", health);
+    gtm_api_add_text(item, "why", why.data);
     gtm_buf_fini(&why);
     add_view(item, &group.view);
     add_targets(item, d->now->intent, name, &group.view);
@@ -516,7 +525,7 @@ static void list_one(void *arg, const char *group)
 void gtm_api_get_groups(struct gtm_api_req *req)
 {
     struct listing listing = {gtm_api_parts(req), gtm_json_array()};
-    each(listing.parts, list_one, &listing);
+    gtm_api_groups_each(listing.parts, list_one, &listing);
     gtm_api_list(req, "GroupList", listing.items);
 }
 
@@ -550,7 +559,7 @@ void gtm_api_groups_status(const struct gtm_api_parts *d, struct gtm_json *item)
 {
     struct gtm_json *groups = gtm_json_add_object(item, "groups");
     struct counts counts = {.parts = d};
-    each(d, count_one, &counts);
+    gtm_api_groups_each(d, count_one, &counts);
     gtm_json_add_i64(groups, "total", counts.total);
     for (int h = 0; h < HEALTHS; h++)
         gtm_json_add_i64(groups, health_words[h], counts.by_health[h]);

@@ -50,6 +50,13 @@ void gtm_api_trial_make(struct gtm_api_req *req, const struct gtm_intent *intent
 void gtm_api_trial_begin(struct gtm_api_req *req, const struct gtm_api_trial *trial, bool dry_run);
 /* False: the group cannot be tried, and that was answered. */
 bool gtm_api_may_try(struct gtm_api_req *req);
+/* Those of the store, then those that only the intent has. */
+void gtm_api_groups_each(const struct gtm_api_parts *d, void (*visit)(void *arg, const char *group),
+                         void *arg);
+/* "up", "degraded", "down" or "unknown", static; adds to `why` unless it is up. Of a group that is
+ * not in the store, or cannot be read, *ret has no members and no epoch. */
+const char *gtm_api_group_health(const struct gtm_api_parts *d, const char *name,
+                                 struct repl_group *ret, struct gtm_buf *why);
 /* "groups" of the status. */
 void gtm_api_groups_status(const struct gtm_api_parts *d, struct gtm_json *item);
 
@@ -59,6 +66,9 @@ bool gtm_api_find_operation(struct gtm_api_req *req, struct gtm_operation *ret);
 const struct gtm_operation *gtm_api_last_done(const struct gtm_api_parts *d, const char *group,
                                               const struct gtm_machine *machine,
                                               struct gtm_operation *out);
+/* As in a list; one that is PARKED with what it waits for, its plan and its ways out. New. */
+struct gtm_json *gtm_api_operation_brief(const struct gtm_api_parts *d,
+                                         const struct gtm_operation *op);
 /* A part of its subject; NULL: that is no group. */
 const char *gtm_api_operation_group(const struct gtm_operation *op);
 
@@ -67,7 +77,7 @@ struct gtm_json *gtm_api_plan_json(const struct repl_view *view, const struct gt
                                    const struct repl_plan *plan);
 void gtm_api_add_way_out(struct gtm_json *list, const char *verb, const char *text);
 /* Of the operation of a region: groups, waits_for and ways_out; the whole request for a verb. */
-void gtm_api_region_outlook(struct gtm_api_req *req, const struct gtm_operation *op,
+void gtm_api_region_outlook(const struct gtm_api_parts *d, const struct gtm_operation *op,
                             struct gtm_json *item, struct gtm_json *ways_out);
 void gtm_api_region_say(struct gtm_api_req *req, const struct gtm_operation *op, bool aborts);
 

@@ -26,6 +26,14 @@ void gtm_api_post_session(struct gtm_api_req *req);
 void gtm_api_delete_session(struct gtm_api_req *req);
 void gtm_api_post_link(struct gtm_api_req *req);
 void gtm_api_delete_sessions(struct gtm_api_req *req);
+/* Status; new. */
+struct gtm_json *gtm_api_status_json(const struct gtm_api_parts *d,
+                                     const struct gtm_problem_counts *counts);
+/* problems.c: those of all nodes, with titles and causes; new. ret_counts may be NULL. */
+struct gtm_json *gtm_api_problems_json(const struct gtm_api_parts *d,
+                                       struct gtm_problem_counts *ret_counts);
+/* overview.c */
+void gtm_api_get_overview(struct gtm_api_req *req);
 /* Resident memory of this process; 0 = unknown. */
 int64_t gtm_api_rss_bytes(void);
 /* peers.c */
@@ -65,7 +73,7 @@ void gtm_api_restore_dry(struct gtm_api_req *req, struct gtm_json *body);
  * request to resume or (undo) abort it. */
 struct gtm_operation;
 bool gtm_api_is_shift(const struct gtm_operation *op);
-void gtm_api_shift_outlook(struct gtm_api_req *req, const struct gtm_operation *op,
+void gtm_api_shift_outlook(const struct gtm_api_parts *d, const struct gtm_operation *op,
                            struct gtm_json *item, struct gtm_json *ways_out);
 void gtm_api_shift_say(struct gtm_api_req *req, const struct gtm_operation *op, bool undo);
 
@@ -76,6 +84,7 @@ void gtm_api_get_overrides(struct gtm_api_req *req);
 void gtm_api_post_overrides_clear(struct gtm_api_req *req);
 void gtm_api_get_rules(struct gtm_api_req *req);
 void gtm_api_put_switch(struct gtm_api_req *req);
+struct gtm_json *gtm_api_automation_json(const struct gtm_api_parts *d); /* new */
 void gtm_api_get_automation(struct gtm_api_req *req);
 void gtm_api_put_automation(struct gtm_api_req *req);
 /* groups.c */

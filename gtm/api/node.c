@@ -183,9 +183,9 @@ int64_t gtm_api_rss_bytes(void)
     return resident ? (int64_t)strtoul(resident, NULL, 10) * sysconf(_SC_PAGESIZE) : 0;
 }
 
-void gtm_api_get_status(struct gtm_api_req *req)
+struct gtm_json *gtm_api_status_json(const struct gtm_api_parts *d,
+                                     const struct gtm_problem_counts *counts)
 {
-    const struct gtm_api_parts *d = gtm_api_parts(req);
     const struct gtm_facts *facts = gtm_state_facts(d->state);
     struct gtm_json *item = gtm_json_object();
     gtm_json_add_str(item, "node", d->now->node->name);
@@ -208,24 +208,38 @@ void gtm_api_get_status(struct gtm_api_req *req)
     gtm_json_add_i64(item, "zones", (int64_t)d->now->intent->zones_count);
     add_secondaries(item, d);
     gtm_api_groups_status(d, item);
-    struct gtm_problem_counts counts;
-    gtm_json_free(d->problems(d->ctx, GTM_API_PROBLEMS_ALL, &counts));
     struct gtm_json *problems = gtm_json_add_object(item, "problems");
-    gtm_json_add_i64(problems, "critical", (int64_t)counts.critical);
-    gtm_json_add_i64(problems, "warning", (int64_t)counts.warning);
-    gtm_json_add_i64(problems, "note", (int64_t)counts.note);
-    gtm_json_add_i64(problems, "total", (int64_t)(counts.critical + counts.warning + counts.note));
+    gtm_json_add_i64(problems, "critical", (int64_t)counts->critical);
+    gtm_json_add_i64(problems, "warning", (int64_t)counts->warning);
+    gtm_json_add_i64(problems, "note", (int64_t)counts->note);
+    gtm_json_add_i64(problems, "total",
+                     (int64_t)(counts->critical + counts->warning + counts->note));
     add_dns(item, d);
     add_geo(item, d);
     gtm_json_add_i64(gtm_json_add_object(item, "memory"), "rss_bytes", gtm_api_rss_bytes());
-    gtm_api_item(req, 200, "Status", item);
+    return item;
+}
+
+void gtm_api_get_status(struct gtm_api_req *req)
+{
+    const struct gtm_api_parts *d = gtm_api_parts(req);
+    struct gtm_problem_counts counts;
+    gtm_json_free(d->problems(d->ctx, GTM_API_PROBLEMS_ALL, &counts));
+    gtm_api_item(req, 200, "Status", gtm_api_status_json(d, &counts));
 }
 
 void gtm_api_get_events(struct gtm_api_req *req)
 {
     uint64_t after = 0, limit = 0;
-    if (gtm_api_query_u64(req, "after", 0, 0, INT64_MAX, &after) &&
-        gtm_api_query_u64(req, "limit", GTM_EVENTS_MAX, 1, GTM_EVENTS_MAX, &limit))
+    bool streams = gtm_api_wants_stream(req);
+    if (streams && (gtm_api_query(req, "after") || gtm_api_query(req, "limit")))
+        gtm_api_problem(req, 400, "badrequest",
+                        "a stream takes neither after nor limit: send the id of the last event as "
+                        "the header Last-Event-ID");
+    else if (streams)
+        gtm_api_feed_join(gtm_api_parts(req)->feed, req);
+    else if (gtm_api_query_u64(req, "after", 0, 0, INT64_MAX, &after) &&
+             gtm_api_query_u64(req, "limit", GTM_EVENTS_MAX, 1, GTM_EVENTS_MAX, &limit))
         gtm_api_list(req, "EventList", gtm_events_list(gtm_api_parts(req)->events, after, limit));
 }
 

@@ -4,6 +4,7 @@
  */
 #include "gtm/api/objects.h"
 
+#include "gtm/base/mem.h"
 #include "gtm/httpd/httpd.h"
 #include "gtm/state/state.h"
 #include "policies/shift_machine.h"
@@ -194,25 +195,35 @@ struct gtm_json *gtm_api_pool(const struct gtm_facts *facts, size_t p, bool with
     return one;
 }
 
-/* What its own order and those for its endpoints come to. */
-static const char *region_admin(const struct gtm_facts *facts, size_t r)
+/* The endpoints of a region. */
+struct census {
+    size_t total, serving;
+    enum gtm_admin admin; /* what its own order and those for its endpoints come to */
+    bool mixed;
+};
+
+/* Of regions first to first + count, in one walk; ret is zeroed. */
+static void take_census(const struct gtm_facts *facts, size_t first, size_t count,
+                        struct census *ret)
 {
     const struct gtm_intent *intent = facts->intent;
-    int admin = -1;
     for (size_t p = 0; p < intent->pools_count; p++) {
         for (size_t e = 0; e < intent->pools[p].endpoints_count; e++) {
-            if (intent->pools[p].endpoints[e].region != r)
+            size_t r = intent->pools[p].endpoints[e].region;
+            if (r < first || r - first >= count)
                 continue;
-            int one = (int)gtm_states_effective(facts->states, p, e, GTM_FAMILY_V4).admin;
-            if (admin >= 0 && one != admin)
-                return "mixed";
-            admin = one;
+            struct census *census = &ret[r - first];
+            enum gtm_admin admin = gtm_states_effective(facts->states, p, e, GTM_FAMILY_V4).admin;
+            census->mixed |= census->total > 0 && admin != census->admin;
+            census->admin = admin;
+            census->total++;
+            census->serving += gtm_facts_endpoint_serves(facts, p, e);
         }
     }
-    return gtm_admin_word(admin < 0 ? GTM_ADMIN_AUTO : (enum gtm_admin)admin);
 }
 
-struct gtm_json *gtm_api_region(const struct gtm_facts *facts, size_t r)
+static struct gtm_json *region_json(const struct gtm_facts *facts, size_t r,
+                                    const struct census *census)
 {
     const struct gtm_region *region = &facts->intent->regions[r];
     struct gtm_json *one = gtm_json_object();
@@ -226,13 +237,36 @@ struct gtm_json *gtm_api_region(const struct gtm_facts *facts, size_t r)
     }
     gtm_json_add_str(one, "failure_domain", region->failure_domain);
     gtm_json_add_str(one, "health", gtm_health_word(facts->regions[r].health));
-    char key[GTM_ORDER_KEY_BYTES];
+    char key[GTM_ORDER_KEY_BYTES], why[GTM_REGION_WHY_BYTES];
+    gtm_json_add_time(one, "since", facts->regions[r].since_ms);
+    gtm_json_add_str(one, "why", gtm_facts_region_why(facts, r, why));
     bool fits = gtm_order_key_of("region", region->name, key);
     gtm_json_add(one, "admin", gtm_api_order(fits ? gtm_orders_get(&facts->orders, key) : NULL));
-    gtm_json_add_str(one, "effective_admin", region_admin(facts, r));
+    gtm_json_add_str(one, "effective_admin",
+                     census->mixed ? "mixed" : gtm_admin_word(census->admin));
     gtm_json_add_num(one, "moved", facts->shifted[r] / (double)GTM_SHARE_FULL);
-    size_t serving = 0, total = gtm_facts_region_endpoints(facts, r, &serving);
-    gtm_json_add_i64(one, "endpoints_total", (int64_t)total);
-    gtm_json_add_i64(one, "endpoints_serving", (int64_t)serving);
+    gtm_json_add_i64(one, "endpoints_total", (int64_t)census->total);
+    gtm_json_add_i64(one, "endpoints_serving", (int64_t)census->serving);
     return one;
+}
+
+struct gtm_json *gtm_api_region(const struct gtm_facts *facts, size_t r)
+{
+    struct census census = {.admin = GTM_ADMIN_AUTO};
+    take_census(facts, r, 1, &census);
+    return region_json(facts, r, &census);
+}
+
+struct gtm_json *gtm_api_regions(const struct gtm_facts *facts)
+{
+    size_t count = facts->intent->regions_count;
+    struct census *all = gtm_calloc(count + 1, sizeof(*all));
+    if (!all)
+        return NULL;
+    struct gtm_json *list = gtm_json_array();
+    take_census(facts, 0, count, all);
+    for (size_t r = 0; r < count; r++)
+        gtm_json_append(list, region_json(facts, r, &all[r]));
+    gtm_free(all);
+    return list;
 }

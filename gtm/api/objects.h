@@ -49,5 +49,6 @@ struct gtm_json *gtm_api_endpoint(const struct gtm_facts *facts, size_t pool, si
 struct gtm_json *gtm_api_endpoints(const struct gtm_facts *facts, size_t pool);
 struct gtm_json *gtm_api_pool(const struct gtm_facts *facts, size_t pool, bool with_endpoints);
 struct gtm_json *gtm_api_region(const struct gtm_facts *facts, size_t region);
+struct gtm_json *gtm_api_regions(const struct gtm_facts *facts); /* all, in one walk */
 
 #endif

@@ -233,16 +233,14 @@ static void add_loss(const struct gtm_api_parts *d, const struct gtm_operation *
 }
 
 /* waits_for and ways_out, of an operation on a group that has not ended. */
-static void add_group_outlook(struct gtm_api_req *req, const struct gtm_operation *op,
-                              struct gtm_json *item, struct gtm_json *ways_out)
+static void add_group_outlook(const struct gtm_api_parts *d, const struct gtm_operation *op,
+                              const char *who, struct gtm_json *item, struct gtm_json *ways_out)
 {
     struct gtm_group_now now;
     struct repl_change change = {0};
     struct gtm_error err = {0};
-    char who[GTM_API_OWNER_MAX];
     const char *waits = change.text;
-    gtm_api_owner(req, who);
-    if (gtm_api_group_now(gtm_api_parts(req), gtm_api_operation_group(op), false, NULL, &now, &err))
+    if (gtm_api_group_now(d, gtm_api_operation_group(op), false, NULL, &now, &err))
         waits = err.text;
     else if (!now.group.view.linked_ms)
         waits = GTM_API_UNLINKED;
@@ -250,31 +248,50 @@ static void add_group_outlook(struct gtm_api_req *req, const struct gtm_operatio
         waits = "its group does not name it any more";
     else if (op->state == GTM_OPERATION_PARKED) {
         if (now.group.view.own->asks)
-            add_approval(gtm_api_parts(req), &now.world, item, ways_out);
+            add_approval(d, &now.world, item, ways_out);
         add_ways_out(ways_out, &now.world, who);
     } else if (repl_decide(&now.world, &change))
         waits = "a controller is to take the next step, which is due";
     gtm_api_add_text(item, "waits_for", waits);
 }
 
+/* who: would take the ways out. */
+static void add_outlook(const struct gtm_api_parts *d, const struct gtm_operation *op,
+                        const char *who, struct gtm_json *item)
+{
+    struct gtm_json *ways_out = gtm_json_add_array(item, "ways_out");
+    if (!gtm_operation_ended(op) && gtm_api_operation_group(op))
+        add_group_outlook(d, op, who, item, ways_out);
+    else if (!gtm_operation_ended(op) && gtm_api_is_shift(op))
+        gtm_api_shift_outlook(d, op, item, ways_out);
+    else if (gtm_region_machine(op))
+        gtm_api_region_outlook(d, op, item, ways_out);
+    else
+        gtm_json_add_null(item, "waits_for");
+}
+
+struct gtm_json *gtm_api_operation_brief(const struct gtm_api_parts *d,
+                                         const struct gtm_operation *op)
+{
+    struct gtm_json *item = head_json(op, gtm_wall_ms(d->common));
+    if (op->state == GTM_OPERATION_PARKED)
+        add_outlook(d, op, "an operator", item);
+    return item;
+}
+
 void gtm_api_get_operation(struct gtm_api_req *req)
 {
-    int64_t now_ms = gtm_wall_ms(gtm_api_parts(req)->common);
+    const struct gtm_api_parts *d = gtm_api_parts(req);
+    int64_t now_ms = gtm_wall_ms(d->common);
+    char who[GTM_API_OWNER_MAX];
     struct gtm_operation op;
     if (!gtm_api_find_operation(req, &op))
         return;
     struct gtm_json *item = head_json(&op, now_ms);
     add_steps(item, &op, now_ms);
-    add_loss(gtm_api_parts(req), &op, item);
-    struct gtm_json *ways_out = gtm_json_add_array(item, "ways_out");
-    if (!gtm_operation_ended(&op) && gtm_api_operation_group(&op))
-        add_group_outlook(req, &op, item, ways_out);
-    else if (!gtm_operation_ended(&op) && gtm_api_is_shift(&op))
-        gtm_api_shift_outlook(req, &op, item, ways_out);
-    else if (gtm_region_machine(&op))
-        gtm_api_region_outlook(req, &op, item, ways_out);
-    else
-        gtm_json_add_null(item, "waits_for");
+    add_loss(d, &op, item);
+    gtm_api_owner(req, who);
+    add_outlook(d, &op, who, item);
     gtm_api_item(req, 200, "Operation", item);
 }
 

@@ -2,15 +2,115 @@
  *
  * /problems. See deploy/openapi.yaml.
  */
+#include "gtm/api/groups.h"
 #include "gtm/api/handlers.h"
+#include "gtm/api/problem_words.h"
 #include "gtm/base/mem.h"
+#include "replication/core/voters.h"
 
+#include <stdio.h>
 #include <string.h>
+
+/* --- where things are: see struct gtm_api_whereabouts --- */
+
+struct search {
+    const struct gtm_api_parts *d;
+    const char *name;
+    void (*in)(void *arg, const char *region);
+    void *arg;
+    bool votes[GTM_REGIONS_MAX];
+};
+
+static void find_endpoints(const struct search *s)
+{
+    const struct gtm_facts *facts = gtm_api_facts(s->d);
+    const struct gtm_intent *intent = facts->intent;
+    int p = gtm_intent_pool(intent, s->name);
+    size_t last = SIZE_MAX;
+    for (size_t e = 0; p >= 0 && e < intent->pools[p].endpoints_count; e++) {
+        enum gtm_health health = gtm_facts_endpoint_health(facts, (size_t)p, e);
+        size_t region = intent->pools[p].endpoints[e].region;
+        if (region == last || (health != GTM_HEALTH_DOWN && health != GTM_HEALTH_DEGRADED))
+            continue;
+        s->in(s->arg, intent->regions[region].name);
+        last = region;
+    }
+}
+
+static void note_vote(void *arg, const struct gtm_node_entry *node)
+{
+    struct search *s = arg;
+    int region = gtm_intent_region(s->d->now->intent, node->region);
+    if (region >= 0 && region < GTM_REGIONS_MAX && node->health && node->fit)
+        s->votes[region] = true;
+}
+
+static void find_vantages(struct search *s)
+{
+    const struct gtm_intent *intent = s->d->now->intent;
+    gtm_nodes_each(s->d->store, note_vote, s);
+    for (size_t i = 0; i < intent->vantages_count; i++)
+        if (!s->votes[intent->vantages[i]])
+            s->in(s->arg, intent->regions[intent->vantages[i]].name);
+}
+
+static void find_node(void *arg, const struct gtm_node_entry *node)
+{
+    const struct search *s = arg;
+    if (strcmp(node->name, s->name) == 0)
+        s->in(s->arg, node->region);
+}
+
+static void find_members(const struct search *s, bool standbys)
+{
+    char name[REPL_NAME_BYTES];
+    size_t len = strcspn(s->name, "/");
+    struct repl_group group;
+    snprintf(name, sizeof(name), "%.*s", (int)len, s->name);
+    if (!s->d->groups || repl_table_get(gtm_groups_table(s->d->groups), name, &group, NULL))
+        return;
+    const struct repl_view *view = &group.view;
+    const struct repl_report *primary = repl_fresh(view, view->own->member);
+    for (int m = 0; m < view->spec->members_count; m++) {
+        const struct repl_member *member = &view->spec->members[m];
+        const struct repl_follower *seen = primary ? &primary->db.followers[m] : NULL;
+        bool follows = seen && seen->connected && seen->flush_lag_ms < REPL_AWAY_MS;
+        if (standbys ? m != view->own->member && !follows
+                     : s->name[len] && strcmp(member->name, s->name + len + 1) == 0)
+            s->in(s->arg, member->region);
+    }
+}
+
+static void regions_of(const void *ctx, enum gtm_api_ailing what, const char *name,
+                       void (*in)(void *arg, const char *region), void *arg)
+{
+    struct search s = {.d = ctx, .name = name, .in = in, .arg = arg};
+    if (what == GTM_API_AILING_ENDPOINTS)
+        find_endpoints(&s);
+    else if (what == GTM_API_AILING_VANTAGES)
+        find_vantages(&s);
+    else if (what == GTM_API_AILING_NODE)
+        gtm_nodes_each(s.d->store, find_node, &s);
+    else
+        find_members(&s, what == GTM_API_AILING_STANDBYS);
+}
+
+struct gtm_json *gtm_api_problems_json(const struct gtm_api_parts *d,
+                                       struct gtm_problem_counts *ret_counts)
+{
+    struct gtm_api_whereabouts where = {.regions = regions_of, .ctx = d};
+    struct gtm_json *problems = d->problems(d->ctx, GTM_API_PROBLEMS_ALL, ret_counts);
+    if (d->cluster)
+        gtm_cluster_etcd_members(d->cluster, &where.etcd_members_away);
+    gtm_api_problems_explain(problems, &where);
+    return problems;
+}
+
+/* --- routes --- */
 
 void gtm_api_get_problems(struct gtm_api_req *req)
 {
-    const struct gtm_api_parts *d = gtm_api_parts(req);
-    gtm_api_list(req, "ProblemList", d->problems(d->ctx, GTM_API_PROBLEMS_ALL, NULL));
+    gtm_api_list(req, "ProblemList", gtm_api_problems_json(gtm_api_parts(req), NULL));
 }
 
 static void reply(struct gtm_api_req *req, bool dry_run)

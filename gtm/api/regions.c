@@ -36,9 +36,8 @@ static void call_free(struct call *c)
     gtm_free(c);
 }
 
-static struct gtm_region_parts parts_of(const struct gtm_api_req *req)
+static struct gtm_region_parts parts_of(const struct gtm_api_parts *d)
 {
-    const struct gtm_api_parts *d = gtm_api_parts(req);
     return (struct gtm_region_parts){d->common, d->now,        d->store,
                                      d->state,  d->operations, d->groups};
 }
@@ -52,7 +51,7 @@ static struct call *call_new(struct gtm_api_req *req, const char *allowed)
         return NULL;
     }
     c->req = req;
-    c->r.parts = parts_of(req);
+    c->r.parts = parts_of(gtm_api_parts(req));
     c->item = gtm_json_object();
     c->order = allowed ? gtm_api_order_new(req, allowed, &c->body) : NULL;
     if (c->order || !allowed)
@@ -357,7 +356,7 @@ void gtm_api_post_region_failback(struct gtm_api_req *req)
 
 /* --- one that has begun --- */
 
-void gtm_api_region_outlook(struct gtm_api_req *req, const struct gtm_operation *op,
+void gtm_api_region_outlook(const struct gtm_api_parts *d, const struct gtm_operation *op,
                             struct gtm_json *item, struct gtm_json *ways_out)
 {
     struct gtm_region_run *r = gtm_calloc(1, sizeof(*r));
@@ -371,7 +370,7 @@ void gtm_api_region_outlook(struct gtm_api_req *req, const struct gtm_operation 
         gtm_api_add_way_out(ways_out, "abort", ABORT_COSTS);
     }
     if (r)
-        r->parts = parts_of(req);
+        r->parts = parts_of(d);
     if (!r || gtm_region_read(r, op->id, &err)) {
         gtm_api_add_text(item, "waits_for", ended ? NULL : r ? err.text : "out of memory");
         gtm_free(r);

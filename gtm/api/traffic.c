@@ -169,18 +169,18 @@ void gtm_api_add_way_out(struct gtm_json *list, const char *verb, const char *te
     gtm_json_add_str(one, "text", text);
 }
 
-void gtm_api_shift_outlook(struct gtm_api_req *req, const struct gtm_operation *op,
+void gtm_api_shift_outlook(const struct gtm_api_parts *d, const struct gtm_operation *op,
                            struct gtm_json *item, struct gtm_json *ways_out)
 {
     char key[GTM_ORDER_KEY_BYTES], time[GTM_TIME_TEXT_BYTES], text[GTM_OPERATION_TEXT_BYTES];
-    const struct gtm_order *order = order_of(facts_of(req), op, key);
+    const struct gtm_order *order = order_of(gtm_api_facts(d), op, key);
     const char *waits = NULL;
     if (!order || order->shift.held != (op->state == GTM_OPERATION_PARKED)) {
         waits = BEHIND;
     } else if (order->shift.held) {
         gtm_api_add_way_out(ways_out, "resume", RESUME_COSTS);
         gtm_api_add_way_out(ways_out, "abort", ABORT_COSTS);
-    } else if (gtm_facts_paused(facts_of(req))) {
+    } else if (gtm_facts_paused(gtm_api_facts(d))) {
         waits = "automation is paused: gtmctl automation resume";
     } else {
         snprintf(text, sizeof(text), "the step to %u %% is due at %s",
@@ -360,16 +360,21 @@ void gtm_api_put_switch(struct gtm_api_req *req)
 
 /* --- automation --- */
 
-void gtm_api_get_automation(struct gtm_api_req *req)
+struct gtm_json *gtm_api_automation_json(const struct gtm_api_parts *d)
 {
-    const struct gtm_facts *facts = facts_of(req);
+    const struct gtm_facts *facts = gtm_api_facts(d);
     const struct gtm_order *o = gtm_orders_get(&facts->orders, GTM_AUTOMATION_KEY);
     struct gtm_json *item = gtm_api_order(o);
     gtm_json_add_str(item, "holds",
                      o ? "steps of shifts, ramps of what recovered, balancing and spillover wait; "
                          "health is obeyed as ever"
                        : NULL);
-    gtm_api_item(req, 200, "Automation", item);
+    return item;
+}
+
+void gtm_api_get_automation(struct gtm_api_req *req)
+{
+    gtm_api_item(req, 200, "Automation", gtm_api_automation_json(gtm_api_parts(req)));
 }
 
 void gtm_api_put_automation(struct gtm_api_req *req)

@@ -33,6 +33,13 @@ const struct gtm_clock *gtm_clock_system(void)
     return &clock;
 }
 
+uint64_t gtm_thread_cpu_ns(void)
+{
+    struct timespec ts = {0};
+    clock_gettime(CLOCK_THREAD_CPUTIME_ID, &ts);
+    return (uint64_t)ts.tv_sec * 1000000000u + (uint64_t)ts.tv_nsec;
+}
+
 uint64_t gtm_boot_ns(void)
 {
     struct timespec ts = {0};

@@ -113,6 +113,10 @@ bool gtm_cluster_saved(const struct gtm_cluster *cluster);
 void gtm_cluster_problems(const struct gtm_cluster *cluster, struct gtm_problem_list *list);
 void gtm_cluster_problems_own(const struct gtm_cluster *cluster, struct gtm_problem_list *list);
 void gtm_cluster_metrics(const struct gtm_cluster *cluster, struct gtm_metrics *m);
+/* How many etcd.endpoints names; *ret_away of them have not answered twice in a row. */
+size_t gtm_cluster_etcd_members(const struct gtm_cluster *cluster, size_t *ret_away);
+/* Grows when a vantage changes its vote, or gains or loses the right to one. */
+uint64_t gtm_cluster_votes_changed(const struct gtm_cluster *cluster);
 /* For GET /status: adds "cluster": {mode, why, leader, store, view, intent, nodes}. */
 void gtm_cluster_status(struct gtm_cluster *cluster, struct gtm_json *item);
 

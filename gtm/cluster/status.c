@@ -99,6 +99,21 @@ void gtm_cluster_status(struct gtm_cluster *cluster, struct gtm_json *item)
     gtm_json_add_i64(nodes, "controllers", tally.controllers);
 }
 
+size_t gtm_cluster_etcd_members(const struct gtm_cluster *cluster, size_t *ret_away)
+{
+    struct gtm_store_etcd_info info;
+    gtm_store_etcd_info(cluster->store, &info);
+    *ret_away = cluster->members.count == 1 && info.link == GTM_STORE_AWAY; /* it is not asked */
+    for (size_t i = 0; i < cluster->members.count; i++)
+        *ret_away += gtm_members_away(&cluster->members, i) != NULL;
+    return cluster->members.count;
+}
+
+uint64_t gtm_cluster_votes_changed(const struct gtm_cluster *cluster)
+{
+    return cluster->verdicts ? gtm_quorum_table_changed(gtm_verdicts_table(cluster->verdicts)) : 0;
+}
+
 bool gtm_cluster_saved(const struct gtm_cluster *cluster)
 {
     struct gtm_store_etcd_info info;

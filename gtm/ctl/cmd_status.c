@@ -2,6 +2,7 @@
  *
  * gtmctl status and problems.
  */
+#include "gtm/ctl/causes.h"
 #include "gtm/ctl/client.h"
 #include "gtm/ctl/commands.h"
 #include "gtm/ctl/say.h"
@@ -263,7 +264,10 @@ static int show_status(struct ctl *ctl, const struct gtm_json *item)
         add_glance(ctl, &out, gtm_json_get(root[0], "items"), region_columns,
                    COUNT(region_columns));
         add_glance(ctl, &out, gtm_json_get(root[1], "items"), pool_columns, COUNT(pool_columns));
-        add_problems(ctl, &out, gtm_json_get(root[2], "items"));
+        struct gtm_json *problems = ctl_under_causes(gtm_json_get(root[2], "items"));
+        out.failed |= problems == NULL;
+        add_problems(ctl, &out, problems);
+        gtm_json_free(problems);
         rc = ctl_put(&out);
     }
     for (int i = 0; i < 3; i++)
@@ -306,6 +310,17 @@ static int acknowledge(struct ctl *ctl)
     return rc;
 }
 
+/* Rows keep their first columns, which scripts read. */
+static int show_problems(const struct ctl *ctl, const struct gtm_json *items)
+{
+    struct gtm_json *rows = ctl_under_causes(items);
+    struct gtm_buf out = {.failed = rows == NULL};
+
+    ctl_table(ctl, &out, rows, problem_columns, COUNT(problem_columns));
+    gtm_json_free(rows);
+    return ctl_put(&out);
+}
+
 int ctl_problems(struct ctl *ctl)
 {
     struct gtm_json *root = NULL;
@@ -318,7 +333,7 @@ int ctl_problems(struct ctl *ctl)
     if (rc == CTL_OK && !ctl_machine(ctl) && gtm_json_count(items) == 0)
         ctl_note(ctl, "no problems");
     if (rc == CTL_OK)
-        rc = ctl_show(ctl, root, problem_columns, COUNT(problem_columns));
+        rc = ctl_machine(ctl) ? ctl_show_machine(ctl, root) : show_problems(ctl, items);
     if (rc == CTL_OK)
         rc = degraded(ctl, (int64_t)count_problems(items, "critical"),
                       (int64_t)count_problems(items, "warning"));

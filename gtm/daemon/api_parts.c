@@ -57,6 +57,8 @@ static void renew(struct gtm_api_parts *parts)
         .cluster = d->cluster,
         .intent_sync = d->intent_sync,
         .collector = d->collector,
+        .chronicle = d->chronicle,
+        .feed = d->feed,
         .phase = phases[d->phase],
         .serving = d->phase == GTMD_SERVING,
         .started_ms = d->started_ms,
@@ -95,4 +97,11 @@ struct gtm_api *gtmd__new_api(struct gtmd *d)
         .revision = revision,
         .ctx = &d->api_parts,
     });
+}
+
+int gtmd__make_feed(struct gtmd *d)
+{
+    d->chronicle = gtm_api_chronicle_new(&d->api_parts);
+    d->feed = gtm_api_feed_new(&d->api_parts, d->api);
+    return d->chronicle && d->feed ? GTMD_OK : gtmd__say(GTMD_FAILED, "out of memory");
 }

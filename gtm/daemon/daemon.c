@@ -462,6 +462,8 @@ static void stop_parts(struct gtmd *d)
 
 void gtmd__free_parts(struct gtmd *d)
 {
+    gtm_api_feed_free(d->feed);
+    gtm_api_chronicle_free(d->chronicle);
     gtm_reload_free(d->reload);
     gtm_operations_free(d->operations);
     gtm_regions_free(d->regions);
@@ -538,7 +540,7 @@ static int start(struct gtmd *d, bool replace)
         rc = gtmd__make_regions(d);
     if (!rc)
         rc = gtmd__share_cookie(d);
-    return rc;
+    return rc ? rc : gtmd__make_feed(d);
 }
 
 static uint64_t common_mono_ns(void *ctx)

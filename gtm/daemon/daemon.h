@@ -89,6 +89,8 @@ struct gtmd {
     struct dns_server *dns;              /* NULL without the role */
     struct gtm_api *api;
     struct gtm_api_parts api_parts;
+    struct gtm_api_chronicle *chronicle;
+    struct gtm_api_feed *feed;
     struct gtm_cluster *cluster;            /* NULL: standalone */
     struct gtm_chunks_collector *collector; /* the same */
     struct gtm_groups *groups;              /* the same */
@@ -140,6 +142,8 @@ void gtmd__stop_cluster(struct gtmd *d);
 int gtmd__share_cookie(struct gtmd *d);
 /* api_parts.c: the API, closed, with what its handlers work with. NULL: out of memory. */
 struct gtm_api *gtmd__new_api(struct gtmd *d);
+/* Events of the store and their stream, when all parts are there. GTMD_OK or GTMD_FAILED. */
+int gtmd__make_feed(struct gtmd *d);
 /* daemon_listen.c. GTMD_OK or GTMD_FAILED; in the place of another process also when that one has
  * what cannot be had here. */
 int gtmd__open_sockets(struct gtmd *d);

@@ -26,6 +26,7 @@
 #include "gtm/httpd/listener.h"
 #include "gtm/httpd/refusals.h"
 #include "gtm/httpd/route.h"
+#include "gtm/httpd/stream.h"
 #include "gtm/httpd/tls.h"
 #include "gtm/model/tables/node.h"
 
@@ -103,7 +104,8 @@ uint16_t gtm_api_metrics_port(const struct gtm_api *api);
 void gtm_api_set_tls(struct gtm_api *api, struct gtm_api_tls *tls);
 /* In force; NULL = no api.listen, or it has had no certificate yet. */
 const struct gtm_api_tls *gtm_api_tls(const struct gtm_api *api);
-/* gtm_api_requests_total, gtm_api_request_duration_seconds, gtm_api_connections. */
+/* gtm_api_requests_total, gtm_api_request_duration_seconds, gtm_api_connections,
+ * gtm_api_streams*. */
 void gtm_api_metrics(const struct gtm_api *api, struct gtm_metrics *m);
 
 /* --- reading a request --- */

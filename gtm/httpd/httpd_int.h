@@ -26,6 +26,20 @@ struct gtm_api_stats {
     uint64_t buckets[GTM_API_BUCKETS_COUNT];
 };
 
+/* Why a stream has ended. */
+enum gtm_api_stream_end {
+    GTM_API_STREAM_LEFT = 0,
+    GTM_API_STREAM_SLOW,
+    GTM_API_STREAM_DENIED,
+    GTM_API_STREAM_CLOSED, /* by the server: it stops, or lacks memory */
+    GTM_API_STREAM_ENDS
+};
+struct gtm_api_streams {
+    struct gtm_api_stream *first;
+    unsigned open[2], newcomers[2]; /* by `remote` */
+    uint64_t ended[GTM_API_STREAM_ENDS], refused;
+};
+
 struct gtm_api_listener {
     struct gtm_api *api;
     struct gtm_listener *listener; /* NULL: not configured */
@@ -43,6 +57,7 @@ struct gtm_api {
     size_t alive;                 /* requests, with those that got 503 while handlers had them */
     bool ended;                   /* by gtm_api_free; the last request takes the rest with it */
     struct gtm_refusals refusals;
+    struct gtm_api_streams streams;
     char socket_path[108];
     dev_t socket_dev; /* of the file we made: only that one is removed at the end */
     ino_t socket_ino;
@@ -108,6 +123,13 @@ unsigned gtm_api__connections(const struct gtm_api *api);
 void gtm_api__abandon(struct gtm_api_req *req);
 /* It is answered, or nobody will any more. */
 void gtm_api__req_free(struct gtm_api_req *req);
+/* It does not wait for an answer any more. */
+void gtm_api__unlink(struct gtm_api_req *req);
+/* RFC 9457; new. errors: taken, NULL = none. */
+struct gtm_json *gtm_api__problem_json(int status, const char *code, const char *detail,
+                                       struct gtm_json *errors);
+/* stream.c: tells all readers that the server is closed, and lets them go. */
+void gtm_api__streams_end(struct gtm_api *api);
 
 /* files.c */
 bool gtm_api__serve_file(struct gtm_api_listener *listener,

@@ -49,6 +49,7 @@ struct connection {
     bool talks;                /* something came since then */
     bool late;                 /* it is closed for its silence */
     bool vouched;              /* gtm_listener_vouch */
+    bool aside;                /* gtm_listener_set_aside */
     uint64_t strange_ms;       /* its start, or when it lost its session */
     unsigned strange_requests; /* since then */
     struct connection *prev, *next;
@@ -275,7 +276,7 @@ static bool crowded(struct gtm_listener *listener, const struct sockaddr_storage
     if (!listener->opts.per_address_max)
         return false;
     for (const struct connection *con = listener->connections; con; con = con->next)
-        n += same_address(&con->from, from);
+        n += !con->aside && same_address(&con->from, from);
     return n >= listener->opts.per_address_max && !end_strangers(listener, from, 1) &&
            !make_room(listener, from, false, 1) && !make_room(listener, from, true, 1);
 }
@@ -438,6 +439,13 @@ void gtm_listener_vouch(struct gtm_listener *listener, struct evhttp_request *ht
         con->strange_requests = 0;
     }
     con->vouched = known;
+}
+
+void gtm_listener_set_aside(struct gtm_listener *listener, struct evhttp_request *http)
+{
+    struct connection *con = connection_of(listener, http);
+    if (con)
+        con->aside = true;
 }
 
 /* --- life --- */

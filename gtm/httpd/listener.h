@@ -82,6 +82,10 @@ const char *gtm_listener_from(const struct sockaddr *from, char *out, size_t out
 /* The TLS of a request's connection; NULL = plain. */
 SSL *gtm_listener_ssl(struct evhttp_request *http);
 
+/* The request is admitted, and its answer will not end: its connection counts no more among those
+ * of its address, behind which a whole office may sit. The caller bounds how many there are. */
+void gtm_listener_set_aside(struct gtm_listener *listener, struct evhttp_request *http);
+
 /* Puts on the wire what was answered, as far as the client takes it at once: its connection is
  * about to be closed, and evhttp would drop the answer with it. */
 void gtm_listener_flush(struct evhttp_request *http);

@@ -16,7 +16,7 @@
 
 /* --- the end of a request --- */
 
-static void unlink_req(struct gtm_api_req *req)
+void gtm_api__unlink(struct gtm_api_req *req)
 {
     if (req->prev)
         req->prev->next = req->next;
@@ -94,7 +94,7 @@ static void answer(struct gtm_api_req *req, int status, const char *type, struct
         gtm_api__req_free(req);
         return;
     }
-    unlink_req(req);
+    gtm_api__unlink(req);
     gtm_api__count(req, status);
     char etag[32];
     snprintf(etag, sizeof(etag), "\"%llu\"", (unsigned long long)gtm_api__revision(req));
@@ -175,14 +175,11 @@ void gtm_api_list(struct gtm_api_req *req, const char *kind, struct gtm_json *it
     gtm_api_json(req, 200, gtm_api_list_root(kind, gtm_api__revision(req), items));
 }
 
-/* blocked_by, rules: taken; NULL = the problem has none. */
-static struct gtm_json *problem_new(struct gtm_api_req *req, int status, const char *code,
-                                    const char *detail, struct gtm_json *errors)
+struct gtm_json *gtm_api__problem_json(int status, const char *code, const char *detail,
+                                       struct gtm_json *errors)
 {
     struct gtm_json *root = gtm_json_object();
     char *type = gtm_asprintf("urn:gtm:problem:%s", code);
-    if (status == 403 && req->http && req->route)
-        gtm_api__refused(req, detail);
     gtm_json_add_str(root, "type", type ? type : "about:blank");
     gtm_free(type);
     gtm_json_add_str(root, "title", status_title(status));
@@ -191,6 +188,14 @@ static struct gtm_json *problem_new(struct gtm_api_req *req, int status, const c
     gtm_json_add_str(root, "code", code);
     gtm_json_add(root, "errors", errors ? errors : gtm_json_array());
     return root;
+}
+
+static struct gtm_json *problem_new(struct gtm_api_req *req, int status, const char *code,
+                                    const char *detail, struct gtm_json *errors)
+{
+    if (status == 403 && req->http && req->route)
+        gtm_api__refused(req, detail);
+    return gtm_api__problem_json(status, code, detail, errors);
 }
 
 /* Takes root. */
@@ -262,7 +267,7 @@ void gtm_api_problem_diags(struct gtm_api_req *req, int status, const char *code
 
 void gtm_api__abandon(struct gtm_api_req *req)
 {
-    unlink_req(req);
+    gtm_api__unlink(req);
     gtm_api_owner(req, req->owner); /* what goes on may still ask whose word it is */
     set_header(req, "Connection", "close");
     evhttp_send_reply(req->http, 503, status_title(503), NULL);

@@ -218,6 +218,7 @@ void gtm_api_close(struct gtm_api *api)
 {
     remove_socket(api);
     gtm_api__turns_drop(api);
+    gtm_api__streams_end(api);
     while (api->requests)
         gtm_api__abandon(api->requests);
     for (size_t i = 0; i < GTM_API_LISTENERS; i++) {

@@ -69,6 +69,21 @@ static void durations_of(const struct gtm_api_listener *listener, size_t row, st
                               method, NULL);
 }
 
+static void streams_metrics(const struct gtm_api_streams *streams, struct gtm_metrics *m)
+{
+    static const char *const reasons[GTM_API_STREAM_ENDS] = {"left", "slow", "denied", "closed"};
+    gtm_metrics_family(m, "gtm_api_streams", "gauge", "Open event streams.");
+    gtm_metrics_sample(m, streams->open[false] + streams->open[true], NULL);
+    gtm_metrics_family(m, "gtm_api_streams_ended_total", "counter",
+                       "Event streams whose reader left, was too slow, lost its right to read, or "
+                       "that gtmd closed.");
+    for (size_t i = 0; i < GTM_API_STREAM_ENDS; i++)
+        gtm_metrics_sample(m, (double)streams->ended[i], "reason", reasons[i], NULL);
+    gtm_metrics_family(m, "gtm_api_streams_refused_total", "counter",
+                       "Event streams refused because too many were open.");
+    gtm_metrics_sample(m, (double)streams->refused, NULL);
+}
+
 void gtm_api_metrics(const struct gtm_api *api, struct gtm_metrics *m)
 {
     gtm_metrics_family(m, "gtm_api_requests_total", "counter", "API requests answered.");
@@ -82,5 +97,6 @@ void gtm_api_metrics(const struct gtm_api *api, struct gtm_metrics *m)
             durations_of(&api->listeners[l], i, m);
     gtm_metrics_family(m, "gtm_api_connections", "gauge", "Open API connections.");
     gtm_metrics_sample(m, gtm_api__connections(api), NULL);
+    streams_metrics(&api->streams, m);
     gtm_refusals_metrics(&api->refusals, m);
 }

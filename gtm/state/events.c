@@ -10,13 +10,14 @@
 #include <string.h>
 
 #define SUBJECT_BYTES 160
-#define WORD_BYTES    24
-#define CAUSE_BYTES   256
+#define WORD_BYTES    64 /* or the name of a node or member */
+#define CAUSE_BYTES   384
 /* Lines a minute about endpoints on their way back: a large region does that in one moment, and the
  * loop would stand still for its log. */
 #define RECOVERY_LINES 3000
 
 struct record {
+    uint64_t id;
     int64_t wall_ms;
     enum gtm_event_type type;
     enum gtm_log_level level;
@@ -28,15 +29,19 @@ struct gtm_events {
     const struct gtm_clock *clock;
     uint64_t last_id; /* of the newest; the record of id n is at (n - 1) % GTM_EVENTS_MAX */
     struct gtm_log_limit recoveries;
-    struct record ring[GTM_EVENTS_MAX];
+    uint64_t counts[GTM_EVENT_TYPE_COUNT], rare_count;
+    struct record ring[GTM_EVENTS_MAX], rare[GTM_EVENTS_RARE_MAX];
 };
 
 const char *gtm_event_type_word(enum gtm_event_type type)
 {
     static const char *const words[GTM_EVENT_TYPE_COUNT] = {
-        "Started",      "HealthChanged",   "Panic",          "Recovery",           "Spillover",
-        "AdminChanged", "OverrideExpired", "ConfigReloaded", "ConfigReloadFailed", "GeoLoaded",
-        "GeoFailed",    "ModeChanged"};
+        "Started",         "HealthChanged",  "Panic",
+        "Recovery",        "Spillover",      "AdminChanged",
+        "OverrideExpired", "ConfigReloaded", "ConfigReloadFailed",
+        "GeoLoaded",       "GeoFailed",      "ModeChanged",
+        "RegionChanged",   "GroupChanged",   "OperationChanged",
+        "LeaderChanged"};
     return (unsigned)type < GTM_EVENT_TYPE_COUNT ? words[type] : "?";
 }
 
@@ -72,9 +77,18 @@ static void keep(char *to, size_t room, const char *text)
     to[len] = '\0';
 }
 
+static bool is_rare(const struct record *r)
+{
+    if (r->type == GTM_EVENT_REGION_CHANGED) /* one endpoint that flaps does this to its region */
+        return strcmp(r->from, "down") == 0 || strcmp(r->to, "down") == 0;
+    return r->type != GTM_EVENT_HEALTH_CHANGED && r->type != GTM_EVENT_PANIC &&
+           r->type != GTM_EVENT_RECOVERY && r->type != GTM_EVENT_SPILLOVER;
+}
+
 void gtm_events_add(struct gtm_events *events, const struct gtm_event *event)
 {
     struct record *r = &events->ring[events->last_id++ % GTM_EVENTS_MAX];
+    r->id = events->last_id;
     r->wall_ms = gtm_wall_ms(events->clock);
     r->type = event->type;
     r->level = event->level;
@@ -84,6 +98,9 @@ void gtm_events_add(struct gtm_events *events, const struct gtm_event *event)
     keep(r->from, sizeof(r->from), event->from);
     keep(r->to, sizeof(r->to), event->to);
     keep(r->cause, sizeof(r->cause), event->cause);
+    events->counts[event->type]++;
+    if (is_rare(r))
+        events->rare[events->rare_count++ % GTM_EVENTS_RARE_MAX] = *r;
     if (event->type == GTM_EVENT_RECOVERY && !may_log_recovery(events))
         return;
     /* The health engine logs each change itself, with more of its evidence. */
@@ -93,12 +110,12 @@ void gtm_events_add(struct gtm_events *events, const struct gtm_event *event)
             gtm_kv_str("from", r->from), gtm_kv_str("to", r->to), gtm_kv_str("cause", r->cause));
 }
 
-static void add_record(struct gtm_json *list, uint64_t id, const struct record *r)
+static void add_record(struct gtm_json *list, const struct record *r)
 {
     static const char *const severities[] = {"error", "warning", "info", "info"};
     char time[GTM_TIME_TEXT_BYTES];
     struct gtm_json *one = gtm_json_append_object(list);
-    gtm_json_add_i64(one, "id", (int64_t)id);
+    gtm_json_add_i64(one, "id", (int64_t)r->id);
     gtm_json_add_str(one, "time", gtm_time_format(r->wall_ms, time));
     gtm_json_add_str(one, "type", gtm_event_type_word(r->type));
     gtm_json_add_str(one, "severity", severities[r->level]);
@@ -116,6 +133,43 @@ struct gtm_json *gtm_events_list(const struct gtm_events *events, uint64_t after
         after = oldest;
     for (uint64_t id = after + 1; after < events->last_id && id <= events->last_id && limit > 0;
          id++, limit--)
-        add_record(list, id, &events->ring[(id - 1) % GTM_EVENTS_MAX]);
+        add_record(list, &events->ring[(id - 1) % GTM_EVENTS_MAX]);
     return list;
+}
+
+struct gtm_json *gtm_events_last(const struct gtm_events *events, uint64_t until, uint64_t limit)
+{
+    struct gtm_json *list = gtm_json_array();
+    uint64_t oldest = events->last_id > GTM_EVENTS_MAX ? events->last_id - GTM_EVENTS_MAX : 0;
+    uint64_t rare_oldest =
+        events->rare_count > GTM_EVENTS_RARE_MAX ? events->rare_count - GTM_EVENTS_RARE_MAX : 0;
+    if (until > events->last_id)
+        until = events->last_id;
+    uint64_t rare_end = events->rare_count;
+    while (rare_end > rare_oldest && events->rare[(rare_end - 1) % GTM_EVENTS_RARE_MAX].id > until)
+        rare_end--;
+    /* The rare ones from rare_at on are taken; then all above `after`, where rare ones are free. */
+    uint64_t rare_at = rare_end - rare_oldest > limit / 2 ? rare_end - limit / 2 : rare_oldest;
+    uint64_t after = until, room = limit - (rare_end - rare_at);
+    for (; after > oldest; after--) {
+        if (rare_end > rare_at && events->rare[(rare_end - 1) % GTM_EVENTS_RARE_MAX].id == after)
+            rare_end--;
+        else if (room-- == 0)
+            break;
+    }
+    for (; rare_at < rare_end; rare_at++)
+        add_record(list, &events->rare[rare_at % GTM_EVENTS_RARE_MAX]);
+    for (; after < until; after++)
+        add_record(list, &events->ring[after % GTM_EVENTS_MAX]);
+    return list;
+}
+
+uint64_t gtm_events_last_id(const struct gtm_events *events)
+{
+    return events->last_id;
+}
+
+uint64_t gtm_events_count(const struct gtm_events *events, enum gtm_event_type type)
+{
+    return events->counts[type];
 }

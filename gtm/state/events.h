@@ -4,6 +4,9 @@
  * changed?"; each is logged too
  * (changes of health on the debug level, since the health engine logs them). Not durable. The
  * control thread only.
+ *
+ * What happens to endpoints and pools comes in storms. Of everything else the last
+ * GTM_EVENTS_RARE_MAX are kept beside the ring, for gtm_events_last.
  */
 #ifndef GTM_STATE_EVENTS_H
 #define GTM_STATE_EVENTS_H
@@ -14,7 +17,8 @@
 
 #include <stdint.h>
 
-#define GTM_EVENTS_MAX 1000
+#define GTM_EVENTS_MAX      1000
+#define GTM_EVENTS_RARE_MAX 100
 
 enum gtm_event_type {
     GTM_EVENT_STARTED = 0,
@@ -29,6 +33,10 @@ enum gtm_event_type {
     GTM_EVENT_GEO_LOADED,
     GTM_EVENT_GEO_FAILED,
     GTM_EVENT_MODE_CHANGED,
+    GTM_EVENT_REGION_CHANGED,
+    GTM_EVENT_GROUP_CHANGED,
+    GTM_EVENT_OPERATION_CHANGED,
+    GTM_EVENT_LEADER_CHANGED,
     GTM_EVENT_TYPE_COUNT
 };
 /* "HealthChanged", … Never NULL. */
@@ -50,5 +58,12 @@ void gtm_events_free(struct gtm_events *events);                  /* NULL is fin
 void gtm_events_add(struct gtm_events *events, const struct gtm_event *event);
 /* At most `limit` with an id above `after`, oldest first; a new array. Ids count from 1. */
 struct gtm_json *gtm_events_list(const struct gtm_events *events, uint64_t after, uint64_t limit);
+/* At most `limit` up to the id `until`, oldest first; a new array. The newest ones, but that rare
+ * ones keep up to half of the places: ids may have gaps. */
+struct gtm_json *gtm_events_last(const struct gtm_events *events, uint64_t until, uint64_t limit);
+/* Of the newest; 0 = there is none. */
+uint64_t gtm_events_last_id(const struct gtm_events *events);
+/* How many of the type there have been. */
+uint64_t gtm_events_count(const struct gtm_events *events, enum gtm_event_type type);
 
 #endif

@@ -32,12 +32,13 @@ struct gtm_facts *gtm_facts_new(const struct gtm_intent *intent)
     facts->doubts = gtm_calloc(intent->pools_count * 2 + 1, sizeof(*facts->doubts));
     facts->pools = gtm_calloc(intent->pools_count + 1, sizeof(*facts->pools));
     facts->regions = gtm_calloc(intent->regions_count + 1, sizeof(*facts->regions));
+    facts->news = gtm_calloc(intent->regions_count + 1, sizeof(*facts->news));
     facts->shifted = gtm_calloc(intent->regions_count + 1, sizeof(*facts->shifted));
     facts->tallies = gtm_calloc(intent->regions_count + 1, sizeof(*facts->tallies));
     facts->tallied = gtm_calloc(facts->endpoints + 1, sizeof(*facts->tallied));
     if (!facts->base || !facts->states || !facts->tallies || !facts->tallied || !facts->since_ms ||
         !facts->panic_held || !facts->loads || !facts->recovery || !facts->panic ||
-        !facts->doubts || !facts->pools || !facts->regions || !facts->shifted ||
+        !facts->doubts || !facts->pools || !facts->regions || !facts->shifted || !facts->news ||
         gtm_orders_init(&facts->orders)) {
         gtm_facts_free(facts);
         return NULL;
@@ -51,6 +52,7 @@ void gtm_facts_free(struct gtm_facts *facts)
         return;
     gtm_orders_fini(&facts->orders);
     gtm_free(facts->regions);
+    gtm_free(facts->news);
     gtm_free(facts->shifted);
     gtm_free(facts->tallies);
     gtm_free(facts->tallied);
@@ -113,6 +115,7 @@ struct gtm_facts *gtm_facts_clone(const struct gtm_facts *facts)
     memcpy(copy->doubts, facts->doubts, intent->pools_count * 2 * sizeof(*facts->doubts));
     memcpy(copy->pools, facts->pools, intent->pools_count * sizeof(*facts->pools));
     memcpy(copy->regions, facts->regions, intent->regions_count * sizeof(*facts->regions));
+    memcpy(copy->news, facts->news, intent->regions_count * sizeof(*facts->news));
     memcpy(copy->shifted, facts->shifted, intent->regions_count * sizeof(*facts->shifted));
     memcpy(copy->tallies, facts->tallies, intent->regions_count * sizeof(*facts->tallies));
     memcpy(copy->tallied, facts->tallied, facts->endpoints * sizeof(*facts->tallied));
@@ -145,8 +148,10 @@ int gtm_facts_carry(struct gtm_facts *facts, const struct gtm_facts *from)
     }
     for (size_t r = 0; r < facts->intent->regions_count; r++) {
         int q = gtm_intent_region(from->intent, facts->intent->regions[r].name);
-        if (q >= 0)
-            facts->regions[r] = from->regions[q];
+        if (q < 0)
+            continue;
+        facts->regions[r] = from->regions[q];
+        facts->news[r] = from->news[q];
     }
     return copy_overrides(facts, from);
 }

@@ -95,6 +95,15 @@ struct gtm_group_health {
     int64_t since_ms; /* Unix time */
 };
 
+/* What people are told of a region. */
+#define GTM_REGION_CAUSE_BYTES 200
+#define GTM_REGION_WHY_BYTES   384
+struct gtm_region_news {
+    enum gtm_health told; /* by the last event */
+    /* The endpoint in it that fell ill last, and on what evidence; "" = none has. */
+    char pool[GTM_NAME_MAX + 1], endpoint[GTM_NAME_MAX + 1], cause[GTM_REGION_CAUSE_BYTES];
+};
+
 struct gtm_facts {
     const struct gtm_intent *intent; /* a reference */
     struct gtm_states *states;
@@ -108,6 +117,7 @@ struct gtm_facts {
     struct gtm_endpoint_load *loads;  /* [endpoint] */
     struct gtm_group_health *pools;   /* by pool */
     struct gtm_group_health *regions; /* by region */
+    struct gtm_region_news *news;     /* by region */
     unsigned *shifted;                /* by region: of 1000 users, those that an order moves away */
     /* What the health of regions is made of: endpoints by region, by whether an operator took them
      * out, and by health; and for each endpoint where it is counted, + 1. */
@@ -175,6 +185,11 @@ bool gtm_facts_serves(const struct gtm_facts *facts, size_t pool, size_t endpoin
  * `since` moves when the word changes. Returns whether it did. */
 bool gtm_facts_update_pool(struct gtm_facts *facts, size_t pool, int64_t now_ms);
 void gtm_facts_update_regions(struct gtm_facts *facts, int64_t now_ms);
+/* facts_why.c. An endpoint has become down or degraded. */
+void gtm_facts_fell_ill(struct gtm_facts *facts, size_t pool, size_t endpoint, const char *cause);
+/* Why a region is not up. Returns out; NULL: it is. */
+const char *gtm_facts_region_why(const struct gtm_facts *facts, size_t region,
+                                 char out[GTM_REGION_WHY_BYTES]);
 
 /* Counts of words → the word for all of them. Pure. */
 enum gtm_health gtm_facts_combine(const size_t n[GTM_HEALTH_COUNT]);

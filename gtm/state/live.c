@@ -42,6 +42,28 @@ static void on_flip_retry(void *arg)
         flip(state, &state->none);
 }
 
+void gtm_state__tell_regions(struct gtm_state *state)
+{
+    struct gtm_facts *facts = state->now->facts;
+    for (size_t r = 0; !state->quiet && r < facts->intent->regions_count; r++) {
+        enum gtm_health from = facts->news[r].told, to = facts->regions[r].health;
+        char subject[GTM_NAME_MAX + 8], why[GTM_REGION_WHY_BYTES];
+        facts->news[r].told = to;
+        if (from == to || (from == GTM_HEALTH_UNKNOWN && to == GTM_HEALTH_UP)) /* every start */
+            continue;
+        snprintf(subject, sizeof(subject), "region/%s", facts->intent->regions[r].name);
+        const char *cause = gtm_facts_region_why(facts, r, why);
+        gtm_events_add(
+            state->opts.events,
+            &(struct gtm_event){.type = GTM_EVENT_REGION_CHANGED,
+                                .level = to == GTM_HEALTH_DOWN ? GTM_LOG_WARN : GTM_LOG_INFO,
+                                .subject = subject,
+                                .from = gtm_health_word(from),
+                                .to = gtm_health_word(to),
+                                .cause = cause ? cause : "its endpoints are well"});
+    }
+}
+
 void gtm_state__publish(struct gtm_state *state)
 {
     struct gtm_state_next *now = state->now;
@@ -56,6 +78,8 @@ void gtm_state__publish(struct gtm_state *state)
         gtm_facts_update_pool(now->facts, now->touched.pools[i], wall);
     gtm_facts_update_regions(now->facts, wall);
     gtm_touched_clear(&now->touched);
+    state->published++;
+    gtm_state__tell_regions(state);
 }
 
 void gtm_state__tell_health(struct gtm_state *state, size_t pool, size_t endpoint,
@@ -66,6 +90,8 @@ void gtm_state__tell_health(struct gtm_state *state, size_t pool, size_t endpoin
     if (state->quiet)
         return;
     state->changes++;
+    if (to == GTM_HEALTH_DOWN || to == GTM_HEALTH_DEGRADED)
+        gtm_facts_fell_ill(state->now->facts, pool, endpoint, cause);
     snprintf(subject, sizeof(subject), "endpoint/%s/%s", p->name, p->endpoints[endpoint].name);
     gtm_events_add(state->opts.events,
                    &(struct gtm_event){.type = GTM_EVENT_HEALTH_CHANGED,
@@ -230,6 +256,11 @@ struct health_target *gtm_state_targets(const struct gtm_state *state, size_t *r
 const struct gtm_facts *gtm_state_facts(const struct gtm_state *state)
 {
     return state->now ? state->now->facts : NULL;
+}
+
+uint64_t gtm_state_published(const struct gtm_state *state)
+{
+    return state->published;
 }
 
 uint64_t gtm_state_changes(const struct gtm_state *state)

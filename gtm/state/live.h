@@ -100,6 +100,8 @@ void gtm_state_flush(struct gtm_state *state);
 const char *gtm_state_unsaved(const struct gtm_state *state, int64_t *ret_since_ms);
 /* Health changes merged since the start. */
 uint64_t gtm_state_changes(const struct gtm_state *state);
+/* How often anything of any pool was published since the start. */
+uint64_t gtm_state_published(const struct gtm_state *state);
 
 /* Since when a state is what it is. */
 struct gtm_state_age {

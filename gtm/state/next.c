@@ -298,6 +298,7 @@ void gtm_state_commit(struct gtm_state *state, struct gtm_state_next *next)
         retire(state, next);
     state->now = next;
     state->machine->committed(state);
+    gtm_state__tell_regions(state);
     gtm_timer_stop(state->flip_retry);
     gtm_orders_fini(&state->boot);
 }

@@ -172,7 +172,7 @@ struct gtm_state {
     struct gtm_touched none;    /* offered again after a failed flip */
     struct gtm_timer *flip_retry;
     struct gtm_timer *drain; /* changes that one turn had no time for */
-    uint64_t changes;
+    uint64_t changes, published;
 
     pthread_mutex_t mutex; /* everything below */
     struct gtm_change *changed, **changed_last;
@@ -203,6 +203,8 @@ struct gtm_state *gtm_state__new(const struct gtm_state_opts *opts,
 /* A target of the state in force says this now. */
 void gtm_state__hear(struct gtm_state *state, struct gtm_slot *slot,
                      const struct gtm_change *change);
+/* An event for each region whose health is not the one told last. */
+void gtm_state__tell_regions(struct gtm_state *state);
 /* Publishes what was touched. */
 void gtm_state__publish(struct gtm_state *state);
 /* Orders that an earlier run left, into what is prepared first. */

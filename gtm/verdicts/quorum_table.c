@@ -160,6 +160,7 @@ static void read_node(struct gtm_quorum_table *table, const struct gtm_store_ent
     snprintf(vantage->why, sizeof(vantage->why), "%s",
              gtm_json_str(said, "why", said ? "" : "it is no vantage"));
     vantage->region = region_of(table->intent, vantage->region_name);
+    table->votes_changed += !same;
     if (!same)
         quorum__mark_vantage(table, vantage);
     gtm_json_free(root);
@@ -271,6 +272,7 @@ static void replace(struct gtm_quorum_table *table, struct quorum__vantage *vant
         uint8_t before = was.votes ? was.votes[t] : 0, vote = now.votes ? now.votes[t] : 0;
         if (before == vote)
             continue;
+        table->votes_changed++;
         quorum__mark(table, pool, t);
         if (tell && vote & QUORUM__KNOWN && (before & QUORUM__HEALTH) != (vote & QUORUM__HEALTH))
             tell_seen(table, pool, t, vote);
@@ -508,6 +510,11 @@ void gtm_quorum_table_free(struct gtm_quorum_table *table)
     gtm_map_free(table->owed, NULL);
     gtm_intent_unref((struct gtm_intent *)table->intent);
     gtm_free(table);
+}
+
+uint64_t gtm_quorum_table_changed(const struct gtm_quorum_table *table)
+{
+    return table->votes_changed;
 }
 
 void gtm_quorum_table_info(const struct gtm_quorum_table *table, struct gtm_quorum_table_info *ret)

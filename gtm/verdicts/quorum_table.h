@@ -100,6 +100,9 @@ void gtm_quorum_table_votes(const struct gtm_quorum_table *table,
                             void (*visit)(void *ctx, const struct gtm_quorum_vote *vote),
                             void *ctx);
 
+/* How often a vote, or a vantage's right to one, has changed since the start. */
+uint64_t gtm_quorum_table_changed(const struct gtm_quorum_table *table);
+
 struct gtm_quorum_table_info {
     size_t vantages, fit;     /* with a node key in a vantage region; of these, fit */
     size_t regions, voting;   /* configured vantage regions; of these, with a fit vantage */

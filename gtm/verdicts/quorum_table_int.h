@@ -72,7 +72,7 @@ struct gtm_quorum_table {
     struct gtm_timer *timer;
     bool again; /* not everything could be read */
     bool quiet; /* what is read is no news: nobody is told */
-    uint64_t objects, merged;
+    uint64_t objects, merged, votes_changed;
 };
 
 /* quorum_table.c */

@@ -17,6 +17,7 @@ import pytest
 import gtmctl
 from certs import Certs
 from cluster_harness import REGIONS, Etcd, Node
+from event_stream import Stream
 from group_world import long
 from harness import BUILD, DEADLINE_S, ZONE, UnixConnection, address, cluster, gtmd, wait_for
 from test_api import check, check_problem
@@ -26,7 +27,7 @@ MEMBERS = ("pg-us", "pg-eu", "pg-ap")
 GROUPS = ("idle", "shown", "planned", "raced", "again", "asked", "parked", "ruled", "twice", "broken")  # no test needs what another has left
 ASYNC = "mode: asynchronous\n    on_store_loss: fence\n    targets: {rpo: 2s, rto: 1s}"
 TERMS = {**dict.fromkeys((*GROUPS, "manual"), "mode: synchronous\n    failover: {mode: manual}"),
-         **dict.fromkeys(("approved", "declined", "withdrawn", "mixed"), "mode: synchronous"), "lagging": ASYNC, "lossy": ASYNC,
+         **dict.fromkeys(("approved", "declined", "withdrawn", "mixed", "streamed"), "mode: synchronous"), "lagging": ASYNC, "lossy": ASYNC,
          "cooled": "mode: synchronous\n    failover: {mode: auto}"}
 INTENT = cluster(extra="groups:\n" + "".join(
     f"  - name: {group}\n    driver: postgresql\n    {TERMS[group]}\n    members:\n" + "".join(
@@ -317,6 +318,25 @@ def test_an_approval_holds_for_its_plan_only(world):
         out = world.ctl("operation", "approve", "approved", "--plan", new, "--yes", "--no-wait")
         assert f"approved plan {new}" in out and first["id"] in out and "RUNNING" in out
         assert "waits for no approval" in world.ctl("operation", "approve", "approved", "--yes", code=5)
+
+
+def test_the_stream_tells_of_a_question_and_of_a_new_writer(world):
+    def group(overview):
+        return next(g for g in overview["groups"] if g["name"] == "streamed")
+
+    with world.playing("streamed") as reports, Stream(world.node) as stream:
+        calm = stream.until("overview", lambda o: group(o)["health"] == "up")
+        lose(reports)
+        asks = stream.until("overview", lambda o: group(o)["awaits_approval"] and ("group/streamed", "up", "down") in stream.told("GroupChanged"))
+        operation = next(op for op in asks["operations"] if op["id"] == group(asks)["operation"])
+        assert operation["plan"]["plan_hash"] and [w["verb"] for w in operation["ways_out"]] == ["approve", "abort"]
+        assert (group(asks)["region"], group(asks)["outage_so_far_seconds"] >= 60) == ("us-east", True)
+        assert (f"operation/{operation['id']}", None, "PARKED") in stream.told("OperationChanged")
+        assert all(calm["versions"][key] != asks["versions"][key] for key in ("groups", "operations", "names"))
+        world.ctl("operation", "abort", "streamed", "--yes")
+        world.put({"group/streamed/own": {"epoch": 2, "state": "ACTIVE", "member": "pg-eu", "named": "pg-eu", "system_id": "7", "timeline": 2,
+                                          "history_timeline": 1}})
+        stream.until("event", lambda e: (e["subject"], e["from"], e["to"]) == ("group/streamed", "pg-us", "pg-eu"))
 
 
 def test_nobody_is_asked_in_manual_mode_or_after_a_no(world):

@@ -1,7 +1,8 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: Apache-2.0
-"""What people look up is there: every problem that gtm can tell has a heading in deploy/docs/problems.md, and no other has; each
-folder of code has a README.md of a screen; the files that these and deploy/docs/ name exist."""
+"""What people look up is there: every problem that gtm can tell has a heading in deploy/docs/problems.md, a title and a place in
+the OpenAPI file, and no other has; each folder of code has a README.md of a screen; the files that these and deploy/docs/ name
+exist."""
 import glob
 import os
 import re
@@ -12,6 +13,9 @@ PAGE = "deploy/docs/problems.md"
 # Two words or more in one, in quotes: the name of a problem, but for the folders of gtm that name kinds of replies, and events.
 NAME = re.compile(r'"((?:[A-Z][a-z]+){2,})"')
 OTHER_NAMES = re.compile(r"^(tests|gtm/api|gtm/ctl)/|/events[^/]*$")
+# Where else all names stand, in the same order: the file, and what finds them in it.
+LISTS = {"gtm/api/problem_titles.c": lambda text: re.findall(r'^    \{"(\w+)",', text, re.M),
+         "deploy/openapi.yaml": lambda text: re.findall(r"\w+", "".join(re.findall(r"ProblemName:.*?x-extensible-enum: \[(.*?)\]", text, re.S)))}
 HEADING = re.compile(r"^### (\w+)$", re.M)
 LINK = re.compile(r"\]\(#(\w+)\)")
 SCREEN = 30  # lines of a README
@@ -44,6 +48,12 @@ def check_problems(root, paths):
     found += [f"{PAGE}:1: the table at the top lacks {name}" for name in page if name.lower() not in linked]
     if page != sorted(page):
         found.append(f"{PAGE}:1: the names are not in alphabetical order")
+    for path, find in LISTS.items():
+        names = find(tree.read(root, path)) if os.path.exists(os.path.join(root, path)) else []
+        found += [f"{path}:1: lacks the problem {name}" for name in page if name not in names]
+        found += [f"{path}:1: {PAGE} does not have {name}" for name in names if name not in page]
+        if names != sorted(set(names)):
+            found.append(f"{path}:1: the problems are not in alphabetical order")
     return found
 
 

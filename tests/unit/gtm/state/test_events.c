@@ -129,11 +129,62 @@ static void a_region_that_comes_back_floods_no_log(void **state)
     gtm_events_free(events);
 }
 
+static void add_region(struct gtm_events *events, const char *to)
+{
+    gtm_events_add(events, &(struct gtm_event){.type = GTM_EVENT_REGION_CHANGED,
+                                               .level = GTM_LOG_INFO,
+                                               .subject = "region/eu",
+                                               .from = "up",
+                                               .to = to});
+}
+
+/* "1 5 6 7" */
+static void assert_last(const struct gtm_events *events, uint64_t until, uint64_t limit,
+                        const char *wanted)
+{
+    struct gtm_json *list = gtm_events_last(events, until, limit);
+    struct gtm_buf ids = {0};
+    for (const struct gtm_json *e = gtm_json_first(list); e; e = gtm_json_next(e))
+        gtm_buf_addf(&ids, "%s%lld", ids.len ? " " : "", (long long)gtm_json_i64(e, "id", 0));
+    assert_string_equal(ids.data ? ids.data : "", wanted);
+    gtm_buf_fini(&ids);
+    gtm_json_free(list);
+}
+
+static void a_storm_leaves_the_rare_ones_among_the_last(void **state)
+{
+    struct gtm_events *events = gtm_events_new(gtm_clock_system());
+    assert_last(events, 9, 4, "");
+    add_region(events, "down");
+    add(events, 2);
+    add_region(events, "degraded"); /* as frequent as endpoints' */
+    assert_last(events, 9, 4, "1 2 3");
+    for (unsigned n = 4; n <= 5000; n++)
+        add(events, n);
+    assert_last(events, 5000, 4, "1 4998 4999 5000");
+    assert_last(events, 3000, 4, "1"); /* the ring has gone on */
+    add_region(events, "down");
+    add(events, 5002);
+    assert_last(events, 5002, 4, "1 5000 5001 5002");
+    assert_last(events, 5000, 4, "1 4998 4999 5000");
+    assert_last(events, 5002, 0, "");
+    for (unsigned n = 5003; n <= 5300; n++)
+        add_region(events, "down");
+    assert_last(events, 5300, 4, "5297 5298 5299 5300");
+    for (unsigned n = 5301; n <= 5310; n++)
+        add(events, n);
+    assert_last(events, 5310, 4, "5299 5300 5309 5310"); /* half of the places */
+    assert_int_equal(gtm_events_last_id(events), 5310);
+    assert_int_equal(gtm_events_count(events, GTM_EVENT_REGION_CHANGED), 301);
+    gtm_events_free(events);
+}
+
 int main(void)
 {
     gtm_log_set_sink(sink, NULL);
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(ring),
+        cmocka_unit_test(a_storm_leaves_the_rare_ones_among_the_last),
         cmocka_unit_test(fields_and_cut_texts),
         cmocka_unit_test(a_region_that_comes_back_floods_no_log),
     };

@@ -1,0 +1,306 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * See chronicle.h.
+ */
+#include "gtm/api/chronicle.h"
+
+#include "gtm/api/groups.h"
+#include "gtm/api/pace.h"
+#include "gtm/base/loop.h"
+#include "gtm/base/map.h"
+#include "gtm/base/mem.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#define GROUPS_MS      1000 /* silence is no change in the store */
+#define GROUPS_SOON_MS 50
+#define GROUPS_SHARE   500 /* judging all groups takes at most one in so many of the time */
+#define UNKNOWN        "unknown"
+
+struct group {
+    const char *health; /* static; NULL: not known since the start */
+    char writer[REPL_NAME_BYTES];
+    uint64_t round; /* in which it was seen last */
+};
+
+struct gtm_api_chronicle {
+    struct gtm_api_parts *parts;
+    struct gtm_events *events;
+    struct gtm_api_chronicled said;
+    struct gtm_map *states; /* id of an operation → its state's word, static */
+    int64_t started_ms, last_failover_ms;
+    struct gtm_map *groups; /* name → struct group */
+    uint64_t round, rest_ms;
+    struct gtm_timer *groups_timer, *leader_timer;
+    char leader[sizeof(((struct gtm_leader_info *)NULL)->node)];
+    bool led; /* somebody has, since the start */
+};
+
+/* --- operations --- */
+
+static void tell_operation(struct gtm_api_chronicle *c, const struct gtm_operation *op,
+                           const char *from)
+{
+    char subject[sizeof(GTM_OPERATION_PREFIX) + sizeof(op->id)], cause[3 * sizeof(op->why)];
+    const char *why = op->why[0] ? op->why : op->reason;
+    snprintf(subject, sizeof(subject), GTM_OPERATION_PREFIX "%s", op->id);
+    snprintf(cause, sizeof(cause), "%s of %s%s%s%s%s%s%s", op->kind, op->subject,
+             op->to[0] ? " to " : "", op->to, op->by[0] && !op->automatic ? " by " : "",
+             op->automatic ? "" : op->by, why[0] ? ": " : "", why);
+    gtm_events_add(c->events,
+                   &(struct gtm_event){.type = GTM_EVENT_OPERATION_CHANGED,
+                                       .level = op->state == GTM_OPERATION_PARKED ? GTM_LOG_WARN
+                                                                                  : GTM_LOG_INFO,
+                                       .subject = subject,
+                                       .from = from,
+                                       .to = gtm_operation_state_words[op->state],
+                                       .cause = cause});
+}
+
+static void note_operation(struct gtm_api_chronicle *c, const struct gtm_store_entry *entry,
+                           bool tells)
+{
+    const char *id = entry->key + strlen(GTM_OPERATION_PREFIX);
+    struct gtm_operation op;
+    struct gtm_error err = {0};
+    c->said.operations++;
+    /* One that cannot be read is listed as that by GET /operations. */
+    if (!entry->value || gtm_operation_parse(entry->value, entry->value_len, &op, &err)) {
+        gtm_map_remove(c->states, id);
+        return;
+    }
+    const char *from = gtm_map_get(c->states, id), *to = gtm_operation_state_words[op.state];
+    if (op.state == GTM_OPERATION_DONE && strcmp(op.kind, repl_failover.kind) == 0 &&
+        op.ended_ms >= c->last_failover_ms) {
+        c->last_failover_ms = op.ended_ms;
+        memcpy(c->said.last_failover, op.id, sizeof(op.id));
+    }
+    /* A node that begins without a copy of the store hears the whole journal. */
+    bool history = !from && gtm_operation_ended(&op) && op.ended_ms < c->started_ms;
+    if (from != to && gtm_map_put(c->states, id, (void *)to, NULL) == GTM_OK && tells && !history)
+        tell_operation(c, &op, from);
+}
+
+static void on_operation(void *arg, const struct gtm_store_entry *entry)
+{
+    note_operation(arg, entry, true);
+}
+
+static int on_earlier_operation(void *arg, const struct gtm_store_entry *entry)
+{
+    note_operation(arg, entry, false);
+    return 0;
+}
+
+static void on_order(void *arg, const struct gtm_store_entry *entry)
+{
+    struct gtm_api_chronicle *c = arg;
+    (void)entry;
+    c->said.orders++;
+}
+
+/* --- groups --- */
+
+static void tell_group(struct gtm_api_chronicle *c, const char *name, struct gtm_event event)
+{
+    char subject[REPL_KEY_BYTES];
+    snprintf(subject, sizeof(subject), REPL_PREFIX "%s", name);
+    event.type = GTM_EVENT_GROUP_CHANGED;
+    event.subject = subject;
+    gtm_events_add(c->events, &event);
+}
+
+static void note_writer(struct gtm_api_chronicle *c, const char *name, struct group *g,
+                        const struct repl_view *view)
+{
+    char cause[2 * REPL_NAME_BYTES + 64];
+    if (!view->own->epoch || view->own->state != REPL_ACTIVE)
+        return;
+    const struct repl_member *writer = &view->spec->members[view->own->member];
+    if (strcmp(g->writer, writer->name) == 0)
+        return;
+    snprintf(cause, sizeof(cause), "%s in %s is the writer of epoch %" PRId64, writer->name,
+             writer->region, view->own->epoch);
+    if (g->writer[0])
+        tell_group(
+            c, name,
+            (struct gtm_event){
+                .level = GTM_LOG_INFO, .from = g->writer, .to = writer->name, .cause = cause});
+    snprintf(g->writer, sizeof(g->writer), "%s", writer->name);
+}
+
+static void note_health(struct gtm_api_chronicle *c, const char *name, struct group *g,
+                        const char *health, const char *why)
+{
+    if (!g->health && strcmp(health, UNKNOWN) == 0)
+        return;
+    if (strcmp(g->health ? g->health : "up", health) != 0)
+        tell_group(c, name,
+                   (struct gtm_event){.level = strcmp(health, "down") ? GTM_LOG_INFO : GTM_LOG_WARN,
+                                      .from = g->health ? g->health : UNKNOWN,
+                                      .to = health,
+                                      .cause = why ? why : "it has a writer, and all follow it"});
+    g->health = health;
+}
+
+static uint64_t digest_group(uint64_t digest, const struct repl_group *group)
+{
+    digest = gtm_api_digest(digest, (uint64_t)group->spec_revision);
+    digest = gtm_api_digest(digest, (uint64_t)group->own_revision);
+    digest = gtm_api_digest(digest, (uint64_t)group->sync_revision);
+    for (int m = 0; m < group->view.spec->members_count; m++) {
+        const struct repl_report *now = repl_fresh(&group->view, m);
+        digest = gtm_api_digest(digest, now ? 1 + (uint64_t)now->db.role : 0);
+        digest = gtm_api_digest(digest, now ? (uint64_t)now->doing : 0);
+    }
+    return digest;
+}
+
+static void look_at_group(void *arg, const char *name)
+{
+    struct gtm_api_chronicle *c = arg;
+    struct group *g = gtm_map_get(c->groups, name);
+    if (!g && (g = gtm_calloc(1, sizeof(*g))) != NULL && gtm_map_put(c->groups, name, g, NULL)) {
+        gtm_free(g);
+        return;
+    }
+    if (!g)
+        return;
+    struct gtm_buf why = {0};
+    struct repl_group group;
+    const char *health = gtm_api_group_health(c->parts, name, &group, &why);
+    g->round = c->round;
+    note_writer(c, name, g, &group.view);
+    note_health(c, name, g, health, why.data);
+    c->said.groups = gtm_api_digest_sentence(digest_group(c->said.groups, &group), health);
+    c->said.groups = gtm_api_digest_sentence(c->said.groups, why.data);
+    gtm_buf_fini(&why);
+}
+
+static void forget_gone(struct gtm_api_chronicle *c)
+{
+    const char *name;
+    void *value;
+    for (size_t it = 0; gtm_map_next(c->groups, &it, &name, &value);)
+        if (((const struct group *)value)->round != c->round)
+            gtm_free(gtm_map_remove(c->groups, name));
+}
+
+static void on_groups(void *arg)
+{
+    struct gtm_api_chronicle *c = arg;
+    uint64_t began_ns = gtm_thread_cpu_ns();
+    c->parts->renew(c->parts);
+    c->round++;
+    c->said.groups = 0;
+    gtm_api_groups_each(c->parts, look_at_group, c);
+    forget_gone(c);
+    c->rest_ms = (gtm_thread_cpu_ns() - began_ns) * GROUPS_SHARE / 1000000;
+    if (gtm_map_count(c->groups) > 0)
+        gtm_timer_start(c->groups_timer, GROUPS_MS + c->rest_ms);
+}
+
+/* Agents report every second; what they decide, or others see, is rare and urgent. */
+static void on_group_key(void *arg, const struct gtm_store_entry *entry)
+{
+    struct gtm_api_chronicle *c = arg;
+    const char *what = strchr(entry->key + strlen(REPL_PREFIX), '/');
+    bool decided = what && (strcmp(what, "/own") == 0 || strcmp(what, "/spec") == 0);
+    gtm_timer_soon(c->groups_timer,
+                   decided ? GROUPS_SOON_MS + c->rest_ms / 20 : 2 * GROUPS_SOON_MS + c->rest_ms);
+}
+
+/* --- the leader --- */
+
+static void on_leader(void *arg)
+{
+    struct gtm_api_chronicle *c = arg;
+    struct gtm_leader_info info;
+    char cause[sizeof(info.node) + sizeof(info.region) + 32];
+    gtm_leader_info(c->parts->store, &info);
+    if (strcmp(info.node, c->leader) == 0)
+        return;
+    snprintf(cause, sizeof(cause), "%s in %s leads", info.node, info.region);
+    if (c->led)
+        gtm_events_add(c->events,
+                       &(struct gtm_event){.type = GTM_EVENT_LEADER_CHANGED,
+                                           .level = GTM_LOG_INFO,
+                                           .subject = "cluster",
+                                           .from = c->leader[0] ? c->leader : NULL,
+                                           .to = info.node[0] ? info.node : NULL,
+                                           .cause = info.node[0] ? cause : "nobody leads"});
+    memcpy(c->leader, info.node, sizeof(c->leader));
+    c->led = true;
+}
+
+static void on_leader_key(void *arg, const struct gtm_store_entry *entry)
+{
+    struct gtm_api_chronicle *c = arg;
+    (void)entry;
+    gtm_timer_soon(c->leader_timer, 0); /* after the whole transaction */
+}
+
+/* --- life --- */
+
+static bool watch(struct gtm_api_chronicle *c, struct gtm_store *store)
+{
+    static const struct {
+        const char *prefix;
+        gtm_store_watch_fn *cb;
+    } all[] = {{GTM_OPERATION_PREFIX, on_operation},
+               {"override/", on_order},
+               {REPL_PREFIX, on_group_key},
+               {"leader/", on_leader_key}};
+    struct gtm_store_watch *watches[sizeof(all) / sizeof(all[0])];
+    for (size_t i = 0; i < sizeof(all) / sizeof(all[0]); i++) {
+        watches[i] = gtm_store_watch(store, all[i].prefix, all[i].cb, c);
+        if (watches[i])
+            continue;
+        while (i > 0)
+            gtm_store_unwatch(store, watches[--i]);
+        return false;
+    }
+    return true;
+}
+
+struct gtm_api_chronicle *gtm_api_chronicle_new(struct gtm_api_parts *parts)
+{
+    struct gtm_api_chronicle *c = gtm_calloc(1, sizeof(*c));
+    if (!c)
+        return NULL;
+    parts->renew(parts);
+    c->parts = parts;
+    c->events = parts->events;
+    c->started_ms = parts->started_ms;
+    c->states = gtm_map_new();
+    c->groups = gtm_map_new();
+    c->groups_timer = gtm_timer_new(parts->loop, on_groups, c);
+    c->leader_timer = gtm_timer_new(parts->loop, on_leader, c);
+    if (!c->states || !c->groups || !c->groups_timer || !c->leader_timer ||
+        gtm_store_list(parts->store, GTM_OPERATION_PREFIX, on_earlier_operation, c) ||
+        !watch(c, parts->store)) {
+        gtm_api_chronicle_free(c);
+        return NULL;
+    }
+    on_leader(c);
+    gtm_timer_start(c->groups_timer, 0);
+    return c;
+}
+
+void gtm_api_chronicle_free(struct gtm_api_chronicle *c)
+{
+    if (!c)
+        return;
+    gtm_timer_free(c->groups_timer);
+    gtm_timer_free(c->leader_timer);
+    gtm_map_free(c->states, NULL);
+    gtm_map_free(c->groups, gtm_free);
+    gtm_free(c);
+}
+
+const struct gtm_api_chronicled *gtm_api_chronicled(const struct gtm_api_chronicle *c)
+{
+    return &c->said;
+}

@@ -1,0 +1,92 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * See pace.h.
+ */
+#include "gtm/api/pace.h"
+
+#include <string.h>
+
+#define BUSY_SHARE 25
+#define LOOK_SHARE 800
+
+bool gtm_api_pace_beats(const struct gtm_api_pace *pace, uint64_t now_ms)
+{
+    return now_ms >= pace->beat_ms;
+}
+
+bool gtm_api_pace_due(const struct gtm_api_pace *pace, uint64_t now_ms, bool wanted)
+{
+    return gtm_api_pace_beats(pace, now_ms) ||
+           (now_ms >= pace->free_ms && (wanted || now_ms >= pace->look_ms));
+}
+
+static uint64_t at_least(uint64_t least, uint64_t value)
+{
+    return value > least ? value : least;
+}
+
+void gtm_api_pace_done(struct gtm_api_pace *pace, uint64_t now_ms,
+                       const struct gtm_api_round *round)
+{
+    uint64_t rest_ms = (round->making_us + round->sending_us) * BUSY_SHARE / 1000;
+    pace->free_ms = now_ms + at_least(round->to_all ? GTM_API_PACE_GAP_MS : 0, rest_ms);
+    pace->look_ms = now_ms + at_least(GTM_API_PACE_LOOK_MS, round->making_us * LOOK_SHARE / 1000);
+    if (round->to_all)
+        pace->beat_ms = now_ms + GTM_API_PACE_BEAT_MS;
+}
+
+/* --- digests --- */
+
+uint64_t gtm_api_digest(uint64_t digest, uint64_t number)
+{
+    digest = (digest ^ number) * UINT64_C(0x9e3779b97f4a7c15) + 1;
+    return digest ^ (digest >> 29);
+}
+
+static uint64_t digest_text(uint64_t digest, const char *text, bool digits)
+{
+    for (const char *c = text; c && *c; c++)
+        if (digits || *c < '0' || *c > '9')
+            digest = gtm_api_digest(digest, (unsigned char)*c);
+    return gtm_api_digest(digest, text != NULL);
+}
+
+uint64_t gtm_api_digest_sentence(uint64_t digest, const char *text)
+{
+    return digest_text(digest, text, false);
+}
+
+static bool is_among(const char *key, const char *const *keys)
+{
+    while (*keys && (key[0] != (*keys)[0] || strcmp(key, *keys) != 0))
+        keys++;
+    return *keys != NULL;
+}
+
+static bool always_moves(const char *key)
+{
+    static const char *const keys[] = {"chosen", "dns",          "flows", "load",
+                                       "memory", "now",          "plan",  "revision",
+                                       "users",  "users_before", "view",  NULL};
+    return strstr(key, "seconds") || is_among(key, keys);
+}
+
+/* Goes as deep as an overview is. */
+uint64_t gtm_api_digest_news(uint64_t digest, const struct gtm_json *value)
+{
+    static const char *const sentences[] = {"asks_because", "detail", "error", "text",
+                                            "waits_for",    "why",    NULL};
+    const char *key = value ? gtm_json_key(value) : NULL;
+    enum gtm_json_type type = gtm_json_type(value);
+    double number = gtm_json_as_num(value, gtm_json_as_bool(value, false));
+    uint64_t bits;
+    if (key && always_moves(key))
+        return digest;
+    if (type == GTM_JSON_STRING)
+        return digest_text(digest, gtm_json_as_str(value), !key || !is_among(key, sentences));
+    memcpy(&bits, &number, sizeof(bits));
+    digest = gtm_api_digest(gtm_api_digest(digest, type), bits);
+    for (const struct gtm_json *one = gtm_json_first(value); one; one = gtm_json_next(one))
+        digest = gtm_api_digest_news(digest, one);
+    return digest;
+}

@@ -1,0 +1,178 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * Which problem follows from which. What the tables do not name stands alone, so that a new kind of
+ * problem is never hidden by mistake. See problem_words.h.
+ */
+#include "gtm/api/problem_words.h"
+
+#include "gtm/base/timetext.h"
+#include "gtm/model/intent.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#define COUNT(table) (sizeof(table) / sizeof((table)[0]))
+/* Members of etcd are asked every ten seconds, and checks may be slower. */
+#define TOGETHER_MS 60000
+
+/* Whoever does not hear etcd knows nothing of leaders, votes and agents; a store that takes no
+ * writes, or too few votes, leave no verdict. */
+static const struct {
+    const char *name, *causes[3];
+} by_name[] = {
+    {"AgentSilent", {"StoreAway", "StoreFull", "StoreNotWritable"}},
+    {"IsolatedFrozen", {"StoreAway", "StoreRefused", "VantageQuorumLost"}},
+    {"NoLeader", {"StoreAway", "StoreFull", "StoreNotWritable"}},
+    {"NoVerdict", {"StoreFull", "StoreNotWritable", "VantageQuorumLost"}},
+    {"VantageMissing", {"StoreAway", "StoreFull", "StoreNotWritable"}},
+};
+
+static const struct {
+    const char *name, *prefix; /* of its subject */
+    enum gtm_api_ailing what;
+} by_place[] = {
+    {"AgentSilent", "group/", GTM_API_AILING_MEMBER},
+    {"GroupUnprotected", "group/", GTM_API_AILING_STANDBYS},
+    {"LagBeyondRpo", "group/", GTM_API_AILING_STANDBYS},
+    {"MemberTrouble", "group/", GTM_API_AILING_MEMBER},
+    {"PoolDegraded", "pool/", GTM_API_AILING_ENDPOINTS},
+    {"VantageMissing", "health", GTM_API_AILING_VANTAGES},
+    {"VantageUnfit", "", GTM_API_AILING_NODE},
+};
+
+struct causes {
+    const struct gtm_json *problems;
+    const struct gtm_api_whereabouts *where;
+    size_t lost_count;
+    struct {
+        const char *region;
+        const struct gtm_json *problem;
+    } lost[GTM_REGIONS_MAX];
+};
+
+static bool is(const struct gtm_json *problem, const char *key, const char *word)
+{
+    return strcmp(gtm_json_str(problem, key, ""), word) == 0;
+}
+
+/* NULL: its subject does not begin so. */
+static const char *behind(const struct gtm_json *problem, const char *prefix)
+{
+    const char *subject = gtm_json_str(problem, "subject", "");
+    return strncmp(subject, prefix, strlen(prefix)) == 0 ? subject + strlen(prefix) : NULL;
+}
+
+struct blame {
+    const struct causes *causes;
+    const struct gtm_json *first;
+    bool elsewhere;
+};
+
+static void on_region(void *arg, const char *region)
+{
+    struct blame *blame = arg;
+    for (size_t i = 0; region && !blame->elsewhere && i < blame->causes->lost_count; i++)
+        if (strcmp(blame->causes->lost[i].region, region) == 0) {
+            blame->first = blame->first ? blame->first : blame->causes->lost[i].problem;
+            return;
+        }
+    blame->elsewhere = true;
+}
+
+static const struct gtm_json *cause_by_place(const struct causes *c, const struct gtm_json *problem)
+{
+    struct blame blame = {.causes = c};
+    for (size_t i = 0; c->lost_count && i < COUNT(by_place); i++)
+        if (is(problem, "name", by_place[i].name) && behind(problem, by_place[i].prefix))
+            c->where->regions(c->where->ctx, by_place[i].what, behind(problem, by_place[i].prefix),
+                              on_region, &blame);
+    return blame.elsewhere ? NULL : blame.first;
+}
+
+/* Nothing says where a member of etcd stands: it is taken for a lost region's if it fell silent
+ * with it, and no more members are missed than regions. */
+static const struct gtm_json *cause_by_time(const struct causes *c, const struct gtm_json *problem)
+{
+    int64_t away_ms = 0, lost_ms = 0;
+    if (!is(problem, "name", "StoreMemberAway") || c->where->etcd_members_away > c->lost_count ||
+        gtm_time_parse(gtm_json_str(problem, "since", ""), &away_ms))
+        return NULL;
+    for (size_t i = 0; i < c->lost_count; i++)
+        if (!gtm_time_parse(gtm_json_str(c->lost[i].problem, "since", ""), &lost_ms) &&
+            llabs(away_ms - lost_ms) <= TOGETHER_MS)
+            return c->lost[i].problem;
+    return NULL;
+}
+
+static const struct gtm_json *cause_by_name(const struct causes *c, const struct gtm_json *problem)
+{
+    size_t row = 0;
+    while (row < COUNT(by_name) && !is(problem, "name", by_name[row].name))
+        row++;
+    if (row == COUNT(by_name))
+        return NULL;
+    for (const struct gtm_json *one = gtm_json_first(c->problems);
+         one && is(one, "severity", "critical"); one = gtm_json_next(one))
+        for (size_t i = 0; i < COUNT(by_name[row].causes); i++)
+            if (is(one, "name", by_name[row].causes[i]))
+                return one;
+    return NULL;
+}
+
+void gtm_api_problems_explain(struct gtm_json *problems, const struct gtm_api_whereabouts *where)
+{
+    struct causes c = {.problems = problems, .where = where};
+    for (const struct gtm_json *one = gtm_json_first(problems); one && c.lost_count < COUNT(c.lost);
+         one = gtm_json_next(one)) {
+        if (!is(one, "name", "RegionDown") || !behind(one, "region/"))
+            continue;
+        c.lost[c.lost_count].region = behind(one, "region/");
+        c.lost[c.lost_count++].problem = one;
+    }
+    for (struct gtm_json *one = gtm_json_first(problems); one; one = gtm_json_next(one)) {
+        char title[GTM_API_TITLE_BYTES];
+        const struct gtm_json *cause = cause_by_place(&c, one);
+        cause = cause ? cause : cause_by_time(&c, one);
+        cause = cause ? cause : cause_by_name(&c, one);
+        gtm_json_add_str(one, "title",
+                         gtm_api_problem_title(gtm_json_str(one, "name", ""),
+                                               gtm_json_str(one, "subject", ""), title));
+        if (!cause) {
+            gtm_json_add_null(one, "because_of");
+            continue;
+        }
+        struct gtm_json *because = gtm_json_add_object(one, "because_of");
+        gtm_json_add_str(because, "name", gtm_json_str(cause, "name", ""));
+        gtm_json_add_str(because, "subject", gtm_json_str(cause, "subject", ""));
+    }
+}
+
+enum { RANKS = 6 };
+
+static size_t rank_of(const struct gtm_json *problem)
+{
+    size_t severity = is(problem, "severity", "critical")  ? 0
+                      : is(problem, "severity", "warning") ? 1
+                                                           : 2;
+    return severity * 2 + (gtm_json_type(gtm_json_get(problem, "because_of")) == GTM_JSON_OBJECT);
+}
+
+struct gtm_json *gtm_api_problems_worst(const struct gtm_json *problems, size_t limit)
+{
+    struct gtm_json *worst = gtm_json_array();
+    size_t places[RANKS] = {0};
+    for (const struct gtm_json *one = gtm_json_first(problems); one; one = gtm_json_next(one))
+        places[rank_of(one)]++;
+    for (size_t rank = 0; rank < RANKS; rank++) {
+        places[rank] = places[rank] < limit ? places[rank] : limit;
+        limit -= places[rank];
+    }
+    for (const struct gtm_json *one = gtm_json_first(problems); one; one = gtm_json_next(one)) {
+        size_t *left = &places[rank_of(one)];
+        if (*left == 0)
+            continue;
+        --*left;
+        gtm_json_append(worst, gtm_json_copy(one));
+    }
+    return worst;
+}
