@@ -187,6 +187,14 @@ paths:
       summary: Tell the secondaries of a zone now
       parameters: [{$ref: "#/components/parameters/dryRun"}]
       responses: {"202": {$ref: "#/components/responses/ZoneNotify"}, "404": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}}
+  /names:
+    get:
+      summary: "Dynamic names of all zones: the unserved, the degraded, the rest; each in the order of the intent"
+      parameters:
+        - {name: limit, in: query, description: default 100, schema: {type: integer, minimum: 1, maximum: 1000}}
+        - {name: after, in: query, description: "the `next` of the page before; a name whose state changes meanwhile may be missed or come twice", schema: {type: integer, minimum: 0}}
+        - {name: search, in: query, description: "only names that contain this, in any case", schema: {type: string, maxLength: 255}}
+      responses: {"200": {$ref: "#/components/responses/NameList"}, "400": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
   /policies:
     get: {summary: Policies, parameters: [{$ref: "#/components/parameters/limit"}, {$ref: "#/components/parameters/after"}], responses: {"200": {$ref: "#/components/responses/PolicyList"}}}
   /policies/{policy}:
@@ -258,6 +266,10 @@ paths:
       responses: {"200": {$ref: "#/components/responses/Snapshot"}, "400": {$ref: "#/components/responses/Problem"}, "403": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}, "422": {$ref: "#/components/responses/Problem"}}
   /traffic:
     get: {summary: Where users are being moved away, responses: {"200": {$ref: "#/components/responses/TrafficList"}}}
+  /traffic/flows:
+    get: {summary: "Users who are not in the region of their first choice; the largest 1,000 flows, the largest first", responses: {"200": {$ref: "#/components/responses/FlowList"}}}
+  /traffic/users:
+    get: {summary: "How many ask, which regions they prefer, and how many were answered", responses: {"200": {$ref: "#/components/responses/Users"}, "503": {$ref: "#/components/responses/Problem"}}}
   /traffic/{region}:
     parameters: [{$ref: "#/components/parameters/region"}]
     put:
@@ -687,6 +699,9 @@ components:
     AuditList: {description: list, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ListEnvelope"}, {properties: {kind: {const: AuditList}, items: {items: {type: object}}}}]}}}}
     AuditCheck: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: AuditCheck}, item: {type: object, required: [sound, first, last, hash, error], properties: {hash: {type: [string, "null"], description: "of the newest entry: kept elsewhere it shows that nobody made the chain anew"}}}}}]}}}}
     Snapshot: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: Snapshot}, item: {$ref: "#/components/schemas/Snapshot"}}}]}}}}
+    FlowList: {description: list, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ListEnvelope"}, {properties: {kind: {const: FlowList}, items: {items: {$ref: "#/components/schemas/Flow"}}}}]}}}}
+    Users: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: Users}, item: {allOf: [{$ref: "#/components/schemas/Users"}, {required: [choices]}]}}}]}}}}
+    NameList: {description: list, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ListEnvelope"}, {required: [total, next], properties: {kind: {const: NameList}, total: {type: integer, description: names that match}, next: {type: [integer, "null"]}, items: {items: {$ref: "#/components/schemas/Name"}}}}]}}}}
     TrafficList: {description: list, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ListEnvelope"}, {properties: {kind: {const: TrafficList}, items: {items: {$ref: "#/components/schemas/Traffic"}}}}]}}}}
     GroupList: {description: list, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ListEnvelope"}, {properties: {kind: {const: GroupList}, items: {items: {$ref: "#/components/schemas/Group"}}}}]}}}}
     Group: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: Group}, item: {allOf: [{$ref: "#/components/schemas/Group"}, {required: [lineage]}]}}}]}}}}
@@ -1142,11 +1157,14 @@ components:
         nodes: {type: object, required: [total, vantages, fit, controllers], properties: {total: {type: integer}, vantages: {type: integer, description: with the role health}, fit: {type: integer, description: of those}, controllers: {type: integer}}}
     Overview:
       type: object
-      required: [now, status, regions, problems, problems_more, groups, operations, last_failover, automation, etcd, elsewhere, versions]
+      required: [now, status, regions, flows, users, names, problems, problems_more, groups, operations, last_failover, automation, etcd, elsewhere, versions]
       properties:
         now: {$ref: "#/components/schemas/Time"}
         status: {$ref: "#/components/schemas/Status"}
         regions: {type: array, items: {$ref: "#/components/schemas/Region"}}
+        flows: {type: array, maxItems: 100, items: {$ref: "#/components/schemas/Flow"}, description: the largest}
+        users: {anyOf: [{$ref: "#/components/schemas/Users"}, {type: "null"}], description: "without choices; null while it starts"}
+        names: {anyOf: [{$ref: "#/components/schemas/NameCounts"}, {type: "null"}], description: null while it starts}
         problems: {type: array, maxItems: 50, items: {$ref: "#/components/schemas/Problem"}, description: "the worst; the cause of each is among them"}
         problems_more: {type: integer, minimum: 0}
         groups:
@@ -1258,6 +1276,19 @@ components:
         serving: {type: boolean, description: whether it answers DNS}
         now: {type: integer, description: its time of day in milliseconds since 1970}
         sees: {type: array, items: {type: string}, description: names of the nodes that answered it}
+        users:
+          type: object
+          description: "who asks it, for /traffic/users of the others; absent before its first configuration"
+          required: [run, age_ms, questions, failed, regions, window_seconds, thinned, askers]
+          properties:
+            run: {type: integer, description: another after each start}
+            age_ms: {type: integer, description: of that run}
+            questions: {type: integer, description: "for its zones, in that run"}
+            failed: {type: integer, description: "of these, with SERVFAIL"}
+            regions: {type: string, description: "a hash of the names of all regions, which askers have by number"}
+            window_seconds: {type: number}
+            thinned: {type: boolean, description: some of the rare askers stand for the others}
+            askers: {type: array, maxItems: 128, items: {type: string}, description: "questions in the window, policy or group, kind of record, regions in order"}
         problems: {type: object, required: [critical, warning, worst], description: "its own: how many, and the first of each of at most six names", properties: {critical: {type: integer}, warning: {type: integer}, worst: {type: array, items: {type: object, required: [name, severity, subject, since, detail, hint, count]}}}}
     Peer:
       type: object
@@ -1286,6 +1317,77 @@ components:
       allOf: [{$ref: "#/components/schemas/Admin"}]
       required: [moved, steps, done, pause_s, held, held_why, next]
       properties: {moved: {type: number, minimum: 0, maximum: 1, description: "of the region's users"}, steps: {type: array, items: {type: integer}}, done: {type: integer, description: steps taken}, pause_s: {type: number}, held: {type: boolean}, held_why: {type: [string, "null"]}, next: {$ref: "#/components/schemas/Time", description: when the next step is due}}
+    Flow:
+      type: object
+      required: [from, to, share, why]
+      properties:
+        from: {type: string, description: where they would be on a calm day}
+        to: {type: string}
+        share: {type: number, minimum: 0, maximum: 1, description: of all users}
+        why: {enum: [down, drained, shifted, full, recovering, other], description: "drained: by any order that takes endpoints out; other: degraded endpoints weigh less"}
+    Users:
+      type: object
+      description: Users are questions for steered names, of all nodes that are counted.
+      required: [questions_per_s, window_seconds, nodes_counted, nodes_total, nowhere, answered]
+      properties:
+        questions_per_s: {type: number, minimum: 0}
+        window_seconds: {type: number, minimum: 0, description: "about 10; where few ask, as long as 200 questions took, at most 600"}
+        nodes_counted: {type: integer, minimum: 1, description: "this one, and those that it hears; not one that is lost, of an earlier version, or has other regions"}
+        nodes_total: {type: integer, minimum: 1, description: with those that were lost in the last five minutes}
+        nowhere: {type: [number, "null"], minimum: 0, maximum: 1, description: "share of users who get SERVFAIL from a policy or a group now; with the regions' users it sums to 1. null = nobody has asked"}
+        answered:
+          type: object
+          required: [share, questions, since]
+          properties:
+            share: {type: [number, "null"], minimum: 0, maximum: 1, description: "of well-formed questions for any name of our zones, those that got no SERVFAIL; what a rate limit held back is not counted"}
+            questions: {type: integer, minimum: 0}
+            since: {allOf: [{$ref: "#/components/schemas/Time"}], description: "the start of the node that is asked, or 23 to 24 hours ago"}
+        choices:
+          type: array
+          description: the largest 1,000, the largest first
+          items:
+            type: object
+            required: [first, second, share]
+            properties:
+              first: {type: string}
+              second: {type: [string, "null"], description: "where they go when the first is lost on a calm day. null: there is no other, it is a group's name, or a policy spreads them over more than 32 regions"}
+              share: {type: number, minimum: 0, maximum: 1}
+    Name:
+      type: object
+      required: [name, zone, types, policy, steer, group, role, all_down, ttl_seconds, state, why, questions_per_s, users]
+      properties:
+        name: {type: string, description: "with its zone, without the final dot"}
+        zone: {type: string}
+        types: {type: array, items: {enum: [A, AAAA, CNAME, SRV, HTTPS, SVCB]}}
+        policy: {type: [string, "null"], description: "of an alias, as all that follows, its target's"}
+        steer: {type: [string, "null"]}
+        group: {type: [string, "null"]}
+        role: {enum: [writer, reader, null]}
+        all_down: {enum: [fail_open, last_good, fail_closed, backup, null]}
+        ttl_seconds: {type: integer}
+        state: {enum: [served, degraded, unserved], description: "unserved: users get no address, or only dead ones; degraded: an endpoint behind it is not well, or one family is unserved"}
+        why: {type: [string, "null"]}
+        questions_per_s: {type: [number, "null"], minimum: 0, description: "of its policy, or its group and role; null = not known"}
+        shared: {type: integer, minimum: 2, description: "names whose figures these are together; absent when they are its own"}
+        users:
+          type: [array, "null"]
+          description: "the largest 32, the largest first; null = nobody has asked"
+          items: {type: object, required: [region, share], properties: {region: {type: string}, share: {type: number, minimum: 0, maximum: 1}}}
+    NameCounts:
+      type: object
+      required: [total, degraded, unserved, hurt]
+      properties: {total: {type: integer}, degraded: {type: integer}, unserved: {type: integer}, hurt: {type: array, maxItems: 5, items: {type: string}, description: the first that are unserved}}
+    RegionUsers:
+      type: object
+      required: [users, users_before, load]
+      properties:
+        users: {type: [number, "null"], minimum: 0, maximum: 1, description: "share of all users who are sent there now; null = nobody has asked"}
+        users_before: {type: [number, "null"], minimum: 0, maximum: 1, description: "share whose first choice it is: who would be sent there if all served and no order held"}
+        load:
+          type: object
+          description: "of its endpoints that have reported lately to the node that is asked; null = none has"
+          required: [requests_per_s, utilisation]
+          properties: {requests_per_s: {type: [number, "null"], description: their sum}, utilisation: {type: [number, "null"], description: "their mean, of those that serve if any does; 1 = full"}}
     Traffic:
       allOf: [{$ref: "#/components/schemas/Region"}]
       required: [shift]
@@ -1516,6 +1618,7 @@ components:
       required: [kind, name, weight]
       properties: {kind: {enum: [pool, policy, endpoint]}, name: {type: string, description: "an endpoint as pool/endpoint"}, weight: {type: integer}}
     Region:
+      allOf: [{$ref: "#/components/schemas/RegionUsers"}]
       type: object
       required: [name, latitude, longitude, failure_domain, health, since, why, admin, effective_admin, moved, endpoints_total, endpoints_serving]
       properties: {name: {type: string}, latitude: {type: [number, "null"]}, longitude: {type: [number, "null"]}, failure_domain: {type: [string, "null"]}, health: {$ref: "#/components/schemas/HealthWord"}, since: {$ref: "#/components/schemas/Time", description: "of its health, as this node has seen it"}, why: {type: [string, "null"], description: it is not up}, admin: {$ref: "#/components/schemas/Admin"}, effective_admin: {enum: [auto, up, down, drain, mixed]}, moved: {type: number, minimum: 0, maximum: 1, description: of its users, by a traffic shift}, endpoints_total: {type: integer}, endpoints_serving: {type: integer}}

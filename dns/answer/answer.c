@@ -358,6 +358,7 @@ static void answer_question(struct dns__compose *c)
         c->ede = EDE_NOT_AUTHORITATIVE;
         return;
     }
+    c->ours = true;
     if (q->zone->expired) {
         c->rcode = DNS_RCODE_SERVFAIL;
         c->ede = EDE_INVALID_DATA;
@@ -429,6 +430,16 @@ static inline void put_question(struct dns__compose *c)
     c->len = end;
 }
 
+/* A truncated answer is asked for again, and its user counted then. */
+static inline void tally(const struct dns__compose *c, struct dns_tally *t)
+{
+    __atomic_store_n(&t->ours, t->ours + 1, __ATOMIC_RELAXED);
+    if (__builtin_expect(c->rcode == DNS_RCODE_SERVFAIL, 0))
+        __atomic_store_n(&t->failed, t->failed + 1, __ATOMIC_RELEASE);
+    if (c->note != 0 && (c->flags & FLAG_TC) == 0)
+        dns__tally_note(t, c->note);
+}
+
 size_t dns_query_answer(struct dns_answerer *a, struct dns_query *q, const struct dns_view *view,
                         const struct dns_client *client, uint8_t *out, size_t out_bytes)
 {
@@ -472,6 +483,8 @@ size_t dns_query_answer(struct dns_answerer *a, struct dns_query *q, const struc
     }
     if (__builtin_expect(c.settings->rate_limit != 0, 0) && !dns__limit_answer(&c))
         return 0;
+    if (c.ours && a->tally != NULL)
+        tally(&c, a->tally);
     size_t octets = dns__finish(&c, room);
     gtm_invariant_debug(octets <= out_bytes, "an answer fits its buffer");
     return octets;

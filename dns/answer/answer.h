@@ -11,6 +11,7 @@
 #ifndef DNS_ANSWER_ANSWER_H
 #define DNS_ANSWER_ANSWER_H
 
+#include "dns/answer/tally.h"
 #include "dns/answer/view.h"
 #include "dns/wire/name.h"
 #include "dns/wire/tsig.h"
@@ -83,6 +84,7 @@ struct dns_answerer {
     struct dns_counters counters;
     const struct gtm_clock *clock; /* the machine's; tests set another */
     struct dns_rrl *rrl;           /* shared, borrowed; NULL = rates are never limited */
+    struct dns_tally *tally;       /* its own, borrowed; NULL = those who ask are no users */
     uint16_t keepalive;            /* time-out told to clients of a stream that ask (RFC 7828), in
                                       100 ms; 0 = none */
     bool time_known;               /* private: the rest */

@@ -240,6 +240,7 @@ static inline __attribute__((always_inline)) bool put_set(struct dns__compose *c
     gtm_invariant_debug(k->slots[DNS_LEAF_CLASS(leaf)] < k->choices_count,
                         "every class of clients has a choice");
     const struct dns_choice *choice = k->choices[k->slots[DNS_LEAF_CLASS(leaf)]];
+    c->note = k->note | DNS_LEAF_CLASS(leaf);
     if (choice->form != DNS__FORM_PLAIN)
         return put_unusual(c, choice, leaf, owner);
     if (c->q->ecs && c->q->ecs_source > 0)

@@ -59,8 +59,10 @@ struct dns__compose {
     bool referral, nodata;
     bool no_options;       /* no room for any but ECS */
     bool synthesized;      /* the name is none of the zone's: of a wildcard, a DNAME, or missing */
+    bool ours;             /* a well-formed question for one of our zones */
     struct dns_tsig *tsig; /* the answer gets a signature record; NULL = none */
     const struct dns_choice *ede_from;
+    uint64_t note; /* of the steered name that the answer ends at (tally.h); 0 = none */
 };
 
 enum { SEC_ANSWER = 0, SEC_AUTHORITY, SEC_ADDITIONAL };

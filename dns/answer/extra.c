@@ -315,6 +315,7 @@ bool dns__limit_answer(struct dns__compose *c)
         return false;
     }
     DNS__COUNT(c->a, DNS_CNT_RRL_SLIPPED, 1);
+    c->ours = false; /* counted when it comes back, if it is anybody */
     c->ede = -1;
     dns__truncate(c);
     if (c->q->extra != 0 && c->cookie == DNS__COOKIE_NEW) {

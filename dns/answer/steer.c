@@ -438,6 +438,12 @@ struct dns_steer *dns_steer_new(struct dns_classmap *map,
     return s;
 }
 
+void dns_steer_tag(struct dns_steer *steer, uint32_t tag)
+{
+    for (unsigned k = 0; k < DNS_KINDS; k++)
+        steer->kind[k].note = (uint64_t)tag << 32 | k << 16;
+}
+
 struct dns_steer *dns_steer_ref(struct dns_steer *steer)
 {
     atomic_fetch_add_explicit(&steer->refs, 1, memory_order_relaxed);

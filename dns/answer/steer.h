@@ -103,6 +103,8 @@ struct dns_steer;
 struct dns_steer *dns_steer_new(struct dns_classmap *map,
                                 const struct dns_steer_kind kinds[DNS_KINDS],
                                 struct gtm_error *err);
+/* What notes of who asks it go by (tally.h). Before it is in a view. */
+void dns_steer_tag(struct dns_steer *steer, uint32_t tag);
 struct dns_steer *dns_steer_ref(struct dns_steer *steer);
 void dns_steer_unref(struct dns_steer *steer);
 

@@ -65,6 +65,7 @@ struct dns__steer_kind {
     struct dns_choice *const *choices;
     size_t choices_count;
     struct dns_picks *picks;
+    uint64_t note; /* of who asks it, but for the class (tally.h) */
 };
 
 struct dns_steer {

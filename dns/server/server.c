@@ -135,6 +135,15 @@ void dns_server_counters(const struct dns_server *server, struct dns_counters *r
     add_counters(ret, dns_stream_counters(server->stream));
 }
 
+void dns_server_askers(struct dns_server *server, dns_asker_fn *fn, void *ctx,
+                       struct dns_answered *ret)
+{
+    *ret = (struct dns_answered){0, 0};
+    for (size_t i = 0; i < server->udp_count; i++)
+        dns_tally_take(dns_udp_worker_tally(server->udp[i]), fn, ctx, ret);
+    dns_tally_take(dns_stream_tally(server->stream), fn, ctx, ret);
+}
+
 void dns_server_stream_events(const struct dns_server *server, struct dns_stream_events *ret)
 {
     dns_stream_events(server->stream, ret);

@@ -73,6 +73,9 @@ void dns_server_publish(struct dns_server *server, struct dns_view *view);
 struct dns_view *dns_server_view(struct dns_server *server);
 /* Sums over all workers. */
 void dns_server_counters(const struct dns_server *server, struct dns_counters *ret);
+/* dns_tally_take of every worker: for one caller, about once a second. */
+void dns_server_askers(struct dns_server *server, dns_asker_fn *fn, void *ctx,
+                       struct dns_answered *ret);
 void dns_server_stream_events(const struct dns_server *server, struct dns_stream_events *ret);
 unsigned dns_server_tcp_clients(const struct dns_server *server); /* TCP and TLS */
 /* Would a server take this certificate and key? Errors as dns_server_set_tls's. Reads files. */

@@ -184,6 +184,7 @@ struct dns_stream *dns_stream_new(const struct dns_stream_opts *opts, struct gtm
         return NULL;
     }
     dns_answerer_init(&s->answerer, seed);
+    s->answerer.tally = &s->tally;
     tell_keepalive(s, s->idle_ms);
     return s;
 }
@@ -218,6 +219,11 @@ unsigned dns_stream_clients(const struct dns_stream *stream)
 const struct dns_counters *dns_stream_counters(const struct dns_stream *stream)
 {
     return &stream->answerer.counters;
+}
+
+struct dns_tally *dns_stream_tally(struct dns_stream *stream)
+{
+    return &stream->tally;
 }
 
 void dns_stream_events(const struct dns_stream *stream, struct dns_stream_events *ret)

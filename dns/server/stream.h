@@ -39,6 +39,7 @@ int dns_stream_start(struct dns_stream *stream, struct gtm_error *err) GTM_MUST_
 unsigned dns_stream_clients(const struct dns_stream *stream); /* any thread */
 const struct dns_counters *
 dns_stream_counters(const struct dns_stream *stream); /* any thread, relaxed */
+struct dns_tally *dns_stream_tally(struct dns_stream *stream);
 void dns_stream_events(const struct dns_stream *stream,
                        struct dns_stream_events *ret); /* any thread */
 /* Handshakes from now on use this context (taken); without any, who comes for TLS is closed. Any

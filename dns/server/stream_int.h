@@ -93,6 +93,7 @@ struct dns_stream {
     bool running;
     pthread_t thread;
     struct dns_answerer answerer;
+    struct dns_tally tally;
     struct dns_stream_events events;
     struct dns_query query;
     uint8_t packet[DNS_MESSAGE_MAX + DNS__STREAM_PAD];

@@ -45,6 +45,7 @@ struct dns_udp_worker {
     struct dns_query queries[BATCH];
     struct dns_client clients[BATCH];
     struct slot slots[BATCH];
+    struct dns_tally tally;
 };
 
 static void reset_in(struct dns_udp_worker *w, unsigned i)
@@ -224,6 +225,7 @@ struct dns_udp_worker *dns_udp_worker_new(const struct dns_udp_opts *opts, struc
     gtm_rand_seed_os(&seed);
     dns_answerer_init(&w->answerer, gtm_rand_next(&seed));
     w->answerer.rrl = opts->rrl;
+    w->answerer.tally = &w->tally;
     atomic_init(&w->stop, false);
     atomic_init(&w->running, false);
     set_up(w);
@@ -246,6 +248,11 @@ int dns_udp_worker_start(struct dns_udp_worker *worker, struct gtm_error *err)
 const struct dns_counters *dns_udp_worker_counters(const struct dns_udp_worker *worker)
 {
     return &worker->answerer.counters;
+}
+
+struct dns_tally *dns_udp_worker_tally(struct dns_udp_worker *worker)
+{
+    return &worker->tally;
 }
 
 void dns_udp_worker_drain(struct dns_udp_worker *worker)

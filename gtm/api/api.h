@@ -24,6 +24,7 @@
 #include "gtm/publish/publish.h"
 #include "gtm/state/state.h"
 #include "gtm/transfer/transfer.h"
+#include "gtm/users/users.h"
 #include "health/health.h"
 
 #include <stdbool.h>
@@ -82,6 +83,7 @@ struct gtm_api_parts {
     struct gtm_operations *operations;
     struct gtm_groups *groups;
     struct gtm_publisher *publisher;
+    struct gtm_users *users;
     struct gtm_reload *reload;
     struct gtm_secondary *secondary;
     struct gtm_notifier *notifier;

@@ -87,6 +87,14 @@ void gtm_api_put_switch(struct gtm_api_req *req);
 struct gtm_json *gtm_api_automation_json(const struct gtm_api_parts *d); /* new */
 void gtm_api_get_automation(struct gtm_api_req *req);
 void gtm_api_put_automation(struct gtm_api_req *req);
+/* users.c, names.c. What is not a handler is new, comes from memory, and walks neither names nor
+ * endpoints; NULL: not known yet. Flows: the largest hundred, never NULL for that. */
+void gtm_api_get_flows(struct gtm_api_req *req);
+void gtm_api_get_users(struct gtm_api_req *req);
+void gtm_api_get_names(struct gtm_api_req *req);
+struct gtm_json *gtm_api_flows_json(const struct gtm_api_parts *d);
+struct gtm_json *gtm_api_users_json(const struct gtm_api_parts *d, bool choices);
+struct gtm_json *gtm_api_name_counts_json(const struct gtm_api_parts *d);
 /* groups.c */
 void gtm_api_get_groups(struct gtm_api_req *req);
 void gtm_api_get_group(struct gtm_api_req *req);

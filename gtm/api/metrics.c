@@ -469,6 +469,7 @@ void gtm_api_get_metrics(struct gtm_api_req *req)
     gtm_regions_metrics(d->store, d->now->intent, &job->m);
     add_geo(&job->m, d);
     add_dns(&job->m, d);
+    gtm_users_metrics(d->users, &job->m);
     one(&job->m, "gtm_endpoint_transitions_total", "counter",
         "Changes of an address's health merged since the start.",
         (double)gtm_state_changes(d->state));

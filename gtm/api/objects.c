@@ -200,12 +200,14 @@ struct census {
     size_t total, serving;
     enum gtm_admin admin; /* what its own order and those for its endpoints come to */
     bool mixed;
+    struct gtm_api_load load;
 };
 
 /* Of regions first to first + count, in one walk; ret is zeroed. */
 static void take_census(const struct gtm_facts *facts, size_t first, size_t count,
                         struct census *ret)
 {
+    uint64_t now_ms = gtm_mono_ms(gtm_clock_system());
     const struct gtm_intent *intent = facts->intent;
     for (size_t p = 0; p < intent->pools_count; p++) {
         for (size_t e = 0; e < intent->pools[p].endpoints_count; e++) {
@@ -217,12 +219,14 @@ static void take_census(const struct gtm_facts *facts, size_t first, size_t coun
             census->mixed |= census->total > 0 && admin != census->admin;
             census->admin = admin;
             census->total++;
+            gtm_api_load_add(&census->load, facts, p, e, now_ms);
             census->serving += gtm_facts_endpoint_serves(facts, p, e);
         }
     }
 }
 
-static struct gtm_json *region_json(const struct gtm_facts *facts, size_t r,
+static struct gtm_json *region_json(const struct gtm_facts *facts,
+                                    const struct gtm_picture *picture, size_t r,
                                     const struct census *census)
 {
     const struct gtm_region *region = &facts->intent->regions[r];
@@ -247,17 +251,19 @@ static struct gtm_json *region_json(const struct gtm_facts *facts, size_t r,
     gtm_json_add_num(one, "moved", facts->shifted[r] / (double)GTM_SHARE_FULL);
     gtm_json_add_i64(one, "endpoints_total", (int64_t)census->total);
     gtm_json_add_i64(one, "endpoints_serving", (int64_t)census->serving);
+    gtm_api_region_users(one, picture, r, &census->load);
     return one;
 }
 
-struct gtm_json *gtm_api_region(const struct gtm_facts *facts, size_t r)
+struct gtm_json *gtm_api_region(const struct gtm_facts *facts, const struct gtm_picture *picture,
+                                size_t r)
 {
     struct census census = {.admin = GTM_ADMIN_AUTO};
     take_census(facts, r, 1, &census);
-    return region_json(facts, r, &census);
+    return region_json(facts, picture, r, &census);
 }
 
-struct gtm_json *gtm_api_regions(const struct gtm_facts *facts)
+struct gtm_json *gtm_api_regions(const struct gtm_facts *facts, const struct gtm_picture *picture)
 {
     size_t count = facts->intent->regions_count;
     struct census *all = gtm_calloc(count + 1, sizeof(*all));
@@ -266,7 +272,7 @@ struct gtm_json *gtm_api_regions(const struct gtm_facts *facts)
     struct gtm_json *list = gtm_json_array();
     take_census(facts, 0, count, all);
     for (size_t r = 0; r < count; r++)
-        gtm_json_append(list, region_json(facts, r, &all[r]));
+        gtm_json_append(list, region_json(facts, picture, r, &all[r]));
     gtm_free(all);
     return list;
 }

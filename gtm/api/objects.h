@@ -48,7 +48,27 @@ struct gtm_json *gtm_api_order(const struct gtm_order *override);
 struct gtm_json *gtm_api_endpoint(const struct gtm_facts *facts, size_t pool, size_t endpoint);
 struct gtm_json *gtm_api_endpoints(const struct gtm_facts *facts, size_t pool);
 struct gtm_json *gtm_api_pool(const struct gtm_facts *facts, size_t pool, bool with_endpoints);
-struct gtm_json *gtm_api_region(const struct gtm_facts *facts, size_t region);
-struct gtm_json *gtm_api_regions(const struct gtm_facts *facts); /* all, in one walk */
+/* picture: of the same intent (gtm_users_now), or NULL. The second: all, in one walk. */
+struct gtm_picture;
+struct gtm_json *gtm_api_region(const struct gtm_facts *facts, const struct gtm_picture *picture,
+                                size_t region);
+struct gtm_json *gtm_api_regions(const struct gtm_facts *facts, const struct gtm_picture *picture);
+
+/* users.c: what endpoints of a region have reported lately. Zero-initialise. */
+struct gtm_api_load {
+    bool has_requests;
+    double requests_per_s;
+    struct gtm_api_mean {
+        double sum, weighted, capacity;
+        size_t count, with_capacity;
+    } serving, others; /* utilisation */
+};
+void gtm_api_load_add(struct gtm_api_load *sum, const struct gtm_facts *facts, size_t pool,
+                      size_t endpoint, uint64_t now_ms);
+/* Adds users, users_before and load to a region. */
+void gtm_api_region_users(struct gtm_json *one, const struct gtm_picture *picture, size_t region,
+                          const struct gtm_api_load *load);
+/* To six places: an estimate has no more. */
+double gtm_api_rounded(double value);
 
 #endif

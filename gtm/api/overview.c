@@ -207,6 +207,7 @@ uint64_t gtm_api_overview_mark(const struct gtm_api_parts *d)
 {
     const struct versions v = versions_of(d);
     uint64_t mark = gtm_api_digest(gtm_events_last_id(d->events), gtm_state_published(d->state));
+    mark = gtm_api_digest(mark, gtm_users_late(d->users));
     return gtm_api_digest(mark, v.health ^ v.names ^ v.operations ^ v.intent ^ v.audit);
 }
 
@@ -232,6 +233,14 @@ static void add_versions(struct gtm_json *item, const struct gtm_api_parts *d)
 
 /* --- the document --- */
 
+static void add_known(struct gtm_json *item, const char *key, struct gtm_json *value)
+{
+    if (value)
+        gtm_json_add(item, key, value);
+    else
+        gtm_json_add_null(item, key);
+}
+
 struct gtm_json *gtm_api_overview(const struct gtm_api_parts *d)
 {
     struct gtm_problem_counts counts;
@@ -241,7 +250,10 @@ struct gtm_json *gtm_api_overview(const struct gtm_api_parts *d)
     gtm_json_free(problems);
     gtm_json_add_time(item, "now", gtm_wall_ms(d->clock));
     gtm_json_add(item, "status", gtm_api_status_json(d, &counts));
-    gtm_json_add(item, "regions", gtm_api_regions(gtm_api_facts(d)));
+    gtm_json_add(item, "regions", gtm_api_regions(gtm_api_facts(d), gtm_users_now(d->users)));
+    gtm_json_add(item, "flows", gtm_api_flows_json(d));
+    add_known(item, "users", gtm_api_users_json(d, false));
+    add_known(item, "names", gtm_api_name_counts_json(d));
     gtm_json_add(item, "problems", worst);
     gtm_json_add_i64(item, "problems_more", (int64_t)more);
     gtm_json_add(item, "groups", groups_json(d));

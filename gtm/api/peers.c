@@ -28,6 +28,9 @@ void gtm_api_get_peer(struct gtm_api_req *req)
     gtm_json_add_i64(item, "now", gtm_wall_ms(d->clock));
     gtm_peers_each(d->peers, add_seen, gtm_json_add_array(item, "sees"));
     gtm_json_add(item, "problems", gtm_json_copy(gtm_told_now(d->told)));
+    struct gtm_json *users = gtm_users_word(d->users);
+    if (users)
+        gtm_json_add(item, "users", users);
     gtm_api_item(req, 200, "Peer", item);
 }
 

@@ -19,24 +19,27 @@ struct list_job {
     uint64_t revision;
     enum list_what what;
     size_t pool;
-    struct gtm_api_page page; /* of pools */
+    struct gtm_api_page page;    /* of pools */
+    struct gtm_picture *picture; /* of regions; may be NULL */
 };
 
 static void list_fini(void *arg)
 {
     struct list_job *job = arg;
     gtm_facts_free(job->facts);
+    gtm_picture_unref(job->picture);
     gtm_free(job);
 }
 
 /* A region, and how its users are being moved away. */
-static struct gtm_json *traffic_json(const struct gtm_facts *facts, size_t r)
+static struct gtm_json *traffic_json(const struct list_job *job, size_t r)
 {
+    const struct gtm_facts *facts = job->facts;
     const char *name = facts->intent->regions[r].name;
     char key[GTM_ORDER_KEY_BYTES];
     bool fits = gtm_order_key_of("shift", name, key);
     const struct gtm_order *shift = fits ? gtm_orders_get(&facts->orders, key) : NULL;
-    struct gtm_json *one = gtm_api_region(facts, r);
+    struct gtm_json *one = gtm_api_region(facts, job->picture, r);
     if (shift)
         gtm_json_add(one, "shift", gtm_api_order(shift));
     else
@@ -50,7 +53,8 @@ static char *list_regions(const struct list_job *job)
     bool traffic = job->what == LIST_TRAFFIC;
     struct gtm_json *items = gtm_json_array();
     for (size_t r = 0; r < facts->intent->regions_count; r++)
-        gtm_json_append(items, traffic ? traffic_json(facts, r) : gtm_api_region(facts, r));
+        gtm_json_append(items,
+                        traffic ? traffic_json(job, r) : gtm_api_region(facts, job->picture, r));
     return gtm_api_print(
         gtm_api_list_root(traffic ? "TrafficList" : "RegionList", job->revision, items));
 }
@@ -94,7 +98,9 @@ static void list(struct gtm_api_req *req, enum list_what what, size_t pool)
         gtm_api_problem(req, 500, "internal", "out of memory");
         return;
     }
-    *job = (struct list_job){clone, gtm_publisher_revision(d->publisher), what, pool, page};
+    *job = (struct list_job){clone, gtm_publisher_revision(d->publisher), what, pool, page, NULL};
+    if (what == LIST_REGIONS || what == LIST_TRAFFIC)
+        job->picture = gtm_picture_ref(gtm_users_now(d->users));
     gtm_api_build(req, big, list_build, list_fini, job);
 }
 
@@ -168,10 +174,11 @@ static int find_region(struct gtm_api_req *req)
 
 void gtm_api_get_region(struct gtm_api_req *req)
 {
+    const struct gtm_api_parts *d = gtm_api_parts(req);
     int region = find_region(req);
     if (region >= 0)
         gtm_api_item(req, 200, "Region",
-                     gtm_api_region(gtm_api_facts(gtm_api_parts(req)), (size_t)region));
+                     gtm_api_region(gtm_api_facts(d), gtm_users_now(d->users), (size_t)region));
 }
 
 void gtm_api_put_region_admin(struct gtm_api_req *req)

@@ -57,6 +57,7 @@ struct gtm_peer {
     int64_t clock_ms;            /* … less this node's monotonic time, then */
     const struct gtm_json *sees; /* … names of the nodes that it sees up; borrowed, NULL = none */
     const struct gtm_json *problems; /* … what is wrong with it (told.c); the same */
+    const struct gtm_json *users;    /* … who asks it (gtm/users); the same */
 };
 
 /* NULL: out of memory. Starts to ask. */

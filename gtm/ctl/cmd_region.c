@@ -23,6 +23,8 @@ static const struct ctl_column columns[] = {
     {"DOMAIN", "failure_domain", CTL_COL_TEXT, true, false},
     {"OWNER", "/admin/owner", CTL_COL_TEXT, true, false},
     {"UNTIL", "/admin/until", CTL_COL_TEXT, true, false},
+    {"USERS", "users", CTL_COL_PERCENT, true, true},
+    {"BEFORE", "users_before", CTL_COL_PERCENT, true, true},
     {"REASON", "/admin/reason", CTL_COL_NOTE, true, false},
 };
 

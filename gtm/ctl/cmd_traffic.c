@@ -27,6 +27,8 @@ static const struct ctl_column traffic_columns[] = {
     {"NEXT", "/shift/next", CTL_COL_LEFT, false, true},
     {"HELD", "/shift/held_why", CTL_COL_NOTE, false, false},
     {"OWNER", "/shift/owner", CTL_COL_TEXT, false, false},
+    {"USERS", "users", CTL_COL_PERCENT, true, true},
+    {"BEFORE", "users_before", CTL_COL_PERCENT, true, true},
     {"REASON", "/shift/reason", CTL_COL_NOTE, true, false},
 };
 

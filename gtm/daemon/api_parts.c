@@ -45,6 +45,7 @@ static void renew(struct gtm_api_parts *parts)
         .operations = d->operations,
         .groups = d->groups,
         .publisher = d->publisher,
+        .users = d->users,
         .reload = d->reload,
         .secondary = d->secondary,
         .notifier = d->notifier,

@@ -109,6 +109,7 @@ static void on_second(void *arg)
     }
     gtm_history_look(d->history, gtm_state_facts(d->state));
     gtm_outlook_second(d);
+    gtm_users_second(d->users, d->dns);
     d->queries_at = (d->queries_at + 1) % (GTMD_QPS_SECONDS + 1);
     d->queries[d->queries_at] =
         counters.n[DNS_CNT_UDP] + counters.n[DNS_CNT_TCP] + counters.n[DNS_CNT_TLS];
@@ -467,6 +468,7 @@ void gtmd__free_parts(struct gtmd *d)
     gtm_reload_free(d->reload);
     gtm_operations_free(d->operations);
     gtm_regions_free(d->regions);
+    gtm_users_free(d->users);
     gtm_state_free(d->state);
     gtm_history_free(d->history);
     gtm_publisher_free(d->publisher);
@@ -532,6 +534,8 @@ static int start(struct gtmd *d, bool replace)
         rc = gtmd__open_sockets(d);
     if (!rc)
         rc = start_peers(d);
+    if (!rc)
+        rc = gtmd__count_users(d);
     if (!rc)
         rc = start_health(d);
     if (!rc)

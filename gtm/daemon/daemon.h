@@ -74,6 +74,7 @@ struct gtmd {
     struct gtm_operations *operations;
     struct gtm_regions *regions;
     struct gtm_publisher *publisher;
+    struct gtm_users *users;
     struct gtm_reload *reload;
     struct gtm_intent_sync *intent_sync; /* NULL: standalone */
     struct gtm_copies *copies;           /* the texts of those that came */
@@ -138,6 +139,8 @@ void gtmd__pause_cluster(struct gtmd *d, bool paused);
 void gtmd__cluster_second(struct gtmd *d);
 /* Before the store is closed. */
 void gtmd__stop_cluster(struct gtmd *d);
+/* users.c: makes d->users. GTMD_OK or an exit code. */
+int gtmd__count_users(struct gtmd *d);
 /* cookie.c: with secret_key, in a cluster. GTMD_OK or an exit code. */
 int gtmd__share_cookie(struct gtmd *d);
 /* api_parts.c: the API, closed, with what its handlers work with. NULL: out of memory. */

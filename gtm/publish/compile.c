@@ -69,7 +69,7 @@ int gtm__table_add(struct gtm__work *w, struct gtm__table *table, uint32_t *ret_
     return rc;
 }
 
-static uint32_t kinds_of(const struct gtm_dynamic_name *name)
+uint32_t gtm__kinds_of(const struct gtm_dynamic_name *name)
 {
     uint32_t kinds = 0;
     for (size_t i = 0; i < name->types_count; i++) {
@@ -94,7 +94,7 @@ static int add_table(struct gtm__work *w, const struct gtm_dynamic_name *name, u
                                .index = name->has_policy ? name->policy : name->group,
                                .reader = name->reader,
                                .max_lag_ms = name->max_lag_ms,
-                               .kinds = kinds_of(name)};
+                               .kinds = gtm__kinds_of(name)};
     table.alone = is_alone(w->out->intent, name, table.kinds);
     if ((table.kinds & GTM__KINDS_ADDRESS) != 0)
         table.kinds |= GTM__KINDS_ADDRESS;
@@ -341,6 +341,7 @@ struct gtm_compiled *gtm_compile_with(const struct gtm_intent *intent,
            collect_pools(&w);
     w.out->known_dir = NULL;
     keep_table_of(&w);
+    fine = fine && gtm__bunches_make(w.out, diags);
     gtm_free(w.checked);
     gtm__intern_fini(&w.tables);
     gtm_buf_fini(&w.key);
@@ -348,6 +349,7 @@ struct gtm_compiled *gtm_compile_with(const struct gtm_intent *intent,
         gtm_compiled_unref(w.out);
         return NULL;
     }
+    w.out->ranking = gtm__ranking(w.out);
     w.out->info.zones = w.out->zones_count;
     w.out->info.tables = w.out->tables_count;
     w.out->info.maps = w.out->maps_count;
@@ -372,6 +374,7 @@ void gtm_compiled_unref(struct gtm_compiled *c)
     gtm_free(c->maps);
     orders_unref(c->orders);
     gtm__latency_unref(c->latency);
+    gtm__bunches_unref(c->bunches);
     for (size_t i = 0; i < c->tables_count; i++)
         gtm_free(c->tables[i].fixed);
     gtm_free(c->tables);

@@ -48,21 +48,29 @@ bool gtm_publisher_names_group(const struct gtm_publisher *pub, const char *grou
     return first_table(pub, group) != 0;
 }
 
+static void keep(struct gtm_group_names *kept, const struct gtm_group_names *names)
+{
+    char last[REPL_NAME_BYTES];
+    memcpy(last, names->writer[0] ? names->writer : kept->last_writer, sizeof(last));
+    *kept = *names;
+    memcpy(kept->last_writer, last, sizeof(last));
+}
+
 int gtm_publisher_group(struct gtm_publisher *pub, const char *group,
                         const struct gtm_group_names *names)
 {
     struct gtm_group_names *kept = gtm_map_get(pub->groups, group);
     if (!names) {
         gtm_free(gtm_map_remove(pub->groups, group));
-    } else if (kept) {
-        *kept = *names;
-    } else {
-        kept = gtm_memdup(names, sizeof(*names));
+    } else if (!kept) {
+        kept = gtm_calloc(1, sizeof(*kept));
         if (!kept || gtm_map_put(pub->groups, group, kept, NULL) != GTM_OK) {
             gtm_free(kept);
             return GTM_ENOMEM;
         }
     }
+    if (names)
+        keep(kept, names);
     for (uint32_t t = first_table(pub, group); t != 0; t = pub->state->group_next[t - 1])
         gtm__table_mark(pub->state, t - 1);
     return GTM_OK;
@@ -141,10 +149,12 @@ static void fail(const struct choosing *c, const char *why)
 }
 
 /* Each once: members may share a host (RFC 2181 5). */
-static void add_address(const struct choosing *c, const uint8_t *addr)
+static void add_address(const struct choosing *c, int member, const uint8_t *addr)
 {
     struct gtm__group_answer *a = c->answer;
     size_t octets = c->family == 4 ? 4 : 16;
+    if (member >= 0 && member < REPL_MEMBERS_MAX)
+        a->members |= 1u << member;
     for (size_t i = 0; i < a->count; i++)
         if (memcmp(&a->rdata[i * octets], addr, octets) == 0)
             return;
@@ -162,7 +172,7 @@ static bool add_member(const struct choosing *c, const char *name)
     for (size_t i = 0; i < member->addresses_count; i++) {
         if (member->addresses[i].family != c->family)
             continue;
-        add_address(c, member->addresses[i].addr);
+        add_address(c, index, member->addresses[i].addr);
         note(c, name, NULL);
     }
     return member->addresses_count > 0;
@@ -203,7 +213,7 @@ static void add_writer(const struct choosing *c)
         say(c, POLICY_INFO, "the intent has no address of %s: the group knows it as %s",
             names->writer, names->address);
         if (inet_pton(c->family == 4 ? AF_INET : AF_INET6, names->address, addr) == 1) {
-            add_address(c, addr);
+            add_address(c, gtm_group_member(c->group, names->writer), addr);
             note(c, names->writer, NULL);
         }
     }

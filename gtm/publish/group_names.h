@@ -16,6 +16,7 @@ struct gtm_group_names {
     char writer[REPL_NAME_BYTES];  /* "" = nobody */
     char address[REPL_NAME_BYTES]; /* the writer's, for when the intent has none; "" = none */
     const char *why;               /* of nobody, after the group's name: "is not founded"; static */
+    char last_writer[REPL_NAME_BYTES]; /* the publisher's: the last that was not nobody */
     size_t standbys_count;
     struct {
         char name[REPL_NAME_BYTES];

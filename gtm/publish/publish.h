@@ -21,5 +21,6 @@
 #include "gtm/publish/in_force.h"
 #include "gtm/publish/publisher.h"
 #include "gtm/publish/settings.h"
+#include "gtm/publish/tables.h"
 
 #endif

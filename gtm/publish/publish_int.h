@@ -13,6 +13,7 @@
 #include "gtm/publish/group_names.h"
 #include "gtm/publish/intern.h"
 #include "gtm/publish/publisher.h"
+#include "gtm/publish/tables.h"
 #include "policies/policy.h"
 #include "policies/sticky.h"
 
@@ -103,6 +104,12 @@ struct gtm__latency {
     char **faults;                  /* by policy: why it is not what its file says, or NULL */
 };
 
+/* Counted: shared by compiles of one intent. */
+struct gtm__bunches {
+    atomic_int refs;
+    struct gtm_bunches all;
+};
+
 struct gtm_compiled {
     atomic_int refs;
     struct gtm_intent *intent;
@@ -123,6 +130,8 @@ struct gtm_compiled {
     size_t zones_count;
     struct gtm__orders *orders;
     struct gtm__latency *latency;
+    struct gtm__bunches *bunches;
+    uint64_t ranking;            /* see gtm_compiled_ranking */
     struct gtm_dead_route *dead; /* by policy, then by route */
     size_t dead_count, dead_cap;
     uint32_t *pool_first, *pool_tables; /* the tables that use pool p: [first[p], first[p + 1]) */
@@ -201,6 +210,17 @@ struct gtm__work {
 int gtm__table_add(struct gtm__work *w, struct gtm__table *table,
                    uint32_t *ret_number) GTM_MUST_CHECK;
 
+/* Bit n: it has enum dns_kind n. */
+uint32_t gtm__kinds_of(const struct gtm_dynamic_name *name);
+
+/* bunches.c. Sets compiled->bunches, once aliases have their tables. False: see the diags. */
+bool gtm__bunches_make(struct gtm_compiled *compiled, struct gtm_diags *diags);
+void gtm__bunches_unref(struct gtm__bunches *bunches); /* NULL is fine */
+
+/* tables.c */
+uint64_t gtm__ranking(const struct gtm_compiled *compiled); /* once it has its maps */
+uint32_t gtm__tag_of(const struct gtm_compiled *compiled, size_t table);
+
 /* alias.c */
 /* Finds the tables of all aliases, once all zones are loaded. False: errors are in the diags. */
 bool gtm__aliases_resolve(struct gtm__work *w);
@@ -217,6 +237,8 @@ bool gtm__zone_compile(struct gtm_compiled *out, const struct gtm_compiled *prev
 bool gtm__zone_fall_back(struct gtm_compiled *out, const struct gtm_compiled *previous, size_t i,
                          const uint32_t *table_of, char *fault, struct gtm_diags *diags);
 void gtm__zone_fini(struct gtm__zone *zone);
+/* All that makes two aliases of a zone share the slot of a type, as bytes. */
+void gtm__alias_key(const struct gtm_dynamic_name *name, uint16_t type, struct gtm_buf *key);
 /* The text of path could not be kept. */
 void gtm__good_failed(struct gtm_compiled *out, const char *path, const struct gtm_error *err);
 /* Where the zone's text is: its file, or its copy; new, NULL: out of memory. */
@@ -319,7 +341,8 @@ void gtm__picks_fini(struct gtm__picks_cache *cache);
 /* group_names.c */
 struct gtm__group_answer {
     uint32_t ttl_s;
-    uint32_t count; /* 0: NODATA or, with why, SERVFAIL */
+    uint32_t count;   /* 0: NODATA or, with why, SERVFAIL */
+    uint32_t members; /* whose addresses they are: bit n is the intent's n-th */
     char why[DNS_EDE_TEXT_MAX + GTM_NAME_MAX + 1];
     uint8_t rdata[REPL_MEMBERS_MAX * GTM_MEMBER_ADDRESSES_MAX * 16];
 };
@@ -349,6 +372,7 @@ struct gtm__spec {
 /* Writes what state->choice (of a fixed table: the table itself) answers as bytes into state->spec,
  * by which equal choices are recognised. GTM_ENOMEM. */
 int gtm__spec_write(struct gtm__spec *spec) GTM_MUST_CHECK;
+enum dns_outcome gtm__choice_outcome(const struct gtm__choice *choice);
 /* Makes the choice of those bytes. */
 struct dns_choice *gtm__spec_choice(struct gtm__spec *spec, struct gtm_error *err);
 /* Appends the rdata of an endpoint's record (not A, AAAA). weight: against its neighbours. False:

@@ -257,6 +257,13 @@ static enum dns_outcome outcome_of(enum policy_mode mode)
                                                                  : DNS_OUTCOME_ANSWER;
 }
 
+enum dns_outcome gtm__choice_outcome(const struct gtm__choice *choice)
+{
+    struct spec_head head;
+    memcpy(&head, choice->spec, sizeof(head));
+    return (enum dns_outcome)head.outcome;
+}
+
 static int spec_silent(struct gtm__spec *x, enum dns_outcome outcome, bool sticky)
 {
     struct spec_head head = {outcome, x->table->ttl_s, 0, sticky};

@@ -251,6 +251,7 @@ int gtm__table_build(struct gtm__serving *state, const struct gtm_states *states
     }
     count_modes(state->info, now, true);
     if (steer) {
+        dns_steer_tag(steer, gtm__tag_of(state->compiled, t));
         dns_steer_unref(now->steer);
         now->steer = steer;
     }

@@ -59,6 +59,14 @@ static void add_dynamic(struct load *l, const struct gtm_compiled *out,
     };
 }
 
+void gtm__alias_key(const struct gtm_dynamic_name *name, uint16_t type, struct gtm_buf *key)
+{
+    uint32_t head[] = {GTM__TABLE_LATER, type, name->has_ttl, name->ttl_s};
+    gtm_buf_clear(key);
+    gtm_buf_add(key, head, sizeof(head));
+    gtm_buf_adds(key, name->alias);
+}
+
 /* An alias has a slot for each type, since its target may have one from a policy and the other from
  * its zone file; which table that is turns out once all zones are loaded. */
 static int add_alias(struct load *l, const struct gtm_compiled *out,
@@ -70,12 +78,10 @@ static int add_alias(struct load *l, const struct gtm_compiled *out,
     struct gtm_buf key = {0};
     int rc = GTM_OK;
     for (size_t i = 0; rc == GTM_OK && i < count; i++) {
-        uint32_t slot = 0, head[] = {GTM__TABLE_LATER, types[i], name->has_ttl, name->ttl_s};
+        uint32_t slot = 0;
         if (types[i] != GTM_TYPE_A && types[i] != GTM_TYPE_AAAA)
             continue; /* the model refuses it */
-        gtm_buf_clear(&key);
-        gtm_buf_add(&key, head, sizeof(head));
-        gtm_buf_adds(&key, name->alias);
+        gtm__alias_key(name, types[i], &key);
         rc = key.failed ? GTM_ENOMEM : gtm__intern_add(seen, key.data, key.len, &slot, NULL);
         if (rc != GTM_OK)
             break;

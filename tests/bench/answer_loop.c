@@ -163,6 +163,7 @@ static bool right(const struct question *q, const uint8_t *out, size_t len, size
 int main(int argc, char **argv)
 {
     uint8_t query[128], out[DNS_UDP_PAYLOAD_MAX];
+    static struct dns_tally tally;
     struct dns_answerer answerer;
     const struct question *q = NULL;
 
@@ -175,6 +176,7 @@ int main(int argc, char **argv)
     }
     struct dns_view *view = make_view();
     dns_answerer_init(&answerer, 1);
+    answerer.tally = &tally; /* every question is noted: the dearest case */
     size_t query_len = make_query(q, query);
     size_t len = answer_loop(&answerer, view, query, query_len, out, strtoul(argv[2], NULL, 10));
     dns_view_unref(view);
