@@ -241,8 +241,10 @@ paths:
       responses: {"200": {$ref: "#/components/responses/Leader"}, "409": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
   /audit:
     get:
-      summary: "Who changed what and why, oldest first; without after the newest ones"
+      summary: "Who changed what and why, oldest first unless order says otherwise; without after or before the newest ones"
       parameters:
+        - {name: order, in: query, schema: {enum: [oldest, newest], default: oldest}}
+        - {name: before, in: query, description: "with order=newest: the `next` of the page before", schema: {type: integer, minimum: 1}}
         - {name: after, in: query, schema: {type: integer, minimum: 0}}
         - {name: limit, in: query, description: default 100, schema: {type: integer, minimum: 1, maximum: 1000}}
       responses: {"200": {$ref: "#/components/responses/AuditList"}}
@@ -254,7 +256,7 @@ paths:
         - {name: limit, in: query, description: default 1000, schema: {type: integer, minimum: 1, maximum: 1000}}
       responses: {"200": {description: "the entries; nothing while there are none", content: {application/jsonl: {schema: {type: string}}}}, "503": {$ref: "#/components/responses/Problem"}}
   /audit/verify:
-    get: {summary: Whether the audit chain is whole, responses: {"200": {$ref: "#/components/responses/AuditCheck"}, "503": {$ref: "#/components/responses/Problem"}}}
+    get: {summary: Whether the audit chain is whole, parameters: [{name: recent, in: query, description: "true is cheap: a check of the last 10 minutes (of a broken chain: the last minute) will do, and only newer entries are read. Else all are read now", schema: {type: boolean}}], responses: {"200": {$ref: "#/components/responses/AuditCheck"}, "503": {$ref: "#/components/responses/Problem"}}}
   /snapshots/{verb}:
     parameters: [{name: verb, in: path, required: true, schema: {enum: [save, restore, adopt]}}]
     post:
@@ -310,6 +312,11 @@ paths:
     get:
       summary: "One group with its lineage"
       responses: {"200": {$ref: "#/components/responses/Group"}, "404": {$ref: "#/components/responses/Problem"}}
+  /groups/{group}/lag:
+    parameters: [{$ref: "#/components/parameters/group"}]
+    get:
+      summary: "How far behind its members were in the last hour, as this node heard it since it started"
+      responses: {"200": {$ref: "#/components/responses/GroupLag"}, "404": {$ref: "#/components/responses/Problem"}}
   /groups/{group}/preflight:
     parameters: [{$ref: "#/components/parameters/group"}]
     get:
@@ -465,6 +472,13 @@ paths:
       summary: "Revisions of the intent that can be rolled back to, newest first"
       parameters: [{name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 10000, default: 50}}]
       responses: {"200": {$ref: "#/components/responses/IntentHistory"}, "422": {$ref: "#/components/responses/Problem"}}
+  /intent/diff:
+    get:
+      summary: "What one revision changed against another; its files have cluster.yaml first, and lines"
+      parameters:
+        - {name: from, in: query, description: "default: the parent of to; 0 = nothing", schema: {type: integer, minimum: 0}}
+        - {name: to, in: query, description: "default: the current one", schema: {type: integer, minimum: 1}}
+      responses: {"200": {$ref: "#/components/responses/IntentDiff"}, "404": {$ref: "#/components/responses/Problem"}, "422": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
   /intent/revisions/{rev}:
     parameters: [{name: rev, in: path, required: true, schema: {type: integer, minimum: 1}}]
     get:
@@ -696,8 +710,8 @@ components:
     Region: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: Region}, item: {$ref: "#/components/schemas/Region"}}}]}}}}
     NodeList: {description: list, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ListEnvelope"}, {properties: {kind: {const: NodeList}, items: {items: {type: object, required: [name, region, state, mode, admin, vantage, vantage_why, view, intent, build, api, started, seen_by, unseen_by, unheard, problems], properties: {vantage_why: {type: [string, "null"], description: why it has no vote}, problems: {type: [object, "null"], required: [critical, warning], description: "its own, as it says; null = an earlier version, which does not", properties: {critical: {type: integer}, warning: {type: integer}}}, seen_by: {type: [array, "null"], items: {type: string}, description: "the other nodes that see it; null where nobody can ask (no api.listen, here or there)"}, unseen_by: {type: [array, "null"], items: {type: string}, description: those that do not}, unheard: {type: [array, "null"], items: {type: string}, description: those whose word the node that was asked does not have}}}}}}]}}}}
     Leader: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: Leader}, item: {type: object, required: [node, region, fence, since, this_node], properties: {resigned: {type: string, description: who led before}}}}}]}}}}
-    AuditList: {description: list, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ListEnvelope"}, {properties: {kind: {const: AuditList}, items: {items: {type: object}}}}]}}}}
-    AuditCheck: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: AuditCheck}, item: {type: object, required: [sound, first, last, hash, error], properties: {hash: {type: [string, "null"], description: "of the newest entry: kept elsewhere it shows that nobody made the chain anew"}}}}}]}}}}
+    AuditList: {description: list, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ListEnvelope"}, {properties: {kind: {const: AuditList}, items: {items: {$ref: "#/components/schemas/AuditEntry"}}}}]}}}}
+    AuditCheck: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: AuditCheck}, item: {$ref: "#/components/schemas/AuditCheck"}}}]}}}}
     Snapshot: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: Snapshot}, item: {$ref: "#/components/schemas/Snapshot"}}}]}}}}
     FlowList: {description: list, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ListEnvelope"}, {properties: {kind: {const: FlowList}, items: {items: {$ref: "#/components/schemas/Flow"}}}}]}}}}
     Users: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: Users}, item: {allOf: [{$ref: "#/components/schemas/Users"}, {required: [choices]}]}}}]}}}}
@@ -706,6 +720,7 @@ components:
     GroupList: {description: list, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ListEnvelope"}, {properties: {kind: {const: GroupList}, items: {items: {$ref: "#/components/schemas/Group"}}}}]}}}}
     Group: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: Group}, item: {allOf: [{$ref: "#/components/schemas/Group"}, {required: [lineage]}]}}}]}}}}
     RegionPlan: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: RegionPlan}, item: {$ref: "#/components/schemas/RegionPlan"}}}]}}}}
+    GroupLag: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: GroupLag}, item: {$ref: "#/components/schemas/GroupLag"}}}]}}}}
     GroupPreflight: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: GroupPreflight}, item: {$ref: "#/components/schemas/GroupPreflight"}}}]}}}}
     GroupTrial: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: GroupTrial}, item: {$ref: "#/components/schemas/GroupTrial"}}}]}}}}
     GroupPlan: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: GroupPlan}, item: {$ref: "#/components/schemas/GroupPlan"}}}]}}}}
@@ -723,6 +738,7 @@ components:
     ConfigSchema: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: ConfigSchema}, item: {type: object}}}]}}}}
     Validation: {description: checked, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: Validation}, item: {$ref: "#/components/schemas/Validation"}}}]}}}}
     IntentRevision: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: IntentRevision}, item: {$ref: "#/components/schemas/IntentRevision"}}}]}}}}
+    IntentDiff: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: IntentDiff}, item: {$ref: "#/components/schemas/IntentDiff"}}}]}}}}
     IntentChange: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: IntentChange}, item: {$ref: "#/components/schemas/IntentChange"}}}]}}}}
     IntentBlobs: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: IntentBlobs}, item: {$ref: "#/components/schemas/IntentBlobs"}}}]}}}}
     IntentHistory: {description: list, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ListEnvelope"}, {properties: {kind: {const: IntentHistory}, items: {items: {$ref: "#/components/schemas/IntentSummary"}}}}]}}}}
@@ -781,6 +797,39 @@ components:
       type: object
       required: [severity, file, line, column, message]
       properties: {severity: {enum: [error, warning, note]}, file: {type: string}, line: {type: integer}, column: {type: integer}, width: {type: integer}, message: {type: string}}
+    AuditEntry:
+      type: object
+      required: [seq, at]
+      description: "as it is kept, with `at`; one that cannot be read has only seq, at and damaged"
+      properties:
+        v: {type: integer}
+        seq: {type: integer}
+        time: {type: integer, description: "Unix time, ms"}
+        at: {$ref: "#/components/schemas/Time"}
+        who: {type: [string, "null"]}
+        role: {type: [string, "null"], description: "of the certificate; local = over the socket"}
+        node: {type: [string, "null"], description: that was asked}
+        verb: {type: [string, "null"]}
+        subject: {type: [string, "null"]}
+        why: {type: [string, "null"]}
+        before: {type: [string, "null"], description: "a text, usually JSON; cut at 4,096 bytes"}
+        after: {type: [string, "null"]}
+        before_sha256: {type: string, description: of all of a text that was cut}
+        after_sha256: {type: string}
+        prev: {type: string, description: the hash of the entry before it}
+        hash: {type: string}
+        damaged: {const: true}
+    AuditCheck:
+      type: object
+      required: [sound, first, last, hash, error, wrong, checked]
+      properties:
+        sound: {type: boolean}
+        first: {type: integer, description: 0 = there are no entries}
+        last: {type: integer, description: that was found sound}
+        hash: {type: [string, "null"], description: "of the newest entry: kept elsewhere it shows that nobody made the chain anew"}
+        error: {type: [string, "null"]}
+        wrong: {type: [integer, "null"], description: "the first entry that is wrong or missing; null = none, or the head"}
+        checked: {$ref: "#/components/schemas/Time", description: when all entries were read last}
     Snapshot:
       type: object
       properties:
@@ -827,6 +876,20 @@ components:
           properties: {queries_total: {type: integer}, queries_per_second: {type: number, description: mean of the last ten seconds}, dropped_total: {type: integer}, truncated_total: {type: integer}, servfail_total: {type: integer}, tcp_clients: {type: integer}, rate_limited_per_second: {type: number}, listen: {type: array, items: {type: string}}, tls_listen: {type: array, items: {type: string}}}
         geo: {type: object, required: [loaded, databases, built_at, age_seconds, error], properties: {loaded: {type: boolean}, databases: {type: integer}, built_at: {$ref: "#/components/schemas/Time"}, age_seconds: {type: [number, "null"]}, error: {type: [string, "null"]}}}
         memory: {type: object, required: [rss_bytes], properties: {rss_bytes: {type: integer}}}
+    GroupLag:
+      type: object
+      required: [step_seconds, until, members]
+      properties:
+        step_seconds: {type: integer}
+        until: {$ref: "#/components/schemas/Time", description: "the end of the last step, which is under way"}
+        members:
+          type: array
+          items:
+            type: object
+            required: [name, lag_seconds]
+            properties:
+              name: {type: string}
+              lag_seconds: {type: array, minItems: 120, maxItems: 120, description: "the worst of each step, oldest first; null = not known, or it was the primary", items: {type: [number, "null"], minimum: 0}}
     GroupPreflight:
       type: object
       required: [group, ready, verdict, proofs, findings]
@@ -1773,8 +1836,10 @@ components:
         kinds: {type: array, items: {type: object, required: [kind, added, changed, removed, before], properties: {kind: {type: string}, added: {type: integer}, changed: {type: integer}, removed: {type: integer}, before: {type: integer}}}}
         objects: {type: array, items: {type: object, required: [kind, name, change], properties: {kind: {type: string}, name: {type: string}, change: {enum: [added, changed, removed]}, fields: {type: array, items: {type: object, required: [path, before, after], properties: {path: {type: string}, before: {type: [string, "null"]}, after: {type: [string, "null"]}}}}, fields_more: {type: integer}}}}
         objects_more: {type: integer}
+        from: {type: [integer, "null"], description: "GET /intent/diff; null = nothing"}
+        to: {type: integer}
         endpoints: {type: object, description: of pools that stay, required: [before, removed], properties: {before: {type: integer}, removed: {type: integer}}}
-        files: {type: array, items: {type: object, required: [name, change, added, removed, before, lines_added, lines_removed], properties: {name: {type: string}, change: {enum: [added, changed, removed]}, added: {type: integer}, removed: {type: integer}, before: {type: integer, description: lines}, lines_added: {type: array, items: {type: string}}, lines_removed: {type: array, items: {type: string}}, records: {type: object, description: "reload: of the zone or table, by name and type", required: [added, removed, before], properties: {added: {type: integer}, removed: {type: integer}, before: {type: integer}}}}}}
+        files: {type: array, items: {type: object, required: [name, change, added, removed, before, lines_added, lines_removed], properties: {name: {type: string}, change: {enum: [added, changed, removed]}, added: {type: integer}, removed: {type: integer}, before: {type: integer, description: lines}, lines_added: {type: array, items: {type: string}}, lines_removed: {type: array, items: {type: string}}, lines: {type: array, maxItems: 400, description: "GET /intent/diff: changed lines in their places with three around them, at most 4,000 of all files; number is the old one of a line that was removed, else the new one; a text is cut at 400 bytes", items: {type: object, required: [sign, number, text], properties: {sign: {enum: [" ", "+", "-"]}, number: {type: integer}, text: {type: string}}}}, lines_more: {type: integer, description: changed lines that are left out}, records: {type: object, description: "reload: of the zone or table, by name and type", required: [added, removed, before], properties: {added: {type: integer}, removed: {type: integer}, before: {type: integer}}}}}}
     IntentChange:
       type: object
       required: [dry_run, changed, base_rev, rev, diff, mass_delete, summary, warnings, diagnostics]

@@ -17,6 +17,7 @@
 #include "gtm/base/problems.h"
 #include "gtm/cluster/cluster.h"
 #include "gtm/config/config.h"
+#include "gtm/coord/auditor.h"
 #include "gtm/groups/groups.h"
 #include "gtm/heartbeat/heartbeat.h"
 #include "gtm/httpd/httpd.h"
@@ -76,6 +77,7 @@ struct gtm_api_parts {
     const struct gtm_in_force *now;
     const char *node_path;
     struct gtm_store *store;
+    struct gtm_auditor *auditor;
     struct gtm_events *events;
     struct gtm_lost *lost;
     struct gtm_state *state;

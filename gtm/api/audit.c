@@ -12,12 +12,32 @@
 
 #define AUDIT_LIMIT 100
 #define AUDIT_MAX   1000
-#define END         "audit/:" /* behind all numbers */
+#define NUMBER_MAX  INT64_C(999999999999) /* that a key has digits for */
+#define END         "audit/:"             /* behind all numbers */
 
 static void unavailable(struct gtm_api_req *req, int code, const struct gtm_error *err)
 {
     gtm_api_problem(req, 503, "unavailable", "the audit chain cannot be read: %s",
                     err && err->text[0] ? err->text : gtm_err_text(code));
+}
+
+static int64_t number_of(const struct gtm_store_entry *entry)
+{
+    return strtoll(entry->key + strlen(GTM_AUDIT_PREFIX), NULL, 10);
+}
+
+static struct gtm_json *entry_json(const struct gtm_store_entry *entry)
+{
+    struct gtm_json *one = gtm_json_parse(entry->value, entry->value_len, NULL);
+    if (gtm_json_i64(one, "seq", 0) < 1) {
+        gtm_json_free(one);
+        one = gtm_json_object();
+        gtm_json_add_i64(one, "seq", number_of(entry));
+        gtm_json_add_bool(one, "damaged", true);
+    }
+    if (!gtm_json_get(one, "at"))
+        gtm_json_add_time(one, "at", gtm_json_i64(one, "time", 0));
+    return one;
 }
 
 static void on_audit(void *arg, const struct gtm_store_fetched *fetched)
@@ -28,30 +48,114 @@ static void on_audit(void *arg, const struct gtm_store_fetched *fetched)
         return;
     }
     struct gtm_json *items = gtm_json_array();
-    for (size_t i = 0; i < fetched->count; i++) {
-        struct gtm_json *one =
-            gtm_json_parse(fetched->entries[i].value, fetched->entries[i].value_len, NULL);
-        one = one ? one : gtm_json_object();
-        gtm_json_add_time(one, "at", gtm_json_i64(one, "time", 0));
-        gtm_json_append(items, one);
-    }
+    for (size_t i = 0; i < fetched->count; i++)
+        gtm_json_append(items, entry_json(&fetched->entries[i]));
     gtm_api_list(req, "AuditList", items);
+}
+
+/* By this node's copy; all 0: there is none that can be read. */
+static struct gtm_audit_head head_of(const struct gtm_store *store)
+{
+    struct gtm_store_entry entry;
+    struct gtm_audit_head head;
+    if (gtm_store_get(store, GTM_AUDIT_HEAD, &entry) == GTM_OK &&
+        gtm_audit_head_parse(entry.value, entry.value_len, &head, NULL) == GTM_OK)
+        return head;
+    return (struct gtm_audit_head){0};
+}
+
+/* --- newest first: the store reads only forwards, so a page is a range of numbers --- */
+
+struct backwards {
+    struct gtm_api_req *req;
+    int64_t from, before, first;
+};
+
+static void read_backwards(struct backwards *page);
+
+static void on_backwards(void *arg, const struct gtm_store_fetched *fetched)
+{
+    struct backwards *page = arg;
+    size_t count = fetched->code ? 0 : fetched->count;
+    /* Too many bytes, and the newest are what was left out. */
+    if (count > 0 && fetched->more && number_of(&fetched->entries[count - 1]) < page->before - 1 &&
+        page->before - page->from > 1) {
+        page->from += (page->before - page->from) / 2;
+        read_backwards(page);
+        return;
+    }
+    if (fetched->code) {
+        unavailable(page->req, fetched->code, fetched->err);
+        gtm_free(page);
+        return;
+    }
+    struct gtm_json *items = gtm_json_array();
+    while (count > 0)
+        gtm_json_append(items, entry_json(&fetched->entries[--count]));
+    struct gtm_json *root = gtm_api_list_root(
+        "AuditList", gtm_publisher_revision(gtm_api_parts(page->req)->publisher), items);
+    if (page->from > page->first)
+        gtm_json_add_i64(root, "next", page->from);
+    else
+        gtm_json_add_null(root, "next");
+    gtm_api_json(page->req, 200, root);
+    gtm_free(page);
+}
+
+static void read_backwards(struct backwards *page)
+{
+    char from[GTM_AUDIT_KEY_BYTES], to[GTM_AUDIT_KEY_BYTES];
+    gtm_audit_key(page->from, from);
+    gtm_audit_key(page->before, to);
+    int rc =
+        gtm_store_fetch(gtm_api_parts(page->req)->store, from, to, AUDIT_MAX, on_backwards, page);
+    if (rc) {
+        unavailable(page->req, rc, NULL);
+        gtm_free(page);
+    }
+}
+
+static void get_newest(struct gtm_api_req *req, int64_t limit)
+{
+    struct gtm_audit_head head = head_of(gtm_api_parts(req)->store);
+    uint64_t asked = 0;
+    if (!gtm_api_query_u64(req, "before", 0, 1, NUMBER_MAX, &asked))
+        return;
+    int64_t before =
+        asked && (!head.seq || (int64_t)asked <= head.seq) ? (int64_t)asked : head.seq + 1;
+    struct backwards *page = gtm_malloc(sizeof(*page));
+    if (!page) {
+        gtm_api_problem(req, 500, "internal", "out of memory");
+        return;
+    }
+    *page = (struct backwards){req, before > limit ? before - limit : 0, before,
+                               head.first ? head.first : 1};
+    read_backwards(page);
 }
 
 void gtm_api_get_audit(struct gtm_api_req *req)
 {
     const struct gtm_api_parts *d = gtm_api_parts(req);
+    const char *order = gtm_api_query(req, "order");
+    bool newest = order && !strcmp(order, "newest");
     uint64_t after = 0, limit = AUDIT_LIMIT;
-    struct gtm_store_entry head;
     char from[GTM_AUDIT_KEY_BYTES];
+    if ((order && !newest && strcmp(order, "oldest") != 0) ||
+        gtm_api_query(req, newest ? "after" : "before")) {
+        gtm_api_problem(req, 400, "badrequest",
+                        "order must be oldest, which goes on with after, or newest, with before");
+        return;
+    }
     if (!gtm_api_query_u64(req, "after", 0, 0, INT64_MAX / 2, &after) ||
         !gtm_api_query_u64(req, "limit", AUDIT_LIMIT, 1, AUDIT_MAX, &limit))
         return;
-    if (!gtm_api_query(req, "after") && !gtm_store_get(d->store, GTM_AUDIT_HEAD, &head)) {
-        struct gtm_json *root = gtm_json_parse(head.value, head.value_len, NULL);
-        uint64_t seq = (uint64_t)gtm_json_i64(root, "seq", 0);
+    if (newest) {
+        get_newest(req, (int64_t)limit);
+        return;
+    }
+    if (!gtm_api_query(req, "after")) {
+        uint64_t seq = (uint64_t)head_of(d->store).seq;
         after = seq > limit ? seq - limit : 0; /* the newest */
-        gtm_json_free(root);
     }
     gtm_audit_key((int64_t)after + 1, from);
     int rc = gtm_store_fetch(d->store, from, END, (size_t)limit, on_audit, req);
@@ -59,7 +163,9 @@ void gtm_api_get_audit(struct gtm_api_req *req)
         gtm_api_problem(req, 503, "unavailable", "%s", gtm_err_text(rc));
 }
 
-static void on_verified(void *arg, const struct gtm_audit_report *report)
+/* --- verify --- */
+
+static void on_verified(void *arg, const struct gtm_audit_report *report, int64_t checked_ms)
 {
     const char *error = report->code == 0                     ? NULL
                         : report->err && report->err->text[0] ? report->err->text
@@ -74,12 +180,20 @@ static void on_verified(void *arg, const struct gtm_audit_report *report)
     gtm_json_add_i64(item, "last", report->last);
     gtm_json_add_str(item, "hash", report->hash[0] ? report->hash : NULL);
     gtm_json_add_str(item, "error", error);
+    if (report->wrong > 0)
+        gtm_json_add_i64(item, "wrong", report->wrong);
+    else
+        gtm_json_add_null(item, "wrong");
+    gtm_json_add_time(item, "checked", checked_ms);
     gtm_api_item(arg, 200, "AuditCheck", item);
 }
 
 void gtm_api_get_audit_verify(struct gtm_api_req *req)
 {
-    int rc = gtm_audit_verify_store(gtm_api_parts(req)->store, on_verified, req);
+    bool recent = false;
+    if (!gtm_api_query_bool(req, "recent", &recent))
+        return;
+    int rc = gtm_auditor_ask(gtm_api_parts(req)->auditor, recent, on_verified, req);
     if (rc)
         gtm_api_problem(req, 503, "unavailable", "%s", gtm_err_text(rc));
 }

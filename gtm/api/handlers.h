@@ -98,6 +98,8 @@ struct gtm_json *gtm_api_name_counts_json(const struct gtm_api_parts *d);
 /* groups.c */
 void gtm_api_get_groups(struct gtm_api_req *req);
 void gtm_api_get_group(struct gtm_api_req *req);
+/* lag.c */
+void gtm_api_get_group_lag(struct gtm_api_req *req);
 /* operations.c */
 void gtm_api_get_operations(struct gtm_api_req *req);
 void gtm_api_get_operation(struct gtm_api_req *req);
@@ -150,6 +152,8 @@ void gtm_api_get_intent(struct gtm_api_req *req);
 void gtm_api_get_intent_history(struct gtm_api_req *req);
 void gtm_api_get_intent_revision(struct gtm_api_req *req);
 void gtm_api_get_intent_blob(struct gtm_api_req *req);
+/* intent_diff.c */
+void gtm_api_get_intent_diff(struct gtm_api_req *req);
 /* apply.c */
 void gtm_api_post_intent(struct gtm_api_req *req);
 void gtm_api_post_group_trial(struct gtm_api_req *req);

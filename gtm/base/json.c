@@ -431,6 +431,12 @@ void gtm_json_append_i64(struct gtm_json *array, int64_t v)
     gtm_json_append(array, new_i64(v));
 }
 
+void gtm_json_append_num(struct gtm_json *array, double v)
+{
+    ready();
+    gtm_json_append(array, value_of(cJSON_CreateNumber(v)));
+}
+
 bool base__json_is_incomplete(const struct gtm_json *value)
 {
     return cnode(value)->type & INCOMPLETE;

@@ -78,6 +78,7 @@ void gtm_json_add_null(struct gtm_json *object, const char *key);
 void gtm_json_add_time(struct gtm_json *object, const char *key, int64_t wall_ms);
 void gtm_json_append_str(struct gtm_json *array, const char *s);
 void gtm_json_append_i64(struct gtm_json *array, int64_t v);
+void gtm_json_append_num(struct gtm_json *array, double v);
 /* A deep copy, or NULL. */
 /* Gives each string in value (keys are none) to edit, which may change it in place, not lengthen
  * it. */

@@ -17,6 +17,7 @@
 #include "gtm/config/apply.h"
 #include "gtm/config/chunks.h"
 #include "gtm/config/disk.h"
+#include "gtm/config/pair.h"
 #include "gtm/config/reload.h"
 #include "gtm/config/source.h"
 #include "gtm/config/sync.h"

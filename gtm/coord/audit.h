@@ -32,11 +32,16 @@ int gtm_audit_prune(struct gtm_store *store, int64_t keep, const struct gtm_stor
 struct gtm_audit_report {
     int code;            /* 0, GTM_ECORRUPT, or of gtm_store_fetch */
     int64_t first, last; /* seq of what was checked; 0 = there are none */
+    int64_t wrong;       /* GTM_ECORRUPT: the first entry that is wrong or missing; 0 = the head */
     const char *hash;    /* of the last; "" = there are none */
     const struct gtm_error *err;
 };
 typedef void gtm_audit_report_fn(void *arg, const struct gtm_audit_report *report);
 int gtm_audit_verify_store(struct gtm_store *store, gtm_audit_report_fn *done,
                            void *arg) GTM_MUST_CHECK;
+/* The same from where a walk that found the chain sound has ended. GTM_ECORRUPT then may also mean
+ * that the store was pruned beyond that place, or restored. */
+int gtm_audit_verify_on(struct gtm_store *store, const struct gtm_audit_check *from,
+                        gtm_audit_report_fn *done, void *arg) GTM_MUST_CHECK;
 
 #endif

@@ -10,6 +10,7 @@
 
 #include "gtm/base/mem.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 #define PAGE 1000
@@ -17,6 +18,8 @@
 struct walk {
     struct gtm_store *store;
     struct gtm_audit_check check;
+    int64_t wrong;
+    bool goes_on;     /* from an earlier walk */
     int64_t stuck_at; /* check.next when the head was found newer; a second time is damage */
     gtm_audit_report_fn *done;
     void *arg;
@@ -27,6 +30,7 @@ static void finish(struct walk *w, const struct gtm_error *err)
     w->done(w->arg, &(struct gtm_audit_report){.code = err->code,
                                                .first = w->check.first,
                                                .last = w->check.next ? w->check.next - 1 : 0,
+                                               .wrong = err->code == GTM_ECORRUPT ? w->wrong : 0,
                                                .hash = w->check.prev,
                                                .err = err});
     gtm_free(w);
@@ -45,12 +49,18 @@ static void on_head(void *arg, const struct gtm_store_fetched *fetched)
     struct gtm_audit_head head;
     const struct gtm_store_entry *e = fetched->count ? fetched->entries : NULL;
     int64_t at = w->check.next ? w->check.next : 1;
-    if (e && gtm_audit_head_parse(e->value, e->value_len, &head, &err) == GTM_OK &&
-        head.seq >= at && w->stuck_at != at) {
+    bool read = e && gtm_audit_head_parse(e->value, e->value_len, &head, &err) == GTM_OK;
+    if (read && head.seq >= at && w->stuck_at != at) {
         w->stuck_at = at;
         read_entries(w);
         return;
     }
+    if (read && w->goes_on && head.first > w->check.first)
+        w->check.first = head.first; /* pruned since */
+    w->wrong = !read                                            ? 0
+               : !w->check.first || w->check.first > head.first ? head.first
+               : head.seq < at                                  ? head.seq
+                                                                : at;
     err = (struct gtm_error){0};
     err.code = gtm_audit_verify_head(&w->check, e ? e->value : NULL, e ? e->value_len : 0, &err);
     finish(w, &err);
@@ -65,6 +75,8 @@ static void on_entries(void *arg, const struct gtm_store_fetched *fetched)
         err = *fetched->err;
     for (size_t i = 0; rc == GTM_OK && i < fetched->count; i++) {
         const struct gtm_store_entry *e = &fetched->entries[i];
+        w->wrong =
+            w->check.next ? w->check.next : strtoll(e->key + strlen(GTM_AUDIT_PREFIX), NULL, 10);
         rc = gtm_audit_verify(&w->check, e->key, e->value, e->value_len, &err);
     }
     if (rc == GTM_OK && fetched->more) {
@@ -102,6 +114,21 @@ int gtm_audit_verify_store(struct gtm_store *store, gtm_audit_report_fn *done, v
         return GTM_ENOMEM;
     *w = (struct walk){.store = store, .done = done, .arg = arg};
     int rc = gtm_store_fetch(store, GTM_AUDIT_PREFIX, "audit0", PAGE, on_entries, w);
+    if (rc != GTM_OK)
+        gtm_free(w);
+    return rc;
+}
+
+int gtm_audit_verify_on(struct gtm_store *store, const struct gtm_audit_check *from,
+                        gtm_audit_report_fn *done, void *arg)
+{
+    char key[GTM_AUDIT_KEY_BYTES];
+    struct walk *w = gtm_calloc(1, sizeof(*w));
+    if (!w)
+        return GTM_ENOMEM;
+    *w = (struct walk){.store = store, .check = *from, .goes_on = true, .done = done, .arg = arg};
+    gtm_audit_key(from->next, key);
+    int rc = gtm_store_fetch(store, key, "audit0", PAGE, on_entries, w);
     if (rc != GTM_OK)
         gtm_free(w);
     return rc;

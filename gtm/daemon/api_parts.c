@@ -38,6 +38,7 @@ static void renew(struct gtm_api_parts *parts)
         .now = &d->now,
         .node_path = d->node_path,
         .store = d->store,
+        .auditor = d->auditor,
         .events = d->events,
         .lost = &d->lost,
         .state = d->state,

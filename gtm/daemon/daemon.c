@@ -106,6 +106,7 @@ static void on_second(void *arg)
         gtm_operations_second(d->operations);
         gtm_regions_second(d->regions);
         gtm_lost_second(&d->lost);
+        gtm_auditor_second(d->auditor);
     }
     gtm_history_look(d->history, gtm_state_facts(d->state));
     gtm_outlook_second(d);
@@ -383,7 +384,8 @@ static int make_parts(struct gtmd *d)
     d->state = d->cluster ? gtm_state_new_follower(&state) : gtm_state_new_alone(&state);
     struct gtm_state_next *next = NULL;
     d->history = gtm_history_new(d->clock);
-    if (!d->state || !d->history || gtm_state_restore(d->state) ||
+    d->auditor = gtm_auditor_new(d->store, d->clock);
+    if (!d->state || !d->history || !d->auditor || gtm_state_restore(d->state) ||
         !(next = gtm_state_prepare(d->state, d->now.intent)))
         return gtmd__say(GTMD_FAILED, "out of memory");
     gtm_state_commit(d->state, next);
@@ -471,6 +473,7 @@ void gtmd__free_parts(struct gtmd *d)
     gtm_users_free(d->users);
     gtm_state_free(d->state);
     gtm_history_free(d->history);
+    gtm_auditor_free(d->auditor);
     gtm_publisher_free(d->publisher);
     gtm_events_free(d->events);
     gtm_told_fini(&d->told);

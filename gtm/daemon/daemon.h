@@ -64,6 +64,7 @@ struct gtmd {
     struct gtm_in_force now;
     char *node_path;
     struct gtm_store *store;
+    struct gtm_auditor *auditor;
     struct gtm_events *events;
     struct gtm_faults *faults; /* what it serves without */
     struct gtm_told told;      /* problems, to others */

@@ -101,6 +101,7 @@ static void collect_own(struct gtm_problem_list *c, const struct gtmd *d,
     gtm_peers_problems(d->peers, d->now.node->name, c);
     gtm_shared_cookie_problems(d->cookie, c);
     gtm_lost_problems(&d->lost, c);
+    gtm_auditor_problems(d->auditor, c);
     gtm_state_problems_own(age, d->health != NULL, c);
     check_outlook(c, d);
     gtm_secondary_problems(d->secondary, d->now.intent, c);

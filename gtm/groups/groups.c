@@ -61,6 +61,7 @@ static void tell_publisher(struct gtm_groups *groups, const char *name, struct g
     g->untold = false;
     if (repl_table_get(groups->table, name, &group, NULL) != GTM_OK)
         return;
+    gtm_lags_look(&groups->lags, &group.view, gtm_mono_ms(groups->opts.clock));
     /* A restored store names a former primary, until the agents have set it right. */
     if (group.view.own->epoch < g->active_epoch && repl_ahead(&group.view) >= 0)
         return;
@@ -215,6 +216,7 @@ void gtm_groups_second(struct gtm_groups *groups)
         groups->opts.try_store(groups->opts.ctx);
     }
     gtm_groups__sweep(groups);
+    gtm_lags_sweep(&groups->lags, gtm_mono_ms(groups->opts.clock));
     look_soon(groups, false);
 }
 
@@ -259,6 +261,7 @@ void gtm_groups_free(struct gtm_groups *groups)
         return;
     gtm_executor_free(groups->executor);
     gtm_groups__forget_commit(groups);
+    gtm_lags_fini(&groups->lags);
     repl_table_free(groups->table);
     gtm_store_unwatch(groups->opts.store, groups->head_watch);
     gtm_timer_free(groups->names_timer);
@@ -266,6 +269,11 @@ void gtm_groups_free(struct gtm_groups *groups)
     gtm_timer_free(groups->orders_timer);
     gtm_map_free(groups->all, gtm_free);
     gtm_free(groups);
+}
+
+const struct gtm_lags *gtm_groups_lags(const struct gtm_groups *groups)
+{
+    return &groups->lags;
 }
 
 struct repl_table *gtm_groups_table(const struct gtm_groups *groups)

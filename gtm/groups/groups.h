@@ -15,6 +15,7 @@
 #include "gtm/base/metrics.h"
 #include "gtm/base/problems.h"
 #include "gtm/groups/actuals.h"
+#include "gtm/groups/lags.h"
 #include "gtm/groups/regions.h"
 #include "gtm/operations/operations.h"
 #include "gtm/publish/publish.h"
@@ -68,6 +69,7 @@ bool gtm_groups_older(const struct gtm_groups *groups, char ret_node[REPL_NAME_B
 
 /* Borrowed. */
 struct repl_table *gtm_groups_table(const struct gtm_groups *groups);
+const struct gtm_lags *gtm_groups_lags(const struct gtm_groups *groups);
 
 /* Why a group of the intent has no spec in the store yet, and what to do; false: it has one. groups
  * NULL: a standalone node. */

@@ -35,6 +35,7 @@ struct gtm__groups_commit;
 struct gtm_groups {
     struct gtm_groups_opts opts;
     struct repl_table *table;
+    struct gtm_lags lags;
     struct gtm_map *all; /* name → struct gtm__group */
     size_t stored;       /* of them */
     bool incomplete;     /* there was no memory for one */

@@ -11,6 +11,7 @@ from group_harness import GROUP, MANUAL, READER, WRITER, Group, check_writers
 from group_servers import send
 from group_world import fixture_group, fixture_writer, frozen, nothing_changes, refused, wait_named  # noqa: F401
 from harness import wait_for
+from test_api import check, check_problem
 
 
 @pytest.fixture(scope="module", name="shared")
@@ -31,6 +32,19 @@ def test_names_answer_the_primary_and_its_standbys(group):
     wait_named(group, [h for h in group.hosts if h is not primary], READER)
     assert group.world.nodes[0].ask(WRITER).answer[0].ttl == 1
     assert "pg-spare" not in primary.value("SHOW synchronous_standby_names")
+
+
+def test_the_lag_of_the_last_hour_is_unknown_where_nothing_was_heard(group):
+    node = group.world.nodes[1]
+
+    def lags():
+        return {m["name"]: m["lag_seconds"] for m in check(node.get(f"/groups/{GROUP}/lag"), "GroupLag")["members"]}
+
+    standby = group.standbys()[0].name
+    wait_for(lambda: lags()[standby][-1] is not None, "the primary has told of its standby")
+    assert all(steps[:100] == [None] * 100 for steps in lags().values())
+    assert lags()[group.primary().name] == [None] * 120
+    check_problem(node.get("/groups/nope/lag"), 404, "notfound")
 
 
 def test_dry_run_changes_nothing(group):

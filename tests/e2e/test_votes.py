@@ -1,12 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Who says what of an endpoint: /health/votes on a standalone node and on every node of a cluster."""
+"""Who says what of an endpoint, on a standalone node and on every node of a cluster; and, with the same cluster, who changed what."""
 import json
 import time
 
 import pytest
 
 from cluster_harness import REGIONS, Cluster, Etcd
-from harness import WEB_PORT, ZONE, address, cluster, gtmd, health_of, wait_for, webs
+from harness import WEB_PORT, ZONE, address, cluster, gtmd, health_of, problem_names, wait_for, webs
 from test_api import check, check_problem
 
 # Each node runs a program of its own, so one of them can see what the others do not.
@@ -57,6 +57,8 @@ def test_a_standalone_node_is_its_own_only_vantage():
         was_down = [name for name, row in rows(node).items() if any(step and step["down"] for step in row["history"])]
         assert was_down == ["www-eu-west"], "history goes by name"
 
+        check_problem(node.get("/intent/diff"), 422, "standalone")
+        assert check(node.get("/audit?order=newest"), "AuditList")[0]["seq"] == node.get("/audit/verify?recent=true").item["last"]
         check_problem(node.get("/health/votes?pool=nope"), 404, "notfound")
         for query in ("only=sick", "limit=1001", "limit=0", "after=x"):
             check_problem(node.get("/health/votes?" + query), 400, "badrequest")
@@ -109,6 +111,64 @@ def test_every_node_tells_that_one_vantage_disagrees(world):
     assert set(json.loads(world.etcd.get("rtt/us-east-1"))["us"]) <= {"odd/one", *(f"www/www-{r}" for r in REGIONS)}
 
 
+def test_a_revision_is_compared_with_its_parent_or_any_other(world):
+    first, other = world.nodes[:2]
+    world.apply(world.text.replace("ttl: 30s", "ttl: 20s"), zones={"example.com.zone": ZONE + "new IN TXT \"<b>\"\n"})
+    world.apply(world.text + "# only a comment\n")
+    diff = check(other.get("/intent/diff?to=2"), "IntentDiff")
+    assert (diff["from"], diff["to"]) == (1, 2) and diff["objects"][0]["fields"] == [{"path": "ttl", "before": "30s", "after": "20s"}]
+    main, zone = diff["files"]
+    old = world.text.splitlines()
+    at = next(i for i, line in enumerate(old) if "ttl: 30s" in line)
+    assert main["name"] == "cluster.yaml" and "".join(line["sign"] for line in main["lines"]) == "   -+   "
+    assert main["lines"][3] == {"sign": "-", "number": at + 1, "text": old[at]}
+    assert zone["lines"][-1]["text"] == "new IN TXT \"<b>\"" and zone["lines_more"] == 0
+    assert check(first.get("/intent/diff"), "IntentDiff")["from"] == 2
+    same, = check(first.get("/intent/diff?from=1&to=3"), "IntentDiff")["files"]
+    assert [line["text"] for line in same["lines"] if line["sign"] != " "] == ["# only a comment"]
+    assert not check(first.get("/intent/diff?from=3"), "IntentDiff")["changed"]
+    for blob in (other.dir / "data" / "intent" / "blobs").iterdir():
+        blob.unlink()  # as on a node that joined later: they come from the store
+    born = check(other.get("/intent/diff?to=1"), "IntentDiff")
+    assert born["from"] is None and [line["text"] for line in born["files"][0]["lines"]] == old
+    for query, status, code in (("to=9", 404, "notfound"), ("from=9", 404, "notfound"), ("to=0", 400, "badrequest")):
+        check_problem(first.get("/intent/diff?" + query), status, code)
+
+
+def test_the_audit_is_read_backwards_and_a_broken_chain_is_everybodys_problem(world):
+    node, other = world.nodes[:2]
+
+    def order(state):
+        assert node.put("/pools/bare/admin", {"state": state, "reason": "audit"}).status == 200
+
+    for state in ("up", "auto", "up"):
+        order(state)
+    whole = check(node.get("/audit/verify"), "AuditCheck")
+    seen, query = [], ""
+    while query is not None:
+        reply = node.get("/audit?order=newest&limit=2" + query)
+        seen += [entry["seq"] for entry in check(reply, "AuditList")]
+        query = reply.json["next"] and f"&before={reply.json['next']}"
+    assert seen == list(range(whole["last"], 0, -1))
+    assert node.get("/audit?order=newest&limit=1&before=999999").items[0]["seq"] == whole["last"]
+    for query in ("order=up", "before=3", "order=newest&after=1", "order=newest&before=0"):
+        check_problem(node.get("/audit?" + query), 400, "badrequest")
+
+    key = "audit/000000000002"
+    text = world.etcd.get(key)
+    world.etcd.ctl("put", "/gtm/v1/" + key, "[]")
+    order("auto")
+    recent = node.get("/audit/verify?recent=true").item
+    assert (recent["sound"], recent["last"], recent["checked"]) == (True, whole["last"] + 1, whole["checked"]), "only the new one is read"
+    broken = check(node.get("/audit/verify"), "AuditCheck")
+    assert (broken["sound"], broken["wrong"]) == (False, 2) and node.get("/audit/verify?recent=true").item == broken
+    assert check(node.get("/audit?order=newest&before=3"), "AuditList")[0] == {"seq": 2, "damaged": True, "at": None}
+    problem = wait_for(lambda: next((p for p in other.get("/problems").items if p["name"] == "AuditBroken"), None), "another node tells")
+    assert "entry 2" in problem["detail"]
+    world.etcd.ctl("put", "/gtm/v1/" + key, text)
+    assert node.get("/audit/verify").item["sound"] and "AuditBroken" not in problem_names(node)
+
+
 def test_a_region_without_nodes_is_silent(world):
     world.webs["eu-west"].set("stopped")
     world["eu-west-1"].stop()
@@ -130,3 +190,4 @@ def test_without_etcd_old_votes_of_others_are_not_repeated(world):
     reply = node.get("/health/votes")
     assert check(reply, "VoteList")[0]["agree"] is None
     assert all(v["nodes"] is None and "etcd" in v["why"] for v in reply.json["vantages"])
+    check(node.get("/intent/diff"), "IntentDiff")  # what the disk has needs no store

@@ -305,38 +305,45 @@ static bool texts_differ(const struct gtm_intent_text *a, const struct gtm_inten
     return !a || !b || a->len != b->len || (a->len && memcmp(a->text, b->text, a->len) != 0);
 }
 
+/* room: see gtm__diff_hunks; NULL = none are told. One of the texts may be NULL. */
+static void add_file(struct gtm_json *files, const struct gtm_intent_text *then,
+                     const struct gtm_intent_text *now, size_t most, size_t *room)
+{
+    struct gtm_json *file = gtm__diff_lines(files, (now ? now : then)->name, then, now, most);
+    if (room)
+        gtm__diff_hunks(file, then, now, room);
+}
+
 /* Files by both lists; true when any text differs. */
 static bool add_files(struct gtm_json *root, const struct gtm_diff_side *before,
-                      const struct gtm_diff_side *after, size_t most)
+                      const struct gtm_diff_side *after, size_t most, size_t *room)
 {
-    bool any = texts_differ(find(before, GTM_MANIFEST_MAIN), find(after, GTM_MANIFEST_MAIN));
+    const struct gtm_intent_text *was = find(before, GTM_MANIFEST_MAIN);
+    const struct gtm_intent_text *is = find(after, GTM_MANIFEST_MAIN);
+    bool any = texts_differ(was, is);
     struct gtm_json *files = gtm_json_add_array(root, "files");
+    if (any && is && room)
+        add_file(files, was, is, most, room);
     for (size_t i = 0; i < after->files_count; i++) {
         const struct gtm_intent_text *now = &after->files[i], *then = find(before, now->name);
         if (strcmp(now->name, GTM_MANIFEST_MAIN) == 0 || !texts_differ(then, now))
             continue;
         any = true;
-        gtm__diff_lines(files, now->name, then, now, most);
+        add_file(files, then, now, most, room);
     }
     for (size_t i = 0; i < before->files_count; i++) {
         if (strcmp(before->files[i].name, GTM_MANIFEST_MAIN) == 0 ||
             find(after, before->files[i].name))
             continue;
         any = true;
-        gtm__diff_lines(files, before->files[i].name, &before->files[i], NULL, most);
+        add_file(files, &before->files[i], NULL, most, room);
     }
     return any;
 }
 
-struct gtm_json *gtm_intent_diff(const struct gtm_diff_side *before,
-                                 const struct gtm_diff_side *after, struct gtm_error *err)
-{
-    return gtm_intent_diff_upto(before, after, 0, err);
-}
-
-struct gtm_json *gtm_intent_diff_upto(const struct gtm_diff_side *before,
-                                      const struct gtm_diff_side *after, size_t most,
-                                      struct gtm_error *err)
+static struct gtm_json *diff_of(const struct gtm_diff_side *before,
+                                const struct gtm_diff_side *after, size_t most, size_t *room,
+                                struct gtm_error *err)
 {
     struct gtm__objects then = {0}, now = {0};
     struct gtm_yaml *then_yaml = NULL, *now_yaml = NULL;
@@ -360,7 +367,7 @@ struct gtm_json *gtm_intent_diff_upto(const struct gtm_diff_side *before,
         gtm_json_add(root, "objects", w->objects);
         gtm_json_add_i64(root, "objects_more", (int64_t)w->more);
         gtm_json_add_bool(root, "changed",
-                          add_files(root, before, after, most ? most : GTM_DIFF_LINES_MAX));
+                          add_files(root, before, after, most ? most : GTM_DIFF_LINES_MAX, room));
     }
     gtm__objects_fini(&then);
     gtm__objects_fini(&now);
@@ -371,6 +378,26 @@ struct gtm_json *gtm_intent_diff_upto(const struct gtm_diff_side *before,
         return root;
     gtm_json_free(root);
     return NULL;
+}
+
+struct gtm_json *gtm_intent_diff(const struct gtm_diff_side *before,
+                                 const struct gtm_diff_side *after, struct gtm_error *err)
+{
+    return gtm_intent_diff_upto(before, after, 0, err);
+}
+
+struct gtm_json *gtm_intent_diff_upto(const struct gtm_diff_side *before,
+                                      const struct gtm_diff_side *after, size_t most,
+                                      struct gtm_error *err)
+{
+    return diff_of(before, after, most, NULL, err);
+}
+
+struct gtm_json *gtm_intent_diff_shown(const struct gtm_diff_side *before,
+                                       const struct gtm_diff_side *after, struct gtm_error *err)
+{
+    size_t room = GTM_DIFF_HUNKS_MAX;
+    return diff_of(before, after, 0, &room, err);
 }
 
 struct gtm_json *gtm_intent_summary(const char *text, size_t len)

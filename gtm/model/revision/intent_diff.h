@@ -41,6 +41,17 @@ struct gtm_json *gtm_intent_diff_upto(const struct gtm_diff_side *before,
                                       const struct gtm_diff_side *after, size_t most,
                                       struct gtm_error *err);
 
+/* For reading. cluster.yaml is the first of "files" if it differs, and each file has its changed
+ * lines in their places, with three around them, comments too:
+ *     "lines":[{"sign":"-","number":44,"text":…},{"sign":"+","number":44,…}],"lines_more":0
+ * number: of a line that was removed its old one, else its new one. lines_more: changed ones that
+ * are left out. Not for gtm_intent_diff_mass. */
+#define GTM_DIFF_HUNKS_FILE_MAX 400u  /* lines of one file */
+#define GTM_DIFF_HUNKS_MAX      4000u /* of all */
+#define GTM_DIFF_LINE_BYTES     400u  /* longer ones end with "…" */
+struct gtm_json *gtm_intent_diff_shown(const struct gtm_diff_side *before,
+                                       const struct gtm_diff_side *after, struct gtm_error *err);
+
 /* Adds what differs in the lines of a file of both; without texts there is just its name. Returns
  * the new member of "files". */
 struct gtm_json *gtm_intent_diff_file(struct gtm_json *diff, const struct gtm_intent_text *before,

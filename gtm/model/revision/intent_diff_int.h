@@ -16,5 +16,11 @@
 struct gtm_json *gtm__diff_lines(struct gtm_json *files, const char *name,
                                  const struct gtm_intent_text *before,
                                  const struct gtm_intent_text *after, size_t most);
+uint64_t gtm__diff_hash(const char *text, size_t len);
+
+/* Adds "lines" and "lines_more" to a member of files. Either text may be NULL. Takes the lines that
+ * it tells from *room. */
+void gtm__diff_hunks(struct gtm_json *file, const struct gtm_intent_text *before,
+                     const struct gtm_intent_text *after, size_t *room);
 
 #endif

@@ -20,7 +20,7 @@ struct lines {
     size_t count;
 };
 
-static uint64_t hash_of(const char *text, size_t len)
+uint64_t gtm__diff_hash(const char *text, size_t len)
 {
     uint64_t h = 0xcbf29ce484222325u; /* FNV-1a */
     for (size_t i = 0; i < len; i++)
@@ -66,7 +66,7 @@ static int split(const struct gtm_intent_text *file, struct lines *ret)
             len--;
         size_t blank = len ? strspn(text, " \t") : 0;
         if (len && text[blank] != ';' && text[blank] != '#')
-            ret->items[ret->count++] = (struct line){hash_of(text, len), (uint32_t)at,
+            ret->items[ret->count++] = (struct line){gtm__diff_hash(text, len), (uint32_t)at,
                                                      (uint32_t)(len < UINT32_MAX ? len : 0)};
         at = next;
     }

@@ -5,6 +5,7 @@
 #include "store_fixture.h"
 
 #include "gtm/coord/audit.h"
+#include "gtm/coord/auditor.h"
 
 #define CHAIN 6
 
@@ -369,11 +370,74 @@ static void memory_may_fail_anywhere(void **state)
 
 #define CHAIN_TEST(f) cmocka_unit_test_setup_teardown(f, make_chain, free_chain)
 
+static int answers;
+
+static void on_answer(void *arg, const struct gtm_audit_report *r, int64_t checked_ms)
+{
+    report = *r;
+    if (--answers == 0 && arg)
+        gtm_loop_stop(loop);
+}
+
+/* Three ask at once. Returns the first entry that is wrong, 0 = none. */
+static int64_t ask(struct gtm_auditor *auditor, bool recent)
+{
+    answers = 3;
+    for (int i = 0; i < 3; i++)
+        assert_int_equal(gtm_auditor_ask(auditor, recent, on_answer, auditor), 0);
+    assert_int_equal(gtm_loop_run(loop), 0);
+    assert_int_equal(answers, 0);
+    assert_int_equal(report.code, report.wrong ? GTM_ECORRUPT : 0);
+    return report.wrong;
+}
+
+static void remove_entry(int64_t seq)
+{
+    char key[GTM_AUDIT_KEY_BYTES];
+    struct outcome o = {.stop = true};
+    gtm_audit_key(seq, key);
+    struct gtm_store_change c = {.kind = GTM_STORE_DELETE, .key = key, .expect = GTM_STORE_ANY};
+    assert_int_equal(gtm_store_commit(store, &c, 1, done, &o), 0);
+    assert_int_equal(gtm_loop_run(loop), 0);
+}
+
+static void a_recent_check_reads_only_what_came_until_it_is_old(void **state)
+{
+    struct gtm_clock_fake clock;
+    struct outcome pruned = {.stop = true};
+    gtm_clock_fake_init(&clock);
+    struct gtm_auditor *auditor = gtm_auditor_new(store, &clock.clock);
+    assert_int_equal(audit(NULL, 0, "a").code, 0);
+    assert_int_equal(ask(auditor, true), 0);
+    answers = 1;
+    assert_int_equal(gtm_auditor_ask(auditor, true, on_answer, NULL), 0);
+    assert_int_equal(answers, 0); /* from memory */
+
+    for (int i = 0; i < 6; i++)
+        assert_int_equal(audit(NULL, 0, "b").code, 0);
+    assert_int_equal(gtm_audit_prune(store, 4, NULL, done, &pruned), 0);
+    assert_int_equal(gtm_loop_run(loop), 0);
+    assert_int_equal(ask(auditor, true), 0); /* pruned beyond what was checked: no damage */
+    assert_int_equal(report.first, 4);
+
+    remove_entry(6);
+    assert_int_equal(audit(NULL, 0, "c").code, 0);
+    assert_int_equal(ask(auditor, true), 0);
+    assert_int_equal(report.last, 8);
+    clock.mono_ns += GTM_AUDITOR_SOUND_MS * UINT64_C(1000000);
+    assert_int_equal(ask(auditor, true), 6);
+    remove_entry(4);
+    remove_entry(5);
+    assert_int_equal(ask(auditor, false), 4);
+    gtm_auditor_free(auditor);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         STORE_TEST(an_entry_comes_with_its_change),
         STORE_TEST(an_empty_chain_is_fine),
+        STORE_TEST(a_recent_check_reads_only_what_came_until_it_is_old),
         STORE_TEST(own_guards_end_it_and_the_head_does_not),
         STORE_TEST(many_at_once_keep_their_order),
         STORE_TEST(closing_tells_all_that_wait),

@@ -292,12 +292,105 @@ static void what_is_unclear_is_refused(void **state)
     }
 }
 
+static struct gtm_json *shown(const char *before, const char *after)
+{
+    struct gtm_intent_text a[2] = {{"cluster.yaml", "{}", 2}, {"z", before, strlen(before)}};
+    struct gtm_intent_text b[2] = {{"cluster.yaml", "{}", 2}, {"z", after, strlen(after)}};
+    struct gtm_error err = {0};
+    struct gtm_json *diff =
+        gtm_intent_diff_shown(&(struct gtm_diff_side){a, 2}, &(struct gtm_diff_side){b, 2}, &err);
+    assert_non_null(diff);
+    return diff;
+}
+
+/* A letter is a line: "-2b +2x" for "ab" and "ax". */
+static const char *hunks(const char *before, const char *after)
+{
+    static char out[1000];
+    char texts[2][64] = {"", ""};
+    size_t at = 0;
+    for (size_t side = 0; side < 2; side++)
+        for (const char *c = side ? after : before; *c; c++)
+            snprintf(texts[side] + strlen(texts[side]), 3, "%c\n", *c);
+    struct gtm_json *diff = shown(texts[0], texts[1]);
+    const struct gtm_json *line = gtm_json_first(gtm_json_pointer(diff, "/files/0/lines"));
+    for (out[0] = '\0'; line; line = gtm_json_next(line))
+        at +=
+            (size_t)snprintf(out + at, sizeof(out) - at, "%s%d%s", gtm_json_str(line, "sign", "?"),
+                             (int)gtm_json_i64(line, "number", 0), gtm_json_str(line, "text", "?"));
+    gtm_json_free(diff);
+    return out;
+}
+
+static void changed_lines_stand_in_their_places(void **state)
+{
+    assert_string_equal(hunks("ab", "ax"), " 1a-2b+2x");
+    assert_string_equal(hunks("", "ab"), "+1a+2b");
+    assert_string_equal(hunks("ab", ""), "-1a-2b");
+    assert_string_equal(hunks("abcdefghijklmnop", "abcdXefghijklnop"),
+                        " 2b 3c 4d+5X 6e 7f 8g 11j 12k 13l-13m 14n 15o 16p");
+    assert_string_equal(hunks("abc", "bca"), "-1a 1b 2c+3a");
+}
+
+static size_t common(const char *a, const char *b)
+{
+    if (!*a || !*b)
+        return 0;
+    size_t x = *a == *b ? 1 + common(a + 1, b + 1) : common(a + 1, b);
+    size_t y = *a == *b ? 0 : common(a, b + 1);
+    return x > y ? x : y;
+}
+
+static void no_more_lines_change_than_must(void **state)
+{
+    uint32_t seed = 1;
+    for (int round = 0; round < 500; round++) {
+        char texts[2][10] = {"", ""};
+        size_t signs[2] = {0};
+        for (size_t side = 0; side < 2; side++)
+            for (size_t i = 0, len = (seed >> 20) % 10; i < len || (i == 0 && side); i++)
+                texts[side][i] = (char)('a' + ((seed = seed * 1664525u + 1013904223u) >> 24) % 3);
+        for (const char *c = hunks(texts[0], texts[1]); *c; c++) {
+            signs[0] += *c == '-';
+            signs[1] += *c == '+';
+        }
+        for (size_t side = 0; side < 2; side++)
+            assert_int_equal(signs[side], strlen(texts[side]) - common(texts[0], texts[1]));
+    }
+}
+
+static void many_and_long_lines_are_bounded(void **state)
+{
+    struct gtm_buf texts[2] = {{0}, {0}};
+    for (int i = 0; i < 300; i++)
+        gtm_buf_adds(&texts[1], "€");
+    gtm_buf_addc(&texts[1], '\n');
+    for (int i = 0; i < 20000; i++) { /* more edits than all rounds reach */
+        gtm_buf_addf(&texts[0], "old %d\r\n", i);
+        gtm_buf_addf(&texts[1], i % 2 ? "old %d\r\n" : "new %d\r\n", i);
+    }
+    struct gtm_json *diff = shown(texts[0].data, texts[1].data);
+    const struct gtm_json *lines = gtm_json_pointer(diff, "/files/0/lines");
+    assert_int_equal(gtm_json_count(lines), GTM_DIFF_HUNKS_FILE_MAX);
+    assert_string_equal(gtm_json_as_str(gtm_json_pointer(lines, "/0/text")), "old 0");
+    const char *cut = gtm_json_as_str(gtm_json_pointer(lines, "/1/text"));
+    assert_string_equal(cut + 396, "€…");
+    assert_in_range(gtm_json_as_i64(gtm_json_pointer(diff, "/files/0/lines_more"), 0), 19600,
+                    40000);
+    gtm_json_free(diff);
+    gtm_buf_fini(&texts[0]);
+    gtm_buf_fini(&texts[1]);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(objects_fields_and_files),
         cmocka_unit_test(order_counts_only_in_lists),
         cmocka_unit_test(lines_of_files),
+        cmocka_unit_test(changed_lines_stand_in_their_places),
+        cmocka_unit_test(no_more_lines_change_than_must),
+        cmocka_unit_test(many_and_long_lines_are_bounded),
         cmocka_unit_test(long_things_are_cut),
         cmocka_unit_test(mass_deletes),
         cmocka_unit_test(endpoints_and_records_count),
