@@ -1257,7 +1257,7 @@ components:
       description: "x-extensible-enum has those of this version, which problems.md explains; later versions may have others, and other nodes may tell them"
       x-extensible-enum: [
         AddressMissing, AgentOff, AgentSilent, AliasWrong, ApiNotListening, ApprovalWaits, ArchiveHole, ArchiverFails,
-        AutoNeedsApproval, AutomationPaused, CertificateExpiresSoon, CertificateWrong, CheckNotMade, ClockOff, ConfigReloadFailed,
+        AuditBroken, AutoNeedsApproval, AutomationPaused, CertificateExpiresSoon, CertificateWrong, CheckNotMade, ClockOff, ConfigReloadFailed,
         CopiesNotKept, DiskNearlyFull, DnsNotListening, EndpointHeld, EndpointsNotChecked, ExecutorNotRunning, GeoDatabaseMissing,
         GeoDatabaseStale, GroupNotFounded, GroupStoreBehind, GroupUnprotected, GroupUnreadable, GroupWaits, GuardMissing,
         HealthUnknown, InMaintenance, IntentDamaged, IntentNotServed, IsolatedFrozen, KindNotActive, LagBeyondRpo,

@@ -21,6 +21,7 @@ static const struct title {
     {"ApprovalWaits", "The failover of @ waits for you"},
     {"ArchiveHole", "The archive of @ has a hole"},
     {"ArchiverFails", "@ cannot archive"},
+    {"AuditBroken", "The audit chain is broken"},
     {"AutoNeedsApproval", "A failover of @ would need an approval"},
     {"AutomationPaused", "Automation is paused"},
     {"CertificateExpiresSoon", "A certificate is at its end"},

@@ -2,6 +2,7 @@
  *
  * gtmctl audit: the chain shown, exported, and checked, where it is kept or in an exported file.
  */
+#include "gtm/base/clock.h"
 #include "gtm/base/mem.h"
 #include "gtm/ctl/client.h"
 #include "gtm/ctl/commands.h"
@@ -183,6 +184,11 @@ static int check_file(const char *path, struct gtm_json **ret_root)
     gtm_json_add_str(item, "hash", export.check.prev[0] != 0 ? export.check.prev : NULL);
     gtm_json_add_str(item, "error",
                      rc == GTM_OK ? NULL : gtm_error_format(&err, text, sizeof(text)));
+    if (rc != GTM_OK && export.check.next > 0 && !export.ended)
+        gtm_json_add_i64(item, "wrong", export.check.next);
+    else
+        gtm_json_add_null(item, "wrong");
+    gtm_json_add_time(item, "checked", gtm_wall_ms(gtm_clock_system()));
     *ret_root = ctl_envelope("AuditCheck", NULL);
     gtm_json_add(*ret_root, "item", item);
     return CTL_OK;

@@ -100,6 +100,8 @@ const struct ctl_command ctl_commands[] = {
      ctl_describe},
     {"health", "list", "", 0, 0, WATCH | CTL_OPT_POOL, "every check with its evidence", NULL,
      ctl_health_list},
+    {"health", "votes", "", 0, 0, WATCH | CTL_OPT_POOL,
+     "every endpoint with what each region says of it", NULL, ctl_health_votes},
     {"health", "show", "POOL/ENDPOINT", 1, 1, WATCH, "the checks of one endpoint", NULL,
      ctl_health_show},
     {"health", "check", "POOL[/ENDPOINT]", 1, 1, OUT | CTL_OPT_DRY_RUN | CTL_OPT_WAIT, "probe now",

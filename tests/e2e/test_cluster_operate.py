@@ -198,7 +198,7 @@ def test_an_exported_audit_chain_is_checked_without_gtmd(world):
         return gtmctl.run("audit", "verify", "-f", str(path), *more)
 
     item = json.loads(good(check(text, "-o", "json")).out)["item"]
-    assert item == now
+    assert item["checked"] and {**item, "checked": now["checked"]} == now
     good(check(text, stdin=True))
     half = len(lines) // 2
     forged = [*lines]

@@ -46,6 +46,7 @@ READING = {
     "explain plain.example.com --client 2001:db8::/32": ("192.0.2.99", "zone file"),
     "health list": ("POOL", "MONITOR", "EVIDENCE", "HTTP 200"),
     "health list --pool www": ("www-ap-south",),
+    "health votes --pool www": ("www-ap-south", "up by this node's checks"),
     "health show www/www-us-east": ("www-us-east", "HTTP 200"),
     "endpoint list": ("POOL", "SERVES", "www-eu-west"),
     "endpoint list www": ("POOL", "SERVES", "www-eu-west"),

@@ -5,6 +5,7 @@ import time
 
 import pytest
 
+import gtmctl
 from cluster_harness import REGIONS, Cluster, Etcd
 from harness import WEB_PORT, ZONE, address, cluster, gtmd, health_of, problem_names, wait_for, webs
 from test_api import check, check_problem
@@ -78,6 +79,7 @@ def test_ten_thousand_endpoints_come_a_page_at_a_time():
         print(f"a page of 200 among 10,003: {time.monotonic() - began:.3f} s")
         assert (len(page["items"]), page["total"], page["next"]) == (200, 10003, 200)
         assert len(node.get("/health/votes?limit=1000&after=9003").items) == 1000
+        assert len(gtmctl.run("--socket", str(node.socket), "health", "votes").out.splitlines()) == 1 + 10003
 
 
 @pytest.fixture(scope="module", name="world")
@@ -106,6 +108,8 @@ def test_every_node_tells_that_one_vantage_disagrees(world):
         assert (row["health"], row["agree"], row["needs"], row["of"]) == ("up", 2, 2, 3)
         assert row["verdict"].startswith("script: up: 2 of 3 regions (needs 2); down: ap-south ")
         assert row["votes"][2]["evidence"].startswith("script: ") and row["votes"][2]["latency_seconds"] is None
+    head, line = (text.split() for text in world.nodes[0].ctl("health", "votes", "--pool", "odd").out.splitlines())
+    assert head[5:8] == list(REGIONS) and "up up down script: up: 2 of 3" in " ".join(line)
     bare = rows(world.nodes[0])["unchecked"]
     assert (bare["verdict"], bare["agree"], bare["unwell"], bare["history"]) == ("nothing checks it", None, False, [None] * 48)
     assert set(json.loads(world.etcd.get("rtt/us-east-1"))["us"]) <= {"odd/one", *(f"www/www-{r}" for r in REGIONS)}
