@@ -94,7 +94,10 @@ static SSL *ssl_of(struct evhttp_connection *evcon)
 static bool is_guest(const struct connection *con)
 {
     const SSL *ssl = con->listener->opts.expects_guests ? ssl_of(con->evcon) : NULL;
-    return ssl && SSL_is_init_finished(ssl) && !SSL_get0_peer_certificate(ssl);
+    /* Messages behind a handshake make it unfinished again for a while: who has said something is
+     * past it. */
+    return ssl && (con->talks || con->asked || SSL_is_init_finished(ssl)) &&
+           !SSL_get0_peer_certificate(ssl);
 }
 
 static bool is_stranger(const struct connection *con)

@@ -134,7 +134,7 @@ static void put(struct gtm_sessions_file *file, const char *text, uint64_t chang
         if (text && !saved)
             gtm_log_error(GTM_LOG_WARN, "api", "sessions cannot be saved: a restart ends them",
                           &err);
-        if (!saved && unlink(file->path) != 0 && errno != ENOENT)
+        if (!saved && access(file->path, F_OK) == 0 && unlink(file->path) != 0)
             gtm_log(GTM_LOG_ERROR, "api", "ended sessions may come back: remove this file",
                     gtm_kv_str("file", file->path),
                     gtm_kv_str("error", gtm_err_text(gtm_err_from_errno(errno))));
