@@ -3,6 +3,7 @@
 import contextlib
 import http.client
 import json
+import time
 import urllib.parse
 
 from certs import API_PORT, Client, context
@@ -19,8 +20,8 @@ class Node(Gtmd):
         self.certs, self.address = certs, address(n)
         self.server = f"{self.address}:{API_PORT}"
         certs.make("node", "us-east", "test-1", address(1), address(2))
-        certs.user("viewer", "gone")
         if not (certs.dir / "ca.crl").exists():
+            certs.user("viewer", "gone")
             certs.make("revoke", "gone")
         pem, key = certs.pair("test-1")
         tls = f"tls: {{ca: {certs.ca}, cert: {pem}, key: {key}, crl: {certs.dir}/ca.crl}}"
@@ -93,7 +94,9 @@ class Browser:
 
 def next_event(stream, name):
     """The data of the next event of that name."""
+    end = time.monotonic() + DEADLINE_S
     for line in stream:
+        assert time.monotonic() < end, f"no event {name}"
         if line == f"event: {name}\n".encode():
             return json.loads(next(x for x in stream if x.startswith(b"data:"))[5:])
     raise AssertionError(f"the stream has ended without {name}")

@@ -15,9 +15,11 @@ import threading
 
 import pytest
 
+from certs import API_PORT
+from cluster_harness import Etcd, Node as Member
 from gtmctl import ENV, GTMCTL, run
-from harness import DEADLINE_S, wait_for
-from page_access import DRAIN, Browser, refusal
+from harness import DEADLINE_S, address, wait_for
+from page_access import DRAIN, Browser, Node, next_event, refusal
 from test_api import check
 from test_page_access import CSP, DIST, fixture_certs, fixture_shared, running  # noqa: F401
 
@@ -62,7 +64,10 @@ def test_the_page_with_the_callers_rights(shared):
             assert browser.ask("GET", "/session").item == {k: v for k, v in item.items() if k != "key"}
             assert refusal(browser.ask("POST", "/session/links", {})) == (403, "denied")
         assert refusal(there.first.ask(*DRAIN)) == (403, "denied")
-        assert here.first.ask(*DRAIN).status == 200
+        with here.first.stream() as stream:
+            next_event(stream, "overview")
+            assert here.first.ask(*DRAIN).status == 200
+            wait_for(lambda: next_event(stream, "overview")["status"]["endpoints"]["overridden"], "the order comes by the stream")
         assert here.first.ask(DRAIN[0], DRAIN[1], {"state": "auto"}).status == 200
         with shared.without_actions():
             assert refusal(here.first.ask(*DRAIN)) == (403, "readonly")
@@ -87,7 +92,9 @@ def test_others_on_the_host_get_nothing(shared):
         for path in ("/metrics", "/a.js/../api/v1/status", "//api/v1/status", "/api/v1/../v1/status", "/api/v2/status"):
             assert browser.fetch("GET", path).status == 404, path
         assert shared.get("/overrides").items == []
-        assert browser.ask("DELETE", "/session").status == 200
+        with browser.stream() as stream:
+            assert browser.ask("DELETE", "/session").status == 200
+            stream.read()  # it ends
         assert refusal(browser.ask("GET", "/status")) == (401, "session")
 
 
@@ -113,15 +120,16 @@ def test_a_link_to_the_node_itself(shared):
     browser = Browser(done.out.strip(), shared.certs.ca).enter()
     assert run("ui", "--end", "all", *shared.flags("otto")).code == 10
     assert run("ui", "--end", "otto", *shared.flags("bea")).out.endswith(": 1\n")
-    assert browser.ask("GET", "/status").status == 401
+    assert refusal(browser.ask("GET", "/status")) == (401, "session")
     assert run("ui", "--end", "all", *shared.flags("bea")).out.endswith(": 1\n")
 
 
 def test_gtmd_goes_and_comes_and_a_certificate_is_revoked(certs):
     certs.user("viewer", "ruth")
     with running(certs, 2) as node, ui("--socket", node.socket) as here, ui(*node.flags("ruth")) as there:
-        here.first.enter()
-        assert node.stop() == 0
+        with here.first.enter().stream() as stream:
+            assert node.stop() == 0
+            assert next_event(stream, "end")["detail"]
         there.first.enter()
         for browser in (here.first, there.first):
             reply = browser.ask(*DRAIN)
@@ -169,3 +177,25 @@ def test_a_slow_browser_holds_gtmd_up_and_costs_no_memory(tmp_path):
             with pytest.raises((http.client.HTTPException, ConnectionError)):
                 port.first.ask("GET", "/status")
         server.shutdown()
+
+
+def test_it_goes_on_through_another_node(certs):
+    with Etcd(members=1), contextlib.ExitStack() as stack:
+        nodes = [stack.enter_context(contextlib.closing(Member(address(2 + i), f"n{i}", "us-east", [f"http://{address(101)}:2379"]))) for i in (1, 2)]
+        for i, node in enumerate(nodes, 1):
+            pem, key = certs.node("us-east", f"n{i}")
+            node.certs, node.server = certs, f"{node.address}:{API_PORT}"
+            node.write("node.yaml", node.node_text.replace(f"socket: {node.socket}", f"socket: {node.socket}, listen: \"{node.server}\", "
+                                                           f"tls: {{ca: {certs.ca}, cert: {pem}, key: {key}}}"))
+            node.spawn_only()
+        wait_for(lambda: nodes[0].up() and nodes[0].get("/overview").item["elsewhere"], "they know of each other")
+        asked = 'gtm_api_requests_total{route="/api/v1/overview",method="GET",code="200"}'
+        before = nodes[0].metrics()[asked]
+        with ui(*Node.flags(nodes[0], "vera")) as free, ui(*Node.flags(nodes[0], "vera"), "--node", "n1") as bound:
+            wait_for(lambda: nodes[0].metrics()[asked] > before, "it has asked who else there is")
+            assert free.first.enter().ask("GET", "/node").item["name"] == "n1"
+            nodes[0].stop(signal.SIGKILL)
+            assert bound.first.enter().ask("GET", "/node").status == 502
+            wait_for(lambda: free.first.ask("GET", "/node").status == 200, "another node answers")
+            assert free.first.ask("GET", "/node").item["name"] == "n2"
+            assert bound.first.ask("GET", "/node").status == 502

@@ -16,7 +16,7 @@ import pytest
 from certs import Certs, ask, connect, context
 from harness import METRICS_PORT, ROOT, UnixConnection, address, wait_for
 from lengths import long
-from page_access import DRAIN, Browser, Node, refusal
+from page_access import DRAIN, Browser, Node, next_event, refusal
 from test_api import check
 
 FAILED = (ssl.SSLError, ConnectionError)
@@ -256,8 +256,22 @@ def test_nothing_outlasts_the_makers_certificate(node):
     node.certs.odd("brief", "URI:gtm:user/viewer/brief", days=("20200101000000Z", end.strftime("%Y%m%d%H%M%SZ")))
     late, browser = link(node, "brief"), link(node, "brief").enter()
     assert seconds_until(browser.ask("GET", "/session").item["ends"]) <= 4
-    wait_for(lambda: browser.ask("GET", "/version").status == 401, "the session ends", every_s=0.2)
-    assert refusal(late.use_link()) == (401, "session")
+    with browser.stream() as of_session, certified(node, "brief").stream() as of_certificate:
+        assert [next_event(s, "end")["code"] for s in (of_session, of_certificate)] == ["session", "denied"]
+    assert refusal(browser.ask("GET", "/version")) == refusal(late.use_link()) == (401, "session")
+
+
+@long
+def test_200_pages_behind_one_address(node):
+    """They stay for longer than a stranger may."""
+    browser = link(node).enter()
+    with contextlib.ExitStack() as stack:
+        streams = [stack.enter_context(browser.stream()) for _ in range(200)]
+        stranger = stack.enter_context(contextlib.closing(browser.connect()))
+        assert browser.fetch("GET", "/", con=stranger).status == 200
+        stranger.sock.settimeout(45)
+        assert stranger.sock.recv(1) == b""
+        assert browser.ask("GET", "/status").status == 200 and node.metrics()["gtm_api_streams"] == len(streams)
 
 
 @long
