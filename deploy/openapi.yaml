@@ -54,7 +54,8 @@ paths:
         | `end` | ProblemDetails | before gtmd closes it: the certificate (403 `denied`) or session (401 `session`) has ended, or gtmd stops or hands over (503 `unavailable`) |
 
         Among the last 200, up to 100 places go to events that are not about single endpoints or pools, so ids may have gaps.
-        Making and sending overviews takes about 4 % of the control thread at most: with very many endpoints or readers changes come later.
+        Overviews have an allowance of 4 ms of the control thread a second. Where many changes meet many readers or endpoints they come less
+        often, but at least every 5 s; a change of a region, group or operation may take 40 ms a second, and does not wait.
         A reader is dropped, without `end`, when more than 1 MiB waits for it or it takes nothing for 30 s. A node takes 384
         streams over TLS and 224 on its socket; further ones get 503 `busy`.
       parameters:

@@ -16,9 +16,10 @@
 #include <string.h>
 
 #define TICK_MS  100
+#define SETTLE_MS 60 /* an order is in force, then saved, then audited: one overview for all that */
 #define ID_BYTES 48
 /* The loop writes later, where it cannot be timed. Over TLS, by tests/bench/run page. */
-#define WRITE_US           30
+#define WRITE_US           35
 #define WRITE_BYTES_PER_US 500
 
 struct gtm_api_feed {
@@ -28,6 +29,8 @@ struct gtm_api_feed {
     struct gtm_api_pace pace;
     uint64_t sent_id; /* all readers have the events up to this one */
     uint64_t mark;    /* when the overview was made last */
+    uint64_t urgent; /* count_urgent at that time */
+    bool settled; /* the mark was another one at the last tick already */
     uint64_t news;    /* digest of the one that all have */
 };
 
@@ -148,6 +151,13 @@ static void go_round(struct gtm_api_feed *feed, uint64_t now_ms)
                                 .to_all = letter.to_all});
 }
 
+static uint64_t count_urgent(const struct gtm_events *events)
+{
+    return gtm_events_count(events, GTM_EVENT_REGION_CHANGED) +
+           gtm_events_count(events, GTM_EVENT_GROUP_CHANGED) +
+           gtm_events_count(events, GTM_EVENT_OPERATION_CHANGED);
+}
+
 static void on_tick(void *arg)
 {
     struct gtm_api_feed *feed = arg;
@@ -155,8 +165,19 @@ static void on_tick(void *arg)
         return;
     feed->parts->renew(feed->parts);
     uint64_t now_ms = gtm_mono_ms(feed->parts->clock), mark = gtm_api_overview_mark(feed->parts);
-    if (gtm_api_pace_due(&feed->pace, now_ms, mark != feed->mark || count_readers(feed, true))) {
+    uint64_t urgent = count_urgent(feed->parts->events);
+    bool newcomers = count_readers(feed, true) > 0;
+    if (mark != feed->mark && !feed->settled && !newcomers) {
+        feed->settled = true;
+        gtm_timer_start(feed->timer, SETTLE_MS);
+        return;
+    }
+    enum gtm_api_need need = newcomers || urgent != feed->urgent ? GTM_API_NEED_URGENT
+                             : mark != feed->mark ? GTM_API_NEED_CHANGE : GTM_API_NEED_NONE;
+    if (gtm_api_pace_due(&feed->pace, now_ms, need)) {
         feed->mark = mark;
+        feed->urgent = urgent;
+        feed->settled = false;
         go_round(feed, now_ms);
     }
     uint64_t rest_ms = feed->pace.free_ms > now_ms ? feed->pace.free_ms - now_ms : TICK_MS;

@@ -8,16 +8,23 @@
 
 #define BUSY_SHARE 25
 #define LOOK_SHARE 800
+#define ALLOWED_SHARE 250
+#define SAVED_MS 15000 /* of time, whose allowance can be saved up */
 
 bool gtm_api_pace_beats(const struct gtm_api_pace *pace, uint64_t now_ms)
 {
     return now_ms >= pace->beat_ms;
 }
 
-bool gtm_api_pace_due(const struct gtm_api_pace *pace, uint64_t now_ms, bool wanted)
+bool gtm_api_pace_due(const struct gtm_api_pace *pace, uint64_t now_ms, enum gtm_api_need need)
 {
-    return gtm_api_pace_beats(pace, now_ms) ||
-           (now_ms >= pace->free_ms && (wanted || now_ms >= pace->look_ms));
+    if (gtm_api_pace_beats(pace, now_ms))
+        return true;
+    if (now_ms < pace->free_ms)
+        return false;
+    if (need == GTM_API_NEED_NONE)
+        return now_ms >= pace->look_ms && pace->paid_ms <= now_ms + SAVED_MS / 4;
+    return need == GTM_API_NEED_URGENT || pace->paid_ms <= now_ms + SAVED_MS;
 }
 
 static uint64_t at_least(uint64_t least, uint64_t value)
@@ -28,7 +35,10 @@ static uint64_t at_least(uint64_t least, uint64_t value)
 void gtm_api_pace_done(struct gtm_api_pace *pace, uint64_t now_ms,
                        const struct gtm_api_round *round)
 {
-    uint64_t rest_ms = (round->making_us + round->sending_us) * BUSY_SHARE / 1000;
+    uint64_t cost_us = round->making_us + round->sending_us, rest_ms = cost_us * BUSY_SHARE / 1000;
+    uint64_t paid_ms = at_least(now_ms, pace->paid_ms) + cost_us * ALLOWED_SHARE / 1000;
+    uint64_t latest_ms = now_ms + SAVED_MS + GTM_API_PACE_BEAT_MS; /* a storm is not paid off for hours */
+    pace->paid_ms = paid_ms < latest_ms ? paid_ms : latest_ms;
     pace->free_ms = now_ms + at_least(round->to_all ? GTM_API_PACE_GAP_MS : 0, rest_ms);
     pace->look_ms = now_ms + at_least(GTM_API_PACE_LOOK_MS, round->making_us * LOOK_SHARE / 1000);
     if (round->to_all)
