@@ -15,8 +15,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define TICK_MS  100
-#define SETTLE_MS 60 /* an order is in force, then saved, then audited: one overview for all that */
+#define TICK_MS 100
+#define SETTLE_MS                                                                   \
+    60 /* an order is in force, then saved, then audited: one overview for all that \
+        */
 #define ID_BYTES 48
 /* The loop writes later, where it cannot be timed. Over TLS, by tests/bench/run page. */
 #define WRITE_US           35
@@ -29,8 +31,8 @@ struct gtm_api_feed {
     struct gtm_api_pace pace;
     uint64_t sent_id; /* all readers have the events up to this one */
     uint64_t mark;    /* when the overview was made last */
-    uint64_t urgent; /* count_urgent at that time */
-    bool settled; /* the mark was another one at the last tick already */
+    uint64_t urgent;  /* count_urgent at that time */
+    bool settled;     /* the mark was another one at the last tick already */
     uint64_t news;    /* digest of the one that all have */
 };
 
@@ -173,7 +175,8 @@ static void on_tick(void *arg)
         return;
     }
     enum gtm_api_need need = newcomers || urgent != feed->urgent ? GTM_API_NEED_URGENT
-                             : mark != feed->mark ? GTM_API_NEED_CHANGE : GTM_API_NEED_NONE;
+                             : mark != feed->mark                ? GTM_API_NEED_CHANGE
+                                                                 : GTM_API_NEED_NONE;
     if (gtm_api_pace_due(&feed->pace, now_ms, need)) {
         feed->mark = mark;
         feed->urgent = urgent;

@@ -6,10 +6,10 @@
 
 #include <string.h>
 
-#define BUSY_SHARE 25
-#define LOOK_SHARE 800
+#define BUSY_SHARE    25
+#define LOOK_SHARE    800
 #define ALLOWED_SHARE 250
-#define SAVED_MS 15000 /* of time, whose allowance can be saved up */
+#define SAVED_MS      15000 /* of time, whose allowance can be saved up */
 
 bool gtm_api_pace_beats(const struct gtm_api_pace *pace, uint64_t now_ms)
 {
@@ -37,7 +37,8 @@ void gtm_api_pace_done(struct gtm_api_pace *pace, uint64_t now_ms,
 {
     uint64_t cost_us = round->making_us + round->sending_us, rest_ms = cost_us * BUSY_SHARE / 1000;
     uint64_t paid_ms = at_least(now_ms, pace->paid_ms) + cost_us * ALLOWED_SHARE / 1000;
-    uint64_t latest_ms = now_ms + SAVED_MS + GTM_API_PACE_BEAT_MS; /* a storm is not paid off for hours */
+    uint64_t latest_ms =
+        now_ms + SAVED_MS + GTM_API_PACE_BEAT_MS; /* a storm is not paid off for hours */
     pace->paid_ms = paid_ms < latest_ms ? paid_ms : latest_ms;
     pace->free_ms = now_ms + at_least(round->to_all ? GTM_API_PACE_GAP_MS : 0, rest_ms);
     pace->look_ms = now_ms + at_least(GTM_API_PACE_LOOK_MS, round->making_us * LOOK_SHARE / 1000);

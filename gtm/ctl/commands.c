@@ -50,7 +50,9 @@ const struct ctl_command ctl_commands[] = {
     {"status", NULL, "", 0, 0, STATUS, "regions, pools and problems at a glance", NULL, ctl_status},
     {"problems", NULL, "", 0, 0, STATUS | CTL_OPT_ACKNOWLEDGE | CTL_OPT_DRY_RUN | CTL_OPT_REASON,
      "what is wrong now, here and on other nodes, and what to do",
-     "  Others' problems are those that they say of themselves.\n", ctl_problems},
+     "  Others' problems are those that they say of themselves. What follows from another problem\n"
+     "  stands under it.\n",
+     ctl_problems},
     {"events", NULL, "", 0, 0, OUT | CTL_OPT_FOLLOW | CTL_OPT_LIMIT, "what happened, oldest first",
      "  With -f and -o json: one event a line.\n", ctl_events},
     {"ui", NULL, "", 0, 0, OUT | CTL_OPT_UI, "the operators' page, in your browser",

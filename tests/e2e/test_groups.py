@@ -145,4 +145,7 @@ def test_lost_primary_of_a_manual_group_waits_for_the_operator(group, writer):
              "only the mode stands in the way", every_s=0.1)
     done = group.run("failover", "--reason", "the host burns")
     assert (done["from"], done["automatic"], done["reason"]) == (old.name, False, "the host burns")
+    node = group.world.running()[0]
+    last = wait_for(lambda: (f := node.get("/overview").item["last_failover"]) and f["operation"] == done["id"] and f, "the overview has it")
+    assert (last["group"], last["lossless"]) == (GROUP, True) and last["outage_seconds"] > 0
     writer.wait(group[done["to"]].address)

@@ -67,6 +67,7 @@ def test_a_failover_within_the_target_is_automatic_and_its_loss_is_counted(group
     with cut_off_with_loss(group) as (old, node):
         group.primary(but=old, node=node)
     assert operation(group)["automatic"] and group.show()["loss"]["forecast_seconds"] <= RPO_S
+    assert node.get("/overview").item["last_failover"]["lossless"] is False
 
 
 @long

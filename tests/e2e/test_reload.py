@@ -156,7 +156,7 @@ def test_flip_is_quick_and_ordered(world):
     wait_for(lambda: node.addresses("first.example.com") == [address(12)], "garbage counts as down")
     servers[0].set("ok")
     wait_for(lambda: node.addresses("first.example.com") == [address(11)], "it is back")
-    events = node.get(f"/events?after={last}").items
+    events = [e for e in node.get(f"/events?after={last}").items if e["type"] != "RegionChanged"]
     assert [(e["type"], e["subject"], e["to"]) for e in events] == [
         ("HealthChanged", "endpoint/www/www-us-east", "down"), ("HealthChanged", "endpoint/www/www-us-east", "up")]
     assert all(e["cause"] for e in events)

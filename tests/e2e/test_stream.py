@@ -124,17 +124,22 @@ def test_a_region_that_is_out_explains_its_pool(node, certs, servers):
         assert stream.told("RegionChanged")[-1] == ("region/eu-west", "down", "up") and "RegionDown" not in causes(back)
 
 
-def test_a_problem_that_makes_no_event_is_noticed(node):
-    with Stream(node) as stream:
-        stream.until("overview")
-        events = len(stream.events)
-        node.write("node.yaml", node.node_text + "nonsense: 1\n")
+def test_a_problem_without_an_event_is_noticed_and_words_of_files_stay_on_the_host(node, certs):
+    with Stream(node) as local, over_tls(node, certs) as remote:
+        local.until("overview")
+        events = len(local.events)
+        node.write("node.yaml", node.node_text + "hunter2: 1\n")
         try:
-            stream.until("overview", lambda o: "RestartWouldFail" in causes(o))
+            for stream in (local, remote):
+                assert ("hunter2" in str(stream.until("overview", lambda o: "RestartWouldFail" in causes(o)))) == (stream is local)
+            assert len(local.events) == events and node.post("/reload").status == 422
+            with over_tls(node, certs) as late:
+                for stream in (local, remote, late):
+                    assert ("hunter2" in stream.until("event", lambda e: e["type"] == "ConfigReloadFailed")["cause"]) == (stream is local)
         finally:
             node.write("node.yaml", node.node_text)
-        stream.until("overview", lambda o: "RestartWouldFail" not in causes(o))
-        assert len(stream.events) == events
+            assert node.post("/reload").status == 200
+        local.until("overview", lambda o: not {"RestartWouldFail", "ConfigReloadFailed"} & set(causes(o)))
 
 
 def test_newlines_and_markup_stay_one_line_of_data(node):

@@ -149,4 +149,4 @@ def run(options, report, scratch, net):
             report.bar(f"{PAGES} pages, {what}", f"{watched - alone:.2f} ms/s", watched - alone < BAR_MS, f"< {BAR_MS} ms/s")
     report.table(f"The control thread with {PAGES} open pages over TLS, ms of processor time a second",
                  ["", "no page", f"{PAGES} pages", "their cost", "overviews/s", "bytes/s a page", "order → last page, max ms"], rows,
-                 [f"{seconds} s each, on a standalone node. A change is an order. Handshakes, and what a page asks besides its stream, are not in it."])
+                 [f"{seconds} s each, on a standalone node. A change is an order. Handshakes and other requests of pages are not in it."])

@@ -37,7 +37,8 @@ static void a_calm_day_has_only_its_beat(void **state)
 {
     for (uint64_t making_us = 10; making_us <= 100000; making_us *= 10)
         assert_int_equal(live(making_us, 8000, GTM_API_NEED_NONE).sent, 12);
-    assert_in_range(live(1000, 0, GTM_API_NEED_NONE).spent_us, 50000, 90000); /* and looks in between */
+    assert_in_range(live(1000, 0, GTM_API_NEED_NONE).spent_us, 50000,
+                    90000); /* and looks in between */
     assert_int_equal(live(100000, 0, GTM_API_NEED_NONE).spent_us, 12 * 100000);
 }
 
@@ -48,13 +49,15 @@ static void a_storm_takes_a_small_share(void **state)
         assert_in_range(minute.spent_us, 1, 60000000 / 24);
         assert_in_range(minute.sent, 12, 60000 / GTM_API_PACE_GAP_MS);
     }
-    assert_int_equal(live(1000000, 0, GTM_API_NEED_URGENT).sent, 12); /* the sign of life comes all the same */
+    assert_int_equal(live(1000000, 0, GTM_API_NEED_URGENT).sent,
+                     12); /* the sign of life comes all the same */
 }
 
 static void small_changes_keep_to_the_allowance(void **state)
 {
     for (uint64_t sending_us = 1000; sending_us <= 16000; sending_us *= 2)
-        assert_in_range(live(500, sending_us, GTM_API_NEED_CHANGE).spent_us, 60 * 4000, 60 * 4000 + 60000 + 16500);
+        assert_in_range(live(500, sending_us, GTM_API_NEED_CHANGE).spent_us, 60 * 4000,
+                        60 * 4000 + 60000 + 16500);
     struct gtm_api_pace pace = {0};
     uint64_t now_ms = 1000;
     for (int i = 0; i < 7; i++, now_ms += 250) { /* what was saved up goes without a wait */
