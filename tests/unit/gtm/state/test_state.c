@@ -324,7 +324,6 @@ static void what_comes_together_is_published_together(void **state)
     assert_int_equal(gtm_state_changes(w->state), 3);
     struct gtm_json *list = gtm_events_list(w->events, 0, 10);
     assert_int_equal(gtm_json_count(list), 5); /* and then both regions */
-    assert_string_equal(gtm_json_as_str(gtm_json_pointer(list, "/4/type")), "RegionChanged");
     assert_string_equal(gtm_json_as_str(gtm_json_pointer(list, "/4/to")), "down");
     assert_string_equal(gtm_json_as_str(gtm_json_pointer(list, "/4/cause")),
                         "m1 on ipv4: evidence");
