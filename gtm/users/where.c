@@ -213,6 +213,7 @@ static bool add_choices(struct gtm__where *w, const struct gtm__asker *asker,
                               before->share[before->regions[i]] * per_s};
         struct spread heirs;
         double all = 0;
+        heirs.count = 0; /* the rest is not worth clearing */
         if (asker->steered.policy && before->count <= SECONDS_MAX)
             fine = heirs_of(w, asker, before, sum.from, &heirs, &all);
         if (all <= 0)

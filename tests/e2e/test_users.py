@@ -103,6 +103,20 @@ def test_a_cluster_counts_all_its_nodes(tmp_path):
             assert shares(us, "users_before")[2] == 0
 
 
+def test_what_a_rate_limit_holds_back_is_nobody():
+    node = Gtmd(intent([address(11 + i) for i in range(3)]), zones=ZONES)
+    node.write("node.yaml", node.node_text.replace("threads: 1}", "threads: 1, rate_limit: {responses_per_s: 1, slip: 1}}"))
+    try:
+        node.start()
+        whole = sum(bool(node.ask("www.example.com", subnet=PLACES[US]).answer) for _ in range(100))
+        assert 0 < whole < 100
+        ask(node, "www", {EU: whole}, tcp=True)
+        counted(node, 2 * whole)
+        assert shares(node, "users_before") == near(0.5, 0.5, 0)
+    finally:
+        node.close()
+
+
 @long
 def test_200000_names_do_not_stall_the_loop():
     rows = "".join(f"      - {{name: n{i}, policy: {'canary' if i % 1000 == 999 else 'place'}}}\n" for i in range(199_990))
