@@ -12,13 +12,14 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define FORMAT     1
-#define NAME_BYTES (2 * GTM_NAME_MAX + 2)
-#define KEY_BYTES  (sizeof("rtt/") + 64)
-#define BYTES_MAX  (GTM_RTT_ENDPOINTS * (NAME_BYTES + 24) + 64)
-#define US_MAX     INT64_C(3600000000)
-#define MOVED_US   5000
-#define CHECKS_MAX 2000u /* that one look asks the engine for */
+#define FORMAT       1
+#define NAME_BYTES   (2 * GTM_NAME_MAX + 2)
+#define KEY_BYTES    (sizeof("rtt/") + 64)
+#define BYTES_MAX    (GTM_RTT_ENDPOINTS * (NAME_BYTES + 24) + 64)
+#define US_MAX       INT64_C(3600000000)
+#define MOVED_US     5000
+#define EARLY_WRITES 3u    /* need not wait a minute: the first probes are the slowest */
+#define CHECKS_MAX   2000u /* that one look asks the engine for */
 
 uint64_t gtm_rtt_own_us(const struct gtm_intent *intent, size_t pool, size_t endpoint,
                         struct health_engine *engine)
@@ -126,11 +127,13 @@ void gtm_rtt_second(struct gtm_rtt *rtt, struct gtm_store *store, const struct g
     if (!engine || now_ms < rtt->look_ms)
         return;
     struct gtm_json *stored = gtm_rtt_read(store, rtt->node), *now = measure(intent, engine);
-    if (gtm_rtt_due(stored, now, rtt->wrote_ms ? now_ms - rtt->wrote_ms : UINT64_MAX)) {
+    bool early = rtt->writes < EARLY_WRITES;
+    if (gtm_rtt_due(stored, now, early ? UINT64_MAX : now_ms - rtt->wrote_ms)) {
+        rtt->writes += early;
         write_doc(rtt, store, now);
         rtt->wrote_ms = now_ms;
     }
-    if (rtt->wrote_ms) /* the first figures come at once */
+    if (rtt->writes > 0) /* the first figures come at once */
         rtt->look_ms = now_ms + GTM_RTT_NAMES_MS;
     gtm_json_free(stored);
     gtm_json_free(now);

@@ -24,7 +24,8 @@
 /* Zero-initialise, then set node. */
 struct gtm_rtt {
     char node[64];
-    uint64_t wrote_ms; /* monotonic; 0 = never */
+    unsigned writes;   /* the first few are counted */
+    uint64_t wrote_ms; /* monotonic */
     uint64_t look_ms;  /* monotonic: not before */
 };
 /* Every second while this node has a session. engine NULL: nothing. */
