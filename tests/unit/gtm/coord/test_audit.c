@@ -374,6 +374,8 @@ static int answers;
 
 static void on_answer(void *arg, const struct gtm_audit_report *r, int64_t checked_ms)
 {
+    if (arg && answers < 3) /* all three hear the same, by whichever walk */
+        assert_int_equal(r->wrong, report.wrong);
     report = *r;
     if (--answers == 0 && arg)
         gtm_loop_stop(loop);
