@@ -124,7 +124,7 @@ def measure(node, pages, every_s, seconds):
 
 
 def run(options, report, scratch, net):
-    seconds = 6 if options.quick else 30
+    seconds = round(options.seconds * 20)
     for words in (["ca"], ["node", "us-east", "bench"], ["user", "viewer", "page"]):
         common.run_lines([ROOT / "deploy" / "make-certs", *words, "-d", scratch], 60)
     rows = []
