@@ -12,7 +12,7 @@ from certs import API_PORT, Certs, Client, context
 from cluster_harness import gtm_cluster
 from event_stream import ACCEPT, SCHEMAS, Stream
 from gtmctl import run
-from harness import NO_RULES, WEB_PORT, ZONE, Gtmd, address, cluster, health_of, wait_for, webs
+from harness import NO_RULES, WEB_PORT, ZONE, Gtmd, UnixConnection, address, cluster, health_of, wait_for, webs
 from lengths import LONG, long
 
 LOCAL_MAX, PER_ADDRESS_MAX = 224, 128
@@ -91,7 +91,9 @@ def test_a_new_reader_gets_what_json_has(node):
         assert stream.until("overview")["versions"] == item["versions"]
         assert stream.events == node.get("/events").items and "reset" not in stream.kinds
     for accept in ("*/*", "application/json", "text/event-stream;q=0"):
-        assert node.get("/events", headers={"Accept": accept}).json["kind"] == "EventList"
+        with contextlib.closing(UnixConnection(node.socket, 30)) as con:  # the head only: a stream's body would never end
+            con.request("GET", "/api/v1/events", headers={"Accept": accept})
+            assert con.getresponse().headers["Content-Type"] == "application/json"
     assert "Last-Event-ID" in node.get("/events?after=1", headers=ACCEPT).json["detail"]
 
 
