@@ -271,10 +271,12 @@ def test_a_slow_reader_is_dropped_and_a_storm_hides_no_region():
             def dropped():
                 before = quick.overview
                 order(node, "drain", f"at {time.monotonic()}", "/pools/p0")
+                with Stream(node, checked=False) as newcomer:  # for whom the overview does not wait for its allowance
+                    newcomer.until("overview")
                 quick.until("overview", lambda o: "audit" in changed(before, o))
                 return ended(node, "slow") == 1
             wait_for(dropped, "the slow reader is dropped")
-            assert not slow.ends_cleanly() and node.metrics()["gtm_api_streams"] <= 2
+            assert not slow.ends_cleanly() and node.metrics()["gtm_api_streams"] <= 3
             assert dropped() and "reset" not in quick.kinds
         assert node.stop() == 0
 
