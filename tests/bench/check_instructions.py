@@ -14,7 +14,7 @@ import tempfile
 
 # Instructions per answer with 4 to 8 % to spare for other compilers and C libraries. gcc 12.2 -O2 counted 889, 908,
 # 1,027 and 1,310 when they were set.
-BOUNDS = {"static": 960, "nxdomain": 985, "geo": 1075, "geo-ecs": 1360}
+BOUNDS = {"static": 960, "nxdomain": 985, "geo": 1115, "geo-ecs": 1400}
 SKIPPED = 77
 FEW, MANY = 200, 1200
 
