@@ -52,8 +52,7 @@ static int make_link(struct ctl *ctl)
     if (rc == CTL_OK)
         rc = print_link(ctl, gtm_json_str(item, "url", ""), gtm_json_str(item, "ends", NULL));
     if (rc == CTL_OK && !ctl_machine(ctl))
-        ctl_hint("Good for one use within a minute; then up to 10 hours as %s, role %s. Later a "
-                 "browser may get no connection at all.",
+        ctl_hint("Good for one use within a minute; then up to 10 hours as %s, role %s.",
                  gtm_json_str(item, "name", "?"), gtm_json_str(item, "role", "?"));
     if (rc == CTL_OK && !gtm_json_bool(item, "address_certified", true))
         ctl_hint("The node's certificate does not name the host of %s, so a browser will warn. "

@@ -66,6 +66,7 @@ struct gtm_api {
         struct gtm_passes passes;
         struct gtm_sessions_file *file;
         struct gtm_timer *sweep;
+        uint64_t late_until_ms; /* monotonic: so long, who opens a late link is told that */
     } sessions;
     struct { /* turns.c */
         struct gtm_timer *timer;

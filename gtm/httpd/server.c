@@ -131,7 +131,9 @@ static void on_refused(void *arg, enum gtm_refusal refusal, const char *who, con
 static bool expects_guests(void *arg)
 {
     const struct gtm_api_listener *listener = arg;
-    return gtm_passes_any(&listener->api->sessions.passes);
+    const struct gtm_api *api = listener->api;
+    return gtm_passes_any(&api->sessions.passes) ||
+           gtm_mono_ms(api->opts.clock) < api->sessions.late_until_ms;
 }
 
 /* What only one route takes is refused to the others by the dispatch. */

@@ -14,6 +14,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#define LATE_MS           (15 * 60 * 1000) /* a browser shows a refused handshake as a dead node */
 #define SWEEP_MS          1000
 #define CHECKS_PER_SWEEP  8 /* of certificates, about a millisecond each */
 #define COOKIE_NAME_BYTES (GTM_NAME_MAX + 16)
@@ -26,6 +27,8 @@ static void end_pass(struct gtm_api *api, struct gtm_pass *pass, const char *why
     gtm_log(GTM_LOG_INFO, "api", kept ? "session ended" : "link ended unused",
             gtm_kv_str("who", pass->holder.name), gtm_kv_int("link", pass->id),
             gtm_kv_str("why", why));
+    if (!kept && gtm_pass_is_over(&api->sessions.passes, pass))
+        api->sessions.late_until_ms = gtm_mono_ms(api->opts.clock) + LATE_MS;
     gtm_passes_end(&api->sessions.passes, pass);
     if (kept)
         gtm_sessions_file_save(api->sessions.file);
