@@ -1290,7 +1290,7 @@ components:
       properties:
         id: {type: integer}
         time: {$ref: "#/components/schemas/Time"}
-        type: {enum: [Started, HealthChanged, Panic, Recovery, Spillover, AdminChanged, OverrideExpired, ConfigReloaded, ConfigReloadFailed, GeoLoaded, GeoFailed, ModeChanged, RegionChanged, GroupChanged, OperationChanged, LeaderChanged]}
+        type: {enum: [Started, HealthChanged, Panic, Recovery, Spillover, AdminChanged, OverrideExpired, ConfigReloaded, ConfigReloadFailed, GeoLoaded, GeoFailed, ModeChanged, RegionChanged, GroupChanged, OperationChanged, LeaderChanged, RevisionServed]}
         severity: {enum: [info, warning, error]}
         subject: {type: string}
         from: {type: [string, "null"]}
@@ -1439,8 +1439,8 @@ components:
           items: {type: object, required: [region, share], properties: {region: {type: string}, share: {type: number, minimum: 0, maximum: 1}}}
     NameCounts:
       type: object
-      required: [total, degraded, unserved, hurt]
-      properties: {total: {type: integer}, degraded: {type: integer}, unserved: {type: integer}, hurt: {type: array, maxItems: 5, items: {type: string}, description: the first that are unserved}}
+      required: [total, degraded, unserved, unserved_writers, hurt]
+      properties: {total: {type: integer}, degraded: {type: integer}, unserved: {type: integer}, unserved_writers: {type: integer, description: "of these, names of a group's writer"}, hurt: {type: array, maxItems: 5, items: {type: string}, description: "the first that are unserved; those of writers only if no other is"}}
     RegionUsers:
       type: object
       required: [users, users_before, load]

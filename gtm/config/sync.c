@@ -14,6 +14,7 @@
 #include "gtm/config/disk.h"
 #include "gtm/config/fetch.h"
 #include "gtm/coord/store_etcd.h"
+#include "gtm/state/state.h"
 
 #include <string.h>
 
@@ -146,6 +147,18 @@ static void note_problem(struct gtm_intent_sync *sync, const struct gtm_error *e
     gtm_timer_start(sync->retry, sync->retry_ms);
 }
 
+static void tell_served(const struct gtm_intent_sync *sync, const struct gtm_manifest *manifest)
+{
+    char subject[32], cause[256];
+    snprintf(subject, sizeof(subject), "intent/%lld", (long long)manifest->rev);
+    snprintf(cause, sizeof(cause), "%s%s%s", manifest->who ? manifest->who : "unknown",
+             manifest->why ? ": " : "", manifest->why ? manifest->why : "");
+    gtm_events_add(sync->opts.events, &(struct gtm_event){.type = GTM_EVENT_REVISION_SERVED,
+                                                          .level = GTM_LOG_INFO,
+                                                          .subject = subject,
+                                                          .cause = cause});
+}
+
 static void note_served(struct gtm_intent_sync *sync, const struct run *run)
 {
     sync->served_rev = run->manifest->rev;
@@ -156,6 +169,7 @@ static void note_served(struct gtm_intent_sync *sync, const struct run *run)
     forget_damage(sync);
     gtm_log(GTM_LOG_INFO, "intent", "a revision is in force", gtm_kv_int("rev", sync->served_rev),
             gtm_kv_str("who", run->manifest->who ? run->manifest->who : "unknown"));
+    tell_served(sync, run->manifest);
 }
 
 static void run_ends(struct run *run)

@@ -20,6 +20,7 @@
 #include <stdint.h>
 
 struct gtm_chunks;
+struct gtm_events;
 struct gtm_intent_sync;
 
 /* All borrowed until gtm_intent_sync_free; by applies that are under way then (apply.h) until they
@@ -29,6 +30,7 @@ struct gtm_intent_sync_opts {
     const struct gtm_clock *clock;
     struct gtm_store *store;
     struct gtm_faults *faults;
+    struct gtm_events *events;
     const struct gtm_in_force *now; /* node and intent are there */
     struct gtm_reload *reload;      /* brings revisions into force, and tries proposals */
 };

@@ -93,6 +93,7 @@ int gtmd__start_cluster(struct gtmd *d)
                                                                         .clock = d->clock,
                                                                         .store = d->store,
                                                                         .faults = d->faults,
+                                                                        .events = d->events,
                                                                         .now = &d->now,
                                                                         .reload = d->reload});
     d->collector = gtm_chunks_collector_new(

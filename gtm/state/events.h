@@ -37,6 +37,7 @@ enum gtm_event_type {
     GTM_EVENT_GROUP_CHANGED,
     GTM_EVENT_OPERATION_CHANGED,
     GTM_EVENT_LEADER_CHANGED,
+    GTM_EVENT_REVISION_SERVED,
     GTM_EVENT_TYPE_COUNT
 };
 /* "HealthChanged", … Never NULL. */

@@ -5,6 +5,7 @@
 #include "gtm/state/facts.h"
 
 #include <stdio.h>
+#include <string.h>
 
 void gtm_facts_fell_ill(struct gtm_facts *facts, size_t pool, size_t endpoint, const char *cause)
 {
@@ -29,6 +30,21 @@ static bool is_still_ill(const struct gtm_facts *facts, size_t region)
     return health == GTM_HEALTH_DOWN || health == GTM_HEALTH_DEGRADED;
 }
 
+/* A quorum's sentence (policy_quorum_text) also names who had not agreed in that moment. That is
+ * old a second later, and the dead region itself is mostly among them. */
+static void say_down(char out[GTM_REGION_WHY_BYTES], const char *cause)
+{
+    static const char head[] = "down: ", *const others[] = {"; tied: ", "; up: ", "; silent: "};
+    bool quorum = strncmp(cause, head, strlen(head)) == 0;
+    snprintf(out, GTM_REGION_WHY_BYTES, "%s%s", quorum ? "seen down by " : "",
+             cause + (quorum ? strlen(head) : 0));
+    for (size_t i = 0; quorum && i < sizeof(others) / sizeof(others[0]); i++) {
+        char *at = strstr(out, others[i]);
+        if (at)
+            *at = '\0';
+    }
+}
+
 const char *gtm_facts_region_why(const struct gtm_facts *facts, size_t region,
                                  char out[GTM_REGION_WHY_BYTES])
 {
@@ -49,7 +65,7 @@ const char *gtm_facts_region_why(const struct gtm_facts *facts, size_t region,
     else if (!is_still_ill(facts, region))
         snprintf(out, GTM_REGION_WHY_BYTES, "%zu of %zu endpoints are not well", ill, total);
     else if (health == GTM_HEALTH_DOWN)
-        snprintf(out, GTM_REGION_WHY_BYTES, "%s", news->cause);
+        say_down(out, news->cause);
     else
         snprintf(out, GTM_REGION_WHY_BYTES, "%u of %u endpoints are not well; %s/%s: %s",
                  (unsigned)ill, (unsigned)total, news->pool, news->endpoint, news->cause);

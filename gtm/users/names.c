@@ -252,15 +252,28 @@ static bool add_hurt(struct gtm_name_counts *c, uint32_t zone, uint32_t name)
     return true;
 }
 
+static bool is_of_writer(const struct gtm_names *names, const struct gtm_bunch *bunch)
+{
+    struct gtm_steered steered = gtm_compiled_steered(names->compiled, bunch->table);
+    return steered.group && !steered.reader;
+}
+
 void gtm_names_count(const struct gtm_names *names, struct gtm_name_counts *ret)
 {
     const struct gtm_bunches *all = gtm_compiled_bunches(names->compiled);
     *ret = (struct gtm_name_counts){.total = all->names};
     for (size_t b = 0; b < all->count; b++) {
+        ret->by_state[names->verdicts[b].state] += all->bunches[b].count;
+        if (names->verdicts[b].state == GTM_NAME_UNSERVED && is_of_writer(names, &all->bunches[b]))
+            ret->writers += all->bunches[b].count;
+    }
+    bool only_writers = ret->writers == ret->by_state[GTM_NAME_UNSERVED];
+    for (size_t b = 0; b < all->count; b++) {
         const struct gtm_bunch *bunch = &all->bunches[b];
-        uint32_t n = names->verdicts[b].state == GTM_NAME_UNSERVED ? bunch->first : GTM_BUNCH_END;
-        ret->by_state[names->verdicts[b].state] += bunch->count;
-        while (n != GTM_BUNCH_END && add_hurt(ret, bunch->zone, n))
+        if (names->verdicts[b].state != GTM_NAME_UNSERVED ||
+            is_of_writer(names, bunch) != only_writers)
+            continue;
+        for (uint32_t n = bunch->first; n != GTM_BUNCH_END && add_hurt(ret, bunch->zone, n);)
             n = all->next[all->zone_base[bunch->zone] + n];
     }
 }

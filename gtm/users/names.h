@@ -41,10 +41,11 @@ const char *gtm_name_full(const struct gtm_zone_conf *zone, size_t name,
 
 struct gtm_name_counts {
     size_t total, by_state[GTM_NAME_STATES];
+    size_t writers; /* of the unserved: names of a group's writer, whose group says more */
     size_t hurt_count;
     struct {
         uint32_t zone, name;
-    } hurt[GTM_NAMES_HURT_MAX]; /* the first that are unserved, in the order of the intent */
+    } hurt[GTM_NAMES_HURT_MAX]; /* the first that are unserved; writers only if no other is */
 };
 void gtm_names_count(const struct gtm_names *names, struct gtm_name_counts *ret);
 
