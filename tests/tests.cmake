@@ -176,7 +176,7 @@ foreach(x schedules scenarios mutants)
 endforeach()
 
 # --- lint: each takes the tree as its argument; selftest proves that each can go red
-foreach(check layers sizes banned headers layout docs complaints)
+foreach(check layers sizes banned headers layout docs complaints page)
   if(EXISTS ${CMAKE_CURRENT_LIST_DIR}/lint/check_${check}.py)
     add_test(NAME lint/${check} COMMAND ${GTM_PYTHON} ${CMAKE_CURRENT_LIST_DIR}/lint/check_${check}.py
                                         ${CMAKE_SOURCE_DIR})
@@ -212,9 +212,9 @@ foreach(src ${e2e_srcs})
   gtm_test_properties(e2e/${x} e2e ${e2e_timeout_s})
   if(x MATCHES "^demo(_broken)?$") # three regions that are asked all the time: enough for a small machine
     set_tests_properties(e2e/${x} PROPERTIES RUN_SERIAL TRUE)
-  elseif(x MATCHES "^(cluster|groups|docs|partitions|chaos|wan|witness|storm|demo)") # up to six gtmd, three etcd
+  elseif(x MATCHES "^(cluster|groups|docs|page$|partitions|chaos|wan|witness|storm|demo)") # up to six gtmd, three etcd
     set_tests_properties(e2e/${x} PROPERTIES PROCESSORS 2 COST 3000)
-  elseif(x MATCHES "^(balance|handover|gtmctl|hostile_streams|limits|mtls|reload|resolver|secondary|start_.*|traffic)$")
+  elseif(x MATCHES "^(balance|page_alone|handover|gtmctl|hostile_streams|limits|mtls|reload|resolver|secondary|start_.*|traffic)$")
     set_tests_properties(e2e/${x} PROPERTIES COST 1000)
   endif()
 endforeach()

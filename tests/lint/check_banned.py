@@ -21,7 +21,7 @@ UNFINISHED = re.compile(r"\b(%s)\b" % "|".join(("TO" + "DO", "FIX" + "ME", "X" *
 OUTSIDE = re.compile(r"(?<![\w./-])/(?:wo" + r"rk|tmp/build-)[\w/.-]*")
 # Text that this check reads besides C.
 TEXT = (".c", ".h", ".py", ".sh", ".md", ".cmake", ".txt", ".yml", ".yaml", ".json", ".service", ".1", ".5", ".7",
-        ".8", ".html", ".js", ".css", ".zone", ".conf")
+        ".8", ".html", ".js", ".ts", ".tsx", ".css", ".zone", ".conf")
 
 
 def line_of(text, at):

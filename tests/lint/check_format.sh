@@ -21,7 +21,8 @@ command -v $format >/dev/null || {
 }
 list=$(mktemp)
 trap 'rm -f "$list"' EXIT
-find . -path './build*' -prune -o -path ./.git -prune -o -type f \( -name '*.c' -o -name '*.h' \) -print0 >"$list"
+find . -path './build*' -prune -o -path ./.git -prune -o -name node_modules -prune -o \
+    -type f \( -name '*.c' -o -name '*.h' \) -print0 >"$list"
 count=$(tr -dc '\0' <"$list" | wc -c)
 [ "$count" -gt 0 ] || {
     echo "format: found nothing to check"

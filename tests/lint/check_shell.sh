@@ -16,7 +16,7 @@ command -v shellcheck >/dev/null || {
 }
 list=$(mktemp)
 trap 'rm -f "$list"' EXIT
-find . -path './build*' -prune -o -path ./.git -prune -o -path ./tests/fuzz/corpus -prune -o \
+find . -path './build*' -prune -o -path ./.git -prune -o -name node_modules -prune -o -path ./tests/fuzz/corpus -prune -o \
     -type f -size -512k -exec grep -lIE -m1 '^#! ?/(usr/)?bin/(env )?(ba|da)?sh( |$)' {} + >"$list" || true
 # grep looks at every line; what counts is the first.
 count=0

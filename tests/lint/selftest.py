@@ -5,6 +5,7 @@
 A case is (check, path, content, words that the output must hold); content None removes the file. The clean tree
 itself must pass every check, else a red would prove nothing.
 """
+import hashlib
 import os
 import shutil
 import subprocess
@@ -19,7 +20,12 @@ def header(guard, body):
     return f"{HEAD}#ifndef {guard}\n#define {guard}\n\n{body}\n#endif\n"
 
 
+PAGE = {"build.js": "", "package-lock.json": "{}", "src/main.tsx": "", "tsconfig.json": "{}"}
+PAGE_MADE = "/* " + hashlib.sha256("".join(f"{path}\0{text}\0" for path, text in PAGE.items()).encode()).hexdigest() + " */\n"
+
 CLEAN = {
+    **{f"gtm/ui/{path}": text for path, text in PAGE.items()},
+    "gtm/ui/dist/app.js": PAGE_MADE,
     ".clang-format": None,  # the tree's own, copied
     "gtm/base/thing.h": header("GTM_BASE_THING_H", "int gtm_thing(int x);\n"),
     "gtm/base/thing.c": HEAD + '#include "gtm/base/thing.h"\n\nint gtm_thing(int x)\n{\n    return x + 1;\n}\n',
@@ -66,6 +72,9 @@ WAIVER = "/* lint: size - " + "a table reads best in one piece */\n"
 UNFINISHED = "/* TO" + "DO: later */\n"
 
 RED = [
+    ("page", "gtm/ui/src/main.tsx", "changed", "was made of other sources"),
+    ("page", "gtm/ui/src/new.ts", "", "was made of other sources"),
+    ("page", "gtm/ui/dist/app.js", PAGE_MADE + "".join(hashlib.sha256(bytes(n)).hexdigest() for n in range(5000)), "at most 150000"),
     ("layers", "dns/x.c", includes('"policies/steer.h"'), "dns must not include policies"),
     ("layers", "dns/zone/x.c", includes('"policies/steer.h"'), "dns/zone must not include policies"),  # in order, but a wing
     ("layers", "gtm/base/x.c", includes('"gtm/model/m.h"'), "gtm/base must not include gtm/model"),

@@ -1,0 +1,377 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// What is around every view: the menu, the verdict in one line, and whether all this is live. A new view is a row in VIEWS.
+import type {ComponentChildren, JSX} from 'preact';
+import {useEffect, useErrorBoundary, useLayoutEffect, useRef, useState} from 'preact/hooks';
+import {type Feed, isShutOut, type Live, refusalOf, signOut, tryAgain, useLive, useNowMs} from './live/live';
+import {useAddress} from './parts/hooks';
+import {Loading} from './parts/states';
+import {Sym} from './parts/sym';
+import {Age, Cli, Prose, When} from './parts/text';
+import type {Said} from './say/states';
+import {verdictOf} from './say/verdict';
+import {address, capital, clock, num, type View} from './say/words';
+import type {Overview, Session} from './shapes';
+import {AuditView} from './views/audit';
+import {DataView} from './views/data';
+import {HealthView} from './views/health';
+import {NamesView} from './views/names';
+import {OperationsView} from './views/operations';
+import {OverviewView} from './views/overview';
+
+const ENDS_SOON_MS = 15 * 60_000;
+
+const markOf = (...marks: [number | undefined, Said['state'], string][]): Said | null =>
+  marks.flatMap(([n, state, word]) => (n ? [{state, text: `${num(n)} ${word}`}] : []))[0] ?? null;
+const brokenOf = (now: Overview): string | undefined => now.problems.find((problem) => problem.name === 'AuditBroken')?.detail;
+const operationsIn = (now: Overview, state: string): number =>
+  now.operations.filter((operation) => operation.state === state).length;
+
+const VIEWS: Record<View, {title: string; draw: (props: {now: Overview}) => JSX.Element; mark?: (now: Overview) => Said | null}> =
+  {
+    overview: {title: 'Overview', draw: OverviewView},
+    names: {title: 'Names', draw: NamesView, mark: ({names}) => markOf([names?.unserved, 'down', 'not served'])},
+    health: {
+      title: 'Health',
+      draw: HealthView,
+      mark: ({status: {endpoints: e}}) => markOf([e.down, 'down', 'down'], [e.degraded, 'degraded', 'degraded']),
+    },
+    data: {
+      title: 'Data',
+      draw: DataView,
+      mark: ({status: {groups: g}}) =>
+        markOf([g?.approvals, 'waits', 'waits'], [g?.down, 'down', 'down'], [g?.degraded, 'degraded', 'degraded']),
+    },
+    operations: {
+      title: 'Operations',
+      draw: OperationsView,
+      mark: (now) => markOf([operationsIn(now, 'PARKED'), 'waits', 'waits'], [operationsIn(now, 'RUNNING'), 'run', 'runs']),
+    },
+    audit: {title: 'Audit', draw: AuditView, mark: (now) => (brokenOf(now) ? {state: 'down', text: 'broken'} : null)},
+  };
+
+function Facts({now, session}: {now: Overview; session: Session | null}): JSX.Element {
+  const {cluster, node} = now.status;
+  const [refused, setRefused] = useState('');
+  const facts = [
+    ['Asking', node],
+    ['Nodes', cluster ? `${cluster.nodes.total} there, ${cluster.nodes.fit} vote` : 'standalone'],
+    ['etcd', now.etcd && `${now.etcd.up} of ${now.etcd.members}`],
+    ['Leader', cluster && (cluster.leader?.node ?? 'nobody')],
+    ['Automation', now.automation.state === 'paused' ? 'paused' : 'on'],
+    ['You', session && `${session.name}, ${session.role}`],
+  ];
+  return (
+    <div class="facts">
+      <dl>
+        {facts.map(([title, value]) =>
+          value ? (
+            <div key={title}>
+              <dt>{title}</dt>
+              <dd>{value}</dd>
+            </div>
+          ) : null,
+        )}
+      </dl>
+      {session && session.by !== 'certificate' ? (
+        <button
+          class="quiet-button"
+          type="button"
+          onClick={() => void signOut().catch((e: unknown) => setRefused(refusalOf(e).message))}
+        >
+          Sign out
+        </button>
+      ) : null}
+      {refused ? <p role="alert">{refused}</p> : null}
+    </div>
+  );
+}
+
+function Side({
+  view,
+  live: {
+    feed: {overview: now},
+    session,
+    stale,
+  },
+}: {
+  view: View;
+  live: Live;
+}): JSX.Element {
+  const [open, setOpen] = useState(false);
+  const button = useRef<HTMLButtonElement>(null);
+  const escape = (event: KeyboardEvent): void => {
+    if (event.key !== 'Escape' || !open) return;
+    setOpen(false);
+    button.current?.focus();
+  };
+  return (
+    <aside id="side" class={`${open ? 'menu-open' : ''} ${stale ? 'is-old' : ''}`} onKeyDown={escape} aria-label="Menu">
+      <div class="brand">
+        <a href={address('overview')} aria-label="gtm, overview">
+          <svg viewBox="0 0 32 32" aria-hidden="true">
+            <path d="M6 22 Q16 2 26 22" />
+            <circle cx="6" cy="23" r="3.4" />
+            <circle cx="26" cy="23" r="3.4" class="to" />
+          </svg>
+          gtm
+        </a>
+        <button type="button" id="menu" ref={button} aria-expanded={open} aria-controls="pages" onClick={() => setOpen(!open)}>
+          Menu
+        </button>
+      </div>
+      <nav id="pages" aria-label="Pages">
+        <ul>
+          {Object.entries(VIEWS).map(([name, {title, mark}]) => {
+            const said = now && mark?.(now);
+            return (
+              <li key={name}>
+                <a href={`#/${name}`} aria-current={name === view ? 'page' : undefined} onClick={() => setOpen(false)}>
+                  {title}
+                  {said ? (
+                    <span class="mark">
+                      <Sym state={said.state} />
+                      {said.text}
+                    </span>
+                  ) : null}
+                </a>
+              </li>
+            );
+          })}
+        </ul>
+      </nav>
+      {now ? <Facts now={now} session={session} /> : null}
+    </aside>
+  );
+}
+
+function Pulse({revision}: {revision: number}): JSX.Element {
+  return (
+    <p class="live">
+      <i class="pulse" aria-hidden="true" />
+      live, <time>{clock(useNowMs())}</time> UTC, rev {revision}
+    </p>
+  );
+}
+
+function WayIn({detail}: {detail: string}): JSX.Element {
+  return (
+    <>
+      <p>
+        <Prose text={capital(detail)} />
+      </p>
+      <p>
+        A new link lets you in{location.protocol === 'http:' ? ': press Enter where this command runs, or start it again' : ''}.
+      </p>
+      <Cli text={location.protocol === 'http:' ? 'gtmctl ui' : 'gtmctl ui --link'} />
+    </>
+  );
+}
+
+/** The node that serves the page may be in the region that is lost: so it says where else to look. */
+function Stale({
+  feed: {heardMs, aheadMs, trouble},
+  now,
+  session,
+}: {
+  feed: Feed;
+  now: Overview;
+  session: Session | null;
+}): JSX.Element {
+  const others = [...now.elsewhere]
+    .sort((a, b) => Number(a.region === now.status.region) - Number(b.region === now.status.region))
+    .slice(0, 4);
+  const ended = session?.ends && Date.parse(session.ends) <= Date.now() + aheadMs; // then TLS refuses without a word
+  const why = isShutOut(trouble)
+    ? trouble?.detail
+    : ended
+      ? `Your ${session.by === 'certificate' ? 'certificate has expired' : 'session has ended'}.`
+      : null;
+  return (
+    <div class="stale">
+      <p>
+        <b>
+          <Sym state="degraded" />
+          No word from {now.status.node} for <Age since={heardMs + aheadMs} />: all this is from <When time={now.now} />.
+        </b>
+      </p>
+      {why ? (
+        <WayIn detail={why} />
+      ) : (
+        <>
+          <p>
+            {trouble && trouble.code !== 'unreachable' ? (
+              <>
+                <Prose text={capital(trouble.detail.replace(/\.$/, ''))} />.{' '}
+              </>
+            ) : null}
+            The page keeps trying.{' '}
+            {(now.status.cluster?.nodes.total ?? 1) > 1
+              ? 'Other nodes do not need this one to answer DNS.'
+              : 'There is no other node: if gtmd has stopped, nobody answers DNS.'}
+          </p>
+          {others.length && session?.by === 'certificate' ? (
+            <p>
+              The same page elsewhere:{' '}
+              {others.map(({name, api}) => (
+                <a key={name} href={`https://${api}/${location.hash}`}>
+                  {name}
+                </a>
+              ))}
+            </p>
+          ) : others[0] ? (
+            <p>
+              For another node, such as {others[0].name}, run <code>gtmctl ui</code> with its context.
+            </p>
+          ) : null}
+        </>
+      )}
+    </div>
+  );
+}
+
+function Bar({view, live, now}: {view: View; live: Live; now: Overview}): JSX.Element {
+  const verdict = verdictOf(now);
+  const broken = brokenOf(now);
+  const ends = live.session?.ends;
+  const soon = ends && Date.parse(ends) - Date.parse(now.now) < ENDS_SOON_MS;
+  return (
+    <header id="bar">
+      <div class="line">
+        <p class={live.stale ? 'now-line is-old' : 'now-line'}>
+          {view === 'overview' ? null : (
+            <>
+              <Sym state={verdict.state} />
+              <a href={address('overview')}>
+                <Prose text={verdict.text} />
+              </a>
+            </>
+          )}
+        </p>
+        {live.stale ? null : <Pulse revision={now.status.revision} />}
+      </div>
+      {live.stale ? <Stale feed={live.feed} now={now} session={live.session} /> : null}
+      {soon && !live.stale ? (
+        <p class="chain">
+          <Sym state="degraded" />
+          <span>
+            Your {live.session?.by === 'certificate' ? 'certificate' : 'session'} ends at <When time={ends} />.
+          </span>
+        </p>
+      ) : null}
+      {broken && view !== 'audit' ? (
+        <p class="chain broken">
+          <Sym state="down" />
+          <a href={address('audit')}>The audit chain is broken: {broken}</a>
+        </p>
+      ) : null}
+    </header>
+  );
+}
+
+/** Before anything has come. */
+function Outside({
+  live: {
+    feed: {trouble},
+    linkRefused,
+  },
+}: {
+  live: Live;
+}): JSX.Element {
+  if (!trouble) return <Loading whole />;
+  return (
+    <div class="blank failed">
+      <h1>
+        <Sym state="blocked" />
+        {isShutOut(trouble) ? 'You are not signed in' : 'gtmd cannot be read'}
+      </h1>
+      {isShutOut(trouble) ? (
+        <WayIn detail={linkRefused ?? trouble.detail} />
+      ) : (
+        <>
+          <p>
+            <Prose text={capital(trouble.detail.replace(/\.$/, ''))} />. The page keeps trying.
+          </p>
+          <p>
+            <button class="button" type="button" onClick={tryAgain}>
+              Try again
+            </button>
+          </p>
+        </>
+      )}
+    </div>
+  );
+}
+
+/** A view that cannot draw what came, of a later version perhaps, takes neither the verdict nor the menu with it. */
+function Guarded({children, round}: {children: ComponentChildren; round: unknown}): JSX.Element {
+  const [error, reset] = useErrorBoundary((thrown) => console.error(thrown)) as [unknown, () => void];
+  useEffect(() => (error ? reset() : undefined), [round]);
+  return error ? (
+    <div class="blank failed">
+      <h1>
+        <Sym state="blocked" />
+        This view could not be drawn
+      </h1>
+      <p>{error instanceof Error ? `${error.message}. ` : ''}If gtmd was upgraded, load the page again.</p>
+      <p>
+        <button class="button" type="button" onClick={() => location.reload()}>
+          Load again
+        </button>
+      </p>
+      <Cli text="gtmctl status" />
+    </div>
+  ) : (
+    <>{children}</>
+  );
+}
+
+export function Frame(): JSX.Element {
+  const live = useLive();
+  const now = live.feed.overview;
+  const asked = useAddress().view;
+  const view = Object.hasOwn(VIEWS, asked) ? (asked as View) : 'overview';
+  const main = useRef<HTMLElement>(null);
+  const before = useRef(view);
+  const verdict = now && verdictOf(now);
+  const Draw = VIEWS[view].draw;
+  const state = !verdict ? '' : live.stale ? 'no word from gtmd' : verdict.short;
+  useLayoutEffect(() => {
+    document.title = [state, view === 'overview' ? '' : VIEWS[view].title, 'gtm'].filter(Boolean).join(' – ');
+  }, [state, view]);
+  useEffect(() => {
+    if (before.current !== view) {
+      scrollTo(0, 0);
+      main.current?.focus({preventScroll: true});
+    }
+    before.current = view;
+  }, [view]);
+  const skip = (event: Event): void => {
+    event.preventDefault();
+    main.current?.focus();
+  };
+  return (
+    <>
+      <a class="skip" href="#main" onClick={skip}>
+        To the content
+      </a>
+      <Side view={view} live={live} />
+      <div id="page">
+        {now ? <Bar view={view} live={live} now={now} /> : null}
+        <main id="main" ref={main} tabIndex={-1} class={now && live.stale ? 'is-stale' : ''}>
+          {/* Without the shares, which change all the time. */}
+          <p class="sr" role="status" id="announced">
+            {live.stale ? state : verdict?.text.replace(/; [^;]* of users moved/, '')}
+          </p>
+          {now ? (
+            <Guarded key={view} round={now}>
+              <Draw now={now} />
+            </Guarded>
+          ) : (
+            <Outside live={live} />
+          )}
+        </main>
+      </div>
+    </>
+  );
+}

@@ -1,0 +1,43 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The answer of explain in one sentence, made of its route and never of its steps' words. Pure.
+import type {Explanation} from '../shapes';
+import type {Said} from './states';
+import {listed, percent} from './words';
+
+export const placeOf = ({client}: Explanation): string => client.country_name ?? client.country ?? 'an unknown place';
+
+const LAST_RESORTS: Record<string, string> = {
+  fail_open: 'gets addresses that are down, because none is up',
+  last_good: 'gets the last good answer, because nothing is up',
+};
+
+const SKIPPED: Record<string, string> = {
+  ordered: 'is ordered down',
+  standby: 'is a standby',
+  empty: 'has no endpoint for it',
+  held: 'has only just recovered',
+};
+
+/** lost: the name is that of a writer whose group takes no writes. It keeps its address until there is another primary. */
+export function headOf(x: Explanation, lost: boolean): Said {
+  const who = `A client in ${placeOf(x)}`;
+  const name = x.name.replace(/\.$/, '');
+  const last = LAST_RESORTS[x.mode ?? ''];
+  const chosen = x.route.filter((stop) => stop.state === 'chosen');
+  const skipped = x.route.filter((stop) => stop.state === 'skipped');
+  if (x.answer.rcode === 'NXDOMAIN') return {state: 'blocked', text: `There is no name ${name}.`};
+  if (x.answer.rcode === 'REFUSED') return {state: 'blocked', text: `${name} is in no zone of gtm.`};
+  if (x.answer.rcode !== 'NOERROR') return {state: 'down', text: `${who} gets no address for ${name}.`};
+  if (!x.answer.records.length) return {state: 'blocked', text: `${name} has no answer of type ${x.type}.`};
+  if (lost) return {state: 'down', text: `${who} gets the address of a primary that takes no writes.`};
+  if (last) return {state: 'down', text: `${who} ${last}.`};
+  if (!chosen.length) return {state: 'ok', text: `${who} gets ${listed(x.answer.records.map((record) => record.data))}.`};
+  const to = listed(
+    chosen.map(({region, share}) => (chosen.length > 1 && share !== null ? `${region} (${percent(share)})` : region)),
+    4,
+  );
+  const because = listed(skipped.map(({region, why}) => `${region} ${SKIPPED[why ?? ''] ?? `is ${why ?? 'left out'}`}`));
+  const nearest = chosen.length === 1 && x.route.length > 1 && x.route[0] === chosen[0] && chosen[0]?.km != null;
+  return {state: 'ok', text: `${who} goes to ${to}${because ? `, because ${because}` : nearest ? ', the nearest' : ''}.`};
+}

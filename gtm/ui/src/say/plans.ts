@@ -1,0 +1,80 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Operations and the price of a plan, in the words of gtmctl. Pure.
+import type {Operation, Plan} from '../shapes';
+import type {Said, State} from './states';
+import {command, nameOf, size, took} from './words';
+
+export const OPERATION_STATES: Record<Operation['state'], State> = {
+  RUNNING: 'run',
+  PARKED: 'waits',
+  DONE: 'ok',
+  ABORTED: 'aborted',
+};
+
+export function titleOf({kind, subject, to}: Operation): string {
+  const name = nameOf(subject);
+  const target = to ? ` to ${to}` : '';
+  const titles: Record<string, string> = {
+    failover: `Fail ${name} over${target}`,
+    switchover: `Switch ${name} over${target}`,
+    shift: `Move the users of ${name} away`,
+    evacuation: `Leave ${name}`,
+    failback: `Go back to ${name}`,
+  };
+  return titles[kind] ?? `${kind} of ${name}`;
+}
+
+export function resultOf({state, step}: Operation): string {
+  if (state === 'PARKED') return step === 'approve' ? 'waits for an approval' : `stands at ${step}, and waits for a person`;
+  return {RUNNING: `at ${step}`, DONE: 'done', ABORTED: 'aborted'}[state];
+}
+
+export function timeOf({to, forecast}: Plan): string {
+  if (!to) return 'no member can take over now';
+  return forecast.outage_seconds === null
+    ? `writes on ${to}; when is unknown`
+    : `writes on ${to} in about ${took(forecast.outage_seconds)}`;
+}
+
+/** Unknown is said, never taken for none. */
+export function lossOf({to, forecast: {lossless, may_use_rpo, loss_seconds, loss_bytes}}: Plan): Said {
+  if (!to) return {state: 'unknown', text: 'what it would lose is unknown'};
+  if (lossless && may_use_rpo)
+    return {state: 'degraded', text: 'no write is lost if all that it needs can be read; else up to targets.rpo'};
+  if (lossless) return {state: 'ok', text: 'every acknowledged write is kept'};
+  const how =
+    loss_seconds != null
+      ? `: at most those of the primary's last ${took(loss_seconds)}`
+      : loss_bytes !== null
+        ? `: ${size(loss_bytes)} at the primary's last report, and whatever came since`
+        : '; how many is unknown';
+  return {state: 'down', text: `acknowledged writes may be lost${how}`};
+}
+
+export const riskOf = ({unfenced, from}: Plan): string =>
+  unfenced ? `Two primaries, unless you have seen that ${from ?? 'the old one'} is off.` : '';
+
+/** Who says yes to "no loss" has accepted none. */
+export const acceptsLoss = (plan: Plan): boolean => Boolean(plan.accepts_loss) && !plan.forecast.lossless;
+
+export const approvalCommand = (id: string, plan: Plan): string =>
+  command(
+    'operation',
+    'approve',
+    id,
+    ...(plan.plan_hash ? ['--plan', plan.plan_hash] : []),
+    ...(plan.accepts_loss ? ['--accept-loss'] : []),
+  );
+
+const TICKS_S = [0, 0.01, 0.03, 0.1, 0.3, 1, 3, 10, 30, 60, 120, 300, 1800, 7200, 86400, 604800];
+
+/** An axis of log(1 + seconds), on which steps of milliseconds and waits of minutes can both be read. at(): 0 to 100. */
+export function axisOf(seconds: number): {at: (s: number) => number; ticks: number[]} {
+  const end = Math.max(seconds * 1.25, 0.02);
+  const at = (s: number): number => (Math.log1p(Math.min(Math.max(s, 0), end)) / Math.log1p(end)) * 100;
+  const ticks: number[] = [];
+  for (const tick of TICKS_S)
+    if (tick < end && at(tick) < 94 && (!ticks.length || at(tick) - at(ticks.at(-1) ?? 0) > 19)) ticks.push(tick);
+  return {at, ticks};
+}

@@ -1,0 +1,298 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// What is in force, everywhere? Who changed what, and why? Is the record whole?
+import type {JSX} from 'preact';
+import {useEffect} from 'preact/hooks';
+import {useRead, useVersion} from '../live/live';
+import {Act, type Deed} from '../parts/act';
+import {go, useAddress, useSteady} from '../parts/hooks';
+import {Empty, Loaded} from '../parts/states';
+import {Sym} from '../parts/sym';
+import {Pager, Table} from '../parts/table';
+import {Cli, Linked, Prose, Section, When} from '../parts/text';
+import {address, addressOf, command, listed, num, query} from '../say/words';
+import type {Chain, Diff, Entry, Intent, IntentChange, Many, Node, One, Overview, Revision} from '../shapes';
+
+const REVISIONS = 12;
+const ENTRIES = 30;
+const OBJECTS_SHOWN = 50;
+const SPREADS_MS = 2000;
+const NODES_MS = 60_000;
+
+function headingOf({current_rev: rev}: Intent, serving: Node[]): string {
+  const behind = serving.filter((node) => node.intent !== rev);
+  if (!serving.length) return `Revision ${rev} is wanted`;
+  if (!behind.length)
+    return `Revision ${rev} is in force on ${serving.length === 1 ? 'the one node' : `all ${serving.length} nodes`} that etcd hears`;
+  return `Revision ${rev} is in force on ${serving.length - behind.length} of ${serving.length} nodes, not on ${listed(behind.map((node) => node.name))}`;
+}
+
+function ChainLine({chain: {sound, first, last, hash, error, checked}}: {chain: Chain}): JSX.Element {
+  if (!sound)
+    return (
+      <p class="chain broken" role="alert">
+        <Sym state="down" />
+        <span>
+          The audit chain is broken: <Prose text={error} />
+        </span>
+      </p>
+    );
+  return (
+    <p class="chain">
+      <Sym state="ok" />
+      {hash ? (
+        <span>
+          The audit chain is whole: entries {num(first)} to {num(last)}, checked at <When time={checked} />. Its head is{' '}
+          <code>{hash}</code>: keep it elsewhere, and nobody can make the chain anew.
+        </span>
+      ) : (
+        <span>The audit chain has no entry yet.</span>
+      )}
+    </p>
+  );
+}
+
+function Objects({diff}: {diff: Diff}): JSX.Element {
+  const more = diff.objects_more + Math.max(0, diff.objects.length - OBJECTS_SHOWN);
+  return (
+    <>
+      <ul class="objects">
+        {diff.objects.slice(0, OBJECTS_SHOWN).map(({kind, name, change, fields, fields_more: others}, i) => (
+          <li key={i}>
+            <b class={`d-${change}`}>{change}</b> {kind} <b>{name}</b>
+            {fields?.map(({path, before, after}) => (
+              <span key={path} class="field">
+                {path} <del>{before ?? 'not set'}</del> → <ins>{after ?? 'not set'}</ins>
+              </span>
+            ))}
+            {others ? <span class="field note">and {num(others)} more</span> : null}
+          </li>
+        ))}
+      </ul>
+      {more ? <p class="note">and {num(more)} more</p> : null}
+    </>
+  );
+}
+
+function Lines({file: {name, lines = [], lines_more: more}}: {file: Diff['files'][number]}): JSX.Element {
+  return (
+    <div class="diff" role="region" tabIndex={0} aria-label={`Lines of ${name}`}>
+      <p class="file">{name}</p>
+      {lines.map(({sign, number, text}, i) => (
+        <div key={i} class={{'+': 'plus', '-': 'minus', ' ': ''}[sign]}>
+          <span class="ln">{number}</span>
+          <span class="sign">{sign === '-' ? '−' : sign}</span>
+          <code>{text}</code>
+        </div>
+      ))}
+      {more ? <p class="file">and {num(more)} more lines</p> : null}
+    </div>
+  );
+}
+
+function rollbackDeed(to: number): Deed<IntentChange> {
+  return {
+    label: `Roll back to revision ${to}`,
+    word: String(to),
+    cli: command('rollback', '--to', String(to), '--dry-run'),
+    method: 'POST',
+    route: '/intent/rollback',
+    path: '/intent/rollback',
+    body: (seen) => ({to, expect_rev: seen?.base_rev}),
+    show: (seen) => (
+      <>
+        <p>{seen.changed ? `Dry run, against revision ${seen.base_rev}:` : 'Dry run: it is the same as what is in force.'}</p>
+        <Objects diff={seen.diff} />
+        {seen.diff.files.length ? (
+          <p>
+            Files that change:{' '}
+            {listed(
+              seen.diff.files.map((file) => file.name),
+              8,
+            )}
+            .
+          </p>
+        ) : null}
+        {seen.mass_delete.map((text) => (
+          <p key={text}>
+            <b>{text}</b>: that takes gtmctl, with --allow-mass-delete.
+          </p>
+        ))}
+      </>
+    ),
+    blocked: (seen) => !seen.changed || seen.mass_delete.length > 0,
+    terms: (seen) => String(seen.base_rev),
+    danger: true,
+  };
+}
+
+function Changed({revision}: {revision: Revision}): JSX.Element {
+  const diff = useRead<One<Diff>>(`/intent/diff?to=${revision.rev}`, useVersion());
+  const back = revision.current ? revision.parent : revision.rev;
+  return (
+    <Section title={`What ${revision.rev} changed`}>
+      <Loaded read={diff}>
+        {({item}) => (
+          <>
+            {item.changed ? null : <p class="note more">Nothing in its files.</p>}
+            <Objects diff={item} />
+            {item.files.slice(0, 20).map((file) => (
+              <Lines key={file.name} file={file} />
+            ))}
+            {item.files.length > 20 ? <p class="note">and {num(item.files.length - 20)} more files</p> : null}
+          </>
+        )}
+      </Loaded>
+      {back ? <Act deed={rollbackDeed(back)} /> : null}
+    </Section>
+  );
+}
+
+function Older({rev}: {rev: number}): JSX.Element {
+  const read = useRead<One<Revision>>(`/intent/revisions/${rev}`, useVersion());
+  return (
+    <div>
+      <Loaded read={read}>{({item}) => <Changed revision={item} />}</Loaded>
+    </div>
+  );
+}
+
+function Revisions({revisions}: {revisions: Revision[]}): JSX.Element {
+  const {chosen} = useAddress();
+  const {rows, box} = useSteady(revisions, ({rev}) => String(rev));
+  const shown = chosen('rev') ? revisions.find(({rev}) => String(rev) === chosen('rev')) : revisions[0];
+  return (
+    <div class="two revs">
+      <Section title="Revisions">
+        <ol class="rev-list" ref={box}>
+          {rows.map(({key, item: {rev, reason, who, time}}) => (
+            <li key={key} class={rev === shown?.rev ? 'on' : ''}>
+              <button
+                type="button"
+                aria-pressed={rev === shown?.rev}
+                onClick={() => go(address('audit', {rev, before: chosen('before')}))}
+              >
+                <b>{rev}</b>
+                <span class="rev-why">
+                  {reason ?? 'no reason was given'}
+                  <span class="note">{who}</span>
+                </span>
+                <When time={time} />
+              </button>
+            </li>
+          ))}
+        </ol>
+        {revisions.length === REVISIONS ? <Cli text="gtmctl history" /> : null}
+      </Section>
+      {shown ? <Changed revision={shown} /> : <Older rev={Number(chosen('rev'))} />}
+    </div>
+  );
+}
+
+/** A standalone node has its file, and no revisions. */
+function InForce({now}: {now: Overview}): JSX.Element {
+  const version = useVersion('intent');
+  const cluster = Boolean(now.status.cluster);
+  const intent = useRead<One<Intent>>(cluster ? '/intent' : null, version);
+  const nodes = useRead<Many<Node>>(cluster ? '/nodes' : null, `${version} ${now.status.cluster?.nodes.total ?? 0}`, {
+    everyMs: NODES_MS,
+  });
+  const {path, loaded_at: loaded} = now.status.intent;
+  const refused = now.problems.some((problem) => problem.name === 'ConfigReloadFailed');
+  const spreads = nodes.data?.items.some((node) => node.intent !== intent.data?.item.current_rev);
+  useEffect(() => {
+    // This node has no event when another one takes a revision.
+    const timer = spreads ? setTimeout(nodes.again, SPREADS_MS) : undefined;
+    return () => clearTimeout(timer);
+  }, [nodes.data, spreads]);
+  if (!cluster)
+    return (
+      <>
+        <h1 class="title">
+          {refused
+            ? "This node's file could not be loaded; the intent before it is in force"
+            : 'The intent that this node has loaded is in force'}
+        </h1>
+        <p class="lead">
+          {path}, loaded at <When time={loaded} />.
+        </p>
+      </>
+    );
+  return (
+    <Loaded read={intent} whole>
+      {({item}) =>
+        item.current_rev ? (
+          <>
+            <h1 class="title">{headingOf(item, nodes.data?.items ?? [])}</h1>
+            {item.problem ? (
+              <p class="chain">
+                <Sym state="degraded" />
+                <span>
+                  This node serves revision {item.served_rev}: <Prose text={item.problem} />
+                </span>
+              </p>
+            ) : null}
+          </>
+        ) : (
+          <Empty title="Nothing was changed yet" text="The first apply makes revision 1." cli="gtmctl apply -f cluster.yaml" />
+        )
+      }
+    </Loaded>
+  );
+}
+
+function Entries({entries}: {entries: Entry[]}): JSX.Element {
+  return (
+    <Table
+      caption="Audit entries"
+      class="audit"
+      items={entries}
+      keyOf={({seq}) => String(seq)}
+      columns={[
+        {title: 'No.', cell: ({seq}) => num(seq)},
+        {title: 'When', cell: ({at}) => <When time={at} />},
+        {
+          title: 'Who',
+          cell: ({who, role}) => (
+            <>
+              {who} <span class="note">{role === who ? null : role}</span>
+            </>
+          ),
+        },
+        {title: 'What', cell: ({verb, damaged}) => (damaged ? <span class="bad-text">cannot be read</span> : verb)},
+        {title: 'On', cell: ({subject}) => <Linked href={addressOf(subject ?? '')}>{subject}</Linked>},
+        {title: 'Why', class: 'why', cell: ({why}) => <Prose text={why} />},
+      ]}
+    />
+  );
+}
+
+export function AuditView({now}: {now: Overview}): JSX.Element {
+  const {chosen} = useAddress();
+  const before = chosen('before');
+  const version = useVersion('audit');
+  const chain = useRead<One<Chain>>('/audit/verify?recent=true', version);
+  const history = useRead<Many<Revision>>(now.status.cluster ? `/intent/history?limit=${REVISIONS}` : null, useVersion('intent'));
+  const entries = useRead<Many<Entry>>(`/audit${query({order: 'newest', before, limit: ENTRIES})}`, version, {keep: true});
+  const page = (to: number | null): string => address('audit', {rev: chosen('rev'), before: to});
+  return (
+    <>
+      <InForce now={now} />
+      <Loaded read={chain}>{({item}) => <ChainLine chain={item} />}</Loaded>
+      {now.status.cluster ? (
+        <Loaded read={history}>{({items}) => (items.length ? <Revisions revisions={items} /> : null)}</Loaded>
+      ) : null}
+      <Section title="Who did what" note="newest first">
+        <Loaded read={entries}>
+          {({items, next}) => (
+            <>
+              {items.length ? <Entries entries={items} /> : <p class="note more">Nobody has given an order yet.</p>}
+              <Pager of="entries" first={!before} next={next} at={page} />
+            </>
+          )}
+        </Loaded>
+        <Cli text="gtmctl audit export > audit.jsonl" />
+      </Section>
+    </>
+  );
+}

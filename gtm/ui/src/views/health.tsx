@@ -1,0 +1,283 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// What is down, who says so, since when, is it only me? Of many endpoints only those that are not well are listed, and the rest
+// is one line a pool.
+import type {JSX} from 'preact';
+import {useRead, useVersion} from '../live/live';
+import {Act, orderDeed} from '../parts/act';
+import {go, useAddress} from '../parts/hooks';
+import {Empty, Loaded} from '../parts/states';
+import {Legend, Sym} from '../parts/sym';
+import {type Column, Pager, RowButton, Table} from '../parts/table';
+import {Age, Cli, Prose, Section} from '../parts/text';
+import {westToEast} from '../say/places';
+import type {State} from '../say/states';
+import {address, command, count, is, listed, num, query, span, UNKNOWN} from '../say/words';
+import type {Admin, Many, One, Overview, Pool, Vantage, Vote, Votes} from '../shapes';
+
+const ALL_OPEN_MAX = 50;
+const PAGE = 100;
+const LATENCIES_MS = 60_000;
+
+type Matrix = Many<Votes> & {vantages: Vantage[]};
+
+type At = (changes: Record<string, string | number | null>) => string;
+
+const LEGEND: [State, string][] = [
+  ['up', 'up'],
+  ['degraded', 'degraded'],
+  ['down', 'down'],
+  ['drain', 'drained: no new users'],
+  ['unknown', 'not checked'],
+  ['silent', 'no vote'],
+];
+
+const keyOf = (row: Votes): string => `${row.pool}/${row.endpoint}`;
+
+function headingOf({status: {endpoints}}: Overview, rows: Votes[]): string {
+  const {down, degraded, unknown, overridden, total} = endpoints;
+  const seen = rows.filter((row) => row.health === 'down');
+  const [region, another] = new Set(seen.map((row) => row.region));
+  const where = region && !another && seen.length === down ? `, ${down > 1 ? 'all ' : ''}in ${region}` : '';
+  if (down) return `${num(down)} of ${count(total, 'endpoint')} ${is(down)} down${where}`;
+  const but = (
+    [
+      [degraded, 'degraded'],
+      [unknown, 'not checked'],
+      [overridden, 'under an order'],
+    ] as const
+  ).filter(([n]) => n);
+  if (!but.length) return total === 1 ? 'The endpoint is up' : `All ${num(total)} endpoints are up`;
+  return `No endpoint is down; ${listed(but.map(([n, word]) => `${num(n)} ${is(n)} ${word}`))}`;
+}
+
+function Strip({history}: {history: Votes['history']}): JSX.Element {
+  const known = history.filter((part) => part !== null);
+  const unwellS = known.reduce((sum, part) => sum + (part.down + part.degraded) * 1800, 0);
+  const label = !known.length
+    ? 'not known'
+    : unwellS
+      ? `not well for about ${span(unwellS)}`
+      : 'well for as long as this node knows';
+  return (
+    <svg class="strip" viewBox="0 0 144 18" role="img" aria-label={label}>
+      <title>{label}</title>
+      {history.map((part, i) => {
+        const unwell = part ? Math.min(1, part.down + part.degraded) : 0;
+        const height = unwell ? 16 * Math.max(0.4, unwell) : part ? 3 : 1;
+        return (
+          <rect key={i} x={i * 3} y={17 - height} width="2" height={height} class={part?.down ? 'bad' : unwell ? 'warn' : ''} />
+        );
+      })}
+    </svg>
+  );
+}
+
+function Seen({vote}: {vote: Vote | undefined}): JSX.Element {
+  const word = vote?.vote ?? 'silent';
+  const ms = vote?.latency_seconds == null || word === 'down' ? null : Math.max(1, Math.round(vote.latency_seconds * 1000));
+  return (
+    <span title={vote?.evidence ?? ''}>
+      {word === 'up' && ms ? null : <Sym state={word} label={word === 'silent' ? 'no vote' : word} />}
+      {ms}
+    </span>
+  );
+}
+
+function Why({row}: {row: Votes}): JSX.Element | null {
+  const {state, owner, reason} = row.admin;
+  const order = state === 'drain' ? 'drained' : `ordered ${state}`;
+  const against = row.votes.filter(({vote}) => vote === 'down' || vote === 'degraded').map(({region}) => region);
+  const by = `${order} by ${owner ?? 'somebody'}${reason ? `: ${reason}` : ''}`;
+  if (state !== 'auto') return <Prose text={row.health === 'down' ? `down, and ${by}` : by} />;
+  if (row.health !== 'up')
+    return (
+      <>
+        {row.health}
+        {row.since ? (
+          <>
+            {' '}
+            for <Age since={row.since} />
+          </>
+        ) : null}
+      </>
+    );
+  if (row.why || !row.serves) return <Prose text={row.why ?? 'up, but gets no users'} />;
+  return against.length ? <Prose text={`not well as seen from ${listed(against)}`} /> : null;
+}
+
+function Evidence({row}: {row: Votes}): JSX.Element {
+  // The row has the order that holds, which may be its pool's or its region's.
+  const own = useRead<One<{admin: Admin}>>(`/pools/${row.pool}/endpoints/${row.endpoint}`, useVersion('health'));
+  return (
+    <>
+      <dl class="said">
+        {row.votes.map(({region, vote, evidence}) => (
+          <div key={region}>
+            <dt>{region}</dt>
+            <dd>
+              {vote === 'silent' ? 'no vote' : vote}
+              {evidence ? `: ${evidence}` : ''}
+            </dd>
+          </div>
+        ))}
+      </dl>
+      {row.verdict ? <p class="evidence">{row.verdict}</p> : null}
+      {row.checks.map((check, i) => (
+        <p key={i}>{check}</p>
+      ))}
+      <Cli text={command('health', 'show', keyOf(row))} />
+      {row.why ? <p>{row.why}</p> : null}
+      <Loaded read={own}>{({item}) => <Act deed={orderDeed([row.pool, row.endpoint], item.admin.state)} />}</Loaded>
+    </>
+  );
+}
+
+function Endpoint({row, open, choose}: {row: Votes; open: boolean; choose: () => void}): JSX.Element {
+  const drained = row.effective_admin === 'drain' && row.health !== 'down';
+  return (
+    <RowButton opens on={open} choose={choose}>
+      <Sym state={drained ? 'drain' : row.health} label={drained ? 'drained' : row.health} />
+      {row.endpoint}
+      {row.endpoint.includes(row.region) ? null : <span class="note"> {row.region}</span>}
+    </RowButton>
+  );
+}
+
+const LAST_COLUMNS: Column<Votes>[] = [
+  {
+    title: 'Agree',
+    class: 'n votes',
+    cell: (row) =>
+      row.of ? (
+        <>
+          <b>{row.agree}</b>
+          <span class="hide-s"> of {row.of}</span>
+        </>
+      ) : (
+        UNKNOWN
+      ),
+  },
+  {title: 'Last 24 h', class: 'hide-s', cell: (row) => <Strip history={row.history} />},
+  {title: 'Why', class: 'why', cell: (row) => <Why row={row} />},
+];
+
+const columnOf = ({region, fit}: Vantage): Column<Votes> => ({
+  title: region,
+  note: fit ? count(fit, 'node') : fit === 0 ? 'silent' : 'not heard',
+  class: fit ? 'cell' : 'cell mute',
+  cell: (row) => <Seen vote={row.votes.find((vote) => vote.region === region)} />,
+});
+
+function VoteTable({matrix, now, pools, at}: {matrix: Matrix; now: Overview; pools: Pool[]; at: At}): JSX.Element {
+  const open = useAddress().chosen('endpoint');
+  const order = new Map(westToEast(now.regions).map((region, i) => [region.name, i]));
+  const byRegion = (a: {region: string}, b: {region: string}): number =>
+    (order.get(a.region) ?? order.size) - (order.get(b.region) ?? order.size);
+  const poolOrder = [...new Set(matrix.items.map((row) => row.pool))];
+  const rows = [...matrix.items].sort((a, b) => poolOrder.indexOf(a.pool) - poolOrder.indexOf(b.pool) || byRegion(a, b));
+  const head = (row: Votes, before: Votes | undefined): JSX.Element | null => {
+    const pool = pools.find(({name}) => name === row.pool);
+    const serve = pool ? ` ${num(pool.endpoints_serving)} of ${num(pool.endpoints_total)} serve` : '';
+    return row.pool === before?.pool ? null : (
+      <>
+        {row.pool}
+        <span class="note">{serve}</span>
+      </>
+    );
+  };
+  const first = (row: Votes): JSX.Element => (
+    <Endpoint row={row} open={keyOf(row) === open} choose={() => go(at({endpoint: keyOf(row) === open ? null : keyOf(row)}))} />
+  );
+  return (
+    <Table
+      caption="What each region sees of each endpoint"
+      class="matrix health"
+      items={rows}
+      keyOf={keyOf}
+      chosen={open}
+      head={head}
+      detail={(row) => <Evidence row={row} />}
+      columns={[{title: 'Endpoint', cell: first}, ...[...matrix.vantages].sort(byRegion).map(columnOf), ...LAST_COLUMNS]}
+    />
+  );
+}
+
+function PoolTable({pools}: {pools: Pool[]}): JSX.Element {
+  return (
+    <Table
+      caption="Pools"
+      class="pools"
+      items={pools}
+      keyOf={(pool) => pool.name}
+      columns={[
+        {
+          title: 'Pool',
+          cell: ({name, health}) => (
+            <>
+              <Sym state={health} label={health} />
+              <a href={address('health', {pool: name})}>{name}</a>
+            </>
+          ),
+        },
+        {title: 'Serving', class: 'n', cell: (pool) => `${num(pool.endpoints_serving)} of ${num(pool.endpoints_total)}`},
+        {title: 'Not well', class: 'n', cell: (pool) => num(pool.unwell)},
+      ]}
+    />
+  );
+}
+
+function leadOf({vantages, items}: Matrix, cluster: boolean): string {
+  const who = cluster
+    ? `Each column is what one region sees${items[0]?.needs ? `; ${items[0].needs} of ${vantages.length} must agree` : ''}.`
+    : 'This node checks alone.';
+  return `${who} Figures are milliseconds to an answer.`;
+}
+
+export function HealthView({now}: {now: Overview}): JSX.Element {
+  const {chosen} = useAddress();
+  const version = useVersion('health', 'intent');
+  const total = now.status.endpoints.total;
+  const here = {pool: total > ALL_OPEN_MAX ? chosen('pool') : null, after: chosen('after'), pools: chosen('pools')};
+  const only = total > ALL_OPEN_MAX && !here.pool ? 'unwell' : null;
+  const path = `/health/votes${query({pool: here.pool, only, after: here.after, limit: PAGE})}`;
+  const matrix = useRead<Matrix>(total ? path : null, version, {everyMs: LATENCIES_MS});
+  const pools = useRead<Many<Pool>>(total ? `/pools${query({after: here.pools, limit: PAGE})}` : null, version, {keep: true});
+  const at: At = (changes) => address('health', {...here, ...changes});
+  if (!total)
+    return <Empty title="Nothing is checked yet" text="A pool needs endpoints and a monitor." cli="gtmctl config docs intent" />;
+  return (
+    <>
+      <h1 class="title">{headingOf(now, matrix.data?.items ?? [])}</h1>
+      <p class="lead">
+        {matrix.data?.items.length ? leadOf(matrix.data, Boolean(now.status.cluster)) : ''}
+        {only ? ' Only endpoints that are not well are listed.' : here.pool ? ` This is pool ${here.pool}. ` : ''}
+        {here.pool ? <a href={address('health')}>All pools</a> : null}
+      </p>
+      <Loaded read={matrix}>
+        {(data) =>
+          data.items.length > 0 && (
+            <>
+              <VoteTable matrix={data} now={now} pools={pools.data?.items ?? []} at={at} />
+              <Pager of="endpoints" first={!here.after} next={data.next} at={(after) => at({after})} />
+              <Legend of={LEGEND} />
+              <Cli text="gtmctl health votes" />
+            </>
+          )
+        }
+      </Loaded>
+      {only ? (
+        <Section title="Pools" note="Choose one to see all its endpoints.">
+          <Loaded read={pools}>
+            {({items, next}) => (
+              <>
+                <PoolTable pools={items} />
+                <Pager of="pools" first={!here.pools} next={next} at={(after) => at({pools: after})} />
+              </>
+            )}
+          </Loaded>
+        </Section>
+      ) : null}
+    </>
+  );
+}

@@ -1,0 +1,348 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Are users served? What must I do? What changed? All of it comes with the stream: this view asks for nothing.
+import type {ComponentChildren, JSX} from 'preact';
+import {useState} from 'preact/hooks';
+import {nowMs, useLive} from '../live/live';
+import {Act, orderDeed} from '../parts/act';
+import {go, useAddress, useSteady} from '../parts/hooks';
+import {WorldMap} from '../parts/map';
+import {Versus} from '../parts/plan';
+import {Empty} from '../parts/states';
+import {Sym} from '../parts/sym';
+import {type Column, RowButton, Table} from '../parts/table';
+import {Age, Cli, Linked, Prose, Section, When} from '../parts/text';
+import {linesOf} from '../say/events';
+import {westToEast} from '../say/places';
+import {titleOf} from '../say/plans';
+import type {State} from '../say/states';
+import {type Cause, causesOf, verdictOf, whyOf} from '../say/verdict';
+import {address, addressOf, capital, clock, count, nines, num, percent, rate, took, UNKNOWN} from '../say/words';
+import type {Happening, Operation, Overview, Problem, Region} from '../shapes';
+
+const LINES_FIRST = 10;
+const FOLLOWS_NAMED = 4;
+const REGIONS_FIRST = 20;
+const SEVERITIES: Record<Problem['severity'], State> = {critical: 'down', warning: 'degraded', note: 'config'};
+
+function Decision({operation}: {operation: Operation}): JSX.Element {
+  const {id, plan, asks_because: because, why, step} = operation;
+  return (
+    <section class="decide">
+      <h2>
+        <Sym state="waits" />
+        <span>Decide: {plan ? `${plan.group} cannot be written` : `"${titleOf(operation)}" stands at ${step}`}</span>
+      </h2>
+      <p>
+        <Prose text={capital(because ?? why ?? '')} />
+      </p>
+      {plan ? <Versus plan={plan} /> : null}
+      <p class="acts">
+        <a class="button" href={address('operations', {id})}>
+          Review and decide
+        </a>
+      </p>
+    </section>
+  );
+}
+
+function Follows({problems}: {problems: Problem[]}): JSX.Element {
+  const titles = [...new Set(problems.map((problem) => problem.title))];
+  const more = titles.length - FOLLOWS_NAMED;
+  return (
+    <details class="follows">
+      <summary>
+        Follows from it: <Prose text={titles.slice(0, FOLLOWS_NAMED).join('; ')} />
+        {more > 0 ? `; and ${more} more` : ''}
+      </summary>
+      <ul>
+        {problems.map((problem, i) => (
+          <li key={i}>
+            <b>
+              <Prose text={problem.title} />:
+            </b>{' '}
+            <Prose text={problem.detail} />
+          </li>
+        ))}
+      </ul>
+    </details>
+  );
+}
+
+function Problems({now, decisions = []}: {now: Overview; decisions?: Operation[]}): JSX.Element | null {
+  const asked = (problem: Problem): boolean =>
+    problem.name === 'ApprovalWaits' && decisions.some(({subject}) => subject === problem.subject);
+  const {rows, box} = useSteady(causesOf(now.problems.filter((problem) => !asked(problem))), ({problem}: Cause) =>
+    [problem.name, problem.subject, ...problem.nodes].join(' '),
+  );
+  return rows.length ? (
+    <>
+      <h2 class="sr">Problems</h2>
+      <ol class="problems" ref={box}>
+        {rows.map(({key, gone, item: {problem, follows}}) => (
+          <li key={key} class={gone ? 'gone' : ''}>
+            <Sym state={gone ? 'ok' : SEVERITIES[problem.severity]} label={gone ? 'over' : problem.severity} />
+            <div>
+              <h3>
+                <Linked href={addressOf(problem.subject)}>
+                  <span>
+                    <Prose text={problem.title} />
+                  </span>
+                </Linked>
+                <span class="age">{gone ? 'over' : problem.since ? <Age since={problem.since} short /> : null}</span>
+              </h3>
+              <p>
+                <Prose text={problem.nodes.length ? `${problem.detail} (on ${problem.nodes.join(', ')})` : problem.detail} />
+              </p>
+              {problem.hint && problem.severity !== 'note' ? (
+                <p class="hint">
+                  To do: <Prose text={problem.hint} />
+                </p>
+              ) : null}
+              {follows.length ? <Follows problems={follows} /> : null}
+            </div>
+          </li>
+        ))}
+      </ol>
+      {now.problems_more ? (
+        <>
+          <p class="note more">and {num(now.problems_more)} more</p>
+          <Cli text="gtmctl problems" />
+        </>
+      ) : null}
+    </>
+  ) : null;
+}
+
+function LastHour({events}: {events: Happening[]}): JSX.Element {
+  const [all, setAll] = useState(false);
+  const lines = linesOf(events, nowMs() - 3600_000);
+  const {rows, box} = useSteady(all ? lines : lines.slice(0, LINES_FIRST), (line) => String(line.id));
+  return (
+    <Section title="Last hour">
+      {rows.length ? null : <p class="note more">Nothing has changed.</p>}
+      <ol class="events" ref={box}>
+        {rows.map(({key, item: line}) => (
+          <li key={key}>
+            <time>{clock(line.ms)}</time>
+            <Sym state={line.state} />
+            <p>
+              <Linked href={line.href}>
+                <Prose text={line.text} />
+              </Linked>{' '}
+              <span class="cause">
+                <Prose text={line.why} />
+              </span>
+            </p>
+          </li>
+        ))}
+      </ol>
+      {lines.length > LINES_FIRST ? (
+        <button class="quiet-button more" type="button" aria-expanded={all} onClick={() => setAll(!all)}>
+          {all ? 'Fewer' : `All ${lines.length}`}
+        </button>
+      ) : null}
+    </Section>
+  );
+}
+
+function Share({region: {users, users_before: before}, most}: {region: Region; most: number}): JSX.Element {
+  if (users === null || before === null) return <span class="note">{UNKNOWN}</span>;
+  return (
+    <span class="change">
+      <span class="bar2" aria-hidden="true" style={{'--was': `${(before / most) * 100}%`, '--now': `${(users / most) * 100}%`}} />
+      <span class="whole">
+        {percent(users) === percent(before) ? (
+          percent(users)
+        ) : (
+          <>
+            <span class="was">{percent(before)} → </span>
+            <b>{percent(users)}</b>
+          </>
+        )}
+      </span>
+    </span>
+  );
+}
+
+const LOAD: Column<Region> = {
+  title: 'Load, of its room',
+  class: 'n load',
+  cell: ({load: {requests_per_s: perS, utilisation}}) => (
+    <>
+      {perS === null ? '' : rate(perS)}
+      <span class={utilisation !== null && utilisation >= 1 ? 'room full' : 'room'}>
+        {utilisation === null ? UNKNOWN : percent(utilisation)}
+      </span>
+    </>
+  ),
+};
+
+function Regions({now}: {now: Overview}): JSX.Element {
+  const chosen = useAddress().chosen('region');
+  const [all, setAll] = useState(false);
+  const many = now.regions.length > REGIONS_FIRST;
+  const regions = westToEast(now.regions).filter(
+    (region) => all || !many || region.name === chosen || region.health !== 'up' || whyOf(region, now),
+  );
+  const most = Math.max(0.01, ...now.regions.flatMap((region) => [region.users ?? 0, region.users_before ?? 0]));
+  const loads = now.regions.some(({load}) => load.requests_per_s !== null || load.utilisation !== null);
+  const stateOf = ({health, admin}: Region): [State, string] =>
+    admin.state === 'drain' && health !== 'down' ? ['drain', 'drained'] : [health, health];
+  return (
+    <>
+      <Table
+        caption="Regions: users before and now, load, endpoints"
+        class="regions"
+        items={regions}
+        keyOf={(region) => region.name}
+        chosen={chosen}
+        detail={(region) => <Act deed={orderDeed([region.name], region.admin.state)} />}
+        columns={[
+          {
+            title: 'Region',
+            cell: (region) => (
+              <RowButton
+                opens
+                on={region.name === chosen}
+                choose={() => go(address('overview', {region: region.name === chosen ? null : region.name}))}
+              >
+                <Sym state={stateOf(region)[0]} label={stateOf(region)[1]} />
+                {region.name}
+              </RowButton>
+            ),
+          },
+          {title: 'Users', class: 'wide-cell', cell: (region) => <Share region={region} most={most} />},
+          ...(loads ? [LOAD] : []),
+          {
+            title: 'Serving',
+            class: 'n hide-s',
+            cell: (region) => `${num(region.endpoints_serving)} of ${num(region.endpoints_total)}`,
+          },
+          {title: 'Why', class: 'why', cell: (region) => <Prose text={whyOf(region, now)} />},
+        ]}
+      />
+      {many ? (
+        <button class="quiet-button more" type="button" aria-expanded={all} onClick={() => setAll(!all)}>
+          {all ? 'Only those that are not as usual' : `All ${now.regions.length} regions`}
+        </button>
+      ) : null}
+      <p class="note foot">{usersNote(now)}</p>
+    </>
+  );
+}
+
+function usersNote({users, regions}: Overview): string {
+  if (!users || regions.every((region) => region.users === null))
+    return 'No steered name was asked for lately, so shares of users are unknown.';
+  const nodes =
+    users.nodes_counted < users.nodes_total ? `, counted on ${users.nodes_counted} of ${users.nodes_total} nodes` : '';
+  return `Users are questions for steered names${users.questions_per_s === null ? '' : `: ${rate(users.questions_per_s)}`}${nodes}.`;
+}
+
+function Figure(props: {title: string; href: string; state: State; value: string; children: ComponentChildren}): JSX.Element {
+  return (
+    <div>
+      <dt>
+        <a href={props.href}>{props.title}</a>
+      </dt>
+      <dd>
+        <Sym state={props.state} />
+        {props.value}
+      </dd>
+      <dd class="note">{props.children}</dd>
+    </div>
+  );
+}
+
+function Figures({now: {last_failover: last, users}}: {now: Overview}): JSX.Element | null {
+  const answered = users?.answered.share == null ? null : {...users.answered, share: users.answered.share};
+  const late = last?.outage_seconds != null && last.rto_seconds !== null && last.outage_seconds > last.rto_seconds;
+  return last || answered ? (
+    <Section title="How we are doing">
+      <dl class="figures">
+        {last ? (
+          <Figure
+            title="Last failover"
+            href={address('operations', {id: last.operation})}
+            state={late || !last.lossless ? 'degraded' : 'ok'}
+            value={last.outage_seconds === null ? UNKNOWN : took(last.outage_seconds)}
+          >
+            until {last.group} took writes, <When time={last.ended} />;{' '}
+            {last.rto_seconds === null ? '' : `target ${took(last.rto_seconds)}, `}
+            {last.lossless ? 'no write lost' : 'writes may be lost'}
+          </Figure>
+        ) : null}
+        {answered ? (
+          <Figure
+            title="Questions answered"
+            href={address('names')}
+            state={answered.share >= 0.999 ? 'ok' : 'degraded'}
+            value={nines(answered.share)}
+          >
+            of {count(answered.questions, 'question')}
+            {answered.since ? (
+              <>
+                {' '}
+                since <When time={answered.since} />
+              </>
+            ) : null}
+          </Figure>
+        ) : null}
+      </dl>
+    </Section>
+  ) : null;
+}
+
+export function OverviewView({now}: {now: Overview}): JSX.Element {
+  const {events} = useLive().feed;
+  const verdict = verdictOf(now);
+  // A shift is held by an operator, or says why as a problem; and what a region's operation waits for is a group's.
+  const waiting = now.operations.filter((operation) => operation.state === 'PARKED' && operation.kind !== 'shift');
+  const decisions = waiting.some((operation) => operation.plan)
+    ? waiting.filter((operation) => operation.subject.startsWith('group/'))
+    : waiting;
+  if (!now.status.zones && !now.status.endpoints.total) {
+    const cli = now.status.cluster ? 'gtmctl apply -f cluster.yaml' : 'gtmctl reload';
+    return (
+      <>
+        <Empty title="No zone yet" text="Say in cluster.yaml what is wanted: regions, pools, policies and zones." cli={cli} />
+        <Problems now={now} />
+      </>
+    );
+  }
+  return (
+    <>
+      <header class="verdict">
+        <h1>
+          <Sym state={verdict.state} />
+          <span>
+            <Prose text={`${verdict.text}.`} />
+          </span>
+        </h1>
+        <p>
+          {verdict.since ? (
+            <>
+              For <Age since={verdict.since} />.{' '}
+            </>
+          ) : null}
+          <Prose text={verdict.more} />
+        </p>
+      </header>
+      <div class="two">
+        <div>
+          {decisions.map((operation) => (
+            <Decision key={operation.id} operation={operation} />
+          ))}
+          <Problems now={now} decisions={decisions} />
+          <LastHour events={events} />
+        </div>
+        <div class="map-side">
+          {now.regions.some((region) => region.latitude !== null) ? <WorldMap regions={now.regions} flows={now.flows} /> : null}
+          {now.regions.length ? <Regions now={now} /> : null}
+          <Figures now={now} />
+        </div>
+      </div>
+    </>
+  );
+}
