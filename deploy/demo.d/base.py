@@ -4,6 +4,7 @@ import argparse
 import math
 import os
 import random
+import re
 import shutil
 import signal
 import socket
@@ -80,10 +81,10 @@ class Demo:
 
     # --- the parts ---
 
-    def start(self, name, argv):
+    def start(self, name, argv, env=None):
         with open(os.path.join(self.scratch, name + ".log"), "ab") as log:
             self.processes[name] = subprocess.Popen(argv, stdout=log, stderr=log, stdin=subprocess.DEVNULL,
-                                                    start_new_session=True)
+                                                    start_new_session=True, env=env)
 
     def start_gtmd(self, name, config, *args):
         self.start(name, [os.path.join(self.options.bin, "gtmd"), "--config", os.path.join(self.scratch, config), *args])
@@ -244,6 +245,14 @@ pools:
 
     def leave_running(self):
         raise NotImplementedError
+
+    def open_page(self, networks, servers):
+        """Starts gtmctl ui, and users for the page to show. Its link."""
+        self.start("users", [sys.executable, os.path.join(HERE, "users.py"), NAME, str(self.dns_port), ",".join(servers), *networks])
+        self.start("page", [os.path.join(self.options.bin, "gtmctl"), *self.words_of_gtmctl(), "ui"], self.env)
+        if self.until("the page's link", lambda: "#link=" in self.log("page"), 20) is None:
+            raise Failed("gtmctl ui gave no link:\n" + self.log("page"))
+        return re.search(r"http://\S+#link=\S+", self.log("page"))[0]
 
     def how_to_stop(self):
         pids = " ".join(str(p.pid) for p in self.processes.values())

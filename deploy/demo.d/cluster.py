@@ -129,6 +129,7 @@ etcd: {self.etcd_of(node.region, node.name)}
 secret_key: {{file: secret.key}}
 dns: {{listen: [{{address: {node.address}, port: {self.dns_port}}}], threads: 1}}
 api: {{socket: {self.scratch}/{node.name}.sock, listen: "{node.address}:{self.api_port}", tls: {tls_of(node.name)}}}
+ui: {{actions: true}}
 """
 
     def start_etcd(self, region):
@@ -474,7 +475,12 @@ api: {{socket: {self.scratch}/{node.name}.sock, listen: "{node.address}:{self.ap
     def leave_running(self):
         self.title("Still running (--keep)")
         node = self.nodes[2]
+        self.via = self.nodes[0].name
+        link = self.open_page([network for _, network in CLIENTS], [n.address for n in self.nodes])
+        region = " ".join(str(self.processes[name].pid) for name in self.in_region(node.region))
         print(f"""\
+  the page: {link}      # for one browser; another link: gtmctl ui
+  to watch it lose {node.region}: kill -STOP {region}      # and back: kill -CONT with the same
   dig @{node.address} -p {self.dns_port} {NAME} A +subnet=134.226.0.0/24
   export XDG_CONFIG_HOME={self.env['XDG_CONFIG_HOME']}
   {self.options.bin}/gtmctl --context {node.name} status      # or another: {', '.join(n.name for n in self.nodes)}

@@ -296,7 +296,9 @@ zones:
 
     def leave_running(self):
         self.title("Still running (--keep)")
+        link = self.open_page(random_networks(200), [self.server])
         print(f"""\
+  the page: {link}      # for one browser; another link: gtmctl ui
   dig @{self.server} -p {self.dns_port} {NAME} A +subnet=134.226.0.0/24
   kdig @{self.server} -p {self.tls_port} +tls {SHOP} A
   {self.options.bin}/gtmctl --socket {self.socket_path} status

@@ -5,6 +5,7 @@ import re
 import signal
 import subprocess
 
+from browser import chromium
 from demo_runs import DEMO, Run, claims, port_of, servers
 from harness import wait_for
 from lengths import long
@@ -39,12 +40,22 @@ def test_demo_sees_all_that_it_claims_and_goes_on(tmp_path):
         for kind, step in (("failover", "seal"), ("switchover", "handover")):
             assert re.search(rf"^  {kind} pg-.. → pg-..: no writes for [\d.]+ s directly, [\d.]+ s through unbound; "
                              rf"0 of \d{{3,}} acknowledged rows lost\n.* {step} \d+ ms, .*promote \d+ ms", text, re.M), text
-        # Six gtmd, three each of etcd, agents and PostgreSQL, and unbound go on, and are reached as it says.
-        assert len(set(run.processes())) == 16 and len(stop[1].split()) == 16
+        # Six gtmd, three each of etcd, agents and PostgreSQL, and unbound go on, and are reached as it says; also users and the page.
+        assert len(set(run.processes())) == 16 and len(stop[1].split()) == 18
         for command in re.findall(r"^  (?:\S+/gtmctl|dig) .*$", text, re.M):
             env = {**os.environ, "XDG_CONFIG_HOME": re.search(r"export XDG_CONFIG_HOME=(\S+)", text)[1]}
             done = subprocess.run(["bash", "-c", command], env=env, capture_output=True, text=True, check=False, timeout=30)
             assert done.returncode == 0 and done.stdout, (command, done.stdout, done.stderr)
+        with chromium() as page:
+            page.open(re.search(r"the page: (\S+)", text)[1])
+            page.heading(r"All is well; every region serves its own users\.", 60)
+            page.sees("Last failover .* no write lost", ".figures")
+            region = re.search(r"kill -STOP ([\d ]+)", text)[1].split()
+            subprocess.run(["kill", "-STOP", *region], check=True)
+            try:
+                page.sees("eu-west is out", "h1")
+            finally:
+                subprocess.run(["kill", "-CONT", *region], check=True)
     finally:
         subprocess.run(["sh", "-c", f"kill {stop[1]}{stop[3]}"], check=True)
     wait_for(lambda: not run.processes() and not servers(port_of(text)), "stopped as it was told")
