@@ -15,6 +15,7 @@ from common import BUILD, ROOT
 
 PAGES = 200
 BAR_MS = 5
+READINGS = 100
 API_PORT = 7443
 REGIONS = ("us-east", "eu-west", "ap-south", "sa-east", "us-west")
 # endpoints, seconds between changes (None: a calm day), is it held to the bar
@@ -38,7 +39,7 @@ def intent(endpoints):
 class Node:
     def __init__(self, folder, certs, address, endpoints):
         folder.mkdir()
-        self.socket, self.address, self.drained = folder / "api.sock", address, False
+        self.socket, self.address, self.endpoints, self.drained = folder / "api.sock", address, endpoints, False
         (folder / "cluster.yaml").write_text(intent(endpoints))
         (folder / "page.zone").write_text(servers.SOA)
         (folder / "node.yaml").write_text(
@@ -73,6 +74,14 @@ class Node:
             return int(f.read().split()[0]) / 1e6
 
 
+def context_of(certs):
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    context.check_hostname = False
+    context.load_verify_locations(certs / "ca.pem")
+    context.load_cert_chain(certs / "page.pem", certs / "page.key")
+    return context
+
+
 class Pages(contextlib.ExitStack):
     def __init__(self):
         super().__init__()
@@ -80,10 +89,7 @@ class Pages(contextlib.ExitStack):
         self.overviews = self.octets = 0
 
     def open(self, node, certs):
-        context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
-        context.check_hostname = False
-        context.load_verify_locations(certs / "ca.pem")
-        context.load_cert_chain(certs / "page.pem", certs / "page.key")
+        context = context_of(certs)
         for _ in range(PAGES):
             page = self.enter_context(context.wrap_socket(socket.create_connection((node.address, API_PORT), 30)))
             page.sendall(b"GET /api/v1/events HTTP/1.1\r\nHost: gtm\r\nAccept: text/event-stream\r\n\r\n")
@@ -104,6 +110,19 @@ class Pages(contextlib.ExitStack):
                         last = time.monotonic() if b"AdminChanged" in data else last
                     raise common.Unable("a stream has ended")
         return last
+
+
+def health_view_ms(node, certs):
+    """What it costs the control thread when one page reads its Health view again."""
+    with contextlib.closing(http.client.HTTPSConnection(node.address, API_PORT, context=context_of(certs))) as con:
+        con.connect()
+        before = node.control_ms()
+        for path in ("/health/votes?limit=100" + ("&only=unwell" if node.endpoints > 50 else ""), "/pools?limit=100") * READINGS:
+            con.request("GET", "/api/v1" + path)
+            reply = con.getresponse()
+            if reply.read() and reply.status != 200:
+                raise common.Unable(f"GET {path}: {reply.status}")
+        return (node.control_ms() - before) / READINGS
 
 
 def measure(node, pages, every_s, seconds):
@@ -138,15 +157,18 @@ def run(options, report, scratch, net):
                 alone, _ = measure(node, pages, every_s, seconds)
                 pages.open(node, scratch)
                 watched, delays = measure(node, pages, every_s, seconds)
+            view_ms = health_view_ms(node, scratch)
         finally:
             node.process.stop()
         each = {"overviews_per_s": pages.overviews / PAGES / seconds, "bytes_per_s": pages.octets / PAGES / seconds}
         report.json(bench="page", endpoints=endpoints, change_every_s=every_s, pages=PAGES, alone_ms_per_s=alone, watched_ms_per_s=watched,
-                    slowest_ms=max(delays, default=None), **each)
+                    slowest_ms=max(delays, default=None), health_view_ms=view_ms, **each)
         rows.append([what, f"{alone:.2f}", f"{watched:.2f}", f"{watched - alone:.2f}", f"{each['overviews_per_s']:.2f}",
-                     f"{each['bytes_per_s']:,.0f}", f"{max(delays):.0f}" if delays else "-"])
+                     f"{each['bytes_per_s']:,.0f}", f"{max(delays):.0f}" if delays else "-", f"{view_ms:.2f}"])
         if held:
             report.bar(f"{PAGES} pages, {what}", f"{watched - alone:.2f} ms/s", watched - alone < BAR_MS, f"< {BAR_MS} ms/s")
     report.table(f"The control thread with {PAGES} open pages over TLS, ms of processor time a second",
-                 ["", "no page", f"{PAGES} pages", "their cost", "overviews/s", "bytes/s a page", "order → last page, max ms"], rows,
-                 [f"{seconds} s each, on a standalone node. A change is an order. Handshakes and other requests of pages are not in it."])
+                 ["", "no page", f"{PAGES} pages", "their cost", "overviews/s", "bytes/s a page", "order → last page, max ms",
+                  "one reading of Health, ms"], rows,
+                 [f"{seconds} s each, on a standalone node. A change is an order. The cost is that of the stream, which is all that the "
+                  "Overview needs. Other views also read their own routes, when their subject changes and once a minute."])
