@@ -168,7 +168,8 @@ def anchors(path):
 def test_links_lead_somewhere():
     """From a checkout; and those of installed pages on a host, too, where only these three folders are."""
     found = []
-    for page in [*pages(), *(p for top in ("gtm", "dns", "health", "policies", "replication", "tests") for p in (ROOT / top).rglob("README.md"))]:
+    folders = [p for top in ("gtm", "dns", "health", "policies", "replication", "tests") for p in (ROOT / top).rglob("README.md")]
+    for page in [*pages(), *(p for p in folders if "node_modules" not in p.parts)]:
         installed = page.parent == DOCS and page.name not in OF_THE_SOURCE
         for link in LINK.findall(FENCE.sub("", page.read_text())):
             if "://" in link:

@@ -49,7 +49,7 @@ def texts(host):
     yield from messages()
     yield from ((path.relative_to(ROOT), path.read_text()) for path in sorted((ROOT / "deploy" / "debian").iterdir()))
     for path in sorted(host.rglob("*")):
-        if path.is_file() and path.name not in ("gtmd", "gtmctl", "gtm-guard", "copyright"):
+        if path.is_file() and path.suffix != ".png" and path.name not in ("gtmd", "gtmctl", "gtm-guard", "copyright"):
             yield pathlib.Path("/") / path.relative_to(host), path.read_text()
 
 
