@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Run from the top of the tree (tests/ui/run), so that the tests are read too.
 import js from '@eslint/js';
+import {fileURLToPath, URL} from 'node:url';
 import ts from 'typescript-eslint';
 
 const AS_MARKUP = 'innerHTML|outerHTML|insertAdjacentHTML|dangerouslySetInnerHTML';
@@ -12,7 +13,7 @@ export default ts.config(
   {
     files: ['gtm/ui/src/**/*.{ts,tsx}'],
     extends: [ts.configs.strictTypeCheckedOnly],
-    languageOptions: {parserOptions: {projectService: true, tsconfigRootDir: import.meta.dirname}},
+    languageOptions: {parserOptions: {projectService: true, tsconfigRootDir: fileURLToPath(new URL('.', import.meta.url))}},
     rules: {
       '@typescript-eslint/explicit-function-return-type': ['error', {allowExpressions: true}],
       '@typescript-eslint/restrict-template-expressions': ['error', {allowNumber: true}],
