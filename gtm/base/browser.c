@@ -7,6 +7,8 @@
 #include <string.h>
 #include <strings.h>
 
+#define BLANKS " \t"
+
 const struct gtm_browser_header gtm_browser_headers[] = {
     {"Content-Security-Policy",
      "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; "
@@ -82,17 +84,24 @@ bool gtm_browser_cookie(const char *header, const char *name, char *out, size_t 
     return false;
 }
 
-bool gtm_browser_takes_gzip(const char *accept_encoding)
+/* RFC 9110 12.4.2: "q=0", "q=0.000". parameters: up to the next comma, each behind its ';'. */
+static bool is_refused(const char *parameters)
 {
-    for (const char *at = accept_encoding; at && *at; at += strcspn(at, ",")) {
-        at += strspn(at, ", \t");
-        if (strcspn(at, ",; \t") != 4 || strncasecmp(at, "gzip", 4) != 0)
-            continue;
-        at += 4 + strspn(at + 4, "; \t");
-        if (strncasecmp(at, "q=", 2) != 0)
-            return true;
-        char digit = at[2 + strspn(at + 2, "0.")]; /* a weight of 0 is a no */
-        return digit >= '1' && digit <= '9';
+    for (const char *at = parameters; *at == ';'; at += strcspn(at, ";,")) {
+        at += 1 + strspn(at + 1, BLANKS);
+        if (strncasecmp(at, "q=", 2) == 0)
+            return strspn(at + 2, "0.") == strcspn(at + 2, ";," BLANKS);
+    }
+    return false;
+}
+
+bool gtm_browser_accepts(const char *header, const char *word)
+{
+    for (const char *at = header; at && *at; at += strcspn(at, ",")) {
+        at += strspn(at, "," BLANKS);
+        size_t len = strcspn(at, ";," BLANKS);
+        if (len == strlen(word) && strncasecmp(at, word, len) == 0)
+            return !is_refused(at + len + strspn(at + len, BLANKS));
     }
     return false;
 }

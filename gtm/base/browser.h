@@ -38,8 +38,8 @@ const char *gtm_browser_refusal(enum gtm_sender sender);
 bool gtm_browser_is_loopback(const char *host);
 /* The first cookie of that name in a Cookie header (RFC 6265 5.4). False: none, or too long. */
 bool gtm_browser_cookie(const char *header, const char *name, char *out, size_t out_bytes);
-/* By Accept-Encoding (RFC 9110 12.5.3). */
-bool gtm_browser_takes_gzip(const char *accept_encoding);
+/* Does an Accept or Accept-Encoding header name the word, and not with q=0 (RFC 9110 12.5)? */
+bool gtm_browser_accepts(const char *header, const char *word);
 
 /* Headers of everything that a browser gets; the name NULL ends them. */
 struct gtm_browser_header {

@@ -30,7 +30,7 @@ static void send_file(struct evhttp_request *http, const struct gtm_api_file *fi
 {
     const struct evkeyvalq *in = evhttp_request_get_input_headers(http);
     struct evkeyvalq *out = evhttp_request_get_output_headers(http);
-    bool gzip = gtm_browser_takes_gzip(evhttp_find_header(in, "Accept-Encoding"));
+    bool gzip = gtm_browser_accepts(evhttp_find_header(in, "Accept-Encoding"), "gzip");
     const char *has = evhttp_find_header(in, "If-None-Match");
     char etag[64];
     snprintf(etag, sizeof(etag), "\"%s%s\"", file->tag, gzip ? "-gzip" : "");

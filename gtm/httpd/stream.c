@@ -5,6 +5,7 @@
  * for each reader, over TLS three records, and it does not notice a reader that leaves.
  */
 #include "gtm/base/assert.h"
+#include "gtm/base/browser.h"
 #include "gtm/base/mem.h"
 #include "gtm/httpd/httpd_int.h"
 
@@ -146,7 +147,7 @@ static void on_bytes(struct bufferevent *bev, void *arg)
 bool gtm_api_wants_stream(const struct gtm_api_req *req)
 {
     return evhttp_request_get_command(req->http) == EVHTTP_REQ_GET &&
-           gtm_api_stream_accepted(gtm_api__header(req, "Accept"));
+           gtm_browser_accepts(gtm_api__header(req, "Accept"), "text/event-stream");
 }
 
 const char *gtm_api_last_event_id(const struct gtm_api_req *req)

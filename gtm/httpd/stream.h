@@ -29,8 +29,6 @@ struct gtm_api_req;
  */
 void gtm_api_stream_event(struct gtm_buf *out, const char *event, const char *id,
                           const struct gtm_json *data);
-/* Does this Accept header (may be NULL) name text/event-stream, and not with q=0? Pure. */
-bool gtm_api_stream_accepted(const char *accept);
 
 /* Is it a GET that asks for a stream? */
 bool gtm_api_wants_stream(const struct gtm_api_req *req);

@@ -5,7 +5,6 @@
  */
 #include "gtm/base/browser.h"
 #include "gtm/base/mem.h"
-#include "gtm/httpd/httpd.h"
 
 #include <stdint.h>
 #include <stdlib.h>
@@ -45,8 +44,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     check(!gtm_browser_is_loopback(h[HOST]) || (h[HOST] && strchr("1lL[", h[HOST][0])));
     if (gtm_browser_cookie(h[COOKIE], "gtm", value, sizeof(value)))
         check(h[COOKIE] && strstr(h[COOKIE], value) && !strchr(value, ';'));
-    (void)gtm_browser_takes_gzip(h[ACCEPT]);
-    check(!gtm_api_stream_accepted(h[ACCEPT]) ||
+    (void)gtm_browser_accepts(h[ACCEPT], "gzip");
+    check(!gtm_browser_accepts(h[ACCEPT], "text/event-stream") ||
           (h[ACCEPT] && strcasestr(h[ACCEPT], "text/event-stream")));
     for (size_t i = 0; i < HEADERS; i++)
         gtm_free(h[i]);

@@ -90,9 +90,9 @@ static void test_gzip(void **state)
     static const char *const no[] = {
         NULL, "", ",", "br", "gzipped", "gzip;q=0", "gzip; q=0.000, br", "gzip;q="};
     for (size_t i = 0; i < sizeof(yes) / sizeof(yes[0]); i++)
-        assert_true(gtm_browser_takes_gzip(yes[i]));
+        assert_true(gtm_browser_accepts(yes[i], "gzip"));
     for (size_t i = 0; i < sizeof(no) / sizeof(no[0]); i++)
-        assert_false(gtm_browser_takes_gzip(no[i]));
+        assert_false(gtm_browser_accepts(no[i], "gzip"));
 }
 
 int main(void)

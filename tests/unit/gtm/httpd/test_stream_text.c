@@ -8,6 +8,7 @@
 #include <stddef.h>
 #include <cmocka.h>
 /* clang-format on */
+#include "gtm/base/browser.h"
 #include "gtm/httpd/stream.h"
 
 static void accept_is_read_as_a_list(void **state)
@@ -27,9 +28,9 @@ static void accept_is_read_as_a_list(void **state)
                                      "text/event-stream; a=b; Q=0.000 , */*",
                                      "a/b;c=text/event-stream"};
     for (size_t i = 0; i < sizeof(yes) / sizeof(yes[0]); i++)
-        assert_true(gtm_api_stream_accepted(yes[i]));
+        assert_true(gtm_browser_accepts(yes[i], "text/event-stream"));
     for (size_t i = 0; i < sizeof(no) / sizeof(no[0]); i++)
-        assert_false(gtm_api_stream_accepted(no[i]));
+        assert_false(gtm_browser_accepts(no[i], "text/event-stream"));
 }
 
 static void data_is_one_line(void **state)
