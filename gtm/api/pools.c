@@ -31,30 +31,24 @@ static void list_fini(void *arg)
     gtm_free(job);
 }
 
-/* A region, and how its users are being moved away. */
-static struct gtm_json *traffic_json(const struct list_job *job, size_t r)
+/* How the region's users are being moved away. */
+static void add_shift(struct gtm_json *region, const struct gtm_facts *facts)
 {
-    const struct gtm_facts *facts = job->facts;
-    const char *name = facts->intent->regions[r].name;
     char key[GTM_ORDER_KEY_BYTES];
-    bool fits = gtm_order_key_of("shift", name, key);
+    bool fits = gtm_order_key_of("shift", gtm_json_str(region, "name", ""), key);
     const struct gtm_order *shift = fits ? gtm_orders_get(&facts->orders, key) : NULL;
-    struct gtm_json *one = gtm_api_region(facts, job->picture, r);
     if (shift)
-        gtm_json_add(one, "shift", gtm_api_order(shift));
+        gtm_json_add(region, "shift", gtm_api_order(shift));
     else
-        gtm_json_add_null(one, "shift");
-    return one;
+        gtm_json_add_null(region, "shift");
 }
 
 static char *list_regions(const struct list_job *job)
 {
-    const struct gtm_facts *facts = job->facts;
     bool traffic = job->what == LIST_TRAFFIC;
-    struct gtm_json *items = gtm_json_array();
-    for (size_t r = 0; r < facts->intent->regions_count; r++)
-        gtm_json_append(items,
-                        traffic ? traffic_json(job, r) : gtm_api_region(facts, job->picture, r));
+    struct gtm_json *items = gtm_api_regions(job->facts, job->picture);
+    for (struct gtm_json *one = gtm_json_first(items); traffic && one; one = gtm_json_next(one))
+        add_shift(one, job->facts);
     return gtm_api_print(
         gtm_api_list_root(traffic ? "TrafficList" : "RegionList", job->revision, items));
 }
