@@ -53,15 +53,13 @@ static void on_audit(void *arg, const struct gtm_store_fetched *fetched)
     gtm_api_list(req, "AuditList", items);
 }
 
-/* By this node's copy; all 0: there is none that can be read. */
+/* One that cannot be read counts as none: the entries are listed all the same. */
 static struct gtm_audit_head head_of(const struct gtm_store *store)
 {
-    struct gtm_store_entry entry;
     struct gtm_audit_head head;
-    if (gtm_store_get(store, GTM_AUDIT_HEAD, &entry) == GTM_OK &&
-        gtm_audit_head_parse(entry.value, entry.value_len, &head, NULL) == GTM_OK)
-        return head;
-    return (struct gtm_audit_head){0};
+    int64_t revision;
+    int rc = gtm_audit_read_head(store, &head, &revision, NULL);
+    return rc == GTM_OK ? head : (struct gtm_audit_head){.first = 1};
 }
 
 /* --- newest first: the store reads only forwards, so a page is a range of numbers --- */

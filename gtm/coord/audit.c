@@ -38,9 +38,8 @@ static void free_audit(struct coord__audit *a)
     gtm_free(a);
 }
 
-/* The head as this node's copy has it; all zero when there is none. */
-static int read_head(const struct gtm_store *store, struct gtm_audit_head *ret_head,
-                     int64_t *ret_revision, struct gtm_error *err)
+int gtm_audit_read_head(const struct gtm_store *store, struct gtm_audit_head *ret_head,
+                        int64_t *ret_revision, struct gtm_error *err)
 {
     struct gtm_store_entry entry;
     *ret_head = (struct gtm_audit_head){.first = 1};
@@ -82,7 +81,7 @@ static void on_done(void *arg, const struct gtm_store_result *result);
 static int try_commit(struct coord__audit *a, struct gtm_error *err)
 {
     struct gtm_audit_head head;
-    int rc = read_head(a->store, &head, &a->head_revision, err);
+    int rc = gtm_audit_read_head(a->store, &head, &a->head_revision, err);
     if (rc != GTM_OK)
         return rc;
     struct steps steps = {0};
@@ -199,7 +198,7 @@ int gtm_audit_prune(struct gtm_store *store, int64_t keep, const struct gtm_stor
 {
     struct gtm_audit_head head;
     int64_t revision;
-    int rc = read_head(store, &head, &revision, NULL);
+    int rc = gtm_audit_read_head(store, &head, &revision, NULL);
     int64_t beyond = head.seq - head.first + 1 - (keep > 0 ? keep : (int64_t)GTM_AUDIT_KEEP);
     if (rc != GTM_OK)
         return rc;

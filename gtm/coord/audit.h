@@ -44,4 +44,9 @@ int gtm_audit_verify_store(struct gtm_store *store, gtm_audit_report_fn *done,
 int gtm_audit_verify_on(struct gtm_store *store, const struct gtm_audit_check *from,
                         gtm_audit_report_fn *done, void *arg) GTM_MUST_CHECK;
 
+/* The head as this node's copy has it. Without one: seq 0, first 1, and GTM_STORE_ABSENT. Errors as
+ * gtm_audit_head_parse's; err may be NULL. */
+int gtm_audit_read_head(const struct gtm_store *store, struct gtm_audit_head *ret_head,
+                        int64_t *ret_revision, struct gtm_error *err) GTM_MUST_CHECK;
+
 #endif

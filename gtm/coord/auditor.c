@@ -54,12 +54,13 @@ static bool is_recent(const struct gtm_auditor *a)
 /* By this node's copy of the head. */
 static bool nothing_came(const struct gtm_auditor *a)
 {
-    struct gtm_store_entry entry;
     struct gtm_audit_head head;
-    if (gtm_store_get(a->store, GTM_AUDIT_HEAD, &entry) != GTM_OK)
-        return a->check.next == 0;
-    return gtm_audit_head_parse(entry.value, entry.value_len, &head, NULL) == GTM_OK &&
-           head.seq + 1 == a->check.next && !strcmp(head.hash, a->check.prev);
+    int64_t revision;
+    if (gtm_audit_read_head(a->store, &head, &revision, NULL) != GTM_OK)
+        return false;
+    return revision == GTM_STORE_ABSENT
+               ? a->check.next == 0
+               : head.seq + 1 == a->check.next && !strcmp(head.hash, a->check.prev);
 }
 
 static void remember(struct gtm_auditor *a, const struct gtm_audit_report *report)
