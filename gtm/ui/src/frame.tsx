@@ -10,7 +10,7 @@ import {Sym} from './parts/sym';
 import {Age, Cli, Prose, When} from './parts/text';
 import type {Said} from './say/states';
 import {verdictOf} from './say/verdict';
-import {address, capital, clock, num, type View} from './say/words';
+import {address, capital, clock, num, sentence, type View} from './say/words';
 import type {Overview, Session} from './shapes';
 import {AuditView} from './views/audit';
 import {DataView} from './views/data';
@@ -202,7 +202,7 @@ function Stale({
           <p>
             {trouble && trouble.code !== 'unreachable' ? (
               <>
-                <Prose text={capital(trouble.detail.replace(/\.$/, ''))} />.{' '}
+                <Prose text={sentence(trouble.detail)} />{' '}
               </>
             ) : null}
             The page keeps trying.{' '}
@@ -290,7 +290,7 @@ function Outside({
       ) : (
         <>
           <p>
-            <Prose text={capital(trouble.detail.replace(/\.$/, ''))} />. The page keeps trying.
+            <Prose text={sentence(trouble.detail)} /> The page keeps trying.
           </p>
           <p>
             <button class="button" type="button" onClick={tryAgain}>

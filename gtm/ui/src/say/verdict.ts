@@ -3,8 +3,8 @@
 // Are users served, what is out, and why: the sentence that stands on every view. It says "served" and "well" only of what is
 // known to be. Pure.
 import type {Overview, Problem, Region, Time} from '../shapes';
-import type {Said, State} from './states';
-import {capital, count, is, listed, num, percent} from './words';
+import {orderOf, type Said, type State} from './states';
+import {count, is, listed, num, percent, sentence} from './words';
 
 export interface Verdict extends Said {
   short: string; // for the tab
@@ -17,7 +17,6 @@ const OF_WRITES = ['AgentSilent', 'ApprovalWaits', 'GroupUnprotected', 'MemberTr
 
 const small = (title: string): string => title.replace(/^[A-Z](?=[a-z]* )/, (first) => first.toLowerCase());
 const names = (regions: Region[]): string => listed(regions.map((region) => region.name));
-const sentence = (text: string): string => (text ? capital(text).replace(/(?<![.!?])$/, '.') : '');
 
 /** What users feel. */
 function harm(now: Overview): string[] {
@@ -157,11 +156,9 @@ const WHY_MOVED: Record<string, string> = {full: 'full: sends some on', recoveri
 
 /** Why a region's row is not as on other days; "" if it is. */
 export function whyOf(region: Region, now: Overview): string {
-  const {state, owner, reason} = region.admin;
   const away = now.flows.find((flow) => flow.from === region.name);
   const helps = now.flows.filter((flow) => flow.to === region.name).map((flow) => flow.from);
-  if (state !== 'auto')
-    return `${state === 'drain' ? 'drained' : `ordered ${state}`} by ${owner ?? 'somebody'}${reason ? `: ${reason}` : ''}`;
+  if (region.admin.state !== 'auto') return orderOf(region.admin);
   if (region.health !== 'up' && region.why) return region.why.replace(/ \(needs \d+\).*/s, ''); // the heading has it in full
   if (region.moved > 0) return `${percent(region.moved)} of its users are shifted away`;
   if (away) return WHY_MOVED[away.why] ?? `sends some on: ${away.why}`;

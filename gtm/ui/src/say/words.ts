@@ -17,6 +17,7 @@ export const num = (n: number): string => Math.round(n).toLocaleString('en-US');
 export const count = (n: number, one: string, many = `${one}s`): string => `${num(n)} ${n === 1 ? one : many}`;
 /** Not of what looks like a name. */
 export const capital = (text: string): string => text.replace(/^(?!gtm|etcd)[a-z](?=[a-z]*,? )/, (first) => first.toUpperCase());
+export const sentence = (text: string): string => (text ? capital(text).replace(/(?<![.!?])$/, '.') : '');
 export const is = (n: number): string => (n === 1 ? 'is' : 'are');
 
 /** Some are never none, and nearly all never all. */

@@ -11,7 +11,7 @@ import {Legend, Sym} from '../parts/sym';
 import {type Column, Pager, RowButton, Table} from '../parts/table';
 import {Age, Cli, Prose, Section} from '../parts/text';
 import {westToEast} from '../say/places';
-import type {State} from '../say/states';
+import {orderOf, standing, type State} from '../say/states';
 import {address, command, count, is, listed, num, query, span, UNKNOWN} from '../say/words';
 import type {Admin, Many, One, Overview, Pool, Vantage, Vote, Votes} from '../shapes';
 
@@ -85,11 +85,9 @@ function Seen({vote}: {vote: Vote | undefined}): JSX.Element {
 }
 
 function Why({row}: {row: Votes}): JSX.Element | null {
-  const {state, owner, reason} = row.admin;
-  const order = state === 'drain' ? 'drained' : `ordered ${state}`;
   const against = row.votes.filter(({vote}) => vote === 'down' || vote === 'degraded').map(({region}) => region);
-  const by = `${order} by ${owner ?? 'somebody'}${reason ? `: ${reason}` : ''}`;
-  if (state !== 'auto') return <Prose text={row.health === 'down' ? `down, and ${by}` : by} />;
+  const by = orderOf(row.admin);
+  if (row.admin.state !== 'auto') return <Prose text={row.health === 'down' ? `down, and ${by}` : by} />;
   if (row.health !== 'up')
     return (
       <>
@@ -134,10 +132,9 @@ function Evidence({row}: {row: Votes}): JSX.Element {
 }
 
 function Endpoint({row, open, choose}: {row: Votes; open: boolean; choose: () => void}): JSX.Element {
-  const drained = row.effective_admin === 'drain' && row.health !== 'down';
   return (
     <RowButton opens on={open} choose={choose}>
-      <Sym state={drained ? 'drain' : row.health} label={drained ? 'drained' : row.health} />
+      <Sym {...standing(row.health, row.effective_admin)} />
       {row.endpoint}
       {row.endpoint.includes(row.region) ? null : <span class="note"> {row.region}</span>}
     </RowButton>

@@ -15,7 +15,7 @@ import {Age, Cli, Linked, Prose, Section, When} from '../parts/text';
 import {linesOf} from '../say/events';
 import {westToEast} from '../say/places';
 import {titleOf} from '../say/plans';
-import type {State} from '../say/states';
+import {standing, type State} from '../say/states';
 import {type Cause, causesOf, verdictOf, whyOf} from '../say/verdict';
 import {address, addressOf, capital, clock, count, nines, num, percent, rate, took, UNKNOWN} from '../say/words';
 import type {Happening, Operation, Overview, Problem, Region} from '../shapes';
@@ -187,8 +187,6 @@ function Regions({now}: {now: Overview}): JSX.Element {
   );
   const most = Math.max(0.01, ...now.regions.flatMap((region) => [region.users ?? 0, region.users_before ?? 0]));
   const loads = now.regions.some(({load}) => load.requests_per_s !== null || load.utilisation !== null);
-  const stateOf = ({health, admin}: Region): [State, string] =>
-    admin.state === 'drain' && health !== 'down' ? ['drain', 'drained'] : [health, health];
   return (
     <>
       <Table
@@ -207,7 +205,7 @@ function Regions({now}: {now: Overview}): JSX.Element {
                 on={region.name === chosen}
                 choose={() => go(address('overview', {region: region.name === chosen ? null : region.name}))}
               >
-                <Sym state={stateOf(region)[0]} label={stateOf(region)[1]} />
+                <Sym {...standing(region.health, region.admin.state)} />
                 {region.name}
               </RowButton>
             ),
