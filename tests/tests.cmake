@@ -210,9 +210,9 @@ foreach(src ${e2e_srcs})
   string(REGEX REPLACE "^test_" "" x ${x})
   add_test(NAME e2e/${x} COMMAND ${GTM_PYTHON} -m pytest -q -p no:cacheprovider ${src})
   gtm_test_properties(e2e/${x} e2e ${e2e_timeout_s})
-  if(x MATCHES "^demo(_broken)?$") # three regions that are asked all the time: enough for a small machine
+  if(x MATCHES "^(demo|demo_broken|page)$") # three regions that are asked all the time: enough for a small machine
     set_tests_properties(e2e/${x} PROPERTIES RUN_SERIAL TRUE)
-  elseif(x MATCHES "^(cluster|groups|docs|page$|partitions|chaos|wan|witness|storm|demo)") # up to six gtmd, three etcd
+  elseif(x MATCHES "^(cluster|groups|docs|partitions|chaos|wan|witness|storm|demo)") # up to six gtmd, three etcd
     set_tests_properties(e2e/${x} PROPERTIES PROCESSORS 2 COST 3000)
   elseif(x MATCHES "^(balance|page_alone|handover|gtmctl|hostile_streams|limits|mtls|reload|resolver|secondary|start_.*|traffic)$")
     set_tests_properties(e2e/${x} PROPERTIES COST 1000)
