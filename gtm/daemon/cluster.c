@@ -67,12 +67,6 @@ static bool older_than_groups(void *ctx, enum gtm_groups_level level,
     return gtm_nodes_older(d->store, can, ret_node);
 }
 
-static bool older_than_capacity(void *ctx, char ret_node[64])
-{
-    const struct gtmd *d = ctx;
-    return gtm_nodes_older(d->store, GTM_CAN_CAPACITY, ret_node);
-}
-
 static const struct policy_survey *survey(void *ctx)
 {
     const struct gtmd *d = ctx;
@@ -112,7 +106,7 @@ int gtmd__start_cluster(struct gtmd *d)
                                                            .events = d->events,
                                                            .now = &d->now,
                                                            .reload = d->reload,
-                                                           .older = older_than_capacity,
+                                                           .older = gtmd__older_than_capacity,
                                                            .ctx = d});
     d->collector = gtm_chunks_collector_new(
         &(struct gtm_chunks_collector_opts){.loop = d->loop,
@@ -138,17 +132,11 @@ int gtmd__start_cluster(struct gtmd *d)
     return ok ? GTMD_OK : gtmd__say(GTMD_FAILED, "out of memory");
 }
 
-static bool serves(void *ctx)
-{
-    const struct gtmd *d = ctx;
-    return d->phase == GTMD_SERVING;
-}
-
 int gtmd__make_regions(struct gtmd *d)
 {
     const struct gtm_region_parts parts = {&d->common, &d->now,       d->store,
                                            d->state,   d->operations, d->groups};
-    d->regions = gtm_regions_new(d->loop, &parts, serves, d);
+    d->regions = gtm_regions_new(d->loop, &parts, gtmd__serves, d);
     return d->regions ? GTMD_OK : gtmd__say(GTMD_FAILED, "out of memory");
 }
 

@@ -291,12 +291,6 @@ static int start_peers(struct gtmd *d)
     return d->peers ? GTMD_OK : gtmd__say(GTMD_FAILED, "out of memory");
 }
 
-static bool knows_the_time(void *ctx)
-{
-    const struct gtmd *d = ctx;
-    return gtm_peers_know_the_time(d->peers);
-}
-
 static int make_parts(struct gtmd *d)
 {
     d->events = gtm_events_new(d->clock);
@@ -341,7 +335,7 @@ static int make_parts(struct gtmd *d)
         .node = d->now.node->name,
         .cluster = d->cluster != NULL,
         .lead = d->cluster ? gtm_cluster_lead(d->cluster) : gtm_lead_alone,
-        .knows_the_time = knows_the_time,
+        .knows_the_time = gtmd__knows_the_time,
         .ctx = d});
     if (!d->operations)
         return gtmd__say(GTMD_FAILED, "out of memory");

@@ -217,6 +217,11 @@ int gtmd__make_reload(struct gtmd *d);
 /* May alerts and the split of a lost region's users act (gtm/config/begun.h)? Cheap; d is a struct
  * gtmd, so that it can be a room's callback. */
 bool gtmd_begun(void *d);
+/* More that rooms ask, in the same form. ret_node: one that cannot do what GTM_CAN_CAPACITY says.
+ */
+bool gtmd__serves(void *d);
+bool gtmd__knows_the_time(void *d);
+bool gtmd__older_than_capacity(void *d, char ret_node[64]);
 /* gtm_reload_prepare; findings are said. */
 bool gtmd__prepare_reload(struct gtmd *d);
 /* All parts are there: gtm_reload_first. */

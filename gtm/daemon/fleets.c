@@ -4,12 +4,6 @@
  */
 #include "gtm/daemon/daemon.h"
 
-static bool serves(void *ctx)
-{
-    const struct gtmd *d = ctx;
-    return d->phase == GTMD_SERVING;
-}
-
 int gtmd__start_fleets(struct gtmd *d)
 {
     d->fleets = gtm_fleets_new(&(struct gtm_fleets_opts){
@@ -22,7 +16,7 @@ int gtmd__start_fleets(struct gtmd *d)
         .lead = d->cluster ? gtm_cluster_lead(d->cluster) : gtm_lead_alone,
         .in_cluster = d->cluster != NULL,
         .begun = gtmd_begun,
-        .serves = serves,
+        .serves = gtmd__serves,
         .ctx = d});
     return d->fleets ? GTMD_OK : gtmd__say(GTMD_FAILED, "out of memory");
 }

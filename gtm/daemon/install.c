@@ -17,12 +17,6 @@ struct gtm_reload_beside {
     struct gtm_certificate_files certificates;
 };
 
-static bool serves(void *ctx)
-{
-    const struct gtmd *d = ctx;
-    return d->phase == GTMD_SERVING;
-}
-
 static void begins(void *ctx)
 {
     gtmd_tell_reload(ctx, false);
@@ -108,7 +102,7 @@ static void told(void *ctx)
     gtmd_tell_ready(ctx);
 }
 
-static const struct gtm_reload_calls calls = {.serves = serves,
+static const struct gtm_reload_calls calls = {.serves = gtmd__serves,
                                               .begins = begins,
                                               .accept = accept_files,
                                               .use = use,

@@ -5,12 +5,6 @@
 #include "gtm/coord/store_etcd.h"
 #include "gtm/daemon/daemon.h"
 
-static bool serves(void *ctx)
-{
-    const struct gtmd *d = ctx;
-    return d->phase == GTMD_SERVING;
-}
-
 static uint64_t own_cluster(void *ctx)
 {
     const struct gtmd *d = ctx;
@@ -42,7 +36,7 @@ int gtmd__start_kvs(struct gtmd *d)
                                                 .own_cluster = own_cluster,
                                                 .drained = drained,
                                                 .begun = gtmd_begun,
-                                                .serves = serves,
+                                                .serves = gtmd__serves,
                                                 .ctx = d});
     return d->kvs ? GTMD_OK : gtmd__say(GTMD_FAILED, "out of memory");
 }

@@ -4,18 +4,6 @@
  */
 #include "gtm/daemon/daemon.h"
 
-static bool serves(void *ctx)
-{
-    const struct gtmd *d = ctx;
-    return d->phase == GTMD_SERVING && d->store;
-}
-
-static bool older(void *ctx, char ret_node[GTM_OPERATION_NAME_BYTES])
-{
-    const struct gtmd *d = ctx;
-    return d->cluster && gtm_nodes_older(d->store, GTM_CAN_CAPACITY, ret_node);
-}
-
 int gtmd__start_plans(struct gtmd *d)
 {
     d->plans = gtm_plans_new(
@@ -29,8 +17,8 @@ int gtmd__start_plans(struct gtmd *d)
                                  .groups = d->groups,
                                  .lead = d->cluster ? gtm_cluster_lead(d->cluster) : gtm_lead_alone,
                                  .begun = gtmd_begun,
-                                 .serves = serves,
-                                 .older = older,
+                                 .serves = gtmd__serves,
+                                 .older = gtmd__older_than_capacity,
                                  .ctx = d});
     return d->plans ? GTMD_OK : gtmd__say(GTMD_FAILED, "out of memory");
 }

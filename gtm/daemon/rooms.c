@@ -4,8 +4,27 @@
  * each step of their life in one place, lower rooms first, and the other way round at the end.
  */
 #include "gtm/alerts/alerts.h"
+#include "gtm/cluster/registry.h"
 #include "gtm/daemon/daemon.h"
 #include "gtm/scouts/scouts.h"
+
+bool gtmd__serves(void *d)
+{
+    const struct gtmd *daemon = d;
+    return daemon->phase == GTMD_SERVING;
+}
+
+bool gtmd__knows_the_time(void *d)
+{
+    const struct gtmd *daemon = d;
+    return gtm_peers_know_the_time(daemon->peers);
+}
+
+bool gtmd__older_than_capacity(void *d, char ret_node[64])
+{
+    const struct gtmd *daemon = d;
+    return daemon->cluster && gtm_nodes_older(daemon->store, GTM_CAN_CAPACITY, ret_node);
+}
 
 int gtmd__start_rooms(struct gtmd *d)
 {
