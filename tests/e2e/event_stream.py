@@ -5,11 +5,10 @@ import json
 import time
 
 import jsonschema
-import yaml
 
-from harness import DEADLINE_S, ROOT, UnixConnection
+from harness import DEADLINE_S, UnixConnection
+from openapi import COMPONENTS
 
-COMPONENTS = yaml.load((ROOT / "deploy" / "openapi.yaml").read_text(), yaml.CSafeLoader)["components"]
 SCHEMAS = {event: jsonschema.Draft202012Validator({"$ref": f"#/components/schemas/{name}", "components": COMPONENTS})
            for event, name in (("event", "Event"), ("overview", "Overview"), ("end", "ProblemDetails"))}
 ACCEPT = {"Accept": "text/event-stream"}

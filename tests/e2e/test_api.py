@@ -1,7 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """The API of a real gtmd: envelope, errors, every route against its OpenAPI schema, orders, limits."""
 import contextlib
-import copy
 import datetime
 import http.client
 import json
@@ -15,11 +14,9 @@ import time
 
 import jsonschema
 import pytest
-import yaml
 
-from harness import (METRICS_PORT, ROOT, ZONE, UnixConnection, address, cluster, gtmd, health_of, problem_names, wait_for, webs)
-
-OPENAPI = yaml.safe_load((ROOT / "deploy" / "openapi.yaml").read_text())
+from harness import (METRICS_PORT, ZONE, UnixConnection, address, cluster, gtmd, health_of, problem_names, wait_for, webs)
+from openapi import OPENAPI, fits_openapi
 
 
 @pytest.fixture(scope="module")
@@ -35,9 +32,7 @@ def check(reply, kind, status=200):
     assert reply.status == status, reply.body
     body = reply.json
     assert body["kind"] == kind
-    schema = copy.deepcopy(OPENAPI["components"]["responses"][kind]["content"]["application/json"]["schema"])
-    schema["components"] = OPENAPI["components"]
-    jsonschema.Draft202012Validator(schema).validate(body)
+    fits_openapi(reply)
     return body.get("item", body.get("items"))
 
 

@@ -8,16 +8,15 @@ import shutil
 import subprocess
 import threading
 
-import jsonschema
 import pytest
-import yaml
 
 import gtmctl
 import harness
 from cluster_harness import REGIONS, gtm_cluster
 from fleet_world import DEMAND, EU, US, Server, World
-from harness import BUILD, ROOT, ZONE, address, gtmd, wait_for
+from harness import BUILD, ZONE, address, gtmd, wait_for
 from lengths import long
+from openapi import fits_openapi
 
 SOLVER = BUILD / "bin" / "gtm-solve"
 UNITS = {"a.small": 100, "b.small": 100, "a.large": 400}
@@ -135,12 +134,6 @@ def fleet(catalogue=LIST, **kw):
         text = intent(f"http://{address(201)}:{provider.server_port}/", **kw)
         w.node = stack.enter_context(gtmd(text, zones={"example.com.zone": ZONE, **({"prices.csv": catalogue} if catalogue else {})}))
         yield w
-
-
-def fits_openapi(reply):
-    api = yaml.load((ROOT / "deploy" / "openapi.yaml").read_text(), yaml.CSafeLoader)
-    schema = api["components"]["responses"][reply.json["kind"]]["content"]["application/json"]["schema"]
-    jsonschema.Draft202012Validator({**schema, "components": api["components"]}).validate(reply.json)
 
 
 def test_a_mix_from_advice_to_orders():

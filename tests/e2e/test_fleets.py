@@ -5,14 +5,13 @@ import itertools
 import pathlib
 import time
 
-import jsonschema
 import pytest
-import yaml
 
 from fleet_world import AP, DEMAND, EU, US, kubes, standalone
-from harness import ROOT, wait_for
+from harness import wait_for
 from kube_store import BUFFERS, HPAS
 from lengths import long, one_in
+from openapi import fits_openapi
 
 FLOOR = 'gtm_fleet_floor{fleet="www",region="eu-west"}'
 
@@ -21,12 +20,6 @@ FLOOR = 'gtm_fleet_floor{fleet="www",region="eu-west"}'
 def fixture_clusters():
     with kubes(buffers=True) as made:
         yield made
-
-
-def fits_openapi(reply):
-    api = yaml.load((ROOT / "deploy" / "openapi.yaml").read_text(), yaml.CSafeLoader)
-    schema = api["components"]["responses"][reply.json["kind"]]["content"]["application/json"]["schema"]
-    jsonschema.Draft202012Validator({**schema, "components": api["components"]}).validate(reply.json)
 
 
 def in_steps(orders):

@@ -7,15 +7,15 @@ import math
 import signal
 import time
 
-import jsonschema
 import pytest
 import yaml
 
 import gtmctl
 from cluster_harness import REGIONS, Cluster, Etcd
 from fleet_world import AP, EU, US, Server, World, kubes
-from harness import ROOT, ZONE, address, cluster, gtmd, health_of, wait_for, webs
+from harness import ZONE, address, cluster, gtmd, health_of, wait_for, webs
 from lengths import long
+from openapi import fits_openapi
 from prometheus import front, prometheus
 
 ZONES = {"example.com.zone": ZONE}
@@ -38,12 +38,6 @@ def ctl(node, *args, code=0):
     ran = gtmctl.run(*(("--socket", str(node.socket)) if node else ()), *args)
     assert ran.code == code, ran.out + ran.err
     return ran.out + ran.err if code else ran.out
-
-
-def fits_openapi(reply):
-    api = yaml.load((ROOT / "deploy" / "openapi.yaml").read_text(), yaml.CSafeLoader)
-    schema = api["components"]["responses"][reply.json["kind"]]["content"]["application/json"]["schema"]
-    jsonschema.Draft202012Validator({**schema, "components": api["components"]}).validate(reply.json)
 
 
 def listed(node):

@@ -7,13 +7,12 @@ from concurrent.futures import ThreadPoolExecutor
 
 import jsonschema
 import pytest
-import yaml
 
 from drill_list import ADDRESSES, INTENT
 from gtmctl import run
-from harness import ROOT, ZONE, gtmd, health_of, wait_for, webs
+from harness import ZONE, gtmd, health_of, wait_for, webs
+from openapi import COMPONENTS
 
-COMPONENTS = yaml.load((ROOT / "deploy" / "openapi.yaml").read_text(), yaml.CSafeLoader)["components"]
 ODD = "<script>alert(1)</script> | `x` [a](http://b) \x1b[2J\n# PASS"
 
 

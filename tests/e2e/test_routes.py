@@ -11,14 +11,13 @@ import threading
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
-import yaml
 
 from certs import API_PORT, Certs, Client, context
 from cluster_harness import Etcd, Node
-from harness import METRICS_PORT, ROOT, ZONE, Gtmd, address, cluster, wait_for
+from harness import METRICS_PORT, ZONE, Gtmd, address, cluster, wait_for
 from lengths import one_in
+from openapi import OPENAPI
 
-OPENAPI = yaml.safe_load((ROOT / "deploy" / "openapi.yaml").read_text())
 ROLES = ("viewer", "operator", "admin", "breakglass")
 UNTIL = "2099-01-01T00:00:00Z"
 ORDER = {"state": "drain", "reason": "INC-1", "until": UNTIL, "over_s": 1, "override_rules": []}
