@@ -113,7 +113,7 @@ static void add_position(struct gtm_json *object, const char *key, const struct 
     char text[REPL_POSITION_BYTES];
     repl_position_text(position, text);
     text[strcspn(text, " ")] = 0;
-    if (repl_traits(spec)->in_memory)
+    if (!repl_traits(spec)->libpq)
         snprintf(text, sizeof(text), "%" PRIu64, position.lsn);
     gtm_json_add_str(object, key, position.timeline ? text : NULL);
 }

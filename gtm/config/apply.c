@@ -11,7 +11,6 @@
 #include "gtm/config/apply_int.h"
 #include "gtm/config/begun.h"
 #include "gtm/coord/audit.h"
-#include "gtm/model/drivers.h"
 #include "replication/store/table.h"
 
 #include <stdio.h>
@@ -307,7 +306,7 @@ static void list_begins(struct apply *a, const struct gtm_intent *intent)
         enum gtm_groups_level level = gtm_group_level(group);
         bool stored =
             gtm_store_get(a->opts.store, repl_key(group->name, "spec", NULL, key), &spec) == GTM_OK;
-        if (!gtm_group_active(group) || level > a->next_groups ||
+        if (!gtm_group_has_agents(group) || level > a->next_groups ||
             (stored && (level < GTM_GROUPS_GRANTS || level <= a->base_groups)))
             continue;
         struct gtm_json *one = gtm_json_append_object(a->begins);

@@ -7,7 +7,6 @@
 #include "gtm/base/log.h"
 #include "gtm/config/config.h"
 #include "gtm/daemon/daemon.h"
-#include "gtm/model/drivers.h"
 
 /* --- what they ask --- */
 

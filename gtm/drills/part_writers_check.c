@@ -196,8 +196,7 @@ void writers__precheck(struct drills__run *run, struct gtm_json *own)
     gtm_json_add_array(own, "groups");
     gtm_json_add_array(own, "elsewhere");
     for (size_t i = 0; run->opts->groups && i < intent->groups_count; i++)
-        if (gtm_group_active(&intent->groups[i]) && intent->groups[i].driver != GTM_DRIVER_KV &&
-            is_selected(names, intent->groups[i].name))
+        if (gtm_group_has_agents(&intent->groups[i]) && is_selected(names, intent->groups[i].name))
             count += enrol(t, &intent->groups[i], own);
     gtm_free(t);
     if (!run->opts->groups)

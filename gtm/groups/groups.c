@@ -194,7 +194,7 @@ void gtm_groups_intent_changed(struct gtm_groups *groups)
 {
     const struct gtm_intent *intent = groups->opts.now->intent;
     for (size_t i = 0; i < intent->groups_count; i++)
-        if (gtm_group_active(&intent->groups[i]))
+        if (gtm_group_has_agents(&intent->groups[i]))
             group_of(groups, intent->groups[i].name);
     look_soon(groups, true);
 }

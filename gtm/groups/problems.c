@@ -228,7 +228,7 @@ static void check_commits(struct check *c, bool moving)
 
 static const char *agent_unit(const struct check *c)
 {
-    return c->view->spec->driver == REPL_REDIS ? "gtm-agent-redis" : "gtm-agent";
+    return repl_traits(c->view->spec)->unit;
 }
 
 static void check_silent(struct check *c, int m)
@@ -432,7 +432,8 @@ void gtm_groups_problems(const struct gtm_groups *groups, const struct gtm_inten
     for (size_t i = 0; i < intent->groups_count; i++) {
         char why[REPL_TEXT_BYTES];
         name = intent->groups[i].name;
-        if (!gtm_group_active(&intent->groups[i]) || !gtm_groups_waits(groups, intent, name, why))
+        if (!gtm_group_has_agents(&intent->groups[i]) ||
+            !gtm_groups_waits(groups, intent, name, why))
             continue;
         /* Where it was only a note before the upgrade, it alerts nobody after it. */
         const struct gtm__group *g = groups ? gtm_map_get(groups->all, name) : NULL;

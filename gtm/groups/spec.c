@@ -56,16 +56,21 @@ static const char *take_dsn(const char *dsn, struct repl_member *ret)
     return wrong;
 }
 
-/* "redis://HOST:PORT", which libpq reads under its own scheme; or its keywords for those two. */
-static const char *take_redis_dsn(const char *dsn, struct repl_member *ret)
+/* "HOST:PORT" with or without a scheme, which libpq reads under its own; or its keywords for those
+ * two. */
+static const char *take_place(const char *dsn, bool is_redis, struct repl_member *ret)
 {
-    static const char scheme[] = "redis://";
-    char uri[REPL_DSN_BYTES + 8];
-    bool is_uri = strncmp(dsn, scheme, strlen(scheme)) == 0;
-    snprintf(uri, sizeof(uri), "%s%s", is_uri ? "postgresql://" : "",
-             is_uri ? dsn + strlen(scheme) : dsn);
-    if (strpbrk(dsn, "@?") || (!is_uri && strstr(dsn, "://")) || take_dsn(uri, ret))
-        return "has a dsn that is not redis://HOST:PORT, without user and password: correct it";
+    const char *after = strstr(dsn, "://");
+    char uri[REPL_DSN_BYTES + 16];
+    bool foreign = is_redis && after && strncmp(dsn, "redis://", strlen("redis://")) != 0;
+    snprintf(uri, sizeof(uri), "%s%s",
+             after || (dsn[0] && !strchr(dsn, '=')) ? "postgresql://" : "",
+             after ? after + strlen("://") : dsn);
+    if (strpbrk(dsn, "@?") || foreign || take_dsn(uri, ret))
+        return is_redis ? "has a dsn that is not redis://HOST:PORT, without user and password: "
+                          "correct it"
+                        : "needs a dsn that is HOST:PORT, without user and password: say where its "
+                          "clients connect";
     ret->dsn[0] = '\0';
     return NULL;
 }
@@ -82,8 +87,9 @@ static const char *add_member(const struct gtm__spec_source *source,
         inet_ntop(member->addresses[0].family == 4 ? AF_INET : AF_INET6, member->addresses[0].addr,
                   m->address, sizeof(m->address));
     memcpy(m->host, m->address, sizeof(m->address));
-    const char *wrong =
-        (spec->driver == REPL_REDIS ? take_redis_dsn : take_dsn)(member->dsn ? member->dsn : "", m);
+    const char *dsn = member->dsn ? member->dsn : "";
+    const char *wrong = repl_traits(spec)->libpq ? take_dsn(dsn, m)
+                                                 : take_place(dsn, spec->driver == REPL_REDIS, m);
     if (wrong)
         return wrong;
     if (!m->host[0])
@@ -153,14 +159,14 @@ static void set_successors(const struct gtm__spec_source *source, struct repl_sp
     }
 }
 
-/* An asynchronous group has no voters that could promise; in memory any standby can. */
-static enum repl_store_loss on_store_loss(const struct gtm_group *group, bool in_memory)
+/* An asynchronous group has no voters that could promise; where there is a tether any standby can.
+ */
+static enum repl_store_loss on_store_loss(const struct gtm_group *group, bool tethers)
 {
     if (group->on_store_loss == GTM_STORE_LOSS_FENCE)
         return REPL_FENCE;
-    return group->on_store_loss == GTM_STORE_LOSS_PROMISE && (group->acks || in_memory)
-               ? REPL_PROMISE
-               : REPL_KEEP;
+    return group->on_store_loss == GTM_STORE_LOSS_PROMISE && (group->acks || tethers) ? REPL_PROMISE
+                                                                                      : REPL_KEEP;
 }
 
 static int check_driver(const struct gtm__spec_source *source, const struct repl_spec *spec,
@@ -175,6 +181,12 @@ static int check_driver(const struct gtm__spec_source *source, const struct repl
                              "is synchronous: write mode: asynchronous, bound the loss by "
                              "on_store_loss: promise and targets.rpo, then gtmctl apply",
                              repl_traits(spec)->product);
+    if (repl_traits(spec)->managed && spec->acks)
+        return gtm_error_set(
+            err, GTM_EINVAL,
+            "with driver: %s gtm cannot make a write wait for a standby, so no such group "
+            "is synchronous: write mode: asynchronous, then gtmctl apply",
+            repl_kind_words[spec->driver]);
     if (source->in_use && source->old->driver != spec->driver)
         return gtm_error_set(err, GTM_EINVAL,
                              "it runs with driver: %s, which cannot change: take the group out "
@@ -199,7 +211,7 @@ int gtm_groups__spec(const struct gtm__spec_source *source, struct repl_spec *re
     int rc = check_driver(source, ret, err);
     if (rc)
         return rc;
-    ret->on_store_loss = on_store_loss(group, repl_traits(ret)->in_memory);
+    ret->on_store_loss = on_store_loss(group, repl_traits(ret)->tethers);
     ret->strict = group->strict || (!group->acks && ret->on_store_loss != REPL_PROMISE);
     if (group->members_count > REPL_MEMBERS_MAX)
         return gtm_error_set(

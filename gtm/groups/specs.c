@@ -261,7 +261,7 @@ static void look(struct round *round, const char *name, struct gtm__group *g)
                  " is in force: delete " GTM_STORE_PREFIX REPL_PREFIX
                  "%s/spec in etcd to have it made anew",
                  s.old.intent, round->rev, name);
-    } else if (index >= 0 && gtm_group_active(&intent->groups[index])) {
+    } else if (index >= 0 && gtm_group_has_agents(&intent->groups[index])) {
         g->again = keep(round, &s, &intent->groups[index], g);
     } else if (has_spec) {
         g->again = let_go(round, &s, g);
@@ -315,10 +315,9 @@ char *gtm_groups_trial(const struct gtm_groups *groups, const struct gtm_intent 
                                       .group = index < 0 ? NULL : &intent->groups[index]};
     char older[REPL_NAME_BYTES], *text = NULL;
     struct repl_spec spec;
-    if (!source.group || !gtm_group_active(source.group))
-        gtm_error_set(
-            err, GTM_ENOTFOUND,
-            "the file has no such group with driver: postgresql or redis: add it under `groups`");
+    if (!source.group || !gtm_group_has_agents(source.group))
+        gtm_error_set(err, GTM_ENOTFOUND,
+                      "the file has no such group of databases: add it under `groups`");
     else if (groups->opts.older(groups->opts.ctx, gtm_group_level(source.group), older))
         gtm_error_set(err, GTM_ESTATE, "node %s runs an older gtmd: upgrade it, or stop it", older);
     else if (gtm_groups__spec(&source, &spec, err) == GTM_OK && !(text = repl_spec_print(&spec)))
@@ -340,9 +339,6 @@ bool gtm_groups_waits(const struct gtm_groups *groups, const struct gtm_intent *
     else if (intent->groups[index].driver == GTM_DRIVER_KV)
         why = "it holds keys and values: its etcd elects a leader by itself, which leaves a region "
               "that is drained. See gtmctl replication show";
-    else if (!gtm_group_active(&intent->groups[index]))
-        why = "it is accepted but not active yet: this version runs groups with driver: postgresql "
-              "or redis";
     else if (!groups)
         why = GTM_GROUPS_STANDALONE;
     else if (g && g->why[0])

@@ -6,7 +6,6 @@
 
 #include "gtm/base/map.h"
 #include "gtm/base/mem.h"
-#include "gtm/model/drivers.h"
 #include "gtm/model/intent_later.h"
 
 #include <string.h>
@@ -28,9 +27,9 @@ bool gtm_steer_active(enum gtm_steer steer)
     return steer < GTM_STEER_COUNT;
 }
 
-bool gtm_group_active(const struct gtm_group *group)
+bool gtm_group_has_agents(const struct gtm_group *group)
 {
-    return group->driver == GTM_DRIVER_POSTGRESQL || group->driver == GTM_DRIVER_REDIS;
+    return group->driver != GTM_DRIVER_KV;
 }
 
 enum gtm_groups_level gtm_group_level(const struct gtm_group *group)

@@ -401,13 +401,14 @@ struct gtm_group {
     enum gtm_store_loss on_store_loss;
     struct gtm_srcpos pos;
 };
-/* True when this build runs such a group; the others are accepted and shown as not active yet. */
-bool gtm_group_active(const struct gtm_group *group);
+/* Its members have agents, and one primary that gtm moves. All but those of keys and values. */
+bool gtm_group_has_agents(const struct gtm_group *group);
 /* Which groups a version runs; each level has those before it. */
 enum gtm_groups_level {
     GTM_GROUPS_NONE = 0,
     GTM_GROUPS_SYNCHRONOUS,
-    GTM_GROUPS_GRANTS /* also asynchronous and strict ones, and on_store_loss: fence */
+    GTM_GROUPS_GRANTS, /* also asynchronous and strict ones, and on_store_loss: fence */
+    GTM_GROUPS_DRIVERS /* also those with another driver than postgresql */
 };
 enum gtm_groups_level gtm_group_level(const struct gtm_group *group);
 

@@ -230,7 +230,8 @@ void gtm__group_answer(const struct gtm__serving *s, const struct gtm__table *ta
     const struct choosing c = {group, names, kind == DNS_KIND_A ? 4 : 6, trace, ret, &fates};
     *ret = (struct gtm__group_answer){.ttl_s = table->ttl_s};
     if (!names) {
-        fail(&c, gtm_group_active(group) ? "has not begun: gtmctl problems" : "is not active yet");
+        fail(&c,
+             gtm_group_has_agents(group) ? "has not begun: gtmctl problems" : "is not active yet");
         tell_route(&c, "unavailable");
         return;
     }

@@ -85,7 +85,7 @@ bool agent__prepare(struct agent__member *m, char why[REPL_TEXT_BYTES])
                    gtm_group_driver_words[m->config->driver], node->path);
         return false;
     }
-    if (!m->config->data) {
+    if (!m->config->data && !repl_kind_traits[m->kind].managed) {
         agent__say(why, "its agent does not know its folder: give `data` in %s, and restart it",
                    node->path);
         return false;

@@ -59,7 +59,7 @@ static void run(struct agent__member *m, const struct repl_group *group, int me,
     struct agent__job *job = &m->job;
     const struct repl_own *own = group->view.own;
     const struct repl_memory *memory = &m->mind.memory;
-    if (!m->released || group->trial)
+    if ((!m->released || group->trial) && !repl_kind_traits[m->kind].managed)
         agent__password(m);
     memcpy(job->password, m->password.text, sizeof(job->password));
     job->spec = *group->view.spec;
@@ -77,8 +77,16 @@ static void run(struct agent__member *m, const struct repl_group *group, int me,
     job->call.history_timeline = memory->tainted ? 0 : own->history_timeline;
     job->call.history = own->history;
     job->call.moving = own->state != REPL_ACTIVE || (own->operation[0] && !own->asks);
-    for (int other = 0; other < job->spec.members_count; other++)
+    job->call.timeline = own->timeline;
+    job->call.primary = own->epoch && own->state != REPL_SEALING ? own->member : REPL_NOBODY;
+    for (int other = 0; other < job->spec.members_count; other++) {
+        const struct repl_report *fresh = repl_fresh(&group->view, other);
         job->call.positions[other] = position_of(group->view.reports[other]);
+        if (fresh && fresh->db.role == REPL_STANDBY && fresh->db.upstream == me) {
+            job->call.following |= repl_bit(other);
+            job->call.streaming |= fresh->db.streaming ? repl_bit(other) : 0;
+        }
+    }
     atomic_store(&job->cancel, false);
     atomic_store(&job->percent, 0);
     m->spec_revision = group->spec_revision;
@@ -173,7 +181,8 @@ static void answer_trial(struct agent__member *m, const struct repl_view *view)
                                  .reached = m->mind.reached,
                                  .db = *db,
                                  .outlook = m->job.findings.outlook};
-    if (m->password.text[0] || m->password.trouble[0]) /* else it may yet be another key's */
+    /* Else the password may yet be another key's. */
+    if (m->password.text[0] || m->password.trouble[0] || repl_kind_traits[m->kind].managed)
         report.outlook.trial = m->trial;
     add_findings(m, &report);
     agent__report(m, view->spec, &report);

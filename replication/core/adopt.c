@@ -75,6 +75,9 @@ static void judge_standby(struct hearing *h, int m, const struct repl_own *own)
             "it holds other data than %s: let it follow that one, or empty it (FLUSHALL, as a "
             "master)",
             primary);
+    else if (report->db.system_id != own->system_id && repl_traits(h->view->spec)->managed)
+        say(h, REPL_SAY_REFUSAL, m, "it holds other data than %s: make it a standby of that one",
+            primary);
     else if (report->db.system_id != own->system_id)
         say(h, REPL_SAY_REFUSAL, m,
             "it holds another database than %s (system identifier %" PRIu64 ", not %" PRIu64
@@ -98,7 +101,7 @@ static void say_changes(struct hearing *h, int m, int primary)
     bool in_memory = repl_traits(spec)->in_memory;
     if (report->db.role == REPL_EMPTY)
         say(h, REPL_SAY_CHANGE, m, "copies %s into %s", spec->members[primary].name,
-            in_memory ? "it" : "its empty folder, and starts it");
+            repl_traits(spec)->in_place ? "it" : "its empty folder, and starts it");
     say_each(h, REPL_SAY_CHANGE, m, report->outlook.changes);
     if (m == primary && in_memory)
         say(h, REPL_SAY_CHANGE, m, "sets min-replicas-to-write to %s",
@@ -106,7 +109,7 @@ static void say_changes(struct hearing *h, int m, int primary)
     else if (m == primary && quorum.acks)
         say(h, REPL_SAY_CHANGE, m, "lets commits wait for %u of %s, once they have caught up",
             quorum.acks, repl_set_text(spec, quorum.voters, set));
-    else if (m == primary)
+    else if (m == primary && !repl_traits(spec)->managed)
         say(h, REPL_SAY_CHANGE, m, "lets commits wait for no standby");
     say_each(h, REPL_SAY_LATER, m, report->outlook.later);
 }

@@ -35,8 +35,8 @@ int64_t repl__loss_ms(const struct repl_view *view, const struct repl_own *own, 
 {
     const struct repl_report *old = view->reports[own->member];
     uint64_t held_ms = 0;
-    bool in_memory = repl_traits(view->spec)->in_memory;
-    if (!old || !(in_memory || old->guarded == REPL_FENCE || (told(view, own) && old->fenced)) ||
+    bool in_place = repl_traits(view->spec)->in_place;
+    if (!old || !(in_place || old->guarded == REPL_FENCE || (told(view, own) && old->fenced)) ||
         old->known_timeline != own->timeline)
         return -1;
     for (uint32_t set = members & ~repl_bit(own->member); set; set &= set - 1) {
@@ -48,7 +48,7 @@ int64_t repl__loss_ms(const struct repl_view *view, const struct repl_own *own, 
     uint64_t late_ms = REPL_WAIT_OUT_MS - REPL_GRANT_MS;
     uint64_t wrote_ms = !told(view, own) ? old->sent_ms + REPL_WAIT_OUT_MS
                                          : old->wrote_ms + (old->fenced ? 0 : late_ms);
-    if (in_memory && !(wrote_ms = repl__wrote_in_memory_ms(view, own)))
+    if (in_place && !(wrote_ms = repl__wrote_in_memory_ms(view, own)))
         return -1;
     return !held_ms ? -1 : wrote_ms > held_ms ? (int64_t)(wrote_ms - held_ms) : 1;
 }
@@ -87,6 +87,8 @@ const char *repl_unguarded(const struct repl_view *view, int member)
     const struct repl_report *report = view->reports[member];
     if (report && report->guarded != REPL_KEEP)
         return NULL;
+    if (repl_traits(view->spec)->managed && !(report && report->db.tether_ms))
+        return "no guard can hold it, and it does not stop by itself";
     if (!repl_traits(view->spec)->guardable && view->spec->on_store_loss != REPL_KEEP)
         return view->spec->strict ? "no guard can hold it"
                                   : "not all of its standbys can be sealed, or it had none";

@@ -45,6 +45,7 @@ enum repl_flaw {
     REPL_FLAW_START_FILE,
     REPL_FLAW_STRANGERS,
     REPL_FLAW_NO_DISK,
+    REPL_FLAW_NO_LOOK,
     REPL_FLAW_UNCHECKED,
     /* These follow from the rest of the reports: no driver adds them. */
     REPL_FLAW_TROUBLE,

@@ -114,10 +114,11 @@ static int only_writer(const struct repl_view *view, char out[REPL_TEXT_BYTES])
         return REPL_NOBODY;
     }
     if (repl_count(writers) > 1) {
-        repl__say(out,
-                  "%s are each a primary: keep one, stop the others and move their data away; "
-                  "their agents then copy the one",
-                  repl_set_text(view->spec, writers, set));
+        repl__say(out, "%s are each a primary: keep one, %s",
+                  repl_set_text(view->spec, writers, set),
+                  repl_traits(view->spec)->managed
+                      ? "and make the others its standbys"
+                      : "stop the others and move their data away; their agents then copy the one");
         return REPL_NOBODY;
     }
     int writer = writers ? __builtin_ctz(writers) : REPL_NOBODY;

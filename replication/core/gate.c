@@ -197,7 +197,7 @@ static void gate_primary(const struct repl_view *view, struct repl_plan *plan)
              repl_role_words[report->db.role], report->trouble[0] ? "; " : "", report->trouble,
              view->spec->name);
     else if (repl__useless(view, plan->from) == REPL_FLAW_UNWRITABLE &&
-             !repl_traits(view->spec)->in_memory)
+             !repl_traits(view->spec)->in_place)
         gate(plan, "primary", REPL_GATE_BLOCKED,
              "%s might not stop cleanly: %s. Mend that, or gtmctl failover run %s --force", name,
              repl_flaw_found(&report->flaws, REPL_FLAW_UNWRITABLE, found), view->spec->name);
@@ -342,13 +342,13 @@ static void gate_seal(const struct repl_view *view, const struct repl_request *r
         gate(plan, "seal", REPL_GATE_OK, "it needs %s: there", text);
         return;
     }
-    bool in_memory = repl_traits(view->spec)->in_memory;
+    bool in_place = repl_traits(view->spec)->in_place;
     if (view->spec->acks)
         repl__say_missed(view, present, text);
     else
         repl__say(text, "only %s is sure to hold every write",
                   repl_member_name(view->spec, plan->from));
-    if (!in_memory && repl__would_prove(view, present) && repl__attended(view) &&
+    if (!in_place && repl__would_prove(view, present) && repl__attended(view) &&
         !request->accept_loss) {
         gate(plan, "seal", REPL_GATE_WARNED, "%s. %s is stopped and read instead%s", text,
              repl_member_name(view->spec, plan->from),
@@ -367,7 +367,7 @@ static void gate_seal(const struct repl_view *view, const struct repl_request *r
         gate(plan, "seal", REPL_GATE_WARNED, "%s: %s, which targets.rpo allows", text, loss);
     else
         gate(plan, "seal", REPL_GATE_BLOCKED, "%s. %s --accept-loss: %s%s", text,
-             in_memory ? "Add" : "Bring it back, or add", loss,
+             in_place ? "Add" : "Bring it back, or add", loss,
              plan->loss_ms < 0 ? "" : ", more than targets.rpo");
 }
 
@@ -375,7 +375,7 @@ static void gate_fence(const struct repl_view *view, bool automatic, struct repl
 {
     const char *name = repl_member_name(view->spec, plan->from);
     const char *unguarded = repl_unguarded(view, plan->from);
-    plan->fences = view->spec->strict || plan->loss_ms > 0 || repl_traits(view->spec)->in_memory;
+    plan->fences = view->spec->strict || plan->loss_ms > 0 || repl_traits(view->spec)->in_place;
     if (!plan->fences)
         return;
     uint32_t tether_ms = repl__tether_ms(view, view->own);

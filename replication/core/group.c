@@ -65,10 +65,15 @@ const char *repl_position_text(struct repl_position position, char out[REPL_POSI
 const char *repl_place_text(const struct repl_spec *spec, struct repl_position position,
                             char out[REPL_POSITION_BYTES])
 {
-    if (!repl_traits(spec)->in_memory)
-        return repl_position_text(position, out);
-    snprintf(out, REPL_POSITION_BYTES, "offset %" PRIu64 " of %s %" PRIu32, position.lsn,
-             repl_traits(spec)->timeline, position.timeline);
+    const struct repl_traits *traits = repl_traits(spec);
+    if (traits->libpq)
+        snprintf(out, REPL_POSITION_BYTES, "%" PRIX32 "/%" PRIX32 " on %s %" PRIu32,
+                 (uint32_t)(position.lsn >> 32), (uint32_t)position.lsn, traits->timeline,
+                 position.timeline);
+    else
+        snprintf(out, REPL_POSITION_BYTES, "%s %" PRIu64 " of %s %" PRIu32,
+                 traits->managed ? "position" : "offset", position.lsn, traits->timeline,
+                 position.timeline);
     return out;
 }
 

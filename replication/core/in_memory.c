@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * What is different for a database in memory (kinds.h), for agents and for controllers.
+ * What is different for a database that changes its role in place (kinds.h), for agents and for
+ * controllers.
  *
  * Its primary acknowledges alone, so no seal proves that nothing is lost. What bounds the loss is
  * the tether: with on_store_loss: promise it refuses writes once no standby hangs on it, and a seal
@@ -30,7 +31,8 @@ static enum repl_action_kind serve(const struct repl__round *r)
     if (!(r->own->resting & repl_bit(r->me)) && repl__must_step_down(&r->mind->grant, r->view))
         return REPL_DO_STOP;
     r->action->tether = wants_tether(r);
-    if (!db->quorum_known || db->tethered != r->action->tether)
+    if (!repl_traits(r->view->spec)->managed &&
+        (!db->quorum_known || db->tethered != r->action->tether))
         return REPL_DO_ARM;
     if (!db->set_up)
         return REPL_DO_SET_UP;
@@ -133,7 +135,7 @@ enum repl_action_kind repl__choose_in_memory(const struct repl__round *r,
 
 bool repl__has_ended(const struct repl_view *view, const struct repl_report *report)
 {
-    return repl_traits(view->spec)->in_memory && report && report->db.role != REPL_UNKNOWN &&
+    return repl_traits(view->spec)->in_place && report && report->db.role != REPL_UNKNOWN &&
            !report->db.writer && !report->db.clean;
 }
 
@@ -182,7 +184,7 @@ uint32_t repl__living(const struct repl_view *view, uint32_t members)
 uint32_t repl__electable(const struct repl_view *view, int asked, uint32_t members)
 {
     const struct repl_own *own = view->own;
-    if (!repl_traits(view->spec)->in_memory)
+    if (!repl_traits(view->spec)->in_place)
         return members;
     if (members & repl_bit(asked))
         return repl_bit(asked);
@@ -214,7 +216,7 @@ const char *repl_step_does(const struct repl_spec *spec, const struct gtm_step_k
          "follow it. No way back from here: if it fails, the next epoch seals it."},
         {"verify", "The new primary takes writes."},
     };
-    for (size_t i = 0; repl_traits(spec)->in_memory && i < sizeof(sentences) / sizeof(sentences[0]);
+    for (size_t i = 0; repl_traits(spec)->in_place && i < sizeof(sentences) / sizeof(sentences[0]);
          i++)
         if (strcmp(step->name, sentences[i][0]) == 0)
             return sentences[i][1];

@@ -6,11 +6,17 @@
 
 #include <string.h>
 
-const char *const repl_kind_words[REPL_KINDS] = {"postgresql", "redis"};
+const char *const repl_kind_words[REPL_KINDS] = {"postgresql", "redis", "exec", "patroni"};
 
 const struct repl_traits repl_kind_traits[REPL_KINDS] = {
-    [REPL_POSTGRESQL] = {"PostgreSQL", "timeline", "pg_waldump", 5432, .guardable = true},
-    [REPL_REDIS] = {"Redis", "generation", "a pager", 6379, .in_memory = true},
+    [REPL_POSTGRESQL] = {"PostgreSQL", "timeline", "pg_waldump", "gtm-agent", 5432, .libpq = true,
+                         .guardable = true},
+    [REPL_REDIS] = {"Redis", "generation", "a pager", "gtm-agent-redis", 6379, .in_place = true,
+                    .in_memory = true, .tethers = true},
+    [REPL_EXEC] = {"a store of your own", "generation", "its own tools", "gtm-agent", 0,
+                   .in_place = true, .managed = true, .tethers = true},
+    [REPL_PATRONI] = {"Patroni", "generation", "pg_waldump", "gtm-agent", 5432, .libpq = true,
+                      .in_place = true, .managed = true},
 };
 
 enum repl_kind repl_kind_find(const char *word)

@@ -11,19 +11,26 @@
 #include <stdint.h>
 
 /* Documents have their words, which are those of `driver` in the intent and in the node file. */
-enum repl_kind { REPL_POSTGRESQL = 0, REPL_REDIS, REPL_KINDS };
+enum repl_kind { REPL_POSTGRESQL = 0, REPL_REDIS, REPL_EXEC, REPL_PATRONI, REPL_KINDS };
 extern const char *const repl_kind_words[REPL_KINDS];
 
 struct repl_traits {
     const char *product;  /* "PostgreSQL" */
     const char *timeline; /* its users' word for one */
     const char *reader;   /* the program that reads a tail */
-    uint16_t port;
-    bool guardable; /* gtm-guard knows its processes */
-    /* It acknowledges what only its process holds, and changes its role without a restart. So every
-     * failover may lose writes, a primary that has ended is not started as one again, and no member
-     * can catch up from a sealed one. See in_memory.c. */
-    bool in_memory;
+    const char *unit;     /* of its agent */
+    uint16_t port;        /* 0 = it has no usual one */
+    bool libpq;           /* its dsn is libpq's, and its positions are places in a WAL */
+    bool guardable;       /* gtm-guard knows its processes */
+    /* Its agent changes its role, but neither starts nor stops it, and sets no voters. So every
+     * failover may lose writes, a primary that has become a standby is not made one again, and no
+     * member can catch up from a sealed one. See in_memory.c. */
+    bool in_place;
+    bool in_memory; /* it acknowledges what only its process holds */
+    /* Somebody else configures it: its agent sets nothing, has no brake for it, and needs neither
+     * its folder nor a password of replication. */
+    bool managed;
+    bool tethers; /* its primary can refuse writes once it has lost its standbys */
 };
 extern const struct repl_traits repl_kind_traits[REPL_KINDS];
 

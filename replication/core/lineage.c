@@ -56,7 +56,7 @@ bool repl__set_back(struct repl_mind *mind, const struct repl_view *view, int me
     /* Who is founded on, or was chosen, is the measure itself. */
     if (!own->epoch || (own->member == me && own->state == REPL_PROMOTING))
         mind->reached = (struct repl_position){0};
-    if (repl_traits(view->spec)->in_memory) /* what it has reached ends with its process */
+    if (repl_traits(view->spec)->in_place) /* no proof rests on what it has reached */
         return db->reborn;
     bool runs = db->role == REPL_PRIMARY || db->role == REPL_STANDBY;
     bool less = repl_position_compare(db->position, mind->reached) < 0;

@@ -27,7 +27,7 @@ static bool is_past_promotion(const struct repl__round *r)
 {
     enum repl_role role = r->db->role;
     return role == REPL_PRIMARY || role == REPL_STOPPED || role == REPL_EMPTY ||
-           (repl_traits(r->view->spec)->in_memory && role != REPL_UNKNOWN);
+           (repl_traits(r->view->spec)->in_place && role != REPL_UNKNOWN);
 }
 
 static bool leads(const struct repl__round *r)
@@ -60,6 +60,11 @@ static bool not_ours(const struct repl__round *r)
                   "file, or empty it (FLUSHALL, as a master) to get a copy");
         return true;
     }
+    if (foreign && repl_traits(r->view->spec)->managed) {
+        repl__say(r->trouble, "it holds other data than the group's, which is left alone: correct "
+                              "its agent's file, or make it a standby of the primary");
+        return true;
+    }
     if (foreign) {
         repl__say(r->trouble,
                   "its folder holds another database (system identifier %" PRIu64
@@ -69,8 +74,10 @@ static bool not_ours(const struct repl__round *r)
         return true;
     }
     if (is_newcomer(r) && db->writer && db->role != REPL_EMPTY && r->own->member != r->me) {
-        repl__say(r->trouble, "it came to the group as a primary of its own, and is left alone: "
-                              "stop it and move its data away to get a copy");
+        repl__say(r->trouble, "it came to the group as a primary of its own, and is left alone: %s",
+                  repl_traits(r->view->spec)->managed
+                      ? "make it a standby of the primary"
+                      : "stop it and move its data away to get a copy");
         return true;
     }
     return false;
@@ -376,7 +383,7 @@ static enum repl_action_kind obey(const struct repl__round *r)
     if (r->db->writer) /* once more, since the copy */
         r->mind->rebuilt = false;
     *memory = learn(r);
-    enum repl_action_kind kind = repl_traits(r->view->spec)->in_memory
+    enum repl_action_kind kind = repl_traits(r->view->spec)->in_place
                                      ? repl__choose_in_memory(r, memory)
                                      : choose(r, memory);
     if (rests(r) &&

@@ -43,9 +43,9 @@ bool repl_member_overtaken(const struct repl_mind *mind, const struct repl_view 
     case REPL_DO_PROMOTE:
         return action->epoch != own->epoch;
     case REPL_DO_REWIND:
-    case REPL_DO_REBUILD: /* in memory it is a stream, which a seal must end */
+    case REPL_DO_REBUILD: /* in place it is a stream, which a seal must end */
         return action->timeline != own->timeline ||
-               (repl_traits(view->spec)->in_memory && own->state == REPL_SEALING);
+               (repl_traits(view->spec)->in_place && own->state == REPL_SEALING);
     default:
         return false;
     }

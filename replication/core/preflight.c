@@ -32,6 +32,8 @@ static bool voids(const struct repl_view *view, int m, enum repl_flaw kind)
     const struct repl_report *report = view->reports[m];
     if (!report || !repl_flaw_has(&report->flaws, kind) || repl_flaw_accepted(&report->flaws, kind))
         return false;
+    if (kind == REPL_FLAW_NO_LOOK)
+        return true;
     if (m == primary_of(view))
         return view->spec->acks && (kind == REPL_FLAW_COMMIT || kind == REPL_FLAW_TWIN_NAME);
     /* Without a seal, the bound on the loss rests on what the successor says it has flushed. */
@@ -54,7 +56,7 @@ static void compare(const struct repl_view *view, int m, struct repl_flaws *flaw
     if (report->db.delayed)
         repl_flaw_add(flaws, REPL_FLAW_DELAYED, "");
     if (m == view->own->member && report->db.role == REPL_PRIMARY && !report->db.braked &&
-        !view->own->operation[0] && !repl_traits(view->spec)->in_memory)
+        !view->own->operation[0] && !repl_traits(view->spec)->in_place)
         repl_flaw_add(flaws, REPL_FLAW_NO_BRAKE, "");
     if (first && first->flaws.version && flaws->version && first->flaws.version != flaws->version) {
         repl__say(text, "%u, the primary's %u", flaws->version, first->flaws.version);
@@ -236,7 +238,8 @@ static enum repl_verdict prove_tether(const struct repl_view *view, char out[REP
                   primary->db.tether_ms / 1000);
     else
         repl__say(out, "only its agent can stop %s", name);
-    return holds ? REPL_CHECK_OK : view->spec->strict ? REPL_CHECK_BLOCKS : REPL_CHECK_WARNING;
+    bool may_come = !view->spec->strict && !repl_traits(view->spec)->managed;
+    return holds ? REPL_CHECK_OK : may_come ? REPL_CHECK_WARNING : REPL_CHECK_BLOCKS;
 }
 
 /* A primary that is cut off writes until its grant ends. */
@@ -247,8 +250,13 @@ static enum repl_verdict prove_rpo(const struct repl_view *view, char out[REPL_T
     for (int m = 0; primary && m < view->spec->members_count; m++)
         if ((fit & repl_bit(m)) && primary->db.followers[m].flush_lag_ms < lag_ms)
             lag_ms = primary->db.followers[m].flush_lag_ms;
-    uint64_t loss_ms =
-        (uint64_t)lag_ms + (repl_traits(view->spec)->in_memory ? REPL_TETHER_MS : REPL_WAIT_OUT_MS);
+    const struct repl_traits *traits = repl_traits(view->spec);
+    uint32_t alone_ms = traits->in_memory  ? REPL_TETHER_MS
+                        : traits->in_place ? REPL_FRESH_MS
+                                           : REPL_WAIT_OUT_MS;
+    if (primary && primary->db.tether_ms && !view->spec->strict)
+        alone_ms = primary->db.tether_ms;
+    uint64_t loss_ms = (uint64_t)lag_ms + alone_ms;
     repl__say(out,
               "a failover may lose %.1f s of writes (%.1f s of that is lag); targets.rpo is %.1f s",
               (double)loss_ms / 1000, lag_ms / 1000.0, (double)view->spec->rpo_ms / 1000);
@@ -270,8 +278,11 @@ enum {
     ASYNCHRONOUS = 4,
     STRICT = 8,
     GUARDED = 16,
-    ON_DISK = 32,
-    IN_MEMORY = 64
+    STARTED = 32, /* by its agent */
+    IN_PLACE = 64,
+    IN_MEMORY = 128,
+    OWN_TETHER = 256,
+    NO_TETHER = 512
 };
 static const struct proof {
     const char *name;
@@ -296,20 +307,31 @@ static const struct proof {
      "have the voters in other regions, or more sync.acks than voters in that one"},
     {"settings", prove_settings, 0, true, "every failover waits for an approval",
      "mend what blocks at the members, or put its name into their setting gtm.accept"},
-    {"on_store_loss", prove_store_loss, STRICT | ON_DISK, true, ASKS,
+    {"on_store_loss", prove_store_loss, STRICT | STARTED, true, ASKS,
      "take on_store_loss: keep out of the group"},
-    {"guard", prove_guard, FOUNDED | STRICT | GUARDED | ON_DISK, true, ASKS,
+    {"guard", prove_guard, FOUNDED | STRICT | GUARDED | STARTED, true, ASKS,
      "run gtm-guard beside every member"},
-    {"rpo", prove_rpo, FOUNDED | ASYNCHRONOUS | ON_DISK, true, ASKS,
+    {"rpo", prove_rpo, FOUNDED | ASYNCHRONOUS | STARTED, true, ASKS,
      "raise targets.rpo, or make the group synchronous"},
     {"tether", prove_tether, FOUNDED | IN_MEMORY, true, ASKS,
      "it takes on_store_loss: promise, no failover.strict, and a standby that streams"},
-    {"rpo", prove_rpo, FOUNDED | IN_MEMORY, true, ASKS,
+    {"tether", prove_tether, FOUNDED | OWN_TETHER, true, ASKS,
+     "it takes on_store_loss: promise, no failover.strict, and a look that says stops_alone_ms"},
+    {"fence", prove_tether, FOUNDED | NO_TETHER, true, ASKS,
+     "nothing: see that the old primary is off, then approve"},
+    {"rpo", prove_rpo, FOUNDED | IN_PLACE, true, ASKS,
      "raise targets.rpo: every failover of such a group may lose writes"},
     {"mode", prove_mode, 0, false, "a failover waits for an operator",
      "if it should not: failover.mode auto, in three failure domains"},
     {0},
 };
+
+static unsigned kind_is(const struct repl_traits *traits)
+{
+    if (!traits->in_place)
+        return STARTED;
+    return IN_PLACE | (!traits->tethers ? NO_TETHER : traits->managed ? OWN_TETHER : IN_MEMORY);
+}
 
 /* False: this group needs no such proof. */
 static bool check_proof(const struct repl_view *view, const struct proof *proof,
@@ -317,8 +339,7 @@ static bool check_proof(const struct repl_view *view, const struct proof *proof,
 {
     const struct repl_spec *spec = view->spec;
     unsigned is = (view->own->epoch ? FOUNDED : 0) | (spec->acks ? SYNCHRONOUS : ASYNCHRONOUS) |
-                  (spec->strict ? STRICT : 0) |
-                  (repl_traits(spec)->in_memory ? IN_MEMORY : ON_DISK) |
+                  (spec->strict ? STRICT : 0) | kind_is(repl_traits(spec)) |
                   (repl_guard_wanted(spec) != REPL_KEEP ? GUARDED : 0);
     if (proof->only & ~is)
         return false;

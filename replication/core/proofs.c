@@ -20,9 +20,9 @@ static const char *name_of(const struct repl_record *r, int member)
 }
 
 /* Such a primary is not started again, and steps down without a stop. */
-static bool in_memory(const struct repl_record *r)
+static bool in_place(const struct repl_record *r)
 {
-    return repl_traits(&r->spec)->in_memory;
+    return repl_traits(&r->spec)->in_place;
 }
 
 static bool young(int64_t age_ms, int64_t bound_ms)
@@ -59,7 +59,7 @@ static void check_votes(const struct gtm_operation *op, const struct repl_record
     char regions[REPL_SET_BYTES];
     unsigned votes = count_votes(r, regions);
     bool by_agent = young(r->age_ms[old], REPL_FRESH_MS) && said->epoch == r->own.epoch &&
-                    said->down_ms >= (in_memory(r) ? 1 : AGENT_DOWN_MS);
+                    said->down_ms >= (in_place(r) ? 1 : AGENT_DOWN_MS);
     enum repl_claim_word lacks = op->automatic ? REPL_FALSE : REPL_UNPROVEN;
     const char *who = op->automatic ? "gtm moved it by itself" : "an operator answers for it";
     for (int m = 0; m < r->spec.members_count; m++)
@@ -94,7 +94,7 @@ static void check_handover(const struct repl_record *r, struct gtm_json *result)
     repl_place_text(&r->spec, old->db.position, had);
     repl_place_text(&r->spec, next->db.position, has);
     bool stopped = old->epoch == r->own.epoch && old->sound &&
-                   old->db.role == (in_memory(r) ? REPL_STANDBY : REPL_STOPPED) && old->db.clean &&
+                   old->db.role == (in_place(r) ? REPL_STANDBY : REPL_STOPPED) && old->db.clean &&
                    !old->db.writer && old->db.position.timeline == r->own.timeline;
     bool level = next->epoch == r->own.epoch && next->sound && next->db.role == REPL_STANDBY &&
                  next->db.position.timeline == r->own.timeline &&
@@ -163,8 +163,8 @@ static void check_fence(const struct repl_record *r, bool whole, struct gtm_json
         claim(result, "fence", REPL_UNPROVEN, "nothing shows that %s had stopped: that rests on %s",
               old,
               said->guarded != REPL_KEEP ? "its guard, and on clocks that run at the right rate"
-              : in_memory(r) ? "its own refusal to write without standbys, or an operator's word"
-                             : "an operator's word");
+              : in_place(r) ? "its own refusal to write without standbys, or an operator's word"
+                            : "an operator's word");
 }
 
 static void check_election(const struct gtm_operation *op, const struct repl_record *r,

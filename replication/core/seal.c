@@ -71,9 +71,9 @@ uint32_t repl__present(const struct repl_view *view)
     for (int m = 0; m < view->spec->members_count; m++) {
         const struct repl_report *report = repl_fresh(view, m);
         /* A primary that hangs is killed and read by its agent; a standby that does is left. */
-        bool loads =
-            report && report->db.role == REPL_STARTING && repl_traits(view->spec)->in_memory;
-        if (report && report->sound && !report->db.delayed && !loads &&
+        bool away = report && repl_traits(view->spec)->in_place &&
+                    (report->db.role == REPL_STARTING || report->db.role == REPL_STOPPED);
+        if (report && report->sound && !report->db.delayed && !away &&
             (report->db.role != REPL_UNKNOWN || m == view->own->member))
             present |= repl_bit(m);
     }
@@ -158,7 +158,7 @@ bool repl_needs(const struct repl_view *view, char out[REPL_TEXT_BYTES])
 {
     struct repl_quorum seal = view->sync->seal;
     char set[REPL_SET_BYTES];
-    if (repl_traits(view->spec)->in_memory)
+    if (repl_traits(view->spec)->in_place)
         repl__say(out, "a standby; the last writes of %s may be lost",
                   repl_member_name(view->spec, view->own->member));
     else if (!seal.acks && !view->spec->acks)

@@ -68,9 +68,9 @@ static bool planned(const struct gtm_operation *op)
     return strcmp(op->kind, repl_switchover.kind) == 0;
 }
 
-static bool in_memory(const struct repl__turn *t)
+static bool in_place(const struct repl__turn *t)
 {
-    return repl_traits(t->view->spec)->in_memory;
+    return repl_traits(t->view->spec)->in_place;
 }
 
 /* --- before anything is closed --- */
@@ -136,12 +136,12 @@ static enum gtm_look_word look_prepare(void *ctx, const struct gtm_operation *op
     }
     if (!old || old->db.role != REPL_PRIMARY || strcmp(old->prepared, op->id) != 0) {
         repl__say(look->text, "%s %s", from,
-                  in_memory(t) ? "is not ready" : "has not finished its checkpoint");
+                  in_place(t) ? "is not ready" : "has not finished its checkpoint");
         return look->waited_ms > PREPARE_MS ? GTM_LOOK_GIVE_UP : GTM_LOOK_WAIT;
     }
     const struct repl_follower *follower = &old->db.followers[own->next];
     repl__say(look->text, "%s %s; %s is %" PRIu32 " ms behind", from,
-              in_memory(t) ? "is ready" : "has made a checkpoint", to, follower->replay_lag_ms);
+              in_place(t) ? "is ready" : "has made a checkpoint", to, follower->replay_lag_ms);
     if (current(t, own->next) && follower->connected &&
         follower->replay_lag_ms < REPL_CAUGHT_UP_MS &&
         repl__poolers_are_heard(t->view, op, look->waited_ms))
@@ -190,7 +190,7 @@ static enum gtm_look_word look_handover(void *ctx, const struct gtm_operation *o
     const struct repl_report *old = current(t, own->member), *next = current(t, own->next);
     const char *from = name_of(t, own->member), *to = name_of(t, own->next);
     bool closed = old && !old->db.writer && old->db.role != REPL_STARTING;
-    bool clean = closed && old->db.role == (in_memory(t) ? REPL_STANDBY : REPL_STOPPED) &&
+    bool clean = closed && old->db.role == (in_place(t) ? REPL_STANDBY : REPL_STOPPED) &&
                  old->db.clean && old->db.position.timeline == own->timeline;
     char at[REPL_POSITION_BYTES];
     (void)op;
@@ -199,7 +199,7 @@ static enum gtm_look_word look_handover(void *ctx, const struct gtm_operation *o
         next->db.position.lsn >= old->db.position.lsn) {
         t->chosen = own->next;
         repl__say(look->text, "%s has stopped%s, and %s has its last record: %s", from,
-                  in_memory(t) ? " writing" : "", to,
+                  in_place(t) ? " writing" : "", to,
                   repl_place_text(t->view->spec, next->db.position, at));
         return done(look, "promote");
     }
@@ -229,7 +229,7 @@ static enum gtm_look_word look_seal(void *ctx, const struct gtm_operation *op,
     uint32_t present = repl__present(t->view);
     char set[REPL_SET_BYTES], at[REPL_POSITION_BYTES];
     bool fenced = taken(op, "fence");
-    bool lossy = in_memory(t) && !planned(op); /* nobody catches up from the old primary */
+    bool lossy = in_place(t) && !planned(op); /* nobody catches up from the old primary */
     const char *next = (t->view->spec->strict || lossy) && !fenced ? "fence" : "elect";
     if (proof.whole && (!lossy || !(present & ~proof.sealed) || look->waited_ms > LATECOMER_MS)) {
         repl__say(look->text, "sealed: %s; nothing beyond %s was acknowledged",
@@ -321,7 +321,7 @@ static enum gtm_look_word look_elect(void *ctx, const struct gtm_operation *op,
                       repl_place_text(t->view->spec, t->view->reports[t->chosen]->db.position, at));
             return done(look, "promote");
         }
-        if (t->chosen >= 0 && ranks[i] != former && !in_memory(t) &&
+        if (t->chosen >= 0 && ranks[i] != former && !in_place(t) &&
             taken(op, "catchup") < CATCH_UPS_MAX) {
             repl__say(look->text, "%s, which is behind %s", name_of(t, t->chosen),
                       name_of(t, t->source));

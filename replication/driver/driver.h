@@ -36,7 +36,7 @@
  *   RELEASE        takes BRAKE back; of a writer that does not run only if it `leads`. Without
  *                  `system_id` it has left the group, and keeps no log for the others any more
  *
- * A database in memory (replication/core/kinds.h) is neither stopped nor started:
+ * A database that is `in_place` (replication/core/kinds.h) is neither stopped nor started:
  *
  *   ARM            primary: with `tether` it refuses writes while no standby hangs on it
  *   STOP           ends all sessions, and makes it a sealed standby that is `clean`. Its standbys
@@ -46,6 +46,8 @@
  *   REWIND         keeps its tail, and follows `member`; done when it streams
  *   REBUILD        the same, by a whole copy. It holds its old data until all of that has come
  *   BRAKE          any role: whoever starts it next gets a sealed standby
+ *
+ * One that is also `managed` is asked for no ARM, and its looks say `set_up` and `braked`.
  */
 #ifndef GTM_REPLICATION_DRIVER_DRIVER_H
 #define GTM_REPLICATION_DRIVER_DRIVER_H
@@ -69,6 +71,10 @@ struct repl_call {
     struct repl_history history;
     /* How far each member is known to be; looks keep the log from there. Unknown during a copy. */
     struct repl_position positions[REPL_MEMBERS_MAX];
+    uint32_t following,
+        streaming;             /* standbys that say so of this member, for a store that does not */
+    int primary;               /* who writes `timeline`, or is about to; or REPL_NOBODY */
+    uint32_t timeline;         /* the group's */
     const atomic_bool *cancel; /* set by another thread: end soon, as a failure */
     atomic_uint *percent;      /* of a long action, for that thread */
 };
@@ -120,7 +126,7 @@ struct repl_driver {
 struct gtm_node_member;
 /* Copied, but for `member`. */
 struct repl_driver_opts {
-    const char *data;  /* the database's folder */
+    const char *data;  /* the database's folder; of a managed one it may be NULL */
     const char *state; /* a folder of the driver's own, outside that one; it exists */
     const char *guard; /* the socket of a guard, which gets the server if it listens; or NULL */
     enum repl_kind kind;

@@ -5,7 +5,6 @@
  */
 #include "gtm/base/map.h"
 #include "gtm/base/mem.h"
-#include "gtm/model/drivers.h"
 #include "gtm/model/revision/manifest.h"
 
 #include <stdio.h>

@@ -59,6 +59,15 @@ static void warn_of_terms(struct gtm_parse *p, const struct gtm_yaml_node *node,
                               name);
         return;
     }
+    if (synchronous && (is(node, "driver", "exec") || is(node, "driver", "patroni"))) {
+        gtm_parse_warn_at(p, (struct gtm_srcpos){node->line, node->col},
+                          "group '%s' will not begin: with driver: %s gtm cannot make a write wait "
+                          "for a standby, so write mode: asynchronous",
+                          name, text_of(node, "driver"));
+        return;
+    }
+    if (is(node, "driver", "exec") && is(node, "on_store_loss", "promise"))
+        return; /* its program may say that the store stops by itself */
     if (strict && !synchronous && is(failover, "strict", "false"))
         gtm_parse_warn_at(p, (struct gtm_srcpos){strict->line, strict->col},
                           "group '%s': an asynchronous group is always strict: leave 'strict' out",

@@ -206,7 +206,7 @@ static void add_groups_names(struct inactive_list *list, const struct gtm_zone_c
     for (size_t i = 0; i < zone->names_count && !list->failed; i++) {
         const struct gtm_dynamic_name *name = &zone->names[i];
         if (name->has_group && name->name && name->group < list->intent->groups_count &&
-            !gtm_group_active(&list->intent->groups[name->group]))
+            !gtm_group_has_agents(&list->intent->groups[name->group]))
             add_inactive(list, "name of a group", name->name, name->pos);
     }
 }
@@ -225,10 +225,5 @@ bool gtm_intent_list_inactive(struct gtm_intent *intent)
     }
     for (size_t i = 0; i < intent->zones_count && !list.failed; i++)
         add_groups_names(&list, &intent->zones[i]);
-    for (size_t i = 0; i < intent->groups_count && !list.failed; i++) {
-        const struct gtm_group *g = &intent->groups[i];
-        if (!gtm_group_active(g) && g->driver != GTM_DRIVER_KV && g->name)
-            add_inactive(&list, "groups", g->name, g->pos);
-    }
     return !list.failed;
 }

@@ -34,7 +34,8 @@ static const struct gtm_field member_fields[] = {
          "where clients reach it", GTM_LIST_AT(struct gtm_member, addresses, addresses_count)),
     TEXT("dsn", 0, 4096,
          "how other members and gtmd reach it, without a password: libpq's keywords or a URI; "
-         "for Redis redis://HOST:PORT; default: its first address, port 5432 or 6379",
+         "for Redis redis://HOST:PORT; with driver exec HOST:PORT; default: its first address, "
+         "port 5432 or 6379",
          GTM_AT(struct gtm_member, dsn)),
     {.key = "password", .doc = "the file with its password", .type = GTM_T_SECRET},
     {.key = "async",
@@ -66,7 +67,7 @@ static const struct gtm_field failover_fields[] = {
              GTM_AT(struct gtm_group, cooldown_ms)),
     {.key = "strict",
      .doc = "no promotion until the old primary is known to have stopped; default: only when "
-            "asynchronous, and there always, except for Redis with on_store_loss: promise",
+            "asynchronous, and there always, except for Redis and exec with on_store_loss: promise",
      GTM_AT(struct gtm_group, strict),
      .type = GTM_T_BOOL},
     LIST("pairs", 0, pair_item, 0, 1000,

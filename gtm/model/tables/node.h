@@ -102,6 +102,7 @@ struct gtm_node_aws {
 
 /* A database of this host. */
 #define GTM_NODE_MEMBERS_MAX 64
+enum gtm_begins_as { GTM_BEGINS_AS_LOOK_SAYS = 0, GTM_BEGINS_AS_PRIMARY, GTM_BEGINS_AS_STANDBY };
 struct gtm_node_member {
     char *group, *member;
     enum gtm_group_driver driver;
@@ -111,6 +112,14 @@ struct gtm_node_member {
     char *service, *guard; /* its unit, and its guard's socket; or NULL */
     char *copy_dir;        /* or NULL */
     bool copies;
+    char *program, **args; /* exec: a path, or NULL; what comes before the verb */
+    size_t args_count;
+    unsigned timeout_ms; /* exec: of a verb that acts */
+    int begins_as;       /* exec: enum gtm_begins_as */
+    char **api;          /* patroni: URLs */
+    size_t api_count;
+    char *api_user, *api_password, *api_ca, *api_cert,
+        *api_key; /* or NULL; all but one are files */
     struct gtm_srcpos pos;
 };
 

@@ -13,7 +13,11 @@
         GTM_AT(struct gtm_node_member, name), .form = &(text_form)      \
     }
 
+static const struct gtm_field argument_item = {.type = GTM_T_STRING, .size = sizeof(char *)};
+static const char *const begins_as_words[] = {"look", "primary", "standby"};
+
 static const struct gtm_field member_fields[] = {
+
     MEMBER_TEXT(group, GTM_F_REQUIRED, gtm_form_name, "the group"),
     MEMBER_TEXT(member, GTM_F_REQUIRED, gtm_form_name, "which of its members runs on this host"),
     {.key = "driver",
@@ -42,6 +46,29 @@ static const struct gtm_field member_fields[] = {
      GTM_AT(struct gtm_node_member, copies),
      .def = "true"},
     MEMBER_TEXT(copy_dir, 0, gtm_form_path, "the folder in which they do; default: data_dir"),
+    MEMBER_TEXT(program, 0, gtm_form_path,
+                "exec: the path of the program that looks at the store and changes its role"),
+    {.key = "args",
+     .doc = "exec: its arguments, which come before the verb",
+     .type = GTM_T_LIST,
+     GTM_LIST_AT(struct gtm_node_member, args, args_count),
+     .item = &argument_item,
+     .max = 64},
+    {.key = "timeout",
+     .doc = "exec: how long seal, promote, demote and follow may run",
+     .type = GTM_T_DURATION,
+     GTM_AT(struct gtm_node_member, timeout_ms),
+     .min = 100,
+     .max = 3600000,
+     .def = "30s"},
+    {.key = "begins_as",
+     .doc = "exec: primary or standby for a program without look, which is then never asked: the "
+            "member's role when "
+            "its agent first starts. Such a group never fails over by itself",
+     .type = GTM_T_ENUM,
+     GTM_AT(struct gtm_node_member, begins_as),
+     GTM_WORDS(begins_as_words),
+     .def = "look"},
 };
 static const struct gtm_table member_table = {.title = "member",
                                               GTM_FIELDS(member_fields),
@@ -141,6 +168,20 @@ static void check_poolers(struct gtm_parse *p, const struct gtm_node *node)
     }
 }
 
+/* Somebody else sets it up, so its agent needs neither its folder nor a password. */
+static bool is_managed(const struct gtm_node_member *member)
+{
+    return member->driver == GTM_DRIVER_EXEC || member->driver == GTM_DRIVER_PATRONI;
+}
+
+static bool needs_password(const struct gtm_node *node)
+{
+    for (size_t i = 0; i < node->members_count; i++)
+        if (!is_managed(&node->members[i]))
+            return true;
+    return false;
+}
+
 void gtm_node_check_agent(struct gtm_parse *p, const struct gtm_yaml_node *root,
                           const struct gtm_node *node)
 {
@@ -158,15 +199,19 @@ void gtm_node_check_agent(struct gtm_parse *p, const struct gtm_yaml_node *root,
                       "'agent' is off: %s", off);
     if (!section || !gtm_node_is_agent(node))
         return;
-    if (!node->secret_key && node->members_count)
+    if (!node->secret_key && needs_password(node))
         gtm_parse_warn_at(p, gtm_node_place(root, "agent", NULL),
                           "an agent needs 'secret_key' for the password of replication");
     for (size_t i = 0; i < node->members_count; i++) {
         const struct gtm_node_member *m = &node->members[i];
-        if (!m->data)
+        if (!m->data && !is_managed(m))
             gtm_parse_warn_at(p, m->pos, "without 'data' nothing is done for this member");
         else if (m->driver == GTM_DRIVER_REDIS && !m->config)
             gtm_parse_warn_at(p, m->pos, "without 'config' nothing is done for a member of Redis");
+        else if (m->driver == GTM_DRIVER_EXEC && !m->program)
+            gtm_parse_warn_at(p, m->pos, "without 'program' nothing is done for this member");
+        else if (m->driver != GTM_DRIVER_EXEC && m->program)
+            gtm_parse_warn_at(p, m->pos, "'program' is only run with driver: exec");
         else if (gtm_node_member_twice(node, m))
             gtm_parse_warn_at(p, m->pos,
                               "this member or its folder is named twice; only the first counts");

@@ -49,14 +49,13 @@ static int make_dsn(const char *dsn)
     return make_new(text);
 }
 
-static void a_driver_that_is_not_there_is_not_active(void **state)
+static void each_group_has_its_level(void **state)
 {
     struct gtm_intent *intent =
         cluster_parse(HEAD "targets: {rpo: 0s}, members: [" A ", " B "]}, "
                            "{name: h, driver: patroni, mode: asynchronous, members: [" A "]}]");
     const struct gtm_group *g = &intent->groups[0], *h = &intent->groups[1];
-    assert_int_equal(intent->inactive_count, 1);
-    assert_string_equal(intent->inactive[0].name, "h");
+    assert_int_equal(gtm_group_level(h), GTM_GROUPS_DRIVERS);
     assert_true(g->has_rpo && !g->has_rto && g->acks == 1 && h->acks == 0);
     assert_int_equal(g->on_store_loss, GTM_STORE_LOSS_PROMISE);
     assert_int_equal(h->on_store_loss, GTM_STORE_LOSS_KEEP);
@@ -202,7 +201,7 @@ static void redis_has_its_own_port_and_is_never_synchronous(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_driver_that_is_not_there_is_not_active),
+        cmocka_unit_test(each_group_has_its_level),
         cmocka_unit_test(defaults_and_keys),
         cmocka_unit_test(redis_has_its_own_port_and_is_never_synchronous),
         cmocka_unit_test(pairs_hold_both_ways_and_none_is_not_all),

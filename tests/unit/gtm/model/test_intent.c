@@ -208,8 +208,7 @@ static void test_zones(void **state)
     assert_int_equal(z->names[1].ttl_s, 5);
     assert_true(z->names[2].reader);
     assert_int_equal(z->names[2].max_lag_ms, 2000);
-    assert_int_equal(i->inactive_count, 3);
-    assert_string_equal(i->inactive[2].kind, "groups");
+    assert_int_equal(i->inactive_count, 0);
     assert_int_equal(gtm_intent_find(i, GTM_REF_GROUP, "g"), 0);
     gtm_intent_unref(i);
 }
