@@ -6,7 +6,7 @@
 
 #include "gtm/base/num.h"
 
-#define FAILED_BOUND 2 /* of the recent ones: a lost packet or two are no finding */
+#define FAILED_BOUND 5 /* of the recent ones: half a second of lost packets is no finding */
 /* Users of an emptied region cross an ocean three times for a new connection with TLS. It is also
  * far above what a busy machine adds to a baseline of a millisecond. */
 #define FARTHER_MS 1000

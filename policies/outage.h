@@ -18,7 +18,10 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#define POLICY_OUTAGE_INTERVAL_MS 250u
+/* A server may hang right after an answer, or right before the next request: nobody can tell. So
+ * the upper end is one interval too long in the worst case, two where requests are refused, and a
+ * little more on a busy machine. With this one a hang is right to a quarter of a second. */
+#define POLICY_OUTAGE_INTERVAL_MS 125u
 
 struct policy_outage {
     uint64_t from_ms, to_ms;
@@ -59,8 +62,8 @@ int64_t policy_tally_p50_us(const struct policy_tally *tally);
 
 /* --- is it worse than before? --- */
 
-#define POLICY_OUTAGE_RECENT 20 /* requests that are judged: five seconds */
-#define POLICY_OUTAGE_ENOUGH 8  /* requests that make a baseline, or a median */
+#define POLICY_OUTAGE_RECENT 40 /* requests that are judged: five seconds */
+#define POLICY_OUTAGE_ENOUGH 16 /* requests that make a baseline, or a median */
 enum { POLICY_REQUEST_FAILED = -1, POLICY_REQUEST_VOID = -2 /* it could not be made */ };
 struct policy_request {
     int64_t asked_ms; /* since the change began; negative: before it */

@@ -13,7 +13,6 @@
 
 #define STALL_MIN_MS  50
 #define REGIONS_TRIED 8
-#define SPREAD_MS     40
 
 const char *const scouts__phase_words[SCOUTS_PHASES] = {"baseline", "leave", "soak", "return",
                                                         "verify"};
@@ -173,7 +172,7 @@ struct scouts__party *scouts__party_new(const struct gtm_scouts_opts *opts, cons
     party->phase = phase;
     party->began_ms[phase] = party->seen_ms = scouts__now_ms();
     /* All nodes hear of the step at once, and would come to the servers in bursts. */
-    party->due_ms = party->seen_ms + gtm_scatter64(gtm_boot_ns()) % SPREAD_MS;
+    party->due_ms = party->seen_ms + gtm_scatter64(gtm_boot_ns()) % POLICY_OUTAGE_INTERVAL_MS;
     gtm_timer_start(party->tick, party->due_ms - party->seen_ms);
     return party;
 }

@@ -16,7 +16,7 @@
 /* Users wait longer than a monitor that is set to be quick. */
 #define TIMEOUT_MIN_MS 2000u
 #define TIMEOUT_MAX_MS ((SCOUTS_FLIGHTS_MAX - 1) * POLICY_OUTAGE_INTERVAL_MS)
-#define QUERY_TICKS    4 /* then the resolver is asked again */
+#define QUERY_TICKS    8 /* then the resolver is asked again */
 
 static unsigned ticks_of(unsigned timeout_ms)
 {

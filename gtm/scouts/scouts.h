@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Scouts act like users while a drill runs that moves them (gtm/model/drill.h): four times a
+ * Scouts act like users while a drill runs that moves them (gtm/model/drill.h): eight times a
  * second, by the clock, they resolve a name as a client of their place does, connect anew, and ask
  * what the monitor asks. They ask only addresses that the configuration names as endpoints.
  *
@@ -67,7 +67,7 @@ void gtm_scouts_now(struct gtm_scouts *scouts, const struct gtm_operation *op, b
 /* For the report; new. NULL: out of memory. Unknown figures are null. They are there until the
  * operation has ended. A vantage is a node that plays the users of a region, or asks the resolver.
  *
- *     {"interval_ms": 250, "names": [NAME…], "ttl_ms": the longest, "resolver": ADDRESS,
+ *     {"interval_ms": 125, "names": [NAME…], "ttl_ms": the longest, "resolver": ADDRESS,
  *      "requests": N, "failed": N, "outage_ms": {"from": MS, "to": MS},    after the baseline
  *      "unanswered": true,      it goes on for one of them: "to" is how long it has been so far
  *      "whole": false,          a vantage came late, or fell silent

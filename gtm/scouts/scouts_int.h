@@ -13,7 +13,7 @@
 
 #define SCOUTS_NAMES_MAX    3
 #define SCOUTS_VANTAGES_MAX 5  /* of a node: the left region, three others, the resolver */
-#define SCOUTS_FLIGHTS_MAX  21 /* of one scout: more than fit into the longest time-out */
+#define SCOUTS_FLIGHTS_MAX  41 /* of one scout: more than fit into the longest time-out */
 #define SCOUTS_SERVERS_MAX  4  /* regions whose answers a vantage counts by name */
 #define SCOUTS_DRAWS_MAX    64 /* for an answer that leads to a region, where chance decides */
 #define SCOUTS_REGION_BYTES (GTM_NAME_MAX + 1)

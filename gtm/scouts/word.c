@@ -11,7 +11,8 @@
  */
 #include "gtm/scouts/scouts_int.h"
 
-#define LATELY_MS 1500
+#define LATELY_MS    1500
+#define ELSEWHERE_MS 500
 
 static void add_ms(struct gtm_json *object, const char *key, int64_t us)
 {
@@ -85,7 +86,7 @@ static void add_left_after(const struct scouts__party *party, struct gtm_json *w
 {
     uint64_t zero_ms = change_ms(party);
     uint64_t last_ms = party->in_region_ms > zero_ms ? party->in_region_ms : zero_ms;
-    if (party->answer_ms > last_ms + UINT64_C(2) * POLICY_OUTAGE_INTERVAL_MS)
+    if (party->answer_ms > last_ms + ELSEWHERE_MS)
         gtm_json_add_i64(word, "left_after_ms", (int64_t)(last_ms - zero_ms));
 }
 

@@ -88,11 +88,25 @@ static void an_outage_is_never_shorter_and_at_most_two_intervals_longer(void **s
     }
 }
 
+/* Wherever between two requests it begins, and though the machines add 100 ms. */
+static void a_hang_is_right_to_a_quarter_of_a_second(void **state)
+{
+    for (uint64_t from_ms = 1000; from_ms <= 1250; from_ms++) {
+        struct policy_outage got = play(&(struct story){.trouble = HANGS,
+                                                        .from_ms = from_ms,
+                                                        .for_ms = 700,
+                                                        .latency_ms = 1,
+                                                        .stall_at_ms = from_ms + 700,
+                                                        .stall_ms = 100});
+        assert_in_range(got.to_ms, 700, 700 + 250);
+    }
+}
+
 static void a_hung_server_is_seen_although_nothing_failed(void **state)
 {
     struct policy_outage got =
         play(&(struct story){.trouble = HANGS, .from_ms = 1100, .for_ms = 700, .latency_ms = 1});
-    assert_int_equal(got.from_ms, 548);
+    assert_int_equal(got.from_ms, 673);
     assert_int_equal(got.to_ms, 798);
 }
 
@@ -137,27 +151,27 @@ static enum policy_outage_word word_of(struct policy_outage_case c)
 
 static void noise_and_distance_are_no_finding(void **state)
 {
-    assert_int_equal(word_of(window(20, 900000)), POLICY_OUTAGE_WELL);
-    assert_int_equal(word_of(window(10, 1900000)), POLICY_OUTAGE_WELL);
-    assert_int_equal(word_of(window(2, POLICY_REQUEST_FAILED)), POLICY_OUTAGE_WELL);
-    assert_int_equal(word_of(window(10, POLICY_REQUEST_VOID)), POLICY_OUTAGE_WELL);
+    assert_int_equal(word_of(window(40, 900000)), POLICY_OUTAGE_WELL);
+    assert_int_equal(word_of(window(20, 1900000)), POLICY_OUTAGE_WELL);
+    assert_int_equal(word_of(window(5, POLICY_REQUEST_FAILED)), POLICY_OUTAGE_WELL);
+    assert_int_equal(word_of(window(20, POLICY_REQUEST_VOID)), POLICY_OUTAGE_WELL);
 }
 
 static void what_lasts_is_one_with_its_bound(void **state)
 {
-    struct policy_outage_case c = window(11, 1200000);
+    struct policy_outage_case c = window(21, 1200000);
     struct policy_outage_verdict v = policy_outage_judge(&c);
     assert_true(v.word == POLICY_OUTAGE_SLOW && v.value == 1200 && v.bound == 1001);
     c.baseline_p50_us = 400000;
     assert_int_equal(word_of(c), POLICY_OUTAGE_WELL);
-    c = window(3, POLICY_REQUEST_FAILED);
+    c = window(6, POLICY_REQUEST_FAILED);
     v = policy_outage_judge(&c);
-    assert_true(v.word == POLICY_OUTAGE_FAILS && v.value == 3 && v.bound == 2 && v.of == 20);
+    assert_true(v.word == POLICY_OUTAGE_FAILS && v.value == 6 && v.bound == 5 && v.of == 40);
     c.baseline_failed = 1;
     assert_int_equal(word_of(c), POLICY_OUTAGE_WELL);
     c.in_baseline = true;
     assert_int_equal(word_of(c), POLICY_OUTAGE_FAILS);
-    assert_int_equal(word_of(window(11, POLICY_REQUEST_VOID)), POLICY_OUTAGE_BLIND);
+    assert_int_equal(word_of(window(21, POLICY_REQUEST_VOID)), POLICY_OUTAGE_BLIND);
 }
 
 static void a_baseline_takes_two_seconds_and_a_loss_its_grace(void **state)
@@ -168,8 +182,8 @@ static void a_baseline_takes_two_seconds_and_a_loss_its_grace(void **state)
     assert_int_equal(word_of(c), POLICY_OUTAGE_EARLY);
     c.count++;
     assert_int_equal(word_of(c), POLICY_OUTAGE_WELL);
-    c = window(20, POLICY_REQUEST_FAILED);
-    c.grace_ms = 4500;
+    c = window(40, POLICY_REQUEST_FAILED);
+    c.grace_ms = 4375;
     assert_int_equal(word_of(c), POLICY_OUTAGE_WELL);
     c.grace_ms = 4250;
     assert_int_equal(word_of(c), POLICY_OUTAGE_FAILS);
@@ -197,6 +211,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(an_outage_is_never_shorter_and_at_most_two_intervals_longer),
+        cmocka_unit_test(a_hang_is_right_to_a_quarter_of_a_second),
         cmocka_unit_test(a_hung_server_is_seen_although_nothing_failed),
         cmocka_unit_test(an_asker_that_stood_still_proves_nothing_and_promises_nothing),
         cmocka_unit_test(the_median_is_right_to_seven_percent),

@@ -288,7 +288,7 @@ static void users_leave_then_suffer_and_nothing_stays_behind(void **state)
     while (w.now.word == GTM_SCOUTS_WELL)
         turn();
     assert_int_equal(w.now.word, GTM_SCOUTS_WORSE);
-    assert_non_null(strstr(w.now.text, "requests failed, bound 2: "));
+    assert_non_null(strstr(w.now.text, "requests failed, bound 5: "));
     assert_non_null(strstr(w.now.text, "(u: connection refused)"));
     step("return");
     step("report");
