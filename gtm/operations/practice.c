@@ -28,6 +28,7 @@
 #define RETRY_MS  500
 #define AHEAD_MS  10000 /* by which the writer's calendar may be ahead of ours */
 #define JOIN_MS   10000 /* an older one is a replay: if its drill lives, a fresh one follows */
+#define FRESH_MS  250   /* an older one may be: what else the store has to tell is waited for */
 #define ENDED_MAX 8
 
 struct stored {
@@ -39,7 +40,7 @@ struct stored {
 
 struct gtm_handle {
     struct gtm_operations *ops;
-    struct gtm_timer *timer;
+    struct gtm_timer *timer, *join;
     struct stored now;                             /* as this node has it */
     uint64_t seen_boot_ns, seen_ms;                /* of the last renewal; monotonic */
     int64_t booted;                                /* the key's revision when this process began */
@@ -242,31 +243,6 @@ static uint64_t spent_ms(const struct gtm_handle *h, const struct stored *s)
     return s->at_ms < now ? (uint64_t)(now - s->at_ms) : 0;
 }
 
-static void take(struct gtm_handle *h, const struct stored *s)
-{
-    bool begins = h->now.state != GTM_PRACTICE_IN_FORCE;
-    bool changes = begins || s->practice.percent != h->now.practice.percent;
-    uint64_t spent = spent_ms(h, s);
-    if (spent >= s->practice.hold_ms || (begins && spent > JOIN_MS))
-        return;
-    if (begins || spent < unrenewed_ms(h)) {
-        h->seen_boot_ns = gtm_boot_ns() - spent * 1000000;
-        h->seen_ms = gtm_mono_ms(h->ops->opts.clock) - spent;
-    }
-    h->now = *s;
-    gtm_timer_start(h->timer, LOOK_MS);
-    if (!changes)
-        return;
-    const struct gtm_order order = order_of(&s->practice, s->since_ms);
-    int rc = gtm_state_practise(h->ops->opts.state, s->practice.region, &order);
-    char why[GTM_OPERATION_TEXT_BYTES];
-    if (!rc)
-        return;
-    snprintf(why, sizeof(why), "node %s cannot follow it: %s", h->ops->node,
-             rc == GTM_ENOTFOUND ? "it has no such region" : gtm_err_text(rc));
-    end(h, GTM_PRACTICE_GAVE_WAY, why, false);
-}
-
 /* A database that fails over, also since before the order was written, and a region that is
  * evacuated or brought back. */
 static int give_way_to_run(void *arg, const struct gtm_store_entry *entry)
@@ -289,34 +265,72 @@ static int give_way_to_run(void *arg, const struct gtm_store_entry *entry)
     return 0;
 }
 
+static void take(struct gtm_handle *h, const struct stored *s)
+{
+    bool begins = h->now.state != GTM_PRACTICE_IN_FORCE;
+    bool changes = begins || s->practice.percent != h->now.practice.percent;
+    uint64_t spent = spent_ms(h, s);
+    if (spent >= s->practice.hold_ms || (begins && spent > JOIN_MS))
+        return;
+    if (begins || spent < unrenewed_ms(h)) {
+        h->seen_boot_ns = gtm_boot_ns() - spent * 1000000;
+        h->seen_ms = gtm_mono_ms(h->ops->opts.clock) - spent;
+    }
+    h->now = *s;
+    gtm_timer_start(h->timer, LOOK_MS);
+    /* First: an order that is in force for a moment costs a whole ramp. */
+    if (begins && gtm_store_list(h->ops->opts.store, GTM_RUN_PREFIX, give_way_to_run, h))
+        end(h, GTM_PRACTICE_GAVE_WAY, "a node is out of memory", false);
+    if (!changes || h->now.state != GTM_PRACTICE_IN_FORCE)
+        return;
+    const struct gtm_order order = order_of(&s->practice, s->since_ms);
+    int rc = gtm_state_practise(h->ops->opts.state, s->practice.region, &order);
+    char why[GTM_OPERATION_TEXT_BYTES];
+    if (!rc)
+        return;
+    snprintf(why, sizeof(why), "node %s cannot follow it: %s", h->ops->node,
+             rc == GTM_ENOTFOUND ? "it has no such region" : gtm_err_text(rc));
+    end(h, GTM_PRACTICE_GAVE_WAY, why, false);
+}
+
 static void on_run(void *arg, const struct gtm_store_entry *entry)
 {
     catch_up(arg);
     give_way_to_run(arg, entry);
 }
 
-static void on_key(void *arg, const struct gtm_store_entry *entry)
+/* may_join: the store has had its turn to tell what came after. */
+static void follow(struct gtm_handle *h, bool may_join)
 {
-    struct gtm_handle *h = arg;
     struct stored s;
-    if (strcmp(entry->key, KEY) != 0)
-        return;
     catch_up(h);
     bool there = read_key(h, &s);
     if (!there || !is_of(&s, h->now.practice.operation))
         end(h, GTM_PRACTICE_NONE, "its drill has withdrawn it", false);
     if (!there || s.revision == h->booted || has_ended(h, s.practice.operation))
         return;
-    if (s.state == GTM_PRACTICE_IN_FORCE) {
-        bool begins = h->now.state != GTM_PRACTICE_IN_FORCE;
+    if (s.state != GTM_PRACTICE_IN_FORCE) {
+        end(h, s.state, s.why, false);
+        never_again(h, s.practice.operation);
+        h->now = s;
+    } else if (may_join || h->now.state == GTM_PRACTICE_IN_FORCE) {
         take(h, &s);
-        if (begins && gtm_store_list(h->ops->opts.store, GTM_RUN_PREFIX, give_way_to_run, h))
-            end(h, GTM_PRACTICE_GAVE_WAY, "a node is out of memory", false);
-        return;
+    } else {
+        /* A node that catches up is told of an order and then of its end: obeyed in between, it
+         * would empty the region for one more ramp. */
+        gtm_timer_start(h->join, spent_ms(h, &s) > FRESH_MS ? FRESH_MS : 0);
     }
-    end(h, s.state, s.why, false);
-    never_again(h, s.practice.operation);
-    h->now = s;
+}
+
+static void on_key(void *arg, const struct gtm_store_entry *entry)
+{
+    if (strcmp(entry->key, KEY) == 0)
+        follow(arg, false);
+}
+
+static void on_join(void *arg)
+{
+    follow(arg, true);
 }
 
 /* While it holds, and until the store knows that it has ended. */
@@ -344,9 +358,10 @@ struct gtm_handle *gtm_operations__handle_new(struct gtm_operations *ops)
         return NULL;
     h->ops = ops;
     h->timer = gtm_timer_new(ops->opts.loop, on_timer, h);
+    h->join = gtm_timer_new(ops->opts.loop, on_join, h);
     struct gtm_store_watch *key = gtm_store_watch(store, KEY, on_key, h);
     struct gtm_store_watch *runs = gtm_store_watch(store, GTM_RUN_PREFIX, on_run, h);
-    if (!h->timer || !key || !runs) {
+    if (!h->timer || !h->join || !key || !runs) {
         gtm_store_unwatch(store, key);
         gtm_store_unwatch(store, runs);
         gtm_operations__handle_free(h);
@@ -361,8 +376,10 @@ struct gtm_handle *gtm_operations__handle_new(struct gtm_operations *ops)
 
 void gtm_operations__handle_free(struct gtm_handle *handle)
 {
-    if (handle)
-        gtm_timer_free(handle->timer); /* its watches went with the store */
+    if (!handle)
+        return;
+    gtm_timer_free(handle->timer); /* its watches went with the store */
+    gtm_timer_free(handle->join);
     gtm_free(handle);
 }
 
@@ -417,6 +434,7 @@ int gtm_practice_plan(struct gtm_operations *ops, const struct gtm_practice *pra
 }
 
 struct putting {
+    struct gtm_handle *handle;
     gtm_operations_done_fn done;
     void *arg;
 };
@@ -424,6 +442,8 @@ struct putting {
 static void on_put(void *arg, const struct gtm_store_result *result)
 {
     struct putting *put = arg;
+    if (!result->code)
+        follow(put->handle, true);
     if (put->done)
         put->done(put->arg, result->code, result->err);
     gtm_free(put);
@@ -469,7 +489,7 @@ int gtm_practice_put(struct gtm_operations *ops, const struct gtm_practice *prac
         changes[count++] = guards[i];
     const struct gtm_order order = order_of(practice, s.since_ms);
     struct gtm_audit_entry entry = audit_of(ops, "drill order", &order, key);
-    struct putting *put = gtm_memdup(&(struct putting){done, arg}, sizeof(*put));
+    struct putting *put = gtm_memdup(&(struct putting){h, done, arg}, sizeof(*put));
     char *text = print_key(h, &s);
     entry.after = text;
     changes[0] = change_of(text, was.revision);

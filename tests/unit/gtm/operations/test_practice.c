@@ -218,6 +218,9 @@ static void write_order(struct world *w, int64_t ago_ms, const char *more)
              "\"drain\",\"percent\":100,\"hold_ms\":20000,\"since_ms\":%lld,\"at_ms\":%lld}",
              more, (long long)fake.wall_ms, (long long)(fake.wall_ms - ago_ms));
     write_alone(w, "practice", text);
+    uint64_t joined_ns =
+        gtm_boot_ns() + 300000000; /* it waits for what else the store has to tell */
+    UNTIL(w, gtm_boot_ns() > joined_ns);
 }
 
 static void an_old_key_has_only_the_rest_of_its_time(void **state)
@@ -230,7 +233,7 @@ static void an_old_key_has_only_the_rest_of_its_time(void **state)
     write_alone(w, "practice", "{\"v\":1,\"operation\":7");
     assert_int_equal(share(w), GTM_SHARE_FULL);
     write_order(w, HOLD_MS / 2, "");
-    assert_int_equal(share(w), 0);
+    UNTIL(w, share(w) == 0);
     pass(HOLD_MS / 2);
     UNTIL(w, share(w) > 0);
     write_order(w, 0, "");
