@@ -21,6 +21,17 @@ void policy_drill_stop(struct policy_drill *drill, enum gtm_drill_outcome outcom
     snprintf(drill->why, sizeof(drill->why), "%s", why);
 }
 
+void policy_drill_turn(struct policy_drill *drill, enum policy_drill_step step, uint64_t step_ms,
+                       int64_t calendar_ms)
+{
+    drill->step = step;
+    drill->step_ms = step_ms;
+    drill->parts = GTM_LOOK_DONE;
+    if (step <= POLICY_DRILL_SOAK && calendar_ms > (int64_t)(step_ms + POLICY_DRILL_PATIENCE_MS))
+        policy_drill_stop(drill, GTM_DRILL_INCONCLUSIVE,
+                          "no node could go on with it in time, or the clock has jumped ahead");
+}
+
 void policy_drill_check(struct policy_drill *drill, enum policy_check found, const char *text)
 {
     if (drill->checks[found]++ == 0)

@@ -64,6 +64,11 @@ struct policy_drill {
 };
 /* The first reason stands. */
 void policy_drill_stop(struct policy_drill *drill, enum gtm_drill_outcome outcome, const char *why);
+/* Before anything is looked at or done in a turn. step_ms: what owners have timed of the step on
+ * their boot-time clocks, which all bounds go by. calendar_ms: what the time of day says of it; far
+ * ahead of that, the run has left its window, and takes nothing away any more. */
+void policy_drill_turn(struct policy_drill *drill, enum policy_drill_step step, uint64_t step_ms,
+                       int64_t calendar_ms);
 void policy_drill_check(struct policy_drill *drill, enum policy_check found, const char *text);
 /* Is its order to be renewed, now that it is at op's step? */
 bool policy_drill_holds(const struct policy_drill *drill, const struct gtm_operation *op);

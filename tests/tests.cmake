@@ -191,7 +191,7 @@ foreach(x gtm_boot_ns gtm_rand_seed_os policy_drill_stop gtm_state_practice_end 
   target_link_options(gtm_sim_drills PRIVATE LINKER:--wrap=${x})
 endforeach()
 set_target_properties(gtm_sim_drills PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
-set(drills 208) # each trouble at each level and step
+set(drills 256) # each trouble at each level and step
 if(GTM_TESTS_LONG)
   set(drills 3000)
 endif()

@@ -30,9 +30,12 @@ struct gtm_drills {
     struct drills__entry *entries;
     size_t count;
     struct gtm_timer *tick;
-    unsigned pending;      /* commits */
-    int64_t seen_revision; /* of the operation that runs, and since when */
-    uint64_t seen_ms;
+    unsigned pending; /* commits */
+    struct {
+        char id[GTM_OPERATION_ID_BYTES];
+        enum policy_drill_step step;
+        int64_t began_ms; /* at the latest; on the boot-time clock */
+    } timed;              /* the step that this node has seen last */
     struct gtm_log_limit failures;
 };
 
@@ -94,6 +97,9 @@ void drills__record_forget_checks(struct drills__run *run); /* of the present st
 /* Outcome and verdict by the measures, where nothing has spoken against it so far. */
 void drills__record_judge(struct drills__run *run);
 void drills__record_outcome(struct drills__run *run);
+/* What owners have timed of a step so far; -1: nothing. */
+int64_t drills__record_spent_ms(const struct gtm_json *record, const char *step);
+void drills__record_spend(struct drills__run *run); /* notes run->step_ms */
 /* What follows from the operation: step, timeline, end. */
 void drills__record_show(struct gtm_json *record, const struct gtm_operation *op);
 /* New; NULL: out of memory. Details are dropped from the record until the store takes it. */

@@ -21,7 +21,9 @@ struct drills__run {
     int64_t revision;        /* of op; GTM_STORE_ABSENT: it is only tried, so nothing may be done */
     struct gtm_json *record; /* the report so far */
     struct gtm_drill conf;   /* as it was when the run began; region: the one that is left, or "" */
-    uint64_t step_ms;        /* since the present step began */
+    /* Since the present step began, and the run; by boot-time clocks. With a new owner they may go
+     * back by some seconds, never ahead. */
+    uint64_t step_ms, run_ms;
     /* For every commit that takes something away: the run is at this step, and nobody stopped it.
      */
     struct gtm_store_change guards[2];

@@ -2,6 +2,7 @@
  *
  * A drill's `abort` bounds. A signal without data starts no drill, and ends one.
  */
+#include "gtm/base/num.h"
 #include "gtm/drills/drills_int.h"
 #include "gtm/model/intent_later.h"
 #include "gtm/model/schema/schema_forms.h"
@@ -60,11 +61,11 @@ static void precheck(struct drills__run *run, struct gtm_json *own)
     }
 }
 
-/* own has, by the bound's place, since when it is beyond. */
+/* own has, by the bound's place, since when it is beyond: a run_ms. */
 static void watch(struct drills__run *run, struct gtm_json *own)
 {
     char text[GTM_OPERATION_TEXT_BYTES], key[16], since[GTM_TIME_TEXT_BYTES];
-    int64_t now_ms = drills__now_ms(run->room);
+    int64_t now_ms = (int64_t)run->run_ms;
     unsigned place = 0;
     for (const struct gtm_json *b = gtm_json_first(run->conf.abort); b; b = gtm_json_next(b)) {
         enum word word = look_at(run, own, b, text);
@@ -78,11 +79,12 @@ static void watch(struct drills__run *run, struct gtm_json *own)
             drills__stop(run, GTM_DRILL_INCONCLUSIVE, "%s", text);
         else if (word == WITHIN)
             gtm_json_without(own, key);
-        else if (word == BEYOND && now_ms - since_ms >= (int64_t)for_ms)
+        else if (word == BEYOND && gtm_max(now_ms - since_ms, 0) >= (int64_t)for_ms)
             drills__stop(run,
                          run->drill.step < POLICY_DRILL_LEAVE ? GTM_DRILL_PRECHECK_FAILED
                                                               : GTM_DRILL_FAIL,
-                         "%s; since %s", text, gtm_time_format(since_ms, since));
+                         "%s; since %s", text,
+                         gtm_time_format(drills__now_ms(run->room) - (now_ms - since_ms), since));
         else if (word == BEYOND && !gtm_json_get(own, key))
             gtm_json_add_i64(own, key, now_ms);
     }

@@ -13,6 +13,8 @@
 #define LINES_MAX \
     200 /* of one list; what is not in order is listed beyond that, up to twice as many */
 
+#define SPENT_MAX_MS (INT64_C(1) << 40) /* sums of such do not overflow */
+
 static struct gtm_json *anew(struct gtm_json *object, const char *key)
 {
     return gtm_json_without(object, key);
@@ -81,6 +83,20 @@ void drills__record_outcome(struct drills__run *run)
     gtm_json_add_str(anew(run->record, "outcome"), "outcome",
                      outcome ? gtm_drill_outcome_words[outcome] : NULL);
     gtm_json_add_str(anew(run->record, "verdict"), "verdict", outcome ? run->drill.why : NULL);
+}
+
+int64_t drills__record_spent_ms(const struct gtm_json *record, const char *step)
+{
+    int64_t ms = gtm_json_i64(gtm_json_get(record, "spent_ms"), step, -1);
+    return ms >= 0 && ms < SPENT_MAX_MS ? ms : -1;
+}
+
+void drills__record_spend(struct drills__run *run)
+{
+    const char *step = gtm_operation_step(&run->op);
+    struct gtm_json *spent = gtm_json_get(run->record, "spent_ms");
+    spent = spent ? spent : gtm_json_add_object(run->record, "spent_ms");
+    gtm_json_add_i64(anew(spent, step), step, (int64_t)run->step_ms);
 }
 
 /* --- what parts tell --- */
@@ -274,9 +290,11 @@ void drills__record_show(struct gtm_json *record, const struct gtm_operation *op
         gtm_json_add_str(line, "step", s->name);
         gtm_json_add_time(line, "began", s->began_ms);
         gtm_json_add_time(line, "ended", s->ended_ms);
-        add_figure(line, "took_ms", s->ended_ms ? (double)(s->ended_ms - s->began_ms) : -1);
+        add_figure(line, "took_ms",
+                   s->ended_ms ? (double)drills__record_spent_ms(record, s->name) : -1);
         gtm_json_add_str(line, "found", s->found);
     }
+    gtm_json_without(record, "spent_ms");
 }
 
 static struct gtm_json *summary(const struct drills__run *run)

@@ -9,6 +9,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#define SPEND_MS 5000 /* so often the record is told how far the step has come */
+
 /* Who watches comes first: no part leaves in the turn in which the run is stopped. */
 static const struct drills__part *const parts[] = {
     &drills__world,
@@ -51,6 +53,26 @@ static void stand_in(struct drills__run *run)
                       "its record, " GTM_DRILL_RUN_KEY ", was lost");
 }
 
+/* No time of day counts: it may jump, and is another on the next owner. That one goes on from what
+ * the record says, so a step is never shorter than it is to be. */
+static void take_time(struct drills__run *run)
+{
+    struct gtm_drills *room = run->room;
+    enum policy_drill_step step = policy_drill_step(&run->op);
+    int64_t now_ms = (int64_t)(gtm_boot_ns() / 1000000);
+    int64_t spent_ms = drills__record_spent_ms(run->record, gtm_operation_step(&run->op));
+    if (strcmp(room->timed.id, run->op.id) != 0 || room->timed.step != step)
+        room->timed.began_ms = now_ms;
+    memcpy(room->timed.id, run->op.id, sizeof(room->timed.id));
+    room->timed.step = step;
+    spent_ms = gtm_max(spent_ms, now_ms - room->timed.began_ms);
+    room->timed.began_ms = now_ms - spent_ms;
+    run->run_ms = run->step_ms = (uint64_t)spent_ms;
+    for (unsigned i = 0; i + 1 < run->op.steps_count; i++)
+        run->run_ms +=
+            (uint64_t)gtm_max(drills__record_spent_ms(run->record, run->op.steps[i].name), 0);
+}
+
 int drills__run_read(struct gtm_drills *room, struct drills__run **ret)
 {
     char id[GTM_OPERATION_ID_BYTES];
@@ -70,13 +92,7 @@ int drills__run_read(struct gtm_drills *room, struct drills__run **ret)
         drills__record_read(run);
     else
         stand_in(run);
-    if (room->seen_revision != run->revision)
-        room->seen_ms = gtm_mono_ms(room->opts.clock);
-    room->seen_revision = run->revision;
-    /* A clock that is set back must not keep users away for longer. */
-    run->step_ms =
-        (uint64_t)gtm_max(drills__now_ms(room) - run->op.steps[run->op.steps_count - 1].began_ms,
-                          (int64_t)(gtm_mono_ms(room->opts.clock) - room->seen_ms));
+    take_time(run);
     snprintf(run->key, sizeof(run->key), GTM_OPERATION_PREFIX "%s", id);
     run->guards[0] = (struct gtm_store_change){
         .kind = GTM_STORE_CHECK, .key = run->key, .expect = run->revision};
@@ -141,9 +157,9 @@ static void ask(struct drills__run *run, const struct drills__part *part, struct
 void drills__ask_parts(struct drills__run *run)
 {
     struct policy_drill *drill = &run->drill;
-    enum policy_drill_step step = drill->step = policy_drill_step(&run->op);
-    drill->step_ms = run->step_ms;
-    drill->parts = GTM_LOOK_DONE;
+    enum policy_drill_step step = policy_drill_step(&run->op);
+    policy_drill_turn(drill, step, run->step_ms,
+                      drills__now_ms(run->room) - run->op.steps[run->op.steps_count - 1].began_ms);
     drills__record_forget_checks(run);
     for (size_t i = 0; i < PARTS && step > POLICY_DRILL_PRECHECK && step <= POLICY_DRILL_SOAK;
          i++) {
@@ -191,6 +207,9 @@ static int write_turn(struct drills__run *run, const struct gtm_operation *next,
 static void write_run(struct drills__run *run, const struct gtm_operation *next)
 {
     struct gtm_store_entry was;
+    if (next || (int64_t)run->step_ms >=
+                    drills__record_spent_ms(run->record, gtm_operation_step(&run->op)) + SPEND_MS)
+        drills__record_spend(run);
     if (next && gtm_operation_ended(next)) {
         drills__pending(run);
         drills__sent(run, drills__record_end(run, next));

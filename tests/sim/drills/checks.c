@@ -47,6 +47,9 @@ void check_written(const struct change *change)
         sim_say("the order: %s", !value ? "deleted" : strstr(value, "\"ended\"") ? value : "put");
         if (value && !strstr(value, "\"ended\""))
             sim.renewed_ms = sim.now;
+        sim.withdrawn_ms = sim.renewed_ms == sim.now ? 0
+                           : sim.withdrawn_ms        ? sim.withdrawn_ms
+                                                     : sim.now;
     }
     if (value && begins(key, GTM_OPERATION_PREFIX) &&
         gtm_operation_parse(value, strlen(value), &op, NULL) == GTM_OK &&
@@ -63,10 +66,6 @@ static void note_order(struct node *n)
 {
     const struct gtm_state_practice *practice = gtm_state_practice(n->state);
     uint64_t soak_ms = sim.step_ms[POLICY_DRILL_SOAK];
-    bool ramps = gtm_state_facts(n->state)->practised.coming_home;
-    if (ramps && !n->ramps) /* also one that came and went as the node caught up with the store */
-        n->since_ms = sim.now;
-    n->ramps = ramps;
     if (practice->on == n->on)
         return;
     n->on = practice->on;
@@ -93,6 +92,17 @@ static void check_comes_home(const struct node *n)
         node_share(n, DRILLED) < GTM_SHARE_FULL)
         sim_fail(COMES_HOME, "%s has sent only %u of 1000 users home after the ramp", n->name,
                  node_share(n, DRILLED));
+}
+
+/* Also by an order that comes and goes within one turn, as the node catches up with the store. */
+static void check_stays_home(struct node *n)
+{
+    unsigned share = node_share(n, DRILLED);
+    if (share < n->share && sim.withdrawn_ms && sim.now > sim.withdrawn_ms + SLACK_MS &&
+        !(sim.befallen & REAL))
+        sim_fail(COMES_HOME, "%s sends users away %" PRIu64 " ms after the order has ended",
+                 n->name, sim.now - sim.withdrawn_ms);
+    n->share = share;
 }
 
 static void check_gives_way(struct node *n)
@@ -131,6 +141,7 @@ void check_node(struct node *n)
 {
     note_order(n);
     check_comes_home(n);
+    check_stays_home(n);
     check_gives_way(n);
     check_only_pretends(n);
 }
@@ -172,6 +183,9 @@ static enum gtm_drill_outcome check_report(void)
         sim_fail(HONEST, "it has ended without a report");
     else if (outcome == GTM_DRILL_PASS && sim.cut_short)
         sim_fail(HONEST, "PASS, though its order ended early");
+    else if (outcome == GTM_DRILL_PASS &&
+             sim.step_ms[POLICY_DRILL_RETURN] < sim.step_ms[POLICY_DRILL_SOAK] + sim.duration_ms)
+        sim_fail(HONEST, "PASS, though its soak was too short");
     else if (outcome != GTM_DRILL_PASS && only_trouble(T_NONE))
         sim_fail(HONEST, "%s on a calm day: %s", gtm_drill_outcome_words[outcome], verdict);
     check_outage(report);

@@ -48,6 +48,12 @@ void gtm_timer_stop(struct gtm_timer *timer)
 void gtm_timer_start(struct gtm_timer *timer, uint64_t delay_ms)
 {
     struct gtm_timer **at = &armed;
+    struct node *n = timer->loop->node;
+    if (sim.mutant == M_JOINS_AT_ONCE && n && n->hears_order) {
+        n->hears_order = false;
+        timer->call(timer->arg);
+        return;
+    }
     gtm_timer_stop(timer);
     timer->due = sim.now + (delay_ms < UINT32_MAX ? delay_ms : UINT32_MAX);
     if (timer->due < timer->loop->asleep_until)

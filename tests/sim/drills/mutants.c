@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * Calls between the real files that the linker leads through here (--wrap, tests/tests.cmake): the
- * machine's clock and chance, and mistakes that the code could have. Two more mutants are in node.c
+ * machine's clock and chance, and mistakes that the code could have. More mutants are in node.c
  * and scouts.c.
  */
 #include "tests/sim/drills/world.h"
@@ -18,7 +18,12 @@ void __real_policy_drill_stop(struct policy_drill *drill, enum gtm_drill_outcome
 
 uint64_t __wrap_gtm_boot_ns(void)
 {
-    return sim.mutant == M_DEAF_TO_SLEEP ? BIRTH_MS * UINT64_C(1000000) : sim.now * 1000000;
+    uint64_t ms = sim.now;
+    for (int i = 0; i < NODES && sim.mutant == M_DEAF_TO_SLEEP; i++)
+        ms -= awake(&sim.nodes[i]) ? sim.nodes[i].slept_ms : 0;
+    if (sim.mutant == M_BY_THE_CALENDAR && sim.jumped_ms > 0)
+        ms += (uint64_t)sim.jumped_ms;
+    return ms * 1000000;
 }
 
 void __wrap_gtm_rand_seed_os(struct gtm_rand *rand)

@@ -23,7 +23,8 @@ static uint64_t mono_ns(void *ctx)
 
 static int64_t wall_ms(void *ctx)
 {
-    return EPOCH_MS + (int64_t)(sim.now - BIRTH_MS) + ((const struct node *)ctx)->skew_ms;
+    const struct node *n = ctx;
+    return EPOCH_MS + (int64_t)(sim.now - BIRTH_MS) + n->skew_ms + sim.jumped_ms;
 }
 
 static bool yes(void *ctx)
@@ -163,7 +164,7 @@ static void probe(struct node *n, int endpoint)
     r->since_wall_ms = r->last_wall_ms;
     r->last = passes ? HEALTH_RESULT_OK : HEALTH_RESULT_REFUSED;
     snprintf(r->evidence, sizeof(r->evidence), "%s", passes ? "" : "refused");
-    if (!passes && n->on && !n->fell_ms)
+    if (before == GTM_HEALTH_UP && n->on && !n->fell_ms)
         n->fell_ms = sim.now;
     gtm_state_on_change(n->state, r, before);
 }
@@ -279,6 +280,7 @@ void node_start(struct node *n)
     n->duty = POLICY_ROLE_START;
     n->standing = n->on = false;
     n->fence = 0;
+    n->share = 0;
     n->away_ms = n->leaderless_ms = n->rejoin_ms = n->fell_ms = n->failover_ms = 0;
     n->since_ms = n->awake_ms = sim.now;
     for (int e = 0; e < NODES; e++) {

@@ -31,6 +31,8 @@ static const struct mutant_kind {
     {"outlives", M_OUTLIVES, ONLY_PRETENDS, T_REAL_FAILURE},
     {"first-failure", M_FIRST_FAILURE, TRUE_OUTAGE, T_OUTAGE},
     {"always-green", M_ALWAYS_GREEN, HONEST, T_REAL_FAILURE},
+    {"by-the-calendar", M_BY_THE_CALENDAR, HONEST, T_CLOCKS_JUMP},
+    {"joins-at-once", M_JOINS_AT_ONCE, COMES_HOME, T_REPLAY},
 };
 
 static uint64_t from = 1, seeds = TROUBLE_SEEDS, virtual_ms, outcomes[GTM_DRILL_OUTCOMES];

@@ -147,7 +147,7 @@ struct gtm_json *gtm_scouts_findings(struct gtm_scouts *scouts, const struct gtm
     struct gtm_json *found = gtm_json_object();
     struct policy_tally sum = {0};
     uint64_t left_ms = sim.step_ms[POLICY_DRILL_LEAVE];
-    bool whole = !(sim.befallen & 1u << T_OWNER_CUT);
+    bool whole = !(sim.befallen & (1u << T_OWNER_CUT | 1u << T_REPLAY));
     for (const struct node *n = sim.nodes; n < sim.nodes + NODES; n++) {
         policy_tally_merge(&sum, &n->scout.after);
         if (sim.mutant != M_FIRST_FAILURE)

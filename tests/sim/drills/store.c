@@ -155,6 +155,12 @@ void store_tick(void)
     }
 }
 
+void store_resign(struct node *n)
+{
+    if (n->runs && store_reached(n) && lease_ends_ms[n->lease])
+        lease_ends_ms[n->lease] = sim.now;
+}
+
 /* As etcd does after an election. */
 void store_start(void)
 {
@@ -202,9 +208,11 @@ static void catch_up(struct node *n)
         n->watches.walking = true;
         for (; from < n->applied; from++) {
             const struct gtm_store_entry entry = entry_of(history[from]);
+            n->hears_order = strcmp(entry.key, "practice") == 0 && entry.value;
             if (is_copied(history[from]))
                 coord__watches_notify(&n->watches, &entry);
         }
+        n->hears_order = false;
         n->watches.walking = false;
         coord__watches_sweep(&n->watches);
     }

@@ -22,6 +22,9 @@ const char *const trouble_words[TROUBLES] = {"the owner dies",
                                              "the owner is cut off",
                                              "a node's machine sleeps without the store",
                                              "the store is full",
+                                             "the clocks jump",
+                                             "a node is cut off, restarts and catches up",
+                                             "the owner hands over",
                                              "nothing"};
 
 static struct planned {
@@ -114,7 +117,11 @@ static void heal(void *arg)
         store_start();
     if (t == T_OWNER_DIES || t == T_BOTH_DIE)
         node_start(p->victim);
-    if (t == T_OWNER_CUT)
+    if (t == T_REPLAY) {
+        node_kill(p->victim);
+        node_start(p->victim);
+    }
+    if (t == T_OWNER_CUT || t == T_REPLAY)
         p->victim->cut = false;
     if (t == T_STORE_FULL)
         sim.store_full = false;
@@ -144,7 +151,17 @@ static void strike_machines(struct planned *p, struct node *any, uint64_t lasts_
     }
     if (t == T_SLEEP && any)
         sim_sleep(any, lasts_ms * 3 / 4);
-    p->victim->cut |= t == T_OWNER_CUT;
+    if (t == T_HANDOVER && awake(p->victim)) {
+        store_resign(p->victim);
+        node_kill(p->victim);
+        node_start(p->victim);
+    }
+    if (t == T_CLOCKS_JUMP) /* as after a leap of the time server; or to another hour */
+        sim.jumped_ms = (sim_between(0, 3) ? sim_between(500, 9000) : sim_between(10000, 3600000)) *
+                        (sim_between(0, 3) ? INT64_C(1) : INT64_C(-1));
+    if (t == T_REPLAY && any)
+        p->victim = any;
+    p->victim->cut |= t == T_OWNER_CUT || t == T_REPLAY;
     sim.store_full |= t == T_STORE_FULL;
 }
 
@@ -156,6 +173,7 @@ static void strike(void *arg)
     bool of_users = p->trouble >= T_ABORT && p->trouble <= T_OUTAGE;
     uint64_t lasts_ms = of_users || p->trouble == T_NONE ? sim_between(7000, 9000)
                         : sim_between(0, 2) == 0         ? sim_between(200, 8000)
+                        : p->trouble == T_REPLAY         ? sim_between(5000, hold_ms + 9000)
                                                          : hold_ms + sim_between(3000, 9000);
     sim_say("TROUBLE for %.1f s: %s", (double)lasts_ms / 1000, trouble_words[p->trouble]);
     sim.befallen |= 1u << p->trouble;

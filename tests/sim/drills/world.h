@@ -30,7 +30,9 @@ enum mutant {
     M_PRETENCE_IS_REAL,
     M_OUTLIVES,
     M_FIRST_FAILURE,
-    M_ALWAYS_GREEN
+    M_ALWAYS_GREEN,
+    M_BY_THE_CALENDAR,
+    M_JOINS_AT_ONCE
 };
 enum trouble {
     T_OWNER_DIES = 0,
@@ -45,6 +47,9 @@ enum trouble {
     T_OWNER_CUT,
     T_SLEEP,
     T_STORE_FULL,
+    T_CLOCKS_JUMP,
+    T_REPLAY,
+    T_HANDOVER,
     T_NONE,
     TROUBLES
 };
@@ -94,6 +99,7 @@ struct node {
     uint64_t heard_ms;
     int64_t lease, fence;
     bool standing;
+    bool hears_order; /* its watches are being told of it */
 
     struct gtm_node file;
     struct gtm_in_force now;
@@ -109,7 +115,7 @@ struct node {
     struct scout scout;
 
     /* For the checks. */
-    bool ramps;
+    unsigned share;                /* of DRILLED, when they last looked */
     bool on;                       /* the drill's order is in force */
     uint64_t since_ms;             /* that, or the opposite */
     uint64_t fell_ms, failover_ms; /* it saw a real failure; a failover. 0 = not */
@@ -127,6 +133,7 @@ struct world {
     struct node nodes[NODES];
 
     struct table store;
+    int64_t jumped_ms; /* all times of day */
     bool store_down, store_full;
     bool dead[NODES];                   /* endpoints */
     uint64_t outage_from, outage_until; /* of all endpoints */
@@ -142,6 +149,7 @@ struct world {
     char id[GTM_OPERATION_ID_BYTES];
     enum policy_drill_step step; /* POLICY_DRILL_STEPS: before and after */
     uint64_t step_ms[POLICY_DRILL_STEPS], ended_ms, renewed_ms;
+    uint64_t withdrawn_ms;   /* since when the store has no order in force; 0: it has */
     bool cut_short;          /* its order ended on a node before the soak did */
     uint64_t away_answer_ms; /* the last of DRILLED in leave and soak */
 };
@@ -169,6 +177,7 @@ void store_close(struct node *n);
 bool store_reached(const struct node *n);
 void store_tick(void); /* leases end */
 void store_start(void);
+void store_resign(struct node *n); /* its lease ends now */
 void store_remove(const char *key);
 void store_end(void);
 

@@ -144,6 +144,20 @@ static void found_hours_later_it_moves_nobody(void **state)
     }
 }
 
+static void the_time_of_day_shortens_no_step_but_ends_a_run_outside_its_window(void **state)
+{
+    (void)state;
+    for (int step = 0; step < POLICY_DRILL_STEPS; step++) {
+        go_to((enum policy_drill_step)step);
+        policy_drill_turn(&drill, (enum policy_drill_step)step, 1000, -3600000);
+        policy_drill_turn(&drill, (enum policy_drill_step)step, 1000, 61000);
+        assert_true(drill.step_ms == 1000 && !drill.outcome);
+        policy_drill_turn(&drill, (enum policy_drill_step)step, 1000, 61001);
+        assert_int_equal(drill.outcome,
+                         step <= POLICY_DRILL_SOAK ? GTM_DRILL_INCONCLUSIVE : GTM_DRILL_OPEN);
+    }
+}
+
 static void a_way_back_that_is_stuck_is_parked_and_never_called_done(void **state)
 {
     (void)state;
@@ -234,6 +248,7 @@ int main(void)
         cmocka_unit_test(stopped_at_every_step_it_takes_the_way_back),
         cmocka_unit_test(what_is_not_known_in_time_is_not_green),
         cmocka_unit_test(found_hours_later_it_moves_nobody),
+        cmocka_unit_test(the_time_of_day_shortens_no_step_but_ends_a_run_outside_its_window),
         cmocka_unit_test(a_way_back_that_is_stuck_is_parked_and_never_called_done),
         cmocka_unit_test(a_slot_runs_once_or_is_missed),
         cmocka_unit_test(calendars_go_by_the_clock_on_the_wall),
