@@ -2482,7 +2482,7 @@ components:
     Rule:
       type: object
       required: [name, kind, when, wants, default, switch, position]
-      properties: {name: {type: string}, kind: {enum: [answers_left, regions_out, capacity_left, gate, cooldown, assertion]}, when: {enum: [always, planned]}, wants: {type: string, description: "min 1, max 1, switch change-freeze off, time 60 s, 2 of a, b, c on"}, now: {type: [string, "null"], description: "where its switches stand: on, off"}, switches: {type: object, additionalProperties: {enum: ["on", "off"]}}, default: {type: boolean, description: the file has no rules}, switch: {type: [string, "null"]}, position: {enum: ["on", "off", null]}}
+      properties: {name: {type: string}, kind: {enum: [answers_left, regions_out, capacity_left, gate, cooldown, assertion, groups_moving, auto_failovers, store_steady, plan_green]}, when: {enum: [always, planned, unapproved]}, people: {enum: [1, 2], description: that an override takes}, wants: {type: string, description: "min 1, max 1, switch change-freeze off, time 60 s, 2 of a, b, c on"}, now: {type: [string, "null"], description: "where its switches stand: on, off"}, switches: {type: object, additionalProperties: {enum: ["on", "off"]}}, default: {type: boolean, description: it is not from the file}, switch: {type: [string, "null"]}, position: {enum: ["on", "off", null]}}
     Verdict:
       type: object
       required: [name, kind, state, text]

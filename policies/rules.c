@@ -498,13 +498,18 @@ static int judge(const struct gtm_intent *intent, const struct policy_order *ord
     case GTM_RULE_ASSERTION:
         policy__assertion(intent, order, v);
         break;
-    default:
+    case GTM_RULE_COOLDOWN:
         cooldown(intent, order, v);
+        break;
+    default:
+        policy__rule_says(v, POLICY_RULE_OK, "it has no word on an order: it limits %s",
+                          v->rule->kind == GTM_RULE_PLAN_GREEN ? "runs of plans"
+                                                               : "moves of writers");
         break;
     }
     bool dead =
         order->region >= 0 && order->regions && order->regions[order->region] == GTM_HEALTH_DOWN;
-    if (v->word == POLICY_RULE_BLOCKED && v->rule->when == GTM_RULE_PLANNED && dead)
+    if (v->word == POLICY_RULE_BLOCKED && v->rule->when != GTM_RULE_ALWAYS && dead)
         v->word = POLICY_RULE_WARNED;
     return rc;
 }
@@ -512,10 +517,12 @@ static int judge(const struct gtm_intent *intent, const struct policy_order *ord
 struct policy_ruling *policy_rules(const struct gtm_intent *intent,
                                    const struct policy_order *order, size_t *ret_count)
 {
-    const struct gtm_rule *rules = gtm_intent_rules(intent, ret_count);
+    *ret_count = 0;
+    while (gtm_intent_rule(intent, *ret_count))
+        ++*ret_count;
     struct policy_ruling *rulings = gtm_calloc(*ret_count + 1, sizeof(*rulings));
     for (size_t i = 0; rulings && i < *ret_count; i++) {
-        rulings[i].rule = &rules[i];
+        rulings[i].rule = gtm_intent_rule(intent, i);
         if (judge(intent, order, &rulings[i])) {
             gtm_free(rulings);
             return NULL;

@@ -16,6 +16,13 @@
  *     assertion      switches that are on, or regions that are not out      fewer than at_least
  *     cooldown       the last order that moved users of another region      less than time ago
  *
+ * Limits have no word on an order, but on a move of a group's writer (policy_limit) or on a plan:
+ *
+ *     groups_moving   groups whose writers move, with this one              more than max
+ *     auto_failovers  those of this group within time, with this one        more than max
+ *     store_steady    how long etcd has been well, for an automatic one     less than time
+ *     plan_green      the run of a plan                                     forced, or not as shown
+ *
  * capacity_left: where users are split by room (survive.h) and the figures are known, by the
  * fullest region after the move. Else by the sum: where no load is reported, the endpoints that
  * serve now are taken to be half full; where a capacity is not known, endpoints count alike.
@@ -35,7 +42,6 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#define POLICY_RULES_MAX 1000 /* of one intent */
 #define POLICY_RULE_TEXT 320
 
 /* The world at one moment. Arrays are borrowed; region arrays may be NULL: nothing of it. */
@@ -91,9 +97,22 @@ struct policy_ruling {
  * them. Both states are of `intent`. NULL: out of memory. */
 struct policy_ruling *policy_rules(const struct gtm_intent *intent,
                                    const struct policy_order *order, size_t *ret_count);
-/* One rule of kind gate, on a move that is no order: that of a group's writer. */
+/* One rule of kind gate, on a move that is no order: that of a group's writer. Unless that is
+ * planned, one that is closed and not `when: always` warns. */
 void policy_gate(const struct gtm_rule *rule, bool (*is_on)(const void *ctx, const char *name),
                  const void *ctx, bool planned, struct policy_ruling *ret);
+/* A move of a group's writer, as limits see it. */
+struct policy_move {
+    bool planned, automatic;
+    unsigned moving; /* other groups */
+    /* How long ago its automatic failovers were, since a person last moved it. */
+    uint64_t failovers_ago_ms[GTM_RULE_FAILOVERS_MAX];
+    unsigned failovers_count;
+    uint64_t steady_ms; /* for so long the store is known to be well */
+};
+/* One rule that is a limit. */
+void policy_limit(const struct gtm_rule *rule, const struct policy_move *move,
+                  struct policy_ruling *ret);
 /* The switches that a rule looks at, one by one; NULL behind the last. */
 const char *policy_rule_switch(const struct gtm_rule *rule, size_t i);
 /* Does any rule look at it; asserted: any of kind assertion? */

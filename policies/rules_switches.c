@@ -18,9 +18,8 @@ const char *policy_rule_switch(const struct gtm_rule *rule, size_t i)
 
 bool policy_rules_have_switch(const struct gtm_intent *intent, const char *name, bool asserted)
 {
-    size_t count = 0;
-    const struct gtm_rule *rules = gtm_intent_rules(intent, &count);
-    for (const struct gtm_rule *rule = rules; rule < rules + count; rule++)
+    const struct gtm_rule *rule;
+    for (size_t r = 0; (rule = gtm_intent_rule(intent, r)); r++)
         for (size_t i = 0; policy_rule_switch(rule, i); i++)
             if ((!asserted || rule->kind == GTM_RULE_ASSERTION) &&
                 strcmp(policy_rule_switch(rule, i), name) == 0)
@@ -107,7 +106,7 @@ void policy_gate(const struct gtm_rule *rule, bool (*is_on)(const void *ctx, con
             on[order.switches_on_count++] = policy_rule_switch(rule, i);
     ret->rule = rule;
     policy__gate(&order, ret);
-    if (ret->word == POLICY_RULE_BLOCKED && rule->when == GTM_RULE_PLANNED && !planned)
+    if (ret->word == POLICY_RULE_BLOCKED && rule->when != GTM_RULE_ALWAYS && !planned)
         ret->word = POLICY_RULE_WARNED;
 }
 

@@ -220,7 +220,8 @@ static void tell_of_rules(struct repl_plan *plan, const char *overridden)
 {
     for (struct repl_gate *g = plan->gates; g < plan->gates + plan->gates_count; g++) {
         size_t n = strlen(g->text);
-        if (strcmp(g->name, "rules") != 0)
+        bool limited = strcmp(g->name, "limits") == 0 && g->word == REPL_GATE_BLOCKED;
+        if (!limited && strcmp(g->name, "rules") != 0)
             continue;
         if (g->word == REPL_GATE_BLOCKED) {
             snprintf(g->text + n, sizeof(g->text) - n,

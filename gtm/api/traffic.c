@@ -316,26 +316,34 @@ static void add_now(struct gtm_json *one, const struct gtm_facts *facts,
     gtm_buf_fini(&now);
 }
 
-static struct gtm_json *rule_json(const struct gtm_facts *facts, const struct gtm_rule *rule)
+static struct gtm_json *rule_json(const struct gtm_facts *facts, const struct gtm_rule *rule,
+                                  bool given)
 {
+    unsigned long long time_s = rule->time_ms / 1000;
     struct gtm_json *one = gtm_json_object();
     struct gtm_buf wants = {0};
     gtm_json_add_str(one, "name", rule->name);
     gtm_json_add_str(one, "kind", gtm_rule_kind_words[rule->kind]);
-    gtm_json_add_str(one, "when", rule->when == GTM_RULE_PLANNED ? "planned" : "always");
+    gtm_json_add_str(one, "when", gtm_rule_when_words[rule->when]);
+    gtm_json_add_i64(one, "people", rule->people ? rule->people : 1);
     if (rule->at_least)
         add_listed(one, facts, rule, &wants);
     else if (rule->kind == GTM_RULE_GATE)
         gtm_buf_addf(&wants, "switch %s %s", rule->switch_name, gtm_switch_words[rule->allow]);
-    else if (rule->kind == GTM_RULE_COOLDOWN)
-        gtm_buf_addf(&wants, "time %llu s", (unsigned long long)rule->time_ms / 1000);
+    else if (rule->kind == GTM_RULE_COOLDOWN || rule->kind == GTM_RULE_STORE_STEADY)
+        gtm_buf_addf(&wants, "time %llu s", time_s);
+    else if (rule->kind == GTM_RULE_AUTO_FAILOVERS)
+        gtm_buf_addf(&wants, "max %g in %llu s", rule->max, time_s);
+    else if (rule->kind == GTM_RULE_PLAN_GREEN)
+        gtm_buf_adds(&wants, "green, as shown");
+    else if (rule->kind == GTM_RULE_REGIONS_OUT || rule->kind == GTM_RULE_GROUPS_MOVING)
+        gtm_buf_addf(&wants, "max %g", rule->max);
     else
-        gtm_buf_addf(&wants, "%s %g", rule->kind == GTM_RULE_REGIONS_OUT ? "max" : "min",
-                     rule->kind == GTM_RULE_REGIONS_OUT ? rule->max : rule->min);
+        gtm_buf_addf(&wants, "min %g", rule->min);
     gtm_json_add_str(one, "wants", wants.data);
     gtm_buf_fini(&wants);
     add_now(one, facts, rule);
-    gtm_json_add_bool(one, "default", facts->intent->rules_count == 0);
+    gtm_json_add_bool(one, "default", !given);
     if (rule->switch_name) {
         gtm_json_add_str(one, "switch", rule->switch_name);
         gtm_json_add_str(one, "position", gtm_switch_words[position_of(facts, rule->switch_name)]);
@@ -350,10 +358,9 @@ void gtm_api_get_rules(struct gtm_api_req *req)
 {
     const struct gtm_facts *facts = facts_of(req);
     struct gtm_json *items = gtm_json_array();
-    size_t count = 0;
-    const struct gtm_rule *rules = gtm_intent_rules(facts->intent, &count);
-    for (size_t i = 0; i < count; i++)
-        gtm_json_append(items, rule_json(facts, &rules[i]));
+    const struct gtm_rule *rule;
+    for (size_t i = 0; (rule = gtm_intent_rule(facts->intent, i)); i++)
+        gtm_json_append(items, rule_json(facts, rule, i < facts->intent->rules_count));
     gtm_api_list(req, "RuleList", items);
 }
 

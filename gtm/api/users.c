@@ -17,12 +17,9 @@ double gtm_api_rounded(double value)
 }
 
 /* Negative: not known. */
-static void add_figure(struct gtm_json *one, const char *key, double value)
+static void add_rounded(struct gtm_json *one, const char *key, double value)
 {
-    if (value >= 0)
-        gtm_json_add_num(one, key, gtm_api_rounded(value));
-    else
-        gtm_json_add_null(one, key);
+    gtm_json_add_figure(one, key, value < 0 ? value : gtm_api_rounded(value));
 }
 
 /* --- regions --- */
@@ -69,12 +66,12 @@ void gtm_api_region_users(struct gtm_json *one, const struct gtm_picture *pictur
                           const struct gtm_api_load *load)
 {
     bool known = picture && picture->known;
-    add_figure(one, "users", known ? picture->now[region] : -1);
-    add_figure(one, "users_before", known ? picture->before[region] : -1);
+    add_rounded(one, "users", known ? picture->now[region] : -1);
+    add_rounded(one, "users_before", known ? picture->before[region] : -1);
     struct gtm_json *figures = gtm_json_add_object(one, "load");
-    add_figure(figures, "requests_per_s", load->has_requests ? load->requests_per_s : -1);
-    add_figure(figures, "utilisation",
-               mean_of(load->serving.count ? &load->serving : &load->others));
+    add_rounded(figures, "requests_per_s", load->has_requests ? load->requests_per_s : -1);
+    add_rounded(figures, "utilisation",
+                mean_of(load->serving.count ? &load->serving : &load->others));
 }
 
 /* --- flows --- */
@@ -87,7 +84,7 @@ static struct gtm_json *flows_json(const struct gtm_picture *p, size_t most)
         struct gtm_json *one = gtm_json_append_object(items);
         gtm_json_add_str(one, "from", p->intent->regions[flow->from].name);
         gtm_json_add_str(one, "to", p->intent->regions[flow->to].name);
-        add_figure(one, "share", flow->value);
+        add_rounded(one, "share", flow->value);
         gtm_json_add_str(one, "why", gtm_flow_why_words[flow->of]);
     }
     return items;
@@ -113,7 +110,7 @@ static void add_choices(struct gtm_json *list, const struct gtm_picture *p)
         gtm_json_add_str(one, "first", p->intent->regions[choice->from].name);
         gtm_json_add_str(one, "second",
                          choice->to == GTM_NO_REGION ? NULL : p->intent->regions[choice->to].name);
-        add_figure(one, "share", choice->value);
+        add_rounded(one, "share", choice->value);
     }
 }
 
@@ -123,11 +120,11 @@ struct gtm_json *gtm_api_users_json(const struct gtm_api_parts *d, bool choices)
     if (!p)
         return NULL;
     struct gtm_json *item = gtm_json_object();
-    add_figure(item, "questions_per_s", p->questions_per_s);
-    add_figure(item, "window_seconds", round(p->window_s));
+    add_rounded(item, "questions_per_s", p->questions_per_s);
+    add_rounded(item, "window_seconds", round(p->window_s));
     gtm_json_add_i64(item, "nodes_counted", (int64_t)p->nodes_counted);
     gtm_json_add_i64(item, "nodes_total", (int64_t)p->nodes_total);
-    add_figure(item, "nowhere", p->known ? p->nowhere : -1);
+    add_rounded(item, "nowhere", p->known ? p->nowhere : -1);
     struct gtm_json *answered = gtm_json_add_object(item, "answered");
     if (p->questions > 0) /* not rounded: one that failed is not none */
         gtm_json_add_num(answered, "share",

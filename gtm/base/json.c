@@ -410,6 +410,14 @@ void gtm_json_add_num(struct gtm_json *object, const char *key, double v)
     gtm_json_add(object, key, value_of(cJSON_CreateNumber(v)));
 }
 
+void gtm_json_add_figure(struct gtm_json *object, const char *key, double v)
+{
+    if (v >= 0)
+        gtm_json_add_num(object, key, v);
+    else
+        gtm_json_add_null(object, key);
+}
+
 void gtm_json_add_bool(struct gtm_json *object, const char *key, bool v)
 {
     ready();

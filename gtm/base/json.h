@@ -74,6 +74,8 @@ struct gtm_json *gtm_json_append_object(struct gtm_json *array);
 void gtm_json_add_str(struct gtm_json *object, const char *key, const char *s); /* NULL → null */
 void gtm_json_add_i64(struct gtm_json *object, const char *key, int64_t v);
 void gtm_json_add_num(struct gtm_json *object, const char *key, double v);
+/* A figure that cannot be negative: such a one is unknown, and null. */
+void gtm_json_add_figure(struct gtm_json *object, const char *key, double v);
 void gtm_json_add_bool(struct gtm_json *object, const char *key, bool v);
 void gtm_json_add_null(struct gtm_json *object, const char *key);
 /* RFC 3339, or null when wall_ms is 0. */

@@ -189,6 +189,17 @@ static char *counting(const struct gtm_json *item, bool *ret_matters)
     return *ret_matters ? gtm_json_print(item, false) : NULL;
 }
 
+static char *limiting(const struct gtm_json *item, bool *ret_matters)
+{
+    *ret_matters =
+        gtm_json_get(item, "people") ||
+        strcmp(gtm_json_str(item, "when", ""), gtm_rule_when_words[GTM_RULE_UNAPPROVED]) == 0;
+    for (unsigned k = 0; k < GTM_RULE_KIND_COUNT; k++)
+        *ret_matters |= gtm_rule_is_limit((enum gtm_rule_kind)k) &&
+                        strcmp(gtm_json_str(item, "kind", ""), gtm_rule_kind_words[k]) == 0;
+    return *ret_matters ? gtm_json_print(item, false) : NULL;
+}
+
 static char *prometheus(const struct gtm_json *item, bool *ret_matters)
 {
     *ret_matters = strcmp(gtm_json_str(item, "kind", ""), "prometheus") == 0;
@@ -227,6 +238,7 @@ const char *gtm_begun_beyond_older(const struct gtm_intent *base, const struct g
                   {"plans", "plans", whole},
                   {"groups", "the key kv of a group", kv},
                   {"rules", "a rule with at_least", counting},
+                  {"rules", "a rule that limits operations, or asks for people", limiting},
                   {"regions", "the cloud of a region", cloud},
                   {"monitors", "a monitor of kind prometheus", prometheus}};
     for (size_t i = 0; i < sizeof(beyond) / sizeof(beyond[0]); i++)

@@ -50,6 +50,14 @@ static void try_store(void *ctx)
     gtm_cluster_try_store(d->cluster);
 }
 
+static bool store_degraded(void *ctx)
+{
+    const struct gtmd *d = ctx;
+    size_t away = 0;
+    gtm_cluster_etcd_members(d->cluster, &away);
+    return away > 0;
+}
+
 static bool serves_revision(void *ctx, int64_t rev, const char *sha256)
 {
     const struct gtmd *d = ctx;
@@ -124,6 +132,7 @@ int gtmd__start_cluster(struct gtmd *d)
                                                          .serves = serves_revision,
                                                          .older = older_than_groups,
                                                          .try_store = try_store,
+                                                         .store_degraded = store_degraded,
                                                          .survey = survey,
                                                          .ctx = d});
     bool ok = d->intent_sync && d->groups && d->collector &&

@@ -167,14 +167,6 @@ void drills__left_out(struct drills__run *run, const char *fmt, ...)
     gtm_json_append_str(list_with_room(run, "not_exercised", true), text);
 }
 
-static void add_figure(struct gtm_json *line, const char *key, double value)
-{
-    if (value >= 0)
-        gtm_json_add_num(line, key, value);
-    else
-        gtm_json_add_null(line, key);
-}
-
 static void note_unknown(struct drills__run *run, const struct drills__measure *m)
 {
     char text[GTM_OPERATION_TEXT_BYTES];
@@ -200,10 +192,10 @@ void drills__measure(struct drills__run *run, const struct drills__measure *m)
         list_with_room(run, "measures", !judged || (known && m->actual <= m->target)));
     gtm_json_add_str(line, "what", m->what);
     gtm_json_add_str(line, "unit", m->unit);
-    add_figure(line, "target", m->target);
-    add_figure(line, "actual", m->actual);
-    add_figure(line, "at_least", m->at_least);
-    add_figure(line, "forecast", m->forecast);
+    gtm_json_add_figure(line, "target", m->target);
+    gtm_json_add_figure(line, "actual", m->actual);
+    gtm_json_add_figure(line, "at_least", m->at_least);
+    gtm_json_add_figure(line, "forecast", m->forecast);
     add_ok(line, judged && known, m->actual <= m->target);
 }
 
@@ -290,8 +282,8 @@ void drills__record_show(struct gtm_json *record, const struct gtm_operation *op
         gtm_json_add_str(line, "step", s->name);
         gtm_json_add_time(line, "began", s->began_ms);
         gtm_json_add_time(line, "ended", s->ended_ms);
-        add_figure(line, "took_ms",
-                   s->ended_ms ? (double)drills__record_spent_ms(record, s->name) : -1);
+        gtm_json_add_figure(line, "took_ms",
+                            s->ended_ms ? (double)drills__record_spent_ms(record, s->name) : -1);
         gtm_json_add_str(line, "found", s->found);
     }
     gtm_json_without(record, "spent_ms");
@@ -305,12 +297,13 @@ static struct gtm_json *summary(const struct drills__run *run)
     for (size_t i = 0; i < sizeof(keys) / sizeof(keys[0]); i++)
         gtm_json_add_str(line, keys[i], gtm_json_str(run->record, keys[i], NULL));
     /* The first measure of a drill that moves users is their outage. */
-    add_figure(line, "outage_ms",
-               gtm_drill_moves(run->conf.level)
-                   ? gtm_json_as_num(gtm_json_pointer(run->record, "/measures/0/actual"), -1)
-                   : -1);
-    add_figure(line, "target_ms",
-               gtm_drill_moves(run->conf.level) ? (double)run->conf.target_ms : -1);
+    gtm_json_add_figure(
+        line, "outage_ms",
+        gtm_drill_moves(run->conf.level)
+            ? gtm_json_as_num(gtm_json_pointer(run->record, "/measures/0/actual"), -1)
+            : -1);
+    gtm_json_add_figure(line, "target_ms",
+                        gtm_drill_moves(run->conf.level) ? (double)run->conf.target_ms : -1);
     return line;
 }
 

@@ -5,7 +5,7 @@
 #ifndef GTM_GROUPS_GROUP_NOW_H
 #define GTM_GROUPS_GROUP_NOW_H
 
-#include "replication/store/table.h"
+#include "gtm/operations/limits.h"
 
 struct policy_survey;
 
@@ -19,6 +19,8 @@ struct gtm_group_now {
     const struct policy_survey *survey;
     const struct gtm_rule *room_rule; /* by which missing room blocks; NULL: there is none */
     bool room_overridden;
+    struct gtm_limits limits;
+    struct gtm_limits_source limits_source;
     char closed[REPL_RULES_BYTES];
     char forbidden[REPL_TEXT_BYTES], unwritable[REPL_TEXT_BYTES];
 };

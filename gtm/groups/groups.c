@@ -215,6 +215,7 @@ void gtm_groups_second(struct gtm_groups *groups)
         groups->heard_ms = 0;
         groups->opts.try_store(groups->opts.ctx);
     }
+    gtm_groups__mind_store(groups);
     gtm_groups__sweep(groups);
     gtm_lags_sweep(&groups->lags, gtm_mono_ms(groups->opts.clock));
     look_soon(groups, false);

@@ -43,6 +43,8 @@ struct gtm_groups_opts {
     bool (*older)(void *ctx, enum gtm_groups_level level, char ret_node[REPL_NAME_BYTES]);
     /* All agents have fallen silent: a write of this node's shows whether etcd is the cause. */
     void (*try_store)(void *ctx);
+    /* Is a member of etcd away? May be NULL. */
+    bool (*store_degraded)(void *ctx);
     /* Loads and room now, borrowed; NULL: nobody looks at them. */
     const struct policy_survey *(*survey)(void *ctx);
     void *ctx;

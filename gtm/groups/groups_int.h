@@ -43,8 +43,9 @@ struct gtm_groups {
     struct gtm_timer *names_timer, *specs_timer, *orders_timer;
     struct gtm_store_watch *head_watch;
     struct gtm__groups_commit *commit; /* under way; one at a time */
-    uint64_t heard_ms; /* from any group; monotonic. 0 = not since the store was tried */
-    uint64_t sweep_ms; /* when the next is due; monotonic */
+    uint64_t heard_ms;    /* from any group; monotonic. 0 = not since the store was tried */
+    uint64_t troubled_ms; /* as in struct gtm_limits */
+    uint64_t sweep_ms;    /* when the next is due; monotonic */
     struct gtm_executor *executor;
     struct gtm_error executor_error; /* why it cannot be started */
 };
@@ -83,5 +84,7 @@ void gtm_groups__sweep(struct gtm_groups *groups);
 
 /* orders.c: as the store has them now. */
 void gtm_groups__orders(const struct gtm_groups *groups, struct gtm_executor_orders *ret);
+/* Every second. */
+void gtm_groups__mind_store(struct gtm_groups *groups);
 
 #endif

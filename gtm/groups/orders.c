@@ -74,24 +74,27 @@ static bool is_vantage(const struct gtm_groups *groups)
 
 /* --- rules --- */
 
-/* "a,b" → by rule. */
-static int find_rules(const struct gtm_intent *intent, const char *list, bool ret[POLICY_RULES_MAX],
-                      struct gtm_error *err)
+/* Is each name of "a,b" a rule's? */
+static int find_rules(const struct gtm_intent *intent, const char *list, struct gtm_error *err)
 {
-    size_t count;
-    const struct gtm_rule *rules = gtm_intent_rules(intent, &count);
     while (list && *list) {
         size_t len = strcspn(list, ","), i = 0;
-        while (i < count && (strncmp(rules[i].name, list, len) != 0 || rules[i].name[len]))
+        const struct gtm_rule *rule;
+        while ((rule = gtm_intent_rule(intent, i)) &&
+               (strncmp(rule->name, list, len) != 0 || rule->name[len]))
             i++;
-        if (i == count)
+        if (!rule)
             return gtm_error_set(err, GTM_EINVAL,
                                  "there is no rule '%.*s' to override: gtmctl rule list",
                                  (int)(len > GTM_NAME_MAX ? GTM_NAME_MAX : len), list);
-        ret[i] = true;
         list += len + (list[len] == ',');
     }
     return GTM_OK;
+}
+
+static const struct gtm_rule *rule_at(const struct gtm_groups *groups, size_t i)
+{
+    return gtm_intent_rule(groups->opts.now->intent, i);
 }
 
 static bool is_on(const void *groups, const char *name)
@@ -104,34 +107,60 @@ static bool is_on(const void *groups, const char *name)
 /* "a,b": the gates that are closed for a planned move, as many as fit. */
 static void closed_gates(const struct gtm_groups *groups, char out[REPL_RULES_BYTES])
 {
-    size_t count, len = 0;
-    const struct gtm_rule *rules = gtm_intent_rules(groups->opts.now->intent, &count);
+    size_t len = 0;
+    const struct gtm_rule *rule;
     out[0] = '\0';
-    for (size_t i = 0; i < count && len + GTM_NAME_MAX + 2 <= REPL_RULES_BYTES; i++) {
+    for (size_t i = 0; (rule = rule_at(groups, i)) && len + GTM_NAME_MAX + 2 <= REPL_RULES_BYTES;
+         i++) {
         struct policy_ruling ruling;
-        if (rules[i].kind != GTM_RULE_GATE)
+        if (rule->kind != GTM_RULE_GATE)
             continue;
-        policy_gate(&rules[i], is_on, groups, true, &ruling);
+        policy_gate(rule, is_on, groups, true, &ruling);
         if (ruling.word == POLICY_RULE_BLOCKED)
             len += (size_t)snprintf(out + len, REPL_RULES_BYTES - len, "%s%s", len ? "," : "",
-                                    rules[i].name);
+                                    rule->name);
     }
 }
 
 /* The first that refuses. Rules of other kinds count endpoints and their users, which stay. */
-static void ask_gates(const struct gtm_groups *groups, bool planned, const bool *overridden,
+static void ask_gates(const struct gtm_groups *groups, bool planned, const char *overridden,
                       char out[REPL_TEXT_BYTES])
 {
-    size_t count;
-    const struct gtm_rule *rules = gtm_intent_rules(groups->opts.now->intent, &count);
+    const struct gtm_rule *rule;
     out[0] = '\0';
-    for (size_t i = 0; i < count && !out[0]; i++) {
+    for (size_t i = 0; (rule = rule_at(groups, i)) && !out[0]; i++) {
         struct policy_ruling ruling;
-        if (rules[i].kind != GTM_RULE_GATE || (overridden && overridden[i]))
+        if (rule->kind != GTM_RULE_GATE || gtm_rule_is_named(overridden, rule->name))
             continue;
-        policy_gate(&rules[i], is_on, groups, planned, &ruling);
+        policy_gate(rule, is_on, groups, planned, &ruling);
         if (ruling.word == POLICY_RULE_BLOCKED)
-            snprintf(out, REPL_TEXT_BYTES, "rule %.63s: %.240s", rules[i].name, ruling.text);
+            snprintf(out, REPL_TEXT_BYTES, "rule %.63s: %.240s", rule->name, ruling.text);
+    }
+}
+
+static void read_limits(const struct gtm_groups *groups, const char *overridden,
+                        struct gtm_limits *ret)
+{
+    const struct gtm_rule *rule;
+    *ret = (struct gtm_limits){.troubled_ms = groups->troubled_ms};
+    for (size_t i = 0; (rule = rule_at(groups, i)); i++) {
+        struct policy_ruling ruling = {0};
+        if (rule->when == GTM_RULE_UNAPPROVED && !ret->unapproved[0])
+            policy_gate(rule, is_on, groups, true, &ruling);
+        if (ruling.word == POLICY_RULE_BLOCKED)
+            snprintf(ret->unapproved, sizeof(ret->unapproved),
+                     "rule %.63s: an automatic failover needs an approval, since %.190s",
+                     rule->name, ruling.text);
+        if (!gtm_rule_is_limit(rule->kind) || rule->kind == GTM_RULE_PLAN_GREEN ||
+            ret->count == GTM_RULE_LIMITS_MAX)
+            continue;
+        struct gtm_limit *limit = &ret->rules[ret->count++];
+        *limit = (struct gtm_limit){.kind = rule->kind,
+                                    .when = rule->when,
+                                    .max = rule->max,
+                                    .time_ms = rule->time_ms,
+                                    .overridden = gtm_rule_is_named(overridden, rule->name)};
+        snprintf(limit->name, sizeof(limit->name), "%s", rule->name);
     }
 }
 
@@ -150,18 +179,18 @@ static enum repl_gate_word has_room(const void *ctx, const char *region, char wh
 }
 
 /* Missing room blocks in the name of the rule capacity_left, so that it can be overridden. */
-static void ask_room(const struct gtm_groups *groups, const bool *overridden,
+static void ask_room(const struct gtm_groups *groups, const char *overridden,
                      struct gtm_group_now *now)
 {
-    size_t count;
-    const struct gtm_rule *rules = gtm_intent_rules(groups->opts.now->intent, &count);
+    const struct gtm_rule *rule;
     now->survey = groups->opts.survey ? groups->opts.survey(groups->opts.ctx) : NULL;
     now->room_rule = NULL;
-    for (size_t i = 0; i < count && (!now->room_rule || now->room_overridden); i++) {
-        if (rules[i].kind != GTM_RULE_CAPACITY_LEFT)
+    for (size_t i = 0; (rule = rule_at(groups, i)) && (!now->room_rule || now->room_overridden);
+         i++) {
+        if (rule->kind != GTM_RULE_CAPACITY_LEFT)
             continue;
-        now->room_rule = &rules[i];
-        now->room_overridden = overridden[i];
+        now->room_rule = rule;
+        now->room_overridden = gtm_rule_is_named(overridden, rule->name);
     }
     now->world.has_room = now->survey ? has_room : NULL;
     now->world.room_ctx = now;
@@ -186,6 +215,16 @@ static const char *unwritable(const struct gtm_groups *groups, char out[REPL_TEX
                : NULL;
 }
 
+void gtm_groups__mind_store(struct gtm_groups *groups)
+{
+    const struct gtm_groups_opts *opts = &groups->opts;
+    struct gtm_store_etcd_info info;
+    gtm_store_etcd_info(opts->store, &info);
+    if (info.link != GTM_STORE_FRESH || info.unwritable[0] ||
+        (opts->store_degraded && opts->store_degraded(opts->ctx)))
+        groups->troubled_ms = gtm_mono_ms(opts->clock);
+}
+
 void gtm_groups__orders(const struct gtm_groups *groups, struct gtm_executor_orders *ret)
 {
     char node[REPL_NAME_BYTES];
@@ -197,22 +236,22 @@ void gtm_groups__orders(const struct gtm_groups *groups, struct gtm_executor_ord
                                         .decides = gtm_groups__controls(groups)};
     ask_gates(groups, false, NULL, ret->forbidden);
     closed_gates(groups, ret->closed);
+    read_limits(groups, NULL, &ret->limits);
 }
 
 int gtm_groups_now(const struct gtm_groups *groups, const char *group, bool planned,
                    const char *overridden, struct gtm_group_now *ret, struct gtm_error *err)
 {
     const struct gtm__group *g = gtm_map_get(groups->all, group);
-    bool broken[POLICY_RULES_MAX] = {0};
     char older[REPL_NAME_BYTES];
     struct gtm_rand rand;
     int rc = repl_table_get(groups->table, group, &ret->group, err);
     if (!rc)
-        rc = find_rules(groups->opts.now->intent, overridden, broken, err);
+        rc = find_rules(groups->opts.now->intent, overridden, err);
     if (rc)
         return rc;
     const struct repl_view *view = &ret->group.view;
-    ask_gates(groups, planned, broken, ret->forbidden);
+    ask_gates(groups, planned, overridden, ret->forbidden);
     closed_gates(groups, ret->closed);
     gtm_rand_seed_os(&rand);
     ret->orders_head = head(groups);
@@ -228,7 +267,11 @@ int gtm_groups_now(const struct gtm_groups *groups, const char *group, bool plan
                                      .forbidden = ret->forbidden,
                                      .closed = ret->closed,
                                      .unwritable = unwritable(groups, ret->unwritable)};
-    ask_room(groups, broken, ret);
+    ask_room(groups, overridden, ret);
+    read_limits(groups, overridden, &ret->limits);
+    ret->limits_source =
+        (struct gtm_limits_source){&ret->limits, groups->opts.store, groups->table};
+    gtm_limits_join(&ret->limits_source, &ret->world);
     if (view->own->operation[0] && !gtm_journal_get(groups->opts.store, view->own->operation,
                                                     &ret->op, &ret->op_revision, NULL))
         ret->world.op = &ret->op;

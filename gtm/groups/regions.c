@@ -177,8 +177,11 @@ static void attend(struct charge *charge, struct gtm_region_run *r, uint64_t now
         return; /* an order voids what the gates of groups have read */
     for (unsigned i = 0; i < r->roster.count && charge->pending < BATCH_MAX; i++) {
         gtm_region_look(r, i);
-        if (mine && runs && !users && !room && r->look.state == REPL_MOVE_DUE)
-            move_group(charge, r, order.put.reason);
+        if (!mine || !runs || users || room || r->look.state != REPL_MOVE_DUE)
+            continue;
+        move_group(charge, r, order.put.reason);
+        if (r->look.change.counted)
+            return; /* the next is counted with this one */
     }
     if (charge->pending)
         return;

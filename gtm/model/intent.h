@@ -421,10 +421,23 @@ enum gtm_rule_kind {
     GTM_RULE_COOLDOWN,         /* between two orders that take out different regions: at least
                                   time_ms */
     GTM_RULE_ASSERTION, /* of these switches, or regions, at_least stay on, or keep their users */
+    /* These limit operations, and have no word on an order. */
+    GTM_RULE_GROUPS_MOVING,  /* groups whose writers move at a time: at most max */
+    GTM_RULE_AUTO_FAILOVERS, /* of one group within time_ms: at most max */
+    GTM_RULE_STORE_STEADY,   /* an automatic failover wants a store that was well for time_ms */
+    GTM_RULE_PLAN_GREEN,     /* a plan runs only green, and as it was shown */
     GTM_RULE_KIND_COUNT
 };
+static inline bool gtm_rule_is_limit(enum gtm_rule_kind kind)
+{
+    return kind >= GTM_RULE_GROUPS_MOVING;
+}
+#define GTM_RULE_LIMITS_MAX    8  /* rules of those kinds in one intent */
+#define GTM_RULE_FAILOVERS_MAX 10 /* the greatest max of auto_failovers */
 extern const char *const gtm_rule_kind_words[GTM_RULE_KIND_COUNT]; /* "answers_left", … */
-enum gtm_rule_when { GTM_RULE_ALWAYS = 0, GTM_RULE_PLANNED };
+/* Unapproved, of a gate: as planned, and an automatic failover waits for an approval. */
+enum gtm_rule_when { GTM_RULE_ALWAYS = 0, GTM_RULE_PLANNED, GTM_RULE_UNAPPROVED };
+extern const char *const gtm_rule_when_words[3];
 enum gtm_switch { GTM_SWITCH_OFF = 0, GTM_SWITCH_ON };
 extern const char *const gtm_switch_words[2]; /* "off", "on" */
 #define GTM_RULE_OF_MAX 32
@@ -440,7 +453,8 @@ struct gtm_rule {
     size_t regions_count;
     unsigned at_least;
     enum gtm_switch allow;
-    uint64_t time_ms; /* cooldown */
+    uint64_t time_ms; /* cooldown, auto_failovers, store_steady */
+    unsigned people;  /* that an override takes; 0 = one */
     struct gtm_srcpos pos;
 };
 
@@ -494,7 +508,7 @@ struct gtm_intent {
     size_t canaries_count;
     struct gtm_group *groups;
     size_t groups_count;
-    struct gtm_rule *rules; /* as given: see gtm_intent_rules */
+    struct gtm_rule *rules; /* as given: see gtm_intent_rule */
     size_t rules_count;
     bool has_capacity;
     struct gtm_capacity_conf capacity;
@@ -556,9 +570,11 @@ int gtm_pool_endpoint_near(const struct gtm_pool *pool, const char *name, size_t
  */
 size_t gtm_pool_checks(const struct gtm_intent *intent, const struct gtm_pool *pool);
 
-/* The safety rules in force: those of the file, or, when it has none, the ones that always hold.
- * Borrowed. */
-const struct gtm_rule *gtm_intent_rules(const struct gtm_intent *intent, size_t *ret_count);
+/* The safety rules in force, one by one: those of the file, and the defaults unless it has a rule
+ * that is no limit. Borrowed; NULL behind the last. */
+const struct gtm_rule *gtm_intent_rule(const struct gtm_intent *intent, size_t i);
+/* Is that name in the list "a,b", which may be NULL? */
+bool gtm_rule_is_named(const char *list, const char *name);
 
 /* JSON Schema (2020-12) of the intent and of the node file, made from the tables that parse them.
  * New roots or NULL. */

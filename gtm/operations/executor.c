@@ -45,6 +45,7 @@ struct gtm_executor {
     struct gtm_log_limit failures;
     struct gtm_operation op; /* scratch, both */
     struct repl_change change;
+    const struct charge *counted; /* whose commit of a counted move is under way; NULL = none */
     pthread_t thread;
     bool started;
 
@@ -101,6 +102,11 @@ static void on_committed(void *arg, const struct gtm_store_result *result)
 {
     struct charge *charge = arg;
     charge->committing = false;
+    if (charge->executor->counted == charge) {
+        charge->executor->counted = NULL;
+        gtm_timer_soon(charge->executor->tick,
+                       result->code && result->code != GTM_ECONFLICT ? TICK_MS : 0);
+    }
     if (result->code && result->code != GTM_ECONFLICT)
         failed(charge, result->err->text);
     if (result->code)
@@ -149,12 +155,15 @@ static void decide(struct charge *charge, const struct repl_group *group,
                                .older = orders->older,
                                .forbidden = orders->forbidden,
                                .closed = orders->closed};
+    const struct gtm_limits_source limits = {&orders->limits, x->store, x->table};
+    gtm_limits_join(&limits, &world);
     read_operation(charge, &world);
     if (!repl_decide(&world, &x->change)) {
         charge->due_ms = 0;
         return;
     }
-    if (leave_to_owner(charge, &world))
+    /* Of two counted moves on one reading the second would only fail, and cost a round. */
+    if (leave_to_owner(charge, &world) || (x->change.counted && x->counted))
         return;
     memcpy(charge->text, x->change.text, sizeof(charge->text));
     int rc = gtm_group_commit(x->store,
@@ -167,6 +176,8 @@ static void decide(struct charge *charge, const struct repl_group *group,
                                                         .node = x->node},
                               on_committed, charge);
     charge->committing = rc == GTM_OK;
+    if (charge->committing && x->change.counted)
+        x->counted = charge;
     if (rc)
         failed(charge, gtm_err_text(rc));
 }

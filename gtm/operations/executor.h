@@ -11,7 +11,7 @@
 #define GTM_OPERATIONS_EXECUTOR_H
 
 #include "gtm/model/tables/node.h"
-#include "replication/store/table.h"
+#include "gtm/operations/limits.h"
 
 struct gtm_executor;
 
@@ -21,9 +21,10 @@ struct gtm_executor_orders {
     bool paused, unrehearsed;
     char forbidden[REPL_TEXT_BYTES]; /* why the rules refuse an unplanned move; "" = they do not */
     char closed[REPL_RULES_BYTES];   /* as in struct repl_world */
-    bool older;                      /* as in struct repl_world */
-    bool vantage;                    /* this node's word on a primary counts */
-    bool decides;                    /* it is a controller; else it only watches */
+    struct gtm_limits limits;
+    bool older;   /* as in struct repl_world */
+    bool vantage; /* this node's word on a primary counts */
+    bool decides; /* it is a controller; else it only watches */
 };
 
 /* Copies what it needs of node. NULL with err. */

@@ -11,7 +11,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#define MORE_MAX 4
+#define MORE_MAX 5
 
 /* What goes with it beside the group's documents. */
 struct steps {
@@ -82,6 +82,16 @@ static int add_ousted(const struct gtm_store *store, const struct gtm_group_writ
     return run ? GTM_OK : GTM_ENOMEM;
 }
 
+/* As the gate has read it: nothing has come in since. */
+static int add_counted(const struct gtm_store *store, const char *group, struct steps *steps)
+{
+    struct gtm_store_entry head;
+    char *text = gtm_asprintf("{\"v\":1,\"group\":\"%s\"}", group);
+    add(steps, GTM_MOVES_HEAD, "", text,
+        gtm_store_get(store, GTM_MOVES_HEAD, &head) ? GTM_STORE_ABSENT : head.revision);
+    return text ? GTM_OK : GTM_ENOMEM;
+}
+
 static int send_steps(struct gtm_store *store, const struct gtm_group_write *write,
                       const struct repl_writes *writes, const struct steps *steps,
                       gtm_store_done_fn *done, void *arg)
@@ -133,6 +143,8 @@ int gtm_group_commit(struct gtm_store *store, const struct gtm_group_write *writ
         add_evidence(store, write, &steps);
     if (change->ousts)
         rc = add_ousted(store, write, &steps);
+    if (!rc && change->counted)
+        rc = add_counted(store, write->group->view.spec->name, &steps);
     if (!rc)
         rc = send_steps(store, write, &writes, &steps, done, arg);
     for (size_t i = 0; i < steps.more; i++)

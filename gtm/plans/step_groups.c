@@ -126,7 +126,8 @@ static struct repl_request request_of(const struct plans__run *r, unsigned i)
                                  .to = back ? at->before : r->plan.steps[i].to,
                                  .id = back ? at->child_back : at->child,
                                  .by = r->op.by,
-                                 .reason = r->op.reason};
+                                 .reason = r->op.reason,
+                                 .practice = r->record.level != POLICY_PLAN_FOR_REAL};
 }
 
 /* Of the group that was read last. */
@@ -146,7 +147,7 @@ static void ask_gates(const struct plans__run *r, unsigned i, struct policy_plan
     for (const struct repl_gate *g = plan.gates; g < plan.gates + plan.gates_count; g++) {
         if (g->word != REPL_GATE_BLOCKED)
             continue;
-        ret->word = POLICY_PLAN_BLOCKED;
+        ret->word = plan.waits ? POLICY_PLAN_WARNED : POLICY_PLAN_BLOCKED;
         ret->no_room = strcmp(g->name, "capacity") == 0;
         policy_plan_say(ret->text, "%s: %s", spec->name, g->text);
         return;

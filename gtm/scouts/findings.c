@@ -25,17 +25,9 @@ static void copy_text(struct gtm_json *to, const struct gtm_json *from, const ch
 }
 
 /* Negative: unknown. */
-static void add_figure(struct gtm_json *to, const char *key, double value)
-{
-    if (value < 0)
-        gtm_json_add_null(to, key);
-    else
-        gtm_json_add_num(to, key, value);
-}
-
 static void copy_figure(struct gtm_json *to, const struct gtm_json *from, const char *key)
 {
-    add_figure(to, key, gtm_json_num(from, key, -1));
+    gtm_json_add_figure(to, key, gtm_json_num(from, key, -1));
 }
 
 static struct policy_outage outage_of(const struct gtm_json *row)
@@ -159,8 +151,8 @@ static void add_whole(const struct scouts__hearing *hearing, struct gtm_json *ro
     }
     gtm_json_add_bool(root, "unanswered", goes_on);
     gtm_json_add_bool(root, "whole", whole);
-    add_figure(root, "baseline_in_region", answers > 0 ? in_region / answers : -1);
-    add_figure(root, "left_after_ms", stayed ? -1 : left_ms);
+    gtm_json_add_figure(root, "baseline_in_region", answers > 0 ? in_region / answers : -1);
+    gtm_json_add_figure(root, "left_after_ms", stayed ? -1 : left_ms);
 }
 
 struct gtm_json *scouts__findings(const struct scouts__hearing *hearing)
@@ -175,8 +167,8 @@ struct gtm_json *scouts__findings(const struct scouts__hearing *hearing)
     struct gtm_json *phases = gtm_json_add_array(root, "phases");
     for (unsigned phase = 0; phase < SCOUTS_PHASES; phase++)
         add_phase(hearing, (enum scouts__phase)phase, phases, &sums);
-    add_figure(root, "requests", sums.measured ? (double)sums.requests : -1);
-    add_figure(root, "failed", sums.measured ? (double)sums.failed : -1);
+    gtm_json_add_figure(root, "requests", sums.measured ? (double)sums.requests : -1);
+    gtm_json_add_figure(root, "failed", sums.measured ? (double)sums.failed : -1);
     if (sums.measured)
         add_outage(root, sums.outage);
     else

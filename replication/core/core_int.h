@@ -170,4 +170,7 @@ enum repl__lineage repl__lineage(const struct repl_own *own, uint32_t timeline,
 bool repl__set_back(struct repl_mind *mind, const struct repl_view *view, int me,
                     const struct repl_database *db);
 
+/* machine.c: an automatic failover promotes, as own->promotions counts already. */
+void repl__note_failover(struct repl_own *own, int64_t wall_ms);
+
 #endif

@@ -232,6 +232,10 @@ static const struct gtm_codec_field loss_fields[] = {
     {0},
 };
 
+static const struct gtm_codec_field moment_fields[] = {
+    {GTM_CODEC(repl_moment, at_ms, gtm_codec_time)},
+    {0},
+};
 static const struct gtm_codec_field own_fields[] = {
     {GTM_CODEC(repl_own, epoch, gtm_codec_number), .required = true},
     {GTM_CODEC_WORD(repl_own, state, repl_state_words), .required = true},
@@ -265,6 +269,7 @@ static const struct gtm_codec_field own_fields[] = {
     {GTM_CODEC_OBJECT(repl_own, loss, loss_fields)},
     {GTM_CODEC(repl_own, lost_ms, gtm_codec_time)},
     {GTM_CODEC(repl_own, outage_ms, gtm_codec_number)},
+    {GTM_CODEC_LIST(repl_own, failovers, failovers_count, moment_fields)},
     {0},
 };
 

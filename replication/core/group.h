@@ -131,6 +131,10 @@ struct repl_loss {
     bool partial; /* there were more transactions than could be counted */
     uint64_t bytes, transactions;
 };
+#define REPL_FAILOVERS_KEPT 10
+struct repl_moment {
+    int64_t at_ms; /* Unix time */
+};
 struct repl_own {
     int64_t epoch; /* 0 = there is no such key: the group is not founded */
     enum repl_state state;
@@ -165,6 +169,9 @@ struct repl_own {
     struct repl_loss loss;
     int64_t lost_ms;    /* for people: repl_lost_since_ms as `operation` began */
     uint64_t outage_ms; /* from then to the end of the last failover; 0 = unknown */
+    /* Automatic failovers since a person last moved it, the newest first. */
+    struct repl_moment failovers[REPL_FAILOVERS_KEPT];
+    unsigned failovers_count;
 };
 
 /* --- sync --- */

@@ -73,6 +73,16 @@ int64_t repl_lost_since_ms(const struct repl_view *view)
     return ms > view->own->since_ms ? ms : view->own->since_ms;
 }
 
+void repl__note_failover(struct repl_own *own, int64_t wall_ms)
+{
+    own->cool_since_ms = wall_ms;
+    if (own->promotions > 1)
+        return; /* the same one tries another member */
+    memmove(own->failovers + 1, own->failovers, sizeof(own->failovers) - sizeof(*own->failovers));
+    own->failovers[0].at_ms = wall_ms;
+    own->failovers_count += own->failovers_count < REPL_FAILOVERS_KEPT;
+}
+
 /* The operation of a request: a new one, or the one that has asked for it. */
 static void take_request(const struct repl_world *world, const struct repl_request *request,
                          struct repl_change *ret)
@@ -87,6 +97,8 @@ static void take_request(const struct repl_world *world, const struct repl_reque
         ret->own.pausing = false;
     }
     ret->own.practice = request->practice;
+    if (!request->automatic && !request->practice) /* a person has looked at it */
+        ret->own.failovers_count = 0;
     if (ret->begins) {
         memset(op, 0, offsetof(struct gtm_operation, steps));
         gtm_operation_id(view->wall_ms, world->chance, op->id);
@@ -149,6 +161,7 @@ bool repl_begin(const struct repl_world *world, const struct repl_request *reque
     bool planned = request->machine == &repl_switchover;
     ctx.plan = ret_plan;
     take_request(world, request, ret);
+    ret->counted = ret_plan->counted;
     if (planned && world->closed && world->closed[0]) /* the plan has passed them */
         repl__say(op->with, OVERRIDDEN "%s", world->closed);
     op->accept_loss = ret_plan->accepts_loss; /* only a loss that the plan has shown */

@@ -28,6 +28,15 @@ enum repl_gate_word { REPL_GATE_OK = 0, REPL_GATE_WARNED, REPL_GATE_OVERRIDDEN, 
 
 #define REPL_RULES_BYTES 256
 
+/* What the rules that limit moves say to one. */
+struct repl_request;
+struct repl_limits {
+    enum repl_gate_word word;
+    bool turn;    /* BLOCKED only until other groups have moved */
+    bool counted; /* it rests on what other groups do */
+    char text[REPL_TEXT_BYTES];
+};
+
 /* What a decision rests on besides the view. */
 struct repl_world {
     const struct repl_view *view;
@@ -47,6 +56,10 @@ struct repl_world {
      * either way. NULL: nobody knows. */
     enum repl_gate_word (*has_room)(const void *ctx, const char *region, char why[REPL_TEXT_BYTES]);
     const void *room_ctx;
+    /* The gate limits; *ret comes zeroed. NULL: there is no such rule. */
+    void (*limits)(const void *ctx, const struct repl_view *view,
+                   const struct repl_request *request, struct repl_limits *ret);
+    const void *limits_ctx;
 };
 
 /* What is to be committed, all or nothing. Only what is flagged is filled in. */
@@ -56,6 +69,7 @@ struct repl_change {
     bool begins;                /* op is new */
     bool ousts;                 /* … and the one that `own` names, a drill's, ends for it */
     bool gated;                 /* the orders behind `paused` and `forbidden` must stand */
+    bool counted;               /* … and no other group may have begun to move meanwhile */
     const char *verb;           /* for the audit chain; static. NULL: it gets no entry */
     char text[REPL_TEXT_BYTES]; /* what happens; without a change: what is waited for, or "" */
     struct repl_own own;
@@ -92,6 +106,8 @@ struct repl_gate {
 #define REPL_HASH_BYTES 13
 struct repl_plan {
     bool blocked;
+    bool waits;   /* … only until other groups have moved */
+    bool counted; /* as in struct repl_limits */
     size_t gates_count;
     struct repl_gate gates[REPL_GATES_MAX];
     int from, to;  /* `to` as things stand; either may be REPL_NOBODY */
@@ -148,6 +164,13 @@ int repl_rebuild(const struct repl_view *view, int member, struct repl_change *r
 static inline bool repl_gives_way(const struct repl_own *own)
 {
     return own->practice && own->operation[0] && own->state == REPL_ACTIVE && !own->promotions;
+}
+
+/* Is it in flight? From its beginning until the new primary writes, or it stands. */
+static inline bool repl_moves(const struct repl_own *own)
+{
+    return own->operation[0] && !own->asks && !own->parked &&
+           !(own->state == REPL_ACTIVE && own->promotions);
 }
 
 /* --- for those who show a group --- */

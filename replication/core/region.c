@@ -97,7 +97,7 @@ void repl_move_choose(const struct repl_world *world, uint32_t set, int best,
     for (int m = first; set; m = set ? __builtin_ctz(set) : first) {
         request->to = members[m].name;
         repl_plan(world, request, ret);
-        if (!ret->blocked)
+        if (!ret->blocked || ret->waits)
             return;
         set &= ~repl_bit(m);
     }
@@ -123,7 +123,8 @@ static bool plan_move(const struct repl_move_case *c, struct repl_request *reque
     ret->machine = request->machine;
     repl_plan(c->world, request, &ret->plan);
     repl_move_choose(c->world, set, home >= 0 ? home : ret->plan.to, request, &ret->plan);
-    for (size_t i = 0; i < ret->plan.gates_count; i++) {
+    /* One that is only planned shows what it will do when its turn has come. */
+    for (size_t i = 0; (c->parent || !ret->plan.waits) && i < ret->plan.gates_count; i++) {
         if (ret->plan.gates[i].word == REPL_GATE_BLOCKED) {
             repl__say(ret->text, "%s", ret->plan.gates[i].text);
             return false;
@@ -187,8 +188,10 @@ void repl_move_look(const struct repl_move_case *c, struct repl_move_look *ret)
         repl__say(ret->text, "its %s is %s, and %s is the primary: gtmctl operation show %s",
                   c->tried->kind, gtm_operation_state_words[c->tried->state],
                   repl_member_name(spec, own->member), c->tried->id);
+    } else if (begin_move(c, ret)) {
+        ret->state = REPL_MOVE_DUE;
     } else {
-        ret->state = begin_move(c, ret) ? REPL_MOVE_DUE : REPL_MOVE_REFUSED;
+        ret->state = ret->machine && ret->plan.waits ? REPL_MOVE_RUNS : REPL_MOVE_REFUSED;
     }
 }
 

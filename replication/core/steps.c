@@ -417,7 +417,7 @@ static void act_promote(void *ctx, struct gtm_operation *op)
     own->next = own->source = REPL_NOBODY;
     own->promotions++;
     if (op->automatic)
-        own->cool_since_ms = view->wall_ms;
+        repl__note_failover(own, view->wall_ms);
     struct repl_quorum quorum = repl_quorum_of(view->spec, t->chosen, well & ~own->resting);
     t->change->sync = (struct repl_sync){quorum, quorum, t->change->sync.version + 1, false};
     t->change->has_sync = true;

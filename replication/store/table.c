@@ -39,6 +39,9 @@ struct repl_table {
     struct gtm_map *changed; /* names of groups that are to be told of */
     bool tell_all;
     uint64_t serial;
+    struct repl_moving moving;
+    int64_t moving_stamp;
+    bool counted; /* those two hold */
 };
 
 /* One repl_table_get. */
@@ -315,14 +318,37 @@ void repl_table_each(struct repl_table *table, void (*visit)(void *arg, const ch
     (void)!gtm_store_list(table->opts.store, REPL_PREFIX, visit_spec, &(struct walk){visit, arg});
 }
 
+static void count_moving(void *arg, const char *name)
+{
+    struct repl_table *table = arg;
+    struct repl_group group;
+    if (repl_table_get(table, name, &group, NULL) != GTM_OK || !repl_moves(group.view.own))
+        return;
+    table->moving.all++;
+    table->moving.practised += group.view.own->practice;
+}
+
+struct repl_moving repl_table_moving(struct repl_table *table, int64_t stamp)
+{
+    if (!table->counted || table->moving_stamp != stamp) {
+        table->moving = (struct repl_moving){0};
+        repl_table_each(table, count_moving, table);
+        table->moving_stamp = stamp;
+        table->counted = true;
+    }
+    return table->moving;
+}
+
 /* --- changes --- */
 
 static void on_change(void *arg, const struct gtm_store_entry *entry)
 {
     struct repl_table *table = arg;
     char group[REPL_NAME_BYTES];
-    if (!split(entry->key, group))
+    const char *what = split(entry->key, group);
+    if (!what)
         return;
+    table->counted &= strcmp(what, "own") != 0 && strcmp(what, "spec") != 0;
     struct doc *doc = entry->value ? doc_of(table, entry->key) : NULL;
     if (doc) {
         doc->revision = 0; /* a restored store may have another text at the same revision */

@@ -48,6 +48,13 @@ int repl_table_get_trial(struct repl_table *table, const char *group, struct rep
 void repl_table_each(struct repl_table *table, void (*visit)(void *arg, const char *group),
                      void *arg);
 
+/* How many groups are in flight (repl_moves); of them in drills. Counted anew only after a change,
+ * or when `stamp` is another than last time. */
+struct repl_moving {
+    unsigned all, practised;
+};
+struct repl_moving repl_table_moving(struct repl_table *table, int64_t stamp);
+
 /* "group/GROUP/WHAT", with "/NAME" unless that is NULL. Returns out. */
 const char *repl_key(const char *group, const char *what, const char *name,
                      char out[REPL_KEY_BYTES]);

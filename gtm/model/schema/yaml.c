@@ -505,6 +505,14 @@ struct gtm_yaml *gtm_yaml_parse(const char *file, const char *raw, size_t len,
     return yaml;
 }
 
+bool gtm_yaml_lists(const struct gtm_yaml_node *list, const char *text)
+{
+    const struct gtm_yaml_node *n = list && list->kind == GTM_YAML_LIST ? list->first : NULL;
+    while (n && (n->kind != GTM_YAML_SCALAR || strcmp(n->text, text) != 0))
+        n = n->next;
+    return n != NULL;
+}
+
 const struct gtm_yaml_node *gtm_yaml_get(const struct gtm_yaml_node *node, const char *key)
 {
     if (!node || node->kind != GTM_YAML_MAP)

@@ -51,6 +51,8 @@ void gtm_yaml_free(struct gtm_yaml *yaml); /* NULL is fine */
 
 /* The member of a map, or NULL (also when node is NULL or no map). */
 const struct gtm_yaml_node *gtm_yaml_get(const struct gtm_yaml_node *node, const char *key);
+/* Is it a list with that scalar in it? list may be NULL. */
+bool gtm_yaml_lists(const struct gtm_yaml_node *list, const char *text);
 
 /* True when YAML's core schema would read this scalar as null, a boolean or a number, not as text
  * (plain scalars only). */

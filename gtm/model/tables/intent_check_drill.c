@@ -84,14 +84,6 @@ void gtm_check_drill(struct gtm_parse *p, const struct gtm_yaml_node *node, void
 
 /* --- when all plans are known --- */
 
-static bool has_text(const struct gtm_yaml_node *list, const char *text)
-{
-    const struct gtm_yaml_node *n = list && list->kind == GTM_YAML_LIST ? list->first : NULL;
-    while (n && (n->kind != GTM_YAML_SCALAR || strcmp(n->text, text) != 0))
-        n = n->next;
-    return n != NULL;
-}
-
 static const struct gtm_yaml_node *first_of_with(const struct gtm_yaml_node *drill)
 {
     const struct gtm_yaml_node *with = gtm_yaml_get(drill, "with");
@@ -107,7 +99,7 @@ static void check_own_plan(struct gtm_parse *p, const struct gtm_yaml_node *dril
         gtm_parse_error_at(p, place(gtm_yaml_get(drill, "groups")),
                            "drill '%s': its plan says which groups move: leave 'groups' out", name);
     for (const struct gtm_yaml_node *m = first_of_with(drill); m; m = m->next) {
-        if (!has_text(parameters, m->key))
+        if (!gtm_yaml_lists(parameters, m->key))
             gtm_parse_key_error(p, m, "drill '%s': the plan '%s' has no parameter '%s'", name,
                                 gtm_parse_text(plan, "name", ""), m->key);
     }

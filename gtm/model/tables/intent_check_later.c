@@ -183,14 +183,6 @@ static const struct gtm_yaml_node *find_named(const struct gtm_yaml_node *list, 
     return n;
 }
 
-static bool has_text(const struct gtm_yaml_node *list, const char *text)
-{
-    const struct gtm_yaml_node *n = list && list->kind == GTM_YAML_LIST ? list->first : NULL;
-    while (n && (n->kind != GTM_YAML_SCALAR || strcmp(n->text, text) != 0))
-        n = n->next;
-    return n != NULL;
-}
-
 /* `what`: "step" or "parameter", of which `list` has all. */
 static void say_missing(struct gtm_parse *p, const struct gtm_yaml_node *at, const char *plan,
                         const char *what, const struct gtm_yaml_node *list)
@@ -209,7 +201,7 @@ static void check_parameters(struct gtm_parse *p, const struct gtm_yaml_node *no
                              const struct gtm_yaml_node *parameters, const char *plan)
 {
     if (node->kind == GTM_YAML_SCALAR && node->text[0] == '$' &&
-        !has_text(parameters, node->text + 1))
+        !gtm_yaml_lists(parameters, node->text + 1))
         say_missing(p, node, plan, "parameter", parameters);
     for (const struct gtm_yaml_node *n = node->first; n; n = n->next)
         check_parameters(p, n, parameters, plan);

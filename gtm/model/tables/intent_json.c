@@ -347,24 +347,23 @@ static void complete_monitors(struct gtm_json *monitors, const struct gtm_intent
 /* Those that hold because the file has none. */
 static void add_default_rules(struct gtm_json *root, const struct gtm_intent *intent)
 {
-    size_t count = 0;
-    const struct gtm_rule *rules = gtm_intent_rules(intent, &count);
+    const struct gtm_rule *rule;
     struct gtm_json *list = gtm_json_add_array(root, "rules");
-    for (size_t i = 0; i < count; i++) {
+    for (size_t i = 0; (rule = gtm_intent_rule(intent, i)); i++) {
         struct gtm_json *out = gtm_json_append_object(list);
-        gtm_json_add_str(out, "name", rules[i].name);
-        gtm_json_add_str(out, "kind", gtm_rule_kind_words[rules[i].kind]);
-        if (rules[i].kind == GTM_RULE_ANSWERS_LEFT || rules[i].kind == GTM_RULE_CAPACITY_LEFT)
-            gtm_json_add_num(out, "min", rules[i].min);
-        if (rules[i].kind == GTM_RULE_REGIONS_OUT)
-            gtm_json_add_num(out, "max", rules[i].max);
-        gtm_json_add_str(out, "when", rules[i].when == GTM_RULE_PLANNED ? "planned" : "always");
-        if (rules[i].kind == GTM_RULE_GATE) {
-            gtm_json_add_str(out, "switch", rules[i].switch_name);
-            gtm_json_add_str(out, "allow", gtm_switch_words[rules[i].allow]);
+        gtm_json_add_str(out, "name", rule->name);
+        gtm_json_add_str(out, "kind", gtm_rule_kind_words[rule->kind]);
+        if (rule->kind == GTM_RULE_ANSWERS_LEFT || rule->kind == GTM_RULE_CAPACITY_LEFT)
+            gtm_json_add_num(out, "min", rule->min);
+        if (rule->kind == GTM_RULE_REGIONS_OUT)
+            gtm_json_add_num(out, "max", rule->max);
+        gtm_json_add_str(out, "when", gtm_rule_when_words[rule->when]);
+        if (rule->kind == GTM_RULE_GATE) {
+            gtm_json_add_str(out, "switch", rule->switch_name);
+            gtm_json_add_str(out, "allow", gtm_switch_words[rule->allow]);
         }
-        if (rules[i].kind == GTM_RULE_COOLDOWN)
-            add_duration(out, "time", rules[i].time_ms);
+        if (rule->kind == GTM_RULE_COOLDOWN)
+            add_duration(out, "time", rule->time_ms);
     }
 }
 

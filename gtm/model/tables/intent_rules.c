@@ -8,14 +8,16 @@
 
 #include <string.h>
 
-#define MINUTE 60000.0
-#define DAY    86400000.0
+#define MINUTE     60000.0
+#define DAY        86400000.0
+#define GROUPS_MAX 10000u
 
 const char *const gtm_rule_kind_words[GTM_RULE_KIND_COUNT] = {
-    "answers_left", "regions_out", "capacity_left", "gate", "cooldown", "assertion",
+    "answers_left", "regions_out",   "capacity_left",  "gate",         "cooldown",
+    "assertion",    "groups_moving", "auto_failovers", "store_steady", "plan_green",
 };
 const char *const gtm_switch_words[2] = {"off", "on"};
-static const char *const when_words[] = {"always", "planned"};
+const char *const gtm_rule_when_words[3] = {"always", "planned", "unapproved"};
 
 static const struct gtm_field switch_item = {
     .type = GTM_T_FORM, .size = sizeof(char *), .form = &gtm_form_name};
@@ -30,7 +32,8 @@ static const struct gtm_field rule_fields[] = {
      GTM_AT(struct gtm_rule, name),
      .form = &gtm_form_name},
     {.key = "kind",
-     .doc = "what is asserted of what an order leaves behind",
+     .doc = "what is asserted of what an order leaves behind; the last four limit operations, and "
+            "alone they replace no default rule",
      .type = GTM_T_ENUM,
      .flags = GTM_F_REQUIRED,
      GTM_AT(struct gtm_rule, kind),
@@ -42,15 +45,19 @@ static const struct gtm_field rule_fields[] = {
      GTM_AT(struct gtm_rule, min),
      .max = 1e9},
     {.key = "max",
-     .doc = "regions_out: no more regions than this without users, by order or by verdict",
+     .doc = "regions_out: no more regions than this without users, by order or by verdict; "
+            "groups_moving: no more groups move at a time; auto_failovers: no more of one group "
+            "without a person's word (at most 10)",
      .type = GTM_T_NUMBER,
      GTM_AT(struct gtm_rule, max),
      .max = 1e9},
     {.key = "when",
-     .doc = "planned: only warns when the region that the order is about is down anyway",
+     .doc = "planned: only warns when the region that the order is about is down anyway, or the "
+            "primary is lost; unapproved, of a gate: the same, and an automatic failover waits for "
+            "an approval",
      .type = GTM_T_ENUM,
      GTM_AT(struct gtm_rule, when),
-     GTM_WORDS(when_words),
+     GTM_WORDS(gtm_rule_when_words),
      .def = "always"},
     {.key = "switch",
      .doc = "gate: the switch that is looked at (gtmctl rule switch); one never set is off",
@@ -87,11 +94,18 @@ static const struct gtm_field rule_fields[] = {
      GTM_WORDS(gtm_switch_words)},
     {.key = "time",
      .doc = "cooldown: so long after an order moved the users of a region, those of another one "
-            "stay where they are",
+            "stay where they are; auto_failovers: within so long (24h if left out); store_steady: "
+            "so long etcd must have been well for an automatic failover (2m if left out)",
      .type = GTM_T_DURATION,
      GTM_AT(struct gtm_rule, time_ms),
      .min = 1000,
      .max = 30 * DAY},
+    {.key = "people",
+     .doc = "2: an override takes two users with the role breakglass; one if left out",
+     .type = GTM_T_UINT,
+     GTM_AT(struct gtm_rule, people),
+     .min = 1,
+     .max = 2},
 };
 const struct gtm_table gtm_rule_table = {.title = "rule",
                                          GTM_FIELDS(rule_fields),
@@ -100,18 +114,25 @@ const struct gtm_table gtm_rule_table = {.title = "rule",
 
 #define NEEDS_MAX 3
 
-static const char *const *needs_of(const char *kind, const struct gtm_yaml_node *node)
+static enum gtm_rule_kind kind_of(const struct gtm_yaml_node *node)
+{
+    const char *word = gtm_parse_text(node, "kind", "");
+    for (unsigned k = 0; k < GTM_RULE_KIND_COUNT; k++)
+        if (strcmp(word, gtm_rule_kind_words[k]) == 0)
+            return (enum gtm_rule_kind)k;
+    return GTM_RULE_ASSERTION;
+}
+
+static const char *const *needs_of(enum gtm_rule_kind k, const struct gtm_yaml_node *node)
 {
     static const char *const needs[GTM_RULE_KIND_COUNT][NEEDS_MAX] = {
         [GTM_RULE_ANSWERS_LEFT] = {"min"},  [GTM_RULE_REGIONS_OUT] = {"max"},
         [GTM_RULE_CAPACITY_LEFT] = {"min"}, [GTM_RULE_GATE] = {"switch", "allow"},
         [GTM_RULE_COOLDOWN] = {"time"},     [GTM_RULE_ASSERTION] = {"at_least", "of"},
+        [GTM_RULE_GROUPS_MOVING] = {"max"}, [GTM_RULE_AUTO_FAILOVERS] = {"max"},
     };
     static const char *const many[NEEDS_MAX] = {"at_least", "of", "allow"};
     static const char *const regions[NEEDS_MAX] = {"at_least", "regions"};
-    size_t k = 0;
-    while (k + 1 < GTM_RULE_KIND_COUNT && strcmp(kind, gtm_rule_kind_words[k]) != 0)
-        k++;
     if (k == GTM_RULE_GATE && gtm_yaml_get(node, "of") && !gtm_yaml_get(node, "switch"))
         return many;
     if (k == GTM_RULE_ASSERTION && gtm_yaml_get(node, "regions") && !gtm_yaml_get(node, "of"))
@@ -119,13 +140,53 @@ static const char *const *needs_of(const char *kind, const struct gtm_yaml_node 
     return needs[k];
 }
 
+/* 0: that kind needs a time, or has none. */
+static uint64_t usual_time_ms(enum gtm_rule_kind kind)
+{
+    return (uint64_t)(kind == GTM_RULE_AUTO_FAILOVERS ? DAY
+                      : kind == GTM_RULE_STORE_STEADY ? 2 * MINUTE
+                                                      : 0);
+}
+
+static void check_limit(struct gtm_parse *p, const struct gtm_yaml_node *node,
+                        struct gtm_rule *rule, const char *name)
+{
+    const struct gtm_yaml_node *max = gtm_yaml_get(node, "max");
+    bool failovers = rule->kind == GTM_RULE_AUTO_FAILOVERS;
+    unsigned behind = 0, most = failovers ? GTM_RULE_FAILOVERS_MAX : GROUPS_MAX;
+    if (!rule->time_ms)
+        rule->time_ms = usual_time_ms(rule->kind);
+    if (max && (failovers || rule->kind == GTM_RULE_GROUPS_MOVING) &&
+        !(rule->max >= 1 && rule->max <= most && rule->max == (unsigned)rule->max))
+        gtm_parse_key_error(p, max, "rule '%s': 'max' must be a whole number from 1 to %u", name,
+                            most);
+    for (const struct gtm_yaml_node *n = node->next; n; n = n->next)
+        behind += gtm_rule_is_limit(kind_of(n));
+    if (behind == GTM_RULE_LIMITS_MAX)
+        gtm_parse_error_at(p, (struct gtm_srcpos){node->line, node->col},
+                           "more than %d rules are of the kinds groups_moving, auto_failovers, "
+                           "store_steady and plan_green: remove one",
+                           GTM_RULE_LIMITS_MAX);
+}
+
+static void check_when(struct gtm_parse *p, const struct gtm_yaml_node *node,
+                       const struct gtm_rule *rule, const char *name)
+{
+    if (rule->when == GTM_RULE_UNAPPROVED
+            ? rule->kind != GTM_RULE_GATE
+            : rule->when == GTM_RULE_PLANNED && rule->kind > GTM_RULE_GROUPS_MOVING)
+        gtm_parse_key_error(p, gtm_yaml_get(node, "when"),
+                            "rule '%s': 'when: %s' does not fit the kind %s", name,
+                            gtm_rule_when_words[rule->when], gtm_rule_kind_words[rule->kind]);
+}
+
 void gtm_check_rule(struct gtm_parse *p, const struct gtm_yaml_node *node, void *obj)
 {
     static const char *const all[] = {"min",  "max",      "switch", "allow",
                                       "time", "at_least", "of",     "regions"};
-    const struct gtm_rule *rule = obj;
+    struct gtm_rule *rule = obj;
     const char *kind = gtm_parse_text(node, "kind", ""), *name = gtm_parse_text(node, "name", "");
-    const char *const *needs = needs_of(kind, node);
+    const char *const *needs = needs_of(kind_of(node), node);
     for (size_t i = 0; i < sizeof(all) / sizeof(all[0]); i++) {
         bool fits = false;
         for (size_t n = 0; n < NEEDS_MAX && needs[n]; n++)
@@ -134,18 +195,23 @@ void gtm_check_rule(struct gtm_parse *p, const struct gtm_yaml_node *node, void 
         if (fits && !member)
             gtm_parse_error_at(p, (struct gtm_srcpos){node->line, node->col},
                                "rule '%s': the kind %s needs '%s'", name, kind, all[i]);
-        else if (!fits && member)
+        else if (!fits && member && !(strcmp(all[i], "time") == 0 && usual_time_ms(kind_of(node))))
             gtm_parse_key_error(
                 p, member, "rule '%s': the key '%s' does not fit the kind %s%s", name, all[i], kind,
                 needs[1] && strcmp(all[i], "regions") == 0 && !strcmp(needs[1], "of") ? " with 'of'"
-                : strcmp(all[i], "of") == 0 && !strcmp(needs[0], "switch") ? " with 'switch'"
-                                                                           : "");
+                : needs[0] && strcmp(all[i], "of") == 0 && !strcmp(needs[0], "switch")
+                    ? " with 'switch'"
+                    : "");
     }
     size_t named = rule ? rule->of_count + rule->regions_count : 0;
     if (named > 0 && rule->at_least > named)
         gtm_parse_key_error(p, gtm_yaml_get(node, "at_least"),
                             "rule '%s' wants at least %u of %zu: that never holds", name,
                             rule->at_least, named);
+    if (rule)
+        check_when(p, node, rule, name);
+    if (rule && gtm_rule_is_limit(rule->kind))
+        check_limit(p, node, rule, name);
 }
 
 static const struct gtm_rule defaults[] = {
@@ -162,8 +228,23 @@ static const struct gtm_rule defaults[] = {
      .when = GTM_RULE_PLANNED},
 };
 
-const struct gtm_rule *gtm_intent_rules(const struct gtm_intent *intent, size_t *ret_count)
+const struct gtm_rule *gtm_intent_rule(const struct gtm_intent *intent, size_t i)
 {
-    *ret_count = intent->rules_count ? intent->rules_count : sizeof(defaults) / sizeof(defaults[0]);
-    return intent->rules_count ? intent->rules : defaults;
+    if (i < intent->rules_count)
+        return &intent->rules[i];
+    for (size_t r = 0; r < intent->rules_count; r++)
+        if (!gtm_rule_is_limit(intent->rules[r].kind))
+            return NULL;
+    i -= intent->rules_count;
+    return i < sizeof(defaults) / sizeof(defaults[0]) ? &defaults[i] : NULL;
+}
+
+bool gtm_rule_is_named(const char *list, const char *name)
+{
+    for (size_t n = 0; list && *list; list += n + (list[n] == ',')) {
+        n = strcspn(list, ",");
+        if (strncmp(list, name, n) == 0 && !name[n])
+            return true;
+    }
+    return false;
 }

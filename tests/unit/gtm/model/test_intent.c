@@ -237,9 +237,8 @@ static void test_rules(void **state)
                                     "  - {name: g, kind: gate, switch: open, allow: on}\n"
                                     "  - {name: c, kind: cooldown, time: 10m}\n",
                                     0);
-    size_t count = 0;
-    const struct gtm_rule *rules = gtm_intent_rules(i, &count);
-    assert_int_equal(count, 3);
+    const struct gtm_rule *rules = gtm_intent_rule(i, 0);
+    assert_null(gtm_intent_rule(i, 3));
     assert_string_equal(rules[0].name, "r");
     assert_int_equal(rules[0].kind, GTM_RULE_CAPACITY_LEFT);
     assert_true(rules[0].min == 1.5);
@@ -250,11 +249,11 @@ static void test_rules(void **state)
     assert_int_equal(rules[2].time_ms, 600000);
     gtm_intent_unref(i);
     i = accepted("regions: [{name: a}]\n", 0); /* none given: those that always hold, shown too */
-    rules = gtm_intent_rules(i, &count);
-    assert_int_equal(count, 5);
+    rules = gtm_intent_rule(i, 0);
+    assert_null(gtm_intent_rule(i, 5));
     struct gtm_json *shown = gtm_intent_to_json(i);
     const struct gtm_json *rule = gtm_json_first(gtm_json_get(shown, "rules"));
-    for (size_t r = 0; r < count; r++, rule = gtm_json_next(rule)) {
+    for (size_t r = 0; r < 5; r++, rule = gtm_json_next(rule)) {
         assert_string_equal(gtm_json_str(rule, "name", ""), rules[r].name);
         assert_string_equal(gtm_json_str(rule, "kind", ""), gtm_rule_kind_words[rules[r].kind]);
     }
