@@ -45,7 +45,13 @@ static void check_ready(struct writers__turn *t)
     struct repl_plan plan;
     char needs[REPL_TEXT_BYTES];
     world.forbidden = NULL;
-    repl_plan(&world, &(struct repl_request){.machine = &repl_failover, .force = true}, &plan);
+    /* Where every failover loses, an operator accepts that, unless gtm is to begin by itself. */
+    bool loses =
+        repl_traits(view->spec)->in_place && !(view->spec->automatic && view->spec->rpo_ms);
+    repl_plan(
+        &world,
+        &(struct repl_request){.machine = &repl_failover, .force = true, .accept_loss = loses},
+        &plan);
     repl_needs(view, needs);
     const struct repl_gate *gate = writers__blocked(&plan);
     bool settled = primary && primary->armed && primary->sync_version == view->sync->version &&

@@ -44,22 +44,22 @@ const char *gtm_group_loss_text(const struct repl_loss *loss, char out[REPL_TEXT
     char most[64] = "an unknown amount";
     if (loss->most_ms)
         snprintf(most, sizeof(most), "at most the last %.1f s", (double)loss->most_ms / 1000);
-    if (loss->partial && loss->counted)
+    if (loss->partial && loss->counted && !loss->transactions)
         snprintf(out, REPL_TEXT_BYTES,
                  "operation %s lost %" PRIu64 " bytes of writes, counted on %s, which no longer "
                  "had them one by one; the forecast was %s",
                  loss->operation, loss->bytes, loss->member, most);
-    else if (loss->partial)
+    else if (loss->partial && !loss->counted)
         snprintf(out, REPL_TEXT_BYTES,
                  "operation %s may have lost acknowledged writes: %s. They ended with the process "
                  "of %s, and cannot be counted",
                  loss->operation, most, loss->member);
     else if (loss->counted)
         snprintf(out, REPL_TEXT_BYTES,
-                 "operation %s lost %" PRIu64 " transaction%s (%" PRIu64
+                 "operation %s lost %s%" PRIu64 " transaction%s (%" PRIu64
                  " bytes), counted on %s; the forecast was %s",
-                 loss->operation, loss->transactions, loss->transactions == 1 ? "" : "s",
-                 loss->bytes, loss->member, most);
+                 loss->operation, loss->partial ? "at least " : "", loss->transactions,
+                 loss->transactions == 1 ? "" : "s", loss->bytes, loss->member, most);
     else if (loss->back)
         snprintf(out, REPL_TEXT_BYTES,
                  "%s is back after operation %s with no writes of its own: nothing was lost, "

@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #define EVERY_MS 500u  /* each costs the server a process */
+#define CHEAP_MS 200u  /* where it does not */
 #define AGAIN_MS 100u  /* after a failure */
 #define WAIT_MS  1000u /* for two round trips */
 #define DOWN_MS  500u  /* of nothing but failures */
@@ -95,11 +96,11 @@ static void begin(const struct gtm_vantage *v, struct probe *p, const struct rep
 }
 
 /* Ends one that has waited long enough. True: the next may begin. */
-static bool due(struct probe *p, uint64_t now_ms)
+static bool due(struct probe *p, uint64_t now_ms, uint32_t every_ms)
 {
     if (p->event && now_ms - p->began_ms >= WAIT_MS)
         ended(p, ETIMEDOUT);
-    return !p->event && now_ms - p->began_ms >= (p->failing_ms ? AGAIN_MS : EVERY_MS);
+    return !p->event && now_ms - p->began_ms >= (p->failing_ms ? AGAIN_MS : every_ms);
 }
 
 /* Stays with one that answers; else the next, if possible one that is not lost with the primary. */
@@ -120,11 +121,12 @@ static int other_member(const struct gtm_vantage *v, const struct repl_view *vie
 static void probe(struct gtm_vantage *v, const struct repl_view *view)
 {
     uint64_t now_ms = view->now_ms;
-    if (due(&v->primary, now_ms))
+    uint32_t every_ms = repl_traits(view->spec)->in_memory ? CHEAP_MS : EVERY_MS;
+    if (due(&v->primary, now_ms, every_ms))
         begin(v, &v->primary, &view->spec->members[view->own->member], now_ms);
     bool doubt =
         v->primary.failing_ms || (v->primary.event && now_ms - v->primary.began_ms >= DOWN_MS);
-    int other = due(&v->other, now_ms) && doubt ? other_member(v, view) : REPL_NOBODY;
+    int other = due(&v->other, now_ms, every_ms) && doubt ? other_member(v, view) : REPL_NOBODY;
     if (other < 0)
         return;
     v->other_member = other;

@@ -27,6 +27,7 @@ struct lane {
     atomic_bool cancel;
     struct repl_spec spec;
     int me;
+    char password[AGENT__PASSWORD_BYTES];
     struct repl_ledger_task task;
     char server[REPL_NAME_BYTES], name[REPL_HOST_BYTES]; /* server "": nothing is resolved */
     uint32_t ttl_s;
@@ -85,8 +86,10 @@ static void work(void *arg)
 {
     struct lane *lane = arg;
     bool here = lane->task.kind == REPL_LEDGER_OPEN || lane->task.kind == REPL_LEDGER_DROP;
-    const struct repl_call call = {
-        .spec = &lane->spec, .me = here ? lane->me : REPL_NOBODY, .cancel = &lane->cancel};
+    const struct repl_call call = {.spec = &lane->spec,
+                                   .me = here ? lane->me : REPL_NOBODY,
+                                   .password = lane->password[0] ? lane->password : NULL,
+                                   .cancel = &lane->cancel};
     char why[REPL_TEXT_BYTES] = "the group has no writer";
     lane->err = (struct gtm_error){0};
     if (lane->server[0])
@@ -191,6 +194,7 @@ static struct lane *take_lane(struct agent__ledger *l, const struct repl_view *v
     l->lanes[i] = lane;
     lane->spec = *view->spec;
     lane->me = me;
+    memcpy(lane->password, l->member->password.text, sizeof(lane->password));
     lane->server[0] = '\0';
     lane->asked_ms = now_ms();
     lane->epoch = view->own->state == REPL_ACTIVE ? view->own->epoch : 0;

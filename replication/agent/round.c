@@ -14,6 +14,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#define QUICK_MS 25u /* for an action that is one command, and the look after it */
+
 /* --- the worker's thread --- */
 
 static int remember(const char *path, const struct repl_memory *memory, struct gtm_error *err)
@@ -216,6 +218,10 @@ static void looked(struct agent__member *m)
     agent__report(m, view->spec, &report);
     if (action.kind == REPL_DO_NOTHING || m->waits)
         return;
+    /* The report that an operation waits for would stand behind this one. */
+    if (repl_traits(view->spec)->in_memory &&
+        (action.kind == REPL_DO_STOP || action.kind == REPL_DO_SEAL))
+        gtm_timer_start(m->reporter.timer, QUICK_MS);
     agent__log(m, GTM_LOG_INFO, "begins", gtm_kv_str("action", repl_action_words[action.kind]),
                gtm_kv_int("epoch", view->own->epoch),
                gtm_kv_str("state", repl_state_words[view->own->state]),

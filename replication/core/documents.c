@@ -414,6 +414,7 @@ static const struct gtm_codec_field database_fields[] = {
     {GTM_CODEC(repl_database, followers, followers_kind)},
     {GTM_CODEC(repl_database, reborn, gtm_codec_bool)},
     {GTM_CODEC(repl_database, tether_ms, gtm_codec_number)},
+    {GTM_CODEC(repl_database, quiet_ms, gtm_codec_number)},
     {0},
 };
 

@@ -204,8 +204,9 @@ bool repl__count_loss(const struct repl_view *view, struct repl_change *ret)
         return true;
     }
     repl__say(ret->text,
-              "operation %s lost %" PRIu64 " transactions (%" PRIu64 " bytes); %s keeps them in %s",
-              loss->operation, old->tail.transactions, old->tail.bytes, loss->member,
-              old->tail.folder);
+              "operation %s lost %s%" PRIu64 " transactions (%" PRIu64
+              " bytes); %s keeps them in %s",
+              loss->operation, old->tail.partial ? "at least " : "", old->tail.transactions,
+              old->tail.bytes, loss->member, old->tail.folder);
     return true;
 }

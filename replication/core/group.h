@@ -247,6 +247,7 @@ struct repl_database {
     bool reborn;   /* its process has neither written nor streamed: it has only what its disk had */
     bool tethered; /* PRIMARY: it refuses writes without a standby. Not in the document */
     uint32_t tether_ms; /* … so long after the last of those `connected` has left; 0 = not sure */
+    uint32_t quiet_ms;  /* STANDBY: its stream has stood still at least so long; 0 = unknown */
 };
 
 /* --- member --- */

@@ -24,12 +24,18 @@ static bool wants_tether(const struct repl__round *r)
     return r->db->tethered && (!stored || stored->db.tether_ms);
 }
 
-/* The brake stays in maintenance: without it a restart would lose more than time. */
+static bool in_memory(const struct repl__round *r)
+{
+    return repl_traits(r->view->spec)->in_memory;
+}
+
+/* The brake stays in maintenance: without it a restart would lose more than time. One that steps
+ * down may be deposed meanwhile, and only a KILL saves its last writes to be counted. */
 static enum repl_action_kind serve(const struct repl__round *r)
 {
     const struct repl_database *db = r->db;
     if (!(r->own->resting & repl_bit(r->me)) && repl__must_step_down(&r->mind->grant, r->view))
-        return REPL_DO_STOP;
+        return in_memory(r) ? REPL_DO_KILL : REPL_DO_STOP;
     r->action->tether = wants_tether(r);
     if (!repl_traits(r->view->spec)->managed &&
         (!db->quorum_known || db->tethered != r->action->tether))
@@ -51,11 +57,14 @@ static enum repl_action_kind lead(const struct repl__round *r, struct repl_memor
         return db->position.timeline == own->timeline ? serve(r) : REPL_DO_KILL;
     if (db->role != REPL_STANDBY)
         return REPL_DO_NOTHING;
-    if (db->upstream != REPL_NOBODY)
-        return REPL_DO_SEAL;
     bool resumes = own->state == REPL_ACTIVE && memory->led == own->timeline && db->clean;
     bool chosen = own->state == REPL_PROMOTING && db->position.timeline < own->timeline &&
                   repl_position_compare(db->position, own->floor) >= 0;
+    /* After a hand-over its stream has run out, and the promotion itself ends it. */
+    bool handed = chosen && in_memory(r) && db->streaming &&
+                  repl_position_compare(db->position, own->floor) == 0;
+    if (db->upstream != REPL_NOBODY && !handed)
+        return REPL_DO_SEAL;
     if (!resumes && !chosen) {
         repl__say(r->trouble,
                   "%s, so it may lack writes: it is not the primary again while a standby has more",
@@ -125,6 +134,9 @@ enum repl_action_kind repl__choose_in_memory(const struct repl__round *r,
         return lead(r, memory);
     if (mine && r->own->state == REPL_HANDING && db->role == REPL_PRIMARY)
         return REPL_DO_STOP;
+    /* It may only be busy, and what it has not sent would end with it. */
+    if (mine && r->own->state == REPL_HANDING && db->role == REPL_UNKNOWN && in_memory(r))
+        return REPL_DO_NOTHING;
     if (db->writer || memory->promoting)
         return REPL_DO_KILL;
     return db->role == REPL_STANDBY || db->role == REPL_EMPTY ? stand_by(r, memory)
@@ -139,6 +151,38 @@ bool repl__has_ended(const struct repl_view *view, const struct repl_report *rep
            !report->db.writer && !report->db.clean;
 }
 
+/* How much later than the old primary's last report that one's came; negative: earlier. */
+static int64_t later_ms(const struct repl_view *view, int old, int member)
+{
+    if (view->heard_ms[old] && view->heard_ms[member])
+        return (int64_t)view->heard_ms[member] - (int64_t)view->heard_ms[old];
+    return view->reports[member]->at_ms - view->reports[old]->at_ms;
+}
+
+/* By the word of either: a standby may have come while the primary's agent was silent. */
+static bool hangs_on(const struct repl_view *view, int old, int member)
+{
+    const struct repl_report *report = view->reports[member];
+    return view->reports[old]->db.followers[member].connected ||
+           (report && report->db.streaming && report->db.upstream == old &&
+            later_ms(view, old, member) > 0);
+}
+
+/* For how long it went on sending after its agent fell silent. Nobody knows the lag of that time,
+ * so all of it may be lost. */
+static uint64_t unwatched_ms(const struct repl_view *view, int old)
+{
+    int64_t most_ms = 0;
+    for (int m = 0; m < view->spec->members_count; m++) {
+        const struct repl_report *report = view->reports[m];
+        if (m == old || !report || !report->db.quiet_ms || report->set_back)
+            continue;
+        int64_t ms = later_ms(view, old, m) - report->db.quiet_ms;
+        most_ms = ms > most_ms ? ms : most_ms;
+    }
+    return most_ms > REPL_FRESH_MS ? (uint64_t)most_ms : 0;
+}
+
 uint32_t repl__tether_ms(const struct repl_view *view, const struct repl_own *own)
 {
     const struct repl_report *old = view->reports[own->member];
@@ -146,7 +190,7 @@ uint32_t repl__tether_ms(const struct repl_view *view, const struct repl_own *ow
         return 0;
     for (int m = 0; m < view->spec->members_count; m++) {
         const struct repl_report *report = repl_fresh(view, m);
-        if (old->db.followers[m].connected &&
+        if (hangs_on(view, own->member, m) &&
             (!report || report->db.role == REPL_UNKNOWN ||
              (own->state == REPL_SEALING &&
               (report->epoch != own->epoch || report->db.upstream != REPL_NOBODY))))
@@ -164,7 +208,7 @@ uint64_t repl__wrote_in_memory_ms(const struct repl_view *view, const struct rep
     if (repl__has_ended(view, old))
         return old->sent_ms - old->down_ms;
     if (tether_ms)
-        return old->sent_ms + tether_ms;
+        return old->sent_ms + unwatched_ms(view, own->member) + tether_ms;
     /* Its agent will stop it; until that has said so, nobody is promoted. */
     return own->state == REPL_ACTIVE && repl__attended(view) ? old->sent_ms + REPL_FRESH_MS : 0;
 }
@@ -204,8 +248,9 @@ const char *repl_step_does(const struct repl_spec *spec, const struct gtm_step_k
 {
     static const char *const sentences[][2] = {
         {"prepare", "The target catches up, while writes go on. Gives up after ten minutes."},
-        {"handover", "The primary becomes a standby and ends its sessions, and the target gets its "
-                     "last write. After ten seconds the seal does it instead."},
+        {"handover",
+         "The primary becomes a standby and ends its sessions, and the target gets its "
+         "last write. After ten seconds it is called off, or the seal does it instead."},
         {"seal", "Standbys drop the old primary, and say what they hold."},
         {"fence", "The old primary's agent says that it writes no more, or it has lost the "
                   "standbys without which it refuses writes."},

@@ -209,10 +209,12 @@ static enum gtm_look_word look_handover(void *ctx, const struct gtm_operation *o
         repl__say(look->text, "the agent of %s has not reported its stop", from);
     else
         repl__say(look->text, "%s has not reported a clean stop", from);
-    if ((closed && !clean) || gone(t, own->member) || gone(t, own->next) ||
-        look->waited_ms > HANDOVER_MS)
-        return done(look, "seal");
-    return GTM_LOOK_WAIT;
+    if ((!closed || clean) && !gone(t, own->member) && !gone(t, own->next) &&
+        look->waited_ms <= HANDOVER_MS)
+        return GTM_LOOK_WAIT;
+    /* No seal could prove what only its process holds: it stays, or a failover says what is lost.
+     */
+    return !clean && repl_traits(t->view->spec)->in_memory ? GTM_LOOK_GIVE_UP : done(look, "seal");
 }
 
 static void act_seal(void *ctx, struct gtm_operation *op)

@@ -32,12 +32,16 @@ static const struct gtm_codec_field mind_fields[] = {
     {GTM_CODEC(rd_mind, parent, gtm_codec_number)},
     {GTM_CODEC(rd_mind, began, gtm_codec_number)},
     {GTM_CODEC(rd_mind, wrote, gtm_codec_bool)},
+    {GTM_CODEC(rd_mind, ended, gtm_codec_bool)},
+    {GTM_CODEC(rd_mind, owed_epoch, gtm_codec_number)},
+    {GTM_CODEC(rd_mind, owed_timeline, gtm_codec_number)},
     {GTM_CODEC(rd_mind, run, gtm_codec_name)},
     {GTM_CODEC(rd_mind, pid, gtm_codec_number)},
     {GTM_CODEC(rd_mind, pid_began, gtm_codec_number)},
     {GTM_CODEC(rd_mind, next, gtm_codec_number)},
     {GTM_CODEC(rd_mind, master, gtm_codec_bool)},
     {GTM_CODEC(rd_mind, live, gtm_codec_bool)},
+    {GTM_CODEC(rd_mind, copying, gtm_codec_bool)},
     {GTM_CODEC(rd_mind, demoted, gtm_codec_bool)},
     {GTM_CODEC(rd_mind, saved_replid, gtm_codec_name)},
     {GTM_CODEC(rd_mind, saved_from, gtm_codec_number)},
@@ -159,17 +163,30 @@ static bool carry_out(struct rd *rd, const struct repl_action *action)
     }
 }
 
-static int act(struct repl_driver *driver, const struct repl_call *call,
-               const struct repl_action *action, struct gtm_error *err)
+static int leave(const struct rd *rd, bool good, struct gtm_error *err)
 {
-    struct rd *rd = enter(driver, call);
     char text[REPL_TEXT_BYTES] = "";
-    bool good = carry_out(rd, action);
-    rd_save(rd);
     if (good)
         return GTM_OK;
     rd_remark(text, sizeof(text), "%s", rd->err.text);
     return gtm_error_set(err, rd->err.code ? rd->err.code : GTM_EIO, "%s", text);
+}
+
+static int act(struct repl_driver *driver, const struct repl_call *call,
+               const struct repl_action *action, struct gtm_error *err)
+{
+    struct rd *rd = enter(driver, call);
+    bool good = carry_out(rd, action);
+    rd_save(rd);
+    return leave(rd, good, err);
+}
+
+/* The mind on disk is that of the member's first driver: this one saves none. */
+static int ledger(struct repl_driver *driver, const struct repl_call *call,
+                  struct repl_ledger_task *task, struct gtm_error *err)
+{
+    struct rd *rd = enter(driver, call);
+    return leave(rd, rd_ledger(rd, task), err);
 }
 
 static void free_rd(struct rd *rd)
@@ -196,6 +213,7 @@ struct repl_driver *repl_redis_open(const struct repl_driver_opts *opts)
     if (!rd)
         return NULL;
     rd->driver.ops = &ops;
+    rd->driver.ledger = ledger;
     rd->member = opts->member;
     rd->data = gtm_strdup(opts->data);
     rd->state = gtm_strdup(opts->state);

@@ -9,8 +9,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define SAMPLE_MS 50u
-#define BEAT_MS   150u
+#define SAMPLE_MS   50u
+#define BEAT_MS     150u
+#define STAMP_BYTES (1u << 20) /* of the stream, from one epoch key to the next */
 
 _Static_assert((RD_MAX_LAG_S + 2) * 1000 == REPL_TETHER_MS,
                "Redis counts in whole seconds, and looks once in each");
@@ -21,10 +22,26 @@ bool rd_is_at(const struct repl_member *member, const char *host, unsigned port)
            (strcmp(host, member->host) == 0 || strcmp(host, member->address) == 0);
 }
 
+/* A loss is counted from the last epoch key: every replica's backlog and the present append-only
+ * file must have one. It also has the stream say again which database is meant. */
+static bool stamp_is_due(struct rd *rd, const struct rd_stamp *now)
+{
+    const struct rd_facts *facts = &rd->facts;
+    if (rd->fresh_starts != facts->fresh_starts)
+        rd->fresh_offset = facts->offset;
+    rd->fresh_starts = facts->fresh_starts;
+    return rd->db.stamped_epoch && !rd->call->moving &&
+           (now->disk != facts->stamp.disk || facts->offset > facts->stamp.offset + STAMP_BYTES ||
+            (now->disk != RD_DISK_NONE && facts->stamp.offset < rd->fresh_offset));
+}
+
 /* By themselves replicas acknowledge once a second. A WAIT that cannot be met asks them now, and
- * writes nothing. It has a link of its own, since its answer comes when the server likes. */
+ * writes nothing. It has a link of its own, since its answer comes when the server likes; so has
+ * a new epoch key, which may be refused, and then takes turns with it. */
 static void beat(struct rd *rd)
 {
+    const struct rd_stamp stamp = rd_stamp_now(rd, rd->db.position.timeline, rd->db.stamped_epoch);
+    char text[RD_STAMP_BYTES];
     void *reply = NULL;
     int sent = 0;
     if (rd->asked_ms - rd->beat_ms < BEAT_MS)
@@ -36,8 +53,13 @@ static void beat(struct rd *rd)
     freeReplyObject(reply);
     rd->beat_ms = rd->asked_ms;
     rd->beat = rd->beat ? rd->beat : rd_connect(rd);
-    if (rd->beat && (redisAppendCommand(rd->beat, "WAIT 9999 1") != REDIS_OK ||
-                     redisBufferWrite(rd->beat, &sent) != REDIS_OK || !sent))
+    if (!rd->beat)
+        return;
+    rd->beat_stamped = stamp_is_due(rd, &stamp) && !rd->beat_stamped;
+    int rc = rd->beat_stamped ? redisAppendCommand(rd->beat, "SET %s %s", RD_EPOCH_KEY,
+                                                   rd_stamp_text(&stamp, text))
+                              : redisAppendCommand(rd->beat, "WAIT 9999 1");
+    if (rc != REDIS_OK || redisBufferWrite(rd->beat, &sent) != REDIS_OK || !sent)
         rd_hang_up(&rd->beat);
 }
 

@@ -113,7 +113,37 @@ bool rd_listens(const char *bind, const char *address)
     return !address[0];
 }
 
+bool rd_parse_manifest(const char *text, char out[REPL_HOST_BYTES])
+{
+    char line[LINE_BYTES];
+    out[0] = '\0';
+    while ((text = next_line(text, line))) {
+        const char *name = "", *type = "";
+        int count = 0;
+        sds *words = sdssplitargs(line, &count);
+        for (int i = 0; words && i + 1 < count; i += 2) {
+            name = is(words[i], "file") ? words[i + 1] : name;
+            type = is(words[i], "type") ? words[i + 1] : type;
+        }
+        if (is(type, "i"))
+            snprintf(out, REPL_HOST_BYTES, "%s", strchr(name, '/') ? "" : name);
+        sdsfreesplitres(words, count);
+    }
+    return out[0];
+}
+
 /* --- the epoch key --- */
+
+static const char *const disk_words[] = {"", " disk most", " disk all"};
+
+static void take_fork(const char *text, struct rd_fork *ret)
+{
+    char timeline[11], offset[20], bytes[20];
+    if (text &&
+        sscanf(text, " left %10[0-9] at %19[0-9] plus %19[0-9]", timeline, offset, bytes) == 3 &&
+        number(timeline) <= INT32_MAX)
+        *ret = (struct rd_fork){(uint32_t)number(timeline), number(offset), number(bytes)};
+}
 
 void rd_parse_stamp(const char *text, struct rd_stamp *ret)
 {
@@ -131,14 +161,23 @@ void rd_parse_stamp(const char *text, struct rd_stamp *ret)
     ret->timeline = (uint32_t)number(timeline);
     ret->epoch = (int64_t)number(epoch);
     ret->offset = number(offset);
+    ret->disk = strstr(text, disk_words[RD_DISK_ALL])    ? RD_DISK_ALL
+                : strstr(text, disk_words[RD_DISK_MOST]) ? RD_DISK_MOST
+                                                         : RD_DISK_NONE;
+    take_fork(strstr(text, " left "), &ret->fork);
 }
 
 const char *rd_stamp_text(const struct rd_stamp *stamp, char out[RD_STAMP_BYTES])
 {
+    char fork[72] = "";
+    if (stamp->fork.timeline)
+        snprintf(fork, sizeof(fork), " left %" PRIu32 " at %" PRIu64 " plus %" PRIu64,
+                 stamp->fork.timeline, stamp->fork.offset, stamp->fork.bytes);
     snprintf(out, RD_STAMP_BYTES,
              "data %" PRIu64 " generation %" PRIu32 " epoch %" PRId64 " offset %" PRIu64
-             " stream %s",
-             stamp->system_id, stamp->timeline, stamp->epoch, stamp->offset, stamp->replid);
+             " stream %s%s%s",
+             stamp->system_id, stamp->timeline, stamp->epoch, stamp->offset, stamp->replid,
+             disk_words[stamp->disk], fork);
     return out;
 }
 
@@ -192,6 +231,8 @@ static void take_figure(const char *key, uint64_t value, struct rd_facts *ret)
         ret->backlog_bytes = value;
     else if (is(key, "repl_backlog_size"))
         ret->backlog_room = value;
+    else if (is(key, "sync_full") || is(key, "sync_partial_ok") || is(key, "aof_rewrites"))
+        ret->fresh_starts += value;
 }
 
 static bool is_numbered(const char *key, const char *stem)
@@ -242,66 +283,4 @@ bool rd_parse_info(const char *text, struct rd_facts *ret)
             take_figure(key, number(value), ret);
     }
     return is_id(ret->run) && is_id(ret->replid);
-}
-
-/* --- the stream of replication --- */
-
-struct piece {
-    const char *at;
-    size_t len;
-};
-
-/* "*3\r\n", "$5\r\n": a number that is no larger than what is left. */
-static bool take_head(struct piece *rest, char mark, size_t *ret)
-{
-    size_t i = 1;
-    *ret = 0;
-    if (!rest->len || rest->at[0] != mark)
-        return false;
-    while (i < rest->len && rest->at[i] >= '0' && rest->at[i] <= '9' && *ret <= rest->len)
-        *ret = *ret * 10 + (size_t)(rest->at[i++] - '0');
-    if (i == 1 || i + 2 > rest->len || memcmp(rest->at + i, "\r\n", 2) != 0)
-        return false;
-    *rest = (struct piece){rest->at + i + 2, rest->len - i - 2};
-    return *ret <= rest->len;
-}
-
-/* ret: its first two words. */
-static bool take_command(struct piece *rest, struct piece ret[2])
-{
-    size_t count, len;
-    if (!take_head(rest, '*', &count) || !count)
-        return false;
-    for (size_t i = 0; i < count; i++) {
-        if (!take_head(rest, '$', &len) || len + 2 > rest->len)
-            return false;
-        if (i < 2)
-            ret[i] = (struct piece){rest->at, len};
-        *rest = (struct piece){rest->at + len + 2, rest->len - len - 2};
-    }
-    return true;
-}
-
-static bool says(struct piece piece, const char *word)
-{
-    return piece.len == strlen(word) && strncasecmp(piece.at, word, piece.len) == 0;
-}
-
-int64_t rd_sift_stream(const char *stream, size_t len, struct gtm_buf *out)
-{
-    bool in_multi = false;
-    int64_t count = 0;
-    for (struct piece rest = {stream, len}; rest.len;) {
-        struct piece words[2] = {{"", 0}, {"", 0}};
-        const char *from = rest.at;
-        if (!take_command(&rest, words))
-            return -1;
-        if (says(words[0], "ping") || says(words[0], "replconf") || says(words[0], "publish") ||
-            says(words[1], RD_EPOCH_KEY))
-            continue;
-        count += !in_multi && !says(words[0], "select");
-        in_multi = says(words[0], "multi") || (in_multi && !says(words[0], "exec"));
-        gtm_buf_add(out, from, (size_t)(rest.at - from));
-    }
-    return out->failed ? -1 : count;
 }

@@ -12,7 +12,7 @@
 #define RD_ID_BYTES     41
 #define RD_PATH_BYTES   1024
 #define RD_SECRET_BYTES 513
-#define RD_STAMP_BYTES  160
+#define RD_STAMP_BYTES  256
 #define RD_REPLICAS_MAX (2 * REPL_MEMBERS_MAX)
 #define RD_EPOCH_KEY    "gtm:epoch"
 #define RD_NOWHERE_HOST "127.0.0.1" /* refused at once, and no packet leaves the host */
@@ -36,12 +36,22 @@ bool rd_listens(const char *bind, const char *address);
 
 /* --- the epoch key --- */
 
+/* What a master's append-only file holds of the writes that it has acknowledged. */
+enum rd_disk { RD_DISK_NONE = 0, RD_DISK_MOST, RD_DISK_ALL };
+/* Where a generation has left the one before, in a form that holds for an append-only file too,
+ * which has no offsets: after so many bytes of writes behind that one's last epoch key. */
+struct rd_fork {
+    uint32_t timeline; /* with offset: of that key. 0 = not known */
+    uint64_t offset, bytes;
+};
 struct rd_stamp {
     uint64_t system_id; /* 0 = there is none */
     uint32_t timeline;
     int64_t epoch;
-    uint64_t offset;          /* at which it was written */
+    uint64_t offset;          /* between two commands, and not after its own */
     char replid[RD_ID_BYTES]; /* of the stream that it was written into; "-": not known yet */
+    enum rd_disk disk;
+    struct rd_fork fork;
 };
 void rd_parse_stamp(const char *text, struct rd_stamp *ret);
 const char *rd_stamp_text(const struct rd_stamp *stamp, char out[RD_STAMP_BYTES]);
@@ -62,6 +72,7 @@ struct rd_facts {
     bool save_failed, append_failed;
     uint64_t offset, former_end; /* where the stream `former` was left */
     uint64_t backlog_first, backlog_bytes, backlog_room, memory_max;
+    uint64_t fresh_starts; /* of replicas and append-only files, which lack what came before */
     /* A replica's. */
     char upstream[REPL_HOST_BYTES];
     unsigned upstream_port;
@@ -78,11 +89,19 @@ static inline bool rd_is_sealed(const struct rd_facts *facts)
     return !facts->master && facts->upstream_port == RD_NOWHERE_PORT;
 }
 
-/* --- the stream of replication --- */
+/* --- streams of commands: of replication, and append-only files --- */
 
-/* Appends its writes as commands, without what only keeps the stream alive. Returns how many there
- * are, a MULTI counting once; -1: it does not begin or end with a whole command. */
-int64_t rd_sift_stream(const char *stream, size_t len, struct gtm_buf *out);
+/* Appends the writes from `from` on as commands, without what only keeps the stream alive, and
+ * after the SELECT that was in force. Returns how many there are, a MULTI counting once; -1: they
+ * do not begin or end with a whole command. What lies before `from` may begin anywhere. */
+int64_t rd_sift_stream(const char *stream, size_t len, size_t from, struct gtm_buf *out);
+/* The bytes of writes behind the last epoch key. -1: there is none, or not only whole commands. */
+int64_t rd_weigh_stream(const char *stream, size_t len);
+/* Where that fork is in the end of an append-only file; -1: it is not. ret_whole: no acknowledged
+ * write came after the file's last. */
+int64_t rd_find_fork(const char *file, size_t len, const struct rd_fork *fork, bool *ret_whole);
+/* The file that a manifest names for appending. False: there is none, or not in its folder. */
+bool rd_parse_manifest(const char *text, char out[REPL_HOST_BYTES]);
 
 /* --- lineage --- */
 
@@ -93,13 +112,17 @@ struct rd_mind {
     char replid[RD_ID_BYTES];
     uint32_t parent; /* the timeline that it left as a master, at began */
     uint64_t began;
-    bool wrote; /* it has not been sent to a master since it was one */
+    bool wrote;             /* it has not been sent to a master since it was one */
+    bool ended;             /* … and the process that was one has ended */
+    int64_t owed_epoch;     /* in which the end of that one's file was saved, to be counted */
+    uint32_t owed_timeline; /* … when the epoch key of this one comes; 0 = nothing is */
     /* Of one process. */
     char run[RD_ID_BYTES];
     uint32_t pid;
     uint64_t pid_began;
     uint32_t next;     /* it was told to be the master of this timeline */
     bool master, live; /* it is one; it has been one, or has streamed */
+    bool copying;      /* a whole copy was begun since it last streamed */
     bool demoted;      /* by the driver, and it has not streamed since */
     /* The backlog that was saved at a demotion. */
     char saved_replid[RD_ID_BYTES];

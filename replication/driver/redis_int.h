@@ -12,6 +12,7 @@
 #include <hiredis/hiredis.h>
 
 #define RD_USER      "gtm_replication"
+#define RD_LEDGER    "gtm:ledger"
 #define RD_ANSWER_MS 1500u
 #define RD_MAX_LAG_S 3u /* min-replicas-max-lag of a tethered master */
 #define RD_SAMPLES   512u
@@ -41,6 +42,9 @@ struct rd {
     uint64_t start_read_ms; /* 0 = it is to be read */
     redisContext *link, *beat;
     uint64_t beat_ms;
+    bool beat_stamped;                   /* the last beat wrote the epoch key */
+    uint64_t fresh_starts, fresh_offset; /* as in the facts, and where it was when they rose */
+    struct repl_member peer;             /* of a ledger's link; else all zero */
 
     /* By the last survey. */
     uint64_t asked_ms; /* boot time, just before */
@@ -74,11 +78,15 @@ static inline const struct repl_member *rd_me(const struct rd *rd)
 
 /* redis_session.c. Logged in; NULL, with GTM_EUNREACHABLE if nothing listens. */
 redisContext *rd_connect(struct rd *rd);
+/* To that port, not logged in, with that bound on each wait. NULL: it has failed. */
+redisContext *rd_dial(struct rd *rd, const char *host, unsigned port, unsigned within_ms);
 void rd_hang_up(redisContext **link);
 /* Commands that are queued go out in one piece, so that no client comes between them. */
 void rd_queue(struct rd *rd, const char *fmt, ...);
 /* The next answer, to be freed; may be an error. NULL: the link is gone. */
 redisReply *rd_answer(struct rd *rd);
+/* Of NULL too. what: for the message. */
+bool rd_is_refusal(struct rd *rd, const redisReply *reply, const char *what);
 /* Takes that many answers. False: one was an error. */
 bool rd_done(struct rd *rd, unsigned count, const char *what);
 /* Fills facts, settings and db (as rd_place does). */
@@ -117,6 +125,8 @@ void rd_outlook(const struct rd *rd, struct repl_outlook *ret);
 /* Ends the sessions of its clients, which then ask for the name again. Returns the commands queued.
  */
 unsigned rd_queue_parting(struct rd *rd);
+/* As a master would write it now, in that epoch. */
+struct rd_stamp rd_stamp_now(const struct rd *rd, uint32_t timeline, int64_t epoch);
 bool rd_stamp(struct rd *rd, const struct repl_action *action);
 bool rd_promote(struct rd *rd, const struct repl_action *action);
 bool rd_demote(struct rd *rd);
@@ -125,10 +135,19 @@ bool rd_kill(struct rd *rd);
 bool rd_seal(struct rd *rd);
 bool rd_follow(struct rd *rd, const struct repl_action *action);
 
-/* redis_tail.c. Neither fails: a loss that cannot be counted is said to be so. */
+/* redis_tail.c. None fails: a loss that cannot be counted is said to be so. */
 /* Of a master whose writes are paused: its backlog, as far as it can be had. */
 void rd_read_backlog(struct rd *rd, struct gtm_buf *out);
+/* Of a new master whose replica had `last` as its epoch key. */
+struct rd_fork rd_weigh_fork(struct rd *rd, const struct rd_stamp *last);
 /* Before a former master is sent to another. */
 void rd_keep_tail(struct rd *rd, const struct repl_action *action);
+/* After that, in each look: a master that had ended is counted once it has the new epoch key. */
+void rd_count_owed(struct rd *rd);
+/* It is a master again, with all that it has. */
+void rd_forget_tail(struct rd *rd);
+
+/* redis_ledger.c */
+bool rd_ledger(struct rd *rd, struct repl_ledger_task *task);
 
 #endif

@@ -103,16 +103,21 @@ void rd_place(struct rd_mind *mind, const struct rd_facts *facts, uint64_t group
     if (!same(mind->run, f->run)) {
         memcpy(mind->run, f->run, sizeof(mind->run));
         mind->next = 0;
-        mind->master = mind->live = mind->demoted = false;
+        mind->master = mind->live = mind->copying = mind->demoted = false;
+        mind->ended = mind->wrote;
     }
     ret->writer = f->master;
     ret->role = REPL_STARTING;
     ret->reborn = !mind->live;
+    mind->copying = !f->master && !f->linked && (mind->copying || f->syncing || f->loading);
     if (f->loading)
         return;
     mind->live |= f->linked;
     struct place place = f->master ? of_master(mind, f) : of_replica(mind, f, group_id != 0);
     if (place.system_id != group_id && !first(f).system_id) /* a stranger that was emptied */
+        place = (struct place){0};
+    /* A copy that could not be loaded leaves no data, but the name and offset of the old. */
+    if (mind->copying && !f->has_keys)
         place = (struct place){0};
     bool taken_back = mind->next && place.timeline == mind->timeline;
     mind->next = 0;

@@ -49,6 +49,9 @@ static void look_at_stream(struct rd *rd, struct repl_database *ret, char troubl
     if (facts->offset != rd->moved_offset)
         rd->moved_ms = now_ms;
     rd->moved_offset = facts->offset;
+    if (ret->role == REPL_STANDBY && rd->moved_ms)
+        ret->quiet_ms =
+            now_ms - rd->moved_ms < UINT32_MAX ? (uint32_t)(now_ms - rd->moved_ms) + 1 : UINT32_MAX;
     ret->streaming = facts->linked && now_ms - rd->moved_ms <= REPL_SILENT_MS;
     if (facts->linked || facts->syncing || facts->loading || ret->upstream == REPL_NOBODY)
         rd->unlinked_ms = now_ms;
@@ -122,6 +125,7 @@ void rd_look(struct rd *rd, struct repl_database *ret, struct repl_findings *fin
     if (known) {
         look_at_settings(rd, ret, findings);
         look_at_stream(rd, ret, findings->trouble);
+        rd_count_owed(rd);
     } else {
         look_at_silence(rd, ret, findings->trouble);
     }

@@ -27,17 +27,37 @@ unsigned rd_queue_parting(struct rd *rd)
 
 /* --- becoming a master --- */
 
-/* It is written also when the memory is full. */
-static unsigned queue_stamp(struct rd *rd, const struct repl_action *action, const char *replid)
+static enum rd_disk disk_of(const struct rd *rd)
 {
-    struct rd_stamp stamp = {rd->call->system_id, action->timeline, action->epoch, rd->facts.offset,
-                             ""};
+    if (strcmp(rd_setting(rd, "appendonly"), "yes") != 0)
+        return RD_DISK_NONE;
+    return strcmp(rd_setting(rd, "appendfsync"), "always") == 0 &&
+                   strcmp(rd_setting(rd, "no-appendfsync-on-rewrite"), "no") == 0
+               ? RD_DISK_ALL
+               : RD_DISK_MOST;
+}
+
+struct rd_stamp rd_stamp_now(const struct rd *rd, uint32_t timeline, int64_t epoch)
+{
+    struct rd_stamp stamp = {.system_id = rd->call->system_id,
+                             .timeline = timeline,
+                             .epoch = epoch,
+                             .offset = rd->facts.offset,
+                             .disk = disk_of(rd)};
+    memcpy(stamp.replid, rd->facts.replid, RD_ID_BYTES);
+    if (rd->facts.stamp.timeline == timeline)
+        stamp.fork = rd->facts.stamp.fork;
+    return stamp;
+}
+
+/* It is written also when the memory is full. */
+static unsigned queue_stamp(struct rd *rd, const struct rd_stamp *stamp)
+{
     char text[RD_STAMP_BYTES], limit[24];
-    snprintf(stamp.replid, sizeof(stamp.replid), "%s", replid);
     snprintf(limit, sizeof(limit), "%" PRIu64, rd->facts.memory_max);
     if (rd->facts.memory_max)
         rd_queue(rd, "CONFIG SET maxmemory 0");
-    rd_queue(rd, "SET %s %s", RD_EPOCH_KEY, rd_stamp_text(&stamp, text));
+    rd_queue(rd, "SET %s %s", RD_EPOCH_KEY, rd_stamp_text(stamp, text));
     if (rd->facts.memory_max)
         rd_queue(rd, "CONFIG SET maxmemory %s", limit);
     return rd->facts.memory_max ? 3 : 1;
@@ -48,7 +68,8 @@ bool rd_stamp(struct rd *rd, const struct repl_action *action)
     if (rd->db.role != REPL_PRIMARY || rd->db.position.timeline != action->timeline ||
         rd->db.system_id != rd->call->system_id)
         return rd_fail(rd, GTM_ESTATE, "it is not the group's master any more");
-    return rd_done(rd, queue_stamp(rd, action, rd->facts.replid), "the epoch key");
+    const struct rd_stamp stamp = rd_stamp_now(rd, action->timeline, action->epoch);
+    return rd_done(rd, queue_stamp(rd, &stamp), "the epoch key");
 }
 
 bool rd_promote(struct rd *rd, const struct repl_action *action)
@@ -68,11 +89,16 @@ bool rd_promote(struct rd *rd, const struct repl_action *action)
     }
     rd->mind.next = action->timeline;
     rd->part_ms = 0;
+    rd_forget_tail(rd);
     rd_save(rd);
+    /* A hand-over leaves nothing behind. */
+    const struct rd_stamp last = anew && !rd->facts.linked ? rd->facts.stamp : (struct rd_stamp){0};
+    struct rd_stamp stamp = rd_stamp_now(rd, action->timeline, action->epoch);
+    memcpy(stamp.replid, "-", 2);
     /* It has no replica yet. The stream gets its name only by the promotion. */
     rd_queue(rd, "CONFIG SET min-replicas-to-write 0");
     rd_queue(rd, "REPLICAOF NO ONE");
-    unsigned count = 2 + queue_stamp(rd, action, "-");
+    unsigned count = 2 + queue_stamp(rd, &stamp);
     rd_queue(rd, "CLIENT PAUSE %u WRITE", RD_ANSWER_MS);
     if (!rd_done(rd, count + 1, "the promotion")) {
         /* No client has written yet, so another can still take over without a loss. */
@@ -84,7 +110,12 @@ bool rd_promote(struct rd *rd, const struct repl_action *action)
     if (!rd_survey(rd))
         return false;
     rd_queue(rd, "CLIENT UNPAUSE");
-    return rd_done(rd, 1 + queue_stamp(rd, action, rd->facts.replid), "the epoch key");
+    if (!rd_done(rd, 1, "CLIENT UNPAUSE"))
+        return false;
+    stamp = rd_stamp_now(rd, action->timeline, action->epoch);
+    if (last.disk != RD_DISK_NONE)
+        stamp.fork = rd_weigh_fork(rd, &last);
+    return rd_done(rd, queue_stamp(rd, &stamp), "the epoch key");
 }
 
 /* --- ceasing to be one --- */
@@ -181,7 +212,7 @@ bool rd_follow(struct rd *rd, const struct repl_action *action)
         rd_keep_tail(rd, action);
         rd->part_ms = rd_now_ms() + PART_MS;
     }
-    rd->mind.wrote = false;
+    rd->mind.wrote = rd->mind.ended = false;
     rd_save(rd);
     if (whole) /* a stream with a new name cannot be continued */
         rd_queue(rd, "REPLICAOF NO ONE");

@@ -19,6 +19,7 @@
 #define STAT_BYTES 1024
 #define STAT_BEGAN 19 /* fields after the state */
 #define SETTINGS                                                                     \
+    "appendfsync no-appendfsync-on-rewrite appenddirname appendfilename "            \
     "dir bind save stop-writes-on-bgsave-error appendonly masteruser masterauth "    \
     "replica-announce-ip replica-announce-port "                                     \
     "replica-read-only repl-ping-replica-period repl-backlog-ttl repl-backlog-size " \
@@ -58,12 +59,12 @@ void rd_hang_up(redisContext **link)
     *link = NULL;
 }
 
-static redisContext *dial(struct rd *rd, bool by_socket)
+/* Without a port, host is a unix socket. */
+redisContext *rd_dial(struct rd *rd, const char *host, unsigned port, unsigned within_ms)
 {
-    const struct timeval limit = {RD_ANSWER_MS / 1000, RD_ANSWER_MS % 1000 * 1000L};
-    const struct rd_start *start = &rd->start;
-    redisContext *link = by_socket ? redisConnectUnixWithTimeout(start->socket, limit)
-                                   : redisConnectWithTimeout(start->host, (int)start->port, limit);
+    const struct timeval limit = {within_ms / 1000, within_ms % 1000 * 1000L};
+    redisContext *link = port ? redisConnectWithTimeout(host, (int)port, limit)
+                              : redisConnectUnixWithTimeout(host, limit);
     if (link && !link->err && redisSetTimeout(link, limit) == REDIS_OK &&
         fcntl(link->fd, F_SETFD, FD_CLOEXEC) == 0)
         return link;
@@ -74,7 +75,7 @@ static redisContext *dial(struct rd *rd, bool by_socket)
     rd_fail(rd, none ? GTM_EUNREACHABLE : GTM_EIO,
             "its server cannot be reached at %s (%s): see whether it hangs, and that its agent "
             "runs as its user",
-            by_socket ? start->socket : start->host, why);
+            host, why);
     rd_hang_up(&link);
     return NULL;
 }
@@ -120,9 +121,9 @@ redisContext *rd_connect(struct rd *rd)
                 rd->member->config);
         return NULL;
     }
-    redisContext *link = start->socket[0] ? dial(rd, true) : NULL;
+    redisContext *link = start->socket[0] ? rd_dial(rd, start->socket, 0, RD_ANSWER_MS) : NULL;
     if (!link && start->port)
-        link = dial(rd, false);
+        link = rd_dial(rd, start->host, start->port, RD_ANSWER_MS);
     if (link && !log_in(rd, link))
         rd_hang_up(&link);
     return link;
@@ -156,7 +157,7 @@ redisReply *rd_answer(struct rd *rd)
     return NULL;
 }
 
-static bool is_refusal(struct rd *rd, const redisReply *reply, const char *what)
+bool rd_is_refusal(struct rd *rd, const redisReply *reply, const char *what)
 {
     if (!reply || reply->type != REDIS_REPLY_ERROR)
         return !reply;
@@ -175,7 +176,7 @@ bool rd_done(struct rd *rd, unsigned count, const char *what)
     bool good = true;
     for (unsigned i = 0; i < count; i++) {
         redisReply *reply = rd_answer(rd);
-        good = good && !is_refusal(rd, reply, what);
+        good = good && !rd_is_refusal(rd, reply, what);
         freeReplyObject(reply);
     }
     return good;
@@ -205,14 +206,15 @@ static bool has_login(const struct rd *rd, const redisReply *user)
 {
     char hash[GTM_SHA256_HEX_BYTES];
     const char *password = rd->call->password;
-    bool on = false, known = false;
+    bool on = false, known = false, rows = false;
     if (!password || !gtm_sha256_hex2(password, strlen(password), "", 0, hash))
         return false;
     for (size_t i = 0; i < user->elements; i++) {
         on |= has_text(user->element[i], "on");
         known |= has_text(user->element[i], hash);
+        rows |= user->element[i]->str && strstr(user->element[i]->str, "~" RD_LEDGER);
     }
-    return on && known;
+    return on && known && rows;
 }
 
 /* With replica-serve-stale-data off, a replica without a master shows no key. */
@@ -232,7 +234,7 @@ enum { INFO, KEY, CONFIG, USER, HELLO, ANSWERS };
 static bool take_answers(struct rd *rd, redisReply *answers[ANSWERS])
 {
     struct rd_facts *facts = &rd->facts;
-    if (!rd->link || is_refusal(rd, answers[INFO], "INFO"))
+    if (!rd->link || rd_is_refusal(rd, answers[INFO], "INFO"))
         return false;
     bool has_data = rd_parse_info(answers[INFO]->str ? answers[INFO]->str : "", facts);
     if (facts->version < 7)
@@ -242,7 +244,7 @@ static bool take_answers(struct rd *rd, redisReply *answers[ANSWERS])
         return rd_fail(
             rd, GTM_EUNSUPPORTED,
             "it is a Sentinel, or no Redis: name the server that holds the data as `config`");
-    if (is_refusal(rd, answers[CONFIG], "CONFIG") || is_refusal(rd, answers[USER], "ACL"))
+    if (rd_is_refusal(rd, answers[CONFIG], "CONFIG") || rd_is_refusal(rd, answers[USER], "ACL"))
         return false;
     if (answers[KEY]->type == REDIS_REPLY_ERROR &&
         strncmp(answers[KEY]->str, "MASTERDOWN", 10) == 0) {

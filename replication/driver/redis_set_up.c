@@ -84,7 +84,10 @@ bool rd_set_up(struct rd *rd)
             rd_queue(rd, "CONFIG SET %s %s", names[i], wanted.values[i]);
             count++;
         }
-    rd_queue(rd, "ACL SETUSER " RD_USER " reset on #%s +psync +replconf +ping", hash);
+    rd_queue(rd,
+             "ACL SETUSER " RD_USER
+             " reset on #%s +psync +replconf +ping +rpushx +lrange +role ~" RD_LEDGER,
+             hash);
     if (!rd_done(rd, count + 1, "a setting"))
         return false;
     if (must_part(rd)) {

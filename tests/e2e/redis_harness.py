@@ -18,6 +18,7 @@ from harness import DEADLINE_S, address, cluster, wait_for
 
 PORT = 16379
 PASSWORD = "of-its-owner"
+APPENDS = "appendonly yes\nappendfsync always\n"
 PROMISE = "    on_store_loss: promise\n    targets: {rpo: 2m}\n"
 
 
@@ -177,6 +178,7 @@ class Writer(threading.Thread):
         self.port, self.stays = port, stays
         self.find, self.pause_s, self.timeout_s, self.key = find, pause_s, timeout_s, f"written-{secrets.token_hex(4)}"
         self.acks, self.ending = [], False  # (number, when, by whom)
+        self.unanswered = set()  # sent, and no word came
 
     def run(self):
         number = 0
@@ -185,10 +187,17 @@ class Writer(threading.Thread):
                 with contextlib.suppress(OSError, Refused), contextlib.closing(Client(at, self.port, timeout_s=self.timeout_s)) as client:
                     while not self.ending and self.stays(at):
                         number += 1
-                        client("SADD", self.key, number)
+                        self.add(client, number)
                         self.acks.append((number, time.monotonic(), at))
                         time.sleep(self.pause_s)
             time.sleep(self.pause_s)
+
+    def add(self, client, number):
+        try:
+            client("SADD", self.key, number)
+        except OSError:
+            self.unanswered.add(number)
+            raise
 
     def wait(self, at=None):
         """For a further write, acknowledged by that address."""
@@ -198,6 +207,9 @@ class Writer(threading.Thread):
     def lost(self, master):
         held = master.members(self.key)
         return [number for number, _, _ in self.acks if str(number) not in held]
+
+    def perhaps_lost(self, master):
+        return {str(number) for number in self.unanswered} - master.members(self.key)
 
     def __enter__(self):
         self.start()
@@ -211,7 +223,8 @@ class Writer(threading.Thread):
 class RedisGroup(Group):
     """r-us, the master, and r-eu, which its agent reaches by a unix socket, replicate already; r-ap is new and empty."""
 
-    def __init__(self, world):  # pylint: disable=super-init-not-called
+    def __init__(self, world, settings=""):  # pylint: disable=super-init-not-called
+        self.settings = settings
         self.world, self.etcd, self.hosts, self.ruined = world, world.etcd, [], False
         self.wan = getattr(world.place, "wan", None)
         self.stack = contextlib.ExitStack()
@@ -225,9 +238,9 @@ class RedisGroup(Group):
     def __enter__(self):
         with self.stack:
             first, second, third = self.hosts
-            first.create().start().ask("SADD", "before", *range(500))
-            second.create(first, f"unixsocket {second.dir}/socket\nreplica-serve-stale-data no\n").start()
-            third.create().start()
+            first.create(more=self.settings).start().ask("SADD", "before", *range(500))
+            second.create(first, f"unixsocket {second.dir}/socket\nreplica-serve-stale-data no\n{self.settings}").start()
+            third.create(more=self.settings).start()
             wait_for(lambda: second.members("before"), "the replica has its copy")
             for host in self.hosts:
                 host.agent.start()
@@ -274,7 +287,7 @@ class RedisGroup(Group):
 
 
 @contextlib.contextmanager
-def redis_group(place=None):
+def redis_group(place=None, settings=""):
     """Its agents run; it is not in the intent yet."""
-    with Cluster(nodes=1, place=place) as world, RedisGroup(world) as group:
+    with Cluster(nodes=1, place=place) as world, RedisGroup(world, settings) as group:
         yield group

@@ -28,9 +28,18 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         rd_parse_stamp(text.data, &facts.stamp);
         rd_place(&mind, &facts, size % 2, &db);
     }
-    int64_t count = rd_sift_stream((const char *)data, size, &once);
+    char name[REPL_HOST_BYTES];
+    bool whole;
+    rd_parse_manifest(text.data, name);
+    int64_t bytes = rd_weigh_stream((const char *)data, size);
+    const struct rd_fork fork = {3, 100, bytes > 0 ? (uint64_t)bytes : 0};
+    int64_t from = rd_find_fork((const char *)data, size, &fork, &whole);
+    int64_t count =
+        rd_sift_stream((const char *)data, size, from < 0 ? size % 64 : (size_t)from, &once);
+    if (from >= 0 && count < 0)
+        abort();
     if (count >= 0 &&
-        (rd_sift_stream(once.data, once.len, &twice) != count || once.len != twice.len))
+        (rd_sift_stream(once.data, once.len, 0, &twice) != count || once.len != twice.len))
         abort();
     gtm_buf_fini(&text);
     gtm_buf_fini(&once);

@@ -18,20 +18,22 @@ sys.path.insert(0, str(common.ROOT / "tests" / "e2e"))
 from cluster_harness import REGIONS, OverWan  # noqa: E402
 from group_harness import WRITER  # noqa: E402
 from netns_harness import Wan, in_netns  # noqa: E402
-from redis_harness import Client, Refused, Sentinel, Server, Writer, redis_group  # noqa: E402
+from redis_harness import APPENDS, Client, Refused, Sentinel, Server, Writer, redis_group  # noqa: E402
 
 GTM, PLAIN, SENTINEL = "gtm", "plain FAILOVER", "Sentinel, 1 s"
 EVENTS = {"redis-planned": "Redis, a planned move",
           "redis-killed": "Redis, the master's region lost (killed: connections are reset)",
           "redis-cut": "Redis, the master's region cut off, clients on both sides (silent: packets vanish)"}
 PLANNED_BAR_S, LOST_BAR_S = 0.15, 2.0
-PAUSE_S, GIVE_UP_S, AFTER_S = 0.002, 0.25, 1.0
-METHOD = """Three Redis without persistence in each system; no delay between regions. gtm has three gtmd and three etcd members (election
-500 ms), on_store_loss: promise, and loses the region's with the master; Sentinel has three, down-after 1000 ms, and loses one. A client
-writes every 2 ms. It finds the master by gtm's name, without a cache; by asking a Sentinel every 10 ms; after plain FAILOVER by trying
-all in turn. In a cut it gives a write 0.25 s. Without writes: the longest time between two acknowledgements outside the lost region.
-Lost: acknowledged, and missing afterwards. Counted: rounds in which the system's own number is that of the writes which the old
-master had and the new one lacks; those include one whose answer the cut has swallowed."""
+PAUSE_S, GIVE_UP_S, AFTER_S = 0.002, 0.25, 0.3
+METHOD = """Three Redis in each system, without persistence; where the master is killed, with appendfsync always, since nothing else
+outlasts it to be counted. No delay between regions. gtm has three gtmd and three etcd members (election 500 ms), on_store_loss:
+promise, and loses the region's with the master; Sentinel has three, down-after 1000 ms, and loses one. To shorten the rounds its
+Sentinels ask for INFO every second, and its old master is sent to the new one afterwards. A client writes every 2 ms. It finds the
+master by gtm's name, without a cache; by asking a Sentinel every 10 ms; after plain FAILOVER by trying all in turn. In a cut it
+gives a write 0.25 s. Without writes: the longest time between two acknowledgements outside the lost region. Lost: acknowledged to
+a client, and missing afterwards. Unanswered: sent without an answer, and missing. Stated: the system's own count. It agrees in a
+round if it has all the lost writes, and beyond them none but unanswered ones."""
 
 
 def living_in(wan, region, writer):
@@ -42,8 +44,8 @@ def living_in(wan, region, writer):
 
 
 class Gtm:
-    def __init__(self, stack, wan):
-        self.group = stack.enter_context(redis_group(wan and OverWan(wan)))
+    def __init__(self, stack, wan, settings):
+        self.group = stack.enter_context(redis_group(wan and OverWan(wan), settings))
         self.group.world.apply(self.group.intent())
 
     def master(self):
@@ -59,21 +61,21 @@ class Gtm:
     def kill(self, old):
         self.group.kill_region(old.region)
 
-    def revive(self):
+    def revive(self, _master_at):
         self.group.revive()
 
-    def counted(self):
+    def stated(self):
         return self.group.wait(lambda g: g["loss"]["back"], "the loss is counted")["loss"]["transactions"]
 
 
 class Plain:
     port = 16380
 
-    def __init__(self, stack, hosts):
+    def __init__(self, stack, hosts, settings):
         self.servers = [stack.enter_context(contextlib.closing(Server(h.address, self.port, h.prefix))) for h in hosts]
         for server, host in zip(self.servers, hosts):
             server.region = host.region
-            server.create(None if host is hosts[0] else self.servers[0], f"replica-announce-ip {host.address}\n").start()
+            server.create(None if host is hosts[0] else self.servers[0], f"replica-announce-ip {host.address}\n{settings}").start()
 
     def master(self):
         def whole():
@@ -91,18 +93,25 @@ class Plain:
         common.wait_for(lambda: new.info().get("role") == "master", "FAILOVER ends")
         third.ask("REPLICAOF", new.address, new.port)
 
-    def counted(self):
+    def revive(self, master_at):
+        """The old master comes back as a replica: as a master it could wipe the others."""
+        for server in self.servers:
+            if server.address != master_at:
+                server.start("--replicaof", master_at, str(self.port)).ask("REPLICAOF", master_at, self.port)
+
+    def stated(self):
         return None
 
 
 class Watched(Plain):
     port = 16381
 
-    def __init__(self, stack, hosts):
-        super().__init__(stack, hosts)
+    def __init__(self, stack, hosts, settings):
+        super().__init__(stack, hosts, settings)
         first = super().master()
         self.sentinels = {h.region: stack.enter_context(contextlib.closing(Sentinel(h.address, 26379, h.prefix))).watch(first, 2, 1000)
                           for h in hosts}
+        self.revive(first.address)
 
     def master(self):
         def agreed():
@@ -136,13 +145,10 @@ class Watched(Plain):
         old.kill()
         self.sentinels[old.region].kill()
 
-    def revive(self):
-        """The old master comes back as a replica: as a master it could wipe the others."""
-        master = next(s for s in self.servers if s.info().get("role") == "master")
-        for server in self.servers:
-            server.start("--replicaof", master.address, str(master.port))
+    def revive(self, master_at):
+        super().revive(master_at)
         for sentinel in self.sentinels.values():
-            sentinel.start("--sentinel")
+            sentinel.start("--sentinel").ask("SENTINEL", "DEBUG", "INFO-PERIOD", 1000)
 
 
 def elsewhere(old):
@@ -153,27 +159,36 @@ def await_move(writer, old):
     common.wait_for(lambda: writer.acks[-1][2] != old.address, "another master acknowledges a write")
 
 
-def finding(system, writer, others=(), counts=False):
-    master, times = system.master(), [when for _, when, _ in writer.acks]
-    return {"gap_s": max(b - a for a, b in zip(times, times[1:])), "lost": sum(len(w.lost(master)) for w in (writer, *others)),
-            "counted": system.counted() if counts else None}
+def finding(system, writers, counts):
+    master, times = system.master(), [when for _, when, _ in writers[0].acks]
+    return {"gap_s": max(b - a for a, b in zip(times, times[1:])), "lost": sum(len(w.lost(master)) for w in writers),
+            "unanswered": sum(len(w.perhaps_lost(master)) for w in writers), "stated": system.stated() if counts else None}
 
 
-def one_by_one(system, kills):
+def at_any_moment():
+    """Of Redis's second."""
+    time.sleep(random.uniform(0.1, 1.1))
+
+
+def alone(system, kills):
+    """Returns the writers."""
     old = system.master()
     with system.writer(elsewhere(old), timeout_s=5.0) as writer:
         writer.wait()
-        time.sleep(random.uniform(1, 2))  # at any moment of Redis's second
+        at_any_moment()
         (system.kill if kills else system.move)(old)
         await_move(writer, old)
         time.sleep(AFTER_S)
-    if kills:
-        system.revive()
-    return finding(system, writer, counts=kills)
+    system.revive(writer.acks[-1][2])
+    return [writer]
+
+
+def refuses(server):
+    return server.info().get("min_slaves_good_slaves") == "0"
 
 
 def cut(wan, systems):
-    """Both in the same moment."""
+    """Both in the same moment. Returns their writers."""
     olds = {SENTINEL: systems[SENTINEL].master()}
     region = olds[SENTINEL].region
     if systems[GTM].master().region != region:
@@ -185,34 +200,54 @@ def cut(wan, systems):
         inside = {name: living_in(wan, region, Writer(lambda at=old.address: [at], PAUSE_S, 5.0, old.port)) for name, old in olds.items()}
         for writer in (*outside.values(), *inside.values()):
             stack.enter_context(writer).wait()
-        time.sleep(random.uniform(1, 2))
+        at_any_moment()
         wan.cut(region)
         for name, old in olds.items():
             await_move(outside[name], old)
-        time.sleep(6)  # until a tether has held
-    had = {name: {w.key: old.members(w.key) for w in (outside[name], inside[name])} for name, old in olds.items()}
+        common.wait_for(lambda: refuses(olds[GTM]), "the tether holds", every_s=0.1)
     wan.heal()
-    found = {name: finding(s, outside[name], [inside[name]], counts=True) for name, s in systems.items()}
     for name, system in systems.items():
-        found[name]["gone"] = sum(len(held - system.master().members(key)) for key, held in had[name].items())
-    return found
+        system.revive(outside[name].acks[-1][2])
+    return {name: [outside[name], inside[name]] for name in systems}
 
 
 def measure(event, rounds):
+    planned, kills = event == "redis-planned", event == "redis-killed"
     with contextlib.ExitStack() as stack:
-        wan = stack.enter_context(Wan(REGIONS)) if event == "redis-cut" else None
-        systems = {GTM: Gtm(stack, wan)}
+        wan, settings = stack.enter_context(Wan(REGIONS)) if event == "redis-cut" else None, APPENDS if kills else ""
+        systems = {GTM: Gtm(stack, wan, settings)}
         hosts = systems[GTM].group.hosts
-        systems[SENTINEL] = Watched(stack, hosts)
-        if event == "redis-planned":
-            systems[PLAIN] = Plain(stack, hosts)
+        systems[SENTINEL] = Watched(stack, hosts, settings)
+        if planned:
+            systems[PLAIN] = Plain(stack, hosts, settings)
         for n in range(rounds):
-            order = list(systems)[::-1 if n % 2 else 1]
-            began = time.monotonic()
-            found = cut(wan, systems) if wan else {name: one_by_one(systems[name], event == "redis-killed") for name in order}
+            writers = cut(wan, systems) if wan else {name: alone(systems[name], kills) for name in list(systems)[::-1 if n % 2 else 1]}
+            found = {name: finding(system, writers[name], not planned) for name, system in systems.items()}
             common.say(f"{event} {n + 1}: {json.dumps(found)}")
             yield found
-            time.sleep(max(0.0, began + 16 - time.monotonic()))  # a Sentinel begins none within twice its failover-timeout
+
+
+def agrees(found):
+    return found["stated"] is not None and found["lost"] <= found["stated"] <= found["lost"] + found["unanswered"]
+
+
+def tell(report, event, rounds):
+    rows = []
+    for name in rounds[0]:
+        found = [r[name] for r in rounds]
+        stated = [f["stated"] for f in found if f["stated"] is not None]
+        rows.append([name, *(f"{1000 * s:.0f}" for s in common.spread([f["gap_s"] for f in found]).values()),
+                     sum(f["lost"] for f in found), sum(f["unanswered"] for f in found),
+                     *((sum(stated), f"{sum(map(agrees, found))} of {len(found)}") if stated else ("-", "-"))])
+        report.json(bench="redis", event=event, system=name, rounds=found)
+    report.table(EVENTS[event], ["", "without writes, median ms", "least", "most", "lost", "unanswered", "stated", "agrees"], rows, [METHOD])
+    ours = [r[GTM] for r in rounds]
+    median_s, lost, exact = statistics.median(f["gap_s"] for f in ours), sum(f["lost"] for f in ours), sum(map(agrees, ours))
+    if event == "redis-planned":
+        report.bar(EVENTS[event], f"{1000 * median_s:.0f} ms, {lost} lost", median_s <= PLANNED_BAR_S and not lost, "median ≤ 150 ms, 0 lost")
+    else:
+        report.bar(EVENTS[event], f"{median_s:.2f} s", median_s <= LOST_BAR_S, "median ≤ 2 s")
+        report.bar(EVENTS[event] + ": loss counted exactly", f"{exact} of {len(rounds)}", exact == len(rounds), "always")
 
 
 def run(options, report, _scratch, _net):
@@ -225,18 +260,4 @@ def run(options, report, _scratch, _net):
             rounds = list(measure(event, options.failover_rounds))
         except (AssertionError, OSError, Refused) as e:
             raise common.Unable(f"{event}: {e}") from e
-        rows, medians = [], {}
-        for name in sorted(rounds[0], key=lambda system: system != GTM):
-            found = [r[name] for r in rounds]
-            gaps, exact = [f["gap_s"] for f in found], sum(f["counted"] == f.get("gone", f["lost"]) for f in found)
-            medians[name] = statistics.median(gaps), sum(f["lost"] for f in found), exact
-            rows.append([name, *(f"{1000 * s:.0f}" for s in common.spread(gaps).values()), medians[name][1],
-                         "-" if event == "redis-planned" else f"{exact} of {len(found)}"])
-            report.json(bench="redis", event=event, system=name, rounds=found)
-        report.table(EVENTS[event], ["", "without writes, median ms", "least", "most", "lost", "counted"], rows, [METHOD])
-        median_s, lost, exact = medians[GTM]
-        if event == "redis-planned":
-            report.bar(EVENTS[event], f"{1000 * median_s:.0f} ms, {lost} lost", median_s <= PLANNED_BAR_S and not lost, "median ≤ 150 ms, 0 lost")
-        else:
-            report.bar(EVENTS[event], f"{median_s:.2f} s", median_s <= LOST_BAR_S, "median ≤ 2 s")
-            report.bar(EVENTS[event] + ": loss counted exactly", f"{exact} of {len(rounds)}", exact == len(rounds), "always")
+        tell(report, event, rounds)

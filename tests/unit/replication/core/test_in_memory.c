@@ -218,6 +218,98 @@ static void an_agent_lets_the_tether_go_only_after_the_store_knows(void **state)
     assert_true(action.kind == REPL_DO_ARM && !action.tether);
 }
 
+static void time_in_which_nobody_saw_the_lag_counts_as_lost(void **state)
+{
+    view.heard_ms[A] = NOW_MS - 60000;
+    reports[B].db.quiet_ms = reports[C].db.quiet_ms = 2000;
+    assert_false(decide());
+    spec.rpo_ms = 70000;
+    assert_int_equal(promoted(6), B);
+    assert_int_equal(own.loss.most_ms, 58000 + REPL_TETHER_MS + 200);
+    setup(state);
+    view.heard_ms[A] = NOW_MS - 60000; /* it has been lost for so long */
+    reports[B].db.quiet_ms = reports[C].db.quiet_ms = 59000;
+    assert_int_equal(promoted(6), B);
+    assert_int_equal(own.loss.most_ms, REPL_TETHER_MS + 200);
+}
+
+static void a_standby_that_came_after_the_last_report_must_be_sealed_too(void **state)
+{
+    reports[A].db.followers[C].connected = false;
+    reports[C].db.streaming = true;
+    view.heard_ms[A] = NOW_MS - 6000;
+    view.heard_ms[C] = NOW_MS - 5000;
+    assert_false(decide());
+    view.heard_ms[C] = NOW_MS - 7000; /* it was gone before */
+    assert_int_equal(promoted(2), B);
+}
+
+/* From a to b. */
+static void hand_over(void)
+{
+    view.sightings_count = 0;
+    assert_true(repl_begin(
+        &world, &(struct repl_request){.machine = &repl_switchover, .to = "b", .by = "x"}, &plan,
+        &change));
+    own = change.own;
+    gtm_operation_copy(&op, &change.op);
+    world.op = &op;
+    memcpy(reports[A].prepared, op.id, sizeof(op.id));
+    assert_true(decide() && own.state == REPL_HANDING);
+    for (int m = 0; m < MEMBERS; m++) {
+        reports[m].epoch = own.epoch;
+        reports[m].state = REPL_HANDING;
+    }
+}
+
+/* What its agent does, once it has remembered what it must. */
+static enum repl_action_kind next_of(int m, struct repl_database db)
+{
+    struct repl_mind mind = {
+        .memory = {.epoch = 2, .sync_version = 1, .led = m ? 0 : 2, .known = 2},
+        .grant = {.stored_ms = NOW_MS, .settled = true}};
+    struct repl_action action;
+    struct repl_report report;
+    repl_member_next(&mind, &view, m, &db, &action, &report);
+    repl_member_did(&mind, &action, NULL, NOW_MS);
+    repl_member_next(&mind, &view, m, &db, &action, &report);
+    return action.kind;
+}
+
+static void a_planned_move_neither_kills_nor_seals_a_primary_that_is_busy(void **state)
+{
+    hand_over();
+    reports[A].db = (struct repl_database){.writer = true, .upstream = REPL_NOBODY};
+    assert_int_equal(next_of(A, reports[A].db), REPL_DO_NOTHING);
+    assert_false(decide());
+    world.op_heard_ms -= 11000;
+    assert_true(decide() && op.state == GTM_OPERATION_ABORTED);
+    assert_true(own.state == REPL_ACTIVE && own.member == A);
+}
+
+static void a_primary_that_ends_in_a_planned_move_is_failed_over(void **state)
+{
+    hand_over();
+    restart(A, 0);
+    assert_true(decide() && op.state == GTM_OPERATION_ABORTED);
+    world.op = NULL;
+    reports[A].epoch = own.epoch;
+    assert_int_equal(promoted(7), B);
+}
+
+static void the_target_of_a_hand_over_is_promoted_without_a_seal(void **state)
+{
+    hand_over();
+    reports[A].db.role = REPL_STANDBY;
+    reports[A].db.writer = false;
+    reports[A].db.clean = reports[B].db.streaming = true;
+    reports[B].db.position = reports[A].db.position;
+    assert_true(decide() && own.state == REPL_PROMOTING);
+    assert_int_equal(next_of(B, reports[B].db), REPL_DO_PROMOTE);
+    reports[B].db.position.lsn++; /* somebody writes there */
+    assert_int_equal(next_of(B, reports[B].db), REPL_DO_SEAL);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -230,6 +322,12 @@ int main(void)
         cmocka_unit_test_setup(empty_and_loading_servers_are_no_candidates, setup),
         cmocka_unit_test_setup(a_restarted_primary_is_not_made_one_by_its_agent, setup),
         cmocka_unit_test_setup(an_agent_lets_the_tether_go_only_after_the_store_knows, setup),
+        cmocka_unit_test_setup(time_in_which_nobody_saw_the_lag_counts_as_lost, setup),
+        cmocka_unit_test_setup(a_standby_that_came_after_the_last_report_must_be_sealed_too, setup),
+        cmocka_unit_test_setup(a_planned_move_neither_kills_nor_seals_a_primary_that_is_busy,
+                               setup),
+        cmocka_unit_test_setup(a_primary_that_ends_in_a_planned_move_is_failed_over, setup),
+        cmocka_unit_test_setup(the_target_of_a_hand_over_is_promoted_without_a_seal, setup),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
