@@ -80,6 +80,7 @@ static void run(struct agent__member *m, const struct repl_group *group, int me,
     job->call.history = own->history;
     job->call.moving = own->state != REPL_ACTIVE || (own->operation[0] && !own->asks);
     job->call.timeline = own->timeline;
+    job->call.floor = own->floor.lsn;
     job->call.primary = own->epoch && own->state != REPL_SEALING ? own->member : REPL_NOBODY;
     for (int other = 0; other < job->spec.members_count; other++) {
         const struct repl_report *fresh = repl_fresh(&group->view, other);

@@ -8,6 +8,7 @@
 
 #define LOOK_MS       100u
 #define LOOK_QUICK_MS 5u
+#define MANAGED_TIMES 4u /* as long, where each look is a program or a request */
 
 /* Does the operation wait for what the next look may find? */
 static bool awaited(const struct repl_own *own, int me, const struct repl_report *report)
@@ -23,9 +24,12 @@ uint32_t repl_member_pause_ms(const struct repl_view *view, int me,
                               const struct repl_report *report)
 {
     const struct repl_own *own = view->own;
-    if (own->operation[0] && !own->parked && !own->asks && awaited(own, me, report) &&
-        !report->trouble[0])
-        return LOOK_QUICK_MS;
+    bool moves = own->operation[0] && !own->parked && !own->asks;
+    uint32_t times = repl_traits(view->spec)->managed ? MANAGED_TIMES : 1;
+    if (moves && awaited(own, me, report) && !report->trouble[0])
+        return LOOK_QUICK_MS * times;
+    if (times > 1)
+        return moves ? LOOK_MS : LOOK_MS * times;
     return report->db.role == REPL_STARTING ? LOOK_MS / 4 : LOOK_MS;
 }
 
@@ -55,7 +59,10 @@ bool repl_report_is_news(const struct repl_view *view, int me, const struct repl
                          const struct repl_report *report)
 {
     const struct repl_database *was = &written->db, *is = &report->db;
-    bool watched = report->sealed || (view->own->state != REPL_ACTIVE && view->own->next == me);
+    /* The primary of a managed group may know the lag of its successor only by this. */
+    bool watched = report->sealed || (view->own->next == me &&
+                                      (view->own->state != REPL_ACTIVE ||
+                                       (repl_traits(view->spec)->managed && !view->own->asks)));
     for (int m = 0; is->role == REPL_PRIMARY && m < view->spec->members_count; m++)
         if (was->followers[m].connected != is->followers[m].connected)
             return true;

@@ -75,6 +75,7 @@ struct repl_call {
         streaming;             /* standbys that say so of this member, for a store that does not */
     int primary;               /* who writes `timeline`, or is about to; or REPL_NOBODY */
     uint32_t timeline;         /* the group's */
+    uint64_t floor;            /* where that one began */
     const atomic_bool *cancel; /* set by another thread: end soon, as a failure */
     atomic_uint *percent;      /* of a long action, for that thread */
 };
@@ -136,5 +137,6 @@ struct repl_driver_opts {
 struct repl_driver *repl_driver_open(const struct repl_driver_opts *opts);
 struct repl_driver *repl_postgresql_open(const struct repl_driver_opts *opts);
 struct repl_driver *repl_redis_open(const struct repl_driver_opts *opts);
+struct repl_driver *repl_exec_open(const struct repl_driver_opts *opts);
 
 #endif

@@ -11,6 +11,8 @@ struct repl_driver *repl_driver_open(const struct repl_driver_opts *opts)
         return repl_postgresql_open(opts);
     case REPL_REDIS:
         return repl_redis_open(opts);
+    case REPL_EXEC:
+        return repl_exec_open(opts);
     default:
         return NULL;
     }

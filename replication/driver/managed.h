@@ -17,9 +17,10 @@
 struct repl_sight {
     enum repl_role role;
     bool writer;        /* neither PRIMARY nor STANDBY: it may take writes without a promotion */
+    bool writer_untold; /* … or it does not say: then it may, if it was the primary last */
     uint64_t system_id; /* the same for all copies of its data; 0 = it does not say */
-    /* PRIMARY: of its last write. STANDBY: of the last that it holds. Members that follow one
-     * primary count alike. */
+    /* PRIMARY: of its last write. STANDBY: of the last that it holds. All members count alike,
+     * and a promotion goes on from there. */
     uint64_t position;
 
     /* STANDBY */
@@ -34,17 +35,17 @@ struct repl_sight {
     uint32_t tether_ms; /* it refuses writes so long after the last of those has left; 0 = no */
 };
 
-enum repl_verb {
+enum repl_deed_verb {
     REPL_VERB_SEAL = 0, /* standby: drops its upstream. Result: STANDBY of REPL_NOBODY */
     REPL_VERB_PROMOTE,  /* standby: takes writes. Result: PRIMARY */
     /* Takes no more writes, also after a restart, and lets its standbys have the last. Result: no
      * writer; for a planned move STANDBY of REPL_NOBODY. */
     REPL_VERB_DEMOTE,
     REPL_VERB_FOLLOW, /* standby: streams from action->member. Result: that upstream */
-    REPL_VERBS
+    REPL_DEED_VERBS
 };
 struct repl_deed {
-    enum repl_verb verb;
+    enum repl_deed_verb verb;
     /* Its kind says why. DEMOTE: STOP (planned) or KILL. PROMOTE: PROMOTE, or START_PRIMARY, which
      * takes a STOP back. FOLLOW: FOLLOW; REWIND, if it has writes beyond `fork` that must go;
      * REBUILD, if all of its data must. */
@@ -62,7 +63,7 @@ struct repl_managed_ops {
     void (*close)(void *store);
 };
 
-extern const char *const repl_verb_words[REPL_VERBS];
+extern const char *const repl_deed_words[REPL_DEED_VERBS];
 
 /* Owns `store`, also when it returns NULL: out of memory. ops is borrowed. */
 struct repl_driver *repl_managed_open(const struct repl_driver_opts *opts,
