@@ -5,14 +5,12 @@
  */
 #include "gtm/base/mem.h"
 #include "gtm/drills/drills_int.h"
-#include "gtm/model/capacity.h"
 
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
-#define PUT_MS     30000u
-#define RESERVE_MS 600000
+#define PUT_MS 30000u
 
 static bool applies(const struct gtm_drill *conf)
 {
@@ -34,20 +32,11 @@ static struct gtm_practice practice_of(const struct drills__run *run)
 /* It ends by itself, so there is nothing to take back. */
 static void reserve(struct drills__run *run)
 {
-    char key[DRILLS_KEY_BYTES], text[DRILLS_KEY_BYTES];
-    int64_t now_ms = drills__now_ms(run->room);
-    snprintf(key, sizeof(key), GTM_RESERVE_PREFIX "%s", run->op.from);
-    struct gtm_json *has = drills__read(run->opts->store, key, NULL);
-    bool stands = gtm_json_i64(has, "until", 0) > now_ms + RESERVE_MS / 2;
-    gtm_json_free(has);
-    if (stands || !run->revision)
-        return;
-    snprintf(text, sizeof(text), "{\"v\":1,\"until\":%" PRId64 ",\"by\":\"drill\"}",
-             now_ms + RESERVE_MS);
-    const struct gtm_store_change put = {GTM_STORE_PUT, key,           text,
-                                         strlen(text),  GTM_STORE_ANY, false};
-    drills__sent(
-        run, gtm_store_commit(run->opts->store, &put, 1, drills__committed, drills__pending(run)));
+    const struct gtm_reserve_write write = {run->op.from, &run->op, drills__now_ms(run->room),
+                                            NULL};
+    if (run->revision && gtm_reserve_get(run->opts->store, write.region, write.now_ms).due)
+        drills__sent(run, gtm_reserve_commit(run->opts->store, &write, drills__committed,
+                                             drills__pending(run)));
 }
 
 static enum drills__found found_by(const struct drills__run *run,

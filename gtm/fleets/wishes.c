@@ -4,6 +4,7 @@
  * forbids lowering. Each leaves a sentence for `fleet why`.
  */
 #include "gtm/fleets/fleets_int.h"
+#include "gtm/operations/operations.h"
 
 #include <inttypes.h>
 #include <math.h>
@@ -76,15 +77,9 @@ static void wish(struct gtm_wishes *w, enum gtm_wish_kind kind, const char *word
 
 bool fleets__reserved(const struct gtm_fleets *room, size_t region)
 {
-    char key[FLEETS_KEY_BYTES];
-    struct gtm_store_entry entry;
-    snprintf(key, sizeof(key), GTM_RESERVE_PREFIX "%s", room->intent->regions[region].name);
-    if (gtm_store_get(room->opts.store, key, &entry))
-        return false;
-    struct gtm_json *json = gtm_json_parse(entry.value, entry.value_len, NULL);
-    bool in_force = gtm_json_i64(json, "until", 0) > fleets__wall_ms(room);
-    gtm_json_free(json);
-    return in_force;
+    return gtm_reserve_get(room->opts.store, room->intent->regions[region].name,
+                           fleets__wall_ms(room))
+        .stands;
 }
 
 /* --- floors and ceilings --- */

@@ -121,6 +121,7 @@ static void on_orders(void *arg)
     struct gtm_groups *groups = arg;
     struct gtm_executor_orders orders;
     unsigned roles = groups->opts.now->node->roles & (GTM_ROLE_CONTROLLER | GTM_ROLE_HEALTH);
+    gtm_groups__read_drills(groups);
     if (!groups->acts || !roles || groups->stored == 0) {
         gtm_executor_free(groups->executor);
         groups->executor = NULL;

@@ -40,6 +40,7 @@ struct gtm_groups {
     size_t stored;       /* of them */
     bool incomplete;     /* there was no memory for one */
     bool acts;
+    bool unrehearsed; /* a drill with when_overdue: approve is overdue; a second old at most */
     struct gtm_timer *names_timer, *specs_timer, *orders_timer;
     struct gtm_store_watch *head_watch;
     struct gtm__groups_commit *commit; /* under way; one at a time */
@@ -83,6 +84,7 @@ void gtm_groups__preflight(const struct repl_view *view, struct gtm_problem_list
 void gtm_groups__sweep(struct gtm_groups *groups);
 
 /* orders.c: as the store has them now. */
+void gtm_groups__read_drills(struct gtm_groups *groups); /* sets `unrehearsed` */
 void gtm_groups__orders(const struct gtm_groups *groups, struct gtm_executor_orders *ret);
 /* Every second. */
 void gtm_groups__mind_store(struct gtm_groups *groups);

@@ -38,25 +38,25 @@ static bool paused(const struct gtm_groups *groups)
     return get_order(groups, GTM_AUTOMATION_KEY, "", &order) && order.kind == GTM_ORDER_PAUSE;
 }
 
-/* By this node's own clock: the leader has only noted when it will be so. */
-static bool unrehearsed(const struct gtm_groups *groups)
+void gtm_groups__read_drills(struct gtm_groups *groups)
 {
     const struct gtm_intent *intent = groups->opts.now->intent;
-    bool overdue = false;
+    groups->unrehearsed = false;
     for (const struct gtm_json *item = gtm_json_first(gtm_intent_section(intent, "drills"));
-         item && !overdue; item = gtm_json_next(item)) {
+         item && !groups->unrehearsed; item = gtm_json_next(item)) {
         char key[REPL_KEY_BYTES];
         struct gtm_store_entry entry;
         struct gtm_json *at = NULL;
         struct gtm_drill drill;
         gtm_drill_read(intent, item, &drill);
         snprintf(key, sizeof(key), GTM_DRILL_STATE_PREFIX "%.64s", drill.name);
-        overdue = drill.overdue_lowers && !gtm_store_get(groups->opts.store, key, &entry) &&
-                  !gtm_json_parse_member(entry.value, entry.value_len, "overdue_ms", &at) &&
-                  gtm_json_as_i64(at, INT64_MAX) < gtm_wall_ms(groups->opts.common);
+        /* By this node's own clock: the leader has only noted when it will be so. */
+        groups->unrehearsed =
+            drill.overdue_lowers && !gtm_store_get(groups->opts.store, key, &entry) &&
+            !gtm_json_parse_member(entry.value, entry.value_len, "overdue_ms", &at) &&
+            gtm_json_as_i64(at, INT64_MAX) < gtm_wall_ms(groups->opts.common);
         gtm_json_free(at);
     }
-    return overdue;
 }
 
 static bool is_vantage(const struct gtm_groups *groups)
@@ -231,7 +231,7 @@ void gtm_groups__orders(const struct gtm_groups *groups, struct gtm_executor_ord
     *ret = (struct gtm_executor_orders){.head = head(groups),
                                         .older = gtm_groups_older(groups, node),
                                         .paused = paused(groups),
-                                        .unrehearsed = unrehearsed(groups),
+                                        .unrehearsed = groups->unrehearsed,
                                         .vantage = is_vantage(groups),
                                         .decides = gtm_groups__controls(groups)};
     ask_gates(groups, false, NULL, ret->forbidden);
@@ -263,7 +263,7 @@ int gtm_groups_now(const struct gtm_groups *groups, const char *group, bool plan
                                      .chance = (uint32_t)gtm_rand_next(&rand),
                                      .named_epoch = g ? g->named_epoch : 0,
                                      .paused = paused(groups),
-                                     .unrehearsed = unrehearsed(groups),
+                                     .unrehearsed = groups->unrehearsed,
                                      .forbidden = ret->forbidden,
                                      .closed = ret->closed,
                                      .unwritable = unwritable(groups, ret->unwritable)};

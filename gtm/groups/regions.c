@@ -7,7 +7,6 @@
 #include "gtm/base/log.h"
 #include "gtm/base/map.h"
 #include "gtm/base/mem.h"
-#include "gtm/model/capacity.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -15,7 +14,6 @@
 
 #define TICK_MS           200u
 #define TAKE_OVER_MS      1000u
-#define RESERVE_MS        600000
 #define BATCH_MAX         32u /* beginnings that wait for the store: their gates must not age */
 #define FAILURES_A_MINUTE 10u /* in the log */
 
@@ -96,28 +94,15 @@ static void move_users(struct charge *charge, struct gtm_region_run *r,
 
 static bool is_reserved(const struct gtm_region_run *r)
 {
-    char key[REPL_KEY_BYTES];
-    struct gtm_store_entry entry;
-    snprintf(key, sizeof(key), GTM_RESERVE_PREFIX "%s", r->roster.region);
-    struct gtm_json *has = gtm_store_get(r->parts.store, key, &entry)
-                               ? NULL
-                               : gtm_json_parse(entry.value, entry.value_len, NULL);
-    bool stands = gtm_json_i64(has, "until", 0) > gtm_wall_ms(r->parts.clock) + RESERVE_MS / 2;
-    gtm_json_free(has);
-    return stands;
+    return !gtm_reserve_get(r->parts.store, r->roster.region, gtm_wall_ms(r->parts.clock)).due;
 }
 
-/* Asks the fleets for the room, and again before that ends: so it lapses when nobody goes on. */
 static void reserve(struct charge *charge, const struct gtm_region_run *r)
 {
-    char key[REPL_KEY_BYTES], text[REPL_TEXT_BYTES];
-    snprintf(key, sizeof(key), GTM_RESERVE_PREFIX "%s", r->roster.region);
-    snprintf(text, sizeof(text), "{\"v\":1,\"until\":%" PRId64 ",\"by\":\"evacuation\"}",
-             gtm_wall_ms(r->parts.clock) + RESERVE_MS);
-    const struct gtm_store_change put = {GTM_STORE_PUT, key,           text,
-                                         strlen(text),  GTM_STORE_ANY, false};
+    const struct gtm_reserve_write write = {r->roster.region, &r->op, gtm_wall_ms(r->parts.clock),
+                                            NULL};
     charge->pending++;
-    sent(charge, gtm_store_commit(r->parts.store, &put, 1, on_committed, charge));
+    sent(charge, gtm_reserve_commit(r->parts.store, &write, on_committed, charge));
 }
 
 static void look_for_room(struct gtm_region_run *r, const struct gtm_order_change *order)

@@ -34,6 +34,7 @@
 #include "gtm/operations/journal.h"
 #include "gtm/operations/orders.h"
 #include "gtm/operations/practice.h"
+#include "gtm/operations/reserve.h"
 #include "gtm/state/state.h"
 
 struct gtm_operations_opts {

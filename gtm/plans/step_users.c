@@ -4,15 +4,12 @@
  * its further steps by itself; in a drill it only says how many users that drill's order is to
  * move.
  */
-#include "gtm/model/capacity.h"
 #include "gtm/operations/operations.h"
 #include "gtm/plans/plans_int.h"
 
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
-
-#define RESERVE_MS 600000
 
 static const struct gtm_facts *facts_of(const struct plans__run *r)
 {
@@ -313,22 +310,16 @@ const struct plans__kind plans__shift = {forecast_shift, note_shift, look_shift,
 
 /* --- capacity --- */
 
-/* How long the region's reservation still stands; *ret_ours: this run has written it. */
-static int64_t reserved_ms(const struct plans__run *r, unsigned i, bool *ret_ours)
+static struct gtm_reserve reserve_of(const struct plans__run *r, unsigned i)
 {
-    struct gtm_json *has = plans__get(r->room, GTM_RESERVE_PREFIX, r->plan.steps[i].region);
-    int64_t until_ms = gtm_json_i64(has, "until", 0), now_ms = r->turn.world.now_ms;
-    *ret_ours = strcmp(gtm_json_str(has, "operation", "-"), r->op.id) == 0;
-    gtm_json_free(has);
-    return until_ms > now_ms ? until_ms - now_ms : 0;
+    return gtm_reserve_get(r->room->opts.store, r->plan.steps[i].region, r->turn.world.now_ms);
 }
 
 bool plans__reserve_due(const struct plans__run *r, unsigned i)
 {
     const struct policy_plan_at *at = &r->record.steps[i];
-    bool ours;
     return at->kind == POLICY_PLAN_CAPACITY && at->state == POLICY_PLAN_DONE && !r->record.back &&
-           reserved_ms(r, i, &ours) < RESERVE_MS / 2;
+           reserve_of(r, i).due;
 }
 
 static void judge_room(struct plans__run *r, unsigned i, struct policy_plan_forecast *ret)
@@ -345,7 +336,8 @@ static enum policy_plan_found look_room(struct plans__run *r, unsigned i, struct
                                         char text[PLANS_TEXT_BYTES])
 {
     struct policy_plan_forecast room = {0};
-    bool ours, stands = reserved_ms(r, i, &ours) >= RESERVE_MS / 2;
+    const struct gtm_reserve reserve = reserve_of(r, i);
+    bool ours = strcmp(reserve.operation, r->op.id) == 0;
     if (at->state >= POLICY_PLAN_UNDOING) {
         policy_plan_say(text, "its reservation %s", ours ? "is being withdrawn" : "is gone");
         return ours ? POLICY_PLAN_DUE : POLICY_PLAN_THERE;
@@ -357,28 +349,19 @@ static enum policy_plan_found look_room(struct plans__run *r, unsigned i, struct
         return POLICY_PLAN_FURTHER;
     }
     policy_plan_say(text, "fleets are asked for the room");
-    if (!stands)
+    if (reserve.due)
         return POLICY_PLAN_DUE;
     judge_room(r, i, &room);
     policy_plan_say(text, "%s", room.text);
     return room.word > POLICY_PLAN_WARNED ? POLICY_PLAN_WAITS : POLICY_PLAN_THERE;
 }
 
-/* Asked for again before it ends, so it lapses when nobody goes on. */
 static int act_room(struct plans__run *r, unsigned i, const struct gtm_store_change *same)
 {
-    char key[PLANS_KEY_BYTES], text[PLANS_TEXT_BYTES];
-    struct gtm_store_change changes[] = {
-        *same,
-        {.kind = GTM_STORE_DELETE,
-         .key = plans__key(GTM_RESERVE_PREFIX, r->plan.steps[i].region, key),
-         .expect = GTM_STORE_ANY}};
-    policy_plan_say(text, "{\"v\":1,\"until\":%" PRId64 ",\"by\":\"plan\",\"operation\":\"%s\"}",
-                    r->turn.world.now_ms + RESERVE_MS, r->op.id);
-    if (r->record.steps[i].state < POLICY_PLAN_UNDOING)
-        changes[1] =
-            (struct gtm_store_change){GTM_STORE_PUT, key, text, strlen(text), GTM_STORE_ANY, false};
-    return gtm_store_commit(r->room->opts.store, changes, 2, plans__committed, r->charge);
+    const struct gtm_reserve_write write = {
+        r->plan.steps[i].region, r->record.steps[i].state < POLICY_PLAN_UNDOING ? &r->op : NULL,
+        r->turn.world.now_ms, same};
+    return gtm_reserve_commit(r->room->opts.store, &write, plans__committed, r->charge);
 }
 
 const struct plans__kind plans__capacity = {judge_room, NULL, look_room, act_room};

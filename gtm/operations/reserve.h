@@ -1,0 +1,30 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * Asking the fleets for all the room that a region's loss needs (GTM_RESERVE_PREFIX). A reservation
+ * ends by itself; who still needs it asks again when it is due, so it lapses when nobody goes on.
+ * On the store's thread; times are Unix time.
+ */
+#ifndef GTM_OPERATIONS_RESERVE_H
+#define GTM_OPERATIONS_RESERVE_H
+
+#include "gtm/coord/store.h"
+#include "gtm/model/operation.h"
+
+struct gtm_reserve {
+    bool stands, due;                       /* due: it is gone, or half its time is */
+    char operation[GTM_OPERATION_ID_BYTES]; /* that has asked last; "" = not known */
+};
+struct gtm_reserve gtm_reserve_get(const struct gtm_store *store, const char *region,
+                                   int64_t now_ms);
+
+struct gtm_reserve_write {
+    const char *region;
+    const struct gtm_operation *op; /* that asks. NULL: the reservation is withdrawn */
+    int64_t now_ms;
+    const struct gtm_store_change *only_if; /* may be NULL */
+};
+/* Errors and done as in gtm_store_commit. */
+int gtm_reserve_commit(struct gtm_store *store, const struct gtm_reserve_write *write,
+                       gtm_store_done_fn *done, void *arg) GTM_MUST_CHECK;
+
+#endif
