@@ -597,7 +597,7 @@ paths:
   /drills/{drill}/reports:
     parameters: [{name: drill, in: path, required: true, schema: {type: string}}]
     get:
-      summary: "The runs of a drill, newest first"
+      summary: "The runs of a drill whose reports are kept, newest first; beyond the last 60 only id, outcome, region and began"
       responses: {"200": {$ref: "#/components/responses/DrillRunList"}, "404": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
   /drills/{drill}/run:
     parameters: [{name: drill, in: path, required: true, schema: {type: string}}]
@@ -1660,6 +1660,7 @@ components:
         ended: {type: [string, "null"], format: date-time}
         outage_ms: {type: [number, "null"], description: the upper end of its interval}
         target_ms: {type: [number, "null"]}
+        noted: {type: boolean, description: "it has notes or signatures; only where one drill is asked for"}
     DrillSlot:
       type: object
       required: [drill, level, region, at, until, held_why]
@@ -1710,6 +1711,7 @@ components:
         config: {type: object, description: the drill as the intent had it}
         config_sha256: {type: [string, "null"], description: of the whole intent}
         own_plan: {type: boolean}
+        no_users: {type: boolean, description: "level switchover in a region without endpoints: only writers move"}
         duration_ms: {type: integer, description: that was ordered}
         version: {type: string}
         next_due: {type: [string, "null"], format: date-time}
@@ -2001,7 +2003,7 @@ components:
       x-extensible-enum: [
         AddressMissing, AgentOff, AgentSilent, AlertNotDelivered, AlertRouteWrong, AliasWrong, ApiNotListening, ApprovalWaits, ArchiveHole, ArchiverFails,
         AuditBroken, AutoNeedsApproval, AutomationPaused, BudgetExceeded, CapacityDiffers, CapacityRunsOut, CapacityUnknown, CertificateExpiresSoon, CertificateWrong, CheckNotMade, ClockOff, ConfigReloadFailed,
-        CopiesNotKept, CostAbovePlan, CostInefficient, DemandAboveRoom, DiskNearlyFull, DnsNotListening, DrillFailed, DrillOrder, DrillOverdue, DrillRuns, EndpointHeld, EndpointsNotChecked, ExecutorNotRunning,
+        CopiesNotKept, CostAbovePlan, CostInefficient, DemandAboveRoom, DiskNearlyFull, DnsNotListening, DrillFailed, DrillOrder, DrillOverdue, DrillReportsFull, DrillRuns, EndpointHeld, EndpointsNotChecked, ExecutorNotRunning,
         FleetCeiling, FleetDemandUnknown, FleetEventShort, FleetFloorPutBack, FleetLate, FleetNotKept, FleetProviderFailing, FleetUnreached, FleetWrong,
         ForecastDropped, ForecastLimited, GeoDatabaseMissing,
         GeoDatabaseStale, GroupNotFounded, GroupStoreBehind, GroupUnprotected, GroupUnreadable, GroupWaits, GuardMissing,

@@ -61,9 +61,19 @@ static enum gtm_look_word all_hold(const struct policy_drill *d, struct gtm_look
     return GTM_LOOK_DONE;
 }
 
-static uint64_t lead_ms(const struct policy_drill *d, unsigned one_in)
+static uint64_t announce_ms(uint64_t duration_ms)
 {
-    return d->duration_ms / one_in < LEAD_MS ? d->duration_ms / one_in : LEAD_MS;
+    return duration_ms / 20 < LEAD_MS ? duration_ms / 20 : LEAD_MS;
+}
+
+static uint64_t baseline_ms(uint64_t duration_ms)
+{
+    return announce_ms(2 * duration_ms);
+}
+
+uint64_t policy_drill_lead_ms(uint64_t duration_ms)
+{
+    return announce_ms(duration_ms) + baseline_ms(duration_ms);
 }
 
 /* Whoever goes on hours later must not move users outside the drill's window. */
@@ -104,7 +114,8 @@ static enum gtm_look_word look_announce(struct policy_drill *d, struct gtm_look 
     stop_if_late(d, LEAD_MS);
     if (d->outcome)
         return done(look, "report", d->why);
-    return d->step_ms < lead_ms(d, 20) ? waits(look, text) : done(look, "baseline", text);
+    return d->step_ms < announce_ms(d->duration_ms) ? waits(look, text)
+                                                    : done(look, "baseline", text);
 }
 
 static enum gtm_look_word look_baseline(struct policy_drill *d, struct gtm_look *look)
@@ -114,7 +125,7 @@ static enum gtm_look_word look_baseline(struct policy_drill *d, struct gtm_look 
     stop_if_late(d, POLICY_DRILL_PATIENCE_MS);
     if (d->outcome)
         return done(look, "report", d->why);
-    if (d->parts != GTM_LOOK_DONE || d->step_ms < lead_ms(d, 10))
+    if (d->parts != GTM_LOOK_DONE || d->step_ms < baseline_ms(d->duration_ms))
         return waits(look, "scouts measure what users see on a calm day");
     return done(look, "leave", d->text);
 }

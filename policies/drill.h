@@ -70,6 +70,8 @@ void policy_drill_stop(struct policy_drill *drill, enum gtm_drill_outcome outcom
 void policy_drill_turn(struct policy_drill *drill, enum policy_drill_step step, uint64_t step_ms,
                        int64_t calendar_ms);
 void policy_drill_check(struct policy_drill *drill, enum policy_check found, const char *text);
+/* What announce and baseline take together on a calm day. */
+uint64_t policy_drill_lead_ms(uint64_t duration_ms);
 /* Is its order to be renewed, now that it is at op's step? */
 bool policy_drill_holds(const struct policy_drill *drill, const struct gtm_operation *op);
 /* How long that order stands without a renewal. */

@@ -16,6 +16,7 @@
 #define CALENDAR_DAYS     35
 #define CALENDAR_DAYS_MAX 366
 #define DURATION_MAX_S    86400
+#define RUNS              5
 #define RUNS_MAX          30
 #define TRIES_MAX         5
 #define ABORT_COSTS       "it ends, and puts back all that it has changed"
@@ -43,27 +44,12 @@ static struct gtm_drills *room_with_drill(struct gtm_api_req *req)
 
 /* --- looking --- */
 
-static void set_runs(struct gtm_drills *drills, struct gtm_json *item, uint64_t most)
-{
-    struct gtm_json *whole = gtm_drills_list(drills, gtm_json_str(item, "name", ""));
-    struct gtm_json *runs = whole ? gtm_json_array() : NULL;
-    for (const struct gtm_json *run = gtm_json_first(gtm_json_pointer(whole, "/0/runs"));
-         run && most-- > 0; run = gtm_json_next(run))
-        gtm_json_append(runs, gtm_json_copy(run));
-    gtm_json_add(gtm_json_without(item, "runs"), "runs", runs);
-    gtm_json_free(whole);
-}
-
 void gtm_api_get_drills(struct gtm_api_req *req)
 {
     struct gtm_drills *drills = room_of(req);
     uint64_t runs = 0;
-    if (!drills || !gtm_api_query_u64(req, "runs", 0, 1, RUNS_MAX, &runs))
-        return;
-    struct gtm_json *items = gtm_drills_list(drills, NULL);
-    for (struct gtm_json *item = gtm_json_first(items); item && runs; item = gtm_json_next(item))
-        set_runs(drills, item, runs);
-    gtm_api_list(req, "DrillList", items);
+    if (drills && gtm_api_query_u64(req, "runs", RUNS, 1, RUNS_MAX, &runs))
+        gtm_api_list(req, "DrillList", gtm_drills_list(drills, runs));
 }
 
 static void get_one(struct gtm_api_req *req, bool only_runs)
@@ -71,13 +57,12 @@ static void get_one(struct gtm_api_req *req, bool only_runs)
     struct gtm_drills *drills = room_with_drill(req);
     if (!drills)
         return;
-    struct gtm_json *list = gtm_drills_list(drills, gtm_api_path(req, "drill"));
-    const struct gtm_json *item = gtm_json_first(list);
+    struct gtm_json *item = gtm_drills_get(drills, gtm_api_path(req, "drill"));
     if (only_runs)
         gtm_api_list(req, "DrillRunList", gtm_json_copy(gtm_json_get(item, "runs")));
     else
         gtm_api_item(req, 200, "Drill", gtm_json_copy(item));
-    gtm_json_free(list);
+    gtm_json_free(item);
 }
 
 void gtm_api_get_drill(struct gtm_api_req *req)

@@ -12,7 +12,7 @@
 #include "gtm/base/mem.h"
 #include "gtm/base/timetext.h"
 #include "gtm/coord/audit.h"
-#include "gtm/model/drill.h"
+#include "gtm/drills/drills.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -297,16 +297,19 @@ static int commit(struct call *c)
                                           .subject = subject,
                                           .why = given(c, "text"),
                                           .after = one};
-    const struct gtm_store_change changes[] = {
-        {.kind = GTM_STORE_CHECK, .key = c->report_key, .expect = c->report_revision},
-        {.kind = GTM_STORE_PUT,
-         .key = c->notes_key,
-         .value = all,
-         .value_len = all ? strlen(all) : 0,
-         .expect = c->notes_revision}};
+    struct gtm_drill_change kept = {0};
     int rc = !all || !one ? GTM_ENOMEM
-             : d->store   ? gtm_audit_commit(d->store, &entry, changes, 2, on_committed, c)
+             : d->drills  ? gtm_drills_noted(d->drills, gtm_json_str(c->report, "drill", ""), c->id,
+                                             strlen(all), &kept)
                           : GTM_ESTATE;
+    if (!rc) {
+        const struct gtm_store_change changes[] = {
+            {.kind = GTM_STORE_CHECK, .key = c->report_key, .expect = c->report_revision},
+            {GTM_STORE_PUT, c->notes_key, all, strlen(all), c->notes_revision, false},
+            gtm_drill_change_step(&kept)};
+        rc = gtm_audit_commit(d->store, &entry, changes, 3, on_committed, c);
+    }
+    gtm_free(kept.text);
     gtm_free(all);
     gtm_free(one);
     return rc;

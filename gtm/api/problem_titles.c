@@ -45,6 +45,7 @@ static const struct title {
     {"DrillFailed", "The last run of @ did not pass"},
     {"DrillOrder", "A drill has moved users away, for practice"},
     {"DrillOverdue", "@ is overdue"},
+    {"DrillReportsFull", "A signed or annotated report of @ goes next"},
     {"DrillRuns", "@ runs"},
     {"EndpointHeld", "@ is well again, but held back"},
     {"EndpointsNotChecked", "Endpoints are not checked"},

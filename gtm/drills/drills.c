@@ -150,12 +150,20 @@ static void on_change(void *arg, const struct gtm_store_entry *entry)
     gtm_timer_soon(room->tick, 0);
 }
 
+static void on_kept(void *arg, const struct gtm_store_entry *entry)
+{
+    (void)entry;
+    ((struct gtm_drills *)arg)->kept.known = false;
+}
+
 void gtm_drills_second(struct gtm_drills *drills)
 {
     on_tick(drills);
     if (!drills->pending && leads(drills) && drills->opts.begun(drills->opts.ctx) &&
         drills->opts.knows_the_time(drills->opts.ctx) && drills__refresh(drills))
         drills__schedule(drills);
+    if (!drills->pending && leads(drills))
+        drills__keep(drills);
 }
 
 struct gtm_drills *gtm_drills_new(const struct gtm_drills_opts *opts)
@@ -166,6 +174,7 @@ struct gtm_drills *gtm_drills_new(const struct gtm_drills_opts *opts)
     room->opts = *opts;
     room->tick = gtm_timer_new(opts->loop, on_tick, room);
     if (room->tick && gtm_store_watch(opts->store, GTM_RUN_PREFIX, on_change, room) &&
+        gtm_store_watch(opts->store, GTM_DRILL_KEPT_PREFIX, on_kept, room) &&
         gtm_store_watch(opts->store, GTM_DRILL_STOP_KEY, on_change, room))
         return room;
     gtm_drills_free(room);

@@ -56,8 +56,10 @@ void gtm_drills_metrics(struct gtm_drills *drills, struct gtm_metrics *m);
 
 /* --- looking; all from memory, new JSON, NULL without memory --- */
 
-/* An item for each drill, or (name not NULL) for that one, then with all its past runs. */
-struct gtm_json *gtm_drills_list(struct gtm_drills *drills, const char *name);
+/* An item for each drill, with its last `runs` (at most 60). */
+struct gtm_json *gtm_drills_list(struct gtm_drills *drills, size_t runs);
+/* The item of one, with all runs whose reports are kept; NULL also when there is no such drill. */
+struct gtm_json *gtm_drills_get(struct gtm_drills *drills, const char *name);
 /* The slots of all schedules in the next days (1..366), by time; at most 500. */
 struct gtm_json *gtm_drills_calendar(struct gtm_drills *drills, unsigned days);
 /* The report so far of the run that goes on; NULL also when none does. */
@@ -85,5 +87,16 @@ int gtm_drills_run(struct gtm_drills *drills, const struct gtm_drill_word *word,
 int gtm_drills_abort(struct gtm_drills *drills, const struct gtm_drill_word *word,
                      char ret_id[GTM_OPERATION_ID_BYTES], gtm_store_done_fn *done, void *arg,
                      struct gtm_error *err) GTM_MUST_CHECK;
+
+/* For the commit that adds a note to a report, which is then kept longer. */
+struct gtm_drill_change {
+    char key[sizeof(GTM_DRILL_KEPT_PREFIX) + GTM_OPERATION_NAME_BYTES];
+    char *text; /* for gtm_free */
+    int64_t revision;
+};
+/* notes_bytes: of all its notes. GTM_ENOMEM. */
+int gtm_drills_noted(const struct gtm_drills *drills, const char *drill, const char *id,
+                     size_t notes_bytes, struct gtm_drill_change *ret) GTM_MUST_CHECK;
+struct gtm_store_change gtm_drill_change_step(const struct gtm_drill_change *change); /* borrows */
 
 #endif

@@ -9,7 +9,7 @@
 #include "gtm/drills/part.h"
 
 #define DRILLS_KEY_BYTES 128
-#define DRILLS_RUNS_KEEP 60 /* reports of one drill */
+#define DRILLS_RUNS_KEEP 60 /* summaries in a drill's state */
 #define DRILLS_RUNS_SHOW 5
 
 /* A drill of the intent in force. */
@@ -21,7 +21,16 @@ struct drills__entry {
      * {NAME: passed_ms}, runs: [summary…]}. NULL: there is none yet. */
     struct gtm_json *state;
     int64_t state_revision;
-    int64_t told_ms; /* the last slot whose missing was an event */
+    int64_t told_ms;                /* the last slot whose missing was an event */
+    uint8_t turns[GTM_REGIONS_MAX]; /* what regions.c has found out, until: */
+    uint64_t turns_until_ms;
+};
+
+/* A report that is the next to be removed. */
+struct drills__going {
+    const char *why; /* static; NULL: there is none */
+    char drill[GTM_OPERATION_NAME_BYTES], id[GTM_OPERATION_ID_BYTES];
+    bool noted;
 };
 
 struct gtm_drills {
@@ -36,6 +45,11 @@ struct gtm_drills {
         enum policy_drill_step step;
         int64_t began_ms; /* at the latest; on the boot-time clock */
     } timed;              /* the step that this node has seen last */
+    struct {
+        bool known; /* since the lists last changed */
+        struct drills__going due, at_risk;
+        char told[GTM_OPERATION_ID_BYTES];
+    } kept;
     struct gtm_log_limit failures;
 };
 
@@ -57,13 +71,32 @@ void drills__schedule(struct gtm_drills *room);
 struct gtm_json *drills__state_copy(const struct gtm_drills *room,
                                     const struct drills__entry *entry);
 void drills__state_key(const char *name, char out[DRILLS_KEY_BYTES]);
-/* The region that the `ahead`-th run from now leaves; "" = none. */
-const char *drills__region(const struct gtm_drills *room, const struct drills__entry *entry,
-                           unsigned ahead);
+/* From its beginning until users are home, if nothing has to wait; of a copy, its bound. */
+int64_t drills__whole_ms(const struct gtm_intent *intent, const struct gtm_drill *conf);
 /* Why its calendar forbids a run from then on; false: it does not. */
 bool drills__forbidden(const struct gtm_intent *intent, const struct gtm_drill *conf,
                        int64_t from_ms, char why[GTM_OPERATION_TEXT_BYTES]);
 int64_t drills__overdue_ms(const struct gtm_drills *room, const struct drills__entry *entry);
+
+/* regions.c. The region that the `ahead`-th run from now leaves; "" = none. */
+const char *drills__region(const struct gtm_drills *room, struct drills__entry *entry,
+                           unsigned ahead);
+/* Into the record of a run that begins: those that `next` has skipped for it. */
+void drills__tell_passed_over(struct drills__run *run, const struct drills__entry *entry);
+bool drills__has_endpoints(const struct gtm_intent *intent, const char *region);
+/* Its endpoints are well, and yet no user is sent there. */
+bool drills__stands_by(const struct gtm_drills *room, const char *region);
+
+/* kept.c. The drill's list of reports with one more, for the commit that stores it. GTM_ENOMEM. */
+int drills__kept_add(const struct gtm_drills *room, const char *drill,
+                     const struct gtm_json *summary, size_t bytes,
+                     struct gtm_drill_change *ret) GTM_MUST_CHECK;
+/* New; the newest first. */
+struct gtm_json *drills__kept_runs(const struct gtm_drills *room,
+                                   const struct drills__entry *entry);
+void drills__keep(
+    struct gtm_drills *room); /* the leader's, every second: removes one, if any is due */
+void drills__kept_problems(struct gtm_drills *room, struct gtm_problem_list *list);
 
 /* words.c. slot_ms 0: by hand. */
 int drills__begin(struct gtm_drills *room, const struct gtm_drill_word *word, int64_t slot_ms,
@@ -81,7 +114,9 @@ void drills__turn(struct gtm_drills *room);
 void drills__put_order(struct drills__run *run, unsigned percent,
                        char text[GTM_OPERATION_TEXT_BYTES]);
 
-/* part_order.c. How long users may take to come home by their ramps. */
+/* part_order.c. Endpoints of the region that have all their users. */
+size_t drills__serving(const struct gtm_drills *room, const char *region);
+/* How long users may take to come home by their ramps. */
 uint64_t drills__home_ms(const struct drills__run *run);
 /* In `return`: since a part first asked this, which it does once the order is gone. Notes in own.
  */

@@ -38,6 +38,14 @@ static inline bool drills__breaks(const struct drills__run *run)
     return run->conf.plan && run->conf.level == GTM_DRILL_FAULT;
 }
 
+/* Is it one of the groups that level switchover moves, if it writes in the region? */
+bool drills__selects(const struct gtm_drill *conf, const struct gtm_group *group);
+/* Only writers move: the region has no endpoints, so there is no order, and no scout goes out. */
+static inline bool drills__no_users(const struct drills__run *run)
+{
+    return gtm_json_bool(run->record, "no_users", false);
+}
+
 /* Any function may be NULL. text: what was found, or what is waited for. */
 struct drills__part {
     const char *name; /* in the record's "parts" */

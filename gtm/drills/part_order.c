@@ -21,10 +21,10 @@ struct census {
     const char *pool, *endpoint; /* the first that has not all its users */
 };
 
-static struct census take_census(const struct drills__run *run)
+static struct census census_of(const struct gtm_drills *room, const char *name)
 {
-    const struct gtm_facts *facts = gtm_state_facts(run->opts->state);
-    int region = gtm_intent_region(facts->intent, run->op.from);
+    const struct gtm_facts *facts = gtm_state_facts(room->opts.state);
+    int region = gtm_intent_region(facts->intent, name);
     struct census c = {.pool = ""};
     for (size_t p = 0; p < facts->intent->pools_count; p++) {
         const struct gtm_pool *pool = &facts->intent->pools[p];
@@ -45,6 +45,16 @@ static struct census take_census(const struct drills__run *run)
         }
     }
     return c;
+}
+
+static struct census take_census(const struct drills__run *run)
+{
+    return census_of(run->room, run->op.from);
+}
+
+size_t drills__serving(const struct gtm_drills *room, const char *region)
+{
+    return census_of(room, region).whole;
 }
 
 uint64_t drills__home_ms(const struct drills__run *run)

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * What scouts say of a drill: whether it may go on, when users have left and are home, and what
- * they saw.
+ * they saw. own: `standby`, writers leave a region to which no user is sent, so scouts only see
+ * whether others suffer; `home`, one was answered there again.
  */
 #include "gtm/drills/drills_int.h"
 #include "gtm/scouts/scouts.h"
@@ -30,11 +31,17 @@ static bool has_left(const struct gtm_operation *op)
     return false;
 }
 
+static bool stands_by(const struct gtm_json *own)
+{
+    return gtm_json_bool(own, "standby", false);
+}
+
 static void precheck(struct drills__run *run, struct gtm_json *own)
 {
     char why[GTM_OPERATION_TEXT_BYTES] = "";
     unsigned names = gtm_scouts_targets(run->opts->scouts, run->op.from, why);
-    (void)own;
+    if (run->conf.level == GTM_DRILL_SWITCHOVER && drills__stands_by(run->room, run->op.from))
+        gtm_json_add_bool(own, "standby", true);
     if (names)
         drills__check(run, "scouts", DRILLS_OK, "names that lead to %s and are asked: %u",
                       run->op.from, names);
@@ -53,7 +60,6 @@ static void watch(struct drills__run *run, struct gtm_json *own)
 {
     struct policy_drill *drill = &run->drill;
     struct gtm_scouts_now now;
-    (void)own;
     if (drill->step < POLICY_DRILL_BASELINE)
         return;
     ask(run, &now);
@@ -64,9 +70,12 @@ static void watch(struct drills__run *run, struct gtm_json *own)
         drills__stop(run, GTM_DRILL_INCONCLUSIVE, "%s", now.text);
     if (!baseline)
         return;
-    drill->parts = now.word == GTM_SCOUTS_WELL && now.in_region > 0 ? GTM_LOOK_DONE : GTM_LOOK_WAIT;
+    drill->parts = now.word == GTM_SCOUTS_WELL && (now.in_region > 0 || stands_by(own))
+                       ? GTM_LOOK_DONE
+                       : GTM_LOOK_WAIT;
     snprintf(drill->text, sizeof(drill->text), "%s", now.text);
-    if (now.word == GTM_SCOUTS_WELL && now.in_region == 0 && run->step_ms > CATCH_UP_MS)
+    if (now.word == GTM_SCOUTS_WELL && drill->parts != GTM_LOOK_DONE && now.in_region == 0 &&
+        run->step_ms > CATCH_UP_MS)
         drills__stop(run, GTM_DRILL_INCONCLUSIVE,
                      "no scout is sent to %s, so none would see its users leave: does it only "
                      "stand by, or is a geo database missing? gtmctl explain NAME",
@@ -84,7 +93,7 @@ static enum gtm_look_word come_back(struct drills__run *run, struct gtm_json *ow
     /* While the order stands nobody can come, and waiting here would hide that it is stuck. */
     gtm_practice_now(run->opts->operations, run->op.id, &order);
     if (run->drill.outcome || order.state == GTM_PRACTICE_IN_FORCE || now.in_region > 0 ||
-        now.word == GTM_SCOUTS_LOST ||
+        stands_by(own) || now.word == GTM_SCOUTS_LOST ||
         drills__homeward_ms(run, own) > drills__home_ms(run) + run->conf.duration_ms)
         return GTM_LOOK_DONE;
     snprintf(text, GTM_OPERATION_TEXT_BYTES, "no scout has come back to %s yet", run->op.from);
@@ -105,7 +114,7 @@ static void verify(struct drills__run *run, struct gtm_json *own)
     if (!now.caught_up)
         drills__stop(run, GTM_DRILL_INCONCLUSIVE, "not all scouts have told what they saw: %s",
                      now.text);
-    if (run->drill.outcome)
+    if (run->drill.outcome || stands_by(own))
         return;
     /* Once is enough: where a name leads to several regions, the next answers may be others'. */
     if (now.in_region > 0 && !gtm_json_get(own, "home"))
@@ -122,7 +131,6 @@ static double figure(const struct drills__run *run, const char *pointer)
 
 static void report(struct drills__run *run, struct gtm_json *own)
 {
-    (void)own;
     if (!has_left(&run->op))
         return;
     if (!gtm_json_pointer(run->record, "/scouts/phases"))
@@ -141,7 +149,9 @@ static void report(struct drills__run *run, struct gtm_json *own)
                                                    figure(run, "/scouts/outage_ms/from"), -1});
     drills__measure(run, &(struct drills__measure){"failed requests", "requests", -1,
                                                    figure(run, "/scouts/failed"), -1, -1});
-    if (!pretended)
+    if (stands_by(own))
+        drills__left_out(run, "users: %s stands by, so none had to leave", run->op.from);
+    else if (!pretended)
         drills__measure(
             run, &(struct drills__measure){"until all scouts had left", "ms", -1, left_ms, -1, -1});
     if (!gtm_json_as_bool(gtm_json_pointer(run->record, "/scouts/whole"), false))

@@ -144,14 +144,6 @@ static void note_group(struct writers__turn *t, const struct gtm_group *conf)
     writers__plan_ledger(t);
 }
 
-static bool is_selected(const struct gtm_json *names, const char *group)
-{
-    for (const struct gtm_json *one = gtm_json_first(names); one; one = gtm_json_next(one))
-        if (gtm_json_as_str(one) && strcmp(gtm_json_as_str(one), group) == 0)
-            return true;
-    return !names;
-}
-
 static bool has_member_in(const struct gtm_intent *intent, const struct gtm_group *group,
                           const char *region)
 {
@@ -202,7 +194,7 @@ void writers__precheck(struct drills__run *run, struct gtm_json *own)
     gtm_json_add_array(own, "groups");
     gtm_json_add_array(own, "elsewhere");
     for (size_t i = 0; run->opts->groups && i < intent->groups_count; i++)
-        if (gtm_group_has_agents(&intent->groups[i]) && is_selected(names, intent->groups[i].name))
+        if (drills__selects(&run->conf, &intent->groups[i]))
             count += enrol(t, &intent->groups[i], own);
     gtm_free(t);
     if (!run->opts->groups)

@@ -41,6 +41,9 @@ void drills__record_begin(struct drills__run *run, const struct gtm_drill *conf,
     gtm_json_add_str(record, "plan", conf->plan ? conf->plan : GTM_DRILL_EVACUATE);
     gtm_json_add_bool(record, "own_plan", conf->plan != NULL);
     gtm_json_add_str(record, "region", op->from[0] ? op->from : NULL);
+    gtm_json_add_bool(record, "no_users",
+                      conf->level == GTM_DRILL_SWITCHOVER && !conf->plan &&
+                          !drills__has_endpoints(run->opts->now->intent, op->from));
     gtm_json_add_time(record, "scheduled", slot_ms);
     gtm_json_add_str(record, "by", op->by);
     gtm_json_add_str(record, "reason", op->reason[0] ? op->reason : NULL);
@@ -56,6 +59,8 @@ void drills__record_begin(struct drills__run *run, const struct gtm_drill *conf,
     gtm_json_add_array(record, "not_exercised");
     gtm_json_add(record, "last_runs", drills__runs(entry ? entry->state : NULL, DRILLS_RUNS_SHOW));
     gtm_json_add_object(record, "parts");
+    if (drills__no_users(run))
+        drills__left_out(run, "users: %s has no endpoints, so only writers moved", op->from);
     drills__record_read(run);
     drills__record_outcome(run);
 }
@@ -296,31 +301,25 @@ static struct gtm_json *summary(const struct drills__run *run)
     struct gtm_json *line = gtm_json_object();
     for (size_t i = 0; i < sizeof(keys) / sizeof(keys[0]); i++)
         gtm_json_add_str(line, keys[i], gtm_json_str(run->record, keys[i], NULL));
+    bool moved = gtm_drill_moves(run->conf.level) && !drills__no_users(run);
     /* The first measure of a drill that moves users is their outage. */
     gtm_json_add_figure(
         line, "outage_ms",
-        gtm_drill_moves(run->conf.level)
-            ? gtm_json_as_num(gtm_json_pointer(run->record, "/measures/0/actual"), -1)
-            : -1);
-    gtm_json_add_figure(line, "target_ms",
-                        gtm_drill_moves(run->conf.level) ? (double)run->conf.target_ms : -1);
+        moved ? gtm_json_as_num(gtm_json_pointer(run->record, "/measures/0/actual"), -1) : -1);
+    gtm_json_add_figure(line, "target_ms", moved ? (double)run->conf.target_ms : -1);
     return line;
 }
 
-/* The drill's state with this run, new. ret_oldest: the run that gives way to it, or "". */
-static char *state_after(struct drills__run *run, const struct drills__entry *entry, int64_t end_ms,
-                         char ret_oldest[GTM_OPERATION_ID_BYTES])
+/* The drill's state with this run, new. */
+static char *state_after(struct drills__run *run, const struct drills__entry *entry,
+                         const struct gtm_json *line, int64_t end_ms)
 {
     struct gtm_json *state = drills__state_copy(run->room, entry), *runs = gtm_json_array();
+    gtm_json_append(runs, gtm_json_copy(line));
     size_t count = 1;
-    gtm_json_append(runs, summary(run));
-    for (const struct gtm_json *r = gtm_json_first(gtm_json_get(state, "runs")); r;
-         r = gtm_json_next(r)) {
-        if (count++ < DRILLS_RUNS_KEEP)
-            gtm_json_append(runs, gtm_json_copy(r));
-        else
-            snprintf(ret_oldest, GTM_OPERATION_ID_BYTES, "%s", gtm_json_str(r, "id", ""));
-    }
+    for (const struct gtm_json *r = gtm_json_first(gtm_json_get(state, "runs"));
+         r && count++ < DRILLS_RUNS_KEEP; r = gtm_json_next(r))
+        gtm_json_append(runs, gtm_json_copy(r));
     gtm_json_add(anew(state, "runs"), "runs", runs);
     if (run->drill.outcome == GTM_DRILL_PASS) {
         struct gtm_json *regions = gtm_json_get(state, "regions");
@@ -342,22 +341,23 @@ static struct gtm_store_change deletion(const char *key)
 int drills__record_end(struct drills__run *run, const struct gtm_operation *op)
 {
     const struct drills__entry *entry = drills__entry(run->room, op->to);
-    char keys[4][DRILLS_KEY_BYTES], subject[DRILLS_KEY_BYTES], oldest[GTM_OPERATION_ID_BYTES] = "";
+    char keys[2][DRILLS_KEY_BYTES], subject[DRILLS_KEY_BYTES];
+    struct gtm_drill_change kept = {0};
     int64_t next_ms = 0;
     if (entry && !entry->trouble.text[0] &&
         policy_schedule_next(&entry->schedule, op->ended_ms, &next_ms))
         gtm_json_add_time(anew(run->record, "next_due"), "next_due", next_ms);
     drills__record_show(run->record, op);
     char *report = drills__record_print(run);
-    char *state = state_after(run, entry, op->ended_ms, oldest);
+    struct gtm_json *line = summary(run);
+    char *state = state_after(run, entry, line, op->ended_ms);
     char sha256[GTM_SHA256_HEX_BYTES];
     const char *verdict = op->why[0] ? op->why : op->steps[op->steps_count - 1].found;
-    int rc =
-        report && state && gtm_sha256_hex(report, strlen(report), sha256) ? GTM_OK : GTM_ENOMEM;
+    int rc = report && state && gtm_sha256_hex(report, strlen(report), sha256)
+                 ? drills__kept_add(run->room, op->to, line, strlen(report), &kept)
+                 : GTM_ENOMEM;
     snprintf(keys[0], DRILLS_KEY_BYTES, GTM_DRILL_REPORT_PREFIX "%s", op->id);
     drills__state_key(op->to, keys[1]);
-    snprintf(keys[2], DRILLS_KEY_BYTES, GTM_DRILL_REPORT_PREFIX "%s", oldest);
-    snprintf(keys[3], DRILLS_KEY_BYTES, GTM_DRILL_NOTES_PREFIX "%s", oldest);
     snprintf(subject, sizeof(subject), "drill/%s", op->to);
     if (!rc) {
         /* Of a drill that has left the intent, the state stays as it is. */
@@ -365,21 +365,20 @@ int drills__record_end(struct drills__run *run, const struct gtm_operation *op)
             {GTM_STORE_PUT, keys[0], report, strlen(report), GTM_STORE_ANY, false},
             deletion(GTM_DRILL_RUN_KEY),
             deletion(GTM_DRILL_STOP_KEY),
+            gtm_drill_change_step(&kept),
             {GTM_STORE_PUT, keys[1], state, strlen(state), entry ? entry->state_revision : 0,
-             false},
-            deletion(keys[2]),
-            deletion(keys[3])};
+             false}};
         const struct gtm_audit_entry audit = {op->ended_ms, "gtmd",         "gtmd",
                                               op->owner,    "drill report", subject,
                                               verdict,      op->id,         sha256};
-        rc = gtm_journal_commit(run->opts->store,
-                                &(struct gtm_journal_write){op, run->revision, &audit, more,
-                                                            !entry      ? 3
-                                                            : oldest[0] ? 6
-                                                                        : 4},
-                                drills__committed, run->room);
+        rc = gtm_journal_commit(
+            run->opts->store,
+            &(struct gtm_journal_write){op, run->revision, &audit, more, entry ? 5 : 4},
+            drills__committed, run->room);
     }
     gtm_free(report);
+    gtm_free(kept.text);
+    gtm_json_free(line);
     gtm_free(state);
     return rc;
 }

@@ -116,7 +116,8 @@ void drills__run_free(struct drills__run *run)
 static struct gtm_json *own_of(struct drills__run *run, const struct drills__part *part, bool anew)
 {
     struct gtm_json *all = gtm_json_get(run->record, "parts");
-    if (part->applies && !part->applies(&run->conf))
+    bool of_users = part == &drills__scouts || part == &drills__order || part == &drills__users;
+    if ((part->applies && !part->applies(&run->conf)) || (of_users && drills__no_users(run)))
         return NULL;
     struct gtm_json *own = anew ? NULL : gtm_json_get(all, part->name);
     return own ? own : gtm_json_add_object(gtm_json_without(all, part->name), part->name);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * When drills run, and where. A slot is marked as dealt with in the commit that begins its run, so
+ * When drills run. A slot is marked as dealt with in the commit that begins its run, so
  * it runs once or not at all, whoever leads at that second.
  */
 #include "gtm/base/mem.h"
@@ -54,32 +54,17 @@ int64_t drills__overdue_ms(const struct gtm_drills *room, const struct drills__e
     return at_ms ? at_ms + beyond_ms(room->intent, &entry->conf) : since_ms;
 }
 
-static bool has_endpoints(const struct gtm_drills *room, size_t region)
+int64_t drills__whole_ms(const struct gtm_intent *intent, const struct gtm_drill *conf)
 {
-    const struct gtm_facts *facts = gtm_state_facts(room->opts.state);
-    size_t count = 0;
-    for (size_t i = 0; facts->intent == room->intent && i < 2 * (size_t)GTM_HEALTH_COUNT; i++)
-        count += facts->tallies[region][i];
-    return count > 0;
-}
-
-const char *drills__region(const struct gtm_drills *room, const struct drills__entry *entry,
-                           unsigned ahead)
-{
-    const struct gtm_intent *intent = room->intent;
-    size_t served[GTM_REGIONS_MAX], count = 0, next = 0;
-    const char *named = entry->conf.plan && !entry->conf.region[0]
-                            ? gtm_plans_region(intent, entry->conf.plan, entry->conf.with)
-                            : entry->conf.region;
-    if (strcmp(named, GTM_DRILL_NEXT) != 0 || gtm_intent_region(intent, GTM_DRILL_NEXT) >= 0)
-        return named;
-    int last = gtm_intent_region(intent, gtm_json_str(entry->state, "turn", ""));
-    for (size_t r = 0; r < intent->regions_count; r++) {
-        if (has_endpoints(room, r))
-            served[count++] = r;
-        next = (int)r == last ? count : next;
-    }
-    return count ? intent->regions[served[(next + ahead) % count]].name : "";
+    int64_t ramp_ms = 0;
+    if (!gtm_drill_moves(conf->level))
+        return (int64_t)drills__copy_ms(conf);
+    for (size_t p = 0; p < intent->pools_count; p++)
+        ramp_ms = gtm_max(ramp_ms, intent->pools[p].failback_ramp_ms);
+    /* Leaving takes as long as users may have to wait. */
+    return (int64_t)(policy_drill_lead_ms(conf->duration_ms) + conf->target_ms +
+                     conf->duration_ms) +
+           ramp_ms;
 }
 
 bool drills__forbidden(const struct gtm_intent *intent, const struct gtm_drill *conf,
@@ -97,14 +82,19 @@ bool drills__forbidden(const struct gtm_intent *intent, const struct gtm_drill *
         snprintf(why, GTM_OPERATION_TEXT_BYTES, "calendar %.64s: %.200s", conf->calendar, err.text);
         return true;
     }
+    const struct policy_zone local = {gtm_tz_offset_s, tz};
+    int64_t whole_ms = drills__whole_ms(intent, conf);
     const struct gtm_json *span =
-        policy_calendar_forbids(calendar, &(struct policy_zone){gtm_tz_offset_s, tz}, from_ms,
-                                from_ms + (int64_t)conf->duration_ms);
+        policy_calendar_forbids(calendar, &local, from_ms, from_ms + whole_ms);
     const char *to = gtm_json_str(span, "to", NULL);
+    char reach[96] = "";
+    if (span && !policy_calendar_forbids(calendar, &local, from_ms, from_ms))
+        snprintf(reach, sizeof(reach), ", and the whole run may take %lld min",
+                 (long long)(whole_ms + 59999) / 60000);
     if (span)
-        snprintf(why, GTM_OPERATION_TEXT_BYTES, "calendar %.64s forbids %.80s%s%.10s (%.64s)",
+        snprintf(why, GTM_OPERATION_TEXT_BYTES, "calendar %.64s forbids %.60s%s%.10s (%.64s)%s",
                  conf->calendar, gtm_json_str(span, to ? "from" : "weekly", ""), to ? " to " : "",
-                 to ? to : "", zone);
+                 to ? to : "", zone, reach);
     return span != NULL;
 }
 

@@ -50,12 +50,12 @@ static bool read_running(const struct gtm_drills *room, struct gtm_operation *re
            gtm_journal_get(room->opts.store, id, ret, &revision, NULL) == GTM_OK;
 }
 
-static void add_item(struct gtm_json *list, const struct gtm_drills *room,
-                     const struct drills__entry *entry, const struct gtm_operation *running,
-                     size_t runs)
+/* Takes runs. */
+static struct gtm_json *item_of(const struct gtm_drills *room, struct drills__entry *entry,
+                                const struct gtm_operation *running, struct gtm_json *runs)
 {
     const struct gtm_drill *conf = &entry->conf;
-    struct gtm_json *item = gtm_json_append_object(list);
+    struct gtm_json *item = gtm_json_object();
     char why[GTM_OPERATION_TEXT_BYTES];
     int64_t next_ms = 0;
     if (!next_slot(entry, drills__now_ms(room), &next_ms))
@@ -79,10 +79,11 @@ static void add_item(struct gtm_json *list, const struct gtm_drills *room,
     gtm_json_add_str(item, "running", running ? running->id : NULL);
     gtm_json_add_str(item, "step", running ? gtm_operation_step(running) : NULL);
     gtm_json_add_time(item, "missed", gtm_json_i64(entry->state, "missed_ms", 0));
-    gtm_json_add(item, "runs", drills__runs(entry->state, runs));
+    gtm_json_add(item, "runs", runs);
+    return item;
 }
 
-struct gtm_json *gtm_drills_list(struct gtm_drills *drills, const char *name)
+struct gtm_json *gtm_drills_list(struct gtm_drills *drills, size_t runs)
 {
     struct gtm_operation op;
     if (!drills__refresh(drills))
@@ -90,10 +91,18 @@ struct gtm_json *gtm_drills_list(struct gtm_drills *drills, const char *name)
     const struct gtm_operation *running = read_running(drills, &op) ? &op : NULL;
     struct gtm_json *list = gtm_json_array();
     for (size_t i = 0; i < drills->count; i++)
-        if (!name || strcmp(drills->entries[i].conf.name, name) == 0)
-            add_item(list, drills, &drills->entries[i], running,
-                     name ? DRILLS_RUNS_KEEP : DRILLS_RUNS_SHOW);
+        gtm_json_append(list, item_of(drills, &drills->entries[i], running,
+                                      drills__runs(drills->entries[i].state, runs)));
     return list;
+}
+
+struct gtm_json *gtm_drills_get(struct gtm_drills *drills, const char *name)
+{
+    struct gtm_operation op;
+    struct drills__entry *entry = drills__entry(drills, name);
+    return entry ? item_of(drills, entry, read_running(drills, &op) ? &op : NULL,
+                           drills__kept_runs(drills, entry))
+                 : NULL;
 }
 
 struct gtm_json *gtm_drills_calendar(struct gtm_drills *drills, unsigned days)
@@ -118,9 +127,9 @@ struct gtm_json *gtm_drills_calendar(struct gtm_drills *drills, unsigned days)
         int64_t at_ms = next[first].at_ms;
         if (at_ms > now_ms + (int64_t)days * DAY_MS)
             break;
-        const struct drills__entry *entry = &drills->entries[first];
+        struct drills__entry *entry = &drills->entries[first];
         const char *held = held_why(drills, entry, at_ms, why);
-        int64_t until_ms = at_ms + (int64_t)entry->conf.duration_ms;
+        int64_t until_ms = at_ms + drills__whole_ms(drills->intent, &entry->conf);
         struct gtm_json *item = gtm_json_append_object(list);
         gtm_json_add_str(item, "drill", entry->conf.name);
         gtm_json_add_str(item, "level", gtm_drill_level_words[entry->conf.level]);
@@ -210,6 +219,7 @@ void gtm_drills_problems(struct gtm_drills *drills, struct gtm_problem_list *lis
     if (!drills || !drills__refresh(drills))
         return;
     tell_of_run(drills, list);
+    drills__kept_problems(drills, list);
     for (size_t i = 0; i < drills->count; i++)
         tell_of_drill(drills, &drills->entries[i], list);
 }

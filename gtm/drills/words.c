@@ -13,7 +13,7 @@
 static int prepare(struct gtm_drills *room, const struct gtm_drill_word *word, int64_t slot_ms,
                    struct drills__run **ret, struct gtm_error *err)
 {
-    const struct drills__entry *entry = drills__entry(room, word->drill);
+    struct drills__entry *entry = drills__entry(room, word->drill);
     struct drills__run *run = *ret = gtm_calloc(1, sizeof(*run));
     struct gtm_rand rand;
     if (!run) {
@@ -46,6 +46,8 @@ static int prepare(struct gtm_drills *room, const struct gtm_drill_word *word, i
     gtm_operation_begin(op, &(struct gtm_operation_turn){&policy_drill_machine, &run->drill,
                                                          drills__now_ms(room), 0});
     drills__record_begin(run, &conf, slot_ms);
+    if (!word->region)
+        drills__tell_passed_over(run, entry);
     return run->record ? GTM_OK : gtm_error_set(err, GTM_ENOMEM, "out of memory");
 }
 

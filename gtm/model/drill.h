@@ -9,6 +9,7 @@
  *     drill/run                  the record of the run that goes on: its report so far
  *     drill/stop                 {"operation", "by", "reason"}: an operator has ended it
  *     drill/state/<name>         the last slot of the schedule that was dealt with; past runs
+ *     drill/kept/<name>          the reports that are kept of it
  *     archive/drill/<id>         a report; nodes of a cluster fetch it
  *     archive/drill-notes/<id>   what people added to it; goes with it
  */
@@ -22,6 +23,7 @@
 #define GTM_DRILL_RUN_KEY       "drill/run"
 #define GTM_DRILL_STOP_KEY      "drill/stop"
 #define GTM_DRILL_STATE_PREFIX  "drill/state/"
+#define GTM_DRILL_KEPT_PREFIX   "drill/kept/"
 #define GTM_DRILL_REPORT_PREFIX "archive/drill/"
 #define GTM_DRILL_NOTES_PREFIX  "archive/drill-notes/"
 #define GTM_DRILL_NEXT          "next"     /* as a region: all in turn */

@@ -137,17 +137,17 @@ static void go_out(struct gtm_scouts *scouts, const struct gtm_operation *op,
                    enum scouts__phase phase)
 {
     struct gtm_store_entry run;
-    struct gtm_json *config = NULL;
+    struct gtm_json *record = NULL;
     if (gtm_store_get(scouts->opts.store, GTM_DRILL_RUN_KEY, &run) == GTM_OK &&
-        gtm_json_parse_member(run.value, run.value_len, "config", &config) != GTM_OK) {
+        !(record = gtm_json_parse(run.value, run.value_len, NULL))) {
         complain(scouts, "scouts stay home: the record of the drill cannot be read", GTM_EPARSE);
         return;
     }
-    scouts->party =
-        scouts__party_new(&scouts->opts, op->from, gtm_json_str(config, "resolver", NULL), phase);
-    if (!scouts->party)
+    const char *resolver = gtm_json_as_str(gtm_json_pointer(record, "/config/resolver"));
+    if (!gtm_json_bool(record, "no_users", false) &&
+        !(scouts->party = scouts__party_new(&scouts->opts, op->from, resolver, phase)))
         complain(scouts, "scouts stay home: this node finds nothing to ask", GTM_ENOTFOUND);
-    gtm_json_free(config);
+    gtm_json_free(record);
 }
 
 static void follow(void *arg)
@@ -250,6 +250,22 @@ unsigned gtm_scouts_targets(struct gtm_scouts *scouts, const char *region,
         return 0;
     }
     return scouts__choose(&scouts->opts, region, names, why);
+}
+
+bool gtm_scouts_pass_by(struct gtm_scouts *scouts, const char *region)
+{
+    const struct gtm_intent *intent = scouts->opts.now->intent;
+    struct scouts__name names[SCOUTS_NAMES_MAX];
+    struct gtm_network client;
+    struct scouts__answer answer;
+    char why[GTM_OPERATION_TEXT_BYTES];
+    int index = gtm_intent_region(intent, region);
+    unsigned count = scouts__choose(&scouts->opts, region, names, why);
+    for (unsigned i = 0; i < count; i++)
+        if (scouts__user(&scouts->opts, &names[i], (unsigned)index, &client, &answer) &&
+            scouts__leads_to(intent, &names[i], &answer, index))
+            return false;
+    return count > 0;
 }
 
 /* ---- life ---- */

@@ -46,6 +46,9 @@ void gtm_scouts_second(struct gtm_scouts *scouts);
 unsigned gtm_scouts_targets(struct gtm_scouts *scouts, const char *region,
                             char why[GTM_OPERATION_TEXT_BYTES]);
 
+/* Could names lead there, and none does, also for a user of that place? */
+bool gtm_scouts_pass_by(struct gtm_scouts *scouts, const char *region);
+
 enum gtm_scouts_word {
     GTM_SCOUTS_EARLY = 0, /* too little has been heard yet */
     GTM_SCOUTS_WELL,

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Drills on a standalone node: each outcome is made to happen."""
+import datetime
 import signal
 
 import gtmctl
@@ -23,6 +24,18 @@ def ctl(node, *args):
     ran = gtmctl.run("--socket", str(node.socket), *args)
     assert ran.code == 0, ran.out + ran.err
     return ran.out
+
+
+def test_next_passes_over_a_region_that_stands_by_and_a_calendar_minds_the_ramp_home():
+    """First: the shared node takes the same addresses."""
+    soon = datetime.datetime.now(datetime.timezone.utc) + datetime.timedelta(hours=1)
+    calendar = f'calendars: [{{name: soon, forbid: [{{weekly: "{soon.strftime("%a %H").upper()}:{soon.minute:02d}-24:00"}}]}}]'
+    text = intent(drill(**{"with": {"region": "next"}}), drill("late", schedule="0 9 29 2 *", calendar="soon"), extra=calendar)
+    text = text.replace('["us-east", "eu-west", "ap-south"]', '["eu-west", "us-east", "ap-south"]')
+    with standalone(text.replace("ramp: 0s", "ramp: 1h")) as node:
+        tried = node.post("/drills/weekly/run?dryRun=true", {}).item
+        assert tried["region"] == EU and [t for t in tried["not_exercised"] if t.startswith("us-east: its turn was passed over")]
+        assert "and the whole run may take 61 min" in node.post("/drills/late/run?dryRun=true", {}).item["verdict"]
 
 
 def test_a_pass_is_measured_and_leaves_the_world_as_it_was(node):

@@ -5,7 +5,7 @@ import signal
 
 import pytest
 from cluster_harness import Cluster, Etcd, Loopback
-from drill_world import EU, all_up, begin, drill, end, eu_is_home, intent, problems, reach, standalone
+from drill_world import EU, all_up, begin, drill, end, eu_is_home, intent, problems, reach, soaking, standalone
 from harness import address, wait_for
 from lengths import LONG, long
 from room_world import REGIONS, Loaded, without
@@ -69,6 +69,23 @@ def test_a_pretended_loss_passes_on_a_standalone_node():
         assert eu_is_home(node)
 
 
+def hand_over(node):
+    old, node.process = node.process, node.spawn("--config", "node.yaml", "--replace")
+    assert old.wait(60) == 0
+    wait_for(node.ready, "the successor serves")
+
+
+@long
+def test_a_handover_of_a_standalone_node_sends_users_home_and_is_no_pass():
+    with standalone(intent()) as node:
+        run = soaking(node)
+        hand_over(node)
+        assert eu_is_home(node)
+        end(node, run, "INCONCLUSIVE", "a node was restarted")
+        all_up(node)
+        end(node, begin(node), "PASS")
+
+
 def test_a_pretended_loss_pages_nobody_and_gives_way_to_an_operator(c):
     run = away(c, "fault", 60)
     node = c.nodes[2]
@@ -127,6 +144,18 @@ def test_the_owner_is_lost(c, signum):
         wait_for(owner.spawn_only().up, "it is up again")
         wait_for(lambda: owner.answers() is not None, "it answers")
     home([owner])
+
+
+@long
+def test_the_owner_hands_over(c):
+    """Whoever leads then: it ends, neither as a pass (its scouts were away) nor as a failure, and nothing stays."""
+    calm(c)
+    run = away(c, "weekly", KEPT_S)
+    hand_over(c.wait_leader())
+    done = end(c.nodes[0], run, "INCONCLUSIVE")
+    assert done["timeline"][-2]["step"] == "verify"
+    home(c.nodes)
+    wait_for(lambda: not [k for prefix in ("practice", "run/", "drill/run", "scout/") for k in c.etcd.keys(prefix)], "nothing is left")
 
 
 @long

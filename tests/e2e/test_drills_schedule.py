@@ -102,3 +102,43 @@ def test_a_drill_that_leaves_the_configuration_ends(c):
     apply(c, drill("other"))
     end(c.nodes[0], run, "ABORTED", "has left the configuration")
     wait_for(lambda: eu_is_home(c.nodes[0]), "users are home")
+
+
+def keep(c, name, runs):
+    """As if they had run, the newest first. Only the last three have a report."""
+    ids = [f"20200101-{n:06d}-abcdef" for n in range(len(runs), 0, -1)]
+    for run in ids[-3:]:
+        c.etcd.ctl("put", f"/gtm/v1/archive/drill/{run}", json.dumps({"v": 1, "id": run, "drill": name}))
+    lines = [{"id": run, "outcome": "PASS", "began": "2020-01-01T00:00:00.000Z", "bytes": 1000, **keys} for run, keys in zip(ids, runs)]
+    c.etcd.ctl("put", f"/gtm/v1/drill/kept/{name}", stdin=json.dumps({"v": 1, "runs": lines}))
+    return ids
+
+
+def removed(c, name, count):
+    return wait_for(lambda: len(found := audit(c, "drill report removed", name)) >= count and found, "a report is removed", every_s=0.2)
+
+
+def test_two_years_of_reports_are_kept_and_a_signed_one_longer(c):
+    apply(c, drill("nightly", level="dry_run"))
+    node = c.nodes[0]
+    *_, plain, signed = keep(c, "nightly", [{}] * 800)
+    wait_for(lambda: len(node.get("/drills/nightly/reports").items) == 800, "all are listed")
+    assert node.post(f"/drill-reports/{signed}/sign", {}).status == 200
+    run = end(node, begin(node, "nightly"), "PASS")["id"]
+    assert [e["why"] for e in removed(c, "nightly", 1)] == [f"report {plain} is removed: a drill keeps 800 reports"]
+    runs = wait_for(lambda: len(now := node.get("/drills/nightly/reports").items) == 800 and now, "the list has followed")
+    assert (runs[0]["id"], bool(runs[0]["verdict"]), runs[-1]["id"], runs[-1]["noted"]) == (run, True, signed, True)
+    assert node.get(f"/drill-reports/{plain}").status == 404 and node.get(f"/drill-reports/{signed}").item["notes"]
+    assert "780 earlier runs" in node.ctl("drill", "show", "nightly").out and not problems(node, "DrillReportsFull")
+
+
+def test_the_drill_that_takes_most_gives_way_and_no_signature_goes_quietly(c):
+    node, large = c.nodes[0], {"bytes": 31 << 20, "notes_bytes": 100}
+    *_, oldest = keep(c, "gone", [large] * 4)
+    c.etcd.ctl("put", f"/gtm/v1/archive/drill-notes/{oldest}", "{}")
+    assert oldest in wait_for(lambda: problems(node, "DrillReportsFull"), "it is told ahead")[0]["hint"]
+    small = keep(c, "small", [{"bytes": 2 << 20}] * 3)
+    assert f"{oldest}, with its notes and signatures, is removed: all reports may take 128 MiB" in removed(c, "gone", 1)[0]["why"]
+    assert [e["subject"] for e in c.wait_leader().get("/events").items if e["to"] == "report removed"] == ["drill/gone"]
+    wait_for(lambda: not problems(node, "DrillReportsFull"), "there is room")
+    assert not c.etcd.get(f"archive/drill-notes/{oldest}") and len(json.loads(c.etcd.get("drill/kept/small"))["runs"]) == len(small)

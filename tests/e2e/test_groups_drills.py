@@ -114,6 +114,26 @@ def test_a_writer_moves_and_comes_home_twice(group, node):
     assert "only a failover or switchover" in group.ctl("operation", "export", run).err
 
 
+@long
+@pytest.mark.parametrize("how", ["stands by", "has no endpoints"])
+def test_next_finds_the_writer_in_a_region_without_users(group, node, how):
+    home = group.standbys()[0]
+    group.run("switchover", "--to", home.name)
+    group.wait_whole()
+    lines = [line for line in intent(group).splitlines() if "policy: near" not in line]
+    text = "\n".join(line for line in lines if how == "stands by" or f"name: www-{home.region}," not in line) + "\n"
+    if how != "stands by":
+        text = text.replace("order: [" + ", ".join(group.world.regions), "order: [" + ", ".join(r for r in group.world.regions if r != home.region))
+    group.world.apply(text, args=["--allow-mass-delete"])
+    wait_for(lambda: node.get("/drills/weekly").item["next_region"] == home.region, "its turn")
+    run = begin(node)
+    done = end(node, run, "PASS", f"{home.region} was left")
+    assert [m[2] for m in moves(group, run)] == ["DONE", "DONE"] and group.show(node)["writer"] == home.name
+    assert [t for t in done["not_exercised"] if t.startswith(f"users: {home.region} {how}")] and (done["scouts"] is None) == done["no_users"]
+    assert "scouts stay home" not in node.log_text()
+    group.world.apply(intent(group))
+
+
 def test_an_empty_selection_is_an_error(group, node):
     with nothing_changes(group):
         tried = node.post("/drills/weekly/run?dryRun=true", {"region": group.standbys()[0].region}).item

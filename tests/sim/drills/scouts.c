@@ -103,6 +103,11 @@ unsigned gtm_scouts_targets(struct gtm_scouts *scouts, const char *region,
     return 1;
 }
 
+bool gtm_scouts_pass_by(struct gtm_scouts *scouts, const char *region)
+{
+    return false;
+}
+
 static enum gtm_scouts_word word_of(const struct scout *s, uint64_t grace_ms)
 {
     static const enum gtm_scouts_word words[] = {GTM_SCOUTS_EARLY, GTM_SCOUTS_WELL, GTM_SCOUTS_LOST,
