@@ -200,6 +200,10 @@ void gtmd__pause_cluster(struct gtmd *d, bool paused)
 void gtmd__cluster_second(struct gtmd *d)
 {
     struct gtm_lead lead = gtm_cluster_lead(d->cluster);
+    struct gtm_store_etcd_info store;
+    gtm_store_etcd_info(d->store, &store);
+    if (store.unwritable_code == ETCDC_E_NO_SPACE)
+        gtm_practice_end_here(d->operations, "etcd is full");
     gtm_cluster_second(d->cluster, d->health);
     gtm_groups_second(d->groups);
     if (lead.valid(lead.ctx, 0))

@@ -530,6 +530,12 @@ void gtm_practice_withdraw(struct gtm_operations *ops, const char *operation)
     write_key(h, NULL, s.revision, h->bare ? NULL : &entry);
 }
 
+void gtm_practice_end_here(struct gtm_operations *ops, const char *why)
+{
+    catch_up(ops->handle);
+    end(ops->handle, GTM_PRACTICE_NONE, why, false);
+}
+
 void gtm_practice_now(const struct gtm_operations *ops, const char *operation,
                       struct gtm_practice_now *ret)
 {

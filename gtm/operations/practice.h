@@ -43,8 +43,12 @@ int gtm_practice_put(struct gtm_operations *ops, const struct gtm_practice *prac
 /* Call it as often as you like while the drill is watched: it writes when that is due. It never
  * brings back what has ended. */
 void gtm_practice_renew(struct gtm_operations *ops, const char *operation);
-/* Ends it, if it is that operation's; also with a store that is full. Call it until it is gone. */
+/* Ends it, if it is that operation's; here also with a store that is full. Call it until it is
+ * gone. */
 void gtm_practice_withdraw(struct gtm_operations *ops, const char *operation);
+/* Ends whichever stands, for a node that no withdrawal can reach: a full etcd refuses every commit,
+ * also one that deletes. */
+void gtm_practice_end_here(struct gtm_operations *ops, const char *why);
 
 enum gtm_practice_state {
     GTM_PRACTICE_NONE = 0, /* never put, withdrawn, or forgotten by a restart */
