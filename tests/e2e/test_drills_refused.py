@@ -36,7 +36,14 @@ def test_a_ttl_that_is_longer_than_believed_fails():
     ([drill(plan="evacuat")], "evacuat"),
     ([drill(schedule="0 0 30 2 *")], "no year has the day"),
     ([drill(schedule="0 10 * * TUE", duration="10m"), drill("other", schedule="5 10 1 * *")], "would both run at 10:05"),
-    ([drill(schedule="0 10 * * TUE", duration="10m"), drill("other", schedule="5 10 * * WED")], None)])
+    ([drill(schedule="0 10 * * TUE", duration="10m"), drill("other", schedule="5 10 * * WED")], None),
+    ([drill(schedule="0 10 * * TUE"), drill("other", schedule="0 11 * * TUE", timezone="Europe/Dublin")], "both run at 11:00 (Europe/Dublin)"),
+    ([drill(schedule="0 10 * 1 TUE"), drill("other", schedule="0 11 * * TUE", timezone="Europe/Dublin")], None),  # only in summer
+    ([drill(schedule="0 20 * * SAT"), drill("other", schedule="0 5 * * SUN", timezone="Asia/Tokyo")], "both run at 05:00"),
+    ([drill(schedule="0 20 * * SAT"), drill("other", schedule="0 5 * * SAT", timezone="Asia/Tokyo")], None),
+    ([drill(schedule="0 20 31 12 *"), drill("other", schedule="0 5 1 1 *", timezone="Asia/Tokyo")], "both run at 05:00"),
+    ([drill(schedule="0 5 1 1 *", timezone="Asia/Tokyo"), drill("other", schedule="0 20 31 12 *")], "both run at 20:00"),
+    ([drill(schedule="0 10 * * TUE"), drill("other", schedule="0 10 * * TUE", timezone="Asia/Tokyo")], None)])
 def test_what_is_refused_with_its_line(tmp_path, drills, words):
     for name, text in {**ZONES, "cluster.yaml": intent(*drills)}.items():
         (tmp_path / name).write_text(text)

@@ -9,10 +9,16 @@
 #include "gtm/model/schema/schema_forms.h"
 #include "gtm/model/tables/intent_tables.h"
 
+#include <limits.h>
 #include <string.h>
 
 #define DAY_MINUTES 1440
 #define DAY_WORDS   ((DAY_MINUTES + 63) / 64)
+#define ALL_MONTHS  0x1ffeu
+/* Zones are asked in the middle of each month of one year, so that a file stays as valid as it is.
+ */
+#define JANUARY_S 1800014400 /* 2027-01-15 */
+#define MONTH_S   2629800
 
 static bool is(const struct gtm_yaml_node *node, const char *key, const char *word)
 {
@@ -34,15 +40,26 @@ static bool fires_on(const struct gtm_cron *cron, int month, int day, int weekda
            (cron->either_day ? by_day || by_weekday : by_day && by_weekday);
 }
 
-static bool share_a_day(const struct gtm_cron *a, const struct gtm_cron *b)
+/* Is there a day of a, in one of these months, after which b has the one that is `later` days on?
+ */
+static bool share_a_day(const struct gtm_cron *a, const struct gtm_cron *b, uint64_t months,
+                        int later)
 {
-    static const int days[] = {0, 31, 29, 31, 30, 31, 30, 31, 31, 30, 31, 30, 31};
-    if (!a->either_day && !b->either_day && (!(a->days & b->days) || !(a->weekdays & b->weekdays)))
+    static const int days[] = {31, 31, 29, 31, 30, 31, 30,
+                               31, 31, 30, 31, 30, 31}; /* from December */
+    if (!later && !a->either_day && !b->either_day &&
+        (!(a->days & b->days) || !(a->weekdays & b->weekdays)))
         return false;
-    for (int month = 1; month <= 12; month++)
-        for (int i = 0; (a->months & b->months) >> month & 1 && i < 7 * days[month]; i++)
-            if (fires_on(a, month, 1 + i / 7, i % 7) && fires_on(b, month, 1 + i / 7, i % 7))
+    months &= a->months & (later ? ALL_MONTHS : b->months);
+    for (int month = 1; month <= 12; month++) {
+        for (int i = 0; months >> month & 1 && i < 7 * days[month]; i++) {
+            int day = 1 + i / 7 + later, turn = day < 1 ? -1 : day > days[month];
+            day += turn < 0 ? days[month - 1] : -turn * days[month];
+            if (fires_on(a, month, 1 + i / 7, i % 7) &&
+                fires_on(b, (month + turn + 11) % 12 + 1, day, (i + later + 7) % 7))
                 return true;
+        }
+    }
     return false;
 }
 
@@ -69,7 +86,7 @@ void gtm_check_drill(struct gtm_parse *p, const struct gtm_yaml_node *node, void
         gtm_parse_error_at(p, place(node),
                            "drill '%s': 'checks' and 'copy' need level: isolated, and no plan",
                            name);
-    if (!gtm_cron_parse(schedule->text, &cron, NULL) && !share_a_day(&cron, &cron))
+    if (!gtm_cron_parse(schedule->text, &cron, NULL) && !share_a_day(&cron, &cron, ALL_MONTHS, 0))
         gtm_parse_late_error_at(p, place(schedule), "drill '%s': no year has the day of '%s'", name,
                                 schedule->text);
     if (gtm_yaml_get(node, "groups") && !is(node, "level", "switchover"))
@@ -153,6 +170,8 @@ struct window {
     const struct gtm_yaml_node *drill; /* NULL: it has no schedule that can be read */
     struct gtm_cron cron;
     uint64_t minutes[DAY_WORDS];
+    bool placed;          /* its zone is known here */
+    int east_minutes[13]; /* of UTC, by month */
 };
 
 static void fill_window(const struct gtm_yaml_node *drill, struct window *w)
@@ -164,7 +183,12 @@ static void fill_window(const struct gtm_yaml_node *drill, struct window *w)
     if (is(drill, "level", "evaluate") || is(drill, "level", "dry_run") ||
         is(drill, "level", "isolated"))
         duration_ms = 0;
+    const struct gtm_tz *tz = NULL;
     w->drill = drill;
+    w->placed = !gtm_tz_find(gtm_parse_text(drill, "timezone", "UTC"), &tz, NULL);
+    for (int month = 1; w->placed && month <= 12; month++)
+        w->east_minutes[month] =
+            gtm_tz_offset_s(tz, JANUARY_S + (int64_t)(month - 1) * MONTH_S) / 60;
     for (uint64_t minute = 0, left = 0; minute < DAY_MINUTES; minute++) {
         if ((w->cron.hours >> minute / 60 & 1) && (w->cron.minutes >> minute % 60 & 1))
             left = 1 + duration_ms / 60000;
@@ -173,19 +197,41 @@ static void fill_window(const struct gtm_yaml_node *drill, struct window *w)
     }
 }
 
-/* The first minute in which both run, or -1. Of two zones, only `gtmctl drill calendar` can tell.
- */
+/* The first minute of a in which both run, or -1; in months in which b's clock is so far ahead. */
+static int collision_in(const struct window *a, const struct window *b, uint64_t months, int ahead)
+{
+    int tried = INT_MIN;
+    for (int word = 0; word < DAY_WORDS; word++) {
+        for (uint64_t bits = a->minutes[word]; bits; bits &= bits - 1) {
+            int minute = word * 64 + __builtin_ctzll(bits);
+            int there = minute + ahead + 3 * DAY_MINUTES, later = there / DAY_MINUTES - 3;
+            there %= DAY_MINUTES;
+            if (later == tried || !(b->minutes[there / 64] >> there % 64 & 1))
+                continue;
+            if (share_a_day(&a->cron, &b->cron, months, later))
+                return minute;
+            tried = later;
+        }
+    }
+    return -1;
+}
+
 static int collision(const struct window *a, const struct window *b)
 {
-    int word = 0;
-    while (word < DAY_WORDS && !(a->minutes[word] & b->minutes[word]))
-        word++;
-    if (word == DAY_WORDS ||
-        strcmp(gtm_parse_text(a->drill, "timezone", "UTC"),
-               gtm_parse_text(b->drill, "timezone", "UTC")) != 0 ||
-        !share_a_day(&a->cron, &b->cron))
+    uint64_t left = ALL_MONTHS;
+    int minute = -1;
+    if (!(a->placed && b->placed) && strcmp(gtm_parse_text(a->drill, "timezone", "UTC"),
+                                            gtm_parse_text(b->drill, "timezone", "UTC")) != 0)
         return -1;
-    return word * 64 + __builtin_ctzll(a->minutes[word] & b->minutes[word]);
+    while (left && minute < 0) {
+        int first = __builtin_ctzll(left), ahead = b->east_minutes[first] - a->east_minutes[first];
+        uint64_t months = 0;
+        for (int month = first; month <= 12; month++)
+            months |= (uint64_t)(b->east_minutes[month] - a->east_minutes[month] == ahead) << month;
+        minute = collision_in(a, b, months, ahead);
+        left &= ~months;
+    }
+    return minute;
 }
 
 static void check_times(struct gtm_parse *p, const struct gtm_yaml_node *drills)
@@ -198,12 +244,12 @@ static void check_times(struct gtm_parse *p, const struct gtm_yaml_node *drills)
             int minute = other->drill ? collision(w, other) : -1;
             if (minute < 0)
                 continue;
-            gtm_parse_late_error_at(p, place(gtm_yaml_get(d, "schedule")),
-                                    "drill '%s' and drill '%s' would both run at %02d:%02d, and "
-                                    "two never do: move one of them",
-                                    gtm_parse_text(d, "name", ""),
-                                    gtm_parse_text(other->drill, "name", ""), minute / 60,
-                                    minute % 60);
+            gtm_parse_late_error_at(
+                p, place(gtm_yaml_get(d, "schedule")),
+                "drill '%s' and drill '%s' would both run at %02d:%02d (%s), and "
+                "two never do: move one of them",
+                gtm_parse_text(d, "name", ""), gtm_parse_text(other->drill, "name", ""),
+                minute / 60, minute % 60, gtm_parse_text(d, "timezone", "UTC"));
             break;
         }
     }
