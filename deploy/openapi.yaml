@@ -2907,6 +2907,7 @@ components:
         diff: {$ref: "#/components/schemas/IntentDiff"}
         mass_delete: {type: array, description: "what needs allow_mass_delete", items: {type: string}}
         begins: {type: array, description: "what gtm takes charge of with this revision; after an upgrade that makes a revision of unchanged files too", items: {type: object, required: [kind, name], properties: {kind: {type: string}, name: {type: string}}}}
+        operations: {type: array, description: "those that have not ended; no revision takes their orders back", items: {$ref: "#/components/schemas/Operation"}}
         again: {type: object, description: "the files are those of an earlier revision, and what came after it is undone", required: [rev, undoes], properties: {rev: {type: integer}, undoes: {type: array, description: newest first, items: {type: object, required: [rev, who, reason, time], properties: {rev: {type: integer}, who: {type: [string, "null"]}, reason: {type: [string, "null"]}, time: {$ref: "#/components/schemas/Time"}}}}}}
         summary: {type: object, additionalProperties: {type: integer}}
         warnings: {type: integer}

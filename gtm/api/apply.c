@@ -98,6 +98,7 @@ static void on_outcome(void *arg, struct gtm_intent_outcome *outcome)
             gtm_json_add(item, "again", outcome->again);
         if (gtm_json_count(outcome->begins) > 0)
             gtm_json_add(item, "begins", gtm_json_copy(outcome->begins));
+        gtm_json_add(item, "operations", gtm_api_operations_running(gtm_api_parts(wait->req)));
         gtm_json_add_i64(item, "warnings", (int64_t)outcome->findings->warnings);
         gtm_json_add(item, "diagnostics",
                      gtm_api_diags(wait->req, outcome->findings, GTM_API_FILES_SENT));

@@ -72,6 +72,8 @@ const struct gtm_operation *gtm_api_last_done(const struct gtm_api_parts *d, con
 /* As in a list; one that is PARKED with what it waits for, its plan and its ways out. New. */
 struct gtm_json *gtm_api_operation_brief(const struct gtm_api_parts *d,
                                          const struct gtm_operation *op);
+/* Those that have not ended, in that form, up to a limit. New; NULL: out of memory. */
+struct gtm_json *gtm_api_operations_running(const struct gtm_api_parts *d);
 /* A part of its subject; NULL: that is no group. */
 const char *gtm_api_operation_group(const struct gtm_operation *op);
 

@@ -91,7 +91,7 @@ static int add_running(void *arg, const struct gtm_store_entry *entry)
 }
 
 /* Those that wait for a person first, so that the limit hides none of them behind others. */
-static struct gtm_json *operations_json(const struct gtm_api_parts *d)
+struct gtm_json *gtm_api_operations_running(const struct gtm_api_parts *d)
 {
     struct running running = {d, gtm_json_array(), GTM_OPERATION_PARKED};
     int rc = gtm_store_list(d->store, GTM_RUN_PREFIX, add_running, &running);
@@ -258,7 +258,7 @@ struct gtm_json *gtm_api_overview(const struct gtm_api_parts *d)
     gtm_json_add(item, "problems", worst);
     gtm_json_add_i64(item, "problems_more", (int64_t)more);
     gtm_json_add(item, "groups", groups_json(d));
-    gtm_json_add(item, "operations", operations_json(d));
+    gtm_json_add(item, "operations", gtm_api_operations_running(d));
     add_last_failover(item, d);
     gtm_json_add(item, "automation", gtm_api_automation_json(d));
     add_cluster(item, d);

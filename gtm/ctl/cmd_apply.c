@@ -8,6 +8,7 @@
 #include "gtm/ctl/check_prices.h"
 #include "gtm/ctl/client.h"
 #include "gtm/ctl/commands.h"
+#include "gtm/ctl/follow.h"
 #include "gtm/ctl/say.h"
 #include "gtm/ctl/show.h"
 #include "gtm/ctl/upload.h"
@@ -114,6 +115,8 @@ static int show(struct ctl *ctl, const struct change *c, const struct gtm_json *
         ctl_tell_changes(item, seen_by(ctl));
     if (ctl_machine(ctl))
         return ctl_show_machine(ctl, root);
+    if (!c->shown)
+        ctl_tell_holders(gtm_json_get(item, "operations"));
     if (ctl->dry_run)
         ctl_add_changes(&out, item, c->done != NULL ? seen_by(ctl) : NULL);
     else if (gtm_json_i64(item, "rev", 0) > 0)
@@ -157,8 +160,10 @@ static int preview(struct ctl *ctl, struct change *c)
     int rc = c->ask(ctl, c, true, &root);
     const struct gtm_json *item = gtm_json_get(root, "item");
     c->shown = rc == CTL_OK && gtm_json_bool(item, "changed", false);
-    if (c->shown)
+    if (c->shown) {
         ctl_tell_changes(item, seen_by(ctl));
+        ctl_tell_holders(gtm_json_get(item, "operations"));
+    }
     if (rc == CTL_OK && !ctl->allow_mass_delete &&
         gtm_json_count(gtm_json_get(item, "mass_delete")) > 0) {
         rc = ctl_tell_mass(item);

@@ -70,6 +70,19 @@ static void add_head(struct gtm_buf *out, const struct gtm_json *op)
         ctl_line(out, 4, "  %s", gtm_json_str(op, "with", ""));
 }
 
+void ctl_tell_holders(const struct gtm_json *operations)
+{
+    struct gtm_buf out = {0};
+
+    if (gtm_json_count(operations) > 0)
+        gtm_buf_adds(&out,
+                     "These have not ended, and a revision does not take their orders back:\n");
+    for (const struct gtm_json *op = gtm_json_first(operations); op != NULL; op = gtm_json_next(op))
+        add_head(&out, op);
+    fputs(out.data != NULL ? out.data : "", stderr);
+    gtm_buf_fini(&out);
+}
+
 static void add_step(struct gtm_buf *out, const char *mark, const struct gtm_json *step,
                      const char *text)
 {

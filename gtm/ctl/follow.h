@@ -18,5 +18,7 @@ int ctl_operation_follow(struct ctl *ctl, const char *name, const char *wanted);
 int ctl_operation_follow_abort(struct ctl *ctl, const struct gtm_json *change);
 /* The same for who tells the end himself: CTL_OK in every state, and only tables are printed. */
 int ctl_operation_steps(struct ctl *ctl, const char *id);
+/* Of a list of those that run: who holds what, on standard error. */
+void ctl_tell_holders(const struct gtm_json *operations);
 
 #endif
