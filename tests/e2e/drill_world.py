@@ -44,13 +44,13 @@ def all_up(node):
 
 
 @contextlib.contextmanager
-def standalone(text, percent=20):
+def standalone(text, percent=20, **keys):
     """The node, with `webs` by region."""
     with contextlib.ExitStack() as stack:
         webs = {r: stack.enter_context(contextlib.closing(Loaded(address(11 + i)))) for i, r in enumerate(REGIONS)}
         for web in webs.values():
             web.report = {"load": percent / 100, "rps": percent * 10}
-        node = stack.enter_context(gtmd(text, zones=ZONES))
+        node = stack.enter_context(gtmd(text, zones=ZONES, **keys))
         node.webs = webs
         all_up(node)
         yield node

@@ -25,7 +25,8 @@ def tests_in(root):
 def main():
     root = tree.root_argument()
     lines = tree.read(root, PAGE).splitlines() if os.path.exists(os.path.join(root, PAGE)) else []
-    rows = [(n, line) for n, line in enumerate(lines, 1) if line.startswith("|")][2:]
+    rows = [(n, line) for n, (line, below) in enumerate(zip(lines, lines[1:] + [""]), 1)
+            if line.startswith("| ") and not below.startswith("|-")]
     tests, problems = tests_in(root), []
     for n, row in rows:
         names = NAMED.findall(row.rstrip("| ").rpartition("|")[2])
