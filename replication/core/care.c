@@ -103,6 +103,8 @@ int repl_rebuild(const struct repl_view *view, int member, struct repl_change *r
         return rc;
     if (member == own->member)
         why = "it is the primary: switch it over first";
+    else if (repl_traits(view->spec)->no_rebuild)
+        why = repl_traits(view->spec)->no_rebuild;
     else if (own->resting & repl_bit(member))
         why = "it is in maintenance: end that first";
     else if (own->rebuilding)

@@ -119,6 +119,8 @@ static enum repl_action_kind stand_by(const struct repl__round *r, const struct 
         return REPL_DO_NOTHING;
     if (db->upstream == from)
         return !db->set_up ? REPL_DO_SET_UP : db->braked ? REPL_DO_NOTHING : REPL_DO_BRAKE;
+    if (!db->still) /* it may yet replay beyond the fork */
+        return REPL_DO_NOTHING;
     enum repl__lineage lineage = repl__lineage(own, own->timeline, db->position, &r->action->fork);
     if (lineage == REPL__DIVERGED)
         return copies ? REPL_DO_REWIND : REPL_DO_NOTHING;

@@ -15,8 +15,11 @@ const struct repl_traits repl_kind_traits[REPL_KINDS] = {
                     .in_memory = true, .tethers = true},
     [REPL_EXEC] = {"a store of your own", "generation", "its own tools", "gtm-agent", 0,
                    .in_place = true, .managed = true, .tethers = true},
-    [REPL_PATRONI] = {"Patroni", "generation", "pg_waldump", "gtm-agent", 5432, .libpq = true,
-                      .in_place = true, .managed = true},
+    [REPL_PATRONI] =
+        {"Patroni", "generation", "pg_waldump", "gtm-agent", 5432, .libpq = true, .in_place = true,
+         .managed = true, .mends_ms = 60000,
+         .no_rebuild =
+             "Patroni copies only single nodes: run patronictl reinit for each but its leader"},
 };
 
 enum repl_kind repl_kind_find(const char *word)

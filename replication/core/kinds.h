@@ -31,6 +31,9 @@ struct repl_traits {
      * its folder nor a password of replication. */
     bool managed;
     bool tethers; /* its primary can refuse writes once it has lost its standbys */
+    /* Its own manager brings a lost primary back, and is left so long for that; 0 = it has none. */
+    unsigned mends_ms;
+    const char *no_rebuild; /* why no operator can order a new copy, and what to do; or NULL */
 };
 extern const struct repl_traits repl_kind_traits[REPL_KINDS];
 

@@ -40,9 +40,14 @@ bool repl_lost(const struct repl_view *view, char out[REPL_TEXT_BYTES])
     uint32_t down_ms = report && report->epoch == view->own->epoch ? report->down_ms : 0;
     unsigned down = regions_down(view, &why), vantages = view->spec->vantages;
     char set[REPL_SET_BYTES];
-    uint32_t restart_ms = repl__has_ended(view, report) ? 1 : REPL_RESTART_MS;
+    unsigned mends_ms = repl_traits(view->spec)->mends_ms;
+    uint32_t restart_ms = repl__has_ended(view, report) ? 1 : mends_ms ? mends_ms : REPL_RESTART_MS;
     if (down_ms && view->now_ms - view->heard_ms[view->own->member] + down_ms < restart_ms) {
-        repl__say(out, "the agent of %s is starting it again", name);
+        if (mends_ms)
+            repl__say(out, "%s has %u s to bring %s back", repl_traits(view->spec)->product,
+                      mends_ms / 1000, name);
+        else
+            repl__say(out, "the agent of %s is starting it again", name);
         return false;
     }
     if (view->spec->on_store_loss == REPL_FENCE && view->now_ms - view->linked_ms < REPL_FRESH_MS) {

@@ -138,5 +138,6 @@ struct repl_driver *repl_driver_open(const struct repl_driver_opts *opts);
 struct repl_driver *repl_postgresql_open(const struct repl_driver_opts *opts);
 struct repl_driver *repl_redis_open(const struct repl_driver_opts *opts);
 struct repl_driver *repl_exec_open(const struct repl_driver_opts *opts);
+struct repl_driver *repl_patroni_open(const struct repl_driver_opts *opts);
 
 #endif

@@ -13,6 +13,8 @@ struct repl_driver *repl_driver_open(const struct repl_driver_opts *opts)
         return repl_redis_open(opts);
     case REPL_EXEC:
         return repl_exec_open(opts);
+    case REPL_PATRONI:
+        return repl_patroni_open(opts);
     default:
         return NULL;
     }

@@ -5,47 +5,32 @@
 #include "replication/driver/postgresql_int.h"
 
 #include <stdio.h>
-#include <stdlib.h>
-
-#define CLIENT_NAME "gtm ledger"
 
 /* SET_UP has made sure that the schema is a superuser's. */
-static const char open_sql[] =
-    "DROP TABLE IF EXISTS gtm.ledger;"
-    "CREATE TABLE gtm.ledger (book text, n bigint, PRIMARY KEY (book, n));"
-    "GRANT SELECT, INSERT ON gtm.ledger TO " PG_ROLE;
+static const char open_sql[] = "DROP TABLE IF EXISTS gtm.ledger;" PG_LEDGER_TABLE
+                               "GRANT SELECT, INSERT ON gtm.ledger TO " PG_ROLE;
 
 /* A commit that waits for voters keeps its session, whether or not we wait for it. A few of those
  * are enough: more would take the application's connections. */
 #define ROW_SQL                                                                          \
     "INSERT INTO gtm.ledger SELECT $1, %zu WHERE (SELECT count(*) FROM pg_stat_activity" \
-    " WHERE application_name = '" CLIENT_NAME "' AND wait_event = 'SyncRep') < 8 RETURNING n"
-
-/* Has the server not ended it meanwhile? Its last words come before the end of the stream. */
-static bool leads_to(PGconn *conn, const struct repl_member *to)
-{
-    for (int i = 0; conn && i < 2; i++)
-        if (!PQconsumeInput(conn))
-            return false;
-    return PQtransactionStatus(conn) == PQTRANS_IDLE && pg_same(PQhost(conn), to->host) &&
-           strtoul(PQport(conn), NULL, 10) == to->port;
-}
+    " WHERE application_name = '" PG_LEDGER_NAME "' AND wait_event = 'SyncRep') < 8 RETURNING n"
 
 /* With the server's own synchronous_commit, as a client. It is kept, as a pool would keep it: a
  * login for each row takes so much time of the processor that it would be what is measured. */
-static PGconn *connect_client(struct pg *pg, int member)
+static void connect_client(struct pg *pg, int member)
 {
     char conninfo[PG_VALUE_BYTES];
     struct gtm_buf buf = {0};
-    if (leads_to(pg->session.conn, &pg->call->spec->members[member]))
-        return pg->session.conn;
+    const struct repl_member *to = &pg->call->spec->members[member];
+    if (pg_leads_to(pg->session.conn, to->host, to->port))
+        return;
     pg_disconnect(pg);
-    if (!pg_conninfo(pg, member, CLIENT_NAME, conninfo))
-        return NULL;
+    if (!pg_conninfo(pg, member, PG_LEDGER_NAME, conninfo))
+        return;
     gtm_buf_addf(&buf, "hostaddr='' password='' %s options='-c search_path=pg_catalog,pg_temp'",
                  conninfo);
     pg->session.conn = pg_open(pg, &buf);
-    return pg->session.conn;
 }
 
 static bool write_row(struct pg *pg, PGconn *conn, struct repl_ledger_task *task)
@@ -73,6 +58,16 @@ static bool read_rows(struct pg *pg, PGconn *conn, struct repl_ledger_task *task
     return ok;
 }
 
+bool pg_ledger_rows(struct pg *pg, struct repl_ledger_task *task)
+{
+    PGconn *conn = pg->session.conn;
+    bool ok = conn && (task->kind == REPL_LEDGER_WRITE ? write_row(pg, conn, task)
+                                                       : read_rows(pg, conn, task));
+    if (!ok)
+        pg_disconnect(pg);
+    return ok;
+}
+
 bool pg_ledger(struct pg *pg, struct repl_ledger_task *task)
 {
     if (task->kind == REPL_LEDGER_OPEN || task->kind == REPL_LEDGER_DROP) {
@@ -83,10 +78,6 @@ bool pg_ledger(struct pg *pg, struct repl_ledger_task *task)
         pg_disconnect(pg);
         return ok;
     }
-    PGconn *conn = connect_client(pg, task->member);
-    bool ok = conn && (task->kind == REPL_LEDGER_WRITE ? write_row(pg, conn, task)
-                                                       : read_rows(pg, conn, task));
-    if (!ok)
-        pg_disconnect(pg);
-    return ok;
+    connect_client(pg, task->member);
+    return pg_ledger_rows(pg, task);
 }

@@ -250,7 +250,7 @@ static void conclude(struct managed *m, const struct repl_call *call, const stru
 static int carry_out(struct managed *m, const struct repl_call *call, struct repl_deed *deed,
                      struct gtm_error *err)
 {
-    const struct repl_managed_mind mind = m->mind;
+    struct repl_managed_mind mind = m->mind;
     const struct repl_sight sight = m->sight;
     m->remark[0] = '\0';
     repl_managed_intend(&m->mind, call, deed, &sight);
@@ -260,6 +260,7 @@ static int carry_out(struct managed *m, const struct repl_call *call, struct rep
         m->mind = mind;
         return rc;
     }
+    mind.tail = m->mind.tail; /* if the verb fails, an operator's copy may take its place */
     *err = (struct gtm_error){0};
     rc = m->ops->act(m->store, call, deed, err);
     if (m->ops->look)
@@ -281,6 +282,7 @@ static int act(struct repl_driver *driver, const struct repl_call *call,
     struct gtm_error unsaved = {0};
     switch (action->kind) {
     case REPL_DO_CHECKPOINT:
+        return m->ops->prepare ? m->ops->prepare(m->store, call, err) : GTM_OK;
     case REPL_DO_RELEASE: /* nothing of gtm's is in it */
         return GTM_OK;
     case REPL_DO_STAMP:
@@ -311,6 +313,13 @@ static int act(struct repl_driver *driver, const struct repl_call *call,
     return rc;
 }
 
+static int ledger(struct repl_driver *driver, const struct repl_call *call,
+                  struct repl_ledger_task *task, struct gtm_error *err)
+{
+    struct managed *m = (struct managed *)driver;
+    return m->ops->ledger(m->store, call, task, err);
+}
+
 static void close_driver(struct repl_driver *driver)
 {
     struct managed *m = (struct managed *)driver;
@@ -330,6 +339,7 @@ struct repl_driver *repl_managed_open(const struct repl_driver_opts *opts,
         return NULL;
     }
     m->driver.ops = &own;
+    m->driver.ledger = ops->ledger ? ledger : NULL;
     m->ops = ops;
     m->store = store;
     m->begins_as_primary = opts->member->begins_as == GTM_BEGINS_AS_PRIMARY;

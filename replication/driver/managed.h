@@ -22,6 +22,7 @@ struct repl_sight {
     /* PRIMARY: of its last write. STANDBY: of the last that it holds. All members count alike,
      * and a promotion goes on from there. */
     uint64_t position;
+    bool unreachable; /* its address in the spec does not lead to it */
 
     /* STANDBY */
     int upstream;   /* REPL_NOBODY: nothing more comes in, also after a restart */
@@ -60,6 +61,10 @@ struct repl_managed_ops {
                  struct repl_findings *ret_findings);
     int (*act)(void *store, const struct repl_call *call, struct repl_deed *deed,
                struct gtm_error *err);
+    /* These two may be NULL. The first is driver.h's CHECKPOINT, the second its ledger. */
+    int (*prepare)(void *store, const struct repl_call *call, struct gtm_error *err);
+    int (*ledger)(void *store, const struct repl_call *call, struct repl_ledger_task *task,
+                  struct gtm_error *err);
     void (*close)(void *store);
 };
 

@@ -102,6 +102,7 @@ void repl_managed_place(struct repl_managed_mind *mind, const struct repl_call *
         .writer = primary || pending || (!standby && (sight->writer || (untold && mind->writes))),
         .upstream = primary ? REPL_NOBODY : sight->upstream,
         .newest_timeline = mind->generation,
+        .unreachable = sight->unreachable,
         .set_up = true,
         .braked = true,
         .reborn = mind->deposed};
@@ -133,7 +134,7 @@ static void intend_to_follow(struct repl_managed_mind *mind, const struct repl_c
         return;
     }
     if (action->kind == REPL_DO_REWIND && action->fork.timeline &&
-        sight->position > action->fork.lsn)
+        sight->position > action->fork.lsn && mind->tail.epoch != action->epoch)
         mind->tail = (struct repl_tail){
             .epoch = action->epoch, .bytes = sight->position - action->fork.lsn, .partial = true};
     mind->copying = true;

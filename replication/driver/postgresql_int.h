@@ -17,9 +17,10 @@
 
 #define PG_ROLE "gtm_replication"
 /* No member's name has a space. */
-#define PG_AGENT_NAME "gtm agent"
-#define PG_NO_STANDBY "\"not promoted by gtm\""
-#define PG_DEPOSED    "\"stopped by gtm\"" /* the same for a writer, which may be one again */
+#define PG_AGENT_NAME  "gtm agent"
+#define PG_LEDGER_NAME "gtm ledger"
+#define PG_NO_STANDBY  "\"not promoted by gtm\""
+#define PG_DEPOSED     "\"stopped by gtm\"" /* the same for a writer, which may be one again */
 /* A standby fills the first segment of a new timeline with zeros before it acknowledges anything,
  * unless it has this. The spelling tells it from an owner's setting; SET_UP takes it out. */
 #define PG_UNFILLED "wal_init_zero", "oFF"
@@ -30,6 +31,15 @@
 #define PG_SLOT_HASH   "[0-9a-f][0-9a-f][0-9a-f][0-9a-f][0-9a-f][0-9a-f][0-9a-f][0-9a-f]"
 #define PG_OWN_SLOT \
     "(slot_type = 'physical' AND slot_name ~ '^" PG_SLOT_PREFIX ".*_" PG_SLOT_HASH "(_t)?$')"
+
+#define PG_OWN_SCHEMA                                                       \
+    "EXISTS (SELECT FROM pg_namespace JOIN pg_authid o ON o.oid = nspowner" \
+    " WHERE nspname = 'gtm' AND o.rolsuper)"
+/* Another owner's triggers would run with the agent's rights. */
+#define PG_MAKE_SCHEMA                         \
+    "CREATE SCHEMA IF NOT EXISTS gtm;"         \
+    "DO $$BEGIN IF NOT " PG_OWN_SCHEMA " THEN" \
+    " RAISE 'schema gtm of database postgres belongs to somebody else: rename it'; END IF; END$$;"
 
 #define PG_LOOK_MS     1500u
 #define PG_ACT_MS      10000u
@@ -162,6 +172,7 @@ struct pg {
     const struct repl_call *call;
     struct gtm_error err;
     char sqlstate[6]; /* of the last error that a server gave */
+    bool denied;      /* the last login failed at a server that takes connections */
     uint64_t deadline_ms;
     uint64_t boot_ms; /* before anything of this call was asked */
     int64_t epoch;    /* of the action */
@@ -301,6 +312,19 @@ PGconn *pg_connect_sender(struct pg *pg, int member);
 PGconn *pg_connect_here(struct pg *pg, const char *database, bool replication);
 /* With the settings that the role and the database have. */
 PGconn *pg_connect_as(struct pg *pg, const char *user, const char *database);
+/* With a password, to a server of a member that somebody else has set up, by the options of its
+ * dsn. The agent's and the history's are a superuser's; the latter also takes IDENTIFY_SYSTEM. */
+enum pg_purpose { PG_FOR_AGENT = 0, PG_FOR_HISTORY, PG_FOR_LEDGER };
+struct pg_login {
+    const char *host; /* NULL: the member's own, and its port */
+    unsigned port;
+    const char *user, *password;
+    enum pg_purpose purpose;
+};
+PGconn *pg_connect_by(struct pg *pg, const struct repl_member *member,
+                      const struct pg_login *login);
+/* Is it idle, with that server, and has that not ended it meanwhile? NULL is fine. */
+bool pg_leads_to(PGconn *conn, const char *host, unsigned port);
 /* Makes pg->session.conn, unless it stands. */
 bool pg_connect(struct pg *pg);
 void pg_disconnect(struct pg *pg);
@@ -411,7 +435,10 @@ bool pg_has_new_address(struct pg *pg, const struct repl_database *db);
 void pg_end_lookup(struct pg *pg);
 
 /* --- ledger.c --- */
+#define PG_LEDGER_TABLE "CREATE TABLE gtm.ledger (book text, n bigint, PRIMARY KEY (book, n));"
 bool pg_ledger(struct pg *pg, struct repl_ledger_task *task);
+/* WRITE and READ, in pg->session.conn, which ends if they fail. */
+bool pg_ledger_rows(struct pg *pg, struct repl_ledger_task *task);
 
 /* --- adopt.c --- */
 /* By the last status. Changes nothing. */

@@ -87,6 +87,15 @@ static void ignore_notice(void *ctx, const char *text)
     (void)ctx, (void)text;
 }
 
+/* libpq gives no code for a login that failed. One that starts or stops asks for no password. */
+static bool is_denial(const PGconn *conn)
+{
+    const char *said = PQerrorMessage(conn);
+    return PQconnectionNeedsPassword(conn) || PQconnectionUsedPassword(conn) ||
+           strstr(said, "pg_hba.conf") || strstr(said, "role \"") ||
+           strstr(said, "permission denied");
+}
+
 PGconn *pg_open(struct pg *pg, struct gtm_buf *conninfo)
 {
     gtm_buf_adds(conninfo, " target_session_attrs=any client_encoding=UTF8");
@@ -99,6 +108,7 @@ PGconn *pg_open(struct pg *pg, struct gtm_buf *conninfo)
         if (!(step == PGRES_POLLING_FAILED
                   ? broken(pg, conn)
                   : await(pg, conn, step == PGRES_POLLING_READING ? POLLIN : POLLOUT))) {
+            pg->denied = step == PGRES_POLLING_FAILED && is_denial(conn);
             PQfinish(conn);
             return NULL;
         }
@@ -154,6 +164,45 @@ PGconn *pg_connect_as(struct pg *pg, const char *user, const char *database)
     add_option(&buf, "dbname", database);
     gtm_buf_addf(&buf, " hostaddr='' options='' port=%u", pg->lock.port);
     return pg_open(pg, &buf);
+}
+
+PGconn *pg_connect_by(struct pg *pg, const struct repl_member *member, const struct pg_login *login)
+{
+    const char *host = login->host ? login->host : member->host;
+    bool as_client = login->purpose == PG_FOR_LEDGER;
+    PQconninfoOption *options = *host ? PQconninfoParse(member->dsn, NULL) : NULL;
+    struct gtm_buf buf = {0};
+    pg->denied = false;
+    if (!options) {
+        gtm_error_set(&pg->err, GTM_EPARSE,
+                      "the dsn of %s is not understood: write it as \"host=... port=...\"",
+                      member->name);
+        return NULL;
+    }
+    add_option(&buf, "host", host);
+    gtm_buf_addf(&buf, " hostaddr='' port=%u dbname=postgres tcp_user_timeout=10000%s",
+                 login->host ? login->port : member->port,
+                 login->purpose == PG_FOR_HISTORY ? " replication=database" : "");
+    add_option(&buf, "user", login->user);
+    add_option(&buf, "password", login->password);
+    add_option(&buf, "application_name", as_client ? PG_LEDGER_NAME : PG_AGENT_NAME);
+    add_option(&buf, "options",
+               as_client ? "-c search_path=pg_catalog,pg_temp" : OPTIONS SUPERUSER_OPTIONS);
+    for (const PQconninfoOption *o = options; o->keyword; o++)
+        if (o->val && is_passed_on(o->keyword) && !(login->host && pg_same(o->keyword, "hostaddr")))
+            add_option(&buf, o->keyword, o->val);
+    PQconninfoFree(options);
+    return pg_open(pg, &buf);
+}
+
+/* The server's last words come before the end of the stream. */
+bool pg_leads_to(PGconn *conn, const char *host, unsigned port)
+{
+    for (int i = 0; conn && i < 2; i++)
+        if (!PQconsumeInput(conn))
+            return false;
+    return PQtransactionStatus(conn) == PQTRANS_IDLE && pg_same(PQhost(conn), host) &&
+           strtoul(PQport(conn), NULL, 10) == port;
 }
 
 bool pg_connect(struct pg *pg)

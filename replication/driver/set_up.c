@@ -30,12 +30,8 @@ static const char wanted_sql[] =
     " WHEN vartype = 'integer' THEN setting::int NOT BETWEEN low AND high ELSE setting <> value "
     "END";
 
-#define OWN_SCHEMA                                                          \
-    "EXISTS (SELECT FROM pg_namespace JOIN pg_authid o ON o.oid = nspowner" \
-    " WHERE nspname = 'gtm' AND o.rolsuper)"
-
 static const char objects_sql[] =
-    "SELECT current_setting('hba_file') AS hba, " OWN_SCHEMA
+    "SELECT current_setting('hba_file') AS hba, " PG_OWN_SCHEMA
     " AND to_regclass('gtm.epoch') IS NOT NULL AND to_regclass('gtm.heartbeat') IS NOT NULL"
     " AS tables, rolpassword AS verifier, shobj_description(r.oid, 'pg_authid') AS note,"
     " rolcanlogin AND rolreplication"
@@ -47,11 +43,7 @@ static const char objects_sql[] =
     " AND has_function_privilege(r.oid, 'pg_read_binary_file(text)', 'execute') AS able"
     " FROM (SELECT) one LEFT JOIN pg_authid r ON rolname = '" PG_ROLE "'";
 
-/* Another owner's triggers would run with the agent's rights. */
-static const char tables_sql[] =
-    "CREATE SCHEMA IF NOT EXISTS gtm;"
-    "DO $$BEGIN IF NOT " OWN_SCHEMA " THEN"
-    " RAISE 'schema gtm of database postgres belongs to somebody else: rename it'; END IF; END$$;"
+static const char tables_sql[] = PG_MAKE_SCHEMA
     "CREATE TABLE IF NOT EXISTS gtm.epoch (epoch bigint PRIMARY KEY, timeline bigint NOT NULL,"
     " member text NOT NULL, at timestamptz NOT NULL);"
     "CREATE TABLE IF NOT EXISTS gtm.heartbeat (one boolean PRIMARY KEY, at timestamptz NOT NULL)";

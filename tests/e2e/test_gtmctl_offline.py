@@ -99,6 +99,9 @@ def fixture_copy(tmp_path_factory):
     (copy / "cluster" / "secret.key").chmod(0o600)
     shutil.copy(copy / "cluster" / "secret.key", copy / "postgresql")
     shutil.copy(copy / "cluster" / "secret.key", copy / "redis")
+    for name in ("patroni", "postgres"):
+        (copy / "patroni" / f"{name}.password").write_text("for tests only\n")
+        (copy / "patroni" / f"{name}.password").chmod(0o600)
     for name in ("dns", "push"):
         subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes",
                         "-days", "2", "-subj", f"/CN={name}", "-keyout", str(copy / "dns" / f"{name}.key"),

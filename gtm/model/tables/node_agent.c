@@ -16,6 +16,21 @@
 static const struct gtm_field argument_item = {.type = GTM_T_STRING, .size = sizeof(char *)};
 static const char *const begins_as_words[] = {"look", "primary", "standby"};
 
+static const struct gtm_field url_item = {
+    .type = GTM_T_FORM, .size = sizeof(char *), .form = &gtm_form_url};
+
+#define API_FILE(name, about)                                              \
+    {                                                                      \
+        .key = #name, .doc = (about), .type = GTM_T_FORM,                  \
+        GTM_AT(struct gtm_node_member, api_##name), .form = &gtm_form_path \
+    }
+static const struct gtm_field api_tls_fields[] = {
+    API_FILE(ca, "the certificates that are trusted; default: the system's"),
+    API_FILE(cert, "the agent's certificate, for restapi.verify_client"),
+    API_FILE(key, "its key"),
+};
+static const struct gtm_table api_tls_table = {.title = "api_tls", GTM_FIELDS(api_tls_fields)};
+
 static const struct gtm_field member_fields[] = {
 
     MEMBER_TEXT(group, GTM_F_REQUIRED, gtm_form_name, "the group"),
@@ -28,10 +43,12 @@ static const struct gtm_field member_fields[] = {
      .def = "postgresql"},
     MEMBER_TEXT(data, 0, gtm_form_path, "the database's data folder; of Redis its dir"),
     MEMBER_TEXT(config, 0, gtm_form_path, "redis: the file that the server is started with"),
-    TEXT("user", 0, 128, "redis: as whom the agent logs in; default: default",
+    TEXT("user", 0, 128,
+         "redis, patroni: as whom the agent logs in; default: default, or the superuser postgres",
          GTM_AT(struct gtm_node_member, user)),
     {.key = "password",
-     .doc = "redis: the file with that user's password; default: requirepass of the start file",
+     .doc = "redis, patroni: the file with that user's password; default for Redis: requirepass of "
+            "the start file",
      .type = GTM_T_SECRET,
      GTM_AT(struct gtm_node_member, password)},
     TEXT("service", 0, 256,
@@ -69,6 +86,21 @@ static const struct gtm_field member_fields[] = {
      GTM_AT(struct gtm_node_member, begins_as),
      GTM_WORDS(begins_as_words),
      .def = "look"},
+    {.key = "api",
+     .doc = "patroni: the REST APIs of the cluster's nodes; any that answers will do",
+     .type = GTM_T_LIST,
+     .flags = GTM_F_SINGLE | GTM_F_UNIQUE,
+     GTM_LIST_AT(struct gtm_node_member, api, api_count),
+     .item = &url_item,
+     .min = 1,
+     .max = 16},
+    TEXT("api_user", 0, 128, "patroni: the username of restapi.authentication",
+         GTM_AT(struct gtm_node_member, api_user)),
+    {.key = "api_password",
+     .doc = "patroni: the file with its password",
+     .type = GTM_T_SECRET,
+     GTM_AT(struct gtm_node_member, api_password)},
+    SECTION("api_tls", 0, api_tls_table, "patroni: for an api with https://"),
 };
 static const struct gtm_table member_table = {.title = "member",
                                               GTM_FIELDS(member_fields),
@@ -210,6 +242,10 @@ void gtm_node_check_agent(struct gtm_parse *p, const struct gtm_yaml_node *root,
             gtm_parse_warn_at(p, m->pos, "without 'config' nothing is done for a member of Redis");
         else if (m->driver == GTM_DRIVER_EXEC && !m->program)
             gtm_parse_warn_at(p, m->pos, "without 'program' nothing is done for this member");
+        else if (m->driver == GTM_DRIVER_PATRONI && !m->api_count)
+            gtm_parse_warn_at(p, m->pos, "without 'api' nothing is done for a member of Patroni");
+        else if (!m->api_user != !m->api_password)
+            gtm_parse_warn_at(p, m->pos, "'api_user' and 'api_password' go together: give both");
         else if (m->driver != GTM_DRIVER_EXEC && m->program)
             gtm_parse_warn_at(p, m->pos, "'program' is only run with driver: exec");
         else if (gtm_node_member_twice(node, m))

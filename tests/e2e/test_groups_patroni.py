@@ -1,0 +1,224 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Groups of real Patroni clusters: moves, the way back of an old primary, Patroni's own moves, and clusters that gtm refuses."""
+import contextlib
+import json
+import re
+import shutil
+import signal
+
+import pytest
+import yaml
+
+from drill_world import NEVER, begin, end
+from group_harness import GROUP, READER, WHOLE_S, check_writers
+from group_servers import as_owner, send
+from group_world import long, wait_named
+from harness import wait_for
+from patroni_harness import API_PASSWORD, CONFIG, PASSWORD, patroni_group
+
+STARTED = "SELECT pg_postmaster_start_time()"
+
+
+@pytest.fixture(scope="module", name="shared")
+def fixture_shared():
+    with patroni_group() as group:
+        group.adoption = group.found()
+        yield group
+
+
+@pytest.fixture(name="group")
+def fixture_group(shared):
+    shared.wait_whole()
+    try:
+        yield shared
+    finally:
+        shared.tell()  # pytest shows it if the test has failed
+
+
+def says(group, text, *words):
+    def said():
+        ran = group.ctl(*words)
+        return text in " ".join((ran.out + ran.err).split())
+    wait_for(said, f"{' '.join(words)} says: {text}", WHOLE_S, every_s=0.3)
+
+
+def wait_trouble(group, site, cause):
+    shown = group.wait(lambda g: cause in (g["members"][site.name]["trouble"] or ""), f"{site} has the trouble: {cause}", deadline_s=WHOLE_S)
+    return shown["members"][site.name]["trouble"]
+
+
+def move(group, writer, target):
+    done = group.run("switchover", "--to", target.name)
+    writer.wait(target.address)
+    assert group.wait_whole() is target
+    return done
+
+
+def test_a_switchover_and_the_way_back_lose_no_row(group):
+    home, away = group.primary(), group.other()
+    assert "standby_cluster" in group.adoption
+    with group.writer(by_name=True) as writer:
+        writer.wait(home.address)
+        move(group, writer, away)
+        move(group, writer, home)
+    print(f"longest time without a write: {writer.outage_s():.1f} s")
+    check_writers(home, writer)
+    group.wait_same_rows()
+    wait_named(group, [away], READER)
+    assert "standby_cluster" not in home.config() and "pause" not in home.config() | away.config()
+    assert away.config()["standby_cluster"] == {"host": home.address, "port": home.port, "create_replica_methods": ["basebackup"]}
+    for site in group.hosts:
+        log = site.log.read_text()
+        assert not re.search(r"immediate shutdown|pg_rewind|/nobody", log), log
+
+
+def lose(group, writer):
+    """The primary cluster and its agent end, with rows that the other lacks. Returns both."""
+    old, new = group.primary(), group.other()
+    writer.wait(old.address)
+    send([pid for pid, in old.sql("SELECT pid FROM pg_stat_replication")], signal.SIGSTOP)
+    writer.wait(old.address)
+    old.agent.signal(signal.SIGSTOP)
+    old.kill_cluster()
+    old.agent.kill()
+    says(group, "--accept-loss", "failover", "run", GROUP, "--dry-run")
+    group.run("failover", "--accept-loss")
+    writer.wait(new.address)
+    wait_named(group, [new])
+    assert writer.lost(new)
+    says(group, "may have lost", "problems")
+    return old, new
+
+
+@long
+def test_after_a_failover_the_old_primary_is_rewound_and_follows(group):
+    with group.writer(by_name=True) as writer:
+        old, new = lose(group, writer)
+        old.agent.start()  # first, as its unit is: Patroni then finds itself a standby cluster
+        wait_trouble(group, old, "Patroni does not answer")
+        old.start_cluster()
+        assert group.wait_whole() is new
+    group.wait_same_rows()
+    assert "running pg_rewind" in old.log.read_text()
+    assert group.wait(lambda g: g["loss"]["back"], "the loss is counted")["loss"]["bytes"] > 0
+    with group.writer(by_name=True) as writer:
+        move(group, writer, old)
+    check_writers(old, writer)
+
+
+@long
+def test_an_old_primary_that_patroni_has_promoted_again_needs_the_copy_that_gtm_names(group):
+    with group.writer(by_name=True) as writer:
+        old, new = lose(group, writer)
+    node = old.nodes[0]
+    old.start_cluster()
+    wait_for(lambda: node.role() == "primary", "Patroni has made it a primary again", WHOLE_S, every_s=0.3)
+    wait_named(group, [new])
+    old.agent.start()
+    trouble = wait_trouble(group, old, "pg_rewind cannot undo")
+    assert node.role() == "standby" and node.value("SHOW primary_conninfo") == ""
+    says(group, "patronictl remove", "switchover", "run", GROUP, "--to", old.name, "--dry-run")
+    upstream, scope = re.search(r"standby_cluster to (\{.*\}); run patronictl remove (\S+); start Patroni$", trouble).groups()
+    old.kill_cluster()
+    shutil.rmtree(node.data)
+    node.configure(old.name, group.etcd.members[-1], bootstrap={"dcs": CONFIG | {"standby_cluster": yaml.safe_load(upstream)}})
+    as_owner("patronictl", "-c", node.dir / "patroni.yml", "remove", scope, stdin=f"{scope}\nYes I am aware\n{node.name}\n")
+    old.start_cluster()
+    assert group.wait_whole() is new
+    group.wait_same_rows()
+
+
+@long
+def test_a_forced_failover_demotes_a_living_primary(group):
+    old, new = group.primary(), group.other()
+    with group.writer() as writer:
+        writer.wait(old.address)
+        group.run("failover", "--force", "--accept-loss")
+        writer.wait(new.address)
+        assert group.wait_whole() is new
+    assert max(a.sent for a in writer.acks if a.address == old.address) < min(a.at for a in writer.acks if a.address == new.address)
+    group.wait_same_rows()
+
+
+@contextlib.contextmanager
+def refusal(group, site, cause):
+    """Nothing is restarted meanwhile, and the group is whole again afterwards."""
+    target, before = group.other(), [s.value(STARTED) for s in group.hosts]
+
+    def check():
+        wait_trouble(group, site, cause)
+        says(group, cause, "switchover", "run", GROUP, "--to", target.name, "--dry-run")
+    yield check
+    group.wait_whole()
+    assert [s.value(STARTED) for s in group.hosts] == before
+
+
+@long
+def test_a_paused_cluster_is_left_alone(group):
+    for site in group.hosts:
+        with refusal(group, site, "patronictl resume") as check:
+            site.patch(pause=True)
+            check()
+            assert site.config()["pause"]
+            site.patch(pause=None)
+
+
+@long
+def test_wrong_passwords_are_said_before_a_move_needs_them(group):
+    site = group.other()
+    for name, right, cause in (("api.password", API_PASSWORD, "restapi.authentication"), ("password", PASSWORD, "of a superuser")):
+        with refusal(group, site, cause) as check:
+            site.set_secret(name, "wrong")
+            site.sql("SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE application_name = 'gtm agent'")
+            check()
+            assert site.streams_from(group.primary())
+            site.set_secret(name, right)
+    assert PASSWORD not in site.agent.log_text() and API_PASSWORD not in site.agent.log_text()
+
+
+@long
+def test_a_stop_that_was_broken_off_leaves_no_pause(group):
+    """As an agent leaves it that ends between the pause and the restart."""
+    site = group.primary()
+    before = site.value(STARTED)
+    site.patch(pause=True, gtm={"paused": True}, standby_cluster={"restore_command": "false # sealed by gtm"})
+    wait_for(lambda: not {"pause", "standby_cluster"} & set(site.config()), "the agent has taken that back", every_s=0.3)
+    assert group.wait_whole() is site and site.value(STARTED) == before
+
+
+@long
+def test_a_cluster_that_was_opened_by_hand_is_demoted(group):
+    primary, other = group.primary(), group.other()
+    with group.writer(by_name=True) as writer:
+        other.agent.stop()
+        other.patch(standby_cluster=None)
+        wait_for(lambda: other.nodes[0].role() == "primary", "there are two primaries", every_s=0.2)
+        other.sql("INSERT INTO orders VALUES ('by hand', 1)")
+        other.agent.start()
+        assert group.wait_whole() is primary
+    check_writers(primary, writer)
+    group.wait_same_rows()
+
+
+@long
+def test_a_drill_moves_the_writer_and_counts_its_rows(group):
+    home = group.hosts[0]  # the one region that has users
+    if group.primary() is not home:
+        group.run("switchover", "--to", home.name)
+        group.wait_whole()
+    drill = {"name": "weekly", "level": "switchover", "with": {"region": "next"}, "schedule": NEVER, "duration": "1s", "target": "120s"}
+    text = group.intent(more=f"    targets: {{rto: 120s}}\ndrills: [{json.dumps(drill)}]\n")
+    group.world.apply(re.sub(r"ttl: \d+s", "ttl: 1s", text))
+    node = group.world.nodes[-1]
+    run = begin(node, region=home.region)
+    done = end(node, run, "PASS")
+    print(node.ctl("drill", "report", run).out)
+    assert [(o["to"], o["state"]) for o in group.operations() if o["parent"] == run] == [(s.name, "DONE") for s in group.hosts]
+    assert {m["actual"] for m in done["measures"] if m["unit"] == "rows"} == {0}
+    assert any(row["acknowledged"] for row in done["parts"]["writers"]["tables"][0]["rows"])
+    wait_for(lambda: home.value("SELECT to_regclass('gtm.ledger') IS NULL"), "the table is gone")
+
+
+@long
+def test_a_rebuild_is_patronis_to_do(group):
+    says(group, "patronictl reinit", "replication", "rebuild", GROUP, group.other().name, "--yes")

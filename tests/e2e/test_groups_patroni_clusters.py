@@ -1,0 +1,85 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Patroni clusters that need a world of their own: with several nodes, with a third region, and not fit for a group."""
+import json
+import shutil
+
+from group_harness import AUTO, GROUP, WHOLE_S, check_writers
+from group_world import long, wait_named
+from harness import wait_for
+from patroni_harness import CONFIG, patroni_group
+from test_groups_patroni import move, says, wait_trouble
+
+pytestmark = long
+
+
+def test_the_agent_follows_a_leader_that_patroni_moves():
+    with patroni_group((2, 1)) as group:
+        home, away = group.hosts
+        group.found(failover=AUTO, more="    targets: {rpo: 10m}\n")
+        first, second = home.nodes
+        wait_for(lambda: first.value("SELECT count(*) = 2 FROM pg_stat_replication WHERE state = 'streaming'"), "its replica streams", WHOLE_S, 0.3)
+        with group.writer(by_name=True) as writer:
+            writer.wait(first.address)
+            wait_for(lambda: home.rest("POST", "/switchover", {"leader": first.name, "candidate": second.name}) and home.leader() is second,
+                     "Patroni has moved its leader", WHOLE_S, every_s=1)
+            writer.wait(second.address, WHOLE_S)
+            assert group.wait_whole() is home and not group.operations()
+            wait_named(group, [home])
+            move(group, writer, away)
+            group.run("switchover", "--to", home.name)
+            writer.wait(second.address)
+            assert group.wait_whole() is home
+        check_writers(home, writer)
+        wait_for(lambda: not writer.lost(first), "the replica has every row", WHOLE_S, every_s=0.5)
+
+        # Patroni's own failover takes its ttl.
+        moves = len(group.operations())
+        with group.writer(by_name=True) as writer:
+            writer.wait(second.address)
+            second.kill_patroni()
+            writer.wait(first.address, WHOLE_S)
+        assert group.wait_whole() is home and len(group.operations()) == moves
+
+        home.proxy.kill()
+        wait_trouble(group, home, "does not lead to its leader")
+
+
+def test_a_third_cluster_follows_the_writer_and_a_cluster_without_a_primary_is_left():
+    with patroni_group((1, 1, 1)) as group:
+        away = group.hosts[1]
+        group.found(failover=AUTO, more="    targets: {rpo: 10m}\n")
+        with group.writer(by_name=True) as writer:
+            move(group, writer, away)
+            check_writers(away, writer)
+            (away.nodes[0].data / "global" / "pg_control").chmod(0)  # Patroni runs, and cannot start it
+            away.nodes[0].kill()
+            says(group, "Patroni has", "failover", "why", GROUP)
+            new = group[group.wait(lambda g: g["writer"] not in (None, away.name) and not g["operation"], "gtm fails over by itself",
+                                   deadline_s=2 * WHOLE_S)["writer"]]
+            writer.wait(new.address)
+        assert away.config()["standby_cluster"]
+        wait_for(lambda: all(s.streams_from(new) for s in group.hosts if s not in (new, away)), "the third follows", every_s=0.3)
+
+
+def test_an_adoption_refuses_two_primaries_and_another_database():
+    with patroni_group() as group:
+        home, other = group.hosts
+
+        def refused(cause, **kw):
+            wait_for(lambda: (ran := group.adopt("--yes", **kw)).code and cause in " ".join((ran.out + ran.err).split()),
+                     f"the adoption is refused: {cause}", WHOLE_S, every_s=0.5)
+        refused("mode: asynchronous", mode="synchronous")
+        other.patch(standby_cluster=None)
+        wait_for(lambda: other.nodes[0].role() == "primary", "there are two primaries", every_s=0.2)
+        refused("are each a primary")
+
+        node = other.nodes[0]
+        other.kill_cluster()
+        shutil.rmtree(node.data)
+        node.begin(foreign=True)
+        group.put(other, "initialize", node.value("SELECT system_identifier::text FROM pg_control_system()"))
+        node.stop()
+        group.put(other, "config", json.dumps(CONFIG | {"standby_cluster": {"host": home.address, "port": home.port}}))
+        other.start_cluster()
+        refused("holds other data than")
+        assert home.nodes[0].role() == "primary" and "gtm" not in home.config() | other.config()
