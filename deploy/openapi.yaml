@@ -1643,6 +1643,10 @@ components:
         overdue: {type: boolean}
         overdue_at: {type: [string, "null"], format: date-time}
         last_pass: {type: [string, "null"], format: date-time}
+        passes:
+          type: object
+          description: "the last pass of each region/NAME and group/NAME, the newest first; at most 200"
+          additionalProperties: {type: object, properties: {level: {$ref: "#/components/schemas/DrillLevel"}, duration_ms: {type: integer, description: "0: nothing was moved"}, at: {type: string, format: date-time}}}
         missed: {type: [string, "null"], format: date-time, description: the last slot that was missed}
         running: {type: [string, "null"], description: the id of the run that goes on}
         step: {type: [string, "null"]}

@@ -161,6 +161,15 @@ static void add_plans(struct gtm_buf *out, const struct gtm_json *d)
         ctl_line(out, 13, "  last PASS  %s UTC", ctl_drill_time(d, "last_pass", text));
     else
         ctl_line(out, 13, "  last PASS  never");
+    for (const struct gtm_json *p = gtm_json_first(gtm_json_get(d, "passes"));
+         p != NULL && gtm_json_key(p) != NULL; p = gtm_json_next(p)) {
+        char away[CTL_DRILL_TEXT_BYTES];
+        bool moved = gtm_json_num(p, "duration_ms", 0) > 0;
+
+        ctl_line(out, 13, "             %s: %s UTC, level %s%s%s", gtm_json_key(p),
+                 ctl_drill_time(p, "at", text), gtm_json_str(p, "level", "?"), moved ? " for " : "",
+                 moved ? ctl_drill_ms(p, "duration_ms", "?", away) : "");
+    }
     if (gtm_json_str(d, "overdue_at", NULL) != NULL)
         ctl_line(out, 13, "  %s %s UTC%s", overdue ? "OVERDUE    since" : "overdue    from",
                  ctl_drill_time(d, "overdue_at", text), overdue ? "" : ", unless it passes");

@@ -18,7 +18,8 @@ struct drills__entry {
     struct policy_schedule schedule;
     struct gtm_error trouble; /* why it has no schedule; an empty text: it has */
     /* drill/state/<name>: {since_ms, dealt_ms, missed_ms, passed_ms, overdue_ms, turn, regions:
-     * {NAME: passed_ms}, runs: [summary…]}. NULL: there is none yet. */
+     * {NAME: passed_ms}, passes: {SUBJECT: {level, duration_ms, at}}, runs: [summary…]}. NULL:
+     * there is none yet. */
     struct gtm_json *state;
     int64_t state_revision;
     int64_t told_ms;                /* the last slot whose missing was an event */
@@ -132,6 +133,9 @@ void drills__record_forget_checks(struct drills__run *run); /* of the present st
 /* Outcome and verdict by the measures, where nothing has spoken against it so far. */
 void drills__record_judge(struct drills__run *run);
 void drills__record_outcome(struct drills__run *run);
+/* A line of "who did what", unless it was the last of its kind. */
+void drills__record_deed(struct drills__run *run, const char *kind, const char *who,
+                         const char *what);
 /* What owners have timed of a step so far; -1: nothing. */
 int64_t drills__record_spent_ms(const struct gtm_json *record, const char *step);
 void drills__record_spend(struct drills__run *run); /* notes run->step_ms */

@@ -94,6 +94,8 @@ struct drills__measure {
     double forecast;
 };
 void drills__measure(struct drills__run *run, const struct drills__measure *measure);
+/* A new row of the part's one table for people; NULL beyond a hundred. */
+struct gtm_json *drills__row(struct gtm_json *own, const char *title);
 /* A sentence for "not exercised". */
 GTM_PRINTF(2, 3) void drills__left_out(struct drills__run *run, const char *fmt, ...);
 

@@ -203,5 +203,26 @@ static void verify(struct drills__run *run, struct gtm_json *own)
                       c.pool);
 }
 
+static void report(struct drills__run *run, struct gtm_json *own)
+{
+    const struct gtm_intent *intent = run->opts->now->intent;
+    int region = gtm_intent_region(intent, run->op.from);
+    size_t pools = 0, listed = 0;
+    for (const struct gtm_pool *p = intent->pools; p < intent->pools + intent->pools_count; p++) {
+        int64_t inside = 0;
+        for (size_t e = 0; e < p->endpoints_count; e++)
+            inside += (int)p->endpoints[e].region == region;
+        struct gtm_json *row = inside ? drills__row(own, "In scope") : NULL;
+        pools += inside > 0;
+        listed += row != NULL;
+        gtm_json_add_str(row, "pool", p->name);
+        gtm_json_add_i64(row, "endpoints_in_the_region", inside);
+        gtm_json_add_i64(row, "elsewhere", (int64_t)p->endpoints_count - inside);
+    }
+    if (pools > listed)
+        drills__left_out(run, "this report: it lists only %zu of the %zu pools in scope", listed,
+                         pools);
+}
+
 const struct drills__part drills__order = {"order", applies,   precheck, NULL,
-                                           watch,   come_back, verify,   NULL};
+                                           watch,   come_back, verify,   report};

@@ -2,7 +2,7 @@
  *
  * What scouts say of a drill: whether it may go on, when users have left and are home, and what
  * they saw. own: `standby`, writers leave a region to which no user is sent, so scouts only see
- * whether others suffer; `home`, one was answered there again.
+ * whether others suffer; `home`, one was answered there again; `worse`, they have ended the run.
  */
 #include "gtm/drills/drills_int.h"
 #include "gtm/scouts/scouts.h"
@@ -56,6 +56,27 @@ static void keep_findings(struct drills__run *run)
         gtm_json_add(gtm_json_without(run->record, "scouts"), "scouts", findings);
 }
 
+static void suffer(struct drills__run *run, struct gtm_json *own, const char *text)
+{
+    if (!run->drill.outcome)
+        gtm_json_add_bool(own, "worse", true);
+    drills__stop(run, GTM_DRILL_FAIL, "%s", text);
+}
+
+/* Scouts ask more often than monitors, so they are the first to see a real incident. */
+static void look_for_incident(struct drills__run *run, struct gtm_json *own)
+{
+    char why[GTM_OPERATION_TEXT_BYTES], first[GTM_OPERATION_TEXT_BYTES];
+    if (!gtm_json_bool(own, "worse", false) ||
+        !gtm_practice_unwell(run->opts->operations, drills__breaks(run) ? run->op.from : NULL,
+                             false, why))
+        return;
+    gtm_json_without(own, "worse");
+    memcpy(first, run->drill.why, sizeof(first));
+    run->drill.outcome = GTM_DRILL_OPEN;
+    drills__stop(run, GTM_DRILL_ABORTED, "gave way to %.150s; scouts saw it first: %s", why, first);
+}
+
 static void watch(struct drills__run *run, struct gtm_json *own)
 {
     struct policy_drill *drill = &run->drill;
@@ -64,8 +85,10 @@ static void watch(struct drills__run *run, struct gtm_json *own)
         return;
     ask(run, &now);
     bool baseline = drill->step == POLICY_DRILL_BASELINE;
-    if (now.word == GTM_SCOUTS_WORSE)
-        drills__stop(run, baseline ? GTM_DRILL_PRECHECK_FAILED : GTM_DRILL_FAIL, "%s", now.text);
+    if (now.word == GTM_SCOUTS_WORSE && baseline)
+        drills__stop(run, GTM_DRILL_PRECHECK_FAILED, "%s", now.text);
+    else if (now.word == GTM_SCOUTS_WORSE)
+        suffer(run, own, now.text);
     else if (now.word == GTM_SCOUTS_LOST)
         drills__stop(run, GTM_DRILL_INCONCLUSIVE, "%s", now.text);
     if (!baseline)
@@ -89,7 +112,8 @@ static enum gtm_look_word come_back(struct drills__run *run, struct gtm_json *ow
     struct gtm_practice_now order;
     ask(run, &now);
     if (now.word == GTM_SCOUTS_WORSE)
-        drills__stop(run, GTM_DRILL_FAIL, "%s", now.text);
+        suffer(run, own, now.text);
+    look_for_incident(run, own);
     /* While the order stands nobody can come, and waiting here would hide that it is stuck. */
     gtm_practice_now(run->opts->operations, run->op.id, &order);
     if (run->drill.outcome || order.state == GTM_PRACTICE_IN_FORCE || now.in_region > 0 ||
@@ -154,6 +178,12 @@ static void report(struct drills__run *run, struct gtm_json *own)
     else if (!pretended)
         drills__measure(
             run, &(struct drills__measure){"until all scouts had left", "ms", -1, left_ms, -1, -1});
+    /* Only where the step `leave` ends with the order in force, or with the verdict. */
+    double ours_ms = (double)drills__record_spent_ms(run->record, "leave");
+    if (!run->conf.plan && run->conf.level != GTM_DRILL_SWITCHOVER && left_ms >= 0 && ours_ms >= 0)
+        drills__measure(
+            run, &(struct drills__measure){"of the leaving: TTL, resolvers, connections", "ms", -1,
+                                           left_ms > ours_ms ? left_ms - ours_ms : 0, -1, -1});
     if (!gtm_json_as_bool(gtm_json_pointer(run->record, "/scouts/whole"), false))
         drills__stop(run, GTM_DRILL_INCONCLUSIVE, "a scout came late, or fell silent");
     if (left_ms < 0 && !run->conf.plan) /* an own plan may move only some */

@@ -13,6 +13,8 @@
 #define LINES_MAX \
     200 /* of one list; what is not in order is listed beyond that, up to twice as many */
 
+#define ROWS_MAX     100
+#define PASSES_MAX   200                /* the newest */
 #define SPENT_MAX_MS (INT64_C(1) << 40) /* sums of such do not overflow */
 
 static struct gtm_json *anew(struct gtm_json *object, const char *key)
@@ -204,6 +206,34 @@ void drills__measure(struct drills__run *run, const struct drills__measure *m)
     add_ok(line, judged && known, m->actual <= m->target);
 }
 
+struct gtm_json *drills__row(struct gtm_json *own, const char *title)
+{
+    if (!gtm_json_pointer(own, "/tables/0/rows")) {
+        struct gtm_json *table =
+            gtm_json_append_object(gtm_json_add_array(anew(own, "tables"), "tables"));
+        gtm_json_add_str(table, "title", title);
+        gtm_json_add_array(table, "rows");
+    }
+    struct gtm_json *rows = gtm_json_get(gtm_json_first(gtm_json_get(own, "tables")), "rows");
+    return gtm_json_count(rows) < ROWS_MAX ? gtm_json_append_object(rows) : NULL;
+}
+
+void drills__record_deed(struct drills__run *run, const char *kind, const char *who,
+                         const char *what)
+{
+    char deed[2 * GTM_OPERATION_TEXT_BYTES];
+    struct gtm_json *all = gtm_json_get(run->record, "parts"), *own = gtm_json_get(all, "deeds");
+    own = own ? own : gtm_json_add_object(all, "deeds");
+    snprintf(deed, sizeof(deed), "%s %s", who, what);
+    if (strcmp(gtm_json_str(own, kind, ""), deed) == 0)
+        return;
+    gtm_json_add_str(anew(own, kind), kind, deed);
+    struct gtm_json *row = drills__row(own, "Who did what");
+    gtm_json_add_str(row, "step", gtm_operation_step(&run->op));
+    gtm_json_add_str(row, "who", who);
+    gtm_json_add_str(row, "what", what);
+}
+
 /* --- its size --- */
 
 static void empty_list(struct gtm_json *object, const char *key)
@@ -310,6 +340,37 @@ static struct gtm_json *summary(const struct drills__run *run)
     return line;
 }
 
+static void add_pass(struct gtm_json *passes, const struct drills__run *run, const char *kind,
+                     const char *name, int64_t end_ms)
+{
+    char subject[DRILLS_KEY_BYTES];
+    if (!name || !name[0])
+        return;
+    snprintf(subject, sizeof(subject), "%s/%.64s", kind, name);
+    struct gtm_json *pass = gtm_json_add_object(anew(passes, subject), subject);
+    gtm_json_add_str(pass, "level", run->op.with);
+    gtm_json_add_i64(pass, "duration_ms",
+                     gtm_drill_moves(run->conf.level) ? (int64_t)run->conf.duration_ms : 0);
+    gtm_json_add_time(pass, "at", end_ms);
+}
+
+/* Readiness: for each region and group, when it passed last, and how much was asked of it. */
+static void note_passes(const struct drills__run *run, struct gtm_json *state, int64_t end_ms)
+{
+    struct gtm_json *passes = gtm_json_object();
+    add_pass(passes, run, "region", run->op.from, end_ms);
+    add_pass(passes, run, "group", gtm_json_str(run->conf.with, "group", NULL), end_ms);
+    for (const struct gtm_json *g =
+             gtm_json_first(gtm_json_pointer(run->record, "/parts/writers/groups"));
+         g; g = gtm_json_next(g))
+        add_pass(passes, run, "group", gtm_json_str(g, "group", NULL), end_ms);
+    for (const struct gtm_json *p = gtm_json_first(gtm_json_get(state, "passes"));
+         p && gtm_json_count(passes) < PASSES_MAX; p = gtm_json_next(p))
+        if (gtm_json_key(p) && !gtm_json_get(passes, gtm_json_key(p)))
+            gtm_json_add(passes, gtm_json_key(p), gtm_json_copy(p));
+    gtm_json_add(anew(state, "passes"), "passes", passes);
+}
+
 /* The drill's state with this run, new. */
 static char *state_after(struct drills__run *run, const struct drills__entry *entry,
                          const struct gtm_json *line, int64_t end_ms)
@@ -325,6 +386,7 @@ static char *state_after(struct drills__run *run, const struct drills__entry *en
         struct gtm_json *regions = gtm_json_get(state, "regions");
         regions = regions ? regions : gtm_json_add_object(state, "regions");
         gtm_json_add_i64(anew(state, "passed_ms"), "passed_ms", end_ms);
+        note_passes(run, state, end_ms);
         if (gtm_drill_moves(run->conf.level) && run->op.from[0])
             gtm_json_add_i64(anew(regions, run->op.from), run->op.from, end_ms);
     }

@@ -38,6 +38,10 @@ static void hear_stop(struct drills__run *run)
                  gtm_json_str(stop, "by", "an operator"), reason[0] ? ": " : "", reason);
         policy_drill_stop(&run->drill, GTM_DRILL_ABORTED, why);
         run->drill.given_up = gtm_json_bool(stop, "parked", false);
+        snprintf(why, sizeof(why), "%s%s%.200s",
+                 run->drill.given_up ? "gave up waiting" : "said abort", reason[0] ? ": " : "",
+                 reason);
+        drills__record_deed(run, "word", gtm_json_str(stop, "by", "an operator"), why);
     }
     gtm_json_free(stop);
 }
@@ -251,6 +255,7 @@ void drills__turn(struct gtm_drills *room)
         drills__failed(room, gtm_err_text(rc));
     if (rc)
         return;
+    drills__record_deed(run, "owner", room->opts.now->node->name, "takes the steps from here on");
     drills__ask_parts(run);
     bool changed = gtm_operation_advance(
         &run->op,

@@ -76,6 +76,8 @@ static struct gtm_json *item_of(const struct gtm_drills *room, struct drills__en
     gtm_json_add_bool(item, "overdue", is_overdue(room, entry));
     gtm_json_add_time(item, "overdue_at", drills__overdue_ms(room, entry));
     gtm_json_add_time(item, "last_pass", gtm_json_i64(entry->state, "passed_ms", 0));
+    const struct gtm_json *passes = gtm_json_get(entry->state, "passes");
+    gtm_json_add(item, "passes", passes ? gtm_json_copy(passes) : gtm_json_object());
     gtm_json_add_str(item, "running", running ? running->id : NULL);
     gtm_json_add_str(item, "step", running ? gtm_operation_step(running) : NULL);
     gtm_json_add_time(item, "missed", gtm_json_i64(entry->state, "missed_ms", 0));

@@ -100,8 +100,9 @@ void scouts__judge(const struct scouts__hearing *hearing, bool loss, uint64_t ta
     enum scouts__phase phase = scouts__phase_of(hearing->step);
     struct judging j = {
         .now = ret, .in_baseline = phase == SCOUTS_BASELINE, .grace_ms = loss ? target_ms : 0};
+    const char *behind = NULL;
     unsigned nodes = 0;
-    *ret = (struct gtm_scouts_now){.word = GTM_SCOUTS_WELL, .caught_up = true};
+    *ret = (struct gtm_scouts_now){.word = GTM_SCOUTS_WELL};
     for (size_t i = 0; i < hearing->count; i++) {
         const struct gtm_json *word = hearing->heard[i].word;
         const char *node = gtm_json_str(word, "node", "?");
@@ -114,8 +115,9 @@ void scouts__judge(const struct scouts__hearing *hearing, bool loss, uint64_t ta
             continue;
         }
         nodes++;
-        ret->caught_up &= !gtm_json_bool(word, "out", true) ||
-                          scouts__phase_of(gtm_json_str(word, "phase", "")) == phase;
+        if (gtm_json_bool(word, "out", true) &&
+            scouts__phase_of(gtm_json_str(word, "phase", "")) != phase)
+            behind = node;
         const struct gtm_json *scout = gtm_json_first(gtm_json_get(word, "scouts"));
         for (unsigned n = 0; scout && n < SCOUTS_MAX; n++, scout = gtm_json_next(scout))
             judge_scout(&j, node, scout);
@@ -123,10 +125,13 @@ void scouts__judge(const struct scouts__hearing *hearing, bool loss, uint64_t ta
     if (j.scouts == 0)
         say(&j, hearing->count > nodes ? GTM_SCOUTS_LOST : GTM_SCOUTS_EARLY,
             "no scout is heard: they are out on nodes with the role health");
-    if (ret->word == GTM_SCOUTS_WELL)
+    if (ret->word == GTM_SCOUTS_WELL && behind)
+        snprintf(ret->text, sizeof(ret->text), "node %.63s has not told of the step %.16s", behind,
+                 hearing->step);
+    else if (ret->word == GTM_SCOUTS_WELL)
         snprintf(ret->text, sizeof(ret->text), "%u scout%s on %u node%s: all are answered",
                  j.scouts, j.scouts == 1 ? "" : "s", nodes, nodes == 1 ? "" : "s");
-    ret->caught_up &= hearing->count > 0;
+    ret->caught_up = !behind && hearing->count > 0;
     /* Upwards: 0 means that nobody is there. */
     ret->in_region =
         j.answers == 0 || j.in_region > j.answers

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Drills on a standalone node: each outcome is made to happen."""
 import datetime
+import re
 import signal
 
 import gtmctl
@@ -46,6 +47,9 @@ def test_a_pass_is_measured_and_leaves_the_world_as_it_was(node):
     assert steps(done) == "precheck announce baseline leave soak return verify report"
     assert done["scouts"]["requests"] > 0 == done["scouts"]["failed"] and done["timeline"][4]["took_ms"] >= 8000
     assert any("detection" in text for text in done["not_exercised"]) and all(c["ok"] for c in done["checks"])
+    assert [m["actual"] >= 0 for m in done["measures"] if "TTL, resolvers" in m["what"]] == [True]
+    assert re.search(r"(?s)(?=.*precheck +test-1 +takes the steps)(?=.*In scope.*www +1 +2)", ctl(node, "drill", "report", run))
+    assert re.search("region/eu-west: .* UTC, level drain for 8 s", ctl(node, "drill", "show", "weekly"))
     assert eu_is_home(node) and not [p for p in node.get("/problems").items if p["name"].startswith(("Drill", "Kind"))]
     assert node.metrics()[f'gtm_drill_region_last_pass_timestamp_seconds{{drill="weekly",region="{EU}"}}'] > 0
     assert [e["verb"] for e in node.get("/audit").items if e["subject"] == "drill/weekly"] == ["drill run", "drill report"]
@@ -89,6 +93,7 @@ def test_abort(node, step):
     ctl(node, "drill", "abort", "--reason", "enough")
     done = end(node, run, "ABORTED", ": enough")
     assert eu_is_home(node) and ("return" in steps(done)) == (step == "soak")
+    assert done["parts"]["deeds"]["tables"][0]["rows"][-1]["what"] == "said abort: enough"
 
 
 @long

@@ -154,6 +154,7 @@ def test_the_owner_hands_over(c):
     hand_over(c.wait_leader())
     done = end(c.nodes[0], run, "INCONCLUSIVE")
     assert done["timeline"][-2]["step"] == "verify"
+    assert done["parts"]["deeds"]["tables"][0]["rows"][-1]["who"] == c.wait_leader().name
     home(c.nodes)
     wait_for(lambda: not [k for prefix in ("practice", "run/", "drill/run", "scout/") for k in c.etcd.keys(prefix)], "nothing is left")
 

@@ -2,7 +2,7 @@
 """Drills that do not begin, or not for long: wrong files, no room, a bad day."""
 import gtmctl
 import pytest
-from drill_world import EU, ZONES, begin, drill, end, eu_is_home, intent, report, soaking, standalone, steps
+from drill_world import EU, ZONES, begin, drill, end, eu_is_home, intent, soaking, standalone, steps
 from harness import wait_for
 from lengths import long
 
@@ -15,11 +15,11 @@ def test_no_room_is_a_finding():
 
 @long
 def test_a_real_failure_goes_first_and_none_begins_while_it_lasts():
-    with standalone(intent()) as node:
+    with standalone(intent().replace("ramp: 0s", "ramp: 10s")) as node:  # a scout may see it before the check does
         run = soaking(node)
         node.webs["ap-south"].set("stopped")
-        done = wait_for(lambda: (r := report(node, run))["ended"] and r, "the report", 60, 0.1)
-        assert done["outcome"] in ("ABORTED", "FAIL") and eu_is_home(node)  # a scout may see it before the check does
+        end(node, run, "ABORTED", "ap-south")
+        assert eu_is_home(node)
         end(node, begin(node), "PRECHECK_FAILED", "ap-south")
 
 

@@ -4,6 +4,7 @@ import pytest
 
 from browser import LOOKS, chromium, gtmctl_ui
 from drill_list import ADDRESSES, INTENT
+from drill_world import begin, end, reach
 from harness import ZONE, gtmd, health_of, wait_for, webs
 from lengths import LONG, long
 
@@ -62,3 +63,18 @@ def test_a_drill_is_begun_and_aborted_and_drains_are_drawn(node, page):
     page.look("drills-measured")
     page.go("#/drills?run=%3Cb%3E")
     page.sees("there is no report '<b>'")
+
+
+@long
+def test_overview_and_names_say_that_it_is_a_drill(node, page):
+    run = begin(node, duration_s=30)
+    reach(node, run, "soak")
+    page.go("#/")
+    page.heading("Users are served; us-east is emptied in a drill.*")
+    page.sees("us-east is emptied in a drill.*emptied by drill weekly, for practice")
+    page.look("drill-overview")
+    page.go("#/names?name=first.example.com")
+    page.sees("goes to eu-west, because us-east is in a drill")
+    page.look("drill-names")
+    node.post("/drills/abort", {})
+    end(node, run, "ABORTED")

@@ -31,6 +31,16 @@ const SPOILERS: Record<string, (now: Overview) => void> = {
     now.status.problems.critical = 1;
     now.problems = [problem('NoLeader', 'cluster', {severity: 'critical'})];
   },
+  'moved: Users are served; eu-west is emptied in a drill': (now) => {
+    now.regions[1] = region('eu-west', -6, {
+      admin: {state: 'drill 100 %', owner: 'drill a', reason: null, since: null, until: null},
+    });
+  },
+  'moved: Users are served; ap-south is taken for lost in a drill': (now) => {
+    now.regions[2] = region('ap-south', 104, {
+      admin: {state: 'pretended loss', owner: 'drill a', reason: null, since: null, until: null},
+    });
+  },
   'moved: Users are served; us-east is drained': (now) => {
     now.regions[0] = region('us-east', -77, {admin: {state: 'drain', owner: 'a', reason: null, since: null, until: null}});
   },

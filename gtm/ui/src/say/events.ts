@@ -2,7 +2,7 @@
 //
 // Events as lines for people: the newest first, many alike as one, and without those that change nothing for users. Pure.
 import type {Happening} from '../shapes';
-import type {Said, State} from './states';
+import {drillOf, type Said, type State} from './states';
 import {address, addressOf, nameOf, num} from './words';
 
 const TOGETHER_MS = 10_000;
@@ -25,6 +25,8 @@ const OPERATION: Record<string, [State, string]> = {
 function order({subject, to}: Happening, ended: boolean): Said {
   const name = nameOf(subject);
   if (ended) return {state: 'config', text: `the order on ${name} has ended`};
+  const drill = drillOf(to ?? '');
+  if (drill) return {state: 'drain', text: `${name} is ${drill} in a drill`};
   if (to === 'drain') return {state: 'drain', text: `${name} is drained`};
   if (to === 'auto')
     return {state: 'config', text: subject === 'automation' ? 'automation goes on' : `the order on ${name} is withdrawn`};

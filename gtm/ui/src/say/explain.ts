@@ -1,11 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The answer of explain in one sentence, made of its route and never of its steps' words. Pure.
-import type {Explanation} from '../shapes';
-import type {Said} from './states';
+import type {Explanation, Region} from '../shapes';
+import {drillOf, type Said} from './states';
 import {listed, percent} from './words';
 
 export const placeOf = ({client}: Explanation): string => client.country_name ?? client.country ?? 'an unknown place';
+
+/** The name server knows only that users are shifted away, not who has ordered it. */
+export function withDrills(x: Explanation, regions: Region[]): Explanation {
+  const drilled = regions.filter(({admin}) => drillOf(admin.state)).map(({name}) => name);
+  return {
+    ...x,
+    route: x.route.map((stop) => (stop.why === 'shifted' && drilled.includes(stop.region) ? {...stop, why: 'in a drill'} : stop)),
+  };
+}
 
 const LAST_RESORTS: Record<string, string> = {
   fail_open: 'gets addresses that are down, because none is up',

@@ -29,8 +29,20 @@ export interface Said {
 }
 
 /** Down says more than drained. */
-export const standing = (health: Health, order: string): {state: State; label: string} =>
-  order === 'drain' && health !== 'down' ? {state: 'drain', label: 'drained'} : {state: health, label: health};
+/** What a drill does to a region whose order this is; null: it is no drill's. */
+export function drillOf(order: string): string | null {
+  if (order === 'pretended loss') return 'taken for lost';
+  const percent = /^drill(?: (\d+) %)?$/.exec(order);
+  return percent ? ((percent[1] ?? '100') === '100' ? 'emptied' : 'partly emptied') : null;
+}
 
-export const orderOf = ({state, owner, reason}: Admin): string =>
-  `${state === 'drain' ? 'drained' : `ordered ${state}`} by ${owner ?? 'somebody'}${reason ? `: ${reason}` : ''}`;
+export function standing(health: Health, order: string): {state: State; label: string} {
+  if (health === 'down' || (order !== 'drain' && !drillOf(order))) return {state: health, label: health};
+  return {state: 'drain', label: order === 'drain' ? 'drained' : 'in a drill'};
+}
+
+export function orderOf({state, owner, reason}: Admin): string {
+  const drill = drillOf(state);
+  if (drill) return `${drill} by ${owner ?? 'a drill'}, for practice`;
+  return `${state === 'drain' ? 'drained' : `ordered ${state}`} by ${owner ?? 'somebody'}${reason ? `: ${reason}` : ''}`;
+}

@@ -3,7 +3,7 @@
 // Are users served, what is out, and why: the sentence that stands on every view. It says "served" and "well" only of what is
 // known to be. Pure.
 import type {Overview, Problem, Region, Time} from '../shapes';
-import {orderOf, type Said, type State} from './states';
+import {drillOf, orderOf, type Said, type State} from './states';
 import {count, is, listed, num, percent, sentence} from './words';
 
 export interface Verdict extends Said {
@@ -45,6 +45,9 @@ function outages(now: Overview): string[] {
         ? `${num(down)} of ${count(total, 'endpoint')} ${is(down)} down`
         : '',
     drained.length ? `${names(drained)} ${is(drained.length)} drained` : '',
+    ...now.regions.flatMap(({name, admin}) =>
+      drillOf(admin.state) ? [`${name} is ${drillOf(admin.state) ?? ''} in a drill`] : [],
+    ),
     moved > 0 ? `${percent(moved)} of users moved` : '',
   ].filter(Boolean);
 }

@@ -8,9 +8,9 @@ import {Loaded} from '../parts/states';
 import {Sym} from '../parts/sym';
 import {Pager, RowButton, Table} from '../parts/table';
 import {Cli, Prose, Section} from '../parts/text';
-import {headOf, placeOf} from '../say/explain';
+import {headOf, placeOf, withDrills} from '../say/explain';
 import {address, command, count, listed, NB, num, percent, query, rate, UNKNOWN} from '../say/words';
-import type {Explanation, Many, Name, One, Overview, Stop} from '../shapes';
+import type {Explanation, Many, Name, One, Overview, Region, Stop} from '../shapes';
 
 const PAGE = 50;
 const FIGURES_MS = 60_000;
@@ -166,7 +166,15 @@ function Way({x}: {x: Explanation}): JSX.Element {
   );
 }
 
-function Answer({read, lost}: {read: Read<One<Explanation>>; lost: (name: string) => boolean}): JSX.Element {
+function Answer({
+  read,
+  lost,
+  regions,
+}: {
+  read: Read<One<Explanation>>;
+  lost: (name: string) => boolean;
+  regions: Region[];
+}): JSX.Element {
   if (read.error?.status === 400) {
     const example = 'For example: www.example.com, A, 134.226.0.0/24.';
     return (
@@ -185,10 +193,10 @@ function Answer({read, lost}: {read: Read<One<Explanation>>; lost: (name: string
           <h2 aria-live="polite">
             <Sym state={headOf(x, lost(x.name)).state} />
             <span>
-              <Prose text={headOf(x, lost(x.name)).text} />
+              <Prose text={headOf(withDrills(x, regions), lost(x.name)).text} />
             </span>
           </h2>
-          {x.route.length ? <Way x={x} /> : null}
+          {x.route.length ? <Way x={withDrills(x, regions)} /> : null}
           <ol class="steps">
             {x.stages.map(({text, kind}, i) => (
               <li key={i} class={kind}>
@@ -360,7 +368,9 @@ export function NamesView({now}: {now: Overview}): JSX.Element {
         <p class="lead">Give a zone a name with a policy in cluster.yaml, and apply it. Other names can be explained too.</p>
       )}
       <Form question={question} ask={ask} />
-      {question.name ? <Answer read={answer} lost={(name) => lost.some((one) => `${one.name}.` === name)} /> : null}
+      {question.name ? (
+        <Answer read={answer} regions={now.regions} lost={(name) => lost.some((one) => `${one.name}.` === name)} />
+      ) : null}
       {total ? (
         <Section title="Dynamic names" note={`${count(total, 'name')}, those that are hurt first. Choose one to explain it.`}>
           {total > PAGE || search ? <Search search={search ?? ''} ask={ask} /> : null}

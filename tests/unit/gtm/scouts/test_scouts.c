@@ -319,6 +319,7 @@ static void a_silent_node_is_missed_unless_it_is_the_one_that_was_lost(void **st
     assert_string_equal(w.now.text, "the scouts of node n2 have been silent for 11 s, bound 10 s");
     scouts__judge(&hearing, true, 0, &w.now);
     assert_true(w.now.word == GTM_SCOUTS_WELL && !w.now.caught_up && w.now.in_region == 1);
+    assert_non_null(strstr(w.now.text, " has not told of the step "));
     struct gtm_json *found = scouts__findings(&hearing);
     assert_false(gtm_json_bool(found, "whole", true));
     assert_int_equal(gtm_json_type(gtm_json_get(found, "outage_ms")), GTM_JSON_NULL);
