@@ -390,6 +390,8 @@ static void add_record(struct ctl_paper *p, const struct gtm_json *r)
     add_fact(p, "Drill", text_of(r, "drill"));
     add_fact(p, "Level", text_of(r, "level"));
     add_fact(p, "Plan", text_of(r, "plan"));
+    if (gtm_json_bool(r, "own_plan", false))
+        add_fact(p, "Plan's version", text_of(gtm_json_pointer(r, "/parts/plan"), "version"));
     add_fact(p, "Region", text_of(r, "region"));
     add_fact(p, "Names asked", ctl_join(&names, gtm_json_pointer(r, "/scouts/names")));
     add_fact(p, "Scheduled for", ctl_drill_time(r, "scheduled", text));

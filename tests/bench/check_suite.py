@@ -5,6 +5,7 @@ import contextlib
 import io
 import os
 import pathlib
+import random
 import runpy
 import socket
 import struct
@@ -24,6 +25,7 @@ import capacity  # noqa: E402
 import cluster  # noqa: E402
 import common  # noqa: E402
 import dnsbench  # noqa: E402
+import drills  # noqa: E402
 import flip  # noqa: E402
 import geography  # noqa: E402
 import handover  # noqa: E402
@@ -180,6 +182,18 @@ def test_verdict_on_detection(seconds, met):
 def test_verdict_on_the_loss_table(table_ms, gate_ms, met):
     found = [{"regions": n, "table_ms": table_ms, "gate_ms": gate_ms} for n in (31, 310)]
     assert bars(lambda report: capacity.judge(report, found)) == met
+
+
+@pytest.mark.parametrize("event,spoilt,met", [
+    (drills.ABORT, {}, [True, True]), (drills.ABORT, {"took_s": 2.1}, [False, True]), (drills.ABORT, {"outcome": "PASS"}, [False, True]),
+    (drills.ABORT, {"step": "return"}, [False, True]), (drills.ABORT, {"differences": ["an order"]}, [True, False]),
+    (drills.KILLED, {"took_s": 120}, [True, True]), (drills.KILLED, {"took_s": None}, [False, True]),
+    (drills.KILLED, {"outcome": "PASS"}, [False, True])])
+def test_verdict_on_ways_back(event, spoilt, met):
+    rounds = [{**job._asdict(), "took_s": 1, "end_s": 2, "outcome": "ABORTED", "differences": [], **(spoilt if job[1:3] == ("plan", "soak") else {})}
+              for job in drills.plan_jobs(10, False, random.Random(1)) if job.event == event]
+    assert all(sum(found["level"] == level for found in rounds) >= 10 for level in drills.LEVELS)
+    assert bars(lambda report: drills.tell(report, rounds)) == met
 
 
 DNSPERF = """Statistics:

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """What went wrong in the drills of others (tests/COMPLAINTS.md), on a standalone node."""
 import json
+import re
 
 import gtmctl
 import pytest
@@ -77,6 +78,12 @@ def test_the_precheck_shows_each_value_beside_its_bound(node):
     assert "signal errors is 0.001; its bound is at most 0.01" in ctl(node, "drill run watched --dry-run")
     ctl(node, "signal push errors 0.5")
     untouched(node, end(node, begin(node, "watched"), "PRECHECK_FAILED", "signal errors is 0.5; its bound is at most 0.01"))
+
+
+def test_a_report_has_the_version_of_its_plan_although_no_step_ran(node):
+    ctl(node, "signal push errors 0.5")
+    untouched(node, end(node, begin(node, "own"), "PRECHECK_FAILED"))
+    assert re.search(f"Plan's version +{node.get('/plans/mine').item['version']}", ctl(node, "drill report own"))
 
 
 def test_one_outcome_with_its_reason_wherever_one_looks(node):
