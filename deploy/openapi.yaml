@@ -1312,7 +1312,7 @@ components:
           properties:
             keys: {type: array, description: "dead letters have bytes, since and why instead of a value", items: {$ref: "#/components/schemas/KvPair"}}
             next: {type: [string, "null"], description: "give it as `page`; null: that was all"}
-            dead_letters: {type: boolean, description: "the copy lacks keys that it has refused"}
+            dead_letters: {type: boolean, description: "the copy has refused keys of this range: they are missing, or old"}
     KvWrite:
       type: object
       required: [key, revision, text]

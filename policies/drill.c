@@ -229,6 +229,14 @@ bool policy_drill_holds(const struct policy_drill *drill, const struct gtm_opera
     return !drill->outcome && (step == POLICY_DRILL_LEAVE || step == POLICY_DRILL_SOAK);
 }
 
+bool policy_drill_will_drain(const struct gtm_operation *op)
+{
+    enum policy_drill_step step = policy_drill_step(op);
+    return step >= POLICY_DRILL_ANNOUNCE && step <= POLICY_DRILL_LEAVE &&
+           (strcmp(op->with, gtm_drill_level_words[GTM_DRILL_DRAIN]) == 0 ||
+            strcmp(op->with, gtm_drill_level_words[GTM_DRILL_SWITCHOVER]) == 0);
+}
+
 uint32_t policy_drill_hold_ms(uint64_t duration_ms)
 {
     return duration_ms < HOLD_MIN_MS   ? HOLD_MIN_MS

@@ -74,6 +74,8 @@ void policy_drill_check(struct policy_drill *drill, enum policy_check found, con
 uint64_t policy_drill_lead_ms(uint64_t duration_ms);
 /* Is its order to be renewed, now that it is at op's step? */
 bool policy_drill_holds(const struct policy_drill *drill, const struct gtm_operation *op);
+/* Has it announced a drain of op->from, or is it just giving that order? */
+bool policy_drill_will_drain(const struct gtm_operation *op);
 /* How long that order stands without a renewal. */
 uint32_t policy_drill_hold_ms(uint64_t duration_ms);
 

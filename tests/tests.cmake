@@ -200,6 +200,22 @@ add_test(NAME sim/drills/mutants COMMAND gtm_sim_drills --mutant all)
 gtm_test_properties(sim/drills/seeds sim 600)
 gtm_test_properties(sim/drills/mutants sim 600)
 
+# --- sim/kv: the real room over timers and an etcd client of its own, which the linker finds first
+file(GLOB sim_kv_srcs CONFIGURE_DEPENDS ${CMAKE_CURRENT_LIST_DIR}/sim/kv/*.c)
+add_executable(gtm_sim_kv ${sim_kv_srcs})
+target_link_libraries(gtm_sim_kv PRIVATE gtm_kv)
+target_compile_options(gtm_sim_kv PRIVATE -Wno-unused-parameter -Wno-missing-prototypes)
+target_link_options(gtm_sim_kv PRIVATE LINKER:--wrap=gtm_rand_seed_os LINKER:--wrap=kv_cursor_print)
+set_target_properties(gtm_sim_kv PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
+set(kv_seeds 300)
+if(GTM_TESTS_LONG)
+  set(kv_seeds 5000)
+endif()
+add_test(NAME sim/kv/seeds COMMAND gtm_sim_kv --seeds ${kv_seeds})
+add_test(NAME sim/kv/mutants COMMAND gtm_sim_kv --mutant all)
+gtm_test_properties(sim/kv/seeds sim 600)
+gtm_test_properties(sim/kv/mutants sim 600)
+
 # --- lint: each takes the tree as its argument; selftest proves that each can go red
 foreach(check layers sizes banned headers layout docs complaints page)
   if(EXISTS ${CMAKE_CURRENT_LIST_DIR}/lint/check_${check}.py)

@@ -183,7 +183,9 @@ static int write_key(struct ctl *ctl, const char *method, struct ctl_sending *se
     if (rc == CTL_OK) {
         rc = tell_written(ctl, root);
     } else if (sending->sent && !no && rc != CTL_DENIED && !ctl->dry_run) {
-        ctl_hint("INDETERMINATE: to know, run the same again with --id %s", id);
+        ctl_hint("INDETERMINATE: to know, run the same again with --id %s%s", id,
+                 strcmp(method, "DELETE") == 0 ? "; if its etcd is out of space, read the key"
+                                               : "");
         rc = CTL_RUNNING;
     }
     gtm_json_free(root);

@@ -4,6 +4,10 @@
  */
 #include "gtm/coord/store_etcd.h"
 #include "gtm/daemon/daemon.h"
+#include "policies/drill.h"
+
+#include <stdio.h>
+#include <string.h>
 
 static uint64_t own_cluster(void *ctx)
 {
@@ -27,6 +31,29 @@ static bool drained(void *ctx, const char *region)
            (order && (order->admin == GTM_ADMIN_DRAIN || order->admin == GTM_ADMIN_DOWN));
 }
 
+/* Does the operation that has this subject go on, and leave that region? */
+static bool runs_from(const struct gtmd *d, const char *subject, const char *region,
+                      struct gtm_operation *ret)
+{
+    char id[GTM_OPERATION_ID_BYTES];
+    int64_t revision;
+    return gtm_journal_running(d->store, subject, id) &&
+           gtm_journal_get(d->store, id, ret, &revision, NULL) == GTM_OK &&
+           ret->state == GTM_OPERATION_RUNNING && strcmp(ret->from, region) == 0;
+}
+
+/* Only read: none of them knows of it, or waits. */
+static bool announced(void *ctx, const char *region)
+{
+    const struct gtmd *d = ctx;
+    struct gtm_operation op;
+    char subject[sizeof(op.subject)];
+    snprintf(subject, sizeof(subject), GTM_REGION_SUBJECT "%.63s", region);
+    return (runs_from(d, GTM_DRILL_SUBJECT, region, &op) && policy_drill_will_drain(&op)) ||
+           (runs_from(d, subject, region, &op) && gtm_region_machine(&op) == &repl_evacuation) ||
+           gtm_plans_will_shift(d->plans, region);
+}
+
 int gtmd__start_kvs(struct gtmd *d)
 {
     d->kvs = gtm_kvs_new(&(struct gtm_kvs_opts){.loop = d->loop,
@@ -35,6 +62,7 @@ int gtmd__start_kvs(struct gtmd *d)
                                                 .in_cluster = d->cluster != NULL,
                                                 .own_cluster = own_cluster,
                                                 .drained = drained,
+                                                .announced = announced,
                                                 .begun = gtmd_begun,
                                                 .serves = gtmd__serves,
                                                 .ctx = d});

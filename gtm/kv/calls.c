@@ -15,6 +15,7 @@
 
 #define CALLS_MAX    512u
 #define TRYING_MS    3000u /* no new try after that */
+#define ELECTED_MS   5000u /* but for one behind an election, while the call is waited for anyway */
 #define PATIENCE_MS  400u
 #define PAUSE_MS     50u /* after one that failed */
 #define BYTES_PER_MS 512u
@@ -29,7 +30,7 @@ static bool is_text(struct etcdc_buf bytes)
 {
     const char *p = bytes.p;
     for (size_t i = 0, len; i < bytes.n; i += len) {
-        len = p[i] > 0 ? 1 : p[i] ? gtm_utf8_len(p + i, bytes.n - i) : 0;
+        len = !p[i] ? 0 : (uint8_t)p[i] < 0x80 ? 1 : gtm_utf8_len(p + i, bytes.n - i);
         if (!len)
             return false;
     }
@@ -104,14 +105,20 @@ void kv_answer(struct kv_call *c, enum gtm_kvs_outcome outcome, struct gtm_json 
     if (c->maybe && outcome != GTM_KVS_DONE) {
         char cause[KV_TEXT_BYTES];
         snprintf(cause, sizeof(cause), "%.500s", text);
-        snprintf(text, sizeof(text),
-                 "INDETERMINATE: it may have been written, or may still be. Send it again with "
-                 "the id %s, which is safe for ten minutes. Cause: %s",
-                 c->ask.id, cause);
+        if (c->bare)
+            snprintf(text, sizeof(text),
+                     "INDETERMINATE: it may have been deleted, or may still be. Its etcd is out of "
+                     "space, so no id tells: read the key. Cause: %s",
+                     cause);
+        else
+            snprintf(text, sizeof(text),
+                     "INDETERMINATE: it may have been written, or may still be. Send it again with "
+                     "the id %s, which is safe for ten minutes. Cause: %s",
+                     c->ask.id, cause);
         outcome = GTM_KVS_INDETERMINATE;
         gtm_json_free(item);
         item = gtm_json_object();
-        gtm_json_add_str(item, "id", c->ask.id);
+        gtm_json_add_str(item, "id", c->bare ? NULL : c->ask.id);
     }
     kv_answer_with(c, &(struct gtm_kvs_answer){.outcome = outcome, .text = text, .item = item});
 }
@@ -126,7 +133,7 @@ void kv_unavailable(struct kv_call *c)
     const struct kv_group *g = c->group;
     char text[KV_TEXT_BYTES];
     const char *why = kv_closed(g, text);
-    c->maybe |= writes(&c->ask) && (c->under_way || c->committed);
+    c->maybe |= writes(&c->ask) && c->under_way;
     why = why ? why : c->error[0] ? c->error : NULL;
     for (size_t i = 0; i < g->members_count && !why; i++)
         why = g->members[i].is_copy ? NULL : kv_ailment(&g->members[i]);
@@ -140,14 +147,29 @@ void kv_calls_end(struct kv_group *g, const char *why)
     for (struct kv_call *c = g->calls, *next; c; c = next) {
         next = c->next;
         snprintf(c->error, sizeof(c->error), "%s", why);
-        kv_unavailable(c);
+        if (c->committed)
+            kv_write_answer(c);
+        else
+            kv_unavailable(c);
     }
 }
 
 /* --- tries --- */
 
+/* Behind an election from the best on: the next in turn may be the leader that was lost. */
+static unsigned term_tries(const struct kv_call *c)
+{
+    return c->tried_term == c->group->term ? c->term_tries : 0;
+}
+
+struct kv_member *kv_try_whom(const struct kv_call *c)
+{
+    return kv_pick(c->group, term_tries(c));
+}
+
 struct kv_try *kv_try_begin(struct kv_call *c, struct kv_member *m)
 {
+    c->term_tries = term_tries(c) + 1;
     c->tried_ms = kv_now_ms(c->group);
     c->tried_term = c->group->term;
     c->tries_count++;
@@ -189,11 +211,11 @@ bool kv_try_due(struct kv_call *c, bool *ret_over)
     uint64_t now_ms = kv_now_ms(g), trip_ms = kv_longest_trip_ms(g);
     uint64_t patience_ms =
         (4 * trip_ms > PATIENCE_MS ? 4 * trip_ms : PATIENCE_MS) + c->ask.value_len / BYTES_PER_MS;
-    bool ended = now_ms - c->began_ms >= TRYING_MS;
+    bool elected = c->under_way && c->tried_term != g->term;
+    bool ended = now_ms - c->began_ms >= (elected ? ELECTED_MS : TRYING_MS);
     *ret_over = ended && !c->under_way;
     gtm_timer_start(c->timer, PAUSE_MS);
-    return !ended &&
-           (!c->under_way || now_ms - c->tried_ms >= patience_ms || c->tried_term != g->term);
+    return !ended && (!c->under_way || elected || now_ms - c->tried_ms >= patience_ms);
 }
 
 /* --- the beginning --- */

@@ -20,7 +20,7 @@
 
 bool kv_acts(const struct kv_group *g)
 {
-    return g->runs && g->cluster_id && g->kvs->opts.serves(g->kvs->opts.ctx);
+    return g->runs && g->agreed && g->kvs->opts.serves(g->kvs->opts.ctx);
 }
 
 const char *kv_closed(const struct kv_group *g, char out[KV_TEXT_BYTES])
@@ -56,6 +56,7 @@ static bool has_late_calls(const struct kv_group *g)
 static void on_tick(void *arg)
 {
     struct kv_group *g = arg;
+    kv_move_foresee(g);
     bool moves = kv_move_on(g), late = has_late_calls(g);
     kv_members_look(g, moves ? MOVE_TICK_MS : late ? LATE_LOOK_MS : LOOK_MS);
     kv_writes_tick(g);

@@ -31,7 +31,9 @@ struct gtm_kvs_opts {
     const struct gtm_in_force *now;
     bool in_cluster;
     uint64_t (*own_cluster)(void *ctx); /* in a cluster: the id of gtm's etcd; 0 = not known */
-    bool (*drained)(void *ctx, const char *region);
+    bool (*drained)(void *ctx, const char *region); /* users leave it; asked for each write */
+    /* An operation that runs will drain it; asked ten times a second. May be NULL. */
+    bool (*announced)(void *ctx, const char *region);
     bool (*begun)(void *ctx);  /* gtm/config/begun.h */
     bool (*serves)(void *ctx); /* else nothing is copied or moved */
     void *ctx;

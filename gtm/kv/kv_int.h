@@ -27,10 +27,12 @@ struct kv_member {
     struct kv_group *group;
     char name[KV_NAME_BYTES], region[KV_NAME_BYTES];
     bool is_copy, near; /* near: in this node's region */
+    bool announced;     /* its region will be drained */
     char *url;
     struct etcdc *calls, *looks; /* two, so that a look never waits behind writes */
     /* The last look. */
     bool looked, looking, probing, answers, learner, no_space;
+    bool is_new; /* `calls` does not expect it yet, as it has come back */
     uint64_t asked_ms, heard_ms, led_ms, probed_ms, round_trip_ms;
     int64_t since_ms; /* Unix time: it answers, or does not */
     uint64_t cluster_id, id, leader, term;
@@ -52,9 +54,11 @@ bool kv_up(const struct kv_member *m);
 bool kv_awaited(const struct kv_member *m);
 /* Why not; NULL: it is up, or a copy that is usable. */
 const char *kv_ailment(const struct kv_member *m);
-/* The n-th best member that is no copy, around again behind the last; those without a leader only
- * when there is no other. NULL: none is usable. */
+/* The n-th best member that is no copy, around again behind the last; late those that have not
+ * heard of the last election, and those without a leader only when there is no other. NULL: none is
+ * usable, or the cluster is not agreed. */
 struct kv_member *kv_pick(const struct kv_group *g, unsigned n);
+struct kv_member *kv_any(const struct kv_group *g);    /* that is usable and no copy; or NULL */
 struct kv_member *kv_leader(const struct kv_group *g); /* NULL: none, or none of the members */
 uint64_t kv_longest_trip_ms(const struct kv_group *g);
 
@@ -63,13 +67,14 @@ uint64_t kv_longest_trip_ms(const struct kv_group *g);
 struct kv_move {
     enum { KV_STAYS = 0, KV_HOLDS, KV_MOVES } state;
     struct kv_member *from, *to;
-    uint64_t began_ms, again_ms, made;
+    uint64_t began_ms, again_ms, asked_ms, made; /* asked: what is announced */
     unsigned failures;
+    bool returned;             /* the leader is back where it was moved from a moment ago */
     char error[KV_TEXT_BYTES]; /* of the last attempt */
 };
+void kv_move_foresee(struct kv_group *g); /* asks which drains are announced */
 /* Begins and goes on with a move. True: new writes wait. */
 bool kv_move_on(struct kv_group *g);
-bool kv_drained(const struct kv_member *m);
 struct kv_member *kv_successor(const struct kv_group *g); /* NULL: none is fit */
 
 /* --- tail.c: the latest changes of users' keys --- */
@@ -121,8 +126,8 @@ struct kv_call {
     struct gtm_timer *timer;
     uint64_t began_ms, tried_ms, tried_term;
     struct kv_try tries[KV_TRIES_MAX];
-    unsigned tries_count, under_way;
-    char error[KV_TEXT_BYTES]; /* of the last try */
+    unsigned tries_count, term_tries, under_way; /* term_tries: since the last election */
+    char error[KV_TEXT_BYTES];                   /* of the last try */
     /* Writes. */
     bool maybe;    /* a try had no clear answer */
     bool own_id;   /* made here: nobody else can send it */
@@ -149,6 +154,7 @@ void kv_answer(struct kv_call *c, enum gtm_kvs_outcome outcome, struct gtm_json 
                const char *fmt, ...) GTM_PRINTF(4, 5);
 void kv_answer_with(struct kv_call *c, const struct gtm_kvs_answer *answer);
 void kv_calls_end(struct kv_group *g, const char *why);
+struct kv_member *kv_try_whom(const struct kv_call *c); /* as kv_pick */
 /* A new try at the member; NULL: too many are under way. Its callback calls kv_try_end. */
 struct kv_try *kv_try_begin(struct kv_call *c, struct kv_member *m);
 struct kv_member *kv_try_end(struct kv_try *t, int code, const char *text);
@@ -161,6 +167,7 @@ void kv_add_bytes(struct gtm_json *object, const char *name, struct etcdc_buf by
 void kv_add_count(struct gtm_json *object, const char *name, bool known, int64_t value);
 
 void kv_write_begin(struct kv_call *c);   /* write.c */
+void kv_write_answer(struct kv_call *c);  /* of one that is committed: waits no longer */
 void kv_writes_tick(struct kv_group *g);  /* keeps a lease for ids */
 void kv_writes_acked(struct kv_group *g); /* a member has got further */
 void kv_read_begin(struct kv_call *c);    /* read.c; get, list, dead */
@@ -187,8 +194,9 @@ struct kv_group {
     unsigned in_flight;
     int64_t quota_bytes;
     uint64_t lag_max_ms;
-    uint64_t cluster_id, term;     /* 0 = not known */
-    uint64_t leader;               /* of that term; 0 = none */
+    uint64_t cluster_id, term; /* 0 = not known */
+    bool agreed;     /* most members have shown that id; until then only local reads go there */
+    uint64_t leader; /* of that term; 0 = none */
     uint64_t led_ms, misplaced_ms; /* a member had a leader last; it is in a drained region since */
     const struct kv_member *is_own; /* of gtm's etcd */
     struct gtm_timer *timer;

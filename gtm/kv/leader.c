@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * The leader leaves a drained region. etcd drops, without a word, the writes that reach a leader
- * while it hands over. So every node that sees the drain holds its new writes, lets those under way
- * end, and only then asks for the move. All choose the same successor, and a second request does
- * nothing: nobody needs to be in charge. See kv_int.h.
+ * The leader leaves a region that is drained, or announced to be; nobody waits for that. etcd
+ * drops, without a word, the writes that reach a leader while it hands over. So every node that
+ * sees the drain holds its new writes, lets those under way end, and only then asks for the move.
+ * All choose the same successor, and a second request does nothing: nobody needs to be in charge.
+ * See kv_int.h.
  */
 #include "gtm/base/log.h"
 #include "gtm/kv/kv_int.h"
@@ -15,17 +16,28 @@
 #define HOLD_MS     1000u /* in all */
 #define AGAIN_MS    2000u
 #define AGAIN_TIMES 5u /* doubled */
+#define FORESEE_MS  100u
 
-bool kv_drained(const struct kv_member *m)
+void kv_move_foresee(struct kv_group *g)
+{
+    const struct gtm_kvs_opts *opts = &g->kvs->opts;
+    if (!opts->announced || kv_now_ms(g) - g->move.asked_ms < FORESEE_MS)
+        return;
+    g->move.asked_ms = kv_now_ms(g);
+    for (struct kv_member *m = g->members; m < g->members + g->members_count; m++)
+        m->announced = !m->is_copy && opts->announced(opts->ctx, m->region);
+}
+
+static bool is_left(const struct kv_member *m)
 {
     const struct gtm_kvs_opts *opts = &m->group->kvs->opts;
-    return opts->drained(opts->ctx, m->region);
+    return m->announced || opts->drained(opts->ctx, m->region);
 }
 
 struct kv_member *kv_successor(const struct kv_group *g)
 {
     for (size_t i = 0; i < g->members_count; i++)
-        if (kv_up(&g->members[i]) && !kv_drained(&g->members[i]))
+        if (kv_up(&g->members[i]) && !is_left(&g->members[i]))
             return &g->members[i];
     return NULL;
 }
@@ -48,9 +60,12 @@ static void end_move(struct kv_group *g, bool made)
             gtm_kv_int("held_ms", kv_now_ms(g) - move->began_ms));
     move->state = KV_STAYS;
     move->made += made;
-    if (made) {
+    if (made)
+        snprintf(move->error, sizeof(move->error), "%s",
+                 move->returned ? "others move it back: do all nodes have the same orders?" : "");
+    if (made && !move->returned) {
         move->failures = 0;
-        move->error[0] = '\0';
+        move->again_ms = kv_now_ms(g);
     } else {
         move->again_ms = kv_now_ms(g) + (AGAIN_MS << move->failures);
         move->failures += move->failures < AGAIN_TIMES;
@@ -59,23 +74,28 @@ static void end_move(struct kv_group *g, bool made)
         gtm_timer_soon(c->timer, 0);
 }
 
-/* Only a look tells what came of it: another node may have been faster. */
+/* But for a lack of rights, only a look tells what came of it: another node may have been faster.
+ */
 static void on_asked(void *arg, const struct etcdc_answer *answer)
 {
-    struct kv_move *move = arg;
-    if (answer->code != ETCDC_OK && move->state == KV_MOVES)
-        snprintf(move->error, sizeof(move->error), "%s", answer->text);
+    struct kv_group *g = arg;
+    if (answer->code == ETCDC_OK || g->move.state != KV_MOVES)
+        return;
+    snprintf(g->move.error, sizeof(g->move.error), "%s", answer->text);
+    if (answer->code == ETCDC_E_DENIED || answer->code == ETCDC_E_AUTH)
+        end_move(g, false);
 }
 
 static void begin_move(struct kv_group *g)
 {
     struct kv_move *move = &g->move;
     struct kv_member *leader = kv_leader(g);
-    bool misplaced = leader && kv_drained(leader);
+    bool misplaced = leader && is_left(leader);
     g->misplaced_ms = !misplaced ? 0 : g->misplaced_ms ? g->misplaced_ms : kv_now_ms(g);
     if (!misplaced || !kv_acts(g) || kv_now_ms(g) < move->again_ms || !kv_successor(g))
         return;
     move->state = KV_HOLDS;
+    move->returned = move->from == leader && kv_now_ms(g) < move->again_ms + AGAIN_MS;
     move->from = leader;
     move->to = kv_successor(g);
     move->began_ms = kv_now_ms(g);
@@ -99,7 +119,7 @@ bool kv_move_on(struct kv_group *g)
         end_move(g, false);
     } else if (move->state == KV_HOLDS && (quiet || held_ms >= QUIET_MS + 2 * trip_ms)) {
         move->state = KV_MOVES;
-        int code = etcdc_move_leader(move->from->calls, 0, move->to->id, on_asked, move);
+        int code = etcdc_move_leader(move->from->calls, 0, move->to->id, on_asked, g);
         if (code != ETCDC_OK)
             snprintf(move->error, sizeof(move->error), "%s", etcdc_text(code));
     }

@@ -12,12 +12,13 @@
 #define COPY_LOOK_MS 1000u
 #define PROBE_MS     5000u
 #define SILENT_MS    1000u /* a look that takes longer: the member counts as away until it ends */
+#define DEPOSED_MS   200u  /* the same for acks, of one that has missed an election */
 
 /* --- which cluster --- */
 
 /* That of most members; or of all who answer, once each has been asked. It stays while they are
  * away. */
-static uint64_t agreed_cluster(const struct kv_group *g)
+static uint64_t likely_cluster(const struct kv_group *g, bool *ret_by_most)
 {
     uint64_t only = 0;
     bool one = true;
@@ -32,7 +33,8 @@ static uint64_t agreed_cluster(const struct kv_group *g)
         for (size_t k = 0; k < g->members_count; k++)
             alike += !g->members[k].is_copy && g->members[k].answers &&
                      g->members[k].cluster_id == m->cluster_id;
-        if (alike * 2 > g->voters)
+        *ret_by_most = alike * 2 > g->voters;
+        if (*ret_by_most)
             return m->cluster_id;
         one &= !only || only == m->cluster_id;
         only = m->cluster_id;
@@ -48,7 +50,9 @@ static void judge_cluster(struct kv_group *g)
     for (size_t i = g->members_count; own && i-- > 0;)
         if (g->members[i].cluster_id == own && !g->members[i].is_copy)
             g->is_own = &g->members[i];
-    uint64_t id = g->is_own || (opts->in_cluster && !own) ? 0 : agreed_cluster(g);
+    bool by_most = false;
+    uint64_t id = g->is_own || (opts->in_cluster && !own) ? 0 : likely_cluster(g, &by_most);
+    g->agreed = by_most || (g->agreed && id == g->cluster_id);
     if (id != g->cluster_id) {
         g->lease.id = 0;
         g->heads.count = 0;
@@ -96,22 +100,27 @@ static const char *wrong_cluster(const struct kv_member *m)
     return NULL;
 }
 
-static bool is_silent(const struct kv_member *m)
+static bool is_silent(const struct kv_member *m, unsigned for_ms)
 {
-    return m->looking && kv_now_ms(m->group) - m->asked_ms > SILENT_MS + m->round_trip_ms;
+    return m->looking && kv_now_ms(m->group) - m->asked_ms > for_ms + m->round_trip_ms;
+}
+
+static bool is_behind(const struct kv_member *m)
+{
+    return m->term < m->group->term;
 }
 
 bool kv_awaited(const struct kv_member *m)
 {
-    return !m->is_copy && kv_usable(m) && !is_silent(m) && !m->refusal[0] &&
-           m->heard_ms - m->led_ms < SILENT_MS;
+    return !m->is_copy && kv_usable(m) && !is_silent(m, is_behind(m) ? DEPOSED_MS : SILENT_MS) &&
+           !m->refusal[0] && m->heard_ms - m->led_ms < SILENT_MS;
 }
 
 const char *kv_ailment(const struct kv_member *m)
 {
     if (!m->answers)
         return m->looked ? m->error : "it was not asked yet";
-    if (is_silent(m))
+    if (is_silent(m, SILENT_MS))
         return "it has fallen silent";
     if (wrong_cluster(m))
         return wrong_cluster(m);
@@ -119,7 +128,11 @@ const char *kv_ailment(const struct kv_member *m)
         return "it is a learner: etcdctl member promote";
     if (m->refusal[0])
         return m->refusal;
-    return m->leader ? NULL : "it has no leader";
+    if (!m->leader)
+        return "it has no leader";
+    return m->is_copy || m->group->agreed
+               ? NULL
+               : "most members have not answered yet, so it may be of another etcd cluster";
 }
 
 bool kv_usable(const struct kv_member *m)
@@ -161,7 +174,7 @@ static void take_status(struct kv_member *m, const struct etcdc_status *status)
     uint64_t now_ms = kv_now_ms(m->group), took_ms = now_ms - m->asked_ms;
     if (!m->answers || m->cluster_id != status->header.cluster_id ||
         status->header.raft_term < m->term) {
-        etcdc_expect_cluster(m->calls, status->header.cluster_id);
+        m->is_new = true;
         m->probed_ms = 0;
         m->revision = 0;
         m->round_trip_ms = took_ms;
@@ -182,6 +195,17 @@ static void take_status(struct kv_member *m, const struct etcdc_status *status)
         m->revision = status->header.revision;
 }
 
+/* Not before it is judged: what is under way would go on to whoever answers there. */
+static void welcome(struct kv_group *g)
+{
+    for (struct kv_member *m = g->members; m < g->members + g->members_count; m++) {
+        if (!m->is_new || !kv_usable(m))
+            continue;
+        etcdc_expect_cluster(m->calls, m->cluster_id);
+        m->is_new = false;
+    }
+}
+
 static void on_status(void *arg, const struct etcdc_status *status)
 {
     struct kv_member *m = arg;
@@ -196,6 +220,7 @@ static void on_status(void *arg, const struct etcdc_status *status)
     m->looked = true;
     m->looking = false;
     judge_cluster(m->group);
+    welcome(m->group);
     judge_leader(m->group);
     probe(m);
     kv_writes_acked(m->group);
@@ -223,13 +248,13 @@ void kv_members_look(struct kv_group *g, unsigned every_ms)
 /* Lower is better. */
 static uint64_t rank(const struct kv_member *m)
 {
-    return (m->near ? 0 : UINT64_C(1) << 40) + (m->round_trip_ms << 8) +
-           (uint64_t)(m - m->group->members);
+    return (is_behind(m) ? UINT64_C(1) << 41 : 0) + (m->near ? 0 : UINT64_C(1) << 40) +
+           (m->round_trip_ms << 8) + (uint64_t)(m - m->group->members);
 }
 
 static bool is_choice(const struct kv_member *m, bool up)
 {
-    return up ? kv_up(m) : !m->is_copy && kv_usable(m);
+    return up ? kv_up(m) : !m->is_copy && kv_usable(m) && m->group->agreed;
 }
 
 struct kv_member *kv_pick(const struct kv_group *g, unsigned n)
@@ -247,6 +272,14 @@ struct kv_member *kv_pick(const struct kv_group *g, unsigned n)
                 return &g->members[i];
         }
     }
+    return NULL;
+}
+
+struct kv_member *kv_any(const struct kv_group *g)
+{
+    for (size_t i = 0; i < g->members_count; i++)
+        if (!g->members[i].is_copy && kv_usable(&g->members[i]))
+            return &g->members[i];
     return NULL;
 }
 

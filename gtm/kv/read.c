@@ -11,6 +11,8 @@
 #include <string.h>
 
 #define CATCH_UP_MS 300u /* for the near one to reach the revision that is wanted */
+/* etcd bounds a range by keys, not by bytes: one may bring 16 MiB, of which an answer takes one. */
+#define LISTINGS_MAX 8u /* under way */
 
 static const struct etcdc_buf alone = {NULL, 0};
 
@@ -162,37 +164,46 @@ static void on_keys(void *arg, const struct etcdc_answer *answer)
 }
 
 /* at: the member's own revision; 0 = now. */
-static void ask(struct kv_call *c, struct kv_member *m, struct etcdc_buf key, bool range,
+static void ask(struct kv_call *c, struct kv_member *m, struct etcdc_buf key, struct etcdc_buf end,
                 int64_t at, etcdc_done_fn *done)
 {
     struct kv_try *t = kv_try_begin(c, m);
-    unsigned limit = c->ask.limit ? c->ask.limit : 1;
-    int code = t ? etcdc_range(m->calls, key, range ? kv_buf(&c->end) : alone, limit, at,
-                               c->ask.local ? ETCDC_SERIALIZABLE : 0, done, t)
+    unsigned limit = c->ask.limit && done == on_keys ? c->ask.limit : 1;
+    int code = t ? etcdc_range(m->calls, key, end, limit, at, c->ask.local ? ETCDC_SERIALIZABLE : 0,
+                               done, t)
                  : ETCDC_OK;
     if (code != ETCDC_OK)
         kv_try_end(t, code, NULL);
 }
 
+static void ask_keys(struct kv_call *c, struct kv_member *m, int64_t at)
+{
+    ask(c, m, kv_buf(&c->from), ranges(c) ? kv_buf(&c->end) : alone, at, on_keys);
+}
+
+/* What has dead letters is not what the group had: that answers instead, while it can. */
 static void on_letter(void *arg, const struct etcdc_answer *answer)
 {
     struct kv_call *c = ((struct kv_try *)arg)->call;
     struct kv_member *m = kv_try_end(arg, answer->code, answer->text);
     if (answer->code != ETCDC_OK)
         return;
-    if (!answer->parts->kvs_count)
-        ask(c, m, kv_buf(&c->from), false, c->position.held, on_keys);
-    else if (c->only)
+    c->dead = answer->parts->kvs_count > 0;
+    c->far = c->dead && !c->only && (!ranges(c) || kv_pick(c->group, 0));
+    if (c->far)
+        snprintf(c->error, sizeof(c->error), "copy %s has refused a key, and no member answers",
+                 m->name);
+    else if (c->dead && !ranges(c))
         kv_answer(c, GTM_KVS_DEAD_LETTER, NULL,
                   "copy %s has refused this key: read it from another member, and see gtmctl kv "
                   "dead %s",
                   m->name, c->group->name);
     else
-        c->far = true;
+        ask_keys(c, m, c->position.held);
 }
 
-/* A listing over several classes is as old as the oldest; while one of them is not whole, it ends
- * where the class may change. position.held becomes the copy's revision to read at. */
+/* A page is of one revision: it ends where a class begins that is at another. position.held becomes
+ * the copy's revision to read at. */
 static void place(struct kv_call *c, const struct kv_cursor *cursor, int64_t now)
 {
     const struct kv_classes *classes = &c->group->classes;
@@ -204,13 +215,12 @@ static void place(struct kv_call *c, const struct kv_cursor *cursor, int64_t now
         if (kv_compare(kv_buf(&end), kv_buf(&c->end)) == 0)
             break;
         const struct kv_position *next = &cursor->classes[kv_class_of(classes, kv_buf(&end))];
-        if (next->held != c->position.held || !next->revision) {
+        if (next->held != c->position.held || next->revision != c->position.revision) {
+            kv_tries_cancel(c); /* they have asked for more */
             c->end = end;
             c->cut = true;
             break;
         }
-        if (next->revision < c->position.revision)
-            c->position.revision = next->revision;
         if (next->at_ms < c->position.at_ms)
             c->position.at_ms = next->at_ms;
         from = end;
@@ -224,7 +234,7 @@ static void on_cursor(void *arg, const struct etcdc_answer *answer)
     struct kv_call *c = ((struct kv_try *)arg)->call;
     struct kv_member *m = kv_try_end(arg, answer->code, answer->text);
     struct kv_cursor cursor;
-    struct kv_key letter;
+    struct kv_key from, end;
     if (answer->code != ETCDC_OK)
         return;
     bool fits = answer->parts->kvs_count && kv_cursor_parse(answer->parts->kvs->value, &cursor) &&
@@ -232,18 +242,18 @@ static void on_cursor(void *arg, const struct etcdc_answer *answer)
     if (fits)
         place(c, &cursor, answer->header.revision);
     if (c->ask.verb == GTM_KVS_DEAD) {
-        ask(c, m, kv_buf(&c->from), true, 0, on_keys);
+        ask_keys(c, m, 0);
     } else if (!fits || !c->position.revision) {
         snprintf(c->error, sizeof(c->error), "copy %s is not filled from this group yet", m->name);
         c->far = true;
     } else if (c->position.revision < c->ask.min_revision) {
         behind(c, m, c->position.revision);
-    } else if (c->dead && !ranges(c)) {
-        ask(c, m, kv_key_set(&letter, KV_DEAD_KEYS, kv_buf(&c->from)), false, c->position.held,
+    } else if (c->dead) {
+        ask(c, m, kv_key_set(&from, KV_DEAD_KEYS, kv_buf(&c->from)),
+            ranges(c) ? kv_key_set(&end, KV_DEAD_KEYS, kv_buf(&c->end)) : alone, c->position.held,
             on_letter);
     } else {
-        c->dead = cursor.dead;
-        ask(c, m, kv_buf(&c->from), ranges(c), c->position.held, on_keys);
+        ask_keys(c, m, c->position.held);
     }
 }
 
@@ -265,9 +275,20 @@ static struct kv_member *whom(const struct kv_call *c)
 {
     if (c->only)
         return kv_usable(c->only) ? c->only : NULL;
-    bool near = c->ask.local && !c->far && kv_now_ms(c->group) - c->began_ms < CATCH_UP_MS;
-    struct kv_member *m = near ? near_member(c) : NULL;
-    return m ? m : kv_pick(c->group, c->tries_count);
+    struct kv_member *far = kv_try_whom(c);
+    bool early = kv_now_ms(c->group) - c->began_ms < CATCH_UP_MS;
+    struct kv_member *m = c->ask.local && !c->far && (early || !far) ? near_member(c) : NULL;
+    return m ? m : far || !c->ask.local ? far : kv_any(c->group);
+}
+
+static bool must_queue(const struct kv_call *c)
+{
+    unsigned listings = 0;
+    if (!ranges(c) || c->under_way)
+        return false;
+    for (const struct kv_call *other = c->group->calls; other; other = other->next)
+        listings += ranges(other) && other->under_way;
+    return listings >= LISTINGS_MAX;
 }
 
 static void try_read(struct kv_call *c)
@@ -279,14 +300,16 @@ static void try_read(struct kv_call *c)
         kv_unavailable(c);
         return;
     }
-    struct kv_member *m = due ? whom(c) : NULL;
+    struct kv_member *m = due && !must_queue(c) ? whom(c) : NULL;
     /* A copy's steps share the call's position: one try at a time. */
     if (!m || (m->is_copy && c->under_way))
         return;
+    if (c->under_way) /* it may be slow because its values are large */
+        c->ask.limit = (c->ask.limit + 3) / 4;
     if (m->is_copy)
-        ask(c, m, etcdc_str(KV_CURSOR_KEY), false, 0, on_cursor);
+        ask(c, m, etcdc_str(KV_CURSOR_KEY), alone, 0, on_cursor);
     else
-        ask(c, m, kv_buf(&c->from), ranges(c), c->at_revision, on_keys);
+        ask_keys(c, m, c->at_revision);
 }
 
 /* --- the beginning --- */

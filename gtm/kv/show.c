@@ -114,7 +114,7 @@ static void find_placement(struct findings *f)
             PROBLEM(
                 WARNING, "KvLeaderDrained",
                 "bring a member of another region up; with users, gtm's needs etcd's role root"),
-            "its leader %s is still in %s, which is drained: %s", leader->name, leader->region,
+            "its leader %s is still in %s, which users leave: %s", leader->name, leader->region,
             kv_successor(g) ? g->move.error : "no member elsewhere is up");
     for (size_t i = 0; i < g->members_count; i++) {
         size_t there = 0;
@@ -140,11 +140,6 @@ static bool is_looked_at(const struct kv_group *g)
     return all;
 }
 
-static bool is_reached(const struct kv_group *g)
-{
-    return kv_pick(g, 0) != NULL;
-}
-
 static void find(struct findings *f)
 {
     const struct kv_group *g = f->group;
@@ -163,7 +158,7 @@ static void find(struct findings *f)
                     "bring its members back: gtmctl replication show; kv get --local reads what "
                     "is left"),
             "%s: no writes, and no linearizable reads",
-            is_reached(g) ? "no member that works has a leader" : "this node can use no member");
+            kv_any(g) ? "no member that works has a leader" : "this node can use no member");
     for (size_t i = 0; i < g->members_count; i++) {
         const struct kv_member *m = &g->members[i];
         struct gtm_problem away =

@@ -152,7 +152,7 @@ static void on_head(void *arg, const struct etcdc_answer *answer)
 static void ask_head(struct kv_call *c)
 {
     bool over, due = kv_try_due(c, &over);
-    struct kv_member *m = due ? kv_pick(c->group, c->tries_count) : NULL;
+    struct kv_member *m = due ? kv_try_whom(c) : NULL;
     struct kv_try *t = m ? kv_try_begin(c, m) : NULL;
     int code = t ? etcdc_range(m->calls, etcdc_str(KV_CURSOR_KEY), etcdc_bytes(NULL, 0), 1, 0,
                                ETCDC_COUNT_ONLY, on_head, t)

@@ -72,7 +72,7 @@ static bool lacks(const struct kv_member *m, int64_t revision)
     return !m->is_copy && (m->revision < revision || m->cluster_id != m->group->cluster_id);
 }
 
-static void answer_committed(struct kv_call *c)
+void kv_write_answer(struct kv_call *c)
 {
     struct kv_group *g = c->group;
     struct gtm_json *item = gtm_json_object(), *missing = gtm_json_array();
@@ -152,7 +152,7 @@ static void await_acks(struct kv_call *c)
 {
     struct kv_group *g = c->group;
     if (!awaits_any(c) || kv_now_ms(g) - c->committed_ms >= ACKS_MS) {
-        answer_committed(c);
+        kv_write_answer(c);
         return;
     }
     for (size_t i = 0; i < g->members_count; i++)
@@ -351,7 +351,7 @@ static void try_write(struct kv_call *c)
     /* Without its id it must not be under way twice. */
     if (!due || c->refused || (c->bare && c->under_way) || kv_move_on(g))
         return;
-    struct kv_member *m = kv_pick(g, c->tries_count);
+    struct kv_member *m = kv_try_whom(c);
     kv_writes_tick(g);
     if (m && !c->bare && !g->lease.id && (m->no_space || g->lease.code == ETCDC_E_NO_SPACE))
         look_up(c, m);

@@ -54,6 +54,27 @@ bool gtm_plans_runs_for_real(const struct gtm_plans *plans, char ret_id[GTM_OPER
            gtm_journal_running(plans->opts.store, subject, ret_id);
 }
 
+bool gtm_plans_will_shift(struct gtm_plans *plans, const char *region)
+{
+    char id[GTM_OPERATION_ID_BYTES];
+    struct gtm_error err = {0};
+    struct plans__run *r =
+        plans && gtm_plans_runs_for_real(plans, id) ? plans__run_new(plans) : NULL;
+    bool goes_on =
+        r && !plans__read(r, id, &err) && r->op.state == GTM_OPERATION_RUNNING && !r->record.back;
+    bool will = false;
+    for (unsigned i = 0; goes_on && !will && i < r->plan.count; i++) {
+        will = r->plan.steps[i].kind == POLICY_PLAN_SHIFT &&
+               r->record.steps[i].state <= POLICY_PLAN_RUNNING &&
+               strcmp(r->plan.steps[i].region, region) == 0;
+        for (unsigned b = 0; will && b < r->plan.count; b++)
+            will = r->plan.steps[b].kind != POLICY_PLAN_APPROVE ||
+                   !policy_plan_behind(&r->plan, i, b) || r->record.steps[b].through;
+    }
+    plans__run_free(r);
+    return will;
+}
+
 /* It needs nobody to send it back: it goes unless its drill is seen to be still away. */
 static void follow_drill(struct plans__run *r)
 {

@@ -86,6 +86,8 @@ int gtm_plans_record(const struct gtm_plans *plans, const char *id, struct polic
                      struct gtm_error *err) GTM_MUST_CHECK;
 /* Does one run that is no drill's? */
 bool gtm_plans_runs_for_real(const struct gtm_plans *plans, char ret_id[GTM_OPERATION_ID_BYTES]);
+/* Will that one shift users from the region, without a further yes? plans may be NULL. */
+bool gtm_plans_will_shift(struct gtm_plans *plans, const char *region);
 
 /* --- operators' words; done as in gtm_store_commit, and NULL for a dry run --- */
 

@@ -169,6 +169,8 @@ def test_dead_letters_hold_up_nobody(w):
     assert w.far.sure("GET", "routes/later", member="copy0")["value"] == "2"
     assert settled(w.far, "GET", "routes/fat", member="copy0").json["code"] == "deadletter"
     assert len(w.far.sure("GET", "routes/fat", read="local")["value"]) == 2 * COPY_BYTES
+    assert len(wait_for(lambda: w.far.keys(read="local", prefix="routes/"), "a listing")["routes/fat"]) == 2 * COPY_BYTES
+    assert [w.far.sure("GET", None, member="copy0", prefix=prefix)["dead_letters"] for prefix in ("routes/", "flags/")] == [True, False]
     letters = json.loads(ctl(w.near, "kv", "dead", "app", "-o", "json").out)["items"]
     assert [d["key"][:10] for d in letters] == ["routes/fat", "y" * 10] and "too large" in letters[0]["why"]
     wait_for(lambda: "KvDeadLetters" in w.near.problems(), "it is a problem")
@@ -261,26 +263,52 @@ def test_an_upgrade_starts_nothing(w):
         node.sure("PUT", "early", "x")
 
 
-@long
-def test_a_drill_and_a_failover_move_the_leader_too(w):
-    def has_left(region):
-        wait_for(lambda: (m := w.source.leader()) and REGIONS[m.index] != region, "the leader has left")
+PLANS = """drills: [{name: weekly, with: {region: next}, schedule: "0 10 1 1 *", duration: 10m}]
+plans:
+  - name: leave
+    parameters: [region]
+    steps:
+      - {name: sure, approve: {}}
+      - {name: rest, wait: 1h, after: sure}
+      - {name: users, shift: {from: $region, steps: 100}, after: rest}
+"""
+
+
+def test_the_leader_leaves_before_a_drain_that_is_announced(w):
+    def leader():
+        return REGIONS[wait_for(w.source.leader, "a leader").index]
+
+    def leaves(region):
+        wait_for(lambda: leader() != region, "the leader has left")
+
+    def moves():
+        return node.metrics()['gtm_kv_leader_moves_total{group="app"}']
 
     with webs(*(address(11 + i) for i in range(3))):
         text = cluster().replace("interval: 200ms, timeout: 150ms", "interval: 5s, timeout: 4s").replace("steer: nearest", "steer: weighted")
-        text += "groups:" + config(w.source.urls).split("groups:")[1]
-        text += 'drills: [{name: weekly, with: {region: next}, schedule: "0 10 1 1 *", duration: 10m}]\n'
-        node = Node(2, "us-east", text)
+        node = Node(2, "us-east", text + "groups:" + config(w.source.urls).split("groups:")[1] + PLANS)
         node.write("example.com.zone", ZONE)
         with running(node):
             wait_for(lambda: set(health_of(node).values()) == {"up"} and node.group()["health"] == "up", "all is well")
-            region = REGIONS[wait_for(w.source.leader, "a leader").index]
+            region = leader()
             assert node.post("/drills/weekly/run", {"region": region, "reason": "test"}).status == 202
-            wait_for(lambda: "DrillOrder" in node.get("/problems").body, "users leave", 90)
-            has_left(region)
-            region = REGIONS[wait_for(w.source.leader, "a leader").index]
+            leaves(region)  # users leave after a minute
+            assert "DrillOrder" not in node.get("/problems").body
+            assert node.ctl("drill", "abort").code == 0
+            wait_for(lambda: "DrillRuns" not in node.get("/problems").body and node.sure("PUT", "moved", "x"), "the drill has ended")
+
+            region, before = leader(), moves()
+            run = json.loads(node.ctl("plan", "run", "leave", f"region={region}", "--yes", "--reason", "test", "-o", "json").out)["item"]
+            node.get(f"/groups/app/changes?prefix=none&after={node.sure('PUT', 'moved', 'x')['revision']}&wait_s=1")
+            assert moves() == before, "nobody has said yes"
+            assert node.post("/plan-runs/leave/approve", {"reason": "test"}).status in (200, 202)
+            leaves(region)
+            assert node.get("/overrides").items == []
+            assert node.post(f"/operations/{run['id']}/abort", {"reason": "test"}).status in (200, 202)
+
+            region = leader()
             assert node.post(f"/regions/{region}/failover", {"reason": "test"}).status == 202
-            has_left(region)
+            leaves(region)
 
 
 def test_gtms_own_etcd_is_refused_and_a_cluster_serves(w):
