@@ -555,7 +555,7 @@ paths:
     post:
       summary: "Run a plan"
       parameters: [{$ref: "#/components/parameters/dryRun"}]
-      requestBody: {content: {application/json: {schema: {type: object, additionalProperties: false, properties: {with: {type: [object, "null"], additionalProperties: {type: string}}, plan: {type: [string, "null"], description: "only if plan_hash is still this one"}, force: {type: [boolean, "null"], description: "although it is not green; needs a reason"}, override_rules: {type: [array, "null"], items: {type: string}}, reason: {type: [string, "null"]}}}}}}
+      requestBody: {content: {application/json: {schema: {type: object, additionalProperties: false, properties: {with: {type: [object, "null"], additionalProperties: {type: string}}, plan: {type: [string, "null"], description: "only if version or plan_hash is still this one"}, force: {type: [boolean, "null"], description: "although it is not green; needs a reason"}, override_rules: {type: [array, "null"], items: {type: string}}, reason: {type: [string, "null"]}}}}}}
       responses: {"200": {$ref: "#/components/responses/PlanEvaluation"}, "202": {$ref: "#/components/responses/PlanEvaluation"}, "400": {$ref: "#/components/responses/Problem"}, "403": {$ref: "#/components/responses/Problem"}, "404": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
   /plan-runs/{run}/approve:
     parameters: [{name: run, in: path, required: true, description: "the id of its operation, or the name of a plan that runs", schema: {type: string}}]
@@ -801,7 +801,7 @@ components:
               to: {type: [string, "null"], minLength: 1, maxLength: 63, description: "a member, else a region; null = the best"}
               epoch: {type: [integer, "null"], minimum: 1, description: "of the dry run: 409 conflict when another operation came first"}
               plan: {type: [string, "null"], minLength: 1, maxLength: 12, description: "a plan_hash: the gate approval blocks any other plan"}
-              override_rules: {type: [array, "null"], items: {type: string}, description: "safety rules that may be broken: role breakglass, and a reason"}
+              override_rules: {type: [array, "null"], items: {type: string}, description: "safety rules that may be broken: role breakglass, and a reason. A rule with people: 2 answers 409 blocked until a second user sends the same request within 15 minutes"}
               force: {type: [boolean, "null"], description: although the primary is not confirmed lost}
               accept_loss: {type: [boolean, "null"], description: although acknowledged writes may be lost}
     Failback:
@@ -853,7 +853,7 @@ components:
               to: {type: [string, "null"], minLength: 1, maxLength: 63, description: "a member, else a region; null = the best"}
               epoch: {type: [integer, "null"], minimum: 1, description: "of the dry run: 409 conflict when another operation came first"}
               plan: {type: [string, "null"], minLength: 1, maxLength: 12, description: "a plan_hash: the gate approval blocks any other plan"}
-              override_rules: {type: [array, "null"], items: {type: string}, description: "safety rules that may be broken: role breakglass, and a reason"}
+              override_rules: {type: [array, "null"], items: {type: string}, description: "safety rules that may be broken: role breakglass, and a reason. A rule with people: 2 answers 409 blocked until a second user sends the same request within 15 minutes"}
               accept_loss: {type: [boolean, "null"], description: although acknowledged writes may be lost}
     Maintenance: {required: true, content: {application/json: {schema: {type: object, additionalProperties: false, required: [maintenance], properties: {maintenance: {type: boolean}, member: {type: string, minLength: 1}, epoch: {type: integer, minimum: 1}, reason: {type: string}}}}}}
     Rebuild: {required: true, content: {application/json: {schema: {type: object, additionalProperties: false, required: [member], properties: {member: {type: string, minLength: 1}, epoch: {type: integer, minimum: 1}, reason: {type: string}}}}}}
@@ -869,7 +869,7 @@ components:
               to: {type: [string, "null"], minLength: 1, maxLength: 63, description: "a member, else a region; null = the best"}
               epoch: {type: [integer, "null"], minimum: 1, description: "of the dry run: 409 conflict when another operation came first"}
               plan: {type: [string, "null"], minLength: 1, maxLength: 12, description: "a plan_hash: the gate approval blocks any other plan"}
-              override_rules: {type: [array, "null"], items: {type: string}, description: "safety rules that may be broken: role breakglass, and a reason"}
+              override_rules: {type: [array, "null"], items: {type: string}, description: "safety rules that may be broken: role breakglass, and a reason. A rule with people: 2 answers 409 blocked until a second user sends the same request within 15 minutes"}
     Reason:
       required: true
       content:
@@ -903,7 +903,7 @@ components:
               reason: {type: [string, "null"], maxLength: 500}
               until: {type: [string, "null"], format: date-time, description: the order ends then}
               over_s: {type: [number, "null"], minimum: 0, maximum: 86400, description: "with drain: its share of users falls to nothing in steps over this time; null = at once"}
-              override_rules: {type: [array, "null"], items: {type: string}, description: "safety rules that may be broken, by name: role breakglass, with a reason, audited"}
+              override_rules: {type: [array, "null"], items: {type: string}, description: "safety rules that may be broken, by name: role breakglass, with a reason, audited. A rule with people: 2 answers 409 blocked until a second user sends the same request within 15 minutes"}
     Shift:
       required: true
       content:
@@ -918,7 +918,7 @@ components:
               pause_s: {type: [number, "null"], minimum: 1, maximum: 86400, description: "with shift: between two steps; default 30"}
               reason: {type: [string, "null"], maxLength: 500}
               until: {type: [string, "null"], format: date-time, description: all come back then}
-              override_rules: {type: [array, "null"], items: {type: string}, description: "safety rules that may be broken, by name: role breakglass, with a reason, audited"}
+              override_rules: {type: [array, "null"], items: {type: string}, description: "safety rules that may be broken, by name: role breakglass, with a reason, audited. A rule with people: 2 answers 409 blocked until a second user sends the same request within 15 minutes"}
     Clear:
       required: true
       content: {application/json: {schema: {type: object, required: [key], additionalProperties: false, properties: {key: {type: string, description: "endpoint/www/www-us, region/eu-west, …"}, reason: {type: [string, "null"], maxLength: 500}}}}}
@@ -2007,7 +2007,7 @@ components:
       x-extensible-enum: [
         AddressMissing, AgentOff, AgentSilent, AlertNotDelivered, AlertRouteWrong, AliasWrong, ApiNotListening, ApprovalWaits, ArchiveHole, ArchiverFails,
         AuditBroken, AutoNeedsApproval, AutomationPaused, BudgetExceeded, CapacityDiffers, CapacityRunsOut, CapacityUnknown, CertificateExpiresSoon, CertificateWrong, CheckNotMade, ClockOff, ConfigReloadFailed,
-        CopiesNotKept, CostAbovePlan, CostInefficient, DemandAboveRoom, DiskNearlyFull, DnsNotListening, DrillFailed, DrillOrder, DrillOverdue, DrillReportsFull, DrillRuns, EndpointHeld, EndpointsNotChecked, ExecutorNotRunning,
+        CopiesNotKept, CostAbovePlan, CostInefficient, DemandAboveRoom, DiskNearlyFull, DnsNotListening, DrillFailed, DrillOrder, DrillOverdue, DrillReportsFull, DrillRuns, DrillUndoFails, EndpointHeld, EndpointsNotChecked, ExecutorNotRunning,
         FleetCeiling, FleetDemandUnknown, FleetEventShort, FleetFloorPutBack, FleetLate, FleetNotKept, FleetProviderFailing, FleetUnreached, FleetWrong,
         ForecastDropped, ForecastLimited, GeoDatabaseMissing,
         GeoDatabaseStale, GroupNotFounded, GroupStoreBehind, GroupUnprotected, GroupUnreadable, GroupWaits, GuardMissing,

@@ -6,6 +6,9 @@
  * Controllers change voters and take steps all the time, so a commit may well meet a conflict. The
  * word is then planned again, for as long as it still means what the operator meant: the same epoch
  * without an operation, or the same operation.
+ *
+ * A drill's switchover that has closed the old primary cannot give way. A move is held until that
+ * has ended, and is judged then.
  */
 #include "gtm/api/drills.h"
 #include "gtm/api/groups.h"
@@ -17,6 +20,7 @@
 #include <string.h>
 
 #define TRIES_MAX 5
+#define HOLD_MS   25000 /* less than gtmctl waits for an answer */
 
 struct move {
     struct gtm_api_order *order; /* the request: who, why, overridden rules, dry run */
@@ -28,8 +32,10 @@ struct move {
     bool force, accept_loss;
     int64_t epoch;                       /* that is meant; 0 = the present one */
     char step[GTM_OPERATION_WORD_BYTES]; /* the same; "" = any */
-    unsigned tries;                      /* commits that met a conflict */
-    struct gtm_json *item;               /* the answer, while a commit is under way */
+    uint64_t held_ms;              /* since when it waits for a drill; monotonic, 0 = it has not */
+    char deposes[REPL_NAME_BYTES]; /* the primary at that moment */
+    unsigned tries;                /* commits that met a conflict */
+    struct gtm_json *item;         /* the answer, while a commit is under way */
 };
 
 static void move_free(struct move *m)
@@ -321,23 +327,13 @@ static void answer(struct move *m)
 static void on_committed(void *arg, const struct gtm_store_result *result)
 {
     struct move *m = arg;
-    const char *text =
-        result->err && result->err->text[0] ? result->err->text : gtm_err_text(result->code);
     /* The store tells of a conflict when its copy has what came first. */
     if (result->code == GTM_ECONFLICT && ++m->tries < TRIES_MAX) {
         go(m);
         return;
     }
-    if (result->code == GTM_ECONFLICT)
-        gtm_api_problem(m->req, 409, "conflict",
-                        "nothing was changed: others came first %d times (%s); look again, then "
-                        "repeat it",
-                        TRIES_MAX, text);
-    else if (result->code)
-        gtm_api_problem(m->req, 503, "unavailable",
-                        "the store has not confirmed it, and may still have taken it (%s): see "
-                        "gtmctl operation list before you repeat it",
-                        text);
+    if (result->code)
+        gtm_api_store_refused(m->req, result);
     else
         answer(m);
     move_free(m);
@@ -350,6 +346,9 @@ static bool commit(struct move *m, const struct gtm_group_now *now,
     const struct gtm_api_parts *d = gtm_api_parts(m->req);
     const struct gtm_order *put = &m->order->order.put;
     char why[GTM_ORDER_REASON_BYTES + GTM_ORDER_RULES_BYTES + 64];
+    const struct gtm_store_change *consent;
+    if (!gtm_api_consent(m->order, change->verb, change->op.subject, &consent))
+        return false;
     snprintf(why, sizeof(why), "%s%s%s%s%s%s", put->reason, m->force ? " [forced]" : "",
              m->accept_loss ? " [loss accepted]" : "", put->rules[0] ? " [rules overridden: " : "",
              put->rules, put->rules[0] ? "]" : "");
@@ -357,6 +356,7 @@ static bool commit(struct move *m, const struct gtm_group_now *now,
                                           .change = change,
                                           .op_revision = now->op_revision,
                                           .orders_head = now->orders_head,
+                                          .only_if = consent,
                                           .who = put->owner,
                                           .role = m->order->order.role,
                                           .node = d->now->node->name,
@@ -369,6 +369,50 @@ static bool commit(struct move *m, const struct gtm_group_now *now,
     return !rc;
 }
 
+static void on_woken(void *arg, bool serves)
+{
+    struct move *m = arg;
+    if (serves) {
+        go(m);
+        return;
+    }
+    gtm_api_problem(m->req, 503, "unavailable",
+                    "nothing was changed: gtmd is stopping; ask another node");
+    move_free(m);
+}
+
+/* True: it is taken up again later. */
+static bool hold(struct move *m, const struct repl_world *world)
+{
+    const struct repl_view *view = world->view;
+    const struct repl_own *own = view->own;
+    if (!m->machine || !own->practice || repl_gives_way(own) || !view->linked_ms ||
+        (world->op && world->op->state == GTM_OPERATION_PARKED))
+        return false;
+    if (!m->held_ms) {
+        m->held_ms = view->now_ms;
+        snprintf(m->deposes, sizeof(m->deposes), "%s", repl_member_name(view->spec, own->named));
+        /* Only the drill's claim has come between; who has named no plan weighed nothing else. */
+        if (m->machine == &repl_switchover && m->epoch + 1 == own->epoch && !m->plan[0])
+            m->epoch = 0;
+    }
+    return view->now_ms - m->held_ms < HOLD_MS &&
+           gtm_groups_wait(gtm_api_parts(m->req)->groups, on_woken, m) == GTM_OK;
+}
+
+/* Force is a word against one primary. False: that was answered. */
+static bool is_still_meant(struct move *m, const struct repl_view *view)
+{
+    const char *primary = repl_member_name(view->spec, view->own->named);
+    if (!m->held_ms || !m->force || strcmp(m->deposes, primary) == 0)
+        return true;
+    gtm_api_problem(m->req, 409, "conflict",
+                    "nothing was changed: a drill has just replaced %s by %s; repeat it if that "
+                    "one must go too",
+                    m->deposes, primary);
+    return false;
+}
+
 /* Takes m, and answers. */
 static void go(struct move *m)
 {
@@ -376,7 +420,11 @@ static void go(struct move *m)
     struct repl_change change;
     gtm_json_free(m->item);
     m->item = NULL;
-    if (look(m->req, m->group, m->machine == &repl_switchover, m->order->order.put.rules, &now) &&
+    bool seen =
+        look(m->req, m->group, m->machine == &repl_switchover, m->order->order.put.rules, &now);
+    if (seen && hold(m, &now.world))
+        return;
+    if (seen && is_still_meant(m, &now.group.view) &&
         (m->machine ? plan_begin : plan_verb)(m, &now, &change)) {
         if (m->order->dry_run)
             answer(m);

@@ -80,6 +80,17 @@ static bool read_rules(struct gtm_api_order *o, const struct gtm_json *body)
     return false;
 }
 
+bool gtm_api_has_type(struct gtm_api_req *req, const struct gtm_json *body, const char *key,
+                      enum gtm_json_type wanted)
+{
+    enum gtm_json_type type = gtm_json_type(gtm_json_get(body, key));
+    if (type == GTM_JSON_NULL || type == wanted)
+        return true;
+    gtm_api_problem(req, 400, "badrequest", "%s must be %s", key,
+                    wanted == GTM_JSON_BOOL ? "true or false" : "a text");
+    return false;
+}
+
 struct gtm_api_order *gtm_api_order_new(struct gtm_api_req *req, const char *allowed,
                                         struct gtm_json **ret_body)
 {
@@ -99,7 +110,8 @@ struct gtm_api_order *gtm_api_order_new(struct gtm_api_req *req, const char *all
         o->order.role = gtm_api_role_word(gtm_api_role(req));
         o->order.put.since_ms = gtm_wall_ms(gtm_api_parts(req)->common);
         gtm_api_owner(req, o->order.put.owner);
-        if (read_reason(o, *ret_body) && read_until(o, *ret_body) && read_rules(o, *ret_body))
+        if (read_reason(o, *ret_body) && read_until(o, *ret_body) && read_rules(o, *ret_body) &&
+            gtm_api_consent_read(o, allowed, *ret_body))
             return o;
         gtm_free(o);
     }
@@ -194,6 +206,20 @@ static void fail(struct gtm_api_order *o, int code, const char *text)
     gtm_free(o);
 }
 
+void gtm_api_store_refused(struct gtm_api_req *req, const struct gtm_store_result *result)
+{
+    if (result->code == GTM_ECONFLICT)
+        gtm_api_problem(req, 409, "conflict",
+                        "nothing was changed: another order, word or step came first; see gtmctl "
+                        "operation list, then repeat it");
+    else
+        gtm_api_problem(req, 503, "unavailable",
+                        "the store has not confirmed it, and may still have taken it (%s): see "
+                        "gtmctl operation list before you repeat it",
+                        result->err && result->err->text[0] ? result->err->text
+                                                            : gtm_err_text(result->code));
+}
+
 static void on_stored(void *arg, int code, const struct gtm_error *err)
 {
     struct gtm_api_order *o = arg;
@@ -242,6 +268,9 @@ void gtm_api_order_go(struct gtm_api_order *o)
         answer(o, NULL);
     } else if (gtm_order_plan_blocked(&plan)) {
         refuse(o, &plan);
+    } else if (!gtm_api_consent(o, o->order.verb, o->order.key, &o->order.only_if)) {
+        gtm_json_free(o->item);
+        gtm_free(o);
     } else {
         rc = gtm_operations_commit(d->operations, &o->order, &plan, on_stored, o);
         if (rc)

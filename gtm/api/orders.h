@@ -7,6 +7,9 @@
 #define GTM_API_ORDERS_H
 
 #include "gtm/api/api.h"
+#include "gtm/base/sha.h"
+
+#define GTM_API_CONSENT_PREFIX "consent/"
 
 /* A request to change an order; make one with gtm_api_order_new, fill in key, verb and what is
  * ordered, and give it to gtm_api_order_go, which answers. */
@@ -18,6 +21,10 @@ struct gtm_api_order {
     bool on_operation; /* the answer is an OperationChange, which the handler has put in item */
     /* else made by _go */
     struct gtm_json *item;
+    /* consent.c's, of an override that takes two people. */
+    char asked[GTM_SHA256_HEX_BYTES]; /* what the body asks for; "" = one person will do */
+    char consent_key[sizeof(GTM_API_CONSENT_PREFIX) + GTM_SHA256_HEX_BYTES];
+    struct gtm_store_change consent;
 };
 
 /* Reads dryRun, If-Match and of the body owner, reason, until and override_rules; `allowed` names
@@ -28,6 +35,24 @@ struct gtm_api_order *gtm_api_order_new(struct gtm_api_req *req, const char *all
 void gtm_api_order_drop(struct gtm_api_order *order);
 /* Takes it and answers: the plan (dry run), the refusal, or how the commit went. */
 void gtm_api_order_go(struct gtm_api_order *order);
+
+/* False: the body's member is of another type than that (a flag or a text), and 400 was answered.
+ */
+bool gtm_api_has_type(struct gtm_api_req *req, const struct gtm_json *body, const char *key,
+                      enum gtm_json_type wanted);
+/* Answers for a word on an operation whose commit has failed. */
+void gtm_api_store_refused(struct gtm_api_req *req, const struct gtm_store_result *result);
+
+/* --- an override that takes two people (consent.c) --- */
+
+/* Part of gtm_api_order_new. False: that was answered. */
+bool gtm_api_consent_read(struct gtm_api_order *order, const char *allowed,
+                          const struct gtm_json *body);
+/* To be asked when nothing else stands before the commit of `verb` on `subject`. False: it lacks a
+ * second person, and the request is or will be answered; the order is still the caller's. True: the
+ * reason names both, and *ret_guard, unless NULL, must be part of the commit. */
+bool gtm_api_consent(struct gtm_api_order *order, const char *verb, const char *subject,
+                     const struct gtm_store_change **ret_guard);
 
 /* The whole request for an admin state: noun "endpoint", "pool", "region" or "node". endpoint NULL:
  * name is the object itself, else its pool. */

@@ -107,16 +107,6 @@ static void call_free(struct call *c)
     gtm_free(c);
 }
 
-static bool has_type(struct call *c, const char *key, enum gtm_json_type wanted)
-{
-    enum gtm_json_type type = gtm_json_type(gtm_json_get(c->body, key));
-    if (type == GTM_JSON_NULL || type == wanted)
-        return true;
-    gtm_api_problem(c->req, 400, "badrequest", "%s must be %s", key,
-                    wanted == GTM_JSON_BOOL ? "true or false" : "a text");
-    return false;
-}
-
 /* NULL: that was answered. */
 static struct call *call_new(struct gtm_api_req *req, const char *allowed)
 {
@@ -129,8 +119,9 @@ static struct call *call_new(struct gtm_api_req *req, const char *allowed)
     }
     c->req = req;
     c->order = gtm_api_order_new(req, allowed, &c->body);
-    if (c->order && has_type(c, "plan", GTM_JSON_STRING) && has_type(c, "step", GTM_JSON_STRING) &&
-        has_type(c, "force", GTM_JSON_BOOL))
+    if (c->order && gtm_api_has_type(c->req, c->body, "plan", GTM_JSON_STRING) &&
+        gtm_api_has_type(c->req, c->body, "step", GTM_JSON_STRING) &&
+        gtm_api_has_type(c->req, c->body, "force", GTM_JSON_BOOL))
         return c;
     call_free(c);
     return NULL;
@@ -156,16 +147,8 @@ static void on_committed(void *arg, const struct gtm_store_result *result)
         say(c);
         return;
     }
-    if (result->code == GTM_ECONFLICT)
-        gtm_api_problem(c->req, 409, "conflict",
-                        "nothing was changed: another word or step came first; see gtmctl "
-                        "operation list, then repeat it");
-    else if (result->code)
-        gtm_api_problem(c->req, 503, "unavailable",
-                        "the store has not confirmed it, and may still have taken it (%s): see "
-                        "gtmctl operation list before you repeat it",
-                        result->err && result->err->text[0] ? result->err->text
-                                                            : gtm_err_text(result->code));
+    if (result->code)
+        gtm_api_store_refused(c->req, result);
     else
         answer(c);
     call_free(c);
@@ -190,19 +173,32 @@ void gtm_api_post_plan_run(struct gtm_api_req *req)
     if (!c)
         return;
     const struct gtm_order *put = &c->order->order.put;
-    const struct gtm_plan_start start = {.plan = gtm_api_path(req, "plan"),
-                                         .with = gtm_json_get(c->body, "with"),
-                                         .level = POLICY_PLAN_FOR_REAL,
-                                         .rules = put->rules,
-                                         .by = put->owner,
-                                         .role = c->order->order.role,
-                                         .reason = put->reason,
-                                         .offer = gtm_json_str(c->body, "plan", NULL),
-                                         .force = gtm_json_bool(c->body, "force", false)};
+    struct gtm_plans *plans = gtm_api_parts(req)->plans;
+    char subject[GTM_ORDER_KEY_BYTES];
+    struct gtm_plan_start start = {.plan = gtm_api_path(req, "plan"),
+                                   .with = gtm_json_get(c->body, "with"),
+                                   .level = POLICY_PLAN_FOR_REAL,
+                                   .rules = put->rules,
+                                   .by = put->owner,
+                                   .role = c->order->order.role,
+                                   .reason = put->reason,
+                                   .offer = gtm_json_str(c->body, "plan", NULL),
+                                   .force = gtm_json_bool(c->body, "force", false)};
     int rc = start.force && !put->reason[0]
                  ? gtm_error_set(&err, GTM_EINVAL, "to force a plan needs a reason")
-                 : gtm_plans_run(gtm_api_parts(req)->plans, &start, &c->item,
-                                 c->order->dry_run ? NULL : on_committed, c, &err);
+                 : GTM_OK;
+    if (!rc && c->order->asked[0] && !c->order->dry_run) /* no word is noted for what is refused */
+        rc = gtm_plans_run(plans, &start, NULL, NULL, NULL, &err);
+    snprintf(subject, sizeof(subject), GTM_PLAN_SUBJECT "%.64s", start.plan);
+    if (!rc && !c->order->dry_run &&
+        !gtm_api_consent(c->order, "plan run", subject, &start.guards)) {
+        call_free(c);
+        return;
+    }
+    start.guards_count = start.guards != NULL;
+    if (!rc)
+        rc = gtm_plans_run(plans, &start, &c->item, c->order->dry_run ? NULL : on_committed, c,
+                           &err);
     if (c->item && c->order->dry_run && (!rc || rc == GTM_EBLOCKED)) {
         gtm_json_add_str(c->item, "refused", rc ? err.text : NULL);
         rc = GTM_OK;

@@ -47,6 +47,7 @@ static const struct title {
     {"DrillOverdue", "@ is overdue"},
     {"DrillReportsFull", "A signed or annotated report of @ goes next"},
     {"DrillRuns", "@ runs"},
+    {"DrillUndoFails", "A drill's fault cannot be taken back"},
     {"EndpointHeld", "@ is well again, but held back"},
     {"EndpointsNotChecked", "Endpoints are not checked"},
     {"ExecutorNotRunning", "A node cannot run failovers"},

@@ -71,16 +71,8 @@ static void answer(struct call *c, int status)
 static void on_committed(void *arg, const struct gtm_store_result *result)
 {
     struct call *c = arg;
-    if (result->code == GTM_ECONFLICT)
-        gtm_api_problem(c->req, 409, "conflict",
-                        "nothing was changed: another order or step came first; see gtmctl "
-                        "operation list, then repeat it");
-    else if (result->code)
-        gtm_api_problem(c->req, 503, "unavailable",
-                        "the store has not confirmed it, and may still have taken it (%s): see "
-                        "gtmctl operation list before you repeat it",
-                        result->err && result->err->text[0] ? result->err->text
-                                                            : gtm_err_text(result->code));
+    if (result->code)
+        gtm_api_store_refused(c->req, result);
     else
         answer(c, c->r.revision ? 200 : 202);
     call_free(c);
@@ -92,6 +84,10 @@ static void commit(struct call *c, const char *verb)
     char why[GTM_ORDER_REASON_BYTES + GTM_OPERATION_TEXT_BYTES];
     if (!c->order || c->order->dry_run) {
         answer(c, 200);
+        call_free(c);
+        return;
+    }
+    if (!gtm_api_consent(c->order, verb, c->r.op.subject, &c->r.only_if)) {
         call_free(c);
         return;
     }
@@ -120,24 +116,16 @@ static bool read_region(struct call *c, const char *name, char out[REPL_NAME_BYT
     return true;
 }
 
-static bool has_type(struct call *c, const char *key, enum gtm_json_type wanted)
-{
-    enum gtm_json_type type = gtm_json_type(gtm_json_get(c->body, key));
-    if (type == GTM_JSON_NULL || type == wanted)
-        return true;
-    gtm_api_problem(c->req, 400, "badrequest", "%s must be %s", key,
-                    wanted == GTM_JSON_BOOL ? "true or false" : "a text");
-    return false;
-}
-
 static bool read_body(struct call *c)
 {
     const struct gtm_order *put = &c->order->order.put;
     const char *to = gtm_json_str(c->body, "to", NULL);
     struct repl_roster *roster = &c->r.roster;
     struct gtm_operation *op = &c->r.op;
-    if (!has_type(c, "to", GTM_JSON_STRING) || !has_type(c, "plan", GTM_JSON_STRING) ||
-        !has_type(c, "force", GTM_JSON_BOOL) || !has_type(c, "accept_loss", GTM_JSON_BOOL) ||
+    if (!gtm_api_has_type(c->req, c->body, "to", GTM_JSON_STRING) ||
+        !gtm_api_has_type(c->req, c->body, "plan", GTM_JSON_STRING) ||
+        !gtm_api_has_type(c->req, c->body, "force", GTM_JSON_BOOL) ||
+        !gtm_api_has_type(c->req, c->body, "accept_loss", GTM_JSON_BOOL) ||
         (to && !read_region(c, to, roster->to)))
         return false;
     if (strcmp(roster->to, roster->region) == 0) {

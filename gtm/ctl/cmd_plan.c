@@ -255,7 +255,10 @@ static const struct gtm_json *evaluation_in(const struct ctl *ctl, const struct 
 static int send_word(struct ctl *ctl, const struct gtm_json *seen, struct gtm_json **ret_root)
 {
     const char *dry = seen == NULL ? "true" : "false";
-    const char *hash = gtm_json_str(evaluation_in(ctl, seen), "plan_hash", ctl->plan);
+    /* A run with --yes was read by nobody, and must not pass for approved. */
+    const char *hash = is_run(ctl) && ctl->yes
+                           ? ctl->plan
+                           : gtm_json_str(evaluation_in(ctl, seen), "plan_hash", ctl->plan);
     struct gtm_json *with = is_run(ctl) ? read_with(ctl) : NULL;
 
     if (is_run(ctl) && with == NULL)

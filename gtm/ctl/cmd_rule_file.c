@@ -17,7 +17,8 @@
 /* What a pair of words names; -1: all of them. */
 struct subject {
     int region, pool, endpoint;
-    const char *switch_name;
+    const char *switch_name, *group;
+    bool store;
 };
 
 struct world {
@@ -32,13 +33,18 @@ static bool find(const struct gtm_intent *intent, const char *key, struct subjec
     const char *slash = strchr(key, '/'), *rest = slash ? slash + 1 : "", *endpoint = NULL;
     char pool[CTL_NAME_BYTES];
     bool found = false;
-    *ret = (struct subject){-1, -1, -1, NULL};
+    *ret = (struct subject){.region = -1, .pool = -1, .endpoint = -1};
     if (strncmp(key, "region/", 7) == 0) {
         ret->region = gtm_intent_region(intent, rest);
         found = ret->region >= 0;
     } else if (strncmp(key, "pool/", 5) == 0) {
         ret->pool = gtm_intent_pool(intent, rest);
         found = ret->pool >= 0;
+    } else if (strncmp(key, "group/", 6) == 0) {
+        ret->group = rest;
+        found = gtm_intent_group(intent, rest) >= 0;
+    } else if (strcmp(key, "store/etcd") == 0) {
+        found = ret->store = true;
     } else if (strncmp(key, "switch/", 7) == 0) {
         ret->switch_name = rest;
         found = policy_rules_have_switch(intent, rest, false);
@@ -48,8 +54,8 @@ static bool find(const struct gtm_intent *intent, const char *key, struct subjec
         found = ret->endpoint >= 0;
     }
     if (!found)
-        ctl_error("the file has no '%s': name region/REGION, pool/POOL, endpoint/POOL/ENDPOINT or "
-                  "switch/SWITCH",
+        ctl_error("the file has no '%s': name region/REGION, pool/POOL, endpoint/POOL/ENDPOINT, "
+                  "switch/SWITCH or group/GROUP",
                   key);
     return found;
 }
@@ -75,9 +81,23 @@ static void set_switch(struct world *w, const char *name, bool on)
         w->on[w->on_count++] = name;
 }
 
+/* These count only for a move: judge_move reads them again. */
+static bool is_past_of_move(const struct subject *s, const char *word, bool given)
+{
+    if (given && (s->store ? strcmp(word, "degraded") == 0
+                           : strcmp(word, "moving") == 0 || strcmp(word, "failed-over") == 0))
+        return true;
+    ctl_error("'%s' does not fit: store/etcd may be degraded, and a group moving or failed-over, "
+              "before the last pair",
+              word);
+    return false;
+}
+
 static bool put(struct world *w, const struct subject *s, const char *word, bool given)
 {
     int admin = gtm_admin_parse(word);
+    if (s->group || s->store)
+        return is_past_of_move(s, word, given);
     if (s->switch_name && (strcmp(word, "on") == 0 || strcmp(word, "off") == 0))
         set_switch(w, s->switch_name, strcmp(word, "on") == 0);
     else if (!s->switch_name && given && strcmp(word, "failed") == 0)
@@ -119,7 +139,6 @@ static int show(const struct ctl *ctl, const struct policy_ruling *rulings, size
                     *item = gtm_json_add_object(root, "item");
     struct gtm_json *rules = gtm_json_add_array(item, "rules");
     struct gtm_json *blocked = gtm_json_add_array(item, "blocked_by");
-    struct gtm_buf out = {0};
     gtm_json_add_str(item, "key", ctl->argv[ctl->argc - 2]);
     for (size_t i = 0; i < count; i++) {
         struct gtm_json *one = gtm_json_append_object(rules);
@@ -130,14 +149,58 @@ static int show(const struct ctl *ctl, const struct policy_ruling *rulings, size
         if (rulings[i].word == POLICY_RULE_BLOCKED)
             gtm_json_append_str(blocked, rulings[i].rule->name);
     }
-    if (!ctl_machine(ctl))
-        ctl_rulings_table(ctl, &out, rules);
-    int rc = ctl_machine(ctl) ? ctl_show_machine(ctl, root) : ctl_put(&out);
-    gtm_json_free(root);
-    if (rc != CTL_OK || policy_rules_worst(rulings, count) != POLICY_RULE_BLOCKED)
-        return rc;
-    ctl_error("it would be blocked");
-    return CTL_BLOCKED;
+    return ctl_rule_test_show(ctl, root);
+}
+
+static bool is_on(const void *world, const char *name)
+{
+    const struct world *w = world;
+    for (size_t i = 0; i < w->on_count; i++)
+        if (strcmp(w->on[i], name) == 0)
+            return true;
+    return false;
+}
+
+static struct policy_move move_of(const struct ctl *ctl, const char *subject, const char *word)
+{
+    struct policy_move move = {.planned = strcmp(word, "switchover") == 0,
+                               .automatic = strcmp(word, "automatic") == 0,
+                               .steady_ms = UINT64_MAX};
+    for (int i = 0; i + 2 < ctl->argc; i += 2) {
+        bool same = strcmp(ctl->argv[i], subject) == 0;
+        move.moving += !same && strcmp(ctl->argv[i + 1], "moving") == 0;
+        move.failovers_count += same && strcmp(ctl->argv[i + 1], "failed-over") == 0;
+        if (strcmp(ctl->argv[i + 1], "degraded") == 0)
+            move.steady_ms = 0;
+    }
+    return move;
+}
+
+static int judge_move(const struct ctl *ctl, const struct world *w, const char *word)
+{
+    const struct policy_move move = move_of(ctl, ctl->argv[ctl->argc - 2], word);
+    const struct gtm_rule *rule;
+    size_t count = 0;
+    if (!ctl_rule_is_move(word))
+        return CTL_USAGE;
+    while (gtm_intent_rule(w->intent, count))
+        count++;
+    struct policy_ruling *rulings = gtm_calloc(count + 1, sizeof(*rulings));
+    if (rulings == NULL) {
+        ctl_error("out of memory");
+        return CTL_FAILED;
+    }
+    count = 0;
+    for (size_t i = 0; (rule = gtm_intent_rule(w->intent, i)); i++) {
+        bool asks = move.automatic && rule->when == GTM_RULE_UNAPPROVED;
+        if (rule->kind == GTM_RULE_GATE)
+            policy_gate(rule, is_on, w, move.planned || asks, &rulings[count++]);
+        else if (gtm_rule_is_limit(rule->kind) && rule->kind != GTM_RULE_PLAN_GREEN)
+            policy_limit(rule, &move, &rulings[count++]);
+    }
+    int rc = show(ctl, rulings, count);
+    gtm_free(rulings);
+    return rc;
 }
 
 static int judge(const struct ctl *ctl, const struct world *before, struct world *after)
@@ -147,7 +210,11 @@ static int judge(const struct ctl *ctl, const struct world *before, struct world
     enum gtm_health regions[GTM_REGIONS_MAX];
     struct subject s;
     size_t count = 0;
-    if (!find(intent, ctl->argv[ctl->argc - 2], &s) || !put(after, &s, word, false))
+    if (!find(intent, ctl->argv[ctl->argc - 2], &s))
+        return CTL_USAGE;
+    if (s.group)
+        return judge_move(ctl, before, word);
+    if (!put(after, &s, word, false))
         return CTL_USAGE;
     for (size_t r = 0; r < intent->regions_count; r++)
         regions[r] = is_down(before, (int)r) ? GTM_HEALTH_DOWN : GTM_HEALTH_UP;
@@ -173,7 +240,7 @@ static int judge(const struct ctl *ctl, const struct world *before, struct world
 
 static int suppose(const struct ctl *ctl, struct world *w)
 {
-    struct subject s = {-1, -1, -1, NULL};
+    struct subject s = {.region = -1, .pool = -1, .endpoint = -1};
     set_health(w, &s, GTM_HEALTH_UP);
     for (int i = 0; i + 2 < ctl->argc; i += 2)
         if (!find(w->intent, ctl->argv[i], &s) || !put(w, &s, ctl->argv[i + 1], true))

@@ -136,6 +136,7 @@ static const struct ctl_column rule_columns[] = {
     {"WANTS", "wants", CTL_COL_TEXT, false, false},
     {"WHEN", "when", CTL_COL_TEXT, false, false},
     {"NOW", "now", CTL_COL_TEXT, false, false},
+    {"PEOPLE", "people", CTL_COL_TEXT, true, true},
     {"DEFAULT", "default", CTL_COL_TEXT, true, false},
 };
 
@@ -160,6 +161,8 @@ int ctl_rule_test(struct ctl *ctl)
         return ctl_rule_test_file(ctl);
     rest = rest != NULL ? rest + 1 : "";
     ctl->dry_run = true;
+    if (strncmp(key, "group/", 6) == 0)
+        return ctl_rule_test_move(ctl, rest, ctl->argv[1]);
     if (strncmp(key, "region/", 7) == 0)
         path = ctl_path("/api/v1/regions/%s/admin", rest);
     else if (strncmp(key, "switch/", 7) == 0)
@@ -169,9 +172,9 @@ int ctl_rule_test(struct ctl *ctl)
     else if (strncmp(key, "endpoint/", 9) == 0 && (o.endpoint = ctl_split(rest, pool)) != NULL)
         path = ctl_path("/api/v1/pools/%s/endpoints/%s/admin", o.pool = pool, o.endpoint);
     if (path == NULL) {
-        ctl_error(
-            "'%s' is none of region/REGION, pool/POOL, endpoint/POOL/ENDPOINT and switch/SWITCH",
-            key);
+        ctl_error("'%s' is none of region/REGION, pool/POOL, endpoint/POOL/ENDPOINT, switch/SWITCH "
+                  "and group/GROUP",
+                  key);
         return CTL_USAGE;
     }
     o.path = path;

@@ -196,10 +196,11 @@ const struct ctl_command ctl_commands[] = {
     {"rule", "list", "", 0, 0, OUT, "safety rules in force", NULL, ctl_rule_list},
     {"rule", "test", "ORDER STATE...", 2, CTL_ARGS_MAX, OUT | CTL_OPT_FILE,
      "what the rules would say of an order",
-     "  ORDER is region/REGION, pool/POOL, endpoint/POOL/ENDPOINT or switch/SWITCH. Exit 5 when "
-     "it\n"
-     "  would be blocked. With --file it needs no gtmd: all is well and half full, but for up to\n"
-     "  three pairs before the last, whose STATE may also be failed. Examples:\n"
+     "  ORDER is region/REGION, pool/POOL, endpoint/POOL/ENDPOINT or switch/SWITCH; or\n"
+     "  group/GROUP, with switchover, failover or automatic. Exit 5 when it would be blocked.\n"
+     "  With --file it needs no gtmd: all is well and half full, but for up to three pairs before\n"
+     "  the last. Their STATE may also be failed; of a group moving or failed-over; of store/etcd\n"
+     "  degraded. Examples:\n"
      "    gtmctl rule test region/eu-west drain\n"
      "    gtmctl rule test --file cluster.yaml region/us-east failed region/eu-west drain\n",
      ctl_rule_test},

@@ -155,6 +155,9 @@ int ctl_override_show(struct ctl *ctl);
 int ctl_override_clear(struct ctl *ctl);
 int ctl_rule_list(struct ctl *ctl);
 int ctl_rule_test(struct ctl *ctl);
+int ctl_rule_test_move(struct ctl *ctl, const char *group, const char *word);
+bool ctl_rule_is_move(const char *word);                              /* else it says so */
+int ctl_rule_test_show(const struct ctl *ctl, struct gtm_json *root); /* takes a RuleTest */
 int ctl_rule_test_file(struct ctl *ctl);
 int ctl_rule_switch(struct ctl *ctl);
 int ctl_automation_status(struct ctl *ctl);

@@ -112,6 +112,7 @@ static void collect_own(struct gtm_problem_list *c, const struct gtmd *d,
     gtm_secondary_problems(d->secondary, d->now.intent, c);
     check_dns(c, d);
     check_agent(c, d);
+    gtm_plans_problems_own(d->plans, c);
     if (d->health) {
         health_engine_problems(d->health, c);
         gtm_push_problems(d->push, &d->now, d->started_ms, c);

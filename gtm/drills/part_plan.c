@@ -31,6 +31,7 @@ static struct gtm_plan_start start_of(const struct drills__run *run, struct gtm_
                                    .with = *ret_with,
                                    .level = run->conf.level,
                                    .drill = run->op.id,
+                                   .hold_ms = policy_drill_hold_ms(run->conf.duration_ms),
                                    .by = run->op.by[0] ? run->op.by : "gtmd",
                                    .role = "gtmd",
                                    .guards = run->guards,
@@ -79,6 +80,9 @@ static void check_step(struct drills__run *run, const struct gtm_json *step)
 static void precheck(struct drills__run *run, struct gtm_json *own)
 {
     struct gtm_json *found = evaluate(run);
+    if (found)
+        drills__check(run, "plan", DRILLS_OK, "plan %s has version %s", run->conf.plan,
+                      gtm_json_str(found, "version", ""));
     for (const struct gtm_json *s = gtm_json_first(gtm_json_get(found, "steps")); s;
          s = gtm_json_next(s))
         check_step(run, s);

@@ -83,6 +83,25 @@ static void tell_named(struct gtm_groups *groups)
     }
 }
 
+int gtm_groups_wait(struct gtm_groups *groups, void (*woken)(void *arg, bool serves), void *arg)
+{
+    if (groups->waiters_count == GTM__WAITERS_MAX)
+        return GTM_ELIMIT;
+    groups->waiters[groups->waiters_count++] = (struct gtm__waiter){woken, arg};
+    return GTM_OK;
+}
+
+/* They may wait again. */
+static void wake(struct gtm_groups *groups, bool serves)
+{
+    struct gtm__waiter due[GTM__WAITERS_MAX];
+    size_t count = groups->waiters_count;
+    memcpy(due, groups->waiters, count * sizeof(*due));
+    groups->waiters_count = 0;
+    for (size_t i = 0; i < count; i++)
+        due[i].woken(due[i].arg, serves);
+}
+
 static void on_names(void *arg)
 {
     struct gtm_groups *groups = arg;
@@ -95,6 +114,7 @@ static void on_names(void *arg)
     }
     if (groups->opts.now->compiled && groups->opts.publish(groups->opts.ctx) == GTM_OK)
         tell_named(groups);
+    wake(groups, groups->acts);
 }
 
 /* --- the executor --- */
@@ -261,6 +281,7 @@ void gtm_groups_free(struct gtm_groups *groups)
 {
     if (!groups)
         return;
+    wake(groups, false);
     gtm_executor_free(groups->executor);
     gtm_groups__forget_commit(groups);
     gtm_lags_fini(&groups->lags);

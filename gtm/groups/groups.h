@@ -71,6 +71,11 @@ void gtm_groups_count_refusals(struct gtm_groups *groups, const char *group,
  * them from what it writes. groups NULL: a standalone node. */
 bool gtm_groups_older(const struct gtm_groups *groups, char ret_node[REPL_NAME_BYTES]);
 
+/* Calls `woken` once, from the loop: when a group has changed, or after a second. serves false: the
+ * node stops, or hands over. GTM_ELIMIT: too many wait. */
+int gtm_groups_wait(struct gtm_groups *groups, void (*woken)(void *arg, bool serves),
+                    void *arg) GTM_MUST_CHECK;
+
 /* Borrowed. */
 struct repl_table *gtm_groups_table(const struct gtm_groups *groups);
 const struct gtm_lags *gtm_groups_lags(const struct gtm_groups *groups);

@@ -31,6 +31,12 @@ struct gtm__group {
     struct gtm__refusals refusals[GTM__REFUSALS_MAX];
 };
 
+#define GTM__WAITERS_MAX 256
+struct gtm__waiter {
+    void (*woken)(void *arg, bool serves);
+    void *arg;
+};
+
 struct gtm__groups_commit;
 struct gtm_groups {
     struct gtm_groups_opts opts;
@@ -42,6 +48,8 @@ struct gtm_groups {
     bool acts;
     bool unrehearsed; /* a drill with when_overdue: approve is overdue; a second old at most */
     struct gtm_timer *names_timer, *specs_timer, *orders_timer;
+    struct gtm__waiter waiters[GTM__WAITERS_MAX];
+    size_t waiters_count;
     struct gtm_store_watch *head_watch;
     struct gtm__groups_commit *commit; /* under way; one at a time */
     uint64_t heard_ms;    /* from any group; monotonic. 0 = not since the store was tried */

@@ -142,7 +142,10 @@ static void read_limits(const struct gtm_groups *groups, const char *overridden,
                         struct gtm_limits *ret)
 {
     const struct gtm_rule *rule;
-    *ret = (struct gtm_limits){.troubled_ms = groups->troubled_ms};
+    uint64_t linked_ms =
+        gtm_store_etcd_linked_ms(groups->opts.store); /* a break between two looks */
+    *ret = (struct gtm_limits){
+        .troubled_ms = linked_ms > groups->troubled_ms ? linked_ms : groups->troubled_ms};
     for (size_t i = 0; (rule = rule_at(groups, i)); i++) {
         struct policy_ruling ruling = {0};
         if (rule->when == GTM_RULE_UNAPPROVED && !ret->unapproved[0])

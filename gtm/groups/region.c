@@ -216,13 +216,22 @@ int gtm_region_commit(struct gtm_region_run *r, const struct gtm_audit_entry *en
     audit.subject = r->op.subject;
     snprintf(key, sizeof(key), GTM_ROSTER_PREFIX "%s", r->op.id);
     snprintf(stamp, sizeof(stamp), "{\"v\":1,\"at_ms\":%" PRId64 "}", audit.time_ms);
+    struct gtm_store_change more[3] = {
+        {GTM_STORE_PUT, key, text, strlen(text), GTM_STORE_ANY, false}};
+    size_t count = 1;
     /* Its beginning counts as an order: of it and a shift at the same moment, one fails. */
-    const struct gtm_store_change more[] = {
-        {GTM_STORE_PUT, key, text, strlen(text), GTM_STORE_ANY, false},
-        {GTM_STORE_PUT, GTM_ORDERS_HEAD, stamp, strlen(stamp),
-         gtm_store_get(r->parts.store, GTM_ORDERS_HEAD, &head) ? 0 : head.revision, false}};
+    if (!r->revision && r->parts.groups)
+        more[count++] = (struct gtm_store_change){
+            GTM_STORE_PUT,
+            GTM_ORDERS_HEAD,
+            stamp,
+            strlen(stamp),
+            gtm_store_get(r->parts.store, GTM_ORDERS_HEAD, &head) ? 0 : head.revision,
+            false};
+    if (r->only_if)
+        more[count++] = *r->only_if;
     const struct gtm_journal_write write = {&r->op, r->revision, entry ? &audit : NULL, more,
-                                            !r->revision && r->parts.groups ? 2 : 1};
+                                            count};
     int rc = gtm_journal_commit(r->parts.store, &write, done, arg);
     gtm_free(text);
     return rc;

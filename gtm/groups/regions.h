@@ -32,7 +32,8 @@ struct gtm_region_parts {
 struct gtm_region_run {
     struct gtm_region_parts parts;
     struct gtm_operation op;
-    int64_t revision; /* GTM_STORE_ABSENT: it has not begun */
+    int64_t revision;                       /* GTM_STORE_ABSENT: it has not begun */
+    const struct gtm_store_change *only_if; /* goes with its commit; may be NULL */
     struct repl_roster roster;
     struct repl_tally tally;
     /* Of the group that was looked at last. */

@@ -9,6 +9,7 @@
 #include "gtm/base/mem.h"
 #include "gtm/base/spawn.h"
 #include "gtm/model/schema/schema_forms.h"
+#include "gtm/operations/practice.h"
 #include "gtm/plans/plans_int.h"
 
 #include <stdio.h>
@@ -23,7 +24,7 @@
 struct plans__call {
     struct gtm_plans *room;
     uint32_t serial;
-    bool looks, secret; /* secret: errors must not name its address */
+    bool looks, does, secret; /* secret: errors must not name its address */
     struct gtm_child *child;
     struct gtm_http_request *request;
     enum policy_plan_answer answer;
@@ -200,75 +201,83 @@ static void on_http_status(void *arg, const struct gtm_http_result *result)
                                          : POLICY_PLAN_UNSURE);
 }
 
+enum policy_plan_answer plans__call_answer(const struct plans__call *call,
+                                           char text[PLANS_TEXT_BYTES])
+{
+    memcpy(text, call->text, PLANS_TEXT_BYTES);
+    return call->answer;
+}
+
 enum policy_plan_answer plans__answer(void *run, unsigned i, uint32_t serial,
                                       char text[PLANS_TEXT_BYTES])
 {
     const struct plans__run *r = run;
     const struct plans__call *call = r->charge ? r->charge->calls[i] : NULL;
-    if (!call || call->serial != serial)
-        return POLICY_PLAN_SILENT;
-    memcpy(text, call->text, PLANS_TEXT_BYTES);
-    return call->answer;
+    return call && call->serial == serial ? plans__call_answer(call, text) : POLICY_PLAN_SILENT;
 }
 
 /* --- calls --- */
 
+/* New; NULL: out of memory. */
+static struct gtm_json *errand_of(const struct plans__run *r, unsigned i,
+                                  struct policy_plan_call wanted)
+{
+    const struct policy_plan_step *step = &r->plan.steps[i];
+    bool drill = r->record.level != POLICY_PLAN_FOR_REAL;
+    struct gtm_json *errand = gtm_json_object(), *told = gtm_json_add_object(errand, "told");
+    char text[PLANS_TEXT_BYTES], with[PLANS_TEXT_BYTES], key[PLANS_TEXT_BYTES];
+    plans__with_text(r->plan.with, with);
+    policy_plan_say(text, "gtm%s: plan %s%s%s: %s step %s", drill ? ", as a drill" : "",
+                    r->record.plan, with[0] ? " " : "", with, wanted.verb, step->name);
+    policy_plan_say(key, "%s/%s%s", r->op.id, step->name,
+                    strcmp(wanted.verb, "undo") == 0 ? "/undo" : "");
+    gtm_json_add_str(told, "text", text);
+    gtm_json_add_str(told, "plan", r->record.plan);
+    gtm_json_add_str(told, "version", r->record.hash);
+    gtm_json_add_str(told, "operation", r->op.id);
+    gtm_json_add_str(told, "step", step->name);
+    gtm_json_add_str(told, "verb", wanted.verb);
+    gtm_json_add_str(told, "key", key); /* the same for every try */
+    gtm_json_add(told, "with", gtm_json_copy(r->plan.with));
+    gtm_json_add_str(told, "drill", drill ? gtm_drill_level_words[r->record.level] : NULL);
+    gtm_json_add_str(told, "by", r->op.by);
+    gtm_json_add_str(told, "reason", r->op.reason[0] ? r->op.reason : NULL);
+    gtm_json_add(errand, "what", gtm_json_copy(wanted.what));
+    gtm_json_add_i64(errand, "timeout_ms", (int64_t)step->timeout_ms);
+    char *whole = gtm_json_print(errand, false); /* tells whether memory was missed on the way */
+    gtm_free(whole);
+    if (whole)
+        return errand;
+    gtm_json_free(errand);
+    return NULL;
+}
+
 struct asking {
-    struct plans__run *r;
-    const struct policy_plan_step *step;
-    struct policy_plan_call wanted;
-    char key[PLANS_TEXT_BYTES]; /* the same for every try */
+    const struct gtm_json *what, *told;
+    unsigned timeout_ms;
     char *body;
 };
 
-static char *body_of(const struct asking *a)
-{
-    const struct plans__run *r = a->r;
-    bool drill = r->record.level != POLICY_PLAN_FOR_REAL;
-    struct gtm_json *body = gtm_json_object();
-    char text[PLANS_TEXT_BYTES], with[PLANS_TEXT_BYTES];
-    plans__with_text(r->plan.with, with);
-    policy_plan_say(text, "gtm%s: plan %s%s%s: %s step %s", drill ? ", as a drill" : "",
-                    r->record.plan, with[0] ? " " : "", with, a->wanted.verb, a->step->name);
-    gtm_json_add_str(body, "text", text);
-    gtm_json_add_str(body, "plan", r->record.plan);
-    gtm_json_add_str(body, "version", r->record.hash);
-    gtm_json_add_str(body, "operation", r->op.id);
-    gtm_json_add_str(body, "step", a->step->name);
-    gtm_json_add_str(body, "verb", a->wanted.verb);
-    gtm_json_add_str(body, "key", a->key);
-    gtm_json_add(body, "with", gtm_json_copy(r->plan.with));
-    gtm_json_add_str(body, "drill", drill ? gtm_drill_level_words[r->record.level] : NULL);
-    gtm_json_add_str(body, "by", r->op.by);
-    gtm_json_add_str(body, "reason", r->op.reason[0] ? r->op.reason : NULL);
-    char *printed = gtm_json_print(body, false);
-    gtm_json_free(body);
-    return printed;
-}
-
 static int run_program(const struct asking *a, struct plans__call *call)
 {
-    const struct policy_plan_run *record = &a->r->record;
-    const char *argv[ARGS_MAX + 2] = {gtm_json_str(a->wanted.what, "program", "")};
+    static const char *const names[][2] = {{"GTM_PLAN", "plan"},    {"GTM_OPERATION", "operation"},
+                                           {"GTM_STEP", "step"},    {"GTM_VERB", "verb"},
+                                           {"GTM_STEP_KEY", "key"}, {"GTM_DRILL", "drill"}};
+    const char *argv[ARGS_MAX + 2] = {gtm_json_str(a->what, "program", "")};
     char env[6][PLANS_TEXT_BYTES];
     size_t count = 1;
-    for (const struct gtm_json *arg = gtm_json_first(gtm_json_get(a->wanted.what, "args"));
-         arg && count <= ARGS_MAX; arg = gtm_json_next(arg))
-        argv[count++] = policy_plan_value(a->r->plan.with, gtm_json_as_str(arg));
-    policy_plan_say(env[0], "GTM_PLAN=%s", record->plan);
-    policy_plan_say(env[1], "GTM_OPERATION=%s", a->r->op.id);
-    policy_plan_say(env[2], "GTM_STEP=%s", a->step->name);
-    policy_plan_say(env[3], "GTM_VERB=%s", a->wanted.verb);
-    policy_plan_say(env[4], "GTM_STEP_KEY=%s", a->key);
-    policy_plan_say(env[5], "GTM_DRILL=%s",
-                    record->level < GTM_DRILL_LEVELS ? gtm_drill_level_words[record->level] : "");
+    for (const struct gtm_json *arg = gtm_json_first(gtm_json_get(a->what, "args"));
+         gtm_json_as_str(arg) && count <= ARGS_MAX; arg = gtm_json_next(arg))
+        argv[count++] = policy_plan_value(gtm_json_get(a->told, "with"), gtm_json_as_str(arg));
+    for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)
+        policy_plan_say(env[i], "%s=%s", names[i][0], gtm_json_str(a->told, names[i][1], ""));
     const struct gtm_child_ask ask = {
         .exec_dir = call->room->opts.now->node->exec_dir,
         .argv = argv,
         .env = (const char *const[]){env[0], env[1], env[2], env[3], env[4], env[5], NULL},
         .input = a->body,
         .input_len = strlen(a->body),
-        .timeout_ms = (unsigned)a->step->timeout_ms,
+        .timeout_ms = a->timeout_ms,
         .done = on_exit_status,
         .arg = call};
     return gtm_child_start(call->room->opts.loop, &ask, &call->child);
@@ -278,7 +287,7 @@ static int run_program(const struct asking *a, struct plans__call *call)
 static int ask_address(const struct asking *a, struct plans__call *call)
 {
     struct gtm_plans *room = call->room;
-    const char *method = gtm_json_str(a->wanted.what, "method", call->looks ? "GET" : "POST");
+    const char *method = gtm_json_str(a->what, "method", call->looks ? "GET" : "POST");
     bool get = strcmp(method, "GET") == 0;
     struct gtm_error err = {0};
     struct address to;
@@ -289,16 +298,16 @@ static int ask_address(const struct asking *a, struct plans__call *call)
             &err);
     if (!room->http)
         return GTM_ENOMEM;
-    policy_plan_say(key, "Idempotency-Key: %s", a->key);
-    call->secret = !gtm_json_str(a->wanted.what, "url", NULL);
-    int rc = read_address(room, a->wanted.what, &to, call->text) ? GTM_OK : GTM_EDENIED;
+    policy_plan_say(key, "Idempotency-Key: %s", gtm_json_str(a->told, "key", ""));
+    call->secret = !gtm_json_str(a->what, "url", NULL);
+    int rc = read_address(room, a->what, &to, call->text) ? GTM_OK : GTM_EDENIED;
     const struct gtm_http_ask ask = {
         .method = method,
         .url = to.url,
         .headers = (const char *const[]){"Content-Type: application/json", key, to.bearer, NULL},
         .body = get ? NULL : a->body,
         .body_len = get ? 0 : strlen(a->body),
-        .timeout_ms = (unsigned)a->step->timeout_ms,
+        .timeout_ms = a->timeout_ms,
         .once = true,
         .fresh = true,
         .done = on_http_status,
@@ -308,45 +317,107 @@ static int ask_address(const struct asking *a, struct plans__call *call)
     return rc;
 }
 
+static struct plans__call *call_new(struct gtm_plans *room, const struct gtm_json *errand)
+{
+    struct plans__call *call = errand ? gtm_calloc(1, sizeof(*call)) : NULL;
+    if (!call)
+        return NULL;
+    call->room = room;
+    call->looks = strcmp(gtm_json_str(gtm_json_get(errand, "told"), "verb", ""), "look") == 0;
+    name_of(gtm_json_get(errand, "what"), call->who);
+    return call;
+}
+
+static void not_sent(struct plans__call *call, const char *why)
+{
+    policy_plan_say(call->text, "%s was not called: %s", call->who, why);
+    answered(call, POLICY_PLAN_NOT_SENT);
+}
+
+static void send_call(struct plans__call *call, const struct gtm_json *errand)
+{
+    struct asking a = {.what = gtm_json_get(errand, "what"),
+                       .told = gtm_json_get(errand, "told"),
+                       .timeout_ms = (unsigned)gtm_json_i64(errand, "timeout_ms", 0)};
+    a.body = gtm_json_print(a.told, false);
+    int rc = !a.body                           ? GTM_ENOMEM
+             : gtm_json_get(a.what, "program") ? run_program(&a, call)
+                                               : ask_address(&a, call);
+    gtm_free(a.body);
+    if (rc == GTM_EDENIED)
+        answered(call, POLICY_PLAN_NOT_SENT);
+    else if (rc)
+        not_sent(call, gtm_err_text(rc));
+}
+
+struct plans__call *plans__call_start(struct gtm_plans *room, const struct gtm_json *errand)
+{
+    struct plans__call *call = call_new(room, errand);
+    if (call)
+        send_call(call, errand);
+    return call;
+}
+
+/* No fault is made before its way back is on this node's disk. */
+static bool has_way_back(const struct plans__run *r, unsigned i, char why[PLANS_TEXT_BYTES])
+{
+    const struct policy_plan_call undo = {r->plan.steps[i].undo, "undo", false};
+    return r->record.level != GTM_DRILL_FAULT || !undo.what ||
+           plans__handle_arm(r->room->handle, errand_of(r, i, undo),
+                             gtm_json_i64(r->copy, "hold_ms", GTM_PRACTICE_HOLD_MS), why);
+}
+
 static void start(struct plans__run *r, unsigned i, struct policy_plan_call wanted)
 {
     const struct policy_plan_at *at = &r->record.steps[i];
-    struct asking a = {.r = r, .step = &r->plan.steps[i], .wanted = wanted};
-    struct plans__call *call = gtm_calloc(1, sizeof(*call));
-    bool there = at->state < POLICY_PLAN_UNDOING;
+    struct gtm_json *errand = errand_of(r, i, wanted);
+    struct plans__call *call = call_new(r->room, errand);
+    bool does = !wanted.looks && at->state < POLICY_PLAN_UNDOING;
+    char why[PLANS_TEXT_BYTES];
     r->charge->calls[i] = call;
-    if (!call)
+    if (!call) {
+        gtm_json_free(errand);
         return; /* in the next turn */
-    *call = (struct plans__call){.room = r->room, .serial = at->serial, .looks = wanted.looks};
-    name_of(wanted.what, call->who);
-    if (!wanted.looks &&
-        ((there && r->record.back) || r->turn.world.now_ms - at->since_ms > POLICY_PLAN_START_MS)) {
-        policy_plan_say(call->text, "%s was not called: %s", call->who,
-                        there && r->record.back ? "the run turns back" : "the store was too slow");
-        answered(call, POLICY_PLAN_NOT_SENT);
-        return;
     }
-    policy_plan_say(a.key, "%s/%s%s", r->op.id, a.step->name, there || wanted.looks ? "" : "/undo");
-    a.body = body_of(&a);
-    int rc = !a.body                                ? GTM_ENOMEM
-             : gtm_json_get(wanted.what, "program") ? run_program(&a, call)
-                                                    : ask_address(&a, call);
-    gtm_free(a.body);
-    if (rc && rc != GTM_EDENIED)
-        policy_plan_say(call->text, "%s was not called: %s", call->who, gtm_err_text(rc));
-    if (rc)
-        answered(call, POLICY_PLAN_NOT_SENT);
+    call->serial = at->serial;
+    call->does = does;
+    if (does && r->record.back)
+        not_sent(call, "the run turns back");
+    else if (!wanted.looks && r->turn.world.now_ms - at->since_ms > POLICY_PLAN_START_MS)
+        not_sent(call, "the store was too slow");
+    else if (does && !has_way_back(r, i, why))
+        not_sent(call, why);
+    else
+        send_call(call, errand);
+    gtm_json_free(errand);
 }
 
-static void end_call(struct plans__charge *charge, unsigned i)
+void plans__call_end(struct plans__call *call)
 {
-    struct plans__call *call = charge->calls[i];
     if (!call)
         return;
     gtm_child_cancel(call->child);
     gtm_http_cancel(call->request);
     gtm_free(call);
+}
+
+static void end_call(struct plans__charge *charge, unsigned i)
+{
+    plans__call_end(charge->calls[i]);
     charge->calls[i] = NULL;
+}
+
+/* A program can be stopped; a server cannot. */
+void plans__calls_stop(struct plans__charge *charge)
+{
+    for (unsigned i = 0; charge && i < POLICY_PLAN_STEPS_MAX; i++) {
+        struct plans__call *call = charge->calls[i];
+        if (!call || !call->child || !call->does)
+            continue;
+        gtm_child_cancel(call->child);
+        policy_plan_say(call->text, "%s was ended, since the drill returns", call->who);
+        answered(call, POLICY_PLAN_UNSURE);
+    }
 }
 
 void plans__calls_follow(struct plans__run *r)
@@ -361,14 +432,9 @@ void plans__calls_follow(struct plans__run *r)
         }
         if (!call && wanted.what && (wanted.looks ? !r->turn.taken[i] : at->caller == r->room->me))
             start(r, i, wanted);
-        /* A drill gives way at once. A program can be stopped; a server cannot. */
-        if (call && call->child && !call->looks && at->state == POLICY_PLAN_RUNNING &&
-            r->record.back && r->record.level != POLICY_PLAN_FOR_REAL) {
-            gtm_child_cancel(call->child);
-            policy_plan_say(call->text, "%s was ended, since the drill returns", call->who);
-            answered(call, POLICY_PLAN_UNSURE);
-        }
     }
+    if (r->record.back && r->record.level != POLICY_PLAN_FOR_REAL)
+        plans__calls_stop(r->charge); /* a drill gives way at once */
 }
 
 void plans__calls_again(struct plans__run *r)

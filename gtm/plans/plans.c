@@ -202,9 +202,12 @@ static int visit(void *arg, const struct gtm_store_entry *entry)
     if (!r)
         return GTM_ENOMEM;
     r->charge = charge;
-    if (plans__read(r, id, &err))
+    int rc = plans__read(r, id, &err);
+    if (rc)
         plans__failed(room, err.text);
-    else if (leads || plans__calls_open(r))
+    if (!rc && leads)
+        plans__handle_renew(r);
+    if (!rc && (leads || plans__calls_open(r)))
         attend(r);
     plans__run_free(r);
     return 0;
@@ -253,6 +256,8 @@ static void forget_ended(struct gtm_plans *room)
 void gtm_plans_second(struct gtm_plans *plans)
 {
     forget_ended(plans);
+    if (plans->opts.serves(plans->opts.ctx))
+        plans__handle_look(plans->handle);
     on_tick(plans);
     plans__rounds_second(plans);
 }
@@ -268,7 +273,8 @@ struct gtm_plans *gtm_plans_new(const struct gtm_plans_opts *opts)
     room->tick = gtm_timer_new(opts->loop, on_tick, room);
     room->charges = gtm_map_new();
     room->rounds = gtm_map_new();
-    if (room->tick && room->charges && room->rounds &&
+    room->handle = plans__handle_new(room);
+    if (room->tick && room->handle && room->charges && room->rounds &&
         gtm_store_watch(opts->store, PLANS_RUN_PREFIX, on_record, room))
         return room;
     gtm_plans_free(room);
@@ -280,6 +286,7 @@ void gtm_plans_free(struct gtm_plans *plans)
     if (!plans)
         return;
     gtm_map_free(plans->charges, free_charge);
+    plans__handle_free(plans->handle);
     plans__rounds_free(plans);
     gtm_http_free(plans->http);
     gtm_timer_free(plans->tick);

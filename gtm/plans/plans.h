@@ -8,6 +8,7 @@
  *     plan/copy/<id>      the plan and its values as the run began with them; until it ends
  *     plan/took/<name>    how long its steps took
  *     plan/seen/<name>    its last evaluation
+ *     plan/alive          the run at level fault that somebody attends to; written again and again
  *
  * Control thread. Shapes of the JSON: deploy/openapi.yaml. New JSON is NULL without memory.
  */
@@ -40,7 +41,8 @@ struct gtm_plans_opts {
 struct gtm_plans *gtm_plans_new(const struct gtm_plans_opts *opts); /* NULL: out of memory */
 void gtm_plans_free(struct gtm_plans *plans); /* after the store was closed; NULL is fine */
 void gtm_plans_second(struct gtm_plans *plans);
-/* plans may be NULL in these two. */
+/* plans may be NULL in these three. */
+void gtm_plans_problems_own(const struct gtm_plans *plans, struct gtm_problem_list *list);
 void gtm_plans_problems(struct gtm_plans *plans, struct gtm_problem_list *list);
 void gtm_plans_metrics(struct gtm_plans *plans, struct gtm_metrics *m);
 
@@ -64,7 +66,9 @@ struct gtm_plan_start {
     /* For a run: */
     const char *id, *drill; /* its own and its drill's operation; NULL: any, none */
     const char *by, *role, *reason;
-    const char *offer; /* that was shown; NULL: any */
+    const char *offer; /* that was shown, or the plan's version; NULL: any */
+    uint32_t hold_ms;  /* level fault: without a renewal for so long, hooks are undone by who called
+                          them */
     bool force;        /* although it is not green */
     const struct gtm_store_change *guards;
     size_t guards_count; /* at most 2 */

@@ -16,6 +16,7 @@
 #define PLANS_TEXT_BYTES  POLICY_PLAN_TEXT_BYTES
 #define PLANS_TICK_MS     200u
 
+struct plans__handle;
 struct gtm_plans {
     struct gtm_plans_opts opts;
     uint64_t me; /* tells this process from any other */
@@ -23,6 +24,7 @@ struct gtm_plans {
     struct gtm_http *http;   /* made by the first call */
     struct gtm_map *charges; /* by the id of the operation */
     struct gtm_log_limit failures;
+    struct plans__handle *handle;
     /* rounds.c */
     struct gtm_map *rounds; /* by plan */
     bool writing;
@@ -45,7 +47,7 @@ struct plans__run {
     struct plans__charge *charge; /* NULL: this node only looks, or takes a word */
     struct gtm_operation op;
     int64_t revision;      /* GTM_STORE_ABSENT: it has not begun */
-    struct gtm_json *copy; /* owned: {"plan", "with"} */
+    struct gtm_json *copy; /* owned: {"plan", "with", "hold_ms"} */
     char in_force[POLICY_PLAN_HASH_BYTES];
     struct policy_plan plan;
     struct policy_plan_run record;
@@ -111,6 +113,24 @@ enum policy_plan_answer plans__answer(void *run, unsigned i, uint32_t serial,
                                       char text[PLANS_TEXT_BYTES]);
 bool plans__calls_open(const struct plans__run *r); /* the record waits for this process */
 void plans__calls_end(struct plans__charge *charge);
+void plans__calls_stop(struct plans__charge *charge); /* kills programs that do; NULL is fine */
+
+/* An errand is all that a call needs, without its run: {"what", "told", "timeout_ms"}. `told` is
+ * the JSON that the hook gets. NULL: out of memory. */
+struct plans__call *plans__call_start(struct gtm_plans *room, const struct gtm_json *errand);
+enum policy_plan_answer plans__call_answer(const struct plans__call *call,
+                                           char text[PLANS_TEXT_BYTES]);
+void plans__call_end(struct plans__call *call); /* NULL is fine */
+
+/* --- handle.c: the dead man's handle of hooks at level fault --- */
+
+struct plans__handle *plans__handle_new(struct gtm_plans *room); /* NULL: out of memory */
+void plans__handle_free(struct plans__handle *handle);           /* NULL is fine */
+/* Takes the errand of an undo (NULL: out of memory). With true it is on disk; else why says why. */
+bool plans__handle_arm(struct plans__handle *handle, struct gtm_json *errand, int64_t hold_ms,
+                       char why[PLANS_TEXT_BYTES]);
+void plans__handle_renew(const struct plans__run *r);  /* at each turn of the node that leads */
+void plans__handle_look(struct plans__handle *handle); /* each second */
 
 /* --- evaluate.c --- */
 

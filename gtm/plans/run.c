@@ -110,6 +110,8 @@ int plans__prepare(struct plans__run *r, const struct gtm_plan_start *start, str
     bool has_values = gtm_json_type(start->with) == GTM_JSON_OBJECT;
     r->copy = gtm_json_object();
     gtm_json_add_i64(r->copy, "v", 1);
+    if (start->hold_ms)
+        gtm_json_add_i64(r->copy, "hold_ms", start->hold_ms);
     gtm_json_add(r->copy, "plan", gtm_json_copy(item));
     gtm_json_add(r->copy, "with", has_values ? gtm_json_copy(start->with) : gtm_json_object());
     if (!gtm_json_get(r->copy, "plan") || !gtm_json_get(r->copy, "with"))

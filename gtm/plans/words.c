@@ -51,19 +51,51 @@ static int may_begin(struct plans__run *r, const struct gtm_plan_start *start,
     return hears_store(r->room, err);
 }
 
-static int is_agreed(const struct gtm_json *evaluation, const struct gtm_plan_start *start,
-                     struct gtm_error *err)
+/* shown NULL: any. */
+static int is_as_shown(const struct gtm_json *evaluation, const char *shown, struct gtm_error *err)
 {
     const char *offer = gtm_json_str(evaluation, "plan_hash", "");
-    if (start->offer && strcmp(start->offer, offer) != 0)
-        return gtm_error_set(err, GTM_EBLOCKED,
-                             "the plan or its forecast has changed since %.16s was shown: look at "
-                             "it again; it is %s now",
-                             start->offer, offer);
-    if (strcmp(gtm_json_str(evaluation, "state", ""), "green") == 0 || start->force)
+    if (!shown || strcmp(shown, offer) == 0)
         return GTM_OK;
-    return gtm_error_set(err, GTM_EBLOCKED, "plan %s is not green. %s", start->plan,
-                         gtm_json_str(evaluation, "why", ""));
+    return gtm_error_set(err, GTM_EBLOCKED,
+                         "the plan or its forecast has changed since %.16s was shown: look at it "
+                         "again; it is %s now",
+                         shown, offer);
+}
+
+/* The first rule plan_green that a real run does not override; NULL: none. */
+static const char *strict_rule(const struct gtm_intent *intent, const struct gtm_plan_start *start)
+{
+    const struct gtm_rule *rule;
+    for (size_t i = 0; !start->drill && (rule = gtm_intent_rule(intent, i)); i++)
+        if (rule->kind == GTM_RULE_PLAN_GREEN && !gtm_rule_is_named(start->rules, rule->name))
+            return rule->name;
+    return NULL;
+}
+
+static int is_agreed(const struct gtm_intent *intent, const struct gtm_json *evaluation,
+                     const struct gtm_plan_start *start, bool dry_run, struct gtm_error *err)
+{
+    const char *offer = gtm_json_str(evaluation, "plan_hash", ""),
+               *version = gtm_json_str(evaluation, "version", "");
+    const char *why = gtm_json_str(evaluation, "why", ""), *rule = strict_rule(intent, start);
+    bool green = strcmp(gtm_json_str(evaluation, "state", ""), "green") == 0;
+    if (start->offer && strcmp(start->offer, version) != 0 &&
+        is_as_shown(evaluation, start->offer, err))
+        return GTM_EBLOCKED;
+    if (!green && !start->force)
+        return gtm_error_set(err, GTM_EBLOCKED, "plan %s is not green. %s", start->plan, why);
+    if (!green && rule)
+        return gtm_error_set(
+            err, GTM_EBLOCKED,
+            "rule %s: plan %s is not green, and --force needs --override-rule too. %s", rule,
+            start->plan, why);
+    if (rule && !start->offer && !dry_run)
+        return gtm_error_set(err, GTM_EBLOCKED,
+                             "rule %s: name what was approved: --plan %s for this version, or "
+                             "--plan %s with this forecast too",
+                             rule, version, offer);
+    return GTM_OK;
 }
 
 static int begin(struct plans__run *r, const struct gtm_plan_start *start, gtm_store_done_fn *done,
@@ -101,7 +133,8 @@ int gtm_plans_run(struct gtm_plans *plans, const struct gtm_plan_start *start,
     if (!rc) {
         plans__forecast_all(r);
         evaluation = plans__evaluation(r, -1);
-        rc = evaluation ? is_agreed(evaluation, start, err) : GTM_ENOMEM;
+        rc = evaluation ? is_agreed(plans->opts.now->intent, evaluation, start, !done, err)
+                        : GTM_ENOMEM;
     }
     if (!rc && done)
         rc = sent(begin(r, start, done, arg), err);
@@ -128,7 +161,7 @@ static int approve(struct plans__run *r, const struct gtm_plan_word *word, struc
     struct gtm_json *offer = plans__evaluation(r, step);
     if (!offer)
         return gtm_error_set(err, GTM_ENOMEM, "out of memory");
-    int rc = is_agreed(offer, &(struct gtm_plan_start){.offer = word->offer, .force = true}, err);
+    int rc = is_as_shown(offer, word->offer, err);
     gtm_json_add(item, "approval", offer);
     return rc ? GTM_ESTATE
               : policy_plan_approve(&r->turn, (unsigned)step, word->by, r->forecasts, cost, err);

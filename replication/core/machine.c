@@ -97,8 +97,10 @@ static void take_request(const struct repl_world *world, const struct repl_reque
         ret->own.pausing = false;
     }
     ret->own.practice = request->practice;
-    if (!request->automatic && !request->practice) /* a person has looked at it */
+    if (!request->automatic && !request->practice) { /* a person has looked at it */
+        memset(ret->own.failovers, 0, sizeof(ret->own.failovers));
         ret->own.failovers_count = 0;
+    }
     if (ret->begins) {
         memset(op, 0, offsetof(struct gtm_operation, steps));
         gtm_operation_id(view->wall_ms, world->chance, op->id);

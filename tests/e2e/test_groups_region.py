@@ -81,7 +81,7 @@ def test_a_degraded_region_loses_its_share_in_steps():
 
 
 @contextlib.contextmanager
-def played(world, count, failover):
+def played(world, count, failover, more=""):
     """Groups whose agents obey nothing. Yields a function by which all primaries fail."""
     names, over = [f"g{g}" for g in range(count)], threading.Event()
     put, reports = World(world.etcd, None, None).put, {m: report(m) for m in MEMBERS}
@@ -89,7 +89,7 @@ def played(world, count, failover):
     world.apply(cluster(addresses=[world.place.web(r) for r in REGIONS], extra="groups:\n" + "".join(
         f"  - name: {name}\n    driver: postgresql\n    mode: synchronous\n    failover: {failover}\n    members:\n" + "".join(
             f"      - {{name: {m}, region: {REGIONS[i]}, addresses: [{address(31 + i)}], dsn: port={26000 + g}}}\n" for i, m in enumerate(MEMBERS))
-        for g, name in enumerate(names))))
+        for g, name in enumerate(names)) + more))
     wait_for(lambda: sum(k.endswith("/spec") for k in world.etcd.keys("group/")) == count, "the groups are in the store", every_s=0.3)
     for name in names:
         put({f"group/{name}/own": own, f"group/{name}/sync": {"version": 1, "seal": QUORUM, "database": QUORUM}})

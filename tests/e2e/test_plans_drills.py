@@ -50,7 +50,8 @@ def ended(node, report):
 
 def test_a_dry_run_touches_nothing_and_a_fault_needs_a_way_back(world):
     node, hooks = world
-    assert ctl(node, "drill run dry-run --yes -o json")["region"] == "us-east"
+    report = ctl(node, "drill run dry-run --yes -o json")
+    assert report["region"] == "us-east" and node.get("/plans/mine").item["version"] in json.dumps(report)
     report = ctl(node, "drill run fault --yes -o json", 5)
     assert report["outcome"] == "PRECHECK_FAILED" and "step mail" in report["verdict"] and "undo" in report["verdict"]
     assert (hooks.calls(), hooks.posts) == ([], []) and {o["kind"] for o in node.get("/operations").items} == {"drill"}

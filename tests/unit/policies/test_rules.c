@@ -520,6 +520,38 @@ static void what_names_lose_counts_not_the_pool(void **state)
     end(&w);
 }
 
+static enum policy_rule_word limited(struct gtm_rule rule, struct policy_move move)
+{
+    struct policy_ruling ruling;
+    policy_limit(&rule, &move, &ruling);
+    return ruling.word;
+}
+
+static void limits_hold_from_their_bound_on(void **state)
+{
+    struct gtm_rule few = {.kind = GTM_RULE_GROUPS_MOVING, .max = 2};
+    const struct gtm_rule daily = {.kind = GTM_RULE_AUTO_FAILOVERS, .max = 2, .time_ms = 1000};
+    const struct gtm_rule calm = {.kind = GTM_RULE_STORE_STEADY, .time_ms = 1000};
+    struct policy_move move = {.automatic = true,
+                               .moving = 1,
+                               .failovers_ago_ms = {5, 1000},
+                               .failovers_count = 2,
+                               .steady_ms = 1000};
+    (void)state;
+    assert_true(!limited(few, move) && !limited(daily, move) && !limited(calm, move));
+    move.moving++;
+    move.failovers_ago_ms[1] = move.steady_ms = 999;
+    assert_int_equal(limited(few, move), POLICY_RULE_BLOCKED);
+    assert_int_equal(limited(daily, move), POLICY_RULE_BLOCKED);
+    assert_int_equal(limited(calm, move), POLICY_RULE_BLOCKED);
+    move.automatic = false;
+    assert_true(limited(few, move) && !limited(daily, move) && !limited(calm, move));
+    few.when = GTM_RULE_PLANNED;
+    assert_int_equal(limited(few, move), POLICY_RULE_WARNED);
+    move.planned = true;
+    assert_int_equal(limited(few, move), POLICY_RULE_BLOCKED);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -532,6 +564,7 @@ int main(void)
         cmocka_unit_test(unknown_is_not_zero),
         cmocka_unit_test(gates_hold_what_takes_users_away),
         cmocka_unit_test(users_settle_between_two_regions),
+        cmocka_unit_test(limits_hold_from_their_bound_on),
         cmocka_unit_test(an_override_names_its_rule),
         cmocka_unit_test(accepted_orders_never_empty_an_answer),
         cmocka_unit_test(steps_are_read_and_taken_one_by_one),

@@ -30,9 +30,16 @@ static struct gtm_intent *with_rule(const char *keys)
 /* Such a node would go on with the revision before, and judge orders without the rule. */
 static void rules_that_an_older_node_cannot_read(void **state)
 {
-    static const char *const rules[] = {
-        "kind: gate, switch: freeze, allow: off", "kind: gate, at_least: 1, of: [a, b], allow: on",
-        "kind: assertion, at_least: 1, of: [a, b]", "kind: assertion, at_least: 1, regions: [eu]"};
+    static const char *const rules[] = {"kind: gate, switch: freeze, allow: off",
+                                        "kind: gate, at_least: 1, of: [a, b], allow: on",
+                                        "kind: assertion, at_least: 1, of: [a, b]",
+                                        "kind: assertion, at_least: 1, regions: [eu]",
+                                        "kind: groups_moving, max: 4",
+                                        "kind: auto_failovers, max: 2",
+                                        "kind: store_steady",
+                                        "kind: plan_green",
+                                        "kind: answers_left, min: 1, people: 2",
+                                        "kind: gate, switch: freeze, allow: off, when: unapproved"};
     struct gtm_intent *base = with_rule("kind: answers_left, min: 1");
     (void)state;
     for (size_t i = 0; i < sizeof(rules) / sizeof(rules[0]); i++) {

@@ -243,6 +243,41 @@ static void orders_and_gates(void **state)
     assert_int_equal(gtm_groups_now(groups, "h", true, NULL, &now, &err), GTM_ENOTFOUND);
 }
 
+static struct repl_limits limits_of(bool practice)
+{
+    static const struct gtm_limits one = {
+        .count = 1, .rules = {{.name = "few", .kind = GTM_RULE_GROUPS_MOVING, .max = 1}}};
+    const struct gtm_limits_source source = {&one, nodes[0].store, groups->table};
+    struct repl_world world = {0};
+    struct repl_limits found = {0};
+    gtm_limits_join(&source, &world);
+    world.limits(world.limits_ctx, &(struct repl_view){.own = &repl_own_none},
+                 &(struct repl_request){.machine = &repl_switchover, .practice = practice}, &found);
+    return found;
+}
+
+static void what_counts_as_a_group_that_moves(void **state)
+{
+    begin();
+    assert_true(limits_of(false).counted && !limits_of(false).word);
+    must_put(&nodes[0], GTM_MOVES_HEAD, "{\"group\":\"g\"}"); /* heard before its group */
+    assert_true(limits_of(false).turn);
+    snprintf(own.operation, sizeof(own.operation), "other");
+    own.practice = true;
+    write_all();
+    assert_true(!limits_of(false).word && limits_of(true).turn);
+    own.practice = false;
+    write_all();
+    HAS(limits_of(false).text, "rule few: groups that move 1 → 2");
+    own.promotions = 1; /* ACTIVE again: it is only verified */
+    write_all();
+    assert_false(limits_of(false).word);
+    own.state = REPL_PROMOTING;
+    own.parked = true;
+    write_all();
+    assert_false(limits_of(false).word);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -252,6 +287,7 @@ int main(void)
         cmocka_unit_test(what_agents_say),
         cmocka_unit_test(a_store_that_is_behind_or_damaged),
         cmocka_unit_test(orders_and_gates),
+        cmocka_unit_test(what_counts_as_a_group_that_moves),
     };
     return cmocka_run_group_tests(tests, open_room, close_room);
 }

@@ -2,7 +2,7 @@
  *
  * Forecasts and targets of a plan, for a group whose primary is "a".
  */
-#include "replication/core/machine.h"
+#include "replication/core/core_int.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -134,9 +134,27 @@ static void a_rule_that_closes_before_the_claim_stops_a_switchover(void **state)
     assert_non_null(strstr(next.op.why, "rule free has"));
 }
 
+static void automatic_failovers_are_kept_until_a_person_moves_it(void **state)
+{
+    static struct repl_change begun;
+    struct repl_request request = {.machine = &repl_switchover, .practice = true};
+    for (int i = 1; i <= REPL_FAILOVERS_KEPT + 2; i++)
+        for (own.promotions = 1; own.promotions <= 2; own.promotions++) /* the second is no other */
+            repl__note_failover(&own, i);
+    own.promotions = 0;
+    assert_true(own.failovers[0].at_ms == REPL_FAILOVERS_KEPT + 2 &&
+                own.failovers[REPL_FAILOVERS_KEPT - 1].at_ms == 3);
+    assert_true(repl_begin(&world, &request, &plan, &begun));
+    assert_int_equal(begun.own.failovers_count, REPL_FAILOVERS_KEPT);
+    request.practice = false;
+    assert_true(repl_begin(&world, &request, &plan, &begun));
+    assert_int_equal(begun.own.failovers_count, 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        TEST(automatic_failovers_are_kept_until_a_person_moves_it),
         TEST(forecast_hides_an_hour_of_replay),
         TEST(a_failover_takes_a_member_that_cannot_write_only_for_want_of_another),
         TEST(a_read_only_target_is_refused_unless_the_primary_is_so_too),
