@@ -137,6 +137,25 @@ static void note_writer(struct gtm_api_chronicle *c, const char *name, struct gr
     snprintf(g->writer, sizeof(g->writer), "%s", writer->name);
 }
 
+/* The same of keys and values. Between two leaders the last one is remembered. */
+static void note_kv_leader(struct gtm_api_chronicle *c, const char *name, struct group *g)
+{
+    char cause[2 * REPL_NAME_BYTES + 64];
+    struct gtm_json *kv = gtm_kvs_json(c->parts->kvs, name);
+    const char *leader = gtm_json_str(kv, "leader", NULL);
+    if (leader && strcmp(g->writer, leader) != 0) {
+        snprintf(cause, sizeof(cause), "%s in %s leads its etcd", leader,
+                 gtm_json_str(kv, "leader_region", ""));
+        if (g->writer[0])
+            tell_group(c, name,
+                       (struct gtm_event){
+                           .level = GTM_LOG_INFO, .from = g->writer, .to = leader, .cause = cause});
+        snprintf(g->writer, sizeof(g->writer), "%s", leader);
+    }
+    c->said.groups = gtm_api_digest(c->said.groups, (uint64_t)gtm_json_i64(kv, "term", 0));
+    gtm_json_free(kv);
+}
+
 static void note_health(struct gtm_api_chronicle *c, const char *name, struct group *g,
                         const char *health, const char *why)
 {
@@ -179,6 +198,7 @@ static void look_at_group(void *arg, const char *name)
     const char *health = gtm_api_group_health(c->parts, name, &group, &why);
     g->round = c->round;
     note_writer(c, name, g, &group.view);
+    note_kv_leader(c, name, g);
     note_health(c, name, g, health, why.data);
     c->said.groups = gtm_api_digest_sentence(digest_group(c->said.groups, &group), health);
     c->said.groups = gtm_api_digest_sentence(c->said.groups, why.data);

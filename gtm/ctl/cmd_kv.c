@@ -418,6 +418,35 @@ int ctl_kv_watch(struct ctl *ctl)
 
 /* ---- in replication show ---- */
 
+/* Of copies that have more than one. */
+static void add_classes(const struct ctl *ctl, struct gtm_buf *out, const struct gtm_json *members)
+{
+    static const struct ctl_column columns[] = {
+        {.heading = "COPY", .key = "copy"},
+        {.heading = "CLASS", .key = "class"},
+        {.heading = "REVISION", .key = "revision", .right = true},
+        {.heading = "LAG", .key = "lag_seconds", .kind = CTL_COL_TOOK, .right = true},
+    };
+    struct gtm_json *rows = gtm_json_array();
+
+    for (const struct gtm_json *m = gtm_json_first(members); m != NULL; m = gtm_json_next(m)) {
+        const struct gtm_json *classes = gtm_json_get(m, "classes");
+        for (const struct gtm_json *c = gtm_json_first(classes);
+             c != NULL && gtm_json_count(classes) > 1; c = gtm_json_next(c)) {
+            struct gtm_json *row = gtm_json_copy(c);
+            const char *prefix = gtm_json_str(c, "prefix", "");
+            gtm_json_add_str(row, "copy", gtm_json_str(m, "name", "?"));
+            gtm_json_add_str(row, "class", prefix[0] ? prefix : "(all others)");
+            gtm_json_append(rows, row);
+        }
+    }
+    if (gtm_json_count(rows) > 0) {
+        gtm_buf_addc(out, '\n');
+        ctl_table(ctl, out, rows, columns, COUNT(columns));
+    }
+    gtm_json_free(rows);
+}
+
 void ctl_add_kv(const struct ctl *ctl, struct gtm_buf *out, const struct gtm_json *kv)
 {
     static const struct ctl_column columns[] = {
@@ -431,11 +460,14 @@ void ctl_add_kv(const struct ctl *ctl, struct gtm_buf *out, const struct gtm_jso
         {.heading = "DEAD", .key = "dead_letters", .right = true},
         {.heading = "FED BY", .key = "fed_by"},
     };
+    char quota[CTL_AGE_BYTES];
 
-    ctl_line(out, 4, "  keys and values; a write waits for: %s",
+    ctl_line(out, 4, "  keys and values, at most %s; a write waits for: %s",
+             ctl_size(gtm_json_num(kv, "quota_bytes", -1), quota),
              strcmp(gtm_json_str(kv, "acks", ""), "all") == 0
                  ? "a majority, then up to a second for every region"
                  : "a majority");
     gtm_buf_addc(out, '\n');
     ctl_table(ctl, out, gtm_json_get(kv, "members"), columns, COUNT(columns));
+    add_classes(ctl, out, gtm_json_get(kv, "members"));
 }

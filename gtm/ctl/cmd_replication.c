@@ -191,6 +191,8 @@ static void add_poolers(struct gtm_buf *out, const struct gtm_json *poolers)
 
 static void add_verdict(const struct ctl *ctl, struct gtm_buf *out, const struct gtm_json *group)
 {
+    bool kv = gtm_json_get(group, "kv") != NULL;
+
     gtm_buf_adds(out, "Group ");
     ctl_clean(out, gtm_json_str(group, "name", "?"));
     gtm_buf_adds(out, "  ");
@@ -202,7 +204,8 @@ static void add_verdict(const struct ctl *ctl, struct gtm_buf *out, const struct
         const char *since = gtm_json_str(group, "since", NULL);
         if (since != NULL)
             gtm_buf_addf(out, " for %s", ctl_age(since, gtm_wall_ms(gtm_clock_system()), age));
-        gtm_buf_addf(out, "  epoch %" PRId64 "  writer ", gtm_json_i64(group, "epoch", 0));
+        gtm_buf_addf(out, kv ? "  term %" PRId64 "  leader " : "  epoch %" PRId64 "  writer ",
+                     gtm_json_i64(group, "epoch", 0));
         ctl_clean(out, gtm_json_str(group, "writer", "none"));
     }
     gtm_buf_addc(out, '\n');
@@ -349,6 +352,7 @@ static int show_lags(const struct ctl *ctl, const struct gtm_json *root)
     const struct gtm_json *one = gtm_json_get(root, "item");
     struct gtm_json *rows = gtm_json_array();
     struct gtm_buf out = {0};
+    bool kv = false;
 
     for (const struct gtm_json *g = one != NULL ? one : gtm_json_first(gtm_json_get(root, "items"));
          g != NULL; g = one != NULL ? NULL : gtm_json_next(g)) {
@@ -357,8 +361,9 @@ static int show_lags(const struct ctl *ctl, const struct gtm_json *root)
             add_verdict(ctl, &out, g);
         if (!ctl->no_headers && gtm_json_get(g, "kv") != NULL)
             ctl_add_kv(ctl, &out, gtm_json_get(g, "kv"));
+        kv |= gtm_json_get(g, "kv") != NULL;
     }
-    bool told = gtm_json_count(rows) == 0 && gtm_json_get(one, "kv") != NULL;
+    bool told = gtm_json_count(rows) == 0 && kv;
     if (out.len > 0 && !told)
         gtm_buf_addc(&out, '\n');
     if (!told)

@@ -3,6 +3,7 @@
 import base64
 import contextlib
 import json
+import re
 import signal
 import subprocess
 from concurrent.futures import ThreadPoolExecutor
@@ -11,6 +12,7 @@ import pytest
 
 import cluster_harness
 import gtmctl
+from browser import chromium, gtmctl_ui
 from certs import Certs
 from cluster_harness import REGIONS, Etcd
 from etcd_gateway import WRITES, Gateway
@@ -145,10 +147,28 @@ def test_it_shows_among_the_groups(w):
     check(settled(w.near, "GET", "shape"), "KvKey")
     check(settled(w.near, "GET", None), "KvKeys")
     shown = w.near.ctl("replication", "show", "app").out
-    assert "keys and values" in shown and "copy0" in shown
+    assert re.search(r"term \d+  leader m\d", shown) and re.search(r"copy0 +flags/ +\d+", shown), shown
+    assert "STREAM" not in w.near.ctl("replication", "lag").out
     assert "elects a leader by itself" in w.near.ctl("switchover", "run", "app", "--dry-run").err
     assert w.near.metrics()['gtm_kv_quota_bytes{group="app"}'] == 2 << 30
     assert "NotActive" not in w.near.get("/problems").body
+
+
+@long
+def test_the_page_shows_members_and_copies_and_follows_the_leader(w):
+    with chromium() as page, gtmctl_ui("--socket", w.near.socket) as link:
+        page.open(link)
+        page.go("#/data")
+        page.heading("app can be written")
+        page.sees(r"copy0: fed by n\d")
+        old = wait_for(w.source.leader, "a leader")
+        page.sees(rf"m{old.index}\s+leader of term")
+        assert w.near.put(f"/regions/{REGIONS[old.index]}/admin", {"state": "drain", "reason": "test"}).status == 200
+        page.sees(rf"m{old.index}\s+follows")
+        assert w.near.put(f"/regions/{REGIONS[old.index]}/admin", {"state": "auto"}).status == 200
+        wait_for(lambda: "leads its etcd" in w.near.log_text(), "it is an event")
+        page.look("kv")
+        assert "could not be read" not in page.text()
 
 
 def test_a_copy_says_its_age_and_never_goes_back(w):

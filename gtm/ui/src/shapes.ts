@@ -2,6 +2,8 @@
 //
 // What the page reads of the API's answers; deploy/openapi.yaml has them in full. null is unknown, never zero.
 
+import type {Kv} from './shapes_kv';
+
 export type Time = string | null;
 export type Health = 'unknown' | 'up' | 'degraded' | 'down';
 export type Role = 'viewer' | 'operator' | 'admin' | 'breakglass';
@@ -324,6 +326,7 @@ export interface Group extends GroupGlance {
   mode?: 'synchronous' | 'asynchronous' | null;
   operation: string | null;
   members: Member[];
+  kv?: Kv;
   targets?: {rpo_seconds: number | null; rto_seconds: number | null};
   exposure_seconds?: number | null;
   last?: {outage_seconds: number | null};

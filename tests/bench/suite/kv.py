@@ -1,9 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
 """Keys and values with 60 ms between regions, beside a plain client of the same etcd and beside etcdctl make-mirror.
 
-Three gtmd of one cluster and three members of etcd (election time-out 0.8 s), one of each in a region; what leaves a region goes
+Three gtmd of one cluster and three members of etcd (election time-out 0.6 s, as kv.md advises), one of each in a region; what leaves a region goes
 through far_proxy.py. Two writers a region write one key after the other; a plain one gives up after 3 s. gtm's own etcd is not
 delayed. A lost region is its member killed and cut off, so that nobody is told; its writers do not count.
+The election is timed beside them, from the cut until a member that is left names a new leader; these are asked every 20 ms.
 """
 import base64
 import contextlib
@@ -62,7 +63,7 @@ class Bench:
         for m in self.members:
             listen = m.args.index("--listen-peer-urls") + 1
             m.args = [a if i == listen else a.replace(f":{h.PEER_PORT}", f":{FAR_PEER}") for i, a in enumerate(m.args)]
-            m.args += ["--heartbeat-interval", "80", "--election-timeout", "800"]
+            m.args += ["--heartbeat-interval", "60", "--election-timeout", "600"]
         self.copy, self.mirror, own = (stack.enter_context(h.Etcd(1, first=first)) for first in (121, 125, 131))
         ways = [f"{m.address}:{FAR_CLIENT}={h.CLIENT_PORT}" for m in (*self.members, *self.copy.members)]
         ways += [f"{m.address}:{FAR_PEER}={h.PEER_PORT}" for m in self.members]
@@ -136,17 +137,23 @@ class Bench:
                 statistics.median(b - a for a, b, _ in writes if b < began))
 
     def lose(self):
-        """For each of the two: the longest time between two acknowledgements of a writer."""
-        old = self.leader()
+        """For each of the two: the longest time between two acknowledgements of a writer. And etcd's own election."""
+        old, own = self.leader(), {}
+        before = old.status()
         writers = {who: self.writers(who, [i for i in range(3) if i != old.index]) for who in ("gtm", "plain")}
 
         def event():
             self.tell(f"cut {old.address}")
+            began = time.monotonic()
             old.kill()
+            led = wait_for(lambda: next((s for m in self.members if m is not old and (s := m.status()).get("leader", before["leader"])
+                                         != before["leader"]), None), "a new leader", every_s=0.02)
+            own.update(election=time.monotonic() - began, votes=int(led["raftTerm"]) - int(before["raftTerm"]))
         self.around(writers["gtm"] + writers["plain"], event)
         old.start()
         self.tell(f"heal {old.address}")
-        return {who: max(b - a for w in some for a, b in itertools.pairwise(end for _, end, key in w.writes if key)) for who, some in writers.items()}
+        return own | {who: max(b - a for w in some for a, b in itertools.pairwise(end for _, end, key in w.writes if key))
+                      for who, some in writers.items()}
 
     def has(self, etcd, key):
         return "kvs" in etcd.members[0].post("/v3/kv/range", {"key": self.b64(key)})
@@ -195,8 +202,11 @@ def run(options, report, _scratch, _net):
     report.table(f"Keys and values, {2 * DELAY_MS} ms between regions, {len(losses)} rounds",
                  ("", "a write", "leader moved: slowest write, median", "worst", "unanswered", "its region lost: no write, median", "worst"),
                  [(who, ms([r[2] for r in results])[0], *ms([r[0] for r in results]), sum(r[1] for r in results), *ms([loss[who] for loss in losses]))
-                  for who, results in moves.items()],
+                  for who, results in moves.items()] +
+                 [("etcd's election alone", *"----", *ms([loss["election"] for loss in losses])),
+                  ("gtm beyond that election", *"----", *ms([loss["gtm"] - loss["election"] for loss in losses]))],
                  ["gtm's writes wait for every region (acks: all), a plain client's for a majority.",
+                  f"Elections whose first vote was split: {sum(loss['votes'] > 1 for loss in losses)}.",
                   "Keys deleted in an absence that stayed in the copy: " + ", ".join(f"{who} {sum(k[who] for k in kept)}" for who in kept[0])])
     slowest_s, lost_s = max(r[0] for r in moves["gtm"]), max(loss["gtm"] for loss in losses)
     report.bar("kv: leader moved, slowest write", f"{slowest_s * 1000:.0f} ms", slowest_s <= MOVED_BAR_S, f"≤ {MOVED_BAR_S * 1000:.0f} ms")

@@ -2,6 +2,7 @@
 //
 // Who may write? How far behind are the others? Why is there no failover now?
 import type {JSX} from 'preact';
+import {useEffect, useState} from 'preact/hooks';
 import {useRead, useVersion} from '../live/live';
 import {Act, Gates} from '../parts/act';
 import {Chart} from '../parts/chart';
@@ -15,8 +16,10 @@ import {westToEast} from '../say/places';
 import type {Said} from '../say/states';
 import {address, capital, command, count, listed, num, took, UNKNOWN} from '../say/words';
 import type {Group, Lag, Many, Member, One, Overview, Plan} from '../shapes';
+import {KvParts, kvStandingOf} from './data_kv';
 
 const LAG_MS = 60_000;
+const KV_MS = 5_000; // revisions and lag of copies change no version
 
 function headingOf(groups: Group[]): string {
   const named = (health: string): string[] => groups.filter((group) => group.health === health).map((group) => group.name);
@@ -52,34 +55,38 @@ function standingOf(member: Member, group: Group): Said & {word: string} {
   return member.voter ? {state: 'voter', word: 'voter', text: lag} : {state: 'copy', word: 'copy', text: lag};
 }
 
+function placesOf(group: Group): (Said & {word: string; name: string; region: string})[] {
+  const {kv} = group;
+  return kv
+    ? kv.members.map((member) => ({...kvStandingOf(member, kv), name: member.name, region: member.region}))
+    : group.members.map((member) => ({...standingOf(member, group), name: member.name, region: member.region}));
+}
+
 function Members({group, region}: {group: Group; region: string}): JSX.Element {
   return (
     <>
-      {group.members
+      {placesOf(group)
         .filter((member) => member.region === region)
-        .map((member) => {
-          const {state, word, text} = standingOf(member, group);
-          return (
-            <span key={member.name} class={`member ${state}`}>
-              <Sym state={state} label={word} />
-              {member.name}
-              <small>{text}</small>
-            </span>
-          );
-        })}
+        .map(({name, state, word, text}) => (
+          <span key={name} class={`member ${state}`}>
+            <Sym state={state} label={word} />
+            {name}
+            <small>{text}</small>
+          </span>
+        ))}
     </>
   );
 }
 
 function GroupTable({groups, now, chosen}: {groups: Group[]; now: Overview; chosen: string}): JSX.Element {
-  const used = new Set(groups.flatMap((group) => group.members.map((member) => member.region)));
+  const used = new Set(groups.flatMap((group) => placesOf(group).map((member) => member.region)));
   const seconds = (s: number | null | undefined): string => (s == null ? UNKNOWN : took(s));
   const places = westToEast(now.regions)
     .filter(({name}) => used.has(name))
     .map(({name, health}): Column<Group> => ({
       title: name,
       class: health === 'down' ? 'mute' : '',
-      classOf: (group) => (group.members.some((member) => member.region === name) ? '' : 'nobody'),
+      classOf: (group) => (placesOf(group).some((member) => member.region === name) ? '' : 'nobody'),
       cell: (group) => <Members group={group} region={name} />,
     }));
   return (
@@ -92,13 +99,13 @@ function GroupTable({groups, now, chosen}: {groups: Group[]; now: Overview; chos
       columns={[
         {
           title: 'Group',
-          cell: ({name, health, awaits_approval: waits, mode}) => (
+          cell: ({name, health, awaits_approval: waits, mode, kv}) => (
             <>
               <RowButton on={name === chosen} choose={() => go(address('data', {group: name}))}>
                 <Sym state={waits ? 'waits' : health === 'up' ? 'ok' : health} label={waits ? 'waits for a person' : health} />
                 {name}
               </RowButton>
-              <small>{mode}</small>
+              <small>{kv ? 'keys and values' : mode}</small>
             </>
           ),
         },
@@ -220,7 +227,9 @@ export function DataView({now}: {now: Overview}): JSX.Element {
   const {chosen} = useAddress();
   const version = useVersion('groups', 'operations', 'intent');
   const some = Boolean(now.status.groups?.total);
-  const groups = useRead<Many<Group>>(some ? '/groups' : null, version, {everyMs: LAG_MS});
+  const [hasKv, setHasKv] = useState(false);
+  const groups = useRead<Many<Group>>(some ? '/groups' : null, version, {everyMs: hasKv ? KV_MS : LAG_MS});
+  useEffect(() => setHasKv(groups.data?.items.some(({kv}) => kv) ?? false), [groups.data]);
   const empty = (
     <Empty
       title="No replicated data yet"
@@ -251,8 +260,14 @@ export function DataView({now}: {now: Overview}): JSX.Element {
               ]}
             />
             <div class="two even">
-              <Why group={group} version={version} />
-              <History group={group} version={version} />
+              {group.kv ? (
+                <KvParts group={group} kv={group.kv} />
+              ) : (
+                <>
+                  <Why group={group} version={version} />
+                  <History group={group} version={version} />
+                </>
+              )}
             </div>
           </>
         ) : (

@@ -1,0 +1,85 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// A group of keys and values in the view Data: its etcd elects by itself, so there is nothing to decide.
+import type {JSX} from 'preact';
+import {Table} from '../parts/table';
+import {Cli, Prose, Section} from '../parts/text';
+import type {Said} from '../say/states';
+import {capital, command, count, num, size, took, UNKNOWN, visible} from '../say/words';
+import type {Group} from '../shapes';
+import type {Kv, KvMember} from '../shapes_kv';
+
+const or = (value: number | null | undefined, say: (n: number) => string): string => (value == null ? UNKNOWN : say(value));
+const behind = (s: number | null | undefined): string => (s == null ? 'lag unknown' : s ? `${took(s)} behind` : 'not behind');
+
+/** Its shape, and the line below its name. */
+export function kvStandingOf(member: KvMember, kv: Kv): Said & {word: string} {
+  if (!kv.runs) return {state: 'unknown', word: 'unknown', text: 'not asked by this node'};
+  if (member.round_trip_seconds === null) return {state: 'down', word: 'lost', text: 'does not answer'};
+  if (member.trouble) return {state: 'degraded', word: 'in trouble', text: 'cannot be used'};
+  if (member.role === 'leader') return {state: 'writer', word: 'may write', text: `leader of term ${or(kv.term, num)}`};
+  if (member.role !== 'copy') return {state: 'voter', word: 'voter', text: 'follows'};
+  return {state: 'copy', word: 'copy', text: behind(member.lag_seconds)};
+}
+
+function Copy({group, copy}: {group: Group; copy: KvMember}): JSX.Element {
+  const classes = copy.classes ?? [];
+  return (
+    <>
+      <h3 class="small-head">
+        {copy.name}: {copy.fed_by ? `fed by ${copy.fed_by}` : 'not fed'}
+        {copy.dead_letters ? `; it has refused ${count(copy.dead_letters, 'key')}` : ''}
+      </h3>
+      <Table
+        caption={`Classes of ${copy.name}, the most urgent first`}
+        class="matrix groups"
+        items={classes}
+        keyOf={(one) => `/${one.prefix}`}
+        columns={[
+          {title: 'Keys', cell: ({prefix}) => (prefix ? visible(prefix) : classes.length > 1 ? 'all others' : 'all')},
+          {title: 'Revision', class: 'n', cell: (one) => or(one.revision, num)},
+          {title: 'Lag', class: 'n', cell: (one) => behind(one.lag_seconds)},
+        ]}
+      />
+      {copy.dead_letters ? <Cli text={command('kv', 'dead', group.name, copy.name)} /> : null}
+    </>
+  );
+}
+
+export function KvParts({group, kv}: {group: Group; kv: Kv}): JSX.Element {
+  const copies = kv.members.filter(({role}) => role === 'copy');
+  return (
+    <>
+      <Section title={`${group.name}: keys and values`}>
+        {group.why ? (
+          <p class="lead tight">
+            <Prose text={capital(group.why)} />
+          </p>
+        ) : null}
+        <p class="lead tight">
+          Its etcd elects by itself. A write waits for a majority
+          {kv.acks === 'all' ? ', then up to a second for every region' : ''}. The quota is {size(kv.quota_bytes)}.
+        </p>
+        <Table
+          caption={`Members of ${group.name}`}
+          class="matrix groups"
+          items={kv.members}
+          keyOf={(member) => member.name}
+          columns={[
+            {title: 'Member', cell: (member) => member.name},
+            {title: 'Revision', class: 'n', cell: (member) => or(member.revision, num)},
+            {title: 'Size', class: 'n', cell: (member) => or(member.bytes, size)},
+            {title: 'Round trip', class: 'n', cell: (member) => or(member.round_trip_seconds, took)},
+          ]}
+        />
+        <Cli text={command('replication', 'show', group.name)} />
+      </Section>
+      <Section title={`${group.name}: copies`}>
+        {copies.map((copy) => (
+          <Copy key={copy.name} group={group} copy={copy} />
+        ))}
+        {copies.length ? null : <p class="note more">It has none. A member with async: true is one.</p>}
+      </Section>
+    </>
+  );
+}
