@@ -11,14 +11,10 @@
 #include <stdio.h>
 #include <string.h>
 
-#define BEFORE_MAX                                                                 \
-    200 /* audit entries ahead of its end; the rest of a fetch is for finding that \
-         */
-
 struct asking {
     struct gtm_api_req *req;
     struct gtm_json *evidence;
-    char id[GTM_OPERATION_ID_BYTES], voucher[REPL_VOUCHER_BYTES];
+    char id[GTM_OPERATION_ID_BYTES], voucher[REPL_VOUCHER_BYTES], first[GTM_AUDIT_KEY_BYTES];
 };
 
 static void end(struct asking *x)
@@ -46,7 +42,7 @@ static void on_chain(void *arg, const struct gtm_store_fetched *fetched)
     while (last < fetched->count &&
            !repl_certificate_ends(entries[last].value, entries[last].value_len, x->voucher))
         last++;
-    if (last == fetched->count) {
+    if (last == fetched->count || strcmp(entries[0].key, x->first) != 0) {
         gtm_api_problem(x->req, 409, "conflict",
                         "no audit entry vouches for the evidence of %s: it was pruned, or one of "
                         "the two was changed (gtmctl audit verify)",
@@ -61,7 +57,7 @@ static void on_chain(void *arg, const struct gtm_store_fetched *fetched)
     struct gtm_json *audit = gtm_json_add_array(item, "audit");
     for (size_t i = 0; i <= last; i++)
         gtm_json_append_str(audit, entries[i].value);
-    gtm_api_item(x->req, 200, "OperationCertificate", item);
+    gtm_api_hashed_item(x->req, "OperationCertificate", item);
     end(x);
 }
 
@@ -69,7 +65,6 @@ static void on_evidence(void *arg, const struct gtm_store_fetched *fetched)
 {
     struct asking *x = arg;
     struct gtm_error err = {0};
-    char from[GTM_AUDIT_KEY_BYTES];
     if (fetched->code) {
         unavailable(x, fetched->code, fetched->err);
         return;
@@ -83,15 +78,11 @@ static void on_evidence(void *arg, const struct gtm_store_fetched *fetched)
         return;
     }
     x->evidence = gtm_json_parse(fetched->entries->value, fetched->entries->value_len, &err);
-    int64_t after = gtm_json_i64(x->evidence, "audit_after", 0);
-    int64_t ends_after = gtm_json_i64(x->evidence, "audit_ends_after", 0);
-    if (ends_after > BEFORE_MAX && ends_after - BEFORE_MAX > after)
-        after = ends_after - BEFORE_MAX;
-    gtm_audit_key(after > 0 && after < INT64_MAX ? after + 1 : 1, from);
+    gtm_audit_key(repl_certificate_first(x->evidence), x->first);
     int rc = !x->evidence ? GTM_EPARSE
              : !repl_evidence_voucher(x->evidence, x->voucher)
                  ? GTM_ENOMEM
-                 : gtm_store_fetch(gtm_api_parts(x->req)->store, from, GTM_AUDIT_PREFIX ":",
+                 : gtm_store_fetch(gtm_api_parts(x->req)->store, x->first, GTM_AUDIT_PREFIX ":",
                                    GTM_STORE_FETCH_MAX, on_chain, x);
     if (rc)
         unavailable(x, rc, &err);

@@ -107,7 +107,7 @@ static void answer_report(struct call *c)
         gtm_json_add(c->report, "notes", gtm_json_copy(notes));
     else
         gtm_json_add_null(c->report, "notes");
-    gtm_api_item(c->req, 200, "DrillReport", c->report);
+    gtm_api_hashed_item(c->req, "DrillReport", c->report);
     c->report = NULL;
     call_free(c);
 }

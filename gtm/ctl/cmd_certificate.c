@@ -3,11 +3,10 @@
  * gtmctl operation export and verify: the certificate of a failover or switchover, and its check
  * without gtmd.
  */
-#include "gtm/base/fs.h"
 #include "gtm/base/mem.h"
-#include "gtm/base/text.h"
 #include "gtm/ctl/client.h"
 #include "gtm/ctl/commands.h"
+#include "gtm/ctl/offline.h"
 #include "gtm/ctl/say.h"
 #include "gtm/ctl/show.h"
 #include "replication/core/certificate.h"
@@ -37,47 +36,20 @@ int ctl_operation_export(struct ctl *ctl)
     return rc;
 }
 
-static int read_input(char **ret_text, size_t *ret_len, struct gtm_error *err)
-{
-    struct gtm_buf all = {0};
-    char some[4096];
-
-    gtm_buf_adds(&all, "");
-    for (size_t n; all.len <= REPL_CERTIFICATE_BYTES_MAX && !all.failed &&
-                   (n = fread(some, 1, sizeof(some), stdin)) > 0;)
-        gtm_buf_add(&all, some, n);
-    *ret_len = all.len;
-    *ret_text = gtm_buf_take(&all);
-    if (*ret_text == NULL || ferror(stdin) || *ret_len > REPL_CERTIFICATE_BYTES_MAX)
-        return gtm_error_set(err, GTM_EIO, "cannot be read, or is larger than %u MiB",
-                             REPL_CERTIFICATE_BYTES_MAX >> 20);
-    return gtm_text_clean(ret_text, ret_len, err);
-}
-
 static int check_file(const char *path, struct gtm_json **ret_result)
 {
-    bool input = strcmp(path, "-") == 0;
-    char said[GTM_ERROR_TEXT_BYTES + GTM_ERROR_FILE_BYTES + 32], *text = NULL;
+    struct gtm_json *root = NULL;
     struct gtm_error err = {0};
-    size_t len = 0;
-    int rc = input ? read_input(&text, &len, &err)
-                   : gtm_fs_read_text(path, REPL_CERTIFICATE_BYTES_MAX, &text, &len, &err);
-    struct gtm_json *root = rc == GTM_OK ? gtm_json_parse(text, len, &err) : NULL;
+    int rc = ctl_read_saved(path, REPL_CERTIFICATE_BYTES_MAX,
+                            "If it was cut or edited, export it again: gtmctl operation export ID",
+                            &root);
 
-    if (rc == GTM_OK && root == NULL) {
-        gtm_error_wrap(&err, "it is no whole certificate; export it again");
-        rc = GTM_EPARSE;
+    if (rc == CTL_OK && repl_certificate_check(gtm_json_get(root, "item"), ret_result, &err)) {
+        ctl_error("%s: %s", strcmp(path, "-") == 0 ? "standard input" : path, err.text);
+        rc = CTL_FAILED;
     }
-    if (rc == GTM_OK) /* with or without the API's envelope */
-        rc = repl_certificate_check(gtm_json_get(root, "item") ? gtm_json_get(root, "item") : root,
-                                    ret_result, &err);
     gtm_json_free(root);
-    gtm_free(text);
-    if (rc == GTM_OK)
-        return CTL_OK;
-    snprintf(err.file, sizeof(err.file), "%s", input ? "standard input" : path);
-    ctl_error("%s", gtm_error_format(&err, said, sizeof(said)));
-    return rc == GTM_ENOTFOUND ? CTL_NOT_FOUND : CTL_FAILED;
+    return rc;
 }
 
 static int check_anchor(const char *path, struct gtm_json *result)
@@ -133,8 +105,12 @@ static int show(const struct ctl *ctl, const struct gtm_json *result)
 int ctl_operation_verify(struct ctl *ctl)
 {
     struct gtm_json *result = NULL;
-    int rc = check_file(ctl->argv[0], &result);
 
+    if (ctl->file != NULL && strcmp(ctl->file, "-") == 0 && strcmp(ctl->argv[0], "-") == 0) {
+        ctl_error("only one of the certificate and the chain can come from standard input");
+        return CTL_USAGE;
+    }
+    int rc = check_file(ctl->argv[0], &result);
     if (rc == CTL_OK && ctl->file != NULL)
         rc = check_anchor(ctl->file, result);
     if (rc != CTL_OK) {

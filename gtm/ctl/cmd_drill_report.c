@@ -2,9 +2,7 @@
  *
  * gtmctl drill report, note and sign.
  */
-#include "gtm/base/fs.h"
 #include "gtm/base/mem.h"
-#include "gtm/base/text.h"
 #include "gtm/ctl/client.h"
 #include "gtm/ctl/cmd_drill.h"
 #include "gtm/ctl/commands.h"
@@ -16,6 +14,7 @@
 #include <string.h>
 
 #define FILE_MAX_BYTES (8u << 20)
+#define HOW_SAVED      "A report is saved by: gtmctl drill report -o json"
 #define ID_DAY_DIGITS  8
 
 int ctl_drill_put(const struct ctl *ctl, const struct gtm_json *root, bool changed)
@@ -93,27 +92,6 @@ static int find_report(struct ctl *ctl, char out[CTL_NAME_BYTES])
 
 /* ---- a saved one ---- */
 
-static int read_saved(const char *path, struct gtm_json **ret_root)
-{
-    char *text = NULL, place[GTM_ERROR_TEXT_BYTES + GTM_ERROR_FILE_BYTES + 32];
-    bool input = strcmp(path, "-") == 0;
-    struct gtm_error err = {0};
-    size_t len = 0;
-
-    if (input && (text = ctl_read_stdin(&len)) == NULL)
-        return CTL_FAILED;
-    int rc = input ? GTM_OK : gtm_fs_read(path, FILE_MAX_BYTES, &text, &len, &err);
-    if (rc == GTM_OK && gtm_text_clean(&text, &len, &err) == GTM_OK)
-        *ret_root = gtm_json_parse(text, len, &err);
-    gtm_free(text);
-    if (*ret_root != NULL)
-        return CTL_OK;
-    snprintf(err.file, sizeof(err.file), "%s", input ? "standard input" : path);
-    ctl_error("%s", gtm_error_format(&err, place, sizeof(place)));
-    ctl_hint("A report is saved by: gtmctl drill report -o json");
-    return rc == GTM_ENOTFOUND ? CTL_NOT_FOUND : CTL_FAILED;
-}
-
 /* The hash tells of damage and of careless edits. Who makes both anew is shown by the audit chain.
  */
 static int put_saved(const struct ctl *ctl, const struct gtm_json *root)
@@ -123,7 +101,7 @@ static int put_saved(const struct ctl *ctl, const struct gtm_json *root)
 
     if (gtm_json_str(report, "drill", NULL) == NULL || gtm_json_i64(report, "v", 0) < 1) {
         ctl_error("%s is no report of a drill", ctl->file);
-        ctl_hint("A report is saved by: gtmctl drill report -o json");
+        ctl_hint(HOW_SAVED);
         return CTL_FAILED;
     }
     if (gtm_json_i64(report, "v", 0) > 1)
@@ -152,7 +130,8 @@ int ctl_drill_report(struct ctl *ctl)
         ctl_error("give a drill or a report, or --file, not both");
         return CTL_USAGE;
     }
-    int rc = ctl->file != NULL ? read_saved(ctl->file, &root) : find_report(ctl, id);
+    int rc = ctl->file != NULL ? ctl_read_saved(ctl->file, FILE_MAX_BYTES, HOW_SAVED, &root)
+                               : find_report(ctl, id);
     if (rc == CTL_OK)
         rc = ctl->file != NULL ? put_saved(ctl, root) : ctl_drill_print(ctl, id, NULL);
     gtm_json_free(root);

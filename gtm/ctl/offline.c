@@ -6,6 +6,7 @@
 
 #include "gtm/base/fs.h"
 #include "gtm/base/mem.h"
+#include "gtm/base/text.h"
 #include "gtm/ctl/say.h"
 #include "gtm/ctl/show.h"
 
@@ -62,6 +63,32 @@ char *ctl_read_stdin(size_t *ret_len)
     *ret_len = buf.len;
     gtm_buf_adds(&buf, "");
     return gtm_buf_take(&buf);
+}
+
+int ctl_read_saved(const char *path, size_t max_bytes, const char *hint, struct gtm_json **ret_root)
+{
+    char *text = NULL, place[GTM_ERROR_TEXT_BYTES + GTM_ERROR_FILE_BYTES + 32];
+    bool input = strcmp(path, "-") == 0;
+    struct gtm_json *root = NULL;
+    struct gtm_error err = {0};
+    size_t len = 0;
+
+    if (input && (text = ctl_read_stdin(&len)) == NULL)
+        return CTL_FAILED;
+    int rc = input ? GTM_OK : gtm_fs_read(path, max_bytes, &text, &len, &err);
+    if (rc == GTM_OK && gtm_text_clean(&text, &len, &err) == GTM_OK)
+        root = gtm_json_parse(text, len, &err);
+    gtm_free(text);
+    if (root == NULL) {
+        snprintf(err.file, sizeof(err.file), "%s", input ? "standard input" : path);
+        ctl_error("%s", gtm_error_format(&err, place, sizeof(place)));
+        ctl_hint("%s", hint);
+        return rc == GTM_ENOTFOUND ? CTL_NOT_FOUND : CTL_FAILED;
+    }
+    *ret_root = gtm_json_get(root, "item") != NULL ? root : gtm_json_object();
+    if (*ret_root != root)
+        gtm_json_add(*ret_root, "item", root);
+    return CTL_OK;
 }
 
 /* New; NULL after having said why not. *path becomes what messages call it. */

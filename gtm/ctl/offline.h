@@ -25,6 +25,10 @@ int ctl_conclude(const struct ctl *ctl, const struct ctl_verdict *verdict, struc
 
 /* Standard input, at most 64 MiB, as a new text (gtm_free); NULL after having said why not. */
 char *ctl_read_stdin(size_t *ret_len);
+/* An answer that was saved as JSON, as people save files, with its envelope or (jq .item) without.
+ * *ret_root is new and has "item". Else it has said why not, and `hint`. */
+int ctl_read_saved(const char *path, size_t max_bytes, const char *hint,
+                   struct gtm_json **ret_root);
 /* A file, or "-" for standard input; NULL after having said what is wrong with it. pool: as in
  * policy_load_parse. */
 struct gtm_intent *ctl_read_intent(const char *path);

@@ -180,6 +180,8 @@ enum gtm_api_files {
 
 void gtm_api_item(struct gtm_api_req *req, int status, const char *kind, struct gtm_json *item);
 void gtm_api_list(struct gtm_api_req *req, const char *kind, struct gtm_json *items);
+/* One of the store's archive, which a hash covers: no text of it is hidden from other hosts. */
+void gtm_api_hashed_item(struct gtm_api_req *req, const char *kind, struct gtm_json *item);
 /* Any root, taken; NULL or incomplete gives 500. */
 void gtm_api_json(struct gtm_api_req *req, int status, struct gtm_json *root);
 /* Text of another type, taken (gtm_free); NULL gives 500. */

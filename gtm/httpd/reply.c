@@ -192,6 +192,12 @@ void gtm_api_item(struct gtm_api_req *req, int status, const char *kind, struct 
     gtm_api_json(req, status, gtm_api_item_root(kind, gtm_api__revision(req), item));
 }
 
+void gtm_api_hashed_item(struct gtm_api_req *req, const char *kind, struct gtm_json *item)
+{
+    gtm_api_text(req, 200, "application/json",
+                 gtm_api_print(gtm_api_item_root(kind, gtm_api__revision(req), item)));
+}
+
 void gtm_api_list(struct gtm_api_req *req, const char *kind, struct gtm_json *items)
 {
     gtm_api_json(req, 200, gtm_api_list_root(kind, gtm_api__revision(req), items));

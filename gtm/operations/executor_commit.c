@@ -11,25 +11,66 @@
 #include <stdio.h>
 #include <string.h>
 
-#define MORE_MAX 5
+#define MORE_MAX  4
+#define STEPS_MAX (REPL_WRITES_MAX + 3 /* guards */ + MORE_MAX + REPL_EVIDENCE_RECORDS_MAX)
+_Static_assert(STEPS_MAX <= GTM_JOURNAL_MORE_MAX, "the journal takes them");
 
 /* What goes with it beside the group's documents. */
 struct steps {
     size_t count, more;
-    struct gtm_store_change changes[REPL_WRITES_MAX + MORE_MAX + 3];
+    struct gtm_store_change changes[STEPS_MAX];
     char keys[MORE_MAX][REPL_KEY_BYTES], *texts[MORE_MAX];
     char voucher[REPL_VOUCHER_BYTES]; /* at the end; else "" */
 };
 
-/* Takes text; NULL deletes. */
+/* Takes text. */
 static void add(struct steps *steps, const char *prefix, const char *name, char *text,
                 int64_t expect)
 {
     char *key = steps->keys[steps->more];
     snprintf(key, REPL_KEY_BYTES, "%s%s", prefix, name);
     steps->texts[steps->more++] = text;
-    steps->changes[steps->count++] = (struct gtm_store_change){
-        text ? GTM_STORE_PUT : GTM_STORE_DELETE, key, text, text ? strlen(text) : 0, expect, false};
+    steps->changes[steps->count++] =
+        (struct gtm_store_change){GTM_STORE_PUT, key, text, text ? strlen(text) : 0, expect, false};
+}
+
+/* The records that the group has in the store. */
+struct kept {
+    struct steps *steps;
+    char prefix[REPL_KEY_BYTES]; /* of this operation's */
+    struct gtm_json *records;    /* NULL: it goes on */
+    size_t count, bytes, deleted;
+};
+
+/* They go at the end; those of an operation that an older version has ended, with any commit. */
+static int take_record(void *arg, const struct gtm_store_entry *entry)
+{
+    struct kept *kept = arg;
+    bool ours = strncmp(entry->key, kept->prefix, strlen(kept->prefix)) == 0;
+    struct gtm_json *record =
+        ours && kept->records ? gtm_json_parse(entry->value, entry->value_len, NULL) : NULL;
+    kept->count += ours;
+    kept->bytes += ours ? entry->value_len : 0;
+    if (record)
+        gtm_json_append(kept->records, record);
+    if ((!ours || kept->records) && kept->deleted++ < REPL_EVIDENCE_RECORDS_MAX)
+        kept->steps->changes[kept->steps->count++] = (struct gtm_store_change){
+            .kind = GTM_STORE_DELETE, .key = entry->key, .expect = GTM_STORE_ANY};
+    return 0;
+}
+
+/* Takes records. */
+static void add_archive(const struct gtm_operation *op, struct gtm_json *records, int64_t audit_seq,
+                        struct steps *steps)
+{
+    struct gtm_json *all = repl_evidence_close(op, records, audit_seq);
+    char *text = all ? gtm_json_print(all, false) : NULL;
+    if (text && gtm_store_value_ok(text, strlen(text)) &&
+        repl_evidence_voucher(all, steps->voucher))
+        add(steps, GTM_EVIDENCE_PREFIX, op->id, text, GTM_STORE_ANY);
+    else
+        gtm_free(text);
+    gtm_json_free(all);
 }
 
 /* No failover waits for this: without memory a record is missing, and its certificate says so. */
@@ -37,30 +78,32 @@ static void add_evidence(const struct gtm_store *store, const struct gtm_group_w
                          struct steps *steps)
 {
     const struct repl_view *view = &write->group->view;
-    struct gtm_store_entry entry;
+    const struct gtm_operation *op = &write->change->op;
+    struct kept kept = {.steps = steps,
+                        .records = gtm_operation_ended(op) ? gtm_json_array() : NULL};
     struct gtm_audit_head head;
-    char key[REPL_KEY_BYTES];
+    char all[REPL_KEY_BYTES], number[24];
     int64_t revision;
     if (gtm_audit_read_head(store, &head, &revision, NULL))
         head.seq = 0;
-    struct gtm_json *kept =
-        gtm_store_get(store, repl_key(view->spec->name, "evidence", NULL, key), &entry)
-            ? NULL
-            : gtm_json_parse(entry.value, entry.value_len, NULL);
-    struct gtm_json *all = repl_evidence_add(kept, view, write->change, head.seq);
-    char *text = all ? gtm_json_print(all, false) : NULL;
-    bool fits = text && gtm_store_value_ok(text, strlen(text));
-    bool ends = gtm_operation_ended(&write->change->op);
-    if (ends)
-        add(steps, key, "", NULL, GTM_STORE_ANY);
-    if (fits && !ends)
-        add(steps, key, "", text, GTM_STORE_ANY);
-    else if (fits && repl_evidence_voucher(all, steps->voucher))
-        add(steps, GTM_EVIDENCE_PREFIX, write->change->op.id, text, GTM_STORE_ANY);
+    repl_key(view->spec->name, "evidence", NULL, all);
+    snprintf(kept.prefix, sizeof(kept.prefix), "%.100s/%s/", all, op->id);
+    bool listed = !gtm_store_list(store, all, take_record, &kept);
+    struct gtm_json *record = repl_evidence_record(view, write->change, head.seq);
+    char *text = record ? gtm_json_print(record, false) : NULL;
+    bool fits = listed && text && kept.count < REPL_EVIDENCE_RECORDS_MAX &&
+                kept.bytes + strlen(text) <= REPL_EVIDENCE_BYTES_MAX;
+    snprintf(number, sizeof(number), "%02zu", kept.count);
+    if (fits && !gtm_operation_ended(op))
+        add(steps, kept.prefix, number, text, GTM_STORE_ANY);
     else
         gtm_free(text);
-    gtm_json_free(all);
-    gtm_json_free(kept);
+    if (fits && kept.records)
+        gtm_json_append(kept.records, record);
+    else
+        gtm_json_free(record);
+    if (kept.records)
+        add_archive(op, kept.records, head.seq, steps);
 }
 
 /* A drill's switchover that has closed nothing ends in the commit that begins an operator's. */

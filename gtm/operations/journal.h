@@ -17,7 +17,7 @@
 #include "gtm/model/operation.h"
 
 #define GTM_JOURNAL_KEEP     200 /* operations that have ended; the audit chain has the older */
-#define GTM_JOURNAL_MORE_MAX 16
+#define GTM_JOURNAL_MORE_MAX 48
 #define GTM_ROSTER_PREFIX    "roster/"
 #define GTM_EVIDENCE_PREFIX  "archive/evidence/"
 

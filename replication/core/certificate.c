@@ -13,6 +13,7 @@
 #include <string.h>
 
 #define RECORDS_MAX 1000u
+#define BEFORE_MAX  200 /* audit entries; the rest of a fetch is for finding its end */
 #define WHY_BYTES   640
 
 #define claim repl_certificate_claim
@@ -69,6 +70,15 @@ void repl_certificate_claim(struct gtm_json *result, const char *name, enum repl
 
 /* --- the chain --- */
 
+int64_t repl_certificate_first(const struct gtm_json *evidence)
+{
+    int64_t after = gtm_json_i64(evidence, "audit_after", 0);
+    int64_t ends_after = gtm_json_i64(evidence, "audit_ends_after", 0);
+    if (ends_after > BEFORE_MAX && ends_after - BEFORE_MAX > after)
+        after = ends_after - BEFORE_MAX;
+    return after > 0 && after < INT64_MAX ? after + 1 : 1;
+}
+
 bool repl_certificate_ends(const char *entry, size_t len, const char *voucher)
 {
     struct gtm_json *json = gtm_json_parse(entry, len, NULL);
@@ -92,6 +102,10 @@ static int check_chain(struct check *c, const char **ret_last)
     if (rc || !*ret_last) {
         claim(c->result, "chain", REPL_FALSE, "%s", rc ? err.text : "it has no audit entry");
         *ret_last = NULL;
+    } else if (chain.first > repl_certificate_first(c->evidence)) {
+        claim(c->result, "chain", REPL_FALSE,
+              "audit entries %" PRId64 " to %" PRId64 " were cut off",
+              repl_certificate_first(c->evidence), chain.first - 1);
     } else {
         claim(c->result, "chain", REPL_HOLDS,
               "audit entries %" PRId64 " to %" PRId64
@@ -254,6 +268,10 @@ int repl_certificate_check(const struct gtm_json *certificate, struct gtm_json *
         return gtm_error_set(err, GTM_EPARSE, "it is no certificate: gtmctl operation export ID");
     if (v > 1 || gtm_json_i64(evidence, "v", 0) > 1)
         return gtm_error_set(err, GTM_EUNSUPPORTED, "it is of a newer version: use its gtmctl");
+    if (gtm_json_get(evidence, "v") && gtm_json_get(evidence, "v") != gtm_json_first(evidence))
+        return gtm_error_set(err, GTM_EPARSE,
+                             "its keys were sorted, as by jq -S, and its hash is of their first "
+                             "order: use the file as it was exported");
     struct check *c = gtm_calloc(1, sizeof(*c));
     if (!c)
         return gtm_error_set(err, GTM_ENOMEM, "out of memory");

@@ -6,7 +6,7 @@
  *
  *     {"v":1,"evidence":{…of evidence.h},"audit":[TEXT…]}
  *
- * audit: the entries of the chain as they stand, up to the one of its end.
+ * audit: the entries of the chain as they stand, from repl_certificate_first to the one of its end.
  */
 #ifndef GTM_REPLICATION_CORE_CERTIFICATE_H
 #define GTM_REPLICATION_CORE_CERTIFICATE_H
@@ -26,6 +26,8 @@ enum repl_claim_word {
 extern const char *const repl_claim_words[REPL_CLAIM_WORDS];       /* "holds", … */
 extern const char *const repl_certificate_words[REPL_CLAIM_WORDS]; /* "PROVEN", … */
 
+/* The number of its first audit entry: that of its beginning, or 200 before its end. */
+int64_t repl_certificate_first(const struct gtm_json *evidence);
 /* Is that entry of the audit chain the one with this voucher? */
 bool repl_certificate_ends(const char *entry, size_t len, const char *voucher);
 

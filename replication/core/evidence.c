@@ -51,24 +51,28 @@ static char *print_own(const struct repl_spec *spec, const struct repl_own *own)
 static char *print_report(const struct repl_spec *spec, const struct repl_report *report)
 {
     const struct repl_database *db = &report->db;
-    const struct repl_report cut = {.epoch = report->epoch,
-                                    .state = report->state,
-                                    .sync_version = report->sync_version,
-                                    .sound = report->sound,
-                                    .sealed = report->sealed,
-                                    .armed = report->armed,
-                                    .down_ms = report->down_ms,
-                                    .set_back = report->set_back,
-                                    .fenced = report->fenced,
-                                    .guarded = report->guarded,
-                                    .db = {.role = db->role,
-                                           .system_id = db->system_id,
-                                           .position = db->position,
-                                           .writer = db->writer,
-                                           .clean = db->clean,
-                                           .upstream = db->upstream,
-                                           .streaming = db->streaming,
-                                           .stamped_epoch = db->stamped_epoch}};
+    struct repl_report cut = {.epoch = report->epoch,
+                              .state = report->state,
+                              .sync_version = report->sync_version,
+                              .sound = report->sound,
+                              .sealed = report->sealed,
+                              .armed = report->armed,
+                              .down_ms = report->down_ms,
+                              .set_back = report->set_back,
+                              .fenced = report->fenced,
+                              .guarded = report->guarded,
+                              .db = {.role = db->role,
+                                     .system_id = db->system_id,
+                                     .position = db->position,
+                                     .writer = db->writer,
+                                     .clean = db->clean,
+                                     .upstream = db->upstream,
+                                     .streaming = db->streaming,
+                                     .stamped_epoch = db->stamped_epoch}};
+    /* Those that void a seal, without their details. */
+    for (enum repl_flaw kind = REPL_FLAW_FSYNC; kind <= REPL_FLAW_COMMIT_OVERRIDE; kind++)
+        if (repl_flaw_has(&report->flaws, kind))
+            repl_flaw_add(&cut.flaws, kind, "");
     return repl_report_print(spec, &cut);
 }
 
@@ -80,25 +84,8 @@ static void add_age(struct gtm_json *object, const struct repl_view *view, uint6
         gtm_json_add_null(object, "age_ms");
 }
 
-static void fill_record(struct gtm_json *record, const struct repl_view *view,
-                        const struct repl_change *change)
+static void add_votes(struct gtm_json *votes, const struct repl_view *view)
 {
-    const struct repl_spec *spec = view->spec;
-    gtm_json_add_i64(record, "at_ms", view->wall_ms);
-    gtm_json_add_str(record, "node", change->op.owner);
-    add_document(record, "spec", print_spec(spec));
-    add_document(record, "own", print_own(spec, view->own));
-    add_document(record, "sync", repl_sync_print(spec, view->sync));
-    add_document(record, "then", print_own(spec, &change->own));
-    struct gtm_json *members = gtm_json_add_object(record, "members");
-    for (int m = 0; m < spec->members_count; m++) {
-        if (!view->reports[m])
-            continue;
-        struct gtm_json *one = gtm_json_add_object(members, spec->members[m].name);
-        add_age(one, view, view->heard_ms[m]);
-        add_document(one, "said", print_report(spec, view->reports[m]));
-    }
-    struct gtm_json *votes = gtm_json_add_array(record, "votes");
     for (size_t i = 0, count = 0; i < view->sightings_count && count < REPL_VOTES_MAX; i++) {
         if (!view->sightings[i].down || view->sightings[i].epoch != view->own->epoch)
             continue;
@@ -109,31 +96,44 @@ static void fill_record(struct gtm_json *record, const struct repl_view *view,
     }
 }
 
-struct gtm_json *repl_evidence_add(const struct gtm_json *kept, const struct repl_view *view,
-                                   const struct repl_change *change, int64_t audit_seq)
+struct gtm_json *repl_evidence_record(const struct repl_view *view,
+                                      const struct repl_change *change, int64_t audit_seq)
 {
-    if (strcmp(gtm_json_str(kept, "id", ""), change->op.id) != 0)
-        kept = NULL;
-    struct gtm_json *all = gtm_json_object(), *record = gtm_json_object();
-    gtm_json_add_i64(all, "v", 1);
-    gtm_json_add_str(all, "id", change->op.id);
-    gtm_json_add_i64(all, "audit_after", gtm_json_i64(kept, "audit_after", audit_seq));
-    if (gtm_operation_ended(&change->op)) {
-        gtm_json_add_i64(all, "audit_ends_after", audit_seq);
-        add_document(all, "operation", gtm_operation_print(&change->op));
+    const struct repl_spec *spec = view->spec;
+    const struct repl_own *own = view->own, *then = &change->own;
+    /* Any other decision rests on the old and the new primary alone. */
+    bool seals = own->state == REPL_SEALING || then->state == REPL_SEALING;
+    struct gtm_json *record = gtm_json_object();
+    gtm_json_add_i64(record, "at_ms", view->wall_ms);
+    gtm_json_add_str(record, "node", change->op.owner);
+    gtm_json_add_i64(record, "audit_after", audit_seq);
+    add_document(record, "spec", print_spec(spec));
+    add_document(record, "own", print_own(spec, own));
+    add_document(record, "sync", repl_sync_print(spec, view->sync));
+    add_document(record, "then", print_own(spec, then));
+    struct gtm_json *members = gtm_json_add_object(record, "members");
+    for (int m = 0; m < spec->members_count; m++) {
+        if (!view->reports[m] || !(seals || m == own->member || m == then->member))
+            continue;
+        struct gtm_json *one = gtm_json_add_object(members, spec->members[m].name);
+        add_age(one, view, view->heard_ms[m]);
+        add_document(one, "said", print_report(spec, view->reports[m]));
     }
-    struct gtm_json *records = gtm_json_add_array(all, "records");
-    for (const struct gtm_json *one = gtm_json_first(gtm_json_get(kept, "records")); one;
-         one = gtm_json_next(one))
-        gtm_json_append(records, gtm_json_copy(one));
-    fill_record(record, view, change);
-    char *before = gtm_json_print(records, false), *more = gtm_json_print(record, false);
-    if (before && more && strlen(before) + strlen(more) <= REPL_EVIDENCE_BYTES_MAX)
-        gtm_json_append(records, record);
-    else
-        gtm_json_free(record);
-    gtm_free(before);
-    gtm_free(more);
+    add_votes(gtm_json_add_array(record, "votes"), view);
+    return record;
+}
+
+struct gtm_json *repl_evidence_close(const struct gtm_operation *op, struct gtm_json *records,
+                                     int64_t audit_seq)
+{
+    struct gtm_json *all = gtm_json_object();
+    gtm_json_add_i64(all, "v", 1);
+    gtm_json_add_str(all, "id", op->id);
+    gtm_json_add_i64(all, "audit_after",
+                     gtm_json_i64(gtm_json_first(records), "audit_after", audit_seq));
+    gtm_json_add_i64(all, "audit_ends_after", audit_seq);
+    add_document(all, "operation", gtm_operation_print(op));
+    gtm_json_add(all, "records", records);
     return all;
 }
 

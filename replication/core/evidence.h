@@ -4,12 +4,12 @@
  * Reports are overwritten every second, so the commit that changes who may write keeps those it
  * has read. Pure; any thread.
  *
- *     group/<g>/evidence      {"v":1,"id","audit_after","records":[…]} while the operation runs
- *     archive/evidence/<id>   the same with "operation", its last document; the audit entry of its
- *                             end has the hash of this
- *     a record                {"at_ms","node","spec","own","sync","then","members","votes"}:
- *                             the documents as they were read, cut to what a proof needs; `then`
- *                             is `own` as it was written
+ *     group/<g>/evidence/<id>/<nn>   a record, written once, while the operation runs:
+ *                             {"at_ms","node","audit_after","spec","own","sync","then","members",
+ *                             "votes"}: the documents as they were read, cut to what a proof needs;
+ *                             `then` is `own` as it was written
+ *     archive/evidence/<id>   from its end on: {"v":1,"id","audit_after","audit_ends_after",
+ *                             "operation","records"}; the audit entry of that has the hash of this
  *
  * A version that knows nothing of this writes no record, and the gap shows.
  */
@@ -19,15 +19,19 @@
 #include "gtm/base/sha.h"
 #include "replication/core/machine.h"
 
-#define REPL_EVIDENCE_BYTES_MAX (192u << 10) /* further records are left out */
-#define REPL_VOTES_MAX          64
+/* Of one operation; further records are left out. */
+#define REPL_EVIDENCE_BYTES_MAX   (192u << 10)
+#define REPL_EVIDENCE_RECORDS_MAX 32
+#define REPL_VOTES_MAX            256 /* as many as a view has */
 
 /* Does this change begin or end an operation, or alter who may write? */
 bool repl_evidence_due(const struct repl_view *view, const struct repl_change *change);
-/* `kept` (may be NULL, or another operation's) with a record of this change. audit_seq: of the
- * newest entry that is known. New; NULL: out of memory. */
-struct gtm_json *repl_evidence_add(const struct gtm_json *kept, const struct repl_view *view,
-                                   const struct repl_change *change, int64_t audit_seq);
+/* audit_seq: of the newest entry that is known. Both are new; NULL: out of memory. */
+struct gtm_json *repl_evidence_record(const struct repl_view *view,
+                                      const struct repl_change *change, int64_t audit_seq);
+/* Of an operation that ends. Takes the list. */
+struct gtm_json *repl_evidence_close(const struct gtm_operation *op, struct gtm_json *records,
+                                     int64_t audit_seq);
 /* {"evidence_sha256":HEX}, for `before` of that audit entry. It is of the compact text, so the
  * evidence may be laid out anew. False: out of memory. */
 #define REPL_VOUCHER_BYTES (GTM_SHA256_HEX_BYTES + 24)

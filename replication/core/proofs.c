@@ -72,16 +72,45 @@ static void check_votes(const struct gtm_operation *op, const struct repl_record
     else if (votes * 2 > r->spec.vantages)
         claim(result, "votes", REPL_HOLDS,
               "%u of %u regions (%s) did not reach %s in epoch %" PRId64
-              ", which is a majority, and no standby heard from it",
+              ", which is a majority, and no standby said that it streams from it",
               votes, r->spec.vantages, regions, name_of(r, old), r->own.epoch);
     else if (by_agent)
         claim(result, "votes", REPL_HOLDS,
-              "the agent of %s had found it down for %" PRIu32 " ms, and no standby heard from it",
+              "the agent of %s had found it down for %" PRIu32
+              " ms, and no standby said that it streams from it",
               name_of(r, old), said->down_ms);
     else
         claim(result, "votes", lacks,
               "only %u of %u regions did not reach %s, and its agent did not call it down; %s",
               votes, r->spec.vantages, name_of(r, old), who);
+}
+
+/* --- settings --- */
+
+static bool has_claim(const struct gtm_json *result, const char *name)
+{
+    const struct gtm_json *one = gtm_json_first(gtm_json_get(result, "claims"));
+    while (one && strcmp(gtm_json_str(one, "name", ""), name) != 0)
+        one = gtm_json_next(one);
+    return one != NULL;
+}
+
+/* With these a write is acknowledged that no voter has on its disk, whoever has accepted that. They
+ * are looked for at the claim, too: an agent that is restarted forgets them. */
+static void check_settings(const struct repl_record *r, struct gtm_json *result)
+{
+    for (int m = 0; r->spec.acks && m < r->spec.members_count; m++) {
+        for (enum repl_flaw kind = REPL_FLAW_FSYNC; kind <= REPL_FLAW_COMMIT_OVERRIDE; kind++) {
+            bool matters = kind == REPL_FLAW_FSYNC ? (r->sync.seal.voters & repl_bit(m)) != 0
+                                                   : m == r->own.member;
+            if (matters && repl_flaw_has(&r->reports[m].flaws, kind) &&
+                !has_claim(result, "settings"))
+                claim(result, "settings", REPL_UNPROVEN,
+                      "the preflight of %s had found %s: seal and positions do not cover every "
+                      "write that was acknowledged",
+                      name_of(r, m), repl_flaw_kinds[kind].word);
+        }
+    }
 }
 
 /* --- a promotion --- */
@@ -268,6 +297,9 @@ void repl__check_record(const struct gtm_operation *op, const struct repl_record
               name_of(r, own->member), repl_state_words[own->state], own->epoch,
               name_of(r, then->member), repl_state_words[then->state], then->epoch);
     }
+    if (op->state == GTM_OPERATION_DONE &&
+        (own->state == REPL_SEALING || then->state == REPL_SEALING))
+        check_settings(r, result);
     if (op->state == GTM_OPERATION_DONE && !then->operation[0])
         check_end(r, result);
 }

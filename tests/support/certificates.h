@@ -11,6 +11,19 @@
 
 #include <string.h>
 
+/* `kept` (may be NULL, or another operation's) with a record of this change; whole when the
+ * operation ends. New. */
+static inline struct gtm_json *evidence_with(const struct gtm_json *kept,
+                                             const struct repl_view *view,
+                                             const struct repl_change *change)
+{
+    struct gtm_json *records = strcmp(gtm_json_str(kept, "id", ""), change->op.id) == 0
+                                   ? gtm_json_copy(gtm_json_get(kept, "records"))
+                                   : gtm_json_array();
+    gtm_json_append(records, repl_evidence_record(view, change, 0));
+    return repl_evidence_close(&change->op, records, 0);
+}
+
 /* New, with three audit entries. */
 static inline struct gtm_json *certificate_of(const struct gtm_json *evidence)
 {

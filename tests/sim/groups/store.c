@@ -5,7 +5,7 @@
  */
 #include "tests/sim/groups/world.h"
 
-#include "replication/core/evidence.h"
+#include "tests/support/certificates.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -233,7 +233,7 @@ uint32_t store_commit(int host, const struct repl_change *change)
     }
     if (sim.certifies && sim.mutant == NO_MUTANT && repl_evidence_due(&copy->view, change))
         parcel.evidence = evidence[n] =
-            repl_evidence_add(revisions[copy->revision].evidence, &copy->view, change, 0);
+            evidence_with(revisions[copy->revision].evidence, &copy->view, change);
     send(&parcel);
     if (lossy || suffers(host, F_COMMITS_LATE) || suffers(host, F_COPY_LATE) ||
         suffers(host, F_JOURNAL_LATE) || !reaches(STORE, host))

@@ -19,7 +19,7 @@ static struct repl_spec spec;
 static struct repl_own own;
 static struct repl_sync voters;
 static struct repl_report reports[MEMBERS];
-static struct repl_sighting votes[2];
+static struct repl_sighting votes[200];
 static struct repl_view view;
 static struct gtm_operation op;
 static struct repl_world world;
@@ -80,7 +80,7 @@ static void commit(bool recorded)
 {
     if (recorded && repl_evidence_due(&view, &change)) {
         struct gtm_json *kept = evidence;
-        evidence = repl_evidence_add(kept, &view, &change, 0);
+        evidence = evidence_with(kept, &view, &change);
         gtm_json_free(kept);
     }
     own = change.own;
@@ -285,7 +285,7 @@ static void no_changed_character_passes(void **state)
 
 static void entries_that_are_missing_or_moved_break_the_chain(void **state)
 {
-    static const char *const orders[] = {"02", "102", "01", "", "0122"};
+    static const char *const orders[] = {"02", "102", "01", "", "0122", "12", "2"};
     fail_over(true);
     struct gtm_json *whole = certificate_of(evidence);
     for (size_t i = 0; i < sizeof(orders) / sizeof(*orders); i++) {
@@ -324,6 +324,75 @@ static void force_and_an_accepted_loss_are_said(void **state)
     says("seal", REPL_UNPROVEN, "it takes 2 of 2 voters, and 1 were sealed");
     says("fence", REPL_UNPROVEN, "an operator's word");
     forge(&hidden, 1);
+}
+
+static void a_setting_that_voids_the_seal_is_said(void **state)
+{
+    static const struct {
+        int member;
+        enum repl_flaw kind;
+        const char *verdict;
+    } cases[] = {{A, REPL_FLAW_COMMIT, "PARTLY_PROVEN"},
+                 {A, REPL_FLAW_COMMIT_OVERRIDE, "PARTLY_PROVEN"},
+                 {A, REPL_FLAW_TWIN_NAME, "PARTLY_PROVEN"},
+                 {C, REPL_FLAW_FSYNC, "PARTLY_PROVEN"},
+                 {A, REPL_FLAW_FSYNC, "PROVEN"},
+                 {C, REPL_FLAW_COMMIT, "PROVEN"}};
+    for (size_t i = 0; i < sizeof(cases) / sizeof(*cases); i++) {
+        teardown(state);
+        setup(state);
+        repl_flaw_add(&reports[cases[i].member].flaws, cases[i].kind, "secret");
+        lose_primary();
+        assert_true(
+            repl_begin(&world, &(struct repl_request){.machine = &repl_failover}, &plan, &change));
+        commit(true);
+        reports[A].flaws = (struct repl_flaws){0}; /* its agent was restarted */
+        obey(B);
+        obey(C);
+        promote(true);
+        assert_string_equal(verdict_of(certificate_of(evidence)), cases[i].verdict);
+        char *text = gtm_json_print(gtm_json_get(evidence, "records"), false);
+        assert_null(strstr(text, "secret"));
+        gtm_free(text);
+    }
+}
+
+static void the_largest_group_has_all_its_records_and_votes(void **state)
+{
+    spec.members_count = REPL_MEMBERS_MAX;
+    spec.vantages = 2 * sizeof(votes) / sizeof(*votes) - 1;
+    for (int m = MEMBERS; m < REPL_MEMBERS_MAX; m++) {
+        spec.members[m] = (struct repl_member){.async = true};
+        snprintf(spec.members[m].name, REPL_NAME_BYTES, "%063d", m);
+        snprintf(spec.members[m].region, REPL_NAME_BYTES, "%063d", m);
+        view.reports[m] = &reports[C];
+        view.heard_ms[m] = NOW_MS;
+    }
+    lose_primary();
+    for (size_t i = 2; i < sizeof(votes) / sizeof(*votes); i++) {
+        votes[view.sightings_count++] = votes[0];
+        snprintf(votes[i].region, sizeof(votes[i].region), "%063zu", i);
+    }
+    step(true);
+    obey(B);
+    obey(C);
+    promote(true);
+    assert_string_equal(verdict_of(certificate_of(evidence)), "PROVEN");
+    char *text = gtm_json_print(evidence, false);
+    assert_in_range(strlen(text), 0, REPL_EVIDENCE_BYTES_MAX / 2);
+    gtm_free(text);
+    assert_int_equal(gtm_json_count(gtm_json_pointer(evidence, "/records/2/members")), 1);
+}
+
+static void sorted_keys_are_named_as_the_cause(void **state)
+{
+    struct gtm_error err = {0};
+    fail_over(true);
+    struct gtm_json *whole = certificate_of(evidence);
+    gtm_json_add_i64(gtm_json_without(gtm_json_get(whole, "evidence"), "v"), "v", 1);
+    assert_int_equal(repl_certificate_check(whole, &result, &err), GTM_EPARSE);
+    assert_non_null(strstr(err.text, "sorted"));
+    gtm_json_free(whole);
 }
 
 static void a_drill_gives_way_until_it_has_closed_something(void **state)
@@ -373,6 +442,9 @@ int main(void)
         TEST(entries_that_are_missing_or_moved_break_the_chain),
         TEST(a_step_of_an_older_node_proves_nothing),
         TEST(force_and_an_accepted_loss_are_said),
+        TEST(a_setting_that_voids_the_seal_is_said),
+        TEST(the_largest_group_has_all_its_records_and_votes),
+        TEST(sorted_keys_are_named_as_the_cause),
         TEST(a_drill_gives_way_until_it_has_closed_something),
         TEST(a_drill_waits_for_no_operator_and_starts_no_cool_down),
     };
