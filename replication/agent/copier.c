@@ -13,13 +13,14 @@
 #include <pthread.h>
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 #define TICK_MS  250u
 #define DISK_MS  5000u /* between two looks at it, or two tries to remove */
 #define SIZES_MS 600000u
 #define INFIX    ".copy-"
 
-enum job { MEASURE, MAKE, REMOVE };
+enum job { LOOK, MAKE, REMOVE };
 
 struct agent__copier {
     struct agent__member *m;
@@ -45,7 +46,7 @@ struct agent__copier {
 
     bool busy; /* the rest is the worker's, but that the loop reads `job` */
     enum job job;
-    bool sizes;
+    bool measures, sizes;
     char folder[PATH_MAX];
     struct repl_spec spec;
     struct repl_copy_call call;
@@ -112,9 +113,13 @@ static void work(void *arg)
 {
     struct agent__copier *c = arg;
     c->err = (struct gtm_error){0};
-    c->call.folder = c->job == MEASURE ? c->place : c->folder;
-    if (c->job == MEASURE) {
-        c->ops->measure(&c->call, c->sizes, &c->measured);
+    c->call.folder = c->job == LOOK ? c->place : c->folder;
+    if (c->job == LOOK) {
+        /* After a crash of the host, its disk may be mounted later than the agent is started. */
+        if (c->folder[0] && access(c->folder, F_OK) == 0)
+            c->copy.step = REPL_COPY_REMOVING;
+        else if (c->measures)
+            c->ops->measure(&c->call, c->sizes, &c->measured);
         return;
     }
     if (c->job == MAKE)
@@ -141,7 +146,9 @@ static void on_done(void *arg)
     c->busy = false;
     c->due_ms = agent__now_ms(c->m) + DISK_MS;
     gtm_timer_soon(c->timer, 0);
-    if (c->job == MEASURE) {
+    if (c->job == LOOK) {
+        if (c->copy.step != REPL_COPY_GONE || !c->measures)
+            return;
         c->room = c->measured;
         if (c->sizes && !c->room.obstacle[0])
             c->sizes_due_ms = agent__now_ms(c->m) + SIZES_MS;
@@ -282,10 +289,12 @@ static void on_timer(void *arg)
         return;
     } else if (c->ordered[0] && strcmp(c->ordered, c->copy.operation) != 0) {
         begin(c, &entry);
-    } else if (now_ms >= c->due_ms && offer_of(m) == REPL_COPY_OFFERED &&
-               m->reporter.latest.db.role == REPL_STANDBY) {
+    } else if (now_ms >= c->due_ms) {
+        c->measures =
+            offer_of(m) == REPL_COPY_OFFERED && m->reporter.latest.db.role == REPL_STANDBY;
         c->sizes = now_ms >= c->sizes_due_ms;
-        run(c, MEASURE);
+        if (c->measures || c->folder[0])
+            run(c, LOOK);
     }
 }
 

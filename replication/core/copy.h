@@ -16,7 +16,7 @@
 #include "replication/core/group.h"
 
 #define REPL_COPY_KEY       "copy"
-#define REPL_COPY_HOLDS_MS  120000u /* after its last change */
+#define REPL_COPY_HOLDS_MS  110000u /* after its last change: it is gone within two minutes */
 #define REPL_COPY_RENEW_MS  10000u
 #define REPL_COPY_SQL_BYTES 4001 /* for 1000 characters */
 

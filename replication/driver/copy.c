@@ -140,14 +140,15 @@ static uint64_t reserve_bytes(const struct making *m)
     return repl_copy_reserve_bytes(&m->room, m->call->order->keep_free_permille);
 }
 
-/* Asked in every wait but those of checks, which write only what temp_file_limit lets them. */
-static bool may_go_on(struct making *m, const char *awaited)
+/* Asked in every wait: the member may need the room while a check runs, too. */
+static bool may_go_on(void *ctx)
 {
+    struct making *m = ctx;
     char there[REPL_BYTES_TEXT], kept[REPL_BYTES_TEXT];
     if (pg_now_ms() >= m->until_ms)
         return pg_fail(m->pg, GTM_ETIMEOUT, "it was not done within %g s (copy.within)",
                        (double)m->call->order->within_ms / 1000);
-    if (!pg_in_time(m->pg, awaited) || !read_disk(m->pg, m->call->folder, &m->room))
+    if (!read_disk(m->pg, m->call->folder, &m->room))
         return false;
     if (m->room.free_bytes >= reserve_bytes(m))
         return true;
@@ -206,6 +207,8 @@ static bool prepare(struct making *m)
     }
     if (mkdir(folder, 0700) != 0)
         return pg_fail_errno(m->pg, "create", folder);
+    m->pg->watch = may_go_on;
+    m->pg->watch_ctx = m;
     return start_keeper(m);
 }
 
@@ -242,7 +245,7 @@ static bool fetch(struct making *m)
         return failed_at_source(m);
     while (!pg_tool_poll(&tool, WAIT_MS)) {
         m->pg->deadline_ms = tool.heard_ms + PG_LONG_MS;
-        if (!may_go_on(m, "pg_basebackup")) {
+        if (!pg_in_time(m->pg, "pg_basebackup")) {
             pg_tool_end(&tool);
             return false;
         }
@@ -288,7 +291,7 @@ static bool await_status(struct making *m, const char *status, const char *await
 {
     struct pg *pg = m->pg;
     pg->deadline_ms = UINT64_MAX; /* it replays all that was written while it was copied */
-    while (may_go_on(m, awaited) && pg_find_postmaster(pg)) {
+    while (pg_in_time(pg, awaited) && pg_find_postmaster(pg)) {
         if (!pg->postmaster) {
             char *where = strstr(pg->death, " (see "); /* that log goes with the copy */
             return pg_fail(pg, GTM_ESTATE, "%.*s", where ? (int)(where - pg->death) : INT_MAX,
@@ -310,7 +313,7 @@ static bool start(struct making *m)
     pg_allow(pg, PG_ACT_MS);
     if (!pg_program(m->source, "postgres", &program))
         return failed_at_source(m);
-    if (!pg_read_control(pg) || !may_go_on(m, "its start"))
+    if (!pg_read_control(pg) || !pg_in_time(pg, "its start"))
         return false;
     if (pg->control.system_id != m->call->system_id)
         return pg_fail(pg, GTM_ECONFLICT, "what was copied is another database: check the dsn");
@@ -353,7 +356,7 @@ static bool go_through(struct making *m)
     if (!promote(m))
         return false;
     go_to(m, REPL_COPY_ASKING, &copy->promote_ms);
-    if (!pg_ask_copy(m->pg, m->call->order, m->until_ms, copy))
+    if (!pg_ask_copy(m->pg, m->call->order, copy))
         return false;
     go_to(m, REPL_COPY_REMOVING, &copy->ask_ms);
     return true;
@@ -366,6 +369,7 @@ static bool end_processes(struct pg *pg)
 {
     const struct repl_call *call = pg->call;
     pg->call = &(const struct repl_call){0}; /* this is never broken off */
+    pg->watch = NULL;
     pg_disconnect(pg);
     uint64_t kill_ms = pg_now_ms() + QUIT_MS;
     pg_allow(pg, QUIT_MS + PG_ACT_MS);

@@ -84,8 +84,7 @@ static char answer(struct pg *pg, const struct repl_copy_order *order, unsigned 
     return letter;
 }
 
-bool pg_ask_copy(struct pg *pg, const struct repl_copy_order *order, uint64_t until_ms,
-                 struct repl_copy *copy)
+bool pg_ask_copy(struct pg *pg, const struct repl_copy_order *order, struct repl_copy *copy)
 {
     if (order->checks_count && pg->version < 14)
         return pg_fail(
@@ -94,10 +93,11 @@ bool pg_ask_copy(struct pg *pg, const struct repl_copy_order *order, uint64_t un
     if (order->checks_count && !pg_do(pg, role_sql))
         return false;
     for (unsigned i = 0; i < order->checks_count; i++) {
-        uint64_t due_ms = pg_now_ms() + order->check_ms + GRACE_MS;
-        pg->deadline_ms = due_ms < until_ms ? due_ms : until_ms;
+        pg->deadline_ms = pg_now_ms() + order->check_ms + GRACE_MS;
         pg->err = (struct gtm_error){0};
         char letter = answer(pg, order, i);
+        if (copy->end) /* it gives way */
+            return false;
         if (letter != 't')
             gtm_error_wrap(&pg->err, "check %u", i + 1);
         if (pg->err.code == GTM_ETIMEOUT) /* it may still run, and no second is to run beside it */

@@ -15,7 +15,6 @@ void pg_drop_walls(struct pg *pg);
 
 /* --- copy_checks.c --- */
 /* Of the promoted copy. False: it could not be asked at all. */
-bool pg_ask_copy(struct pg *pg, const struct repl_copy_order *order, uint64_t until_ms,
-                 struct repl_copy *copy);
+bool pg_ask_copy(struct pg *pg, const struct repl_copy_order *order, struct repl_copy *copy);
 
 #endif

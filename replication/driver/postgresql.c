@@ -34,7 +34,7 @@ bool pg_in_time(struct pg *pg, const char *awaited)
             pg, GTM_ETIMEOUT,
             "timed out waiting for %s: see the server's log, and its host's load and disk",
             awaited);
-    return true;
+    return !pg->watch || pg->watch(pg->watch_ctx);
 }
 
 bool pg_pause(struct pg *pg, const char *awaited)

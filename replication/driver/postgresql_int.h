@@ -169,6 +169,9 @@ struct pg {
     /* Of a copy: what it starts calls this before exec, and ends if that fails. Else NULL. */
     bool (*walls)(const struct pg *pg);
     int walls_fd;
+    /* Of a copy, too: asked in every wait, which ends if it fails. */
+    bool (*watch)(void *ctx);
+    void *watch_ctx;
     const struct repl_call *call;
     struct gtm_error err;
     char sqlstate[6]; /* of the last error that a server gave */

@@ -169,6 +169,8 @@ static bool is_inherited(const char *variable, bool tool)
     for (size_t i = 0; i < sizeof(withheld) / sizeof(withheld[0]); i++)
         if (pg_begins(variable, withheld[i]))
             return false;
+    if (tool && pg_begins(variable, "PG_OOM_ADJUST_")) /* a copy's sessions are to go first */
+        return false;
     if (pg_begins(variable, "PG")) /* libpq's would change where replication connects */
         return pg_begins(variable, "PG_") || pg_begins(variable, "PGBACKREST_");
     return !tool || !pg_begins(variable, "LC_ALL=");

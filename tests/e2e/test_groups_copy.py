@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Drills of level isolated: a copy of a real standby is made, promoted, asked and removed, whatever happens meanwhile."""
+import contextlib
 import json
 import os
 import re
@@ -8,7 +9,7 @@ import subprocess
 import pytest
 
 from cluster_harness import Cluster
-from group_harness import GROUP, MANUAL, Group
+from group_harness import GROUP, MANUAL, Group, agent_program
 from group_servers import OWNER, proc
 from group_world import fixture_group, fixture_writer, frozen  # noqa: F401
 from harness import DEADLINE_S, wait_for
@@ -42,6 +43,7 @@ def drills(host):
         "large": {"copy": {"keep_free": 1}},
         "slow": {"copy": SLOW},
         "tight": {"copy": {**SLOW, "keep_free": 0.5}},
+        "tight-held": {"checks": HOLD, "copy": {"check_timeout": "1h", "keep_free": 0.5}},
         "held": {"checks": HOLD, "copy": {"check_timeout": "1h"}},
         "late": {"checks": HOLD, "copy": {"check_timeout": "100ms"}},
     }
@@ -78,7 +80,7 @@ def processes(host):
     """Of its copies."""
     def works_there(pid):
         try:
-            return os.readlink(f"/proc/{pid}/cwd").startswith(str(host.agent.state))
+            return os.readlink(f"/proc/{pid}/cwd").startswith((str(host.agent.state), str(host.dir / "copies")))
         except OSError:
             return False
     folder = f"{host.agent.state}/{GROUP}@{host}.copy-"
@@ -136,6 +138,31 @@ def test_the_copy_goes_with_its_agent_and_is_not_begun_again(group):
     assert host.role() == "standby"
     host.agent.start()
     ended(group, run, "INCONCLUSIVE", "its agent was restarted|is silent")
+
+
+@long
+def test_half_a_copy_goes_with_its_agent_and_holds_no_sender(group):
+    host, run = group[SOURCE], begin(group, "slow")
+    wait_copying(host)
+    host.agent.kill()
+    wait_for(lambda: not folders(host) and not processes(host), "the copy is gone without an agent", every_s=0.2)
+    wait_for(lambda: not host.value("SELECT count(*) FROM pg_stat_replication"), "its source sends nothing any more", every_s=0.2)
+    host.agent.start()
+    ended(group, run, "INCONCLUSIVE", "its agent was restarted|is silent")
+
+
+@long
+def test_short_of_memory_the_kernel_takes_the_copy_first(group, monkeypatch):
+    host = group[SOURCE]
+    monkeypatch.setitem(agent_program()[1], "PG_OOM_ADJUST_FILE", "/proc/self/oom_score_adj")  # as its unit does
+    host.agent.stop()
+    host.agent.start()
+    run = begin(group, "held")
+    wait_asked(host)
+    found = {(proc(pid, "oom_score_adj").strip(), "PG_OOM" in proc(pid, "environ")) for pid in processes(host) if "FETCH" in proc(pid, "cmdline")}
+    assert group.ctl("drill", "abort").code == 0
+    ended(group, run, "ABORTED", "ended by")
+    assert found == {("1000", False)}
 
 
 @long
@@ -205,26 +232,50 @@ def test_an_older_agent_and_one_that_forbids_it_are_named(group):
         host.agent.config.write_text(config)
 
 
-@long
-def test_it_ends_when_the_disk_of_its_copy_dir_gets_short(group):
-    host = group[SOURCE]
+@contextlib.contextmanager
+def own_disk(host):
+    """Its agent's copy_dir, of 200 MiB."""
     disk, config = host.dir / "copies", host.agent.config.read_text()
-    disk.mkdir()
-    if subprocess.run(["mount", "-t", "tmpfs", "-o", f"size=100m,uid={OWNER.pw_uid}", "none", disk], capture_output=True, check=False).returncode:
+    disk.mkdir(exist_ok=True)
+    if subprocess.run(["mount", "-t", "tmpfs", "-o", f"size=200m,uid={OWNER.pw_uid}", "none", disk], capture_output=True, check=False).returncode:
         pytest.skip("may not mount")
     try:
         host.agent.stop()
         host.agent.config.write_text(config.replace("guard:", f"copy_dir: {disk}, guard:"))
         host.agent.start()
-        run = begin(group, "tight")
-        wait_for(lambda: list(disk.glob("*/data")), "the copy is being made", RUN_S, every_s=0.1)
-        (disk / "filler").write_bytes(bytes(60 << 20))
-        ended(group, run, "ABORTED", r"the disk got short: [\d.]+ MB are free, and 52.4 MB must stay free")
-        assert os.listdir(disk) == ["filler"]
+        yield disk
     finally:
         host.agent.stop()
         host.agent.config.write_text(config)
         subprocess.run(["umount", "--lazy", disk], check=True)
+
+
+@long
+@pytest.mark.parametrize("name", ["tight", "tight-held"])
+def test_it_ends_when_the_disk_of_its_copy_dir_gets_short(group, name):
+    with own_disk(group[SOURCE]) as disk:
+        run = begin(group, name)
+        wait_for(lambda: list(disk.glob("*/data")), "the copy is being made", RUN_S, every_s=0.1)
+        if name == "tight-held":
+            wait_asked(group[SOURCE])
+        (disk / "filler").write_bytes(bytes(101 << 20))
+        ended(group, run, "ABORTED", r"the disk got short: [\d.]+ MB are free, and 104.9 MB must stay free")
+        assert os.listdir(disk) == ["filler"]
+
+
+@long
+def test_a_copy_is_removed_from_a_disk_that_comes_after_its_agent(group):
+    host = group[SOURCE]
+    with own_disk(host) as disk:
+        run = begin(group, "held")
+        wait_asked(host)
+        host.kill_host()
+        left = next(disk.iterdir())
+        left.rename(disk / "not mounted yet")
+        host.start_host()
+        ended(group, run, "INCONCLUSIVE", "its agent was restarted")
+        (disk / "not mounted yet").rename(left)
+        wait_for(lambda: not left.exists(), "the copy is gone", every_s=0.5)
 
 
 @long

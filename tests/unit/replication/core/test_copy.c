@@ -39,7 +39,7 @@ static void it_ends_when_nobody_renews_its_order(void **state)
     watch.still_ms = REPL_COPY_HOLDS_MS - 1;
     assert_int_equal(repl_copy_judge(&watch, why), REPL_COPY_OPEN);
     watch.still_ms++;
-    ends(REPL_COPY_BROKEN_OFF, "nobody renewed its order for 120 s");
+    ends(REPL_COPY_BROKEN_OFF, "nobody renewed its order for 110 s");
     watch.withdrawn = true;
     ends(REPL_COPY_GAVE_WAY, "withdrawn");
 }
