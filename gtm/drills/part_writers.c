@@ -13,9 +13,10 @@
 #include <stdio.h>
 #include <string.h>
 
-#define REFUSED_MS 60000u /* a gate may open again: a member has to rejoin, users to come home */
-#define ABORTED_BY "aborted by " /* as repl_say begins */
-#define BY_DRILL   "the end of its drill"
+#define REFUSED_MS     60000u /* a gate may open again: a member has to rejoin, users to come home */
+#define BACK_TRIES_MAX 3u
+#define ABORTED_BY     "aborted by " /* as repl_say begins */
+#define BY_DRILL       "the end of its drill"
 
 /* --- the record --- */
 
@@ -27,6 +28,7 @@ static const struct gtm_codec_field move_fields[] = {
     {GTM_CODEC(writers__move, operation, gtm_codec_name)},
     {GTM_CODEC(writers__move, forecast_ms, gtm_codec_number)},
     {GTM_CODEC(writers__move, ended, gtm_codec_bool)},
+    {GTM_CODEC(writers__move, claimed, gtm_codec_bool)},
     {GTM_CODEC(writers__move, done, gtm_codec_bool)},
     {GTM_CODEC(writers__move, took_ms, gtm_codec_number)},
     {GTM_CODEC(writers__move, risked, gtm_codec_bool)},
@@ -56,6 +58,7 @@ const struct gtm_codec_field writers__fields[] = {
     {GTM_CODEC(writers__group, yielded, gtm_codec_text)},
     {GTM_CODEC_OBJECT(writers__group, out, move_fields)},
     {GTM_CODEC_OBJECT(writers__group, back, move_fields)},
+    {GTM_CODEC(writers__group, back_tries, gtm_codec_number)},
     {GTM_CODEC_OBJECT(writers__group, ledger, repl_ledger_order_fields)},
     {GTM_CODEC(writers__group, ordered_ms, gtm_codec_time)},
     {GTM_CODEC(writers__group, no_ledger, gtm_codec_bool)},
@@ -158,9 +161,13 @@ static void note_end(struct writers__turn *t, struct writers__move *move,
     move->ended = true;
     move->done = op->state == GTM_OPERATION_DONE;
     move->risked = strcmp(own->loss.operation, op->id) == 0;
-    for (unsigned i = op->steps_count; i > 0; i--)
-        if (strcmp(op->steps[i - 1].name, "claim") == 0 && op->ended_ms > op->steps[i - 1].began_ms)
-            move->took_ms = (uint32_t)(op->ended_ms - op->steps[i - 1].began_ms);
+    const struct gtm_step *claim = op->steps;
+    while (claim < op->steps + op->steps_count && strcmp(claim->name, "claim") != 0)
+        claim++;
+    bool listed = claim < op->steps + op->steps_count; /* the oldest steps give way */
+    move->claimed = listed || move->done;
+    if (listed && op->ended_ms > claim->began_ms)
+        move->took_ms = (uint32_t)(op->ended_ms - claim->began_ms);
     if (strcmp(writer_of(t), move->done ? op->to : op->from) == 0)
         t->w.epoch = own->epoch;
     else
@@ -324,11 +331,17 @@ static bool leave(struct drills__run *run, struct gtm_json *own,
     return writers__each(run, own, leave_one, text) == GTM_LOOK_DONE;
 }
 
-static enum gtm_look_word watch_one(struct writers__turn *t)
+static void mind_incident(struct writers__turn *t)
 {
     char why[REPL_TEXT_BYTES];
-    if (!follow(t) && t->view && repl_lost(t->view, why))
+    if (t->view && repl_lost(t->view, why))
         drills__stop(t->run, GTM_DRILL_ABORTED, "%s: gave way to an incident: %s", t->w.group, why);
+}
+
+static enum gtm_look_word watch_one(struct writers__turn *t)
+{
+    if (!follow(t))
+        mind_incident(t);
     if (!t->view)
         drills__stop(t->run, GTM_DRILL_INCONCLUSIVE, "%s: %s", t->w.group, t->err.text);
     if (strcmp(gtm_operation_step(&t->run->op), "soak") == 0)
@@ -367,6 +380,31 @@ static void call_off(struct writers__turn *t)
         commit(t, &change, false);
 }
 
+/* The gates of a switchover look at the members only. */
+static bool home_is_down(const struct drills__run *run)
+{
+    const struct gtm_facts *facts = gtm_state_facts(run->opts->state);
+    int region = gtm_intent_region(facts->intent, run->conf.region);
+    return region >= 0 && facts->regions[region].health == GTM_HEALTH_DOWN;
+}
+
+/* That is a finding. One that has cost no write is tried again. */
+static enum gtm_look_word back_failed(struct writers__turn *t)
+{
+    struct writers__group *w = &t->w;
+    mind_incident(t);
+    drills__stop(t->run, GTM_DRILL_FAIL, "%s: its way home has failed: gtmctl operation show %s",
+                 w->group, w->back.operation);
+    if (w->back.claimed || w->back_tries + 1 >= BACK_TRIES_MAX)
+        return writers__say(
+            t, GTM_LOOK_STUCK,
+            "switchover %s has not brought it home: gtmctl switchover run %s --to %s",
+            w->back.operation, w->group, w->home);
+    w->back_tries++;
+    w->back = (struct writers__move){0};
+    return choose_id(t, &w->back, WRITERS_RETURNS);
+}
+
 static enum gtm_look_word move_back(struct writers__turn *t, bool ordered)
 {
     struct writers__group *w = &t->w;
@@ -374,25 +412,26 @@ static enum gtm_look_word move_back(struct writers__turn *t, bool ordered)
     bool home = t->view && strcmp(writer_of(t), w->home) == 0;
     if (t->view && !home)
         mind_operators(t);
-    if (w->yielded[0] || (home && !w->out.done && !w->out.took_ms))
+    if (w->yielded[0] || (home && !w->out.claimed))
         return enter(t, WRITERS_COUNTS);
     if (home)
         return enter(t, WRITERS_LANDS);
     if (w->stage < WRITERS_RETURNS)
         return choose_id(t, &w->back, WRITERS_RETURNS);
     if (w->back.ended)
-        return writers__say(
-            t, GTM_LOOK_STUCK,
-            "switchover %s has not brought it home: gtmctl switchover run %s --to %s",
-            w->back.operation, w->group, w->home);
+        return back_failed(t);
     bool late = writers__waited_ms(t) > REFUSED_MS;
+    enum gtm_look_word held = late ? GTM_LOOK_STUCK : GTM_LOOK_WAIT;
     if (!ordered && !late)
         return writers__say(t, GTM_LOOK_WAIT, "its agents are being told");
+    if (home_is_down(t->run))
+        return writers__say(
+            t, held, "while %s is down it comes home only by gtmctl switchover run %s --to %s",
+            t->run->conf.region, w->group, w->home);
     const struct repl_gate *gate = t->view ? begin(t, &w->back, w->home, &plan) : NULL;
     if (t->view && !gate)
         return GTM_LOOK_WAIT;
-    return writers__say(t, late ? GTM_LOOK_STUCK : GTM_LOOK_WAIT, "it cannot come home yet: %s",
-                        gate ? gate->text : t->err.text);
+    return writers__say(t, held, "it cannot come home yet: %s", gate ? gate->text : t->err.text);
 }
 
 static enum gtm_look_word come_back_one(struct writers__turn *t)

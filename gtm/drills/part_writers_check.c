@@ -231,11 +231,12 @@ static enum gtm_look_word verify_one(struct writers__turn *t)
                       "%s: %s writes, and %s did before", w->group, writer, w->home);
         check_ready(t);
     }
-    if (!w->no_ledger && !w->yielded[0])
-        drills__check(t->run, "ledger", w->rows_stay ? DRILLS_NOT_OK : DRILLS_OK, "%s: %s",
-                      w->group,
-                      w->rows_stay ? "its primary's agent has not removed the ledger: see its log"
-                                   : "nothing is left of the ledger");
+    if (w->rows_stay)
+        drills__check(t->run, "ledger", w->yielded[0] ? DRILLS_TOLD : DRILLS_NOT_OK,
+                      "%s: its primary's agent has not removed the ledger, and goes on trying",
+                      w->group);
+    else if (!w->no_ledger)
+        drills__check(t->run, "ledger", DRILLS_OK, "%s: nothing is left of the ledger", w->group);
     return GTM_LOOK_DONE;
 }
 

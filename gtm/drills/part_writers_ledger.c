@@ -13,9 +13,10 @@
 #include <stdio.h>
 #include <string.h>
 
-#define RENEW_MS  (REPL_LEDGER_HOLDS_MS / 4)
-#define AGENTS_MS 30000u /* for them to begin, to count, to remove */
-#define ARRIVE_MS 60000u /* beyond the group's rto */
+#define RENEW_MS      (REPL_LEDGER_HOLDS_MS / 4)
+#define AGENTS_MS     30000u /* for them to begin, to count, to remove */
+#define ARRIVE_MS     60000u /* beyond the group's rto */
+#define TROUBLE_BYTES 160    /* for each vantage of each group, in one value of the store */
 
 /* --- who writes, and through which name --- */
 
@@ -187,7 +188,7 @@ bool writers__opened(struct writers__turn *t)
         w->no_ledger |= tally.none;
         v->absent = !tally.epoch;
         writing += !v->absent;
-        snprintf(v->tally.trouble, sizeof(v->tally.trouble), "%s",
+        snprintf(v->tally.trouble, sizeof(v->tally.trouble), "%.*s", TROUBLE_BYTES,
                  v->absent ? trouble_of(&tally) : "");
         if (v->absent)
             writers__say(t, GTM_LOOK_WAIT, "no row was written from %s: %s", v->region,
@@ -229,6 +230,8 @@ bool writers__counted(struct writers__turn *t)
         struct repl_ledger_tally tally = tally_of(t, v->member);
         if (!v->absent && (tally.counted || tally.broken || late)) {
             v->tally = tally;
+            v->tally.operation[0] = '\0';
+            v->tally.trouble[tally.counted ? 0 : TROUBLE_BYTES] = '\0';
         } else if (!v->absent) {
             all = false;
             writers__say(t, GTM_LOOK_WAIT, "%s counts its rows", v->member);
@@ -274,18 +277,22 @@ static void report_phase(struct writers__turn *t, enum repl_ledger_phase phase, 
                                 .target = w->has_rto ? (double)w->rto_ms : -1,
                                 .forecast = move ? (double)move->forecast_ms : -1};
     bool known = !move || move->reached; /* else its longest time had not ended in this phase */
-    if (move && !move->took_ms)
+    if (move && !move->claimed)
         return;
     for (const struct writers__vantage *v = w->vantages; v < w->vantages + w->vantages_count; v++) {
         known &= v->absent || v->tally.counted;
-        m.actual = (double)gtm_max((int64_t)m.actual, (int64_t)v->tally.sums[phase].to_ms);
-        m.at_least = (double)gtm_max((int64_t)m.at_least, (int64_t)v->tally.sums[phase].from_ms);
+        /* An agent that heard of the move too late has booked it as before. */
+        for (unsigned i = phase == REPL_LEDGER_LEAVE ? REPL_LEDGER_BEFORE : phase; i <= phase;
+             i++) {
+            m.actual = (double)gtm_max((int64_t)m.actual, (int64_t)v->tally.sums[i].to_ms);
+            m.at_least = (double)gtm_max((int64_t)m.at_least, (int64_t)v->tally.sums[i].from_ms);
+        }
     }
     m.actual = known ? m.actual : -1;
     if (!w->no_ledger)
         measure(t, m, "time without writes, %s", name);
     m.target = w->no_ledger ? m.target : -1;
-    m.actual = move ? move->took_ms : 0;
+    m.actual = move && move->took_ms ? (double)move->took_ms : -1;
     m.at_least = -1;
     if (move)
         measure(t, m, "claim to end by the journal, %s", name);
@@ -316,10 +323,11 @@ static void add_rows(const struct writers__group *w, struct gtm_json *rows)
     }
 }
 
+/* targets.rpo is for a primary that is lost: a switchover may lose nothing. */
 static void report_loss(struct writers__turn *t)
 {
     const struct writers__group *w = &t->w;
-    double nothing = w->rpo_ms ? -1 : 0, lost = 0, unanswered = 0, kept = 0;
+    double lost = 0, unanswered = 0, kept = 0;
     int64_t lost_ms = 0;
     bool known = !w->no_ledger;
     for (const struct writers__vantage *v = w->vantages; v < w->vantages + w->vantages_count; v++) {
@@ -333,16 +341,15 @@ static void report_loss(struct writers__turn *t)
     }
     bool risked = w->out.risked || w->back.risked || !w->out.ended ||
                   (w->back.operation[0] && !w->back.ended && !w->yielded[0]);
-    measure(t, (struct drills__measure){NULL, "bytes", nothing, risked ? -1 : 0, -1, 0},
+    measure(t, (struct drills__measure){NULL, "bytes", 0, risked ? -1 : 0, -1, 0},
             "loss of all writes, by the positions of its moves");
     if (w->no_ledger)
         return;
     /* The rows before and after the lost ones were kept: the truth lies between. */
     double most_ms = lost > 0 ? (double)lost_ms + 2 * REPL_LEDGER_EVERY_MS : 0;
-    measure(
-        t,
-        (struct drills__measure){NULL, "rows", nothing, known ? lost : -1, lost > 0 ? lost : -1, 0},
-        "acknowledged rows lost");
+    measure(t,
+            (struct drills__measure){NULL, "rows", 0, known ? lost : -1, lost > 0 ? lost : -1, 0},
+            "acknowledged rows lost");
     measure(t,
             (struct drills__measure){NULL, "ms", (double)w->rpo_ms, known ? most_ms : -1,
                                      lost > 0 ? (double)lost_ms : -1, 0},
@@ -351,9 +358,28 @@ static void report_loss(struct writers__turn *t)
             "rows without an answer (%.0f of them are there)", kept);
 }
 
+static bool is_first_of_unasked_region(const struct writers__turn *t, int member)
+{
+    const struct repl_member *members = t->view->spec->members;
+    for (int m = 0; m < member; m++)
+        if (strcmp(members[m].region, members[member].region) == 0)
+            return false;
+    for (unsigned i = 0; i < t->w.vantages_count; i++)
+        if (strcmp(t->w.vantages[i].region, members[member].region) == 0)
+            return false;
+    return true;
+}
+
 static void report_left_out(struct writers__turn *t)
 {
     const struct writers__group *w = &t->w;
+    for (int m = 0; !w->no_ledger && t->view && m < t->view->spec->members_count; m++)
+        if (is_first_of_unasked_region(t, m))
+            drills__left_out(t->run, "%s: writes from %s: %s", w->group,
+                             t->view->spec->members[m].region,
+                             w->vantages_count == REPL_LEDGER_VANTAGES_MAX
+                                 ? "a ledger has no room for more regions"
+                                 : "no agent was heard there");
     if (w->no_ledger)
         drills__left_out(t->run,
                          "%s: clients' writes: its driver has no ledger, so only the journal and "
@@ -381,7 +407,7 @@ static enum gtm_look_word report_one(struct writers__turn *t)
     if (w->yielded[0] && w->out.done && !w->back.done)
         drills__left_out(t->run, "%s: the way home, since %.150s; gtmctl switchover run %s --to %s",
                          w->group, w->yielded, w->group, w->home);
-    if (!w->out.took_ms) {
+    if (!w->out.claimed) {
         drills__left_out(t->run, "%s: its writer was not moved", w->group);
         return GTM_LOOK_DONE;
     }

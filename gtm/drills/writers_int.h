@@ -29,8 +29,8 @@ enum writers__stage {
 struct writers__move {
     char operation[GTM_OPERATION_ID_BYTES]; /* chosen ahead, so that none is begun twice */
     uint32_t forecast_ms;
-    bool ended, done;
-    uint32_t took_ms; /* from its claim to its end */
+    bool ended, claimed, done;
+    uint32_t took_ms; /* from its claim to its end; 0 = unknown: clocks differ, or were set */
     bool risked;      /* its positions do not show that nothing was lost */
     bool reached;     /* every vantage has written after it */
 };
@@ -47,6 +47,7 @@ struct writers__group {
     int64_t epoch;    /* in which the drill has found or left it: any other is somebody else's */
     char yielded[REPL_TEXT_BYTES]; /* why it is left to others; "" = it is not */
     struct writers__move out, back;
+    unsigned back_tries; /* that gave up before they had closed anything */
     struct repl_ledger_order ledger;
     int64_t ordered_ms;
     bool no_ledger, rows_stay;

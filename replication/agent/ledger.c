@@ -3,7 +3,8 @@
  * A member's share in the ledger of a drill (replication/core/ledger.h). Rows are begun by the
  * clock, each on a lane with a thread and a driver of its own, so neither the member's round nor
  * the next row waits for one that hangs. The primary's agent makes the table, and drops it when the
- * order says so, is gone, or is void. Without an order nothing of this exists.
+ * order says so, is gone, or is void. Who was to do that may have died, so without an order each
+ * primary's agent does it once, too.
  */
 #include "replication/agent/agent_int.h"
 
@@ -30,6 +31,7 @@ struct lane {
     char password[AGENT__PASSWORD_BYTES];
     struct repl_ledger_task task;
     char server[REPL_NAME_BYTES], name[REPL_HOST_BYTES]; /* server "": nothing is resolved */
+    unsigned turn;                                       /* whose server that is */
     uint32_t ttl_s;
     uint64_t asked_ms;
     int64_t epoch; /* that was ACTIVE then, with `writer`; 0 = none was */
@@ -52,7 +54,9 @@ struct agent__ledger {
     char answer[REPL_NAME_BYTES]; /* the member that the name gave, kept for its TTL */
     uint64_t answer_until_ms;
     unsigned name_failures;
+    unsigned turn; /* as a resolver, it goes on to the next vantage's server when one fails */
     bool opened, telling, news;
+    bool replaced; /* by the order of another run */
     struct lane *lanes[LANES];
 };
 
@@ -105,9 +109,11 @@ static void resolved(struct agent__ledger *l, const struct lane *lane)
     if (lane->task.member >= 0) {
         memcpy(l->answer, lane->spec.members[lane->task.member].name, sizeof(l->answer));
         l->answer_until_ms = lane->asked_ms + (uint64_t)lane->ttl_s * 1000;
-    } else if (!l->answer[0] && ++l->name_failures >= NAME_TRIES) {
-        l->tally.by_name = false;
+        return;
     }
+    l->turn = lane->turn + 1;
+    if (!l->answer[0] && ++l->name_failures >= NAME_TRIES)
+        l->tally.by_name = false;
 }
 
 /* Until the first is acknowledged the table may be missing: those rows do not count. */
@@ -148,12 +154,14 @@ static void on_done(void *arg)
     if (kind == REPL_LEDGER_WRITE)
         wrote(l, lane);
     else
-        l->chore_ms = now_ms() + (lane->code ? AGENT__AGAIN_MS : 0);
+        l->chore_ms = now_ms() + (!lane->code ? 0 : l->revision ? AGENT__AGAIN_MS : CHORE_MS);
     if (kind == REPL_LEDGER_READ && !lane->code)
         repl_ledger_count(l->rows, lane->task.present, lane->task.number, &l->tally);
     l->opened |= kind == REPL_LEDGER_OPEN && !lane->code;
     l->tally.removed |= kind == REPL_LEDGER_DROP && !lane->code;
     l->news |= kind != REPL_LEDGER_WRITE;
+    if (kind == REPL_LEDGER_DROP && !lane->code)
+        l->member->swept_epoch = lane->epoch;
     gtm_free(lane->task.present);
     lane->task.present = NULL;
     tell(l);
@@ -222,6 +230,17 @@ static bool is_idle(const struct agent__ledger *l)
     return true;
 }
 
+/* What was needed while rows hung would go on taking the application's connections. */
+static void free_spare_lanes(struct agent__ledger *l)
+{
+    for (size_t i = LANES - 1; i > 0; i--) {
+        struct lane *lane = l->lanes[i];
+        if (lane && (lane->busy || now_ms() - lane->asked_ms <= ROW_MS || !free_lane(lane, 0)))
+            return;
+        l->lanes[i] = NULL;
+    }
+}
+
 /* --- what is due --- */
 
 static void write_row(struct agent__ledger *l, const struct repl_view *view, int me)
@@ -242,7 +261,9 @@ static void write_row(struct agent__ledger *l, const struct repl_view *view, int
     lane->task.member = l->tally.by_name ? repl_member_find(view->spec, l->answer) : names.writer;
     const struct repl_ledger_vantage *vantage = vantage_of(l);
     if (l->tally.by_name && vantage && lane->asked_ms >= l->answer_until_ms) {
-        memcpy(lane->server, vantage->server, sizeof(lane->server));
+        size_t at = ((size_t)(vantage - l->order.vantages) + l->turn) % l->order.vantages_count;
+        lane->turn = l->turn;
+        memcpy(lane->server, l->order.vantages[at].server, sizeof(lane->server));
         memcpy(lane->name, l->order.name, sizeof(lane->name));
     }
     l->rows[l->rows_count++] = (struct repl_row){
@@ -313,11 +334,11 @@ static void enter(struct agent__ledger *l, enum repl_ledger_phase phase)
     l->news = true;
 }
 
-/* When the order is gone, and the rows are, or are another's to remove. */
+/* When the order is gone, and the rows are, or are another's or the next order's to remove. */
 static bool is_over(const struct agent__ledger *l, const struct repl_view *view, int me)
 {
-    bool owes = me >= 0 && view->own->member == me && !l->tally.removed && !l->tally.none &&
-                now_ms() - l->heard_ms < REPL_LEDGER_HOLDS_MS;
+    bool owes =
+        me >= 0 && view->own->member == me && !l->tally.removed && !l->tally.none && !l->replaced;
     return !l->revision && !owes && !l->telling && is_idle(l);
 }
 
@@ -339,8 +360,9 @@ static void on_tick(void *arg)
     uint64_t next_ms = REPL_LEDGER_EVERY_MS - late_ms % REPL_LEDGER_EVERY_MS;
     l->tick_ms = now_ms() + next_ms;
     gtm_timer_start(l->timer, next_ms);
+    free_spare_lanes(l);
     if (now_ms() - l->heard_ms > REPL_LEDGER_HOLDS_MS && l->tally.phase != REPL_LEDGER_REMOVE) {
-        agent__say(l->tally.trouble, "its agent heard nothing of the drill for two minutes");
+        agent__say(l->tally.trouble, "its agent heard nothing of the drill for too long");
         l->tally.broken = !l->tally.counted;
         enter(l, REPL_LEDGER_REMOVE);
     }
@@ -373,6 +395,7 @@ static void begin(struct agent__member *m, const struct repl_ledger_order *order
     int64_t revision;
     if (!l)
         return; /* the drill says that this vantage is silent */
+    m->swept_epoch = 0;
     l->member = m;
     l->order = *order;
     l->timer = gtm_timer_new(m->agent->opts.loop, on_tick, l);
@@ -401,6 +424,18 @@ static void begin(struct agent__member *m, const struct repl_ledger_order *order
     gtm_timer_start(l->timer, 0);
 }
 
+/* Not while an operation runs: nothing is to stand before the first write. */
+static bool may_hold_rows(struct agent__member *m)
+{
+    struct repl_group group;
+    char why[REPL_TEXT_BYTES];
+    const struct repl_database *db = &m->reporter.latest.db;
+    bool writer = m->reporter.has_latest && db->role == REPL_PRIMARY && db->set_up;
+    int me = writer && m->driver->ledger ? agent__admit(m, &group, why) : REPL_NOBODY;
+    const struct repl_own *own = me < 0 ? NULL : group.view.own;
+    return own && own->member == me && own->epoch > m->swept_epoch && !own->operation[0];
+}
+
 void agent__ledger_changed(struct agent__member *m)
 {
     struct repl_ledger_order order = {0};
@@ -408,12 +443,15 @@ void agent__ledger_changed(struct agent__member *m)
     int64_t revision = 0;
     bool stands = read_key(m, repl_key(m->config->group, REPL_LEDGER, NULL, key),
                            repl_ledger_order_fields, &order, &revision);
-    if (stands && !m->ledger && m->driver && m->agent->opts.client)
+    if (!stands)
+        order = (struct repl_ledger_order){0};
+    if (!m->ledger && m->driver && m->agent->opts.client && (stands || may_hold_rows(m)))
         begin(m, &order);
     struct agent__ledger *l = m->ledger;
     if (!l)
         return;
-    if (!stands || strcmp(order.operation, l->order.operation) != 0) {
+    l->replaced = stands && strcmp(order.operation, l->order.operation) != 0;
+    if (!stands || l->replaced) {
         revision = 0;
         order.phase = REPL_LEDGER_REMOVE;
     }

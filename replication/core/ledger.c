@@ -49,15 +49,18 @@ const struct gtm_codec_field repl_ledger_tally_fields[] = {
 void repl_ledger_count(const struct repl_row *rows, const bool *present, size_t count,
                        struct repl_ledger_tally *tally)
 {
-    uint32_t first_ms[REPL_LEDGER_COUNT] = {0};
+    uint32_t first_ms = 0;
+    bool losing = false; /* no row was kept since the last that was lost */
     for (size_t n = 0; n < count; n++) {
         struct repl_ledger_sum *sum = &tally->sums[rows[n].phase];
         sum->unanswered_kept += rows[n].fate == REPL_ROW_UNANSWERED && present[n];
+        losing &= !present[n];
         if (rows[n].fate != REPL_ROW_ACKNOWLEDGED || present[n])
             continue;
-        if (sum->lost++ == 0)
-            first_ms[rows[n].phase] = rows[n].asked_ms;
-        sum->lost_ms = rows[n].asked_ms - first_ms[rows[n].phase];
+        if (sum->lost++ == 0 && !losing)
+            first_ms = rows[n].asked_ms;
+        losing = true;
+        sum->lost_ms = rows[n].asked_ms - first_ms;
     }
     tally->counted = true;
 }

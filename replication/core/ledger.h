@@ -3,8 +3,8 @@
  * The ledger of a drill: agents write numbered rows as clients of their region would, and look
  * afterwards which of the acknowledged ones are there. Its documents, and the count. Pure.
  *
- *     group/<g>/ledger                 the order, by the drill; void two minutes after its last
- * write group/<g>/member/<name>/ledger   the tally, by that agent
+ *     group/<g>/ledger                 the order, by the drill; void when it is not renewed
+ *     group/<g>/member/<name>/ledger   the tally, by that agent
  */
 #ifndef GTM_REPLICATION_CORE_LEDGER_H
 #define GTM_REPLICATION_CORE_LEDGER_H
@@ -14,7 +14,7 @@
 
 #define REPL_LEDGER              "ledger"
 #define REPL_LEDGER_EVERY_MS     250u
-#define REPL_LEDGER_HOLDS_MS     120000u
+#define REPL_LEDGER_HOLDS_MS     110000u /* so that its rows are gone within two minutes */
 #define REPL_LEDGER_VANTAGES_MAX 8
 
 /* Rows are written in the first four. */
@@ -46,7 +46,7 @@ struct repl_ledger_sum {
     uint64_t unanswered;     /* sent, and no word came: never counted as lost */
     uint64_t from_ms, to_ms; /* the longest time without writes lies between these */
     /* Once it is counted: */
-    uint64_t lost, lost_ms; /* from the first of them to the last */
+    uint64_t lost, lost_ms; /* from the first of them, in whichever phase, to the last */
     uint64_t unanswered_kept;
 };
 struct repl_ledger_tally {

@@ -7,14 +7,14 @@
 #include <stdio.h>
 
 /* SET_UP has made sure that the schema is a superuser's. */
-static const char open_sql[] = "DROP TABLE IF EXISTS gtm.ledger;" PG_LEDGER_TABLE
-                               "GRANT SELECT, INSERT ON gtm.ledger TO " PG_ROLE;
+static const char open_sql[] =
+    PG_LEDGER_DROP PG_LEDGER_TABLE "GRANT SELECT, INSERT ON gtm.ledger TO " PG_ROLE;
 
-/* A commit that waits for voters keeps its session, whether or not we wait for it. A few of those
- * are enough: more would take the application's connections. */
+/* A commit that waits for voters or its disk keeps its session, whether or not we wait for it. A
+ * few of those are enough: more would take the application's connections. */
 #define ROW_SQL                                                                          \
     "INSERT INTO gtm.ledger SELECT $1, %zu WHERE (SELECT count(*) FROM pg_stat_activity" \
-    " WHERE application_name = '" PG_LEDGER_NAME "' AND wait_event = 'SyncRep') < 8 RETURNING n"
+    " WHERE application_name = '" PG_LEDGER_NAME "' AND state = 'active') <= 16 RETURNING n"
 
 /* With the server's own synchronous_commit, as a client. It is kept, as a pool would keep it: a
  * login for each row takes so much time of the processor that it would be what is measured. */
@@ -28,8 +28,7 @@ static void connect_client(struct pg *pg, int member)
     pg_disconnect(pg);
     if (!pg_conninfo(pg, member, PG_LEDGER_NAME, conninfo))
         return;
-    gtm_buf_addf(&buf, "hostaddr='' password='' %s options='-c search_path=pg_catalog,pg_temp'",
-                 conninfo);
+    gtm_buf_addf(&buf, "hostaddr='' password='' %s options='" PG_LEDGER_OPTIONS "'", conninfo);
     pg->session.conn = pg_open(pg, &buf);
 }
 
@@ -39,7 +38,8 @@ static bool write_row(struct pg *pg, PGconn *conn, struct repl_ledger_task *task
     snprintf(sql, sizeof(sql), ROW_SQL, task->number);
     PGresult *r = pg_query(pg, conn, sql, task->book);
     task->unanswered = !r && (pg->err.code != GTM_ESTATE || PQstatus(conn) != CONNECTION_OK);
-    bool ok = r && (PQntuples(r) == 1 || pg_fail(pg, GTM_ESTATE, "earlier rows wait for voters"));
+    bool ok = r && (PQntuples(r) == 1 ||
+                    pg_fail(pg, GTM_ESTATE, "earlier rows wait for voters or the disk"));
     PQclear(r);
     return ok;
 }
@@ -72,9 +72,8 @@ bool pg_ledger(struct pg *pg, struct repl_ledger_task *task)
 {
     if (task->kind == REPL_LEDGER_OPEN || task->kind == REPL_LEDGER_DROP) {
         pg_disconnect(pg);
-        bool ok = pg_survey(pg) &&
-                  pg_do(pg, task->kind == REPL_LEDGER_OPEN ? open_sql
-                                                           : "DROP TABLE IF EXISTS gtm.ledger");
+        bool ok =
+            pg_survey(pg) && pg_do(pg, task->kind == REPL_LEDGER_OPEN ? open_sql : PG_LEDGER_DROP);
         pg_disconnect(pg);
         return ok;
     }

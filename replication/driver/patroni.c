@@ -71,16 +71,15 @@ static int prepare(void *store, const struct repl_call *call, struct gtm_error *
     return leave(pt, pt_do(pt, "CHECKPOINT"), err);
 }
 
-static const char open_sql[] = PG_MAKE_SCHEMA "DROP TABLE IF EXISTS gtm.ledger;" PG_LEDGER_TABLE;
+static const char open_sql[] = PG_MAKE_SCHEMA PG_LEDGER_DROP PG_LEDGER_TABLE;
 
 static bool keep_ledger(struct pt *pt, struct repl_ledger_task *task)
 {
     struct pg *pg = &pt->pg;
     if (task->kind == REPL_LEDGER_OPEN || task->kind == REPL_LEDGER_DROP) {
         pg_disconnect(pg);
-        bool good = pt_survey(pt) &&
-                    pt_do(pt, task->kind == REPL_LEDGER_OPEN ? open_sql
-                                                             : "DROP TABLE IF EXISTS gtm.ledger");
+        bool good =
+            pt_survey(pt) && pt_do(pt, task->kind == REPL_LEDGER_OPEN ? open_sql : PG_LEDGER_DROP);
         pg_disconnect(pg);
         return good;
     }

@@ -438,7 +438,15 @@ bool pg_has_new_address(struct pg *pg, const struct repl_database *db);
 void pg_end_lookup(struct pg *pg);
 
 /* --- ledger.c --- */
-#define PG_LEDGER_TABLE "CREATE TABLE gtm.ledger (book text, n bigint, PRIMARY KEY (book, n));"
+/* The owner may have had a schema and a table of these names. */
+#define PG_LEDGER_DROP                                                                        \
+    "DO $$BEGIN IF (SELECT array_agg(attname::text ORDER BY attnum) = '{book,n}' FROM "       \
+    "pg_attribute"                                                                            \
+    " WHERE attrelid = to_regclass('gtm.ledger') AND attnum > 0) THEN DROP TABLE gtm.ledger;" \
+    " END IF; END$$;"
+/* A row that waits for a lock would keep its session after we have given it up. */
+#define PG_LEDGER_OPTIONS "-c search_path=pg_catalog,pg_temp -c lock_timeout=1000"
+#define PG_LEDGER_TABLE   "CREATE TABLE gtm.ledger (book text, n bigint, PRIMARY KEY (book, n));"
 bool pg_ledger(struct pg *pg, struct repl_ledger_task *task);
 /* WRITE and READ, in pg->session.conn, which ends if they fail. */
 bool pg_ledger_rows(struct pg *pg, struct repl_ledger_task *task);

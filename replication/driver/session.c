@@ -186,8 +186,7 @@ PGconn *pg_connect_by(struct pg *pg, const struct repl_member *member, const str
     add_option(&buf, "user", login->user);
     add_option(&buf, "password", login->password);
     add_option(&buf, "application_name", as_client ? PG_LEDGER_NAME : PG_AGENT_NAME);
-    add_option(&buf, "options",
-               as_client ? "-c search_path=pg_catalog,pg_temp" : OPTIONS SUPERUSER_OPTIONS);
+    add_option(&buf, "options", as_client ? PG_LEDGER_OPTIONS : OPTIONS SUPERUSER_OPTIONS);
     for (const PQconninfoOption *o = options; o->keyword; o++)
         if (o->val && is_passed_on(o->keyword) && !(login->host && pg_same(o->keyword, "hostaddr")))
             add_option(&buf, o->keyword, o->val);

@@ -7,16 +7,18 @@ import time
 import pytest
 
 import gtmctl
+from certs import API_PORT, Certs, ask
 from cluster_harness import Cluster
 from drill_world import NEVER, begin, end, reach, report
 from group_harness import AUTO, GROUP, Group
 from group_servers import send
-from group_world import fixture_group, fixture_writer, long, nothing_changes  # noqa: F401
+from group_world import fixture_group, fixture_writer, frozen, long, nothing_changes  # noqa: F401
 from harness import wait_for
 from lengths import LONG
 from test_api import check
 
 DRILL = {"name": "weekly", "level": "switchover", "with": {"region": "next"}, "schedule": NEVER, "duration": "1s", "target": "60s"}
+REASON = "Büro, alert of 03:14:07: 'writes hang'"  # as a finding with its place, whose quotes gtmd hides from other hosts
 AWAY_S = 40  # for a test to act in, and then to end it; a drill begins to leave after 0.15 of that
 
 
@@ -26,8 +28,15 @@ def intent(group, failover=AUTO, rto="60s", **keys):
 
 
 @pytest.fixture(scope="module", name="shared")
-def fixture_shared():
-    with Cluster(nodes=1) as world, Group(world) as group:
+def fixture_shared(tmp_path_factory):
+    world, certs = Cluster(nodes=1), Certs(tmp_path_factory.mktemp("certs"))
+    first = world.nodes[0]
+    certs.node(first.region, first.name)
+    certs.user("viewer", "auditor")
+    tls = "listen: \"{}:{}\", tls: {{ca: {}, cert: {}, key: {}}}".format(first.address, API_PORT, certs.ca, *certs.pair(first.name))
+    first.write("node.yaml", first.node_text.replace("api: {", f"api: {{{tls}, "))
+    with world, Group(world, settings="fsync = on\n" if LONG else "") as group:  # or no failover is proven
+        group.certs = certs
         for host in group.hosts:
             host.agent.start()
         world.apply(intent(group))
@@ -62,6 +71,11 @@ def away(group, node):
     return run
 
 
+def over(node, run):
+    """Its report, with whichever outcome."""
+    return wait_for(lambda: (r := report(node, run)).get("ended") and r, "the report", 120, 0.1)
+
+
 def moves(group, run):
     """The oldest first."""
     return [(o["from"], o["to"], o["state"]) for o in reversed(group.operations()) if o["parent"] == run]
@@ -72,7 +86,7 @@ def measures(done):
 
 
 def nothing_is_left(group):
-    wait_for(lambda: not [k for k in group.etcd.keys(f"group/{GROUP}/") if k.endswith(("ledger", "evidence"))], "the store is clean")
+    wait_for(lambda: not [k for k in group.etcd.keys(f"group/{GROUP}/") if "/ledger" in k or "/evidence" in k], "the store is clean")
     wait_for(lambda: group.primary().value("SELECT to_regclass('gtm.ledger') IS NULL"), "the table is gone")
 
 
@@ -89,10 +103,17 @@ def export(group, which):
     return ran.out
 
 
+def from_afar(group, path):
+    """As an auditor gets it, over TLS."""
+    reply = ask(group.world.nodes[0].address, group.certs.ca, group.certs.pair("auditor"), path=path)
+    assert reply.status == 200, reply.body
+    return reply.body
+
+
 def test_a_writer_moves_and_comes_home_twice(group, node):
     home = group.primary()
     for _ in range(2 if LONG else 1):
-        run = start(group, node)
+        run = start(group, node, reason=REASON)
         done = end(node, run, "PASS")
         (_, there, _), _ = made = moves(group, run)
         assert made == [(home.name, there, "DONE"), (there, home.name, "DONE")] and group[there].region != home.region
@@ -111,6 +132,7 @@ def test_a_writer_moves_and_comes_home_twice(group, node):
     print(node.ctl("drill", "report", run).out)
     assert "cool_since_ms" not in json.dumps(group.etcd.get(f"group/{GROUP}/own"))
     assert verify(export(group, GROUP))["handover"] == "holds"
+    assert gtmctl.run("drill", "report", "-f", "-", stdin=from_afar(group, f"/drill-reports/{run}")).code == 0
     assert "only a failover or switchover" in group.ctl("operation", "export", run).err
 
 
@@ -172,10 +194,12 @@ def test_a_real_failover_is_not_fought_and_its_certificate_is_checked_offline(gr
     assert verify(text.replace("operation done", "operation dune"), code=1)["chain"] == "false"
     chain.write_text(chain.read_text().replace("operation done", "operation dune"))
     assert verify(text, "-f", str(chain), code=1)["genuine"] == "false"
-    for wrong, cause in ((text[:len(text) // 2], "export it again"), ("{}", "no certificate"), ("", "export it again")):
+    for wrong, cause in ((text[:len(text) // 2], "export it again"), ("{}", "no certificate"), ("", "export it again"),
+                         (json.dumps(json.loads(text), sort_keys=True), "keys were sorted")):
         ran = gtmctl.run("operation", "verify", "-", stdin=wrong)
         assert ran.code == 1 and cause in ran.err, ran.err
     assert gtmctl.run("operation", "verify", str(tmp_path / "none")).code == 4
+    assert gtmctl.run("operation", "verify", "-", "-f", "-", stdin=text).code == 2
     assert group.ctl("operation", "export", "nothing").code == 4
 
 
@@ -188,7 +212,7 @@ def test_a_drill_whose_leaders_die_begins_nothing_twice(group, node, writer):
         leader = world.wait_leader()
         leader.kill()
         world.start_region(leader.region)
-    done = wait_for(lambda: (r := report(world.nodes[0], run)).get("ended") and r, "the report", 120, 0.1)
+    done = over(world.nodes[0], run)
     assert done["outcome"] != "FAIL" and [m[2] for m in moves(group, run)] == ["DONE"] * 2 and group.primary() is home
     nothing_is_left(group)
 
@@ -237,11 +261,13 @@ def test_a_move_that_has_closed_nothing_gives_way(group, node, word):
 
 
 @long
-def test_rows_that_are_gone_are_counted(group, node):
+def test_rows_that_are_gone_are_counted_and_no_rpo_allows_that(group, node):
+    group.world.apply(intent(group, rto="60s, rpo: 1m"))
     run = start(group, node, duration_s=10)
     reach(node, run, "soak")
     group.primary().sql("DELETE FROM gtm.ledger WHERE ctid IN (SELECT ctid FROM gtm.ledger ORDER BY n DESC OFFSET 3 LIMIT 2)")
     assert measures(end(node, run, "FAIL", "acknowledged rows lost"))["acknowledged rows lost"]["actual"] == 2
+    group.world.apply(intent(group))
 
 
 @long
@@ -272,3 +298,101 @@ def test_a_vantage_that_forgets_is_not_green(group, node):
     home.agent.start()
     assert "was restarted" in " ".join(end(node, run, "INCONCLUSIVE")["not_exercised"]) and group.primary() is home
     nothing_is_left(group)
+
+
+@long
+def test_a_certificate_is_whole_over_tls_and_says_what_voids_it(group, node):
+    old = group.primary()
+    old.sql("CREATE ROLE batch; ALTER ROLE batch SET synchronous_commit = off")
+    try:
+        wait_for(lambda: "commit_override" in group.etcd.get(f"group/{GROUP}/member/{old}"), "its agent has found that", 90, 0.5)
+        group.run("failover", "--force", "--reason", REASON)
+        claims = verify(from_afar(group, f"/operations/{GROUP}/certificate"), code=9)
+        assert (claims["chain"], claims["evidence"], claims.get("settings")) == ("holds", "holds", "unproven")
+    finally:
+        group.wait_whole().sql("DROP ROLE batch")
+
+
+@long
+def test_a_way_home_that_gives_up_is_tried_again(group, node):
+    home = group.primary()
+    run = start(group, node, duration_s=15)
+    reach(node, run, "soak")
+    checkpointer = group.wait_whole().value("SELECT pid FROM pg_stat_activity WHERE backend_type = 'checkpointer'")
+    send([checkpointer], signal.SIGSTOP)
+    try:
+        wait_for(lambda: len(moves(group, run)) == 2, "the way home waits for its checkpoint", 60, 0.2)
+        with frozen(home.agent):
+            wait_for(lambda: moves(group, run)[1][2] == "ABORTED", "it gives up", every_s=0.2)
+    finally:
+        send([checkpointer], signal.SIGCONT)
+    end(node, run, "FAIL", "way home")
+    assert group.primary() is home and moves(group, run)[-1][2] == "DONE"
+
+
+@long
+def test_no_writer_is_brought_into_a_region_that_is_down(group, node):
+    home = group.primary()
+    run = away(group, node)
+    group.wait_whole()
+    group.world.webs[home.region].set("stopped")
+    try:
+        wait_for(lambda: (r := report(node, run)).get("ended") or f"{home.region} is down" in (r["waits"] or ""), "it waits", 90, 0.2)
+        assert group.primary() is not home
+    finally:
+        group.world.webs[home.region].set("ok")
+    end(node, run, "ABORTED")
+    assert group.primary() is home
+
+
+@long
+def test_a_table_that_was_left_goes_with_the_next_agent_or_primary(group):
+    for change in (lambda: (group.primary().agent.stop(), group.primary().agent.start()), lambda: group.run("switchover")):
+        group.wait_whole().sql("CREATE TABLE gtm.ledger (book text, n bigint)")
+        change()
+        nothing_is_left(group)
+
+
+@long
+def test_an_owners_table_of_that_name_is_not_dropped(group, node):
+    home = group.primary()
+    home.sql("CREATE TABLE gtm.ledger AS SELECT 100 AS euros")
+    try:
+        end(node, start(group, node), "INCONCLUSIVE", "no row was written")
+        assert home.value("SELECT euros FROM gtm.ledger") == 100
+    finally:
+        group.primary().sql("DROP TABLE IF EXISTS gtm.ledger")
+
+
+@long
+def test_a_region_whose_agent_is_silent_is_named(group, node):
+    silent = group.standbys()[-1]
+    silent.agent.stop()
+    group.wait(lambda g: g["settled"] and silent.name not in g["voters"], "it is no voter any more")
+    done = over(node, start(group, node))
+    assert f"{GROUP}: writes from {silent.region}: no agent was heard there" in done["not_exercised"], done["verdict"]
+
+
+@long
+def test_a_name_server_that_ends_is_no_time_without_writes(group, node):
+    run = away(group, node)
+    other = next(n for n in group.world.nodes if n is not node and n is not group.world.wait_leader())
+    other.kill()
+    assert node.post("/drills/abort", {}).status < 300
+    assert measures(over(node, run))["time without writes, coming home"]["ok"]
+
+
+@long
+def test_a_ledger_that_was_held_up_gives_its_connections_back(group, node):
+    run = away(group, node)
+    primary = group.wait_whole()
+
+    def sessions():
+        return primary.value("SELECT count(*) FROM pg_stat_activity WHERE application_name = 'gtm ledger'")
+    try:
+        most = primary.value("LOCK gtm.ledger; SELECT pg_sleep(7); SELECT count(*) FROM pg_locks WHERE NOT granted")
+        assert 0 < most <= 8 * len(group.hosts)
+        wait_for(lambda: sessions() <= 2 * len(group.hosts), "each vantage keeps a connection or two", 15, 0.2)
+    finally:
+        node.post("/drills/abort", {})
+    end(node, run, "ABORTED")
