@@ -130,13 +130,18 @@ static enum gtm_look_word look_baseline(struct policy_drill *d, struct gtm_look 
     return done(look, "leave", d->text);
 }
 
+static const char *found(const struct policy_drill *d)
+{
+    return d->text[0] || d->level >= GTM_DRILL_ISOLATED ? d->text : "this level touches nothing";
+}
+
 static enum gtm_look_word look_leave(struct policy_drill *d, struct gtm_look *look)
 {
     if (d->outcome)
         return done(look, "return", d->why);
     if (d->parts != GTM_LOOK_DONE)
         return waits(look, d->text);
-    return done(look, gtm_drill_moves(d->level) ? "soak" : "return", d->text);
+    return done(look, gtm_drill_moves(d->level) ? "soak" : "return", found(d));
 }
 
 static enum gtm_look_word look_soak(struct policy_drill *d, struct gtm_look *look)
@@ -158,7 +163,7 @@ static void fail(struct policy_drill *d, const char *what, const char *text)
 static enum gtm_look_word look_return(struct policy_drill *d, struct gtm_look *look)
 {
     if (d->parts == GTM_LOOK_DONE)
-        return done(look, "verify", d->text);
+        return done(look, "verify", found(d));
     if (d->parts == GTM_LOOK_STUCK && d->given_up) {
         fail(d, "not put back", d->text);
         return done(look, "report", d->why);

@@ -192,7 +192,8 @@ static void report(struct drills__run *run, struct gtm_json *own)
                      "drill, or has a policy nowhere else to go?",
                      run->op.from, figure(run, "/scouts/ttl_ms") / 1000);
     drills__left_out(run, "long-lived connections, and clients that keep an answer beyond its TTL");
-    drills__left_out(run, "people: nobody had to notice or decide anything");
+    if (!run->conf.plan) /* which may have asked for approvals */
+        drills__left_out(run, "people: nobody had to notice or decide anything");
 }
 
 const struct drills__part drills__scouts = {"scouts", applies,   precheck, NULL,

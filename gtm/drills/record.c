@@ -319,7 +319,8 @@ void drills__record_show(struct gtm_json *record, const struct gtm_operation *op
         gtm_json_add_time(line, "ended", s->ended_ms);
         gtm_json_add_figure(line, "took_ms",
                             s->ended_ms ? (double)drills__record_spent_ms(record, s->name) : -1);
-        gtm_json_add_str(line, "found", s->found);
+        bool last = s + 1 == op->steps + op->steps_count && gtm_operation_ended(op);
+        gtm_json_add_str(line, "found", last && !s->found[0] ? op->why : s->found);
     }
     gtm_json_without(record, "spent_ms");
 }

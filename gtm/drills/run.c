@@ -186,7 +186,11 @@ void drills__ask_parts(struct drills__run *run)
 static void on_written(void *arg, const struct gtm_store_result *result)
 {
     struct gtm_drills *room = arg;
+    struct drills__run *run = NULL;
     char id[GTM_OPERATION_ID_BYTES];
+    /* A new step is timed from here, not from its first turn. */
+    if (!result->code && !drills__run_read(room, &run))
+        drills__run_free(run);
     /* What cannot be noted cannot be measured either: users come home first. A store that is silent
      * may only be electing a leader; if it stays so, the order ends by itself. */
     if (result->code && result->code != GTM_ECONFLICT && result->code != GTM_ETIMEOUT &&

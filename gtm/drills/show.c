@@ -65,7 +65,8 @@ static struct gtm_json *item_of(const struct gtm_drills *room, struct drills__en
     gtm_json_add_str(item, "name", conf->name);
     gtm_json_add_str(item, "level", gtm_drill_level_words[conf->level]);
     gtm_json_add_str(item, "plan", conf->plan ? conf->plan : GTM_DRILL_EVACUATE);
-    gtm_json_add_str(item, "region", or_null(conf->region));
+    gtm_json_add_str(item, "region",
+                     or_null(conf->region[0] ? conf->region : drills__region(room, entry, 0)));
     gtm_json_add_str(item, "next_region", or_null(drills__region(room, entry, 0)));
     gtm_json_add_str(item, "schedule", conf->schedule);
     gtm_json_add_str(item, "timezone", conf->timezone);

@@ -57,7 +57,8 @@ def test_a_pass_is_measured_and_leaves_the_world_as_it_was(node):
 
 def test_a_signal_without_data_begins_nothing_and_one_beyond_its_bound_ends_it(node):
     done = end(node, begin(node, "watched"), "PRECHECK_FAILED", "signal errors has no data")
-    assert steps(done) == "precheck report" and "PRECHECK_FAILED" in problems(node, "DrillFailed")[0]["detail"]
+    assert steps(done) == "precheck report" and "no data" in done["timeline"][1]["found"]
+    assert "PRECHECK_FAILED" in problems(node, "DrillFailed")[0]["detail"]
     ctl(node, "signal", "push", "errors", "0.001")
     run = soaking(node, "watched")
     assert "gtmctl drill abort" in problems(node, "DrillRuns")[0]["hint"]
@@ -74,6 +75,7 @@ def test_a_freeze_holds_a_run_by_hand_too(node):
 def test_regions_take_turns_and_a_dry_run_moves_nobody(node):
     done = [end(node, begin(node, "turns"), "PASS") for _ in range(4)]
     assert [d["region"] for d in done] == ["us-east", EU, "ap-south", "us-east"] and done[0]["scouts"] is None
+    assert [s["found"] for s in done[0]["timeline"][1:3]] == ["this level touches nothing"] * 2 and done[0]["timeline"][1]["took_ms"] > 0
     assert [r["id"] for r in done[3]["last_runs"]] == [d["id"] for d in done[2::-1]]
 
 

@@ -87,6 +87,8 @@ static void check_comes_home(const struct node *n)
                  sim.now - sim.renewed_ms);
     if (n->on && back_ms && sim.now > back_ms + hold_ms + SLACK_MS)
         sim_fail(COMES_HOME, "%s obeys the order long after the way back began", n->name);
+    if (n->on && sim.store_full && only_trouble(T_STORE_FULL) && sim.now > sim.full_ms + ABORT_MS)
+        sim_fail(COMES_HOME, "%s obeys the order beside a store that is full", n->name);
     uint64_t from_ms = n->since_ms > n->awake_ms ? n->since_ms : n->awake_ms;
     if (!n->on && sim.id[0] && !(sim.befallen & REAL) && sim.now > from_ms + RAMP_MS + 2000 &&
         node_share(n, DRILLED) < GTM_SHARE_FULL)

@@ -207,6 +207,8 @@ static void on_second(void *arg)
     for (int e = 0; e < NODES; e++)
         probe(n, e);
     gtm_verdicts_second(n->verdicts, NULL);
+    if (sim.store_full && store_reached(n))
+        gtm_practice_end_here(n->operations, "the store is full");
     gtm_operations_second(n->operations);
     gtm_drills_second(n->drills);
 }

@@ -110,7 +110,7 @@ static int judge(const struct request *r)
 {
     for (const struct gtm_store_change *c = r->changes; c < r->changes + r->count; c++) {
         const struct change *there = table_get(&sim.store, c->key);
-        if (c->kind == GTM_STORE_PUT && sim.store_full)
+        if (sim.store_full) /* also what only deletes: each commit writes its slot */
             return GTM_ENOSPACE;
         if (c->expect != GTM_STORE_ANY && c->expect != (there ? there->revision : 0))
             return GTM_ECONFLICT;

@@ -163,6 +163,7 @@ static void strike_machines(struct planned *p, struct node *any, uint64_t lasts_
         p->victim = any;
     p->victim->cut |= t == T_OWNER_CUT || t == T_REPLAY;
     sim.store_full |= t == T_STORE_FULL;
+    sim.full_ms = t == T_STORE_FULL ? sim.now : sim.full_ms;
 }
 
 static void strike(void *arg)

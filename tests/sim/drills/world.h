@@ -143,7 +143,7 @@ struct world {
     uint64_t duration_ms;
     unsigned troubles, befallen; /* sets of enum trouble: planned; so far */
     uint64_t healed_ms;          /* the last of them is over then */
-    uint64_t aborted_ms, ordered_ms, failed_ms;
+    uint64_t aborted_ms, ordered_ms, failed_ms, full_ms;
 
     /* The drill, as the store has it. */
     char id[GTM_OPERATION_ID_BYTES];
