@@ -20,6 +20,7 @@
 #include <string.h>
 
 #define TRIES_MAX 5
+#define SETTLE_MS 10000
 #define HOLD_MS   25000 /* less than gtmctl waits for an answer */
 
 struct move {
@@ -381,13 +382,26 @@ static void on_woken(void *arg, bool serves)
     move_free(m);
 }
 
+/* Standbys take a moment to follow the primary that the drill has made. */
+static bool is_settling(const struct move *m, const struct repl_world *world)
+{
+    const struct repl_own *own = world->view->own;
+    struct repl_plan plan;
+    if (!m->held_ms || own->operation[0] || world->view->wall_ms - own->since_ms > SETTLE_MS ||
+        strcmp(m->to, repl_member_name(world->view->spec, own->member)) == 0)
+        return false;
+    repl_plan(world, &(struct repl_request){.machine = m->machine, .to = m->to}, &plan);
+    return m->machine == &repl_switchover && plan.blocked;
+}
+
 /* True: it is taken up again later. */
 static bool hold(struct move *m, const struct repl_world *world)
 {
     const struct repl_view *view = world->view;
     const struct repl_own *own = view->own;
-    if (!m->machine || !own->practice || repl_gives_way(own) || !view->linked_ms ||
-        (world->op && world->op->state == GTM_OPERATION_PARKED))
+    bool drilled = own->practice && !repl_gives_way(own) &&
+                   !(world->op && world->op->state == GTM_OPERATION_PARKED);
+    if (!m->machine || !view->linked_ms || !(drilled || is_settling(m, world)))
         return false;
     if (!m->held_ms) {
         m->held_ms = view->now_ms;

@@ -5,7 +5,7 @@
 #ifndef GTM_GROUPS_GROUP_NOW_H
 #define GTM_GROUPS_GROUP_NOW_H
 
-#include "gtm/operations/limits.h"
+#include "gtm/operations/operations.h"
 
 struct policy_survey;
 

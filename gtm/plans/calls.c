@@ -9,7 +9,6 @@
 #include "gtm/base/mem.h"
 #include "gtm/base/spawn.h"
 #include "gtm/model/schema/schema_forms.h"
-#include "gtm/operations/practice.h"
 #include "gtm/plans/plans_int.h"
 
 #include <stdio.h>

@@ -9,7 +9,6 @@
 #include "gtm/base/fs.h"
 #include "gtm/base/map.h"
 #include "gtm/base/mem.h"
-#include "gtm/operations/practice.h"
 #include "gtm/plans/plans_int.h"
 
 #include <stdio.h>

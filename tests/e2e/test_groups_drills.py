@@ -239,6 +239,17 @@ def test_an_operators_move_or_drain_is_not_undone(group, node):
 
 
 @long
+def test_an_operators_switchover_runs_right_after_the_drills(group, node):
+    third, run = group.hosts[2], start(group, node, duration_s=AWAY_S)
+    own = wait_for(lambda: (o := json.loads(group.etcd.get(f"group/{GROUP}/own")))["state"] != "ACTIVE" and o, "the drill has claimed it", 90, 0.01)
+    third = group.hosts[1] if third.name in (own.get("next"), own["member"]) else third
+    taken = node.post(f"/groups/{GROUP}/switchover", {"to": third.name})
+    assert taken.status == 202, taken.body
+    end(node, run, "ABORTED")
+    assert group.wait_whole() is third and [state for _, _, state in moves(group, run)] == ["DONE"]
+
+
+@long
 @pytest.mark.parametrize("word", ["abort", "failover"])
 def test_a_move_that_has_closed_nothing_gives_way(group, node, word):
     home = group.primary()
