@@ -1246,7 +1246,7 @@ components:
               reported: {$ref: "#/components/schemas/Time"}
               trouble: {type: [string, "null"], description: "why its clients may not follow a move"}
         lineage: {type: array, items: {$ref: "#/components/schemas/Epoch"}, description: "of the last 20 epochs, oldest first"}
-        driver: {type: [string, "null"], description: "postgresql or redis. Of Redis, `timeline` is a generation and a position an offset"}
+        driver: {type: [string, "null"], description: "postgresql, redis, exec or patroni. Of all but the first, `timeline` is a generation; of Redis and exec a position is a number"}
         mode: {enum: [synchronous, asynchronous, null]}
         failover_mode: {enum: [auto, approve, manual, null]}
         strict: {type: [boolean, "null"]}
@@ -1372,7 +1372,7 @@ components:
         maintenance: {type: boolean}
         rebuilt: {type: boolean, description: "its agent has made a copy since the last rebuild was ordered"}
         rebuilding: {type: boolean, description: "by an operator's word"}
-        braked: {type: [boolean, "null"], description: "of a primary: who starts it gets a standby"}
+        braked: {type: [boolean, "null"], description: "of a primary: who starts it gets a standby. Null with the drivers exec and patroni"}
         guarded: {type: [boolean, "null"]}
         guard_trouble: {type: [string, "null"], description: "why no guard holds it, where one should"}
     Tail:

@@ -139,6 +139,8 @@ static const char *stream_word(const struct repl_report *now)
         return "unknown";
     if (now->db.role == REPL_PRIMARY)
         return NULL;
+    if (repl_unseen(now))
+        return "unknown";
     if (now->db.role != REPL_STANDBY || now->db.upstream == REPL_NOBODY)
         return now->sealed ? "sealed" : "none";
     return now->db.streaming ? "streaming" : "stalled";
@@ -166,7 +168,8 @@ static void add_care(struct gtm_json *one, const struct repl_view *view, int m)
     gtm_json_add_bool(one, "rebuilt",
                       view->own->rebuilds && view->reports[m] &&
                           view->reports[m]->rebuilds == view->own->rebuilds);
-    add_flag(one, "braked", now && now->db.writer, now && now->db.braked);
+    add_flag(one, "braked", now && now->db.writer && !repl_traits(view->spec)->managed,
+             now && now->db.braked);
     add_flag(one, "guarded", now, now && now->guarded != REPL_KEEP);
     gtm_api_add_text(one, "guard_trouble", now ? now->guard_trouble : NULL);
 }
@@ -190,7 +193,7 @@ static void add_member(struct gtm_json *list, const struct repl_view *view, int 
     gtm_json_add_str(one, "role", repl_role_words[now ? now->db.role : REPL_UNKNOWN]);
     gtm_json_add_str(one, "last_role", last ? repl_role_words[last->db.role] : NULL);
     gtm_json_add_str(one, "last_position",
-                     last && last->db.position.timeline
+                     last && last->db.position.timeline && !repl_unseen(last)
                          ? repl_place_text(view->spec, last->db.position, text)
                          : NULL);
     gtm_json_add_bool(one, "voter", view->sync->database.voters & repl_bit(m));
@@ -199,7 +202,7 @@ static void add_member(struct gtm_json *list, const struct repl_view *view, int 
     add_flag(one, "sound", now, now && now->sound);
     add_flag(one, "sealed", now, now && now->sealed);
     gtm_api_add_figure(one, "timeline", position.timeline, position.timeline);
-    add_position(one, "position", view->spec, position);
+    add_position(one, "position", view->spec, repl_unseen(now) ? none : position);
     gtm_api_add_member(one, "upstream", view->spec,
                        now && now->db.role == REPL_STANDBY ? now->db.upstream : REPL_NOBODY);
     gtm_json_add_str(one, "stream", stream_word(now));
@@ -248,6 +251,8 @@ static const char *ailment(const struct repl_view *view, int m)
         return NULL;
     if (view->own->rebuilding & repl_bit(m))
         return "it is to be rebuilt";
+    if (repl_unseen(now))
+        return "its program has no look, so nobody knows whether it follows";
     if (gtm_group_handed_over(view, m))
         return "it has handed over, and follows in a moment";
     if (now->db.role != REPL_STANDBY || !now->db.streaming || !seen->connected)

@@ -73,9 +73,15 @@ int ctl_replication_list(struct ctl *ctl)
 
 /* ---- members ---- */
 
-static bool is_redis(const struct gtm_json *group)
+static bool has_driver(const struct gtm_json *group, const char *driver)
 {
-    return strcmp(gtm_json_str(group, "driver", ""), "redis") == 0;
+    return strcmp(gtm_json_str(group, "driver", ""), driver) == 0;
+}
+
+/* Somebody else runs it: gtm has no brake in it, and counts no transactions of a tail. */
+static bool is_managed(const struct gtm_json *group)
+{
+    return has_driver(group, "exec") || has_driver(group, "patroni");
 }
 
 static void add_lag(struct gtm_json *shown, const struct gtm_json *member, const char *key,
@@ -115,8 +121,9 @@ static void add_rows(struct gtm_json *rows, const struct gtm_json *group)
 }
 
 /* What has no place in its row. */
-static void add_notes(struct gtm_buf *out, const struct gtm_json *m, bool redis)
+static void add_notes(struct gtm_buf *out, const struct gtm_json *m, const struct gtm_json *group)
 {
+    bool redis = has_driver(group, "redis");
     const char *name = gtm_json_str(m, "name", "?"), *agent = gtm_json_str(m, "agent", "");
     const char *doing = gtm_json_str(m, "doing", NULL), *last = gtm_json_str(m, "last_role", NULL);
     const struct gtm_json *tail = gtm_json_get(m, "tail");
@@ -143,7 +150,11 @@ static void add_notes(struct gtm_buf *out, const struct gtm_json *m, bool redis)
     if (gtm_json_bool(m, "leaving", false))
         ctl_line(out, 4, "  %s: not in the intent any more; it stays while the group needs it",
                  name);
-    if (gtm_json_type(tail) == GTM_JSON_OBJECT)
+    if (gtm_json_type(tail) == GTM_JSON_OBJECT && is_managed(group))
+        ctl_line(out, 4, "  %s: kept a tail that the group does not have, %s ago, in %s", name,
+                 ctl_age(gtm_json_str(tail, "kept", NULL), now_ms, age),
+                 gtm_json_str(tail, "folder", "?"));
+    else if (gtm_json_type(tail) == GTM_JSON_OBJECT)
         ctl_line(
             out, 4,
             "  %s: kept a tail that the group does not have, %s ago: %s, transactions: %" PRId64
@@ -225,6 +236,8 @@ static void add_terms(struct gtm_buf *out, const struct gtm_json *group)
     if (gtm_json_str(group, "writer", NULL) == NULL)
         ctl_line(out, 4, "  the writer's name answers: %s",
                  gtm_json_str(group, "named", "SERVFAIL"));
+    else if (is_managed(group))
+        ctl_line(out, 4, "  a write waits for: whom the store's own setting names");
     else if (acks > 0)
         ctl_line(out, 4, "  a write waits for: %" PRId64 " of %s%s", acks,
                  ctl_join(&voters, gtm_json_get(group, "voters")), unsettled);
@@ -288,18 +301,19 @@ static void add_table(const struct ctl *ctl, struct gtm_buf *out, const struct g
                       const struct gtm_json *rows, const struct ctl_column *columns, size_t count)
 {
     struct ctl_column own[COUNT(member_columns)];
-    bool redis = is_redis(group);
+    bool redis = has_driver(group, "redis"), managed = is_managed(group);
     size_t kept = 0;
 
     for (size_t i = 0; i < count && kept < COUNT(own); i++) {
         const char *title = columns[i].heading;
-        if (redis && (strcmp(title, "VOTER") == 0 || strcmp(title, "GUARD") == 0))
+        if (((redis || managed) && (strcmp(title, "VOTER") == 0 || strcmp(title, "GUARD") == 0)) ||
+            (managed && strcmp(title, "BRAKE") == 0))
             continue;
         own[kept] = columns[i];
-        own[kept++].heading = !redis                           ? title
-                              : strcmp(title, "TIMELINE") == 0 ? "GENERATION"
-                              : strcmp(title, "POSITION") == 0 ? "OFFSET"
-                                                               : title;
+        own[kept++].heading = !redis && !managed                        ? title
+                              : strcmp(title, "TIMELINE") == 0          ? "GENERATION"
+                              : redis && strcmp(title, "POSITION") == 0 ? "OFFSET"
+                                                                        : title;
     }
     ctl_table(ctl, out, rows, own, kept);
 }
@@ -322,7 +336,7 @@ static int show_group(const struct ctl *ctl, const struct gtm_json *group)
         add_table(ctl, &out, group, rows, member_columns, COUNT(member_columns));
     }
     for (const struct gtm_json *m = gtm_json_first(rows); m != NULL; m = gtm_json_next(m))
-        add_notes(&out, m, is_redis(group));
+        add_notes(&out, m, group);
     add_said(&out, rows, "trouble");
     add_said(&out, rows, "advice");
     add_poolers(&out, gtm_json_get(group, "poolers"));

@@ -46,13 +46,13 @@ const char *gtm_group_loss_text(const struct repl_loss *loss, char out[REPL_TEXT
         snprintf(most, sizeof(most), "at most the last %.1f s", (double)loss->most_ms / 1000);
     if (loss->partial && loss->counted && !loss->transactions)
         snprintf(out, REPL_TEXT_BYTES,
-                 "operation %s lost %" PRIu64 " bytes of writes, counted on %s, which no longer "
-                 "had them one by one; the forecast was %s",
+                 "operation %s lost %" PRIu64 " bytes of writes, counted on %s, which could not "
+                 "count them one by one; the forecast was %s",
                  loss->operation, loss->bytes, loss->member, most);
     else if (loss->partial && !loss->counted)
         snprintf(out, REPL_TEXT_BYTES,
-                 "operation %s may have lost acknowledged writes: %s. They ended with the process "
-                 "of %s, and cannot be counted",
+                 "operation %s may have lost acknowledged writes: %s. %s is back, but "
+                 "they cannot be counted",
                  loss->operation, most, loss->member);
     else if (loss->counted)
         snprintf(out, REPL_TEXT_BYTES,

@@ -333,6 +333,10 @@ static void check_member(struct check *c, int m)
         problem(c, GTM_PROBLEM_NOTE, "TailKept", "on %s: read %s with %s, then remove it",
                 member->host, tail->folder, repl_traits(c->view->spec)->reader);
     kept->since_ms = tail->kept_ms;
+    if (repl_traits(c->view->spec)->managed) {
+        gtm_problem_add(c->list, kept, "it had writes that the group does not have");
+        return;
+    }
     gtm_problem_add(c->list, kept,
                     "it had written %" PRIu64
                     " bytes that the group does not have; transactions: %" PRIu64 "%s%s",
@@ -351,7 +355,8 @@ static void check_loss(struct check *c)
     if (m < 0)
         return;
     const struct repl_report *old = c->view->reports[m];
-    if (loss->back && !(loss->transactions && old && old->tail.kept_ms))
+    if (loss->back &&
+        !((loss->transactions || loss->partial) && loss->counted && old && old->tail.kept_ms))
         return;
     gtm_problem_add(
         c->list,

@@ -157,6 +157,8 @@ bool repl__has_ended(const struct repl_view *view, const struct repl_report *rep
 uint32_t repl__tether_ms(const struct repl_view *view, const struct repl_own *own);
 /* When the old primary, which has a report, writes last, by its own clock; 0 = unknown. */
 uint64_t repl__wrote_in_memory_ms(const struct repl_view *view, const struct repl_own *own);
+/* It streams from the primary by that one's report; where that sees nothing, it was sent there. */
+bool repl__is_fed(const struct repl_view *view, const struct repl_report *primary, int member);
 /* Of these, the standbys of the group's timeline that have not lost their memory. */
 uint32_t repl__living(const struct repl_view *view, uint32_t members);
 /* Of these, among whom a failover chooses, since none can catch up. All, unless it is in memory. */

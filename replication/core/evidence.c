@@ -73,6 +73,8 @@ static char *print_report(const struct repl_spec *spec, const struct repl_report
     for (enum repl_flaw kind = REPL_FLAW_FSYNC; kind <= REPL_FLAW_COMMIT_OVERRIDE; kind++)
         if (repl_flaw_has(&report->flaws, kind))
             repl_flaw_add(&cut.flaws, kind, "");
+    if (repl_unseen(report))
+        repl_flaw_add(&cut.flaws, REPL_FLAW_NO_LOOK, "");
     return repl_report_print(spec, &cut);
 }
 

@@ -65,7 +65,7 @@ int64_t repl__loss(const struct repl_view *view, uint32_t members, char out[REPL
     const struct repl_report *old = view->reports[from], *next = to < 0 ? NULL : view->reports[to];
     const char *name = repl_member_name(view->spec, from);
     int64_t bytes = -1, ms = repl__loss_ms(view, view->own, members);
-    if (old && next && old->db.position.timeline &&
+    if (old && next && !repl_unseen(old) && !repl_unseen(next) && old->db.position.timeline &&
         old->db.position.timeline == next->db.position.timeline) {
         uint64_t had = old->db.position.lsn, has = next->db.position.lsn;
         bytes = had > has ? (int64_t)((had - has) & INT64_MAX) : 0;
@@ -182,11 +182,11 @@ bool repl__count_loss(const struct repl_view *view, struct repl_change *ret)
     ret->own = *view->own;
     ret->own.loss.back = ret->has_own = true;
     ret->verb = "replication loss";
-    ret->own.loss.partial =
-        old->tail.epoch < loss->epoch ? repl_traits(view->spec)->in_memory : old->tail.partial;
+    ret->own.loss.partial = old->tail.epoch < loss->epoch
+                                ? repl_traits(view->spec)->in_memory || repl_unseen(old)
+                                : old->tail.partial;
     if (old->tail.epoch < loss->epoch && ret->own.loss.partial) {
-        repl__say(ret->text,
-                  "%s is back after operation %s; what it wrote last has ended with its process",
+        repl__say(ret->text, "%s is back after operation %s; what it wrote last cannot be counted",
                   loss->member, loss->operation);
         return true;
     }
@@ -198,7 +198,8 @@ bool repl__count_loss(const struct repl_view *view, struct repl_change *ret)
     ret->own.loss.counted = true;
     ret->own.loss.bytes = old->tail.bytes;
     ret->own.loss.transactions = old->tail.transactions;
-    if (repl_traits(view->spec)->in_memory && !old->tail.kept_ms) {
+    if (repl_traits(view->spec)->managed ||
+        (repl_traits(view->spec)->in_memory && !old->tail.kept_ms)) {
         repl__say(ret->text, "operation %s lost %" PRIu64 " bytes of writes, counted on %s",
                   loss->operation, old->tail.bytes, loss->member);
         return true;

@@ -191,7 +191,7 @@ static const char *unfit(const struct repl_view *view, int member, bool planned)
         return "replays late on purpose";
     if (repl__lineage(view->own, view->own->timeline, report->db.position, &fork) != REPL__WITHIN)
         return "has diverged from the primary";
-    if (planned && primary && !primary->db.followers[member].connected)
+    if (planned && primary && !repl__is_fed(view, primary, member))
         return "does not stream from the primary";
     if (planned && primary && primary->db.followers[member].replay_lag_ms >= REPL_AWAY_MS)
         return "is more than 5 s behind";

@@ -263,6 +263,9 @@ const char *repl_step_does(const struct repl_spec *spec, const struct gtm_step_k
          "follow it. No way back from here: if it fails, the next epoch seals it."},
         {"verify", "The new primary takes writes."},
     };
+    if (repl_traits(spec)->managed && strcmp(step->name, "promote") == 0)
+        return "The chosen member begins a generation; the others follow it. No way back from "
+               "here: if it fails, the next epoch seals it.";
     for (size_t i = 0; repl_traits(spec)->in_place && i < sizeof(sentences) / sizeof(sentences[0]);
          i++)
         if (strcmp(step->name, sentences[i][0]) == 0)

@@ -184,6 +184,8 @@ int64_t repl_lost_since_ms(const struct repl_view *view);
 bool repl_needs(const struct repl_view *view, char out[REPL_TEXT_BYTES]);
 /* Why waiting out that member's grant would prove nothing; NULL: it would. Borrowed of the view. */
 const char *repl_unguarded(const struct repl_view *view, int member);
+/* Its driver has no look: its role and upstream are supposed, and its position says nothing. */
+bool repl_unseen(const struct repl_report *report);
 /* A member whose agent obeys something newer than the store has, or has not said what it obeys
  * since etcd was restored; or REPL_NOBODY. Nothing moves until the group is founded anew, or all
  * have borne the store out; repl_decide says what that waits for. */

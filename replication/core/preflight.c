@@ -386,7 +386,8 @@ enum repl_gate_word repl_preflight_gate(const struct repl_view *view,
         if (!repl_flaw_kinds[kind].in_move)
             left.kinds &= ~(UINT64_C(1) << kind);
     bool unsafe = prove_settings(view, why) != REPL_CHECK_OK;
-    *ret_void = unsafe && request->machine == &repl_failover; /* a switchover hands all over */
+    /* A switchover hands all over, where that can be seen. */
+    *ret_void = unsafe && (request->machine == &repl_failover || repl_traits(view->spec)->managed);
     if (!unsafe && !left.kinds) {
         repl__say(out, "%s", why);
         return REPL_GATE_OK;
@@ -396,5 +397,6 @@ enum repl_gate_word repl_preflight_gate(const struct repl_view *view,
               unsafe && left.kinds ? "; " : "",
               left.kinds ? repl_member_name(view->spec, view->own->member) : "",
               left.kinds ? ": " : "", list, view->spec->name);
-    return *ret_void && request->automatic ? REPL_GATE_BLOCKED : REPL_GATE_WARNED;
+    return *ret_void && (request->automatic || request->practice) ? REPL_GATE_BLOCKED
+                                                                  : REPL_GATE_WARNED;
 }

@@ -128,6 +128,13 @@ static void check_handover(const struct repl_record *r, struct gtm_json *result)
     bool level = next->epoch == r->own.epoch && next->sound && next->db.role == REPL_STANDBY &&
                  next->db.position.timeline == r->own.timeline &&
                  next->db.position.lsn >= old->db.position.lsn;
+    if (stopped && (repl_unseen(old) || repl_unseen(next))) {
+        claim(result, "handover", REPL_UNPROVEN,
+              "that %s had stopped, and %s had every write, rests on the exit code of a program "
+              "without look",
+              from, to);
+        return;
+    }
     if (stopped)
         claim(result, "handover", REPL_HOLDS,
               "in epoch %" PRId64 " %s had stopped cleanly at %s, and was no writer any more",
@@ -234,8 +241,8 @@ static void check_promotion(const struct gtm_operation *op, const struct repl_re
                  db->system_id == r->own.system_id && r->then.system_id == r->own.system_id &&
                  repl_position_compare(r->then.floor, db->position) == 0;
     claim(result, "timeline", sound ? REPL_HOLDS : REPL_FALSE,
-          "%s was to begin timeline %" PRIu32 ", after %" PRIu32 ", %s", name_of(r, r->then.member),
-          r->then.timeline, r->own.timeline,
+          "%s was to begin %s %" PRIu32 ", after %" PRIu32 ", %s", name_of(r, r->then.member),
+          repl_traits(&r->spec)->timeline, r->then.timeline, r->own.timeline,
           sound ? "of the same database and where its log ended"
                 : "but that is no new one, of this database, from where its log ended");
 }
@@ -249,9 +256,10 @@ static void check_activation(const struct repl_record *r, struct gtm_json *resul
                   said->db.position.timeline == r->own.timeline &&
                   said->db.stamped_epoch == r->own.epoch;
     claim(result, "promoted", writes ? REPL_HOLDS : REPL_FALSE,
-          "%s %s timeline %" PRIu32 " with epoch %" PRId64 " in its data when names turned to it",
-          name_of(r, r->own.member), writes ? "wrote" : "did not write", r->own.timeline,
-          r->own.epoch);
+          "%s %s %s %" PRIu32 " with epoch %" PRId64 " in %s when names turned to it",
+          name_of(r, r->own.member), writes ? "wrote" : "did not write",
+          repl_traits(&r->spec)->timeline, r->own.timeline, r->own.epoch,
+          repl_traits(&r->spec)->managed ? "its agent's record" : "its data");
 }
 
 static void check_end(const struct repl_record *r, struct gtm_json *result)

@@ -93,6 +93,19 @@ bool repl__by_hand(const struct repl_view *view, int member)
            (member == own->member && timeline + taken > own->floor.timeline);
 }
 
+bool repl_unseen(const struct repl_report *report)
+{
+    return report && repl_flaw_has(&report->flaws, REPL_FLAW_NO_LOOK);
+}
+
+bool repl__is_fed(const struct repl_view *view, const struct repl_report *primary, int member)
+{
+    const struct repl_report *report = view->reports[member];
+    return repl_unseen(primary) || repl_unseen(report)
+               ? report && report->db.upstream == view->own->member
+               : primary->db.followers[member].connected;
+}
+
 static bool has_flaw(const struct repl_view *view, int member, enum repl_flaw kind)
 {
     const struct repl_report *report = view->reports[member];

@@ -142,7 +142,7 @@ static enum gtm_look_word look_prepare(void *ctx, const struct gtm_operation *op
     const struct repl_follower *follower = &old->db.followers[own->next];
     repl__say(look->text, "%s %s; %s is %" PRIu32 " ms behind", from,
               in_place(t) ? "is ready" : "has made a checkpoint", to, follower->replay_lag_ms);
-    if (current(t, own->next) && follower->connected &&
+    if (current(t, own->next) && repl__is_fed(t->view, old, own->next) &&
         follower->replay_lag_ms < REPL_CAUGHT_UP_MS &&
         repl__poolers_are_heard(t->view, op, look->waited_ms))
         return done(look, repl__has_poolers(t->world, op) ? "pause" : "claim");
@@ -201,6 +201,9 @@ static enum gtm_look_word look_handover(void *ctx, const struct gtm_operation *o
         repl__say(look->text, "%s has stopped%s, and %s has its last record: %s", from,
                   in_place(t) ? " writing" : "", to,
                   repl_place_text(t->view->spec, next->db.position, at));
+        if (repl_unseen(old) || repl_unseen(next))
+            repl__say(look->text, "the demote of %s has succeeded; nobody sees what %s holds", from,
+                      to);
         return done(look, "promote");
     }
     if (clean)
@@ -208,13 +211,17 @@ static enum gtm_look_word look_handover(void *ctx, const struct gtm_operation *o
     else if (!old)
         repl__say(look->text, "the agent of %s has not reported its stop", from);
     else
-        repl__say(look->text, "%s has not reported a clean stop", from);
+        repl__say(look->text, "%s has not reported a clean stop%s%s", from,
+                  old->trouble[0] ? ": " : "", old->trouble);
     if ((!closed || clean) && !gone(t, own->member) && !gone(t, own->next) &&
         look->waited_ms <= HANDOVER_MS)
         return GTM_LOOK_WAIT;
     /* No seal could prove what only its process holds: it stays, or a failover says what is lost.
      */
-    return !clean && repl_traits(t->view->spec)->in_memory ? GTM_LOOK_GIVE_UP : done(look, "seal");
+    bool stays = repl_traits(t->view->spec)->in_memory ||
+                 (repl_traits(t->view->spec)->managed && old &&
+                  (old->set_back || (old->db.role == REPL_PRIMARY && old->trouble[0])));
+    return !clean && stays ? GTM_LOOK_GIVE_UP : done(look, "seal");
 }
 
 static void act_seal(void *ctx, struct gtm_operation *op)

@@ -80,7 +80,7 @@ static struct gtm_json *parse(const char *answer, size_t len, struct gtm_error *
     size_t at = 0;
     if (gtm_text_open(&text, answer, len, err) != GTM_OK)
         return NULL;
-    while (at < text.len && (unsigned char)text.data[at] <= ' ')
+    while (at < text.len && memchr(" \t\n", text.data[at], 3))
         at++;
     if (at == text.len) {
         gtm_error_set(err, GTM_EPARSE, "it has printed nothing");

@@ -18,6 +18,7 @@
 #define MIND_BYTES_MAX 8192u
 #define SHOW_MS        2000u /* for the result of a verb that has succeeded to be seen */
 #define AGAIN_MS       20
+#define FRESH_MS       20u /* the look that follows a verb at once takes the sight that judged it */
 
 const char *const repl_deed_words[REPL_DEED_VERBS] = {"seal", "promote", "demote", "follow"};
 
@@ -29,8 +30,13 @@ struct managed {
     char *path, *saved; /* of the mind; its text as it is on disk, or NULL */
     bool recalled;
     struct repl_managed_mind mind;
-    struct repl_sight sight; /* the last */
+    struct repl_sight sight;       /* the last */
+    struct repl_findings findings; /* with that */
+    uint64_t asked_ms, judged_ms;  /* before it; after it, if it showed the result of a verb */
+    int64_t intent;                /* of the spec whose indexes it has */
+    int members_count;
     struct repl_lags lags;
+    uint64_t moved_to, moved_ms;  /* of a standby: its position, and when that was first seen */
     char remark[REPL_TEXT_BYTES]; /* on the last verb */
 };
 
@@ -95,28 +101,30 @@ static void suppose(struct managed *m, const struct repl_call *call, struct repl
         ret->upstream = upstream >= 0 ? upstream : REPL_STRANGER;
 }
 
-static void see(struct managed *m, const struct repl_call *call, struct repl_findings *findings)
+static void see(struct managed *m, const struct repl_call *call)
 {
+    memset(&m->findings, 0, sizeof(m->findings));
+    m->asked_ms = now_ms();
+    m->intent = call->spec->intent;
+    m->members_count = call->spec->members_count;
     m->sight = (struct repl_sight){.upstream = REPL_NOBODY};
     if (m->ops->look)
-        m->ops->look(m->store, call, &m->sight, findings);
+        m->ops->look(m->store, call, &m->sight, &m->findings);
     else
         suppose(m, call, &m->sight);
 }
 
-static void look_at_followers(struct managed *m, const struct repl_call *call, uint64_t asked_ms,
+static void look_at_followers(struct managed *m, const struct repl_call *call,
                               struct repl_database *db)
 {
     const struct repl_sight *sight = &m->sight;
-    uint32_t connected = sight->tells_followers ? sight->connected
-                         : m->ops->look         ? call->streaming
-                                                : call->following;
-    repl_lags_sample(&m->lags, call->spec, db->position, asked_ms);
+    uint32_t connected = sight->tells_followers ? sight->connected : call->streaming;
+    repl_lags_sample(&m->lags, call->spec, db->position, m->asked_ms);
     for (int other = 0; other < call->spec->members_count; other++) {
         struct repl_follower *follower = &db->followers[other];
-        follower->connected = other != call->me && (connected & repl_bit(other));
-        if (other == call->me || !m->ops->look)
+        if (other == call->me)
             continue;
+        follower->connected = connected & repl_bit(other);
         if (follower->connected && sight->tells_followers)
             repl_lags_confirm(&m->lags, other, sight->followers[other]);
         else if (call->positions[other].timeline == db->position.timeline &&
@@ -124,6 +132,15 @@ static void look_at_followers(struct managed *m, const struct repl_call *call, u
             repl_lags_confirm(&m->lags, other, call->positions[other].lsn);
         repl_lags_measure(&m->lags, other, follower);
     }
+}
+
+static uint32_t quiet_ms(struct managed *m)
+{
+    if (!m->moved_ms || m->sight.position != m->moved_to)
+        m->moved_ms = now_ms();
+    m->moved_to = m->sight.position;
+    uint64_t ms = m->asked_ms > m->moved_ms ? m->asked_ms - m->moved_ms : 1;
+    return ms < UINT32_MAX ? (uint32_t)ms : UINT32_MAX;
 }
 
 static void add_findings(const struct managed *m, const struct repl_database *db,
@@ -151,13 +168,18 @@ static void look(struct repl_driver *driver, const struct repl_call *call,
 {
     struct managed *m = (struct managed *)driver;
     struct gtm_error err = {0};
-    uint64_t asked_ms = now_ms();
     int rc = recall(m, &err);
     if (rc == GTM_OK) {
-        see(m, call, ret_findings);
+        if (!m->judged_ms || now_ms() - m->judged_ms > FRESH_MS ||
+            m->intent != call->spec->intent || m->members_count != call->spec->members_count)
+            see(m, call);
+        m->judged_ms = 0;
+        *ret_findings = m->findings;
         repl_managed_place(&m->mind, call, &m->sight, ret);
-        if (ret->role == REPL_PRIMARY)
-            look_at_followers(m, call, asked_ms, ret);
+        if (ret->role == REPL_PRIMARY && m->ops->look)
+            look_at_followers(m, call, ret);
+        if (ret->role == REPL_STANDBY && m->ops->look)
+            ret->quiet_ms = quiet_ms(m);
         add_findings(m, ret, ret_findings);
         rc = save(m, &err);
     }
@@ -189,17 +211,16 @@ static void describe(const struct repl_call *call, const struct repl_sight *sigh
 static int judge(struct managed *m, const struct repl_call *call, const struct repl_deed *deed,
                  int code, struct gtm_error *err)
 {
-    struct repl_findings findings;
     char seen[REPL_TEXT_BYTES];
     bool before = repl_managed_shows(deed, &m->sight), shown = false;
     for (uint64_t until_ms = now_ms() + SHOW_MS; !atomic_load(call->cancel);
          poll(NULL, 0, AGAIN_MS)) {
-        memset(&findings, 0, sizeof(findings));
-        see(m, call, &findings);
+        see(m, call);
         shown = repl_managed_shows(deed, &m->sight);
         if (shown || code != GTM_OK || now_ms() >= until_ms)
             break;
     }
+    m->judged_ms = shown ? now_ms() : 0;
     if (shown && code != GTM_OK && !before)
         snprintf(m->remark, sizeof(m->remark), "its last %s took effect, although %.180s",
                  repl_deed_words[deed->verb], err->text);
@@ -209,7 +230,7 @@ static int judge(struct managed *m, const struct repl_call *call, const struct r
         return code;
     if (atomic_load(call->cancel))
         return gtm_error_set(err, GTM_ESTATE, "it was broken off");
-    describe(call, &m->sight, findings.trouble, seen);
+    describe(call, &m->sight, m->findings.trouble, seen);
     return gtm_error_set(err, GTM_ESTATE, "%s has ended without an error, but %s",
                          repl_deed_words[deed->verb], seen);
 }
@@ -223,7 +244,7 @@ static void believe(struct repl_managed_mind *mind, const struct repl_call *call
     snprintf(mind->upstream, sizeof(mind->upstream), "%s",
              follows ? repl_member_name(call->spec, deed->action->member) : "");
     if (deed->verb != REPL_VERB_SEAL)
-        mind->deposed = deed->action->kind == REPL_DO_KILL;
+        mind->unsure = deed->action->kind == REPL_DO_KILL;
     if (follows) {
         mind->generation = deed->action->timeline;
         mind->copying = false;
@@ -236,6 +257,7 @@ static void conclude(struct managed *m, const struct repl_call *call, const stru
     if (!m->ops->look)
         believe(mind, call, deed);
     if (deed->verb == REPL_VERB_DEMOTE) {
+        mind->unsure |= mind->writes && !mind->demoted;
         mind->writes = false;
         mind->next = 0;
     }

@@ -30,7 +30,7 @@ const struct gtm_codec_field repl_managed_mind_fields[] = {
     {GTM_CODEC_OBJECT(repl_managed_mind, tail, tail_fields)},
     {GTM_CODEC_WORD(repl_managed_mind, role, repl_role_words)},
     {GTM_CODEC(repl_managed_mind, upstream, gtm_codec_name)},
-    {GTM_CODEC(repl_managed_mind, deposed, gtm_codec_bool)},
+    {GTM_CODEC(repl_managed_mind, unsure, gtm_codec_bool)},
     {0},
 };
 
@@ -46,13 +46,15 @@ static void as_primary(struct repl_managed_mind *mind, const struct repl_call *c
     }
     mind->writes = true;
     mind->next = mind->aim = 0;
-    mind->demoted = mind->copying = false;
+    mind->demoted = mind->unsure = mind->copying = false;
 }
 
 static void as_standby(struct repl_managed_mind *mind, const struct repl_call *call,
                        const struct repl_sight *sight)
 {
     bool fed = sight->streaming && sight->upstream >= 0 && sight->upstream == call->primary;
+    mind->unsure |=
+        mind->demoted ? !sight->replaying && sight->position < mind->demoted_at : mind->writes;
     mind->writes = false;
     mind->demoted &= !sight->streaming;
     if (!call->system_id && !mind->generation)
@@ -63,7 +65,7 @@ static void as_standby(struct repl_managed_mind *mind, const struct repl_call *c
     /* Short of the floor it would pass for further than those of the generation before. */
     if (fed && (sight->position >= call->floor || (!mind->generation && !mind->copying))) {
         mind->generation = call->timeline;
-        mind->copying = false;
+        mind->copying = mind->unsure = false;
         mind->aim = 0;
     }
 }
@@ -105,7 +107,7 @@ void repl_managed_place(struct repl_managed_mind *mind, const struct repl_call *
         .unreachable = sight->unreachable,
         .set_up = true,
         .braked = true,
-        .reborn = mind->deposed};
+        .reborn = mind->unsure};
     if (!primary && ret->role != REPL_STANDBY)
         return;
     ret->system_id = sight->system_id ? sight->system_id : NO_ID;
@@ -120,7 +122,7 @@ void repl_managed_place(struct repl_managed_mind *mind, const struct repl_call *
     }
     ret->streaming = sight->streaming && sight->upstream != REPL_NOBODY;
     ret->still = sight->upstream == REPL_NOBODY && !sight->replaying;
-    ret->clean = mind->demoted && ret->still && sight->position >= mind->demoted_at;
+    ret->clean = mind->demoted && ret->still && !mind->unsure;
     ret->stamped = true;
 }
 

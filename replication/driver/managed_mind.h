@@ -19,13 +19,13 @@ struct repl_managed_mind {
     uint64_t aim_floor;
     bool demoted; /* as a primary that ran, and had got to `demoted_at` */
     uint64_t demoted_at;
+    bool unsure;  /* it has ended as the primary, and may hold less than it acknowledged */
     bool copying; /* its data is being replaced */
     struct repl_tail tail;
 
     /* Of a store without a look. */
     enum repl_role role; /* UNKNOWN: not yet supposed */
     char upstream[REPL_NAME_BYTES];
-    bool deposed; /* in a failover */
 };
 extern const struct gtm_codec_field repl_managed_mind_fields[];
 

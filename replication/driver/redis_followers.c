@@ -9,7 +9,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define SAMPLE_MS   50u
 #define BEAT_MS     150u
 #define STAMP_BYTES (1u << 20) /* of the stream, from one epoch key to the next */
 
@@ -63,49 +62,13 @@ static void beat(struct rd *rd)
         rd_hang_up(&rd->beat);
 }
 
-static void take_sample(struct rd *rd, uint32_t timeline)
-{
-    struct rd_lags *lags = &rd->lags;
-    const struct repl_spec *spec = rd->call->spec;
-    if (lags->timeline != timeline || lags->intent != spec->intent ||
-        lags->members_count != spec->members_count)
-        *lags = (struct rd_lags){.timeline = timeline,
-                                 .intent = spec->intent,
-                                 .members_count = spec->members_count,
-                                 .first_ms = rd->asked_ms};
-    if (lags->count && rd->asked_ms - lags->samples[(lags->count - 1) % RD_SAMPLES].ms < SAMPLE_MS)
-        return;
-    lags->samples[lags->count % RD_SAMPLES].ms = rd->asked_ms;
-    lags->samples[lags->count++ % RD_SAMPLES].offset = rd->facts.offset;
-}
-
-static void take_ack(struct rd *rd, int member, uint64_t offset)
-{
-    struct rd_lags *lags = &rd->lags;
-    lags->offsets[member] = offset;
-    if (offset >= rd->facts.offset)
-        lags->held_ms[member] = rd->asked_ms;
-    for (size_t i = 0; i < RD_SAMPLES && i < lags->count; i++)
-        if (lags->samples[i].offset <= offset && lags->samples[i].ms > lags->held_ms[member])
-            lags->held_ms[member] = lags->samples[i].ms;
-}
-
-static void measure(const struct rd *rd, int member, struct repl_follower *ret)
-{
-    const struct rd_lags *lags = &rd->lags;
-    uint64_t has = lags->offsets[member];
-    ret->held_ms = lags->held_ms[member];
-    uint64_t ms = rd->asked_ms - (ret->held_ms ? ret->held_ms : lags->first_ms);
-    ret->flush_lag_ms = ret->replay_lag_ms = ms < UINT32_MAX ? (uint32_t)ms : UINT32_MAX;
-    ret->flush_lag_bytes = ret->replay_lag_bytes =
-        has && has < rd->facts.offset ? rd->facts.offset - has : 0;
-}
-
 void rd_look_at_followers(struct rd *rd, struct repl_database *ret, struct repl_flaws *flaws)
 {
     const struct repl_spec *spec = rd->call->spec;
     bool fed = false, strangers = false;
-    take_sample(rd, ret->position.timeline);
+    repl_lags_sample(&rd->lags, spec,
+                     (struct repl_position){ret->position.timeline, rd->facts.offset},
+                     rd->asked_ms);
     for (unsigned i = 0; i < rd->facts.replicas_count; i++) {
         const struct rd_replica *replica = &rd->facts.replicas[i];
         char name[REPL_HOST_BYTES + 16];
@@ -121,12 +84,12 @@ void rd_look_at_followers(struct rd *rd, struct repl_database *ret, struct repl_
             strangers = true;
         } else if (replica->lag_s <= RD_MAX_LAG_S) {
             fed = ret->followers[m].connected = true;
-            take_ack(rd, m, replica->offset);
+            repl_lags_confirm(&rd->lags, m, replica->offset);
         }
     }
     for (int m = 0; m < spec->members_count; m++)
         if (m != rd->call->me)
-            measure(rd, m, &ret->followers[m]);
+            repl_lags_measure(&rd->lags, m, &ret->followers[m]);
     unsigned long needs = strtoul(rd_setting(rd, "min-replicas-to-write"), NULL, 10);
     ret->tethered = needs != 0;
     ret->quorum_known = ret->settled =

@@ -7,6 +7,7 @@
 
 #include "gtm/model/tables/node.h"
 #include "replication/driver/driver.h"
+#include "replication/driver/lags.h"
 #include "replication/driver/redis_formats.h"
 
 #include <hiredis/hiredis.h>
@@ -14,22 +15,8 @@
 #define RD_USER      "gtm_replication"
 #define RD_LEDGER    "gtm:ledger"
 #define RD_ANSWER_MS 1500u
-#define RD_MAX_LAG_S 3u /* min-replicas-max-lag of a tethered master */
-#define RD_SAMPLES   512u
+#define RD_MAX_LAG_S 3u        /* min-replicas-max-lag of a tethered master */
 #define RD_BACKLOG   "backlog" /* in the state folder */
-
-/* How far a master was when, and what each replica has of that. */
-struct rd_lags {
-    int64_t intent; /* of the spec whose indexes these are */
-    int members_count;
-    uint32_t timeline;
-    uint64_t first_ms;
-    size_t count; /* ever taken */
-    struct {
-        uint64_t ms, offset;
-    } samples[RD_SAMPLES];
-    uint64_t held_ms[REPL_MEMBERS_MAX], offsets[REPL_MEMBERS_MAX];
-};
 
 struct rd {
     struct repl_driver driver;
@@ -57,7 +44,7 @@ struct rd {
     struct rd_mind mind;
     char *saved; /* that, as it is on disk; or NULL */
     bool recalled;
-    struct rd_lags lags;
+    struct repl_lags lags;
     uint64_t moved_ms, moved_offset; /* a replica's stream, last */
     uint64_t unlinked_ms;            /* since when it has an upstream and no stream */
     uint64_t part_ms;                /* when a former master's clients are sent away once more */

@@ -198,12 +198,38 @@ static void redis_has_its_own_port_and_is_never_synchronous(void **state)
     assert_non_null(strstr(err.text, "cannot change"));
 }
 
+static int make_exec(const char *mode, const char *dsn)
+{
+    char text[1024];
+    snprintf(
+        text, sizeof(text),
+        "regions: [{name: us}]\ngroups: [{name: g, driver: exec, mode: %s, members: [{name: a, "
+        "region: us, addresses: 192.0.2.1%s}, {name: b, region: us, addresses: 192.0.2.2, "
+        "dsn: port=1}]}]",
+        mode, dsn);
+    return make(text, (struct gtm__spec_source){0});
+}
+
+static void a_store_of_ones_own_needs_a_port_and_is_never_synchronous(void **state)
+{
+    assert_int_equal(make_exec("asynchronous", ", dsn: \"[fd00::1]:3306\""), 0);
+    assert_true(spec.driver == REPL_EXEC && spec.strict && spec.members[0].port == 3306);
+    assert_string_equal(spec.members[0].host, "fd00::1");
+    assert_int_equal(make_exec("asynchronous", ", dsn: \"mysql://a.example:3307\""), 0);
+    assert_int_equal(spec.members[0].port, 3307);
+    assert_int_equal(make_exec("asynchronous", ""), GTM_EINVAL);
+    assert_non_null(strstr(err.text, "needs a dsn that is HOST:PORT"));
+    assert_int_equal(make_exec("synchronous", ", dsn: \"a.example:1\""), GTM_EINVAL);
+    assert_non_null(strstr(err.text, "write mode: asynchronous"));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(each_group_has_its_level),
         cmocka_unit_test(defaults_and_keys),
         cmocka_unit_test(redis_has_its_own_port_and_is_never_synchronous),
+        cmocka_unit_test(a_store_of_ones_own_needs_a_port_and_is_never_synchronous),
         cmocka_unit_test(pairs_hold_both_ways_and_none_is_not_all),
         cmocka_unit_test(host_and_port_come_from_the_dsn),
         cmocka_unit_test(what_cannot_be_run_is_said),

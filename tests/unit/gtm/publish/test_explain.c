@@ -118,7 +118,7 @@ static void explain_names_each_step(void **state)
         {"static.example.com", "static.example.com. is answered from the zone file"},
         {"nothing.example.com", "\"rcode\":\"NXDOMAIN\""},
         {"www.example.net", "www.example.net. is in no zone of this node"},
-        {"writer.example.com", "is not active yet: SERVFAIL"},
+        {"writer.example.com", "has not begun: gtmctl problems: SERVFAIL"},
     };
     for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
         char *text = explain_text(f, rows[i].name, 2);

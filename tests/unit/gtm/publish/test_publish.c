@@ -109,12 +109,12 @@ static void all_down_answers_as_ordered(void **state)
     assert_dig_has(f, "closed.example.com", A, "10.2.2.0/24", " A 192.0.0.2 |");
 }
 
-static void what_is_not_active_says_so(void **state)
+static void a_group_that_has_not_begun_says_so(void **state)
 {
     struct fixture *f = *state;
     struct ask ask = {.name = "writer.example.com", .type = A, .edns = true};
     assert_non_null(strstr(ask_view(f->view, &ask), "SERVFAIL"));
-    assert_non_null(strstr(ask_view(f->view, &ask), "is not active yet"));
+    assert_non_null(strstr(ask_view(f->view, &ask), "has not begun"));
     ask.type = AAAA; /* not asked to answer it: the name exists all the same */
     assert_non_null(strstr(ask_view(f->view, &ask), "NOERROR"));
 }
@@ -339,7 +339,7 @@ int main(void)
         T(a_dead_region_is_left_and_found_again),
         T(families_fail_alone),
         T(all_down_answers_as_ordered),
-        T(what_is_not_active_says_so),
+        T(a_group_that_has_not_begun_says_so),
         T(no_address_of_a_family_is_nodata),
         T(a_flip_rebuilds_only_what_uses_the_pool),
         T(equal_things_are_shared),

@@ -310,6 +310,36 @@ static void the_target_of_a_hand_over_is_promoted_without_a_seal(void **state)
     assert_int_equal(next_of(B, reports[B].db), REPL_DO_SEAL);
 }
 
+/* Its agent is there, and says that it has stopped for good. */
+static void end_managed_primary(void)
+{
+    spec.driver = REPL_EXEC;
+    restart(A, 0);
+    reports[A].db.role = REPL_STOPPED;
+}
+
+static void
+a_managed_primary_that_cannot_come_up_is_failed_over_without_waiting_for_it(void **state)
+{
+    end_managed_primary();
+    assert_int_equal(promoted(6), REPL_NOBODY); /* until its agent has heard of the seal */
+    seal(A);
+    reports[A].sealed = false;
+    while (own.state == REPL_SEALING && decide())
+        continue;
+    assert_true(own.state == REPL_PROMOTING && own.member == B);
+}
+
+static void a_member_without_look_keeps_every_failover_for_an_operator(void **state)
+{
+    end_managed_primary();
+    repl_flaw_add(&reports[C].flaws, REPL_FLAW_NO_LOOK, "");
+    assert_false(decide());
+    repl_plan(&world, &(struct repl_request){.machine = &repl_failover, .accept_loss = true},
+              &plan);
+    assert_true(!plan.blocked && !plan.lossless && plan.loss_ms < 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -328,6 +358,9 @@ int main(void)
                                setup),
         cmocka_unit_test_setup(a_primary_that_ends_in_a_planned_move_is_failed_over, setup),
         cmocka_unit_test_setup(the_target_of_a_hand_over_is_promoted_without_a_seal, setup),
+        cmocka_unit_test_setup(
+            a_managed_primary_that_cannot_come_up_is_failed_over_without_waiting_for_it, setup),
+        cmocka_unit_test_setup(a_member_without_look_keeps_every_failover_for_an_operator, setup),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
