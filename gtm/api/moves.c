@@ -113,6 +113,12 @@ static struct move *move_new(struct gtm_api_req *req, const char *group, const c
 
 /* --- plans --- */
 
+static bool is_kv(const struct gtm_intent *intent, const char *group)
+{
+    int index = gtm_intent_group(intent, group);
+    return index >= 0 && intent->groups[index].driver == GTM_DRIVER_KV;
+}
+
 /* False: nothing can be decided on it, and that was answered. */
 static bool look(struct gtm_api_req *req, const char *group, bool planned, const char *overridden,
                  struct gtm_group_now *ret)
@@ -125,7 +131,10 @@ static bool look(struct gtm_api_req *req, const char *group, bool planned, const
         gtm_api_problem(req, 500, "internal", "out of memory");
     else if (rc)
         gtm_api_problem(req, 409, "blocked", "group %s %s: %s", group,
-                        rc == GTM_ENOTFOUND ? "waits" : "cannot be read", err.text);
+                        rc != GTM_ENOTFOUND                             ? "cannot be read"
+                        : is_kv(gtm_api_parts(req)->now->intent, group) ? "is not moved this way"
+                                                                        : "waits",
+                        err.text);
     return !rc;
 }
 

@@ -159,7 +159,7 @@ void kv_calls_end(struct kv_group *g, const char *why)
 /* Behind an election from the best on: the next in turn may be the leader that was lost. */
 static unsigned term_tries(const struct kv_call *c)
 {
-    return c->tried_term == c->group->term ? c->term_tries : 0;
+    return c->tried_elections == c->group->elections ? c->term_tries : 0;
 }
 
 struct kv_member *kv_try_whom(const struct kv_call *c)
@@ -171,7 +171,7 @@ struct kv_try *kv_try_begin(struct kv_call *c, struct kv_member *m)
 {
     c->term_tries = term_tries(c) + 1;
     c->tried_ms = kv_now_ms(c->group);
-    c->tried_term = c->group->term;
+    c->tried_elections = c->group->elections;
     c->tries_count++;
     for (unsigned i = 0; i < KV_TRIES_MAX; i++) {
         if (c->tries[i].member)
@@ -211,7 +211,7 @@ bool kv_try_due(struct kv_call *c, bool *ret_over)
     uint64_t now_ms = kv_now_ms(g), trip_ms = kv_longest_trip_ms(g);
     uint64_t patience_ms =
         (4 * trip_ms > PATIENCE_MS ? 4 * trip_ms : PATIENCE_MS) + c->ask.value_len / BYTES_PER_MS;
-    bool elected = c->under_way && c->tried_term != g->term;
+    bool elected = c->under_way && c->tried_elections != g->elections;
     bool ended = now_ms - c->began_ms >= (elected ? ELECTED_MS : TRYING_MS);
     *ret_over = ended && !c->under_way;
     gtm_timer_start(c->timer, PAUSE_MS);

@@ -16,7 +16,7 @@
 #define LOOK_MS      500u
 #define MOVE_TICK_MS 10u
 #define LATE_MS      300u /* a request that takes so long may wait for an election */
-#define LATE_LOOK_MS 50u
+#define LATE_LOOK_MS 25u
 
 bool kv_acts(const struct kv_group *g)
 {

@@ -36,6 +36,7 @@ struct kv_member {
     uint64_t asked_ms, heard_ms, led_ms, probed_ms, round_trip_ms;
     int64_t since_ms; /* Unix time: it answers, or does not */
     uint64_t cluster_id, id, leader, term;
+    uint64_t named_ms; /* since when it names that leader */
     int64_t revision, db_bytes;
     char error[KV_TEXT_BYTES];   /* why it does not answer */
     char refusal[KV_TEXT_BYTES]; /* why it takes no calls of ours; "" = it does */
@@ -124,7 +125,7 @@ struct kv_call {
     void *arg;
     void (*go_on)(struct kv_call *c); /* by the timer, and whenever something may have changed */
     struct gtm_timer *timer;
-    uint64_t began_ms, tried_ms, tried_term;
+    uint64_t began_ms, tried_ms, tried_elections;
     struct kv_try tries[KV_TRIES_MAX];
     unsigned tries_count, term_tries, under_way; /* term_tries: since the last election */
     char error[KV_TEXT_BYTES];                   /* of the last try */
@@ -195,8 +196,9 @@ struct kv_group {
     int64_t quota_bytes;
     uint64_t lag_max_ms;
     uint64_t cluster_id, term; /* 0 = not known */
-    bool agreed;     /* most members have shown that id; until then only local reads go there */
-    uint64_t leader; /* of that term; 0 = none */
+    bool agreed;        /* most members have shown that id; until then only local reads go there */
+    uint64_t leader;    /* of that term; 0 = none */
+    uint64_t elections; /* rises with each new leader or term */
     uint64_t led_ms, misplaced_ms; /* a member had a leader last; it is in a drained region since */
     const struct kv_member *is_own; /* of gtm's etcd */
     struct gtm_timer *timer;

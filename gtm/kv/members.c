@@ -61,20 +61,20 @@ static void judge_cluster(struct kv_group *g)
     g->cluster_id = id;
 }
 
+/* A member names a new leader a round trip or two before it shows the new term: so within a term
+ * the newest word counts. */
 static void judge_leader(struct kv_group *g)
 {
-    uint64_t term = 0, leader = 0;
-    for (size_t i = 0; i < g->members_count; i++) {
-        const struct kv_member *m = &g->members[i];
-        if (kv_up(m) && m->term >= term) {
-            term = m->term;
-            leader = m->leader;
-        }
-    }
-    bool news = leader && (term != g->term || !g->leader);
-    g->leader = leader;
-    if (leader) {
-        g->term = term;
+    const struct kv_member *best = NULL;
+    for (const struct kv_member *m = g->members; m < g->members + g->members_count; m++)
+        if (kv_up(m) && (!best || m->term > best->term ||
+                         (m->term == best->term && m->named_ms > best->named_ms)))
+            best = m;
+    bool news = best && (best->term != g->term || best->leader != g->leader);
+    g->leader = best ? best->leader : 0;
+    g->elections += news;
+    if (best) {
+        g->term = best->term;
         g->led_ms = kv_now_ms(g);
     }
     /* What was on its way to the last leader is lost, and nobody says so. */
@@ -107,7 +107,7 @@ static bool is_silent(const struct kv_member *m, unsigned for_ms)
 
 static bool is_behind(const struct kv_member *m)
 {
-    return m->term < m->group->term;
+    return m->leader != m->group->leader;
 }
 
 bool kv_awaited(const struct kv_member *m)
@@ -185,6 +185,7 @@ static void take_status(struct kv_member *m, const struct etcdc_status *status)
     m->cluster_id = status->header.cluster_id;
     m->id = status->header.member_id;
     m->term = status->header.raft_term;
+    m->named_ms = status->leader != m->leader ? now_ms : m->named_ms;
     m->leader = status->leader;
     m->led_ms = m->leader ? now_ms : m->led_ms;
     m->learner = status->learner;

@@ -139,17 +139,17 @@ class Bench:
     def lose(self):
         """For each of the two: the longest time between two acknowledgements of a writer. And etcd's own election."""
         old, own = self.leader(), {}
-        before = old.status()
+        before, left = old.status(), [m for m in self.members if m is not old]
         writers = {who: self.writers(who, [i for i in range(3) if i != old.index]) for who in ("gtm", "plain")}
 
         def event():
             self.tell(f"cut {old.address}")
             began = time.monotonic()
             old.kill()
-            led = wait_for(lambda: next((s for m in self.members if m is not old and (s := m.status()).get("leader", before["leader"])
-                                         != before["leader"]), None), "a new leader", every_s=0.02)
-            own.update(election=time.monotonic() - began, votes=int(led["raftTerm"]) - int(before["raftTerm"]))
+            wait_for(lambda: any(m.status().get("leader") not in (None, before["leader"]) for m in left), "a new leader", every_s=0.02)
+            own["election"] = time.monotonic() - began
         self.around(writers["gtm"] + writers["plain"], event)
+        own["votes"] = int(wait_for(left[0].status, "its status")["raftTerm"]) - int(before["raftTerm"])
         old.start()
         self.tell(f"heal {old.address}")
         return own | {who: max(b - a for w in some for a, b in itertools.pairwise(end for _, end, key in w.writes if key))

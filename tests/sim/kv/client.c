@@ -243,6 +243,7 @@ static void run_move(struct call *call)
     sights[S_MOVES]++;
     if (++sim.moves > MOVES_MAX)
         sim_fail(PROMPT, "the leader is sent to and fro");
+    sim.led_before = sim.leader;
     sim.leader = call->to;
     sim.term++;
     sim.elected_ms = sim.doubts_ms = sim.now + 3 * (uint64_t)FAR_MS;
@@ -319,7 +320,8 @@ static void on_arrival(void *arg)
     struct call *call = arg;
     struct member *m = &sim.members[call->member];
     bool quorum = call->kind != STATUS && !call->local, led = has_leader(call->member);
-    uint64_t term = sim.mutant == M_DEAF_TO_TERMS ? 1 : sim.term - !led;
+    /* As in etcd: the term is that of the last entry applied, so it comes later than the leader. */
+    uint64_t term = sim.term - (sim.now < sim.elected_ms + 4 * (uint64_t)FAR_MS);
     bool strange = sim.now < m->other_until && call->kind != STATUS;
     call->late = false;
     if (strange && quorum && call->client && call->client->expects >= STRANGER)
@@ -335,10 +337,14 @@ static void on_arrival(void *arg)
         call->answer.header.cluster_id = STRANGER + (unsigned)call->member;
     if (call->kind == GRANT && sim.source_full)
         call->answer.code = ETCDC_E_NO_SPACE;
-    /* Who led before is not kept: any number will do. */
-    call->leader = led ? (call->member == COPY ? COPY : sim.leader) + 1u
-                   : sim.now < sim.doubts_ms || sim.mutant == M_DEAF_TO_TERMS ? 99
-                                                                              : 0;
+    call->leader = call->member == COPY      ? COPY + 1u
+                   : led                     ? sim.leader + 1u
+                   : sim.now < sim.doubts_ms ? sim.led_before + 1u
+                                             : 0;
+    if (sim.mutant == M_DEAF_TO_ELECTIONS && call->member != COPY) {
+        call->answer.header.raft_term = 1;
+        call->leader = 1;
+    }
     if (call->kind == TXN)
         run_txn(call);
     else if (call->kind == READ)

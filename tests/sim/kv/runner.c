@@ -37,7 +37,7 @@ static const struct mutant_kind {
     {"no-least", M_NO_LEAST, TRUE_READ},
     {"believes-polls", M_BELIEVES_POLLS, TRUE_ACKS},
     {"gap", M_GAP, WHOLE_WATCH},
-    {"deaf-to-terms", M_DEAF_TO_TERMS, PROMPT},
+    {"deaf-to-elections", M_DEAF_TO_ELECTIONS, PROMPT},
 };
 
 static uint64_t from = 1, seeds = SEEDS;

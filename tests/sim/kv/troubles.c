@@ -141,6 +141,7 @@ static void lose_leader(void)
     sim.elected_ms = sim.now + takes_ms;
     sim.doubts_ms = sim.now + sim_between(600, takes_ms);
     sim.members[sim.leader].away_until = sim.elected_ms + sim_between(3000, 6000);
+    sim.led_before = sim.leader;
     sim.leader = (sim.leader + (int)sim_between(1, 2)) % VOTERS;
     sim.term++;
 }

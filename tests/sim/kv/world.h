@@ -43,7 +43,7 @@ enum mutant {
     M_NO_LEAST,
     M_GAP,
     M_BELIEVES_POLLS,
-    M_DEAF_TO_TERMS
+    M_DEAF_TO_ELECTIONS
 };
 
 /* --- loop.c: also the timers of gtm/base/loop.h --- */
@@ -133,7 +133,7 @@ struct world {
 
     struct etcd source, copy;
     struct member members[MEMBERS];
-    int leader;
+    int leader, led_before;
     unsigned moves;
     bool denies_moves, source_full; /* the latter for good */
     uint64_t term;
