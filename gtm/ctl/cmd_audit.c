@@ -121,8 +121,12 @@ static int undress(const char *line, size_t *len, bool first, const char **ret_l
         *ret_line += 3;
         *len -= 3;
     }
-    while (*len > 0 && (*ret_line)[*len - 1] == '\r')
+    while (*len > 0 && memchr("\r \t", (*ret_line)[*len - 1], 3) != NULL)
         --*len;
+    if (first && *len == 1 && (**ret_line == '{' || **ret_line == '['))
+        return gtm_error_at(err, GTM_EPARSE, NULL, 1, 1,
+                            "the file was indented anew, as by jq, and hashes are of the lines as "
+                            "they were: export it again");
     return GTM_OK;
 }
 
@@ -140,7 +144,9 @@ static int check_lines(FILE *in, struct gtm_audit_export *export, struct ctl_aud
     while (rc == GTM_OK && read_line(in, line, size, &len, &ended)) {
         size_t bare_len = len;
         rc = undress(line, &bare_len, export->line == 0, &bare, err);
-        if (rc == GTM_OK)
+        if (rc == GTM_OK && bare_len == 0)
+            export->line++;
+        else if (rc == GTM_OK)
             rc = gtm_audit_export_line(export, bare, bare_len, err);
         if (rc == GTM_OK && find != NULL && export->check.next - 1 == find->seq)
             memcpy(find->hash, export->check.prev, sizeof(find->hash));

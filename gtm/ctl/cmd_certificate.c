@@ -62,10 +62,12 @@ static int check_anchor(const char *path, struct gtm_json *result)
     if (rc != CTL_OK)
         return rc;
     bool same = strcmp(find.hash, gtm_json_str(result, "audit_hash", "?")) == 0;
-    if (!gtm_json_bool(chain, "sound", false))
-        repl_certificate_claim(result, "genuine", REPL_FALSE, "the chain is broken: %s",
-                               gtm_json_str(chain, "error", ""));
-    else if (find.hash[0] == 0)
+    if (!gtm_json_bool(chain, "sound", false)) { /* that says nothing about the certificate */
+        ctl_error("that chain is broken, and vouches for nothing: %s",
+                  gtm_json_str(chain, "error", ""));
+        ctl_hint("Take another export of it: gtmctl audit export");
+        rc = CTL_FAILED;
+    } else if (find.hash[0] == 0)
         repl_certificate_claim(result, "genuine", REPL_UNPROVEN, "%s does not have entry %" PRId64,
                                path, find.seq);
     else
@@ -74,7 +76,7 @@ static int check_anchor(const char *path, struct gtm_json *result)
                                find.seq, path, same ? "the same" : "another",
                                gtm_json_str(chain, "hash", ""));
     gtm_json_free(root);
-    return CTL_OK;
+    return rc;
 }
 
 static int show(const struct ctl *ctl, const struct gtm_json *result)

@@ -159,10 +159,11 @@ def test_short_of_memory_the_kernel_takes_the_copy_first(group, monkeypatch):
     host.agent.start()
     run = begin(group, "held")
     wait_asked(host)
-    found = {(proc(pid, "oom_score_adj").strip(), "PG_OOM" in proc(pid, "environ")) for pid in processes(host) if "FETCH" in proc(pid, "cmdline")}
+    scores = {proc(pid, "oom_score_adj").strip() for pid in processes(host) if "FETCH" in proc(pid, "cmdline")}
+    told = any("PG_OOM" in proc(pid, "environ") for pid in processes(host))  # only Landlock would keep them from obeying
     assert group.ctl("drill", "abort").code == 0
     ended(group, run, "ABORTED", "ended by")
-    assert found == {("1000", False)}
+    assert scores == {"1000"} and not told
 
 
 @long

@@ -112,6 +112,7 @@ def from_afar(group, path):
 
 def test_a_writer_moves_and_comes_home_twice(group, node):
     home = group.primary()
+    group.etcd.ctl("put", f"/gtm/v1/group/{GROUP}/evidence/ended-by-an-older-node/00", "{}")
     for _ in range(2 if LONG else 1):
         run = start(group, node, reason=REASON)
         done = end(node, run, "PASS")
@@ -193,7 +194,8 @@ def test_a_real_failover_is_not_fought_and_its_certificate_is_checked_offline(gr
     assert verify(text.replace('"sealed": true', '"sealed": false'), code=1)["evidence"] == "false"
     assert verify(text.replace("operation done", "operation dune"), code=1)["chain"] == "false"
     chain.write_text(chain.read_text().replace("operation done", "operation dune"))
-    assert verify(text, "-f", str(chain), code=1)["genuine"] == "false"
+    ran = gtmctl.run("operation", "verify", str(saved), "-f", str(chain))
+    assert (ran.code, ran.out) == (1, "") and "vouches for nothing" in ran.err
     for wrong, cause in ((text[:len(text) // 2], "export it again"), ("{}", "no certificate"), ("", "export it again"),
                          (json.dumps(json.loads(text), sort_keys=True), "keys were sorted")):
         ran = gtmctl.run("operation", "verify", "-", stdin=wrong)
