@@ -234,4 +234,4 @@ def test_a_drill_moves_the_writer_and_one_of_level_isolated_is_refused(group):
     assert group.primary() is home and any(GROUP in text for text in done["not_exercised"])
     group.world.apply(group.intent(more=f"{PROMISE}drills: [{json.dumps(DRILL | {'level': 'isolated', 'with': {'group': GROUP}})}]\n"))
     assert "only the driver postgresql" in json.dumps(end(node, begin(node), "PRECHECK_FAILED"))
-    group.world.apply(group.intent())
+    group.world.apply(group.intent(), args=["--allow-mass-delete"])
