@@ -293,7 +293,7 @@ static enum gtm_look_word move_out(struct writers__turn *t)
     const struct repl_gate *gate = begin(t, &w->out, w->to, &plan);
     if (gate)
         writers__say(t, GTM_LOOK_WAIT, "%s", gate->text);
-    if (gate && writers__waited_ms(t) > REFUSED_MS)
+    if (gate && !plan.waits && writers__waited_ms(t) > REFUSED_MS)
         drills__stop(t->run, GTM_DRILL_FAIL, "%s", t->text);
     return GTM_LOOK_WAIT;
 }
@@ -431,7 +431,8 @@ static enum gtm_look_word move_back(struct writers__turn *t, bool ordered)
     const struct repl_gate *gate = t->view ? begin(t, &w->back, w->home, &plan) : NULL;
     if (t->view && !gate)
         return GTM_LOOK_WAIT;
-    return writers__say(t, held, "it cannot come home yet: %s", gate ? gate->text : t->err.text);
+    return writers__say(t, gate && plan.waits ? GTM_LOOK_WAIT : held, "it cannot come home yet: %s",
+                        gate ? gate->text : t->err.text);
 }
 
 static enum gtm_look_word come_back_one(struct writers__turn *t)

@@ -77,7 +77,7 @@ static void enrol(void *arg, const char *name)
     } else if (rc ? rc == GTM_ENOTFOUND : !repl_writes_in(&group.view, roster->region)) {
         return;
     }
-    if (!rc)
+    if (!rc && !group.view.own->practice) /* a drill's is not taken along: it may be called off */
         memcpy(move.operation, group.view.own->operation, sizeof(move.operation));
     snprintf(move.group, sizeof(move.group), "%s", name);
     if (roster->count < REPL_ROSTER_MAX)
@@ -143,7 +143,7 @@ void gtm_region_look(struct gtm_region_run *r, unsigned index)
                  rc == GTM_ENOTFOUND ? "it has left the intent" : err.text);
     } else {
         const struct repl_view *view = &r->now.group.view;
-        bool runs = view->own->operation[0] && !view->own->asks;
+        bool runs = view->own->operation[0] && !view->own->asks && !repl_gives_way(view->own);
         const struct repl_move_case c = {&r->now.world, &r->roster, index,
                                          r->revision ? &r->op : NULL,
                                          runs ? NULL : find_tried(r, index, &tried)};

@@ -32,6 +32,25 @@ static const struct repl_view *read_group(struct plans__run *r, const char *name
     return ret->word ? NULL : &r->group.group.view;
 }
 
+static bool is_real(const struct plans__run *r)
+{
+    return r->record.level == POLICY_PLAN_FOR_REAL;
+}
+
+/* Of the group that was read last. A drill's switchover that cannot give way any more ends within
+ * moments: a real run is green, and its step waits for that. */
+static bool is_behind_drill(const struct plans__run *r, struct policy_plan_forecast *ret)
+{
+    const struct repl_view *view = &r->group.group.view;
+    const struct gtm_operation *op = r->group.world.op;
+    if (!is_real(r) || !view->own->practice || repl_gives_way(view->own) ||
+        (op && op->state == GTM_OPERATION_PARKED))
+        return false;
+    ret->word = POLICY_PLAN_WARNED;
+    policy_plan_say(ret->text, "%s: a drill's switchover ends first", view->spec->name);
+    return true;
+}
+
 /* --- verify --- */
 
 /* Leaves ret alone while all is well; *worst_ms rises. */
@@ -42,7 +61,7 @@ static void verify_group(const struct repl_view *view, uint64_t max_lag_ms, uint
     const char *group = view->spec->name, *name = repl_member_name(view->spec, view->own->member);
     char lag[32], bound[32];
     ret->word = primary ? POLICY_PLAN_BLOCKED : POLICY_PLAN_UNKNOWN;
-    if (view->own->operation[0]) {
+    if (view->own->operation[0] && !repl_gives_way(view->own)) {
         policy_plan_say(ret->text, "%s: operation %s has not ended", group, view->own->operation);
         return;
     }
@@ -82,7 +101,7 @@ static void forecast_verify(struct plans__run *r, unsigned i, struct policy_plan
          g = gtm_json_next(g)) {
         const char *name = policy_plan_value(r->plan.with, gtm_json_as_str(g));
         const struct repl_view *view = read_group(r, name, ret);
-        if (view)
+        if (view && !is_behind_drill(r, ret))
             verify_group(view, step->time_ms, &worst_ms, ret);
         if (ret->word)
             return;
@@ -127,7 +146,7 @@ static struct repl_request request_of(const struct plans__run *r, unsigned i)
                                  .id = back ? at->child_back : at->child,
                                  .by = r->op.by,
                                  .reason = r->op.reason,
-                                 .practice = r->record.level != POLICY_PLAN_FOR_REAL};
+                                 .practice = !is_real(r)};
 }
 
 /* Of the group that was read last. */
@@ -163,7 +182,7 @@ static void forecast_move(struct plans__run *r, unsigned i, struct policy_plan_f
     ret->epoch = (uint64_t)view->own->epoch;
     if (writes_in(view, step->to) && !view->own->operation[0])
         policy_plan_say(ret->text, "%s writes in %s already", step->group, step->to);
-    else
+    else if (!is_behind_drill(r, ret))
         ask_gates(r, i, ret);
 }
 
@@ -230,6 +249,29 @@ static enum policy_plan_found is_back(const struct plans__run *r, unsigned i,
     return POLICY_PLAN_LEAVE_IT;
 }
 
+/* Of the group that was read last: a drill goes back, and its move has closed nothing yet. */
+static bool is_called_off(const struct plans__run *r, unsigned i)
+{
+    const struct repl_own *own = r->group.group.view.own;
+    return r->record.back && repl_gives_way(own) && r->group.world.op &&
+           strcmp(own->operation, r->record.steps[i].child) == 0;
+}
+
+/* The same: an operation has it, and must end first. */
+static enum policy_plan_found look_busy(const struct plans__run *r, unsigned i,
+                                        char text[PLANS_TEXT_BYTES])
+{
+    const struct repl_view *view = &r->group.group.view;
+    const struct gtm_operation *op = r->group.world.op;
+    bool parked = op && op->state == GTM_OPERATION_PARKED;
+    policy_plan_say(text, "%s: its %s %s: gtmctl operation show %s", view->spec->name,
+                    op ? op->kind : "operation", parked ? "is PARKED" : "runs",
+                    view->own->operation);
+    return is_called_off(r, i) ? POLICY_PLAN_DUE
+           : parked            ? POLICY_PLAN_HOPELESS
+                               : POLICY_PLAN_WAITS;
+}
+
 static enum policy_plan_found look_move(struct plans__run *r, unsigned i, struct policy_plan_at *at,
                                         char text[PLANS_TEXT_BYTES])
 {
@@ -243,14 +285,10 @@ static enum policy_plan_found look_move(struct plans__run *r, unsigned i, struct
         return POLICY_PLAN_WAITS;
     const char *group = view->spec->name,
                *primary = repl_member_name(view->spec, view->own->member);
-    const struct gtm_operation *op = r->group.world.op;
-    if (view->own->operation[0]) {
-        bool parked = op && op->state == GTM_OPERATION_PARKED;
-        policy_plan_say(text, "%s: its %s %s: gtmctl operation show %s", group,
-                        op ? op->kind : "operation", parked ? "is PARKED" : "runs",
-                        view->own->operation);
-        return parked ? POLICY_PLAN_HOPELESS : POLICY_PLAN_WAITS;
-    }
+    bool ousts =
+        is_real(r) && !back && repl_gives_way(view->own) && !writes_in(view, r->plan.steps[i].to);
+    if (view->own->operation[0] && !ousts)
+        return look_busy(r, i, text);
     policy_plan_say(text, "%s is the primary of %s", primary, group);
     if (note_epoch(r, i, at))
         return POLICY_PLAN_FURTHER;
@@ -286,8 +324,11 @@ static int act_move(struct plans__run *r, unsigned i, const struct gtm_store_cha
     struct repl_change change;
     struct repl_plan plan;
     char reason[PLANS_TEXT_BYTES];
+    struct gtm_error err = {0};
     if (!read_group(r, r->plan.steps[i].group, &gate) ||
-        !repl_begin(&r->group.world, &request, &plan, &change))
+        (is_called_off(r, i)
+             ? repl_say(&r->group.world, REPL_ABORT, "its drill", &change, &err) != GTM_OK
+             : !repl_begin(&r->group.world, &request, &plan, &change)))
         return GTM_EBLOCKED;
     /* A drill knows by this that it need not give way. */
     memcpy(change.op.parent, r->op.parent[0] ? r->op.parent : r->op.id, sizeof(change.op.parent));

@@ -171,7 +171,7 @@ void repl_move_look(const struct repl_move_case *c, struct repl_move_look *ret)
     const struct repl_own *own = c->world->view->own;
     const struct gtm_operation *op = c->world->op;
     bool there = own->epoch && is_in(spec, own->member, c->roster->region) == c->roster->back;
-    bool busy = own->operation[0] && (!own->asks || there);
+    bool busy = own->operation[0] && (!(own->asks || repl_gives_way(own)) || there);
     ret->machine = NULL;
     ret->state = REPL_MOVE_STANDS;
     if (busy && op && op->state == GTM_OPERATION_PARKED) {

@@ -252,6 +252,23 @@ def test_an_operators_switchover_runs_right_after_the_drills(group, node):
 
 
 @long
+def test_an_evacuation_neither_waits_for_a_drills_move_nor_stands_at_its_abort(group, node):
+    home = group.primary()
+    checkpointer = home.value("SELECT pid FROM pg_stat_activity WHERE backend_type = 'checkpointer'")
+    send([checkpointer], signal.SIGSTOP)
+    try:
+        run = start(group, node)
+        wait_for(lambda: moves(group, run), "the switchover waits for its checkpoint", 60)
+        real = node.post(f"/regions/{home.region}/failover", {}).item["operation"]
+        wait_for(lambda: moves(group, real), "the evacuation's has begun")
+    finally:
+        send([checkpointer], signal.SIGCONT)
+    wait_for(lambda: node.get(f"/operations/{real}").item["state"] == "DONE", "it is done", 60, 0.2)
+    end(node, run, "ABORTED")
+    assert group.wait_whole() is not home and group.ctl("failback", "run", "--region", home.region, "--yes").code == 0
+
+
+@long
 @pytest.mark.parametrize("word", ["abort", "failover"])
 def test_a_move_that_has_closed_nothing_gives_way(group, node, word):
     home = group.primary()

@@ -1,11 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
 """The plan of deploy/examples/cluster.yaml, with etcd, three nodes and PostgreSQL."""
 import pathlib
+import signal
 
 import pytest
 
 from cluster_harness import Etcd
 from group_harness import MANUAL, gtm_group
+from group_servers import send
 from group_world import fixture_group, fixture_writer, long  # noqa: F401
 from harness import wait_for
 from lengths import LONG
@@ -122,3 +124,26 @@ def test_a_drill_moves_the_writer_only_at_level_switchover(group, writer):  # py
     assert group.show()["epoch"] == epoch
     assert any("could run again" in c["text"] for c in drill(node, "switchover")["checks"])
     assert group.show()["epoch"] > epoch and group.primary().region == "us-east" and node.get("/overrides").items == []
+
+
+@long
+@pytest.mark.parametrize("words", ["switchover run orders --to ap-south", "plan run leave-region region=us-east to=ap-south", "drill abort"])
+def test_the_switchover_of_a_drills_plan_gives_way(group, words):
+    node = group.world.running()[0]
+    if group.primary().region != "us-east":
+        group.run("switchover", "--to", "us-east")
+    checkpointer = group.wait_whole().value("SELECT pid FROM pg_stat_activity WHERE backend_type = 'checkpointer'")
+    send([checkpointer], signal.SIGSTOP)
+    try:
+        path = f"/drill-reports/{ctl(node, 'drill run switchover --yes --no-wait -o json')['id']}"
+        practised = wait_for(lambda: group.show()["operation"], "the drill's switchover waits for its checkpoint", 90, every_s=0.2)
+        ctl(node, f"{words} --no-wait" + " --yes" * ("run" in words))
+        wait_for(lambda: node.get(f"/operations/{practised}").item["state"] == "ABORTED", "it is ousted", every_s=0.2)
+    finally:
+        send([checkpointer], signal.SIGCONT)
+    report = wait_for(lambda: (item := node.get(path).item)["ended"] and item, "the drill ends", 120, every_s=0.5)
+    assert report["outcome"] == "ABORTED", report["verdict"]
+    wait_for(lambda: group.wait_whole().region == ("ap-south" if "run" in words else "us-east"), "it is where the operator wants it", 60, every_s=0.2)
+    wait_for(lambda: all(o["ended"] for o in node.get("/operations").items), "all have ended", 60, every_s=0.2)
+    if "plan" in words:
+        ctl(node, "traffic undo us-east")
