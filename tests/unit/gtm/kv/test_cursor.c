@@ -73,12 +73,13 @@ static void a_key_is_of_the_first_class_that_fits(void **state)
 static void a_cursor_comes_back_whole(void **state)
 {
     struct kv_cursor back;
-    const struct kv_cursor cursor = {.source = UINT64_MAX - 1,
-                                     .layout = "0123456789abcdef",
-                                     .by = "n/\"1",
-                                     .halted = true,
-                                     .count = 2,
-                                     .classes = {{7, 3, 1798000000000}, {(INT64_C(1) << 53) - 1}}};
+    const struct kv_cursor cursor = {
+        .source = UINT64_MAX - 1,
+        .layout = "0123456789abcdef",
+        .by = "n/\"1",
+        .halted = true,
+        .count = 2,
+        .classes = {{7, 3, 1798000000000}, {(INT64_C(1) << 53) - 1, 0, 0}}};
     char *text = kv_cursor_print(&cursor);
     assert_true(kv_cursor_parse(etcdc_str(text), &back));
     assert_true(back.source == cursor.source && back.halted && !back.dead && back.count == 2);

@@ -31,7 +31,7 @@ static int set_up(void **state)
     copy.limit = 2;
     copy.cursor_revision = 5;
     copy.cursor = (struct kv_cursor){
-        .source = 1, .layout = "l", .count = 2, .classes = {{BEGINS_AT}, {BEGINS_AT}}};
+        .source = 1, .layout = "l", .count = 2, .classes = {{BEGINS_AT, 0, 0}, {BEGINS_AT, 0, 0}}};
     copy.tail = (struct kv_tail){.from = BEGINS_AT, .seen = BEGINS_AT, .changes = pointers};
     return 0;
 }
