@@ -4,7 +4,6 @@
  * each step of their life in one place, lower rooms first, and the other way round at the end.
  */
 #include "gtm/alerts/alerts.h"
-#include "gtm/cluster/registry.h"
 #include "gtm/daemon/daemon.h"
 #include "gtm/scouts/scouts.h"
 
