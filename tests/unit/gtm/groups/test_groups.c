@@ -278,6 +278,20 @@ static void what_counts_as_a_group_that_moves(void **state)
     assert_false(limits_of(false).word);
 }
 
+static void of_two_moves_that_saw_the_same_free_place_one_fails(void **state)
+{
+    static const struct repl_change counted = {.counted = true};
+    struct repl_group group;
+    struct outcome both[2] = {0};
+    begin();
+    assert_int_equal(repl_table_get(groups->table, "g", &group, NULL), 0);
+    const struct gtm_group_write write = {.group = &group, .change = &counted};
+    for (int i = 0; i < 2; i++)
+        assert_int_equal(gtm_group_commit(nodes[0].store, &write, done, &both[i]), 0);
+    WAIT(both[0].calls && both[1].calls);
+    assert_int_equal(both[0].code + both[1].code, GTM_ECONFLICT);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -288,6 +302,7 @@ int main(void)
         cmocka_unit_test(a_store_that_is_behind_or_damaged),
         cmocka_unit_test(orders_and_gates),
         cmocka_unit_test(what_counts_as_a_group_that_moves),
+        cmocka_unit_test(of_two_moves_that_saw_the_same_free_place_one_fails),
     };
     return cmocka_run_group_tests(tests, open_room, close_room);
 }
