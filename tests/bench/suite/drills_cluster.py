@@ -154,6 +154,10 @@ class World:
                 return found
             time.sleep(0.2)
 
+    def warnings(self):
+        """The last of each node."""
+        return [line for node in self.c.nodes for line in [x for x in node.log_text().splitlines() if '"level":"info"' not in x][-5:]]
+
     # --- runs
 
     def report(self, operation):
@@ -172,12 +176,15 @@ class World:
 
     @contextlib.contextmanager
     def journal(self):
-        """Gives a function that returns when an operation has come to a step, or beyond. Most steps are too short to be asked for."""
-        def reach(operation, step):
+        """Gives a function that returns when an operation has come to a step, or has ended; without a step, when one that it has begun
+        goes on. Most steps are too short to be asked for."""
+        def reach(operation, step=None):
             while True:
                 for event in json.loads(reply.readline())["result"].get("events", ()):
                     op = json.loads(base64.b64decode(event["kv"].get("value", "")) or "{}")
                     if op.get("id") == operation and (op.get("ended_ms") or step in (s["name"] for s in op["steps"])):
+                        return
+                    if not step and op.get("parent") == operation and not op.get("ended_ms"):
                         return
         with contextlib.closing(http.client.HTTPConnection(self.c.etcd.members[0].address, CLIENT_PORT, timeout=120)) as con:
             con.request("POST", "/v3/watch", json.dumps({"create_request": span("operation/")}))

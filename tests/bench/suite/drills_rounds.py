@@ -77,6 +77,8 @@ def come_to(w, job, draw):
             owner.signal(signal.SIGSTOP)
         operation = w.begin(other, "held" if copies else job.level, job.duration_s)
         reach(operation, job.step)
+        if job.late and job.level == "switchover" and job.step in ("leave", "return"):
+            reach(operation)
     if job.late and job.step == "leave":
         common.wait_for(w.copies if copies else w.orders, "it has acted", every_s=0.01)
     if job.late:
@@ -101,7 +103,8 @@ def abort(w, job, draw):
     with Since(began, w.users_home, 0.02, was_good=not away) as back:
         report = w.end(operation)
     return {"step": step_at(report, began), "took_s": back.took_s, "end_s": time.time() - began, "outcome": report["outcome"],
-            "verdict": report["verdict"], "taken": reply.status == 202}
+            "verdict": report["verdict"], "refused": None if reply.status == 202 else reply.body,
+            **({"warnings": w.warnings()} if back.took_s is None or back.took_s > 2 else {})}
 
 
 def killed(w, job, draw):
