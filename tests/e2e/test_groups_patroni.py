@@ -12,7 +12,7 @@ import yaml
 from drill_world import NEVER, begin, end
 from group_harness import GROUP, READER, WHOLE_S, check_writers
 from group_servers import as_owner, send
-from group_world import long, wait_named
+from group_world import frozen, long, wait_named
 from harness import wait_for
 from patroni_harness import API_PASSWORD, CONFIG, PASSWORD, patroni_group
 
@@ -72,21 +72,25 @@ def test_a_switchover_and_the_way_back_lose_no_row(group):
         assert not re.search(r"immediate shutdown|pg_rewind|/nobody", log), log
 
 
-def lose(group, writer):
-    """The primary cluster and its agent end, with rows that the other lacks. Returns both."""
+def lose(group, writer, cleanly=False):
+    """The primary cluster and its agent end, with rows that the other lacks unless Patroni stops it cleanly. Returns both."""
     old, new = group.primary(), group.other()
     writer.wait(old.address)
-    send([pid for pid, in old.sql("SELECT pid FROM pg_stat_replication")], signal.SIGSTOP)
-    writer.wait(old.address)
-    old.agent.signal(signal.SIGSTOP)
-    old.kill_cluster()
     old.agent.kill()
+    if cleanly:
+        old.nodes[0].patroni.terminate()
+        old.nodes[0].patroni.wait(WHOLE_S)
+    else:
+        send([pid for pid, in old.sql("SELECT pid FROM pg_stat_replication")], signal.SIGSTOP)
+        writer.wait(old.address)
+    old.kill_cluster()
     says(group, "--accept-loss", "failover", "run", GROUP, "--dry-run")
     group.run("failover", "--accept-loss")
     writer.wait(new.address)
     wait_named(group, [new])
-    assert writer.lost(new)
+    assert bool(writer.lost(new)) != cleanly
     says(group, "may have lost", "problems")
+    print(*(group.ctl(*words).out for words in (("problems",), ("operation", "show", GROUP), ("replication", "preflight", GROUP))))
     return old, new
 
 
@@ -107,9 +111,25 @@ def test_after_a_failover_the_old_primary_is_rewound_and_follows(group):
 
 
 @long
-def test_an_old_primary_that_patroni_has_promoted_again_needs_the_copy_that_gtm_names(group):
+def test_an_old_primary_that_patroni_does_not_rewind_stays_sealed(group):
+    group.primary().patch(postgresql={"use_pg_rewind": False})
     with group.writer(by_name=True) as writer:
         old, new = lose(group, writer)
+    old.agent.start()
+    wait_trouble(group, old, "Patroni does not answer")
+    old.start_cluster()
+    wait_trouble(group, old, "use_pg_rewind")
+    assert group.ctl("failover", "run", GROUP, "--to", old.name, "--force", "--accept-loss", "--dry-run").code
+    old.patch(postgresql={"use_pg_rewind": True})
+    assert group.wait_whole() is new
+    group.wait_same_rows()
+
+
+@long
+@pytest.mark.parametrize("cleanly", [False, True], ids=["at another place", "at the same place"])
+def test_an_old_primary_that_patroni_has_promoted_again_needs_the_copy_that_gtm_names(group, cleanly):
+    with group.writer(by_name=True) as writer:
+        old, new = lose(group, writer, cleanly)
     node = old.nodes[0]
     old.start_cluster()
     wait_for(lambda: node.role() == "primary", "Patroni has made it a primary again", WHOLE_S, every_s=0.3)
@@ -138,6 +158,22 @@ def test_a_forced_failover_demotes_a_living_primary(group):
         assert group.wait_whole() is new
     assert max(a.sent for a in writer.acks if a.address == old.address) < min(a.at for a in writer.acks if a.address == new.address)
     group.wait_same_rows()
+
+
+@long
+def test_a_switchover_whose_target_goes_away_loses_nothing(group):
+    old, target = group.primary(), group.other()
+    with group.writer(by_name=True) as writer:
+        writer.wait(old.address)
+        with frozen(target.agent):
+            target.sql("SELECT pg_wal_replay_pause()")  # its agent's last word stands for a moment
+            group.ctl("switchover", "run", GROUP, "--to", target.name, "--yes")
+            writer.wait(old.address, WHOLE_S)
+        target.sql("SELECT pg_wal_replay_resume()")
+        assert group.wait_whole() is old
+    print(group.ctl("operation", "show", GROUP).out)
+    check_writers(old, writer)
+    assert "pause" not in old.config()
 
 
 @contextlib.contextmanager

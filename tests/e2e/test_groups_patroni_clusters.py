@@ -10,12 +10,13 @@ from patroni_harness import CONFIG, patroni_group
 from test_groups_patroni import move, says, wait_trouble
 
 pytestmark = long
+WITHIN_RPO = "    on_store_loss: keep\n    targets: {rpo: 10m}\n"
 
 
 def test_the_agent_follows_a_leader_that_patroni_moves():
     with patroni_group((2, 1)) as group:
         home, away = group.hosts
-        group.found(failover=AUTO, more="    targets: {rpo: 10m}\n")
+        group.found(failover=AUTO, more=WITHIN_RPO)
         first, second = home.nodes
         wait_for(lambda: first.value("SELECT count(*) = 2 FROM pg_stat_replication WHERE state = 'streaming'"), "its replica streams", WHOLE_S, 0.3)
         with group.writer(by_name=True) as writer:
@@ -47,7 +48,7 @@ def test_the_agent_follows_a_leader_that_patroni_moves():
 def test_a_third_cluster_follows_the_writer_and_a_cluster_without_a_primary_is_left():
     with patroni_group((1, 1, 1)) as group:
         away = group.hosts[1]
-        group.found(failover=AUTO, more="    targets: {rpo: 10m}\n")
+        group.found(failover=AUTO, more=WITHIN_RPO)
         with group.writer(by_name=True) as writer:
             move(group, writer, away)
             check_writers(away, writer)
