@@ -22,13 +22,11 @@ static const struct repl_report *told(const struct repl_view *view, const struct
 bool repl__attended(const struct repl_view *view)
 {
     const struct repl_report *old = repl_fresh(view, view->own->member);
+    if (old && old->db.role == REPL_UNKNOWN && repl_traits(view->spec)->mends_ms)
+        return false; /* only its manager could stop it, and that is away or paused */
     if (!old || old->db.role != REPL_PRIMARY || !old->sound || !repl_lost(view, NULL))
         return old != NULL;
-    /* The last word of a host that has just gone is fresh too, but knows of no trouble. */
-    for (int m = 0; m < view->spec->members_count; m++)
-        if (old->db.followers[m].connected)
-            return false;
-    return true;
+    return !repl__knows_no_trouble(view, old);
 }
 
 int64_t repl__loss_ms(const struct repl_view *view, const struct repl_own *own, uint32_t members)

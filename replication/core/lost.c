@@ -33,6 +33,14 @@ static unsigned regions_down(const struct repl_view *view, const char **ret_why)
     return down;
 }
 
+bool repl__knows_no_trouble(const struct repl_view *view, const struct repl_report *report)
+{
+    for (int m = 0; report && report->db.role == REPL_PRIMARY && m < view->spec->members_count; m++)
+        if (report->db.followers[m].connected)
+            return true;
+    return false;
+}
+
 bool repl_lost(const struct repl_view *view, char out[REPL_TEXT_BYTES])
 {
     const struct repl_report *report = repl_fresh(view, view->own->member);
@@ -57,6 +65,10 @@ bool repl_lost(const struct repl_view *view, char out[REPL_TEXT_BYTES])
     if (down_ms < restart_ms && down * 2 <= vantages) {
         repl__say(out, "%u of %u regions cannot reach %s; it takes %u", down, vantages, name,
                   vantages / 2 + 1);
+        return false;
+    }
+    if (mends_ms && !down_ms && repl__knows_no_trouble(view, report)) {
+        repl__say(out, "the agent of %s has not said yet whether %s brings it back", name, repl_traits(view->spec)->product);
         return false;
     }
     uint32_t streaming = still_streaming(view);

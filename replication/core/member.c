@@ -431,12 +431,17 @@ static enum repl_action_kind pace(const struct repl__round *r, enum repl_action_
 static uint32_t down_ms(const struct repl__round *r, bool sound)
 {
     struct repl_mind *mind = r->mind;
+    /* Its manager's time also covers an address that is yet to follow; after it, regions judge. */
+    unsigned mends_ms = repl_traits(r->view->spec)->mends_ms;
+    bool hidden = mends_ms && r->db->role == REPL_PRIMARY && sound && r->db->unreachable;
     bool down = leads(r) && r->own->state == REPL_ACTIVE && mind->memory.epoch == r->own->epoch &&
-                r->db->role != REPL_UNKNOWN && (r->db->role != REPL_PRIMARY || !sound);
+                r->db->role != REPL_UNKNOWN && (r->db->role != REPL_PRIMARY || !sound || hidden);
     /* Its time to come back in place begins when it may. */
     if (!down || !mind->down_since_ms || !repl__granted(&mind->grant, r->view))
         mind->down_since_ms = down ? r->view->now_ms : 0;
     uint64_t ms = down ? r->view->now_ms - mind->down_since_ms + 1 : 0;
+    if (hidden && ms >= mends_ms)
+        return 0;
     return ms < UINT32_MAX ? (uint32_t)ms : UINT32_MAX;
 }
 

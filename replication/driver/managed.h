@@ -22,7 +22,7 @@ struct repl_sight {
     /* PRIMARY: of its last write. STANDBY: of the last that it holds. All members count alike,
      * and a promotion goes on from there. */
     uint64_t position;
-    bool unreachable; /* its address in the spec does not lead to it */
+    bool unreachable; /* its address in the spec does not lead to it, or only since a moment */
 
     /* STANDBY */
     int upstream;   /* REPL_NOBODY: nothing more comes in, also after a restart */

@@ -8,7 +8,6 @@
 #include "gtm/base/loop.h"
 #include "gtm/base/mem.h"
 
-#define LOOK_MS 2500u /* under REPL_FRESH_MS: an agent that waits for Patroni is not silent */
 #define ACT_MS  30000u
 
 static struct pt *enter(void *store, const struct repl_call *call, unsigned ms)
@@ -36,7 +35,7 @@ static void look(void *store, const struct repl_call *call, struct repl_sight *r
     /* One that was broken off would call a sound cluster unknown. */
     struct repl_call whole = *call;
     whole.cancel = NULL;
-    struct pt *pt = enter(store, &whole, LOOK_MS);
+    struct pt *pt = enter(store, &whole, PG_LOOK_MS);
     pt_look(pt, ret, ret_findings);
     pt->pg.call = NULL;
 }

@@ -12,7 +12,8 @@
 #include <openssl/evp.h>
 #include <stdio.h>
 
-#define NODE_MS     3000u /* for one of several nodes */
+#define NODE_MS     1000u /* for a node, while there is another to ask */
+#define NO_CHANGE "{\"gtm_nudge\":null}"
 #define WATCH_MS    20u
 #define LOGIN_MAX   (128 + 1 + PT_SECRET_BYTES)
 #define BASIC       "Authorization: Basic "
@@ -172,7 +173,7 @@ static bool ask_any(struct exchange x)
             "its agent does not know where Patroni is: give `api` in its file, and restart it");
     for (size_t tries = 0; tries < count && (!tries || pg_now_ms() < pt->pg.deadline_ms); tries++) {
         x.api = pt->member->api[pt->api];
-        if (exchange(x, count > 1 ? NODE_MS : 0))
+        if (exchange(x, tries + 1 < count ? NODE_MS : 0))
             return true;
         pt->api = (pt->api + 1) % count;
     }
@@ -256,7 +257,12 @@ bool pt_patch(struct pt *pt, const char *patch)
 
 bool pt_nudge(struct pt *pt)
 {
-    return pt_patch(pt, "{\"gtm_nudge\":null}");
+    return pt_patch(pt, NO_CHANGE);
+}
+
+bool pt_may_patch(struct pt *pt)
+{
+    return ask_any((struct exchange){.pt = pt, .method = "PATCH", .path = "/config", .body = NO_CHANGE});
 }
 
 static bool patch_by(struct pt *pt, const struct gtm_json *patch)

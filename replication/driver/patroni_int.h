@@ -44,6 +44,7 @@ struct pt {
 
     struct pt_status status;
     uint64_t beat_ms, woken_ms, streamed_ms, knocked_ms;
+    uint64_t away_ms; /* when its address last led to no leader */
     char rewinding[REPL_NAME_BYTES]; /* `began` of the server that a rewind is awaited of */
     char astray[REPL_TEXT_BYTES];    /* why its address does not lead to its leader; "" = it does */
 };
@@ -57,8 +58,9 @@ bool pt_read_secret(struct pt *pt, const char *path, char out[PT_SECRET_BYTES]);
 bool pt_survey(struct pt *pt);
 /* Both also config. They go to the leader, whose loop wakes by that. */
 bool pt_patch(struct pt *pt, const char *patch);
-/* Changes nothing, but needs all that a change does. */
+/* Both by a patch that changes nothing. The latter asks any node, since the leader may hang. */
 bool pt_nudge(struct pt *pt);
+bool pt_may_patch(struct pt *pt);
 /* to NULL: seals it. */
 bool pt_point_at(struct pt *pt, const struct repl_member *to);
 /* Of the leader itself. ret may be NULL; else it is for gtm_json_free. */
@@ -76,6 +78,8 @@ bool pt_read_status(struct pt *pt);
 bool pt_is_fit(struct pt *pt);
 /* By the last status; may need several calls to say yes. */
 bool pt_is_still(struct pt *pt);
+/* By the word of its own Patroni. In a standby cluster it then comes up only as a standby. */
+bool pt_leader_is_down(struct pt *pt);
 void pt_look(struct pt *pt, struct repl_sight *ret, struct repl_findings *findings);
 
 /* --- patroni_roles.c --- */

@@ -140,6 +140,14 @@ static bool is_connected_to(const struct pt *pt, const struct repl_member *membe
            (pg_same(s->sender_host, member->host) || pg_same(s->sender_host, member->address));
 }
 
+bool pt_leader_is_down(struct pt *pt)
+{
+    struct gtm_json *answer = NULL;
+    bool down = pt_ask_leader(pt, "GET", "/patroni", NULL, &answer) && pt_is_down(answer);
+    gtm_json_free(answer);
+    return down;
+}
+
 /* --- a look --- */
 
 static bool is_due(uint64_t last_ms, unsigned every_ms)
@@ -152,7 +160,7 @@ static bool is_let_in(struct pt *pt)
 {
     if (!is_due(pt->let_in_ms, LET_IN_MS) || (pt->let_in_ms && pt->pg.call->moving))
         return true;
-    pt->let_in_ms = pt_nudge(pt) ? pg_now_ms() : 0;
+    pt->let_in_ms = pt_may_patch(pt) ? pg_now_ms() : 0;
     return pt->let_in_ms != 0;
 }
 
@@ -175,6 +183,8 @@ static void check_address(struct pt *pt)
 {
     const struct repl_member *me = &pt->pg.call->spec->members[pt->pg.call->me];
     bool is_leader, writes;
+    if (pt->pg.call->moving)
+        pt->knocked_ms = 0;
     if (!is_due(pt->knocked_ms, KNOCK_MS))
         return;
     pt->astray[0] = '\0';
@@ -248,7 +258,6 @@ static void look_at_silence(struct pt *pt, struct repl_sight *ret, char trouble[
                   pt->cluster.name, err->text);
     } else {
         ret->role = REPL_STARTING;
-        ret->writer_untold = true;
         pg_remark(trouble, REPL_TEXT_BYTES,
                   "its leader %s does not answer: see patronictl list (%s)", pt->cluster.name,
                   err->text);
@@ -311,6 +320,7 @@ void pt_look(struct pt *pt, struct repl_sight *ret, struct repl_findings *findin
         return;
     }
     if (!answers) {
+        pt->away_ms = pg_now_ms();
         look_at_silence(pt, ret, trouble);
         return;
     }
@@ -324,13 +334,17 @@ void pt_look(struct pt *pt, struct repl_sight *ret, struct repl_findings *findin
     } else if (pt->config.standby) {
         look_at_standby(pt, ret, trouble);
     } else {
+        pt->away_ms = pg_now_ms();
         ret->role = REPL_STARTING; /* Patroni is about to promote it */
         return;
     }
     check_address(pt);
-    ret->unreachable = pt->astray[0] != '\0';
-    if (ret->unreachable)
+    if (pt->astray[0]) {
+        pt->away_ms = pg_now_ms();
         pg_remark(trouble, REPL_TEXT_BYTES, "%s", pt->astray);
+    }
+    /* The regions' word that a primary is down outlasts its return. */
+    ret->unreachable = pt->astray[0] || (call->leads && !is_due(pt->away_ms, REPL_FRESH_MS));
     if (call->trial)
         foresee(pt, &findings->outlook);
 }

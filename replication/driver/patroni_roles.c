@@ -16,7 +16,7 @@
 static bool await(struct pt *pt, bool (*has_come)(struct pt *pt), const char *awaited)
 {
     for (uint64_t nudged_ms = pg_now_ms();; poll(NULL, 0, POLL_MS)) {
-        if (pt_read_status(pt) && has_come(pt))
+        if (has_come(pt))
             return true;
         if (!pg_in_time(&pt->pg, awaited))
             return false;
@@ -35,7 +35,12 @@ static bool resume(struct pt *pt)
 
 static bool is_cut_off(struct pt *pt)
 {
-    return pt->status.standby && !pt->status.fed;
+    return pt_read_status(pt) && pt->status.standby && !pt->status.fed;
+}
+
+static bool has_replayed(struct pt *pt)
+{
+    return pt_read_status(pt) && pt_is_still(pt);
 }
 
 bool pt_seal(struct pt *pt)
@@ -55,7 +60,7 @@ bool pt_open(struct pt *pt)
 
 static bool writes(struct pt *pt)
 {
-    return !pt->status.standby;
+    return pt_read_status(pt) && !pt->status.standby;
 }
 
 bool pt_promote(struct pt *pt)
@@ -92,14 +97,17 @@ bool pt_stop(struct pt *pt)
     if (!pt->status.standby &&
         !(pt_do(pt, signal_sql) && pt_ask_leader(pt, "POST", "/restart", "{}", NULL)))
         return false;
-    return await(pt, pt_is_still, "its leader to come up as a standby") && resume(pt);
+    return await(pt, has_replayed, "its leader to come up as a standby") && resume(pt);
+}
+
+static bool writes_no_more(struct pt *pt)
+{
+    return !pt->cluster.has_leader || is_cut_off(pt) || pt_leader_is_down(pt);
 }
 
 bool pt_kill(struct pt *pt)
 {
-    if (!pt_point_at(pt, NULL) || !resume(pt))
-        return false;
-    return !pt->cluster.has_leader || await(pt, is_cut_off, "Patroni to demote its leader");
+    return pt_point_at(pt, NULL) && resume(pt) && await(pt, writes_no_more, "Patroni to demote its leader");
 }
 
 /* --- following --- */
@@ -207,6 +215,8 @@ static bool needs_copy(struct pt *pt, const struct repl_member *from, const char
 /* While its server is down, Patroni is at work. */
 static bool has_outcome(struct pt *pt)
 {
+    if (!pt_read_status(pt))
+        return false;
     if (!pg_same(pt->rewinding, pt->status.began)) {
         memcpy(pt->rewinding, pt->status.began, sizeof(pt->rewinding));
         pt->streamed_ms = pg_now_ms();
@@ -222,7 +232,7 @@ bool pt_follow(struct pt *pt, const struct repl_action *action)
         action->member == call->me)
         return pt_fail(pt, GTM_EINVAL, "its upstream must be another member of the group");
     const struct repl_member *to = &call->spec->members[action->member];
-    if (!pt_seal(pt) || !await(pt, pt_is_still, "the end of its replay") ||
+    if (!pt_seal(pt) || !await(pt, has_replayed, "the end of its replay") ||
         !find_kinship(pt, action, &kinship))
         return false;
     if (kinship == PT_TWIN)

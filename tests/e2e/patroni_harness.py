@@ -74,6 +74,11 @@ class Node(Server):
             self.patroni.wait()
         self.patroni = None
 
+    def freeze(self):
+        """As a host that is gone: nothing answers, and nothing is refused."""
+        signal_family(self.patroni.pid, signal.SIGSTOP)
+        self.signal(signal.SIGSTOP)
+
     def rest(self, method, path, body=None):
         """None: it does not answer."""
         login = base64.b64encode(f"{API_USER}:{API_PASSWORD}".encode()).decode()
@@ -91,7 +96,7 @@ class Node(Server):
 
 
 class Site:
-    """A member: a Patroni cluster, and an agent with a folder of its own. With two nodes its address is an HAProxy's."""
+    """A member: a Patroni cluster, and an agent with a folder of its own. With two nodes its address is an HAProxy's, which is 3 s late."""
     env, guard, prefix, port = {}, None, (), PG_PORT
 
     def __init__(self, region, first, nodes, urls):
@@ -105,7 +110,7 @@ class Site:
             f"node: {{name: db-{self.name}, region: {region}}}\nroles: [agent]\ndata_dir: {self.agent.state}\n"
             f"etcd: {{endpoints: {json.dumps(urls)}}}\n"
             f"agent:\n  members:\n    - group: {GROUP}\n      member: {self.name}\n      driver: patroni\n"
-            f"      api: {json.dumps([f'http://{n.address}:{REST_PORT}' for n in self.nodes])}\n"
+            f"      api: {json.dumps([f'http://{n.address}:{REST_PORT}' for n in self.nodes[::-1]])}\n"
             f"      api_user: {API_USER}\n      api_password: {{file: api.password}}\n      user: tester\n      password: {{file: password}}\n")
         self.set_secret("api.password", API_PASSWORD)
         self.set_secret("password", PASSWORD)
@@ -121,9 +126,9 @@ class Site:
         if len(self.nodes) > 1:
             (self.dir / "haproxy.cfg").write_text(
                 "global\n  maxconn 200\n  nbthread 1\ndefaults\n  mode tcp\n  timeout connect 5s\n"
-                "  timeout client 1h\n  timeout server 1h\n  timeout check 10s\n"
+                "  timeout client 1h\n  timeout server 1h\n  timeout check 5s\n"
                 f"listen leader\n  bind {self.address}:{self.port}\n  option httpchk GET /leader\n" +
-                "".join(f"  server {n.name} {n.address}:{n.port} check port {REST_PORT} inter 300ms rise 1 fall 1 on-marked-down shutdown-sessions\n"
+                "".join(f"  server {n.name} {n.address}:{n.port} check port {REST_PORT} inter 300ms rise 10 fall 1 on-marked-down shutdown-sessions\n"
                         for n in self.nodes))
             with open(self.dir / "haproxy.log", "ab") as log:
                 self.proxy = subprocess.Popen(["haproxy", "-db", "-f", str(self.dir / "haproxy.cfg")],

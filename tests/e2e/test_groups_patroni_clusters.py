@@ -33,16 +33,18 @@ def test_the_agent_follows_a_leader_that_patroni_moves():
         check_writers(home, writer)
         wait_for(lambda: not writer.lost(first), "the replica has every row", WHOLE_S, every_s=0.5)
 
-        # Patroni's own failover takes its ttl.
+        # Patroni's own failover takes its ttl; and the node that hangs is the first in `api`.
         moves = len(group.operations())
         with group.writer(by_name=True) as writer:
             writer.wait(second.address)
-            second.kill_patroni()
+            second.freeze()
             writer.wait(first.address, WHOLE_S)
+        second.kill_patroni()
         assert group.wait_whole() is home and len(group.operations()) == moves
 
         home.proxy.kill()
         wait_trouble(group, home, "does not lead to its leader")
+        says(group, "Patroni has 60 s", "failover", "why", GROUP)
 
 
 def test_a_third_cluster_follows_the_writer_and_a_cluster_without_a_primary_is_left():
@@ -52,8 +54,14 @@ def test_a_third_cluster_follows_the_writer_and_a_cluster_without_a_primary_is_l
         with group.writer(by_name=True) as writer:
             move(group, writer, away)
             check_writers(away, writer)
+            epoch = group.show()["epoch"]
+            away.patch(pause=True)
+            wait_trouble(group, away, "patronictl resume")
+            away.nodes[0].stop()
+            says(group, "it waits for an approval", "operation", "show", GROUP)
+            assert group.show()["epoch"] == epoch
             (away.nodes[0].data / "global" / "pg_control").chmod(0)  # Patroni runs, and cannot start it
-            away.nodes[0].kill()
+            away.patch(pause=None)
             says(group, "Patroni has", "failover", "why", GROUP)
             new = group[group.wait(lambda g: g["writer"] not in (None, away.name) and not g["operation"], "gtm fails over by itself",
                                    deadline_s=2 * WHOLE_S)["writer"]]
