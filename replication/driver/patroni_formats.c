@@ -76,6 +76,12 @@ bool pt_parse_cluster(const struct gtm_json *answer, struct pt_cluster *ret)
     return true;
 }
 
+bool pt_is_down(const struct gtm_json *answer)
+{
+    const char *state = gtm_json_str(answer, "state", "");
+    return same(state, "stopped") || same(state, "crashed") || same(state, "start failed");
+}
+
 /* As Patroni reads a switch. */
 static bool is_on(const struct gtm_json *value)
 {

@@ -28,6 +28,9 @@ struct pt_cluster {
 };
 bool pt_parse_cluster(const struct gtm_json *answer, struct pt_cluster *ret);
 
+/* GET /patroni: its server surely does not run. */
+bool pt_is_down(const struct gtm_json *answer);
+
 /* GET /config, and the answer to a PATCH */
 struct pt_config {
     bool paused, paused_by_gtm;

@@ -261,6 +261,7 @@ static void look_at_silence(struct pt *pt, struct repl_sight *ret, char trouble[
         pg_remark(trouble, REPL_TEXT_BYTES,
                   "its leader %s does not answer: see patronictl list (%s)", pt->cluster.name,
                   err->text);
+        ret->writer_untold = ret->writer || pt->config.paused || !pt_leader_is_down(pt);
     }
 }
 

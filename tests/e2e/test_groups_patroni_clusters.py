@@ -60,11 +60,11 @@ def test_a_third_cluster_follows_the_writer_and_a_cluster_without_a_primary_is_l
             away.nodes[0].stop()
             says(group, "it waits for an approval", "operation", "show", GROUP)
             assert group.show()["epoch"] == epoch
-            (away.nodes[0].data / "global" / "pg_control").chmod(0)  # Patroni runs, and cannot start it
+            (away.nodes[0].data / "postgresql.auto.conf").write_text("work_mem = 'none'\n")  # Patroni runs, and cannot start it
             away.patch(pause=None)
             says(group, "Patroni has", "failover", "why", GROUP)
             new = group[group.wait(lambda g: g["writer"] not in (None, away.name) and not g["operation"], "gtm fails over by itself",
-                                   deadline_s=2 * WHOLE_S)["writer"]]
+                                   deadline_s=60 + WHOLE_S)["writer"]]
             writer.wait(new.address)
         assert away.config()["standby_cluster"]
         wait_for(lambda: all(s.streams_from(new) for s in group.hosts if s not in (new, away)), "the third follows", every_s=0.3)

@@ -45,6 +45,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         patch(answer, NULL);
         patch(answer, &spec.members[1]);
     }
+    pt_is_down(answer);
     struct pt_line mine = line_of(answer), theirs = line_of(gtm_json_get(answer, "theirs"));
     pt_kinship(&mine, &theirs, size % 2 ? mine.position.lsn / 2 : 0);
     if (pt_kinship(&mine, &mine, 0) != PT_WITHIN)
