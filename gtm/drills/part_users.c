@@ -50,6 +50,21 @@ static enum drills__found found_by(const struct drills__run *run,
                                                                   : DRILLS_NO_ROOM;
 }
 
+/* Levels should rise one by one. It only advises: users may have left this region often by hand. */
+static void advise_level(struct drills__run *run)
+{
+    const struct gtm_drills *room = run->room;
+    if ((run->conf.level != GTM_DRILL_FAULT && run->conf.level != GTM_DRILL_SWITCHOVER) ||
+        !drills__refresh(run->room))
+        return;
+    for (const struct drills__entry *e = room->entries; e < room->entries + room->count; e++)
+        if (gtm_json_get(gtm_json_get(e->state, "regions"), run->op.from))
+            return;
+    drills__check(run, "level", DRILLS_OK,
+                  "no drill that empties %s has passed yet: level drain is the smaller first step",
+                  run->op.from);
+}
+
 static void precheck(struct drills__run *run, struct gtm_json *own)
 {
     struct gtm_practice practice = practice_of(run);
@@ -60,6 +75,7 @@ static void precheck(struct drills__run *run, struct gtm_json *own)
         drills__check(run, "region", DRILLS_NOT_OK, "no region with endpoints is named in 'with'");
         return;
     }
+    advise_level(run);
     int rc = gtm_practice_plan(run->opts->operations, &practice, &plan, &err);
     if (rc) {
         drills__check(run, "rules", rc == GTM_ENOMEM ? DRILLS_WAITS : DRILLS_NOT_OK, "%s",

@@ -86,6 +86,15 @@ def test_a_report_has_the_version_of_its_plan_although_no_step_ran(node):
     assert re.search(f"Plan's version +{node.get('/plans/mine').item['version']}", ctl(node, "drill report own"))
 
 
+@long
+def test_a_higher_level_says_that_no_drain_has_passed(node):
+    def advised(name):
+        return "level drain is the smaller first step" in " ".join(ctl(node, f"drill run {name} --dry-run --region us-east").split())
+    assert advised("lost") and not advised("weekly")
+    end(node, begin(node, region="us-east"), "PASS")
+    assert not advised("lost")
+
+
 def test_one_outcome_with_its_reason_wherever_one_looks(node):
     run = soaking(node, "watched", 10)
     ctl(node, "signal push errors 0.2")
