@@ -167,7 +167,7 @@ endif()
 # --- sim/groups: a replicated group in virtual time; few schedules where each costs many times as much
 file(GLOB sim_groups_srcs CONFIGURE_DEPENDS ${CMAKE_CURRENT_LIST_DIR}/sim/groups/*.c)
 add_executable(gtm_sim_groups ${sim_groups_srcs})
-target_link_libraries(gtm_sim_groups PRIVATE gtm_replication_core)
+target_link_libraries(gtm_sim_groups PRIVATE gtm_replication_driver)
 set_target_properties(gtm_sim_groups PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
 set(schedules 20000) # so many must reach everything
 if(GTM_ASAN OR GTM_UBSAN OR GTM_TSAN OR GTM_COVERAGE OR CMAKE_BUILD_TYPE STREQUAL "Debug")

@@ -161,6 +161,8 @@ uint64_t repl__wrote_in_memory_ms(const struct repl_view *view, const struct rep
 bool repl__is_fed(const struct repl_view *view, const struct repl_report *primary, int member);
 /* Of these, the standbys of the group's timeline that have not lost their memory. */
 uint32_t repl__living(const struct repl_view *view, uint32_t members);
+/* The primary is back from its disk, and every other member is heard, and empty. */
+bool repl__is_all_that_is_left(const struct repl_view *view);
 /* Of these, among whom a failover chooses, since none can catch up. All, unless it is in memory. */
 uint32_t repl__electable(const struct repl_view *view, int asked, uint32_t members);
 

@@ -159,8 +159,14 @@ void repl__note_loss(const struct repl__turn *t, const struct gtm_operation *op)
     if (own->state != REPL_SEALING || (proof.whole && chosen->sound &&
                                        repl_position_compare(chosen->db.position, proof.need) >= 0))
         return;
-    int64_t ms = repl__loss_ms(
-        t->view, own, repl__electable(t->view, t->chosen, proof.sealed & repl__present(t->view)));
+    /* What holds for one that is no further holds for the chosen one. */
+    uint32_t sealed = proof.sealed & repl__present(t->view),
+             members = repl__electable(t->view, t->chosen, sealed);
+    for (uint32_t set = sealed; set; set &= set - 1)
+        if (repl_position_compare(t->view->reports[__builtin_ctz(set)]->db.position,
+                                  chosen->db.position) <= 0)
+            members |= repl_bit(__builtin_ctz(set));
+    int64_t ms = repl__loss_ms(t->view, own, members);
     own->loss = (struct repl_loss){.epoch = own->epoch,
                                    .most_ms = ms < 0 || !chosen->sound ? 0 : (uint64_t)ms};
     memcpy(own->loss.operation, op->id, sizeof(op->id));

@@ -166,7 +166,8 @@ static const char *unfit(const struct repl_view *view, int member, bool planned)
     if (in_memory && report && report->db.role == REPL_STARTING)
         return "is loading its data";
     if (in_memory && report && report->set_back && repl__living(view, repl__present(view)))
-        return "has lost its memory, while another standby has not";
+        return "has lost its memory, while another standby has not: name that one with --to, if "
+               "failover.pairs allows it";
     if (member == from)
         return !planned && report && repl__has_ended(view, report) && report->sound &&
                        report->db.role == REPL_STANDBY
@@ -189,7 +190,9 @@ static const char *unfit(const struct repl_view *view, int member, bool planned)
         return "does not listen on its address";
     if (report->db.delayed)
         return "replays late on purpose";
-    if (repl__lineage(view->own, view->own->timeline, report->db.position, &fork) != REPL__WITHIN)
+    /* Where no memory is left of the present timeline, an older one may be all that there is. */
+    if (repl__lineage(view->own, view->own->timeline, report->db.position, &fork) != REPL__WITHIN &&
+        !(in_memory && !planned && !repl__living(view, repl__present(view))))
         return "has diverged from the primary";
     if (planned && primary && !repl__is_fed(view, primary, member))
         return "does not stream from the primary";
@@ -232,7 +235,8 @@ static uint32_t meant(const struct repl_view *view, const char *to)
 {
     uint32_t set = 0;
     if (!to || !to[0])
-        return repl__candidates(view, view->own->member);
+        return repl__is_all_that_is_left(view) ? repl_bit(view->own->member)
+                                               : repl__candidates(view, view->own->member);
     int named = repl_member_find(view->spec, to);
     for (int m = 0; named < 0 && m < view->spec->members_count; m++)
         if (strcmp(view->spec->members[m].region, to) == 0)

@@ -16,12 +16,14 @@
 static bool wants_tether(const struct repl__round *r)
 {
     const struct repl_report *stored = r->view->reports[r->me];
-    if (r->view->spec->on_store_loss != REPL_PROMISE)
-        return false;
-    for (int m = 0; m < r->view->spec->members_count; m++)
+    const struct repl_grant *grant = &r->mind->grant;
+    bool promised = r->view->spec->on_store_loss == REPL_PROMISE;
+    for (int m = 0; promised && m < r->view->spec->members_count; m++)
         if (r->db->followers[m].connected)
             return true;
-    return r->db->tethered && (!stored || stored->db.tether_ms);
+    /* A later one may be in the store, though not in this copy of it. */
+    bool last = stored && stored->run == grant->run && stored->sent_ms == grant->sent_ms;
+    return r->db->tethered && (!last || stored->db.tether_ms);
 }
 
 static bool in_memory(const struct repl__round *r)
@@ -161,16 +163,15 @@ static int64_t later_ms(const struct repl_view *view, int old, int member)
     return view->reports[member]->at_ms - view->reports[old]->at_ms;
 }
 
-/* By the word of either: a standby may have come while the primary's agent was silent. */
-static bool hangs_on(const struct repl_view *view, int old, int member)
+/* After the primary's last report. Its agent sends it there only while it hears the store, so one
+ * that fell silent long before has not. */
+static bool may_have_come(const struct repl_view *view, int old, int member)
 {
-    const struct repl_report *report = view->reports[member];
-    return view->reports[old]->db.followers[member].connected ||
-           (report && report->db.streaming && report->db.upstream == old &&
-            later_ms(view, old, member) > 0);
+    return member != old && view->reports[member] &&
+           later_ms(view, old, member) > -(int64_t)REPL_TETHER_MS;
 }
 
-/* For how long it went on sending after its agent fell silent. Nobody knows the lag of that time,
+/* For how long it went on sending after its agent last reported. Nobody knows the lag of that time,
  * so all of it may be lost. */
 static uint64_t unwatched_ms(const struct repl_view *view, int old)
 {
@@ -180,9 +181,10 @@ static uint64_t unwatched_ms(const struct repl_view *view, int old)
         if (m == old || !report || !report->db.quiet_ms || report->set_back)
             continue;
         int64_t ms = later_ms(view, old, m) - report->db.quiet_ms;
+        ms = ms > REPL_REPORT_MS ? ms : REPL_REPORT_MS; /* so that a plan does not waver */
         most_ms = ms > most_ms ? ms : most_ms;
     }
-    return most_ms > REPL_FRESH_MS ? (uint64_t)most_ms : 0;
+    return (uint64_t)most_ms;
 }
 
 uint32_t repl__tether_ms(const struct repl_view *view, const struct repl_own *own)
@@ -192,8 +194,9 @@ uint32_t repl__tether_ms(const struct repl_view *view, const struct repl_own *ow
         return 0;
     for (int m = 0; m < view->spec->members_count; m++) {
         const struct repl_report *report = repl_fresh(view, m);
-        if (hangs_on(view, own->member, m) &&
-            (!report || report->db.role == REPL_UNKNOWN ||
+        bool connected = old->db.followers[m].connected;
+        if ((connected || may_have_come(view, own->member, m)) &&
+            (!report || (connected && report->db.role == REPL_UNKNOWN) ||
              (own->state == REPL_SEALING &&
               (report->epoch != own->epoch || report->db.upstream != REPL_NOBODY))))
             return 0;
@@ -227,6 +230,16 @@ uint32_t repl__living(const struct repl_view *view, uint32_t members)
     return living & members;
 }
 
+bool repl__is_all_that_is_left(const struct repl_view *view)
+{
+    for (int m = 0; m < view->spec->members_count; m++) {
+        const struct repl_report *report = repl_fresh(view, m);
+        if (!report || report->db.role != (m == view->own->member ? REPL_STANDBY : REPL_EMPTY))
+            return false;
+    }
+    return repl_traits(view->spec)->in_memory;
+}
+
 uint32_t repl__electable(const struct repl_view *view, int asked, uint32_t members)
 {
     const struct repl_own *own = view->own;
@@ -234,9 +247,14 @@ uint32_t repl__electable(const struct repl_view *view, int asked, uint32_t membe
         return members;
     if (members & repl_bit(asked))
         return repl_bit(asked);
+    uint32_t living = repl__living(view, members);
     members &= repl__candidates(view, own->named) | repl_bit(own->named) | repl_bit(own->member);
-    if (repl__living(view, members))
-        return repl__living(view, members);
+    if (living & members)
+        return living & members;
+    /* No disk wins against a memory, also where that one may not take over: an operator must. */
+    bool whole = (members & repl_bit(own->member)) && !view->reports[own->member]->set_back;
+    if (living && !whole && repl_traits(view->spec)->in_memory)
+        return living;
     /* All have come from their disks, which need not say how far they are. */
     int furthest = repl__furthest(view, members);
     return (members & repl_bit(own->member)) &&

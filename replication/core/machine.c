@@ -345,6 +345,9 @@ static int resolve(const struct repl_view *view, struct repl_change *ret, struct
         if (repl__by_hand(view, m) && (m == view->own->named || m == view->own->member ||
                                        (repl__candidates(view, view->own->named) & repl_bit(m))))
             to = ret->own.next = m;
+    /* It is back from its disk: no seal reads from that what it had acknowledged. */
+    if (to < 0 && repl_traits(view->spec)->in_memory)
+        to = repl__furthest(view, repl__present(view));
     if (to < 0)
         return gtm_error_set(err, GTM_ESTATE, "no member is there to go on with: start one");
     repl__loss(view, repl__by_hand(view, ret->own.next) ? 0 : repl__present(view), loss);

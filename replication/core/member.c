@@ -111,6 +111,15 @@ static bool among_twins(const struct repl__round *r, const struct repl_memory *m
            memory->aim < before && memory->led < before;
 }
 
+/* All had lost their memory, and the group was founded on new data, whose timelines count from 1.
+ */
+static bool begins_anew(const struct repl__round *r)
+{
+    const struct repl_memory *memory = &r->mind->memory;
+    return repl_traits(r->view->spec)->in_memory && r->own->epoch > memory->epoch &&
+           r->view->spec->past_epoch >= memory->epoch && r->own->timeline < memory->known;
+}
+
 static struct repl_memory learn(const struct repl__round *r)
 {
     const struct repl_database *db = r->db;
@@ -131,7 +140,7 @@ static struct repl_memory learn(const struct repl__round *r)
         memory.promoting = false;
     if (r->mind->rebuilt)
         memory.tainted = false;
-    if (is_newcomer(r))
+    if (is_newcomer(r) || begins_anew(r))
         memory.known = memory.aim = 0;
     bool known = on_known_timeline(r, &memory);
     /* Until it is still, the stamp may be on its way. */

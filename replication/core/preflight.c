@@ -251,7 +251,7 @@ static enum repl_verdict prove_rpo(const struct repl_view *view, char out[REPL_T
         if ((fit & repl_bit(m)) && primary->db.followers[m].flush_lag_ms < lag_ms)
             lag_ms = primary->db.followers[m].flush_lag_ms;
     const struct repl_traits *traits = repl_traits(view->spec);
-    uint32_t alone_ms = traits->in_memory  ? REPL_TETHER_MS
+    uint32_t alone_ms = traits->in_memory  ? REPL_REPORT_MS + REPL_TETHER_MS
                         : traits->in_place ? REPL_FRESH_MS
                                            : REPL_WAIT_OUT_MS;
     if (primary && primary->db.tether_ms && !view->spec->strict)

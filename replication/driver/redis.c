@@ -35,6 +35,7 @@ static const struct gtm_codec_field mind_fields[] = {
     {GTM_CODEC(rd_mind, ended, gtm_codec_bool)},
     {GTM_CODEC(rd_mind, owed_epoch, gtm_codec_number)},
     {GTM_CODEC(rd_mind, owed_timeline, gtm_codec_number)},
+    {GTM_CODEC(rd_mind, spent, gtm_codec_number)},
     {GTM_CODEC(rd_mind, run, gtm_codec_name)},
     {GTM_CODEC(rd_mind, pid, gtm_codec_number)},
     {GTM_CODEC(rd_mind, pid_began, gtm_codec_number)},
@@ -86,17 +87,31 @@ const char *rd_in_state(const struct rd *rd, const char *name, char out[RD_PATH_
     return out;
 }
 
-void rd_save(struct rd *rd)
+static int save(struct rd *rd, bool durably, struct gtm_error *err)
 {
     char path[RD_PATH_BYTES];
     char *text = gtm_codec_print(mind_fields, &rd->mind, NULL);
-    if (text && !(rd->saved && strcmp(text, rd->saved) == 0) &&
-        gtm_fs_write_quick(rd_in_state(rd, MIND, path), text, strlen(text), 0600, NULL) == GTM_OK) {
-        gtm_free(rd->saved);
-        rd->saved = text;
-        return;
-    }
-    gtm_free(text);
+    int rc = text ? GTM_OK : gtm_error_set(err, GTM_ENOMEM, "out of memory");
+    if (text && (durably || !rd->saved || strcmp(text, rd->saved) != 0))
+        rc = (durably ? gtm_fs_write_atomic : gtm_fs_write_quick)(rd_in_state(rd, MIND, path), text,
+                                                                  strlen(text), 0600, err);
+    gtm_free(rc ? text : rd->saved);
+    rd->saved = rc ? rd->saved : text;
+    return rc;
+}
+
+void rd_save(struct rd *rd)
+{
+    struct gtm_error err = {0};
+    save(rd, false, &err);
+}
+
+bool rd_save_durably(struct rd *rd)
+{
+    struct gtm_error err = {0};
+    return !save(rd, true, &err) ||
+           rd_fail(rd, err.code, "its agent cannot write %s (%s): make room in its data_dir", MIND,
+                   err.text);
 }
 
 static struct rd *enter(struct repl_driver *driver, const struct repl_call *call)

@@ -95,7 +95,10 @@ void rd_look_at_followers(struct rd *rd, struct repl_database *ret, struct repl_
     ret->quorum_known = ret->settled =
         !needs ||
         (needs == 1 && strtoul(rd_setting(rd, "min-replicas-max-lag"), NULL, 10) == RD_MAX_LAG_S);
-    ret->tether_ms = ret->tethered && ret->quorum_known && fed && !strangers ? REPL_TETHER_MS : 0;
+    ret->tether_ms = spec->on_store_loss == REPL_PROMISE && ret->tethered && ret->quorum_known &&
+                             fed && !strangers
+                         ? REPL_TETHER_MS
+                         : 0;
     if (rd->call->leads)
         beat(rd);
 }

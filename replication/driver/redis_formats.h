@@ -116,6 +116,7 @@ struct rd_mind {
     bool ended;             /* … and the process that was one has ended */
     int64_t owed_epoch;     /* in which the end of that one's file was saved, to be counted */
     uint32_t owed_timeline; /* … when the epoch key of this one comes; 0 = nothing is */
+    uint32_t spent;         /* the last timeline that an earlier process may have written */
     /* Of one process. */
     char run[RD_ID_BYTES];
     uint32_t pid;
@@ -133,5 +134,8 @@ struct rd_mind {
  * clean, reborn, stamped and stamped_epoch. group_id: as system_id of struct repl_call. */
 void rd_place(struct rd_mind *mind, const struct rd_facts *facts, uint64_t group_id,
               struct repl_database *ret);
+/* Of a master: the store has that of the group's timeline, and a new one adds where it began. */
+void rd_history(const struct rd_mind *mind, uint32_t stored_timeline,
+                const struct repl_history *stored, struct repl_database *ret);
 
 #endif

@@ -58,6 +58,8 @@ void rd_remark(char *out, size_t bytes, const char *fmt, ...) GTM_PRINTF(3, 4);
 const char *rd_in_state(const struct rd *rd, const char *name, char out[RD_PATH_BYTES]);
 /* The mind goes to disk, if it has changed. It is cheap to lose: the epoch key says most of it. */
 void rd_save(struct rd *rd);
+/* … but not that a timeline was begun, which a crash may take out of the data. */
+bool rd_save_durably(struct rd *rd);
 static inline const struct repl_member *rd_me(const struct rd *rd)
 {
     return &rd->call->spec->members[rd->call->me];

@@ -24,6 +24,11 @@ static bool same(const char *a, const char *b)
     return a[0] && strcmp(a, b) == 0;
 }
 
+static uint32_t later(uint32_t a, uint32_t b)
+{
+    return a > b ? a : b;
+}
+
 static bool is_stamped(const struct rd_facts *f)
 {
     return f->stamp.system_id && (same(f->stamp.replid, f->replid) || same(f->stamp.replid, "-"));
@@ -102,6 +107,7 @@ void rd_place(struct rd_mind *mind, const struct rd_facts *facts, uint64_t group
     const struct rd_facts *f = facts;
     if (!same(mind->run, f->run)) {
         memcpy(mind->run, f->run, sizeof(mind->run));
+        mind->spent = later(later(mind->spent, mind->next), mind->wrote ? mind->timeline : 0);
         mind->next = 0;
         mind->master = mind->live = mind->copying = mind->demoted = false;
         mind->ended = mind->wrote;
@@ -133,10 +139,25 @@ void rd_place(struct rd_mind *mind, const struct rd_facts *facts, uint64_t group
     ret->role = !place.system_id ? REPL_EMPTY : f->master ? REPL_PRIMARY : REPL_STANDBY;
     ret->system_id = place.system_id;
     ret->position = (struct repl_position){place.timeline, place.timeline ? place.offset : 0};
-    ret->newest_timeline = place.timeline > f->stamp.timeline ? place.timeline : f->stamp.timeline;
+    ret->newest_timeline = later(later(place.timeline, f->stamp.timeline), mind->spent);
     ret->reborn = !mind->live;
     ret->clean = mind->demoted;
     ret->stamped = is_stamped(f) && f->stamp.timeline == place.timeline;
     if (f->master && ret->stamped && same(f->stamp.replid, f->replid))
         ret->stamped_epoch = f->stamp.epoch;
+}
+
+void rd_history(const struct rd_mind *mind, uint32_t stored_timeline,
+                const struct repl_history *stored, struct repl_database *ret)
+{
+    struct repl_history *history = &ret->history;
+    if (stored_timeline == ret->position.timeline) {
+        *history = *stored;
+        return;
+    }
+    for (unsigned i = stored->count == REPL_HISTORY_MAX; i < stored->count; i++)
+        if (stored->ends[i].timeline < mind->parent)
+            history->ends[history->count++] = stored->ends[i];
+    if (mind->parent && mind->parent < ret->position.timeline)
+        history->ends[history->count++] = (struct repl_position){mind->parent, mind->began};
 }

@@ -63,22 +63,6 @@ static void look_at_stream(struct rd *rd, struct repl_database *ret, char troubl
     rd->unlinked_ms = rd->unlinked_ms ? rd->unlinked_ms : now_ms;
 }
 
-/* Of the group's timeline the store has it; a new one adds where it began. */
-static void add_history(const struct rd *rd, struct repl_database *ret)
-{
-    const struct repl_call *call = rd->call;
-    struct repl_history *history = &ret->history;
-    if (call->history_timeline == ret->position.timeline) {
-        *history = call->history;
-        return;
-    }
-    for (unsigned i = call->history.count == REPL_HISTORY_MAX; i < call->history.count; i++)
-        if (call->history.ends[i].timeline < rd->mind.parent)
-            history->ends[history->count++] = call->history.ends[i];
-    if (rd->mind.parent && rd->mind.parent < ret->position.timeline)
-        history->ends[history->count++] = (struct repl_position){rd->mind.parent, rd->mind.began};
-}
-
 static void look_at_settings(struct rd *rd, struct repl_database *ret,
                              struct repl_findings *findings)
 {
@@ -130,7 +114,7 @@ void rd_look(struct rd *rd, struct repl_database *ret, struct repl_findings *fin
         look_at_silence(rd, ret, findings->trouble);
     }
     if (ret->role == REPL_PRIMARY) {
-        add_history(rd, ret);
+        rd_history(&rd->mind, rd->call->history_timeline, &rd->call->history, ret);
         rd_look_at_followers(rd, ret, &findings->flaws);
     }
     if (known && rd->call->trial)

@@ -80,7 +80,8 @@ bool rd_promote(struct rd *rd, const struct repl_action *action)
     if (db->role != REPL_STANDBY || db->system_id != rd->call->system_id ||
         strcmp(rd->looked_run, rd->facts.run) != 0 ||
         (anew ? db->newest_timeline >= action->timeline : !db->clean))
-        return rd_fail(rd, GTM_ESTATE, "it does not hold what it was chosen with");
+        return rd_fail(rd, GTM_ESTATE,
+                       "it was restarted since it was chosen, or does not hold what it did then");
     if (!rd_is_set_up(rd) && !rd_set_up(rd))
         return false;
     if (anew) {
@@ -90,7 +91,10 @@ bool rd_promote(struct rd *rd, const struct repl_action *action)
     rd->mind.next = action->timeline;
     rd->part_ms = 0;
     rd_forget_tail(rd);
-    rd_save(rd);
+    if (!rd_save_durably(rd)) {
+        rd->mind.next = 0;
+        return false;
+    }
     /* A hand-over leaves nothing behind. */
     const struct rd_stamp last = anew && !rd->facts.linked ? rd->facts.stamp : (struct rd_stamp){0};
     struct rd_stamp stamp = rd_stamp_now(rd, action->timeline, action->epoch);

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Groups of real Redis servers: adoption, moves, what is lost and counted, and servers that gtm refuses."""
+"""Groups of real Redis servers: adoption, moves, what is lost and counted, drills, and servers that gtm refuses."""
 import contextlib
 import json
 import re
@@ -8,10 +8,14 @@ import subprocess
 
 import pytest
 
-from group_harness import GROUP, MANUAL, READER
+import gtmctl
+from drill_world import NEVER, begin, end, reach
+from group_harness import AUTO, GROUP, MANUAL, READER
 from group_world import fixture_group, frozen, long, operation, wait_named  # noqa: F401
 from harness import address, wait_for
-from redis_harness import PASSWORD, PORT, Client, Refused, Sentinel, redis_group
+from lengths import LONG
+from redis_harness import PASSWORD, PORT, PROMISE, Client, Refused, Sentinel, redis_group
+from test_groups_drills import export, measures, moves, verify
 
 BEFORE = {str(n) for n in range(500)}
 NOT_OF_REDIS = re.compile(r"timeline|\bWAL\b|checkpoint|postgres|pg_|standby\.signal", re.IGNORECASE)
@@ -44,6 +48,21 @@ def wait_trouble(group, host, cause):
     """Then it is no candidate, and the refusal has the cause."""
     group.wait(lambda g: cause in (g["members"][host.name]["trouble"] or ""), f"{host} is refused: {cause}")
     says(group, cause, "switchover", "run", GROUP, "--to", host.name, "--dry-run")
+
+
+def certificate(group, verdict):
+    """Of its last operation, checked without gtmd. Returns the words of the claims."""
+    text = export(group, GROUP)
+    ran = gtmctl.run("operation", "verify", "-", stdin=text)
+    assert ran.out.startswith(verdict) and not NOT_OF_REDIS.search(re.sub(r"(?m)^timeline", "", ran.out)) and PASSWORD not in text, ran.out + ran.err
+    assert verify(text.replace('"sound": true', '"sound": false'), code=1)["evidence"] == "false"
+    return verify(text, code=ran.code)
+
+
+def replay(tail, master):
+    with open(tail["folder"], "rb") as commands:
+        subprocess.run(["redis-cli", "-h", master.address, "-p", str(PORT), "-a", PASSWORD, "--pipe"], stdin=commands,
+                       capture_output=True, check=True)
 
 
 def test_adoption_restarts_nothing_and_lays_the_brake(group):
@@ -128,9 +147,151 @@ def test_a_master_that_is_cut_off_stops_and_its_last_writes_are_counted_and_kept
     assert group.wait_whole() is new and not old.members("lost")
     says(group, "lost 25 transactions", "replication", "show", GROUP)
     says(group, "tail-", "problems")
-    with open(shown["members"][old.name]["tail"]["folder"], "rb") as tail:
-        subprocess.run(["redis-cli", "-h", new.address, "-p", str(PORT), "-a", PASSWORD, "--pipe"], stdin=tail, capture_output=True, check=True)
+    replay(shown["members"][old.name]["tail"], new)
     assert len(new.members("lost")) == 25
+    assert certificate(group, "PARTLY_PROVEN: failover").items() >= {"votes": "holds", "positions": "unproven", "fence": "unproven"}.items()
+
+
+def stamps(group, words):
+    master = group.primary()
+    wait_for(lambda: len({h.ask("GET", "gtm:epoch") for h in group.hosts}) == 1 and words in master.ask("GET", "gtm:epoch"), f"all have {words}")
+
+
+@pytest.mark.parametrize("fsync, braked, text", [("always", True, "lost 25 transactions"),
+                                                 pytest.param("always", False, "lost 25 transactions", marks=long),
+                                                 pytest.param("no", True, "lost at least 25 transactions", marks=long),
+                                                 pytest.param(None, False, "cannot be counted", marks=long)])
+def test_a_killed_master_is_counted_from_its_file(group, fsync, braked, text):
+    """The same write over and over, in database 3: nothing but their number tells the lost ones from the others."""
+    old, key = group.primary(), f"counter {fsync} {braked}"
+    if fsync:
+        old.ask("CONFIG", "SET", "appendonly", "yes", "appendfsync", fsync)
+        wait_for(lambda: old.info()["aof_rewrite_in_progress"] == "0" and "aof_base_size" in old.info(), "its file is written")
+        stamps(group, " disk ")
+    with frozen(old.agent), contextlib.closing(Client(old.address)) as client:
+        client("SELECT", 3)
+        for n in range(40):
+            client("INCR", key)
+            client("PUBLISH", "in no file", n)
+        assert client("WAIT", 2, 10000) == 2
+        client("CONFIG", "SET", "min-replicas-to-write", 0)
+        client("ACL", "SETUSER", "gtm_replication", "off")
+        client("CLIENT", "KILL", "TYPE", "replica")
+        for _ in range(25):
+            client("INCR", key)
+        client("SAVE")
+        old.kill()
+        old.start(*(("--appendonly", "yes") if fsync else ()), *(() if braked else ("--replicaof", "no", "one")))
+    new = group.primary(but=old)
+    shown = group.wait(lambda g: g["loss"]["back"], "it is back")
+    assert text in shown["loss"]["text"] and shown["loss"]["transactions"] == (25 if fsync == "always" else None)
+    if fsync:
+        replay(shown["members"][old.name]["tail"], new)
+    with contextlib.closing(Client(new.address)) as client:
+        client("SELECT", 3)
+        assert client("GETDEL", key) == ("65" if fsync else "40")
+    old.ask("CONFIG", "SET", "appendonly", "no")
+
+
+@long
+def test_the_epoch_key_is_written_anew_for_a_new_file_and_a_long_stream(group):
+    master = group.primary()
+    master.ask("CONFIG", "SET", "appendonly", "yes")
+    wait_for(lambda: master.info()["aof_rewrite_in_progress"] == "0", "its file is written")
+    stamps(group, " disk most")
+    for words in (("BGREWRITEAOF",), ("SET", "large", "x" * 2 ** 20), ("CONFIG", "SET", "appendonly", "no")):
+        before = master.ask("GET", "gtm:epoch")
+        master.ask(*words)
+        wait_for(lambda b=before: master.ask("GET", "gtm:epoch") != b, f"the key is new after {words[0]}")
+    master.ask("DEL", "large")
+
+
+@long
+def test_a_master_that_has_stepped_down_is_counted_too(group):
+    old, others = group.primary(), group.standbys()
+    group.world.apply(group.intent(MANUAL, "    on_store_loss: fence\n"))
+    wait_for(lambda: old.ask("CONFIG", "GET", "min-replicas-to-write")[1] == "0", "the terms are in force")
+    with frozen(*group.etcd.members):
+        old.ask("ACL", "SETUSER", "gtm_replication", "-psync")
+        old.ask("CLIENT", "KILL", "TYPE", "replica")
+        for n in range(7):
+            old.ask("SADD", "before the end", n)
+        wait_for(lambda: old.info().get("role") == "slave", "it has stepped down")
+        old.agent.signal(signal.SIGSTOP)
+    group.run("failover", "--force", "--accept-loss", "--to", others[0].name)
+    old.agent.signal(signal.SIGCONT)
+    assert group.wait(lambda g: g["loss"]["back"], "it is back")["loss"]["transactions"] == 7
+    group.world.apply(group.intent())
+
+
+@contextlib.contextmanager
+def drills(group, level, failover=AUTO, terms=PROMISE, subject=None):
+    """Yields the node that runs them; the master is in the one region that has users."""
+    drill = {"name": "weekly", "level": level, "with": subject or {"region": group.hosts[0].region}, "schedule": NEVER, "target": "60s",
+             **({} if subject else {"duration": "1s"})}
+    if group.primary() is not group.hosts[0]:
+        group.run("switchover", "--to", group.hosts[0].name)
+        group.wait_whole()
+    group.world.apply(re.sub(r"ttl: \d+s", "ttl: 1s", group.intent(failover, f"{terms}drills: [{json.dumps(drill)}]\n")))
+    try:
+        yield group.world.nodes[-1]
+    finally:
+        group.world.apply(group.intent(), args=["--allow-mass-delete"])
+
+
+@pytest.mark.parametrize("terms", [(), pytest.param((MANUAL, ""), marks=long)], ids=["auto", "without a bound on its loss"])
+def test_a_drill_moves_the_master_and_brings_it_home(group, terms):
+    home = group.hosts[0]
+    with drills(group, "switchover", *terms) as node, group.writer() as writer:
+        for _ in range(2 if LONG else 1):
+            run = begin(node)
+            done = end(node, run, "PASS")
+            (_, there, _), _ = made = moves(group, run)
+            assert made == [(home.name, there, "DONE"), (there, home.name, "DONE")]
+            assert {(m["unit"], m["actual"]) for what, m in measures(done).items() if "lost" in what or "loss" in what} == {
+                ("rows", 0), ("ms", 0), ("bytes", 0)}
+            assert {r["from"] for r in done["parts"]["writers"]["tables"][0]["rows"] if r["acknowledged"]} == {h.region for h in group.hosts}
+            assert not [text for text in done["not_exercised"] if text.startswith(GROUP)]
+            wait_for(lambda: not any(h.ask("EXISTS", "gtm:ledger") for h in group.hosts), "the ledger is gone")
+        print(node.ctl("drill", "report", run).out)
+    assert not writer.lost(home)
+    assert certificate(group, "PROVEN: switchover").items() >= {"handover": "holds", "positions": "holds"}.items()
+
+
+@long
+def test_rows_of_a_drill_that_are_gone_are_counted(group):
+    with drills(group, "switchover", MANUAL, "") as node:
+        run = begin(node, duration_s=10)
+        reach(node, run, "soak")
+        master = group.primary()
+        master.ask("RPUSH", "gtm:ledger", *(f"of another/{n}" for n in range(4500)))  # the later rows are on the third page
+        for row in master.ask("LRANGE", "gtm:ledger", 2, 3):
+            master.ask("LREM", "gtm:ledger", 1, row)
+        assert measures(end(node, run, "FAIL", "acknowledged rows lost"))["acknowledged rows lost"]["actual"] == 2
+
+
+@long
+def test_a_drain_moves_no_master_and_no_copy_of_it_is_drilled(group):
+    with drills(group, "drain") as node:
+        epoch = group.show()["epoch"]
+        for _ in range(2):
+            done = end(node, begin(node, duration_s=4), "PASS")
+        assert group.show()["epoch"] == epoch and any("database" in text for text in done["not_exercised"])
+    with drills(group, "isolated", subject={"group": GROUP}) as node:
+        assert "driver" in end(node, begin(node), "PRECHECK_FAILED")["verdict"]
+
+
+@long
+def test_a_drill_gives_way_to_a_failover(group):
+    with drills(group, "switchover") as node:
+        run = begin(node, duration_s=30)
+        reach(node, run, "soak")
+        old = group.wait_whole()
+        old.kill()
+        new = group.primary(but=old)
+        end(node, run, "ABORTED")
+        assert len(moves(group, run)) == 1 and group.heal() is new
+        wait_for(lambda: not any(h.ask("EXISTS", "gtm:ledger") for h in group.hosts), "the ledger is gone")
 
 
 @long
@@ -206,6 +367,27 @@ def test_after_all_have_ended_at_once_it_asks_and_takes_the_furthest(group, on_d
     group.run("failover", "--accept-loss", *(("--to", old.name) if on_disk == "aof" else ()))
     assert group.wait_whole() is old and old.members(on_disk) == {"last"}
     group.wait_same(on_disk)
+
+
+@long
+def test_a_group_whose_members_all_came_back_empty_is_founded_anew(group):
+    first = group.hosts[0]
+    with frozen(*(host.agent for host in group.hosts)):
+        for host in group.hosts:
+            host.kill()
+            host.wipe()
+        for host in group.hosts:
+            host.start()
+    group.wait(lambda g: all(m["role"] == "empty" for m in g["members"].values()), "all are empty")
+    says(group, "is empty", "failover", "run", GROUP, "--accept-loss", "--dry-run")
+    group.world.apply(args=["--allow-mass-delete"])
+    wait_for(lambda: not group.etcd.get(f"group/{GROUP}/spec"), "the group has left")
+    first.ask("REPLICAOF", "NO", "ONE")
+    first.ask("SADD", "before", *BEFORE)
+    group.world.apply(group.intent())
+    assert group.wait_whole(20) is first
+    group.wait_same("before")
+    wait_for(lambda: all(h.config.with_suffix(".conf.gtm").read_text().endswith(" 1\n") for h in group.hosts), "all have their brakes")
 
 
 @long

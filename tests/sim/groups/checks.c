@@ -219,7 +219,7 @@ void check_commit(const struct revision *before, bool lineage)
     if (lineage) {
         seen.lineage = own->epoch;
         seen.active |= repl_bit(own->member);
-        if (!seen.restored)
+        if (!seen.restored && !sim.in_memory) /* it may just have ended, and writes no more */
             must_hold_all(own->member, own->epoch);
     }
     if (!sync->untouched)
@@ -232,6 +232,11 @@ void check_restore(void)
     seen.restored = true;
     check_fence_begin();
     seen.lineage = seen.promoted_at = 0;
+}
+
+void check_waived(void)
+{
+    seen.reigns_count = 0;
 }
 
 static void check_copies(int m, int source)

@@ -56,11 +56,12 @@ void check_stops(int m)
 void check_loss(int m, bool accepted)
 {
     const struct repl_own *own = sim.head->own;
-    const struct log *log = sim.db[m].log;
+    const struct log *log = sim.in_memory ? redis_wrote(m) : sim.db[m].log;
     if (!accepted && (!own->loss.most_ms || own->loss.most_ms > sim.spec.rpo_ms))
         sim_fail(LOSS, "%u ms may be lost, and targets.rpo is %u", (unsigned)own->loss.most_ms,
                  (unsigned)sim.spec.rpo_ms);
-    if (!own->loss.most_ms)
+    /* One that has ended since it was chosen is not promoted. */
+    if (!own->loss.most_ms || (sim.in_memory && !redis_remembers(own->member)))
         return;
     deposed[m].lost_below = own->epoch;
     deposed[m].first_lost_at = 0;

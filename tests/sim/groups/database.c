@@ -48,6 +48,8 @@ void database_begin(int m)
                                   .replayed = 1,
                                   .waiting_from = 1,
                                   .newest_timeline = 1};
+    if (sim.in_memory)
+        redis_begin(m);
 }
 
 bool database_runs(int m)
@@ -136,7 +138,9 @@ void clients_write(void)
 {
     for (int m = 0; m < sim.members; m++) {
         guard_watch(m);
-        if (sim.db[m].role == REPL_PRIMARY && !has(sim.frozen, m))
+        if (sim.in_memory)
+            redis_write(m);
+        else if (sim.db[m].role == REPL_PRIMARY && !has(sim.frozen, m))
             database_append(m, 0, 0);
     }
 }
@@ -152,6 +156,8 @@ static void hang_up(int m)
 static void halt(int m)
 {
     struct database *db = &sim.db[m];
+    if (sim.in_memory)
+        redis_ends(m);
     db->role = REPL_STOPPED;
     db->connected = db->wal_gone = db->settled = false;
     db->promote_at = db->reload_at = db->first_look_at = db->heard_at = 0;
@@ -173,7 +179,9 @@ void database_crash(int m)
 void database_stop(int m)
 {
     struct database *db = &sim.db[m];
-    if (db->role != REPL_PRIMARY) {
+    if (sim.in_memory)
+        redis_save(m);
+    if (db->role != REPL_PRIMARY || sim.in_memory) {
         if (database_runs(m))
             database_crash(m);
         return;
@@ -190,6 +198,10 @@ void database_start(int m)
     if (db->role != REPL_STOPPED || db->half_copied || suffers(m, F_DATABASE_BROKEN))
         return;
     hang_up(m);
+    if (sim.in_memory) {
+        redis_start(m);
+        return;
+    }
     if (db->braked) {
         db->writer = db->braked = false;
         db->upstream = REPL_NOBODY;
@@ -231,6 +243,10 @@ void database_arm(int m, struct repl_quorum quorum)
 void database_promote(int m, uint32_t timeline, uint32_t in_ms)
 {
     struct database *db = &sim.db[m];
+    if (sim.in_memory) {
+        redis_promote(m, true);
+        return;
+    }
     if (timeline)
         db->newest_timeline = timeline - 1; /* by a history file that uses the others up */
     if (!db->promote_at)
@@ -337,7 +353,9 @@ void database_turn(int m)
 {
     struct database *db = &sim.db[m];
     guard_watch(m);
-    if (!database_runs(m) || has(sim.frozen, m))
+    if (sim.in_memory)
+        redis_turn(m);
+    if (sim.in_memory || !database_runs(m) || has(sim.frozen, m))
         return;
     if (db->role == REPL_STARTING && !due(m, db->ready_at))
         return;

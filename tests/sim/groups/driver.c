@@ -39,9 +39,6 @@ static uint64_t look_ms(int m, uint32_t at)
 static void look_at_primary(int m, struct repl_database *ret)
 {
     struct database *db = &sim.db[m];
-    if (!db->first_look_at)
-        db->first_look_at = sim.now;
-    db->look_at = sim.now;
     if (!db->settle_mark && !db->reload_at)
         db->settle_mark = db->log->length;
     if (!db->settled && db->settle_mark)
@@ -53,6 +50,15 @@ static void look_at_primary(int m, struct repl_database *ret)
         ret->settled = db->settled;
     }
     look_at_history(db->log, &ret->history);
+    driver_look_at_followers(m, ret);
+}
+
+void driver_look_at_followers(int m, struct repl_database *ret)
+{
+    struct database *db = &sim.db[m];
+    if (!db->first_look_at)
+        db->first_look_at = sim.now;
+    db->look_at = sim.now;
     for (int f = 0; f < sim.members; f++) {
         if (f == m)
             continue;
@@ -75,6 +81,10 @@ static void look_at_primary(int m, struct repl_database *ret)
 void driver_look(int m, struct repl_database *ret)
 {
     const struct database *db = &sim.db[m];
+    if (sim.in_memory) {
+        redis_look(m, ret);
+        return;
+    }
     *ret = (struct repl_database){.role = db->role, .upstream = REPL_NOBODY, .torn = db->torn};
     if (db->role == REPL_EMPTY)
         return;
@@ -207,9 +217,18 @@ static const char *refusal(int m, enum repl_action_kind kind)
     }
 }
 
+static bool copies(const struct repl_action *action)
+{
+    return action->kind == REPL_DO_REWIND || action->kind == REPL_DO_REBUILD;
+}
+
 const char *driver_begin(int m, const struct repl_action *action, uint32_t *ret_ms)
 {
     *ret_ms = sim_between(2, 40);
+    if (sim.in_memory && copies(action))
+        *ret_ms += 800;
+    if (sim.in_memory)
+        return copies(action) ? redis_act(m, action, false) : NULL;
     const char *failure = refusal(m, action->kind);
     if (failure)
         return failure;
@@ -254,6 +273,8 @@ static const char *start(int m, const struct repl_action *action)
 const char *driver_end(int m, const struct repl_action *action)
 {
     struct database *db = &sim.db[m];
+    if (sim.in_memory)
+        return redis_act(m, action, copies(action));
     const char *failure =
         refusal(m, action->kind == REPL_DO_PROMOTE ? REPL_DO_STAMP : action->kind);
     if (failure)

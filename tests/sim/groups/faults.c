@@ -182,7 +182,8 @@ static void once(enum fault kind, int host)
         /* One that has not joined yet is somebody else's database, and left alone. */
         if (!sim.head->reports[host] || !sim.head->reports[host]->epoch)
             break;
-        if (database_answers(host) && !sim.db[host].writer && !sim.db[host].promote_at)
+        if (database_answers(host) && sim.db[host].log->length && !sim.db[host].writer &&
+            !sim.db[host].promote_at)
             database_promote(host, 0, 0);
         break;
     case F_WAL_GONE:

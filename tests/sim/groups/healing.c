@@ -44,7 +44,8 @@ static void provide_primary(void)
 {
     const char *advice = controller_waits_for(MEMBERS);
     int furthest = REPL_NOBODY;
-    if (!strstr(advice, "start it") && !strstr(advice, "start or promote"))
+    if (!strstr(advice, "start it") && !strstr(advice, "start or promote") &&
+        !strstr(advice, "REPLICAOF NO ONE"))
         return;
     for (int m = 0; m < sim.members; m++)
         if (sim.head->reports[m]->sound && (furthest < 0 || is_further(m, furthest)))
@@ -53,6 +54,8 @@ static void provide_primary(void)
         return;
     TRACE("operator: starts what is stopped; the furthest is %s", sim_name(furthest));
     cover_help(HELP_FOUNDS);
+    if (sim.in_memory) /* the primary has ended */
+        check_waived();
     for (int m = 0; m < sim.members; m++)
         if (sim.head->reports[m]->sound)
             database_start(m);
@@ -76,21 +79,36 @@ static void accept_loss(void)
 {
     struct repl_request request = {
         .machine = &repl_failover, .to = sim_name(any_of(sim.members)), .accept_loss = true};
-    if (strstr(controller_waits_for(MEMBERS), "failover.pairs"))
+    if (strstr(controller_waits_for(MEMBERS), "failover.pairs") || (sim.in_memory && one_in(4)))
         allow_everybody();
-    if (operation_is_parked() && !sim.head->own->asks ? operator_says(MEMBERS, REPL_RESOLVE)
-                                                      : operator_begins(MEMBERS, &request))
+    if (sim.in_memory && sim.head->own->rebuilding) /* calls that off */
+        operator_rests(MEMBERS, sim.head->own->rebuilding, true);
+    else if (operation_is_parked() && !sim.head->own->asks ? operator_says(MEMBERS, REPL_RESOLVE)
+                                                           : operator_begins(MEMBERS, &request))
         cover_help(HELP_ACCEPTS);
     else if (operation_is_parked())
         operator_says(MEMBERS, REPL_RESUME);
+}
+
+/* All are empty, or were promoted by hand: the group must be founded anew. */
+static bool nothing_is_left(void)
+{
+    for (int m = 0; m < sim.members; m++)
+        if (sim.head->reports[m]->sound)
+            return false;
+    return true;
 }
 
 void schedule_heal(void)
 {
     uint32_t healed_at = sim.now;
     faults_heal();
+    for (int m = 0; sim.in_memory && m < sim.members; m++)
+        database_start(m); /* no agent does that */
     while (!sim_until(group_is_whole, PATIENCE_MS) && !sim.broken) {
         const struct repl_view *view = store_view(MEMBERS);
+        if (sim.now - healed_at > HEAL_MS && sim.in_memory && nothing_is_left())
+            return;
         if (sim.now - healed_at > HEAL_MS) {
             sim_fail(WHOLE, "not whole %u s after all has healed: %s", HEAL_MS / 1000,
                      controller_waits_for(MEMBERS));
@@ -100,7 +118,7 @@ void schedule_heal(void)
             provide_primary();
         else if (view->own->resting)
             operator_rests(MEMBERS, view->own->resting, false);
-        else if (struck(F_PROMOTE_BY_HAND) && sim.now - healed_at > GIVE_UP_MS)
+        else if ((struck(F_PROMOTE_BY_HAND) || sim.in_memory) && sim.now - healed_at > GIVE_UP_MS)
             accept_loss();
         else if (operation_is_parked())
             operator_says(MEMBERS + any_of(REGIONS), REPL_RESUME);

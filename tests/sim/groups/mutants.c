@@ -43,6 +43,8 @@ const struct mutant_kind mutant_kinds[] = {
     {"any-plan", M_ANY_PLAN, APPROVAL},
     {"endless-pause", M_ENDLESS_PAUSE, POOLED},
     {"long-wait", M_LONG_WAIT, STRICT_TIME},
+    {"no-tether", M_NO_TETHER, LOSS},
+    {"all-watched", M_ALL_WATCHED, LOSS},
 };
 const int mutant_kinds_count = LENGTH(mutant_kinds);
 
@@ -165,6 +167,8 @@ void mutant_member_next(struct repl_mind *mind, const struct repl_view *view, in
         db->settled = true;
     if (sim.mutant == M_FOLLOWS_BLINDLY && !db->writer)
         mind->memory.tainted = false;
+    if (sim.mutant == M_ALL_WATCHED)
+        db->quiet_ms = 0;
     db->braked |= sim.mutant == M_NO_BRAKE;
     for (int m = 0; sim.mutant && m < sim.members; m++) {
         if (sim.mutant == M_ALL_HELD)

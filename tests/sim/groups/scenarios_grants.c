@@ -200,5 +200,6 @@ const struct scenario grant_scenarios[] = {
     SCENARIO(resolve_takes_one_that_is_no_candidate),
     SCENARIO(second_rebuild_on_the_report_of_the_first),
     SCENARIO(last_copy_cannot_be_taken_twice),
+    SCENARIO(schedule_in_memory),
 };
 const int grant_scenarios_count = LENGTH(grant_scenarios);

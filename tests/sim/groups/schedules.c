@@ -66,16 +66,9 @@ static uint64_t any_repertoire(void)
     return set;
 }
 
-static void anything(void)
+static void suffer_anything(uint64_t repertoire)
 {
-    struct shape shape = any_shape();
-    if (one_in(10)) {
-        sim_build(&shape);
-        sim_run(sim_between(200, 600)); /* it has no voters yet */
-    } else {
-        schedule_found(&shape);
-    }
-    sim.repertoire = any_repertoire();
+    sim.repertoire = repertoire;
     sim.aims = sim_between(0, 12);
     sim.aim_one_in = sim_between(2, 25);
     for (int n = 3 + any_of(9); n > 0 && !sim.broken; n--) {
@@ -87,6 +80,40 @@ static void anything(void)
         fault((enum fault)(F_RESUME + any_of(3)), MEMBERS + any_of(REGIONS), 0);
         sim_run(sim_between(0, 3000));
     }
+}
+
+static void anything(void)
+{
+    struct shape shape = any_shape();
+    if (one_in(10)) {
+        sim_build(&shape);
+        sim_run(sim_between(200, 600)); /* it has no voters yet */
+    } else {
+        schedule_found(&shape);
+    }
+    suffer_anything(any_repertoire());
+}
+
+void schedule_in_memory(void)
+{
+    struct shape shape = any_shape();
+    shape.unguarded = UINT32_MAX;
+    shape.on_store_loss = one_in(3) ? shape.on_store_loss : REPL_PROMISE;
+    shape.rpo_ms = 4000 * sim_between(0, 4);
+    sim.in_memory = true;
+    schedule_found(&shape);
+    sim_run(sim_between(700, 2000)); /* until all have their brakes */
+    for (int m = 0; m < sim.members; m++)
+        redis_save(m);
+    if (one_in(40)) { /* the lag grows while nobody sees it */
+        fault(F_PROCESS_DEAD, 0, FOR_GOOD);
+        for (int m = 1; m < sim.members; m++)
+            fault(F_SLOW_STREAM, m, FOR_GOOD);
+        sim_run(sim_between(0, 15000));
+        fault(F_HOST_CUT, 0, FOR_GOOD);
+        sim_run(8000);
+    }
+    suffer_anything(any_repertoire());
 }
 
 bool another_acknowledges(void)
@@ -218,6 +245,8 @@ void schedule_by_chance(void)
         pooler_begin();
     if (kind < LENGTH(timed))
         timed[kind]();
+    else if (kind >= 50 && kind < 60)
+        schedule_in_memory();
     else
         anything();
 }

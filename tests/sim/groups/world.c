@@ -65,12 +65,14 @@ void sim_reset(uint64_t seed, enum mutant mutant, enum invariant only, bool trac
 void sim_set(const struct shape *shape)
 {
     struct repl_spec *spec = &sim.spec;
-    spec->acks = shape->acks;
+    spec->driver = sim.in_memory ? REPL_REDIS : REPL_POSTGRESQL;
+    spec->acks = sim.in_memory ? 0 : shape->acks;
     spec->automatic = !shape->manual;
     spec->asks = shape->asks || !shape->manual;
-    spec->strict = shape->strict || !shape->acks;
-    spec->on_store_loss =
-        shape->acks || shape->on_store_loss == REPL_FENCE ? shape->on_store_loss : REPL_KEEP;
+    spec->on_store_loss = shape->acks || sim.in_memory || shape->on_store_loss == REPL_FENCE
+                              ? shape->on_store_loss
+                              : REPL_KEEP;
+    spec->strict = shape->strict || (!spec->acks && spec->on_store_loss != REPL_PROMISE);
     spec->rpo_ms = shape->rpo_ms;
     TRACE("acks %u, %s%s, on_store_loss %s, rpo %u ms", spec->acks,
           spec->automatic ? "auto"

@@ -100,7 +100,9 @@ enum mutant {
     M_CONTROLLER_GRANTS,
     M_ANY_PLAN,
     M_ENDLESS_PAUSE,
-    M_LONG_WAIT
+    M_LONG_WAIT,
+    M_NO_TETHER,
+    M_ALL_WATCHED
 };
 
 /* --- a database --- */
@@ -256,6 +258,7 @@ struct world {
 
     struct repl_spec spec; /* as store_spec() publishes it */
     bool pooled, certifies;
+    bool in_memory;  /* redis.c plays the databases and their driver */
     uint32_t guards; /* members that have one */
     struct clock clocks[HOSTS];
     int members, region[HOSTS];
@@ -362,8 +365,22 @@ void clients_write(void);
 
 /* driver.c: an action has a first half, takes time, and has a second. Both return a failure. */
 void driver_look(int m, struct repl_database *ret);
+void driver_look_at_followers(int m, struct repl_database *ret);
 const char *driver_begin(int m, const struct repl_action *action, uint32_t *ret_ms);
 const char *driver_end(int m, const struct repl_action *action);
+
+/* redis.c */
+void redis_begin(int m);
+void redis_turn(int m);
+void redis_write(int m);
+void redis_save(int m);
+void redis_start(int m);
+void redis_ends(int m);
+void redis_promote(int m, bool by_hand);
+bool redis_remembers(int m);          /* its process has written or streamed */
+const struct log *redis_wrote(int m); /* as the master, also if that process has ended */
+void redis_look(int m, struct repl_database *ret);
+const char *redis_act(int m, const struct repl_action *action, bool ends);
 
 /* store.c */
 void store_begin(void);
@@ -432,6 +449,7 @@ void check_commit(const struct revision *before, bool lineage);
 void check_request(const struct gtm_operation *op, const struct repl_request *request,
                    bool unfenced);
 void check_restore(void);
+void check_waived(void); /* an operator gives up what was acknowledged so far */
 void check_certificate(const struct gtm_json *evidence);
 void check_action(int m, const struct repl_action *action);
 void check_names(int host, const struct repl_names *names);
@@ -469,6 +487,7 @@ bool another_acknowledges(void); /* than member 0 */
 bool operation_has_ended(void);
 
 void schedule_by_chance(void);
+void schedule_in_memory(void);
 struct scenario {
     const char *name;
     void (*play)(void);

@@ -214,6 +214,10 @@ static void an_agent_lets_the_tether_go_only_after_the_store_knows(void **state)
     repl_member_next(&mind, &view, A, &db, &action, &report);
     assert_int_equal(action.kind, REPL_DO_NOTHING);
     reports[A].db.tether_ms = 0;
+    mind.grant.sent_ms = reports[A].sent_ms + 1; /* it was cut off before it saw that one */
+    repl_member_next(&mind, &view, A, &db, &action, &report);
+    assert_int_equal(action.kind, REPL_DO_NOTHING);
+    mind.grant.sent_ms = reports[A].sent_ms;
     repl_member_next(&mind, &view, A, &db, &action, &report);
     assert_true(action.kind == REPL_DO_ARM && !action.tether);
 }
@@ -228,19 +232,18 @@ static void time_in_which_nobody_saw_the_lag_counts_as_lost(void **state)
     assert_int_equal(own.loss.most_ms, 58000 + REPL_TETHER_MS + 200);
     setup(state);
     view.heard_ms[A] = NOW_MS - 60000; /* it has been lost for so long */
-    reports[B].db.quiet_ms = reports[C].db.quiet_ms = 59000;
+    reports[B].db.quiet_ms = reports[C].db.quiet_ms = 59900;
     assert_int_equal(promoted(6), B);
-    assert_int_equal(own.loss.most_ms, REPL_TETHER_MS + 200);
+    assert_int_equal(own.loss.most_ms, REPL_REPORT_MS + REPL_TETHER_MS + 200);
 }
 
-static void a_standby_that_came_after_the_last_report_must_be_sealed_too(void **state)
+static void a_standby_that_may_have_come_after_the_last_report_must_be_sealed_too(void **state)
 {
     reports[A].db.followers[C].connected = false;
-    reports[C].db.streaming = true;
     view.heard_ms[A] = NOW_MS - 6000;
-    view.heard_ms[C] = NOW_MS - 5000;
+    view.heard_ms[C] = NOW_MS - 7000;
     assert_false(decide());
-    view.heard_ms[C] = NOW_MS - 7000; /* it was gone before */
+    view.heard_ms[C] = NOW_MS - 12000; /* it was gone before */
     assert_int_equal(promoted(2), B);
 }
 
@@ -340,6 +343,47 @@ static void a_member_without_look_keeps_every_failover_for_an_operator(void **st
     assert_true(!plan.blocked && !plan.lossless && plan.loss_ms < 0);
 }
 
+static void no_disk_wins_against_a_memory_that_may_not_take_over(void **state)
+{
+    assert_true(decide());
+    restart(A, 100);
+    spec.members[B].async = spec.members[C].async = op.accept_loss = true;
+    for (int m = 0; m < MEMBERS; m++)
+        seal(m);
+    while (decide())
+        continue;
+    assert_int_equal(own.state, REPL_SEALING);
+    assert_non_null(strstr(change.text, "only b has every write"));
+}
+
+static void the_last_disk_is_offered_without_being_named(void **state)
+{
+    restart(A, 100);
+    for (int m = B; m < MEMBERS; m++) {
+        reports[m].db = (struct repl_database){.role = REPL_EMPTY, .upstream = REPL_NOBODY};
+        reports[m].sound = false;
+    }
+    repl_plan(&world, &(struct repl_request){.machine = &repl_failover, .accept_loss = true},
+              &plan);
+    assert_true(!plan.blocked && plan.to == A && plan.loss_ms < 0);
+}
+
+static void the_bound_of_one_that_is_no_further_holds_for_the_chosen_one(void **state)
+{
+    reports[A].db.followers[B].held_ms = 0;
+    assert_int_equal(promoted(6), B);
+    assert_int_equal(own.loss.most_ms, REPL_TETHER_MS + 200);
+}
+
+static void a_copy_of_a_primary_that_has_ended_is_broken_off(void **state)
+{
+    const struct repl_action copy = {.kind = REPL_DO_REBUILD, .timeline = 2};
+    const struct repl_mind mind = {0};
+    assert_false(repl_member_overtaken(&mind, &view, &copy));
+    restart(A, 0);
+    assert_true(repl_member_overtaken(&mind, &view, &copy));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -352,8 +396,13 @@ int main(void)
         cmocka_unit_test_setup(empty_and_loading_servers_are_no_candidates, setup),
         cmocka_unit_test_setup(a_restarted_primary_is_not_made_one_by_its_agent, setup),
         cmocka_unit_test_setup(an_agent_lets_the_tether_go_only_after_the_store_knows, setup),
+        cmocka_unit_test_setup(a_copy_of_a_primary_that_has_ended_is_broken_off, setup),
+        cmocka_unit_test_setup(no_disk_wins_against_a_memory_that_may_not_take_over, setup),
+        cmocka_unit_test_setup(the_last_disk_is_offered_without_being_named, setup),
+        cmocka_unit_test_setup(the_bound_of_one_that_is_no_further_holds_for_the_chosen_one, setup),
         cmocka_unit_test_setup(time_in_which_nobody_saw_the_lag_counts_as_lost, setup),
-        cmocka_unit_test_setup(a_standby_that_came_after_the_last_report_must_be_sealed_too, setup),
+        cmocka_unit_test_setup(
+            a_standby_that_may_have_come_after_the_last_report_must_be_sealed_too, setup),
         cmocka_unit_test_setup(a_planned_move_neither_kills_nor_seals_a_primary_that_is_busy,
                                setup),
         cmocka_unit_test_setup(a_primary_that_ends_in_a_planned_move_is_failed_over, setup),

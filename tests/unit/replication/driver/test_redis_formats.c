@@ -168,6 +168,14 @@ static void a_master_that_has_ended_is_known_also_without_its_brake(void **state
     assert_true(mind.ended && !db.reborn);
 }
 
+static void a_generation_that_a_crash_took_out_of_the_data_is_not_begun_again(void **state)
+{
+    mind.next = 4;
+    facts.run[0] = '2';
+    is_at(REPL_STANDBY, 3, 900);
+    assert_int_equal(db.newest_timeline, 4);
+}
+
 static void a_restart_leaves_what_the_disk_had(void **state)
 {
     facts.run[0] = '2';
@@ -218,6 +226,8 @@ int main(void)
         cmocka_unit_test(a_manifest_names_the_last_file_in_its_folder),
         cmocka_unit_test_setup(a_copy_that_was_not_loaded_leaves_it_empty, setup),
         cmocka_unit_test_setup(a_master_that_has_ended_is_known_also_without_its_brake, setup),
+        cmocka_unit_test_setup(a_generation_that_a_crash_took_out_of_the_data_is_not_begun_again,
+                               setup),
         cmocka_unit_test_setup(a_flush_does_not_take_its_place_away, setup),
         cmocka_unit_test_setup(a_restart_leaves_what_the_disk_had, setup),
         cmocka_unit_test_setup(a_stream_that_no_agent_has_named_is_another_generation, setup),
