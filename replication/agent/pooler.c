@@ -140,7 +140,8 @@ static void looked(struct agent__pooler *p)
     bool again = action != REPL_POOLER_NOTHING && action == p->last;
     if (!again)
         p->failure[0] = '\0';
-    agent__say(report.trouble, "%s", p->code ? p->err.text : p->failure);
+    if (!report.trouble[0])
+        agent__say(report.trouble, "%s", p->code ? p->err.text : p->failure);
     if (!report.trouble[0] && !group.view.spec && group.view.linked_ms)
         agent__say(report.trouble, "the cluster runs no such group: correct `group` in %s",
                    p->agent->opts.node->path);

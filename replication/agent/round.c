@@ -85,10 +85,9 @@ static void run(struct agent__member *m, const struct repl_group *group, int me,
     for (int other = 0; other < job->spec.members_count; other++) {
         const struct repl_report *fresh = repl_fresh(&group->view, other);
         job->call.positions[other] = position_of(group->view.reports[other]);
-        if (fresh && fresh->db.role == REPL_STANDBY && fresh->db.upstream == me) {
-            job->call.following |= repl_bit(other);
-            job->call.streaming |= fresh->db.streaming ? repl_bit(other) : 0;
-        }
+        if (fresh && fresh->db.role == REPL_STANDBY && fresh->db.upstream == me &&
+            fresh->db.streaming)
+            job->call.streaming |= repl_bit(other);
     }
     atomic_store(&job->cancel, false);
     atomic_store(&job->percent, 0);

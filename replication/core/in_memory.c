@@ -139,7 +139,8 @@ enum repl_action_kind repl__choose_in_memory(const struct repl__round *r,
     if (mine && r->own->state == REPL_HANDING && db->role == REPL_PRIMARY)
         return REPL_DO_STOP;
     /* It may only be busy, and what it has not sent would end with it. */
-    if (mine && r->own->state == REPL_HANDING && db->role == REPL_UNKNOWN && in_memory(r))
+    if (mine && r->own->state == REPL_HANDING &&
+        (db->role == REPL_UNKNOWN || (db->role == REPL_STARTING && !in_memory(r))))
         return REPL_DO_NOTHING;
     if (db->writer || memory->promoting)
         return REPL_DO_KILL;

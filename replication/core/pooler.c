@@ -45,7 +45,11 @@ enum repl_pooler_action repl_pooler_next(struct repl_pooler_mind *mind,
         memcpy(mind->spent, own->operation, sizeof(own->operation));
     if (overdue && pooler->answers)
         return REPL_POOLER_RESUME;
-    if (!own->epoch || own->named < 0)
+    if (view->spec && !repl_traits(view->spec)->libpq)
+        repl__say(ret_report->trouble,
+                  "a group with driver: %s has no poolers: take this one out of its agent's file",
+                  repl_kind_words[view->spec->driver]);
+    if (!own->epoch || own->named < 0 || ret_report->trouble[0])
         return REPL_POOLER_NOTHING;
     /* Connections to a lost primary may hang, and those to a deposed one serve old reads. */
     if ((pooler->reached & ~repl_bit(own->named)) && !ret_report->drained)

@@ -220,7 +220,7 @@ static enum gtm_look_word look_handover(void *ctx, const struct gtm_operation *o
      */
     bool stays = repl_traits(t->view->spec)->in_memory ||
                  (repl_traits(t->view->spec)->managed && old &&
-                  (old->set_back || (old->db.role == REPL_PRIMARY && old->trouble[0])));
+                  (old->set_back || (old->db.role == REPL_PRIMARY ? old->trouble[0] : !closed)));
     return !clean && stays ? GTM_LOOK_GIVE_UP : done(look, "seal");
 }
 

@@ -71,8 +71,7 @@ struct repl_call {
     struct repl_history history;
     /* How far each member is known to be; looks keep the log from there. Unknown during a copy. */
     struct repl_position positions[REPL_MEMBERS_MAX];
-    uint32_t following,
-        streaming;             /* standbys that say so of this member, for a store that does not */
+    uint32_t streaming;        /* standbys that say so of this member, for a store that does not */
     int primary;               /* who writes `timeline`, or is about to; or REPL_NOBODY */
     uint32_t timeline;         /* the group's */
     uint64_t floor;            /* where that one began */

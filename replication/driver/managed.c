@@ -67,6 +67,8 @@ static int recall(struct managed *m, struct gtm_error *err)
 
 static int save(struct managed *m, struct gtm_error *err)
 {
+    if (!m->recalled)
+        return gtm_error_set(err, GTM_ESTATE, "its agent cannot read %s: remove it", m->path);
     char *text = gtm_codec_print(repl_managed_mind_fields, &m->mind, NULL);
     int rc = text ? GTM_OK : gtm_error_set(err, GTM_ENOMEM, "out of memory");
     if (text && !(m->saved && strcmp(text, m->saved) == 0))
@@ -127,8 +129,10 @@ static void look_at_followers(struct managed *m, const struct repl_call *call,
         follower->connected = connected & repl_bit(other);
         if (follower->connected && sight->tells_followers)
             repl_lags_confirm(&m->lags, other, sight->followers[other]);
+        /* A primary may come back with less: then a standby's position can be of other writes. */
         else if (call->positions[other].timeline == db->position.timeline &&
-                 (call->following & repl_bit(other)))
+                 call->positions[other].lsn <= db->position.lsn &&
+                 (call->streaming & repl_bit(other)))
             repl_lags_confirm(&m->lags, other, call->positions[other].lsn);
         repl_lags_measure(&m->lags, other, follower);
     }
@@ -182,6 +186,9 @@ static void look(struct repl_driver *driver, const struct repl_call *call,
             ret->quiet_ms = quiet_ms(m);
         add_findings(m, ret, ret_findings);
         rc = save(m, &err);
+    } else if (m->ops->look) { /* so that it is demoted if it is deposed */
+        see(m, call);
+        ret->writer = m->sight.role == REPL_PRIMARY || m->sight.writer;
     }
     if (rc != GTM_OK)
         snprintf(ret_findings->trouble, sizeof(ret_findings->trouble), "%.*s", REPL_TEXT_BYTES - 1,
@@ -257,7 +264,8 @@ static void conclude(struct managed *m, const struct repl_call *call, const stru
     if (!m->ops->look)
         believe(mind, call, deed);
     if (deed->verb == REPL_VERB_DEMOTE) {
-        mind->unsure |= mind->writes && !mind->demoted;
+        bool ended = m->ops->look && m->sight.role != REPL_STANDBY;
+        mind->unsure |= mind->writes && (!mind->demoted || ended);
         mind->writes = false;
         mind->next = 0;
     }

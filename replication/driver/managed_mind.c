@@ -22,6 +22,8 @@ const struct gtm_codec_field repl_managed_mind_fields[] = {
     {GTM_CODEC(repl_managed_mind, parent, gtm_codec_number)},
     {GTM_CODEC(repl_managed_mind, began, gtm_codec_number)},
     {GTM_CODEC(repl_managed_mind, next, gtm_codec_number)},
+    {GTM_CODEC(repl_managed_mind, asked, gtm_codec_number)},
+    {GTM_CODEC(repl_managed_mind, asked_at, gtm_codec_number)},
     {GTM_CODEC(repl_managed_mind, aim, gtm_codec_number)},
     {GTM_CODEC(repl_managed_mind, aim_floor, gtm_codec_number)},
     {GTM_CODEC(repl_managed_mind, demoted, gtm_codec_bool)},
@@ -45,7 +47,7 @@ static void as_primary(struct repl_managed_mind *mind, const struct repl_call *c
         mind->parent = 0;
     }
     mind->writes = true;
-    mind->next = mind->aim = 0;
+    mind->next = mind->asked = mind->aim = 0;
     mind->demoted = mind->unsure = mind->copying = false;
 }
 
@@ -53,10 +55,18 @@ static void as_standby(struct repl_managed_mind *mind, const struct repl_call *c
                        const struct repl_sight *sight)
 {
     bool fed = sight->streaming && sight->upstream >= 0 && sight->upstream == call->primary;
+    if (sight->streaming)
+        mind->asked = 0;
+    if (mind->asked && sight->position > mind->asked_at) { /* a primary between two looks */
+        mind->next = mind->asked;
+        as_primary(mind, call);
+    }
     mind->unsure |=
         mind->demoted ? !sight->replaying && sight->position < mind->demoted_at : mind->writes;
     mind->writes = false;
     mind->demoted &= !sight->streaming;
+    if (mind->demoted && sight->position > mind->demoted_at)
+        mind->demoted_at = sight->position;
     if (!call->system_id && !mind->generation)
         mind->generation = 1;
     if (mind->aim && sight->position > mind->aim_floor &&
@@ -130,6 +140,7 @@ static void intend_to_follow(struct repl_managed_mind *mind, const struct repl_c
                              const struct repl_action *action, const struct repl_sight *sight)
 {
     mind->demoted = false;
+    mind->asked = 0;
     if (action->kind == REPL_DO_FOLLOW) {
         mind->aim = action->timeline;
         mind->aim_floor = call->floor;
@@ -159,6 +170,10 @@ void repl_managed_intend(struct repl_managed_mind *mind, const struct repl_call 
         mind->parent = mind->generation;
         mind->began = sight->position;
         mind->epoch = action->epoch;
+    }
+    if (deed->verb == REPL_VERB_PROMOTE) {
+        mind->asked = sight->replaying ? 0 : mind->next;
+        mind->asked_at = sight->position;
     }
 }
 

@@ -14,10 +14,12 @@ struct repl_managed_mind {
     int64_t epoch;       /* as if stamped */
     uint32_t parent;     /* the generation that it has left for its own, at `began` */
     uint64_t began;
-    uint32_t next; /* a promotion to this one was asked for, and may still come */
-    uint32_t aim;  /* it was sent to the primary of this one, which has all beyond `aim_floor` */
+    uint32_t next;  /* a promotion to this one was asked for, and may still come */
+    uint32_t asked; /* the same, kept also after a demote: what it has beyond `asked_at` is of it */
+    uint64_t asked_at;
+    uint32_t aim; /* it was sent to the primary of this one, which has all beyond `aim_floor` */
     uint64_t aim_floor;
-    bool demoted; /* as a primary that ran, and had got to `demoted_at` */
+    bool demoted; /* as a primary that ran, and was last seen at `demoted_at` */
     uint64_t demoted_at;
     bool unsure;  /* it has ended as the primary, and may hold less than it acknowledged */
     bool copying; /* its data is being replaced */

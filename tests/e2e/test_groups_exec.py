@@ -2,8 +2,10 @@
 """The driver exec: real Redis servers, which gtm knows only through the example program of deploy/examples/own-store."""
 import contextlib
 import json
+import os
 import re
 import shutil
+import subprocess
 
 import pytest
 
@@ -170,6 +172,22 @@ def test_a_lost_host_waits_for_an_operator_unless_the_store_stops_by_itself(grou
     assert "--accept-loss" in said(group, "failover", "run", GROUP, "--dry-run")
     group.run("failover", "--accept-loss")
     assert group.primary() is not old and verify(export(group, GROUP), code=PARTLY_PROVEN)["fence"] == "unproven"
+
+
+@long
+def test_the_example_names_no_time_that_it_cannot_read(group):
+    host = group.primary()
+
+    def stops_alone_ms():
+        env = {"PATH": os.environ["PATH"], "GTM_HOST": host.address, "GTM_PORT": str(host.port)}
+        ran = subprocess.run([EXAMPLE, host.dir / "password", "look"], env=env, capture_output=True, timeout=60, check=True)
+        return json.loads(ran.stdout)["stops_alone_ms"]
+    assert stops_alone_ms() == 5000
+    host.ask("ACL", "SETUSER", "default", "-config")
+    try:
+        assert stops_alone_ms() == 0
+    finally:
+        host.ask("ACL", "SETUSER", "default", "+config")
 
 
 @long

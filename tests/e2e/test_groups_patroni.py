@@ -10,7 +10,8 @@ import pytest
 import yaml
 
 from drill_world import NEVER, begin, end
-from group_harness import GROUP, READER, WHOLE_S, check_writers
+from group_harness import GROUP, READER, WHOLE_S, Writer, check_writers
+from group_poolers import Pgbouncer
 from group_servers import as_owner, send
 from group_world import frozen, long, wait_named
 from harness import wait_for
@@ -70,6 +71,19 @@ def test_a_switchover_and_the_way_back_lose_no_row(group):
     for site in group.hosts:
         log = site.log.read_text()
         assert not re.search(r"immediate shutdown|pg_rewind|/nobody", log), log
+
+
+@long
+def test_a_switchover_fails_no_pooled_transaction(group):
+    away = group.other()
+    with Pgbouncer(group, number=51) as pool:
+        with Writer([pool.address], timeout_s=30) as writer:
+            writer.wait()
+            done = move(group, writer, away)
+        pool.wait_at(away)
+    assert "1 of 1 poolers hold their clients back" in [step["found"] for step in done["steps"]]
+    assert (writer.unknown, writer.last_error) == ([], None)
+    check_writers(away, writer)
 
 
 def lose(group, writer, cleanly=False):

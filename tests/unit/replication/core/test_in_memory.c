@@ -290,6 +290,23 @@ static void a_planned_move_neither_kills_nor_seals_a_primary_that_is_busy(void *
     assert_true(own.state == REPL_ACTIVE && own.member == A);
 }
 
+static void a_planned_move_outlasts_a_look_that_fails_at_a_managed_primary(void **state)
+{
+    static const enum repl_role roles[] = {REPL_UNKNOWN, REPL_STARTING};
+    for (size_t i = 0; i < sizeof(roles) / sizeof(roles[0]); i++) {
+        setup(state);
+        spec.driver = REPL_EXEC;
+        hand_over();
+        reports[A].db =
+            (struct repl_database){.role = roles[i], .writer = true, .upstream = REPL_NOBODY};
+        assert_int_equal(next_of(A, reports[A].db), REPL_DO_NOTHING);
+        assert_false(decide());
+        world.op_heard_ms -= 11000;
+        assert_true(decide() && op.state == GTM_OPERATION_ABORTED);
+        assert_true(own.state == REPL_ACTIVE && own.member == A);
+    }
+}
+
 static void a_primary_that_ends_in_a_planned_move_is_failed_over(void **state)
 {
     hand_over();
@@ -404,6 +421,8 @@ int main(void)
         cmocka_unit_test_setup(
             a_standby_that_may_have_come_after_the_last_report_must_be_sealed_too, setup),
         cmocka_unit_test_setup(a_planned_move_neither_kills_nor_seals_a_primary_that_is_busy,
+                               setup),
+        cmocka_unit_test_setup(a_planned_move_outlasts_a_look_that_fails_at_a_managed_primary,
                                setup),
         cmocka_unit_test_setup(a_primary_that_ends_in_a_planned_move_is_failed_over, setup),
         cmocka_unit_test_setup(the_target_of_a_hand_over_is_promoted_without_a_seal, setup),

@@ -61,6 +61,20 @@ static void after_an_abort_it_waits_until_the_primary_runs_again(void **state)
     assert_int_equal(next(), REPL_POOLER_RESUME);
 }
 
+static void a_group_that_is_not_of_postgresql_has_no_poolers(void **state)
+{
+    struct repl_spec other = spec;
+    struct repl_pooler_report report;
+    other.driver = REPL_EXEC;
+    view.spec = &other;
+    pooler.filed = false;
+    assert_int_equal(repl_pooler_next(&mind, &view, &pooler, &report), REPL_POOLER_NOTHING);
+    assert_non_null(strstr(report.trouble, "driver: exec has no poolers"));
+    other.driver = REPL_PATRONI;
+    assert_int_equal(repl_pooler_next(&mind, &view, &pooler, &report), REPL_POOLER_POINT);
+    assert_string_equal(report.trouble, "");
+}
+
 static void a_pause_that_ran_out_is_not_begun_again(void **state)
 {
     own.pausing = true;
@@ -135,6 +149,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup(after_an_abort_it_waits_until_the_primary_runs_again, set_up),
+        cmocka_unit_test_setup(a_group_that_is_not_of_postgresql_has_no_poolers, set_up),
         cmocka_unit_test_setup(a_pause_that_ran_out_is_not_begun_again, set_up),
         cmocka_unit_test_setup(it_ends_without_a_group_too, set_up),
         cmocka_unit_test_setup(only_connections_to_another_member_are_cut, set_up),

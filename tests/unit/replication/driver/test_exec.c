@@ -169,7 +169,6 @@ static void members_are_known_by_name_or_place_and_a_stranger_voids_the_tether(v
 static void without_standbys_in_its_answer_their_agents_count(void **state)
 {
     look(PRIMARY(10));
-    call.following = repl_bit(B) | repl_bit(C);
     call.streaming = repl_bit(B);
     call.positions[B] = (struct repl_position){1, 10};
     call.positions[C] = (struct repl_position){2, 99};
@@ -260,6 +259,76 @@ static void only_a_primary_that_was_demoted_while_it_ran_vouches_for_its_writes(
     assert_true(!db.clean && db.reborn);
 }
 
+static void a_demoted_primary_that_comes_back_with_less_vouches_no_more(void **state)
+{
+    look(PRIMARY(10));
+    led_by(A, 1, 0);
+    assert_int_equal(act(REPL_DO_STOP, "demote", BECOMES(SEALED(12))), GTM_OK);
+    restart();
+    look(SEALED(11));
+    assert_true(!db.clean && db.reborn);
+}
+
+static void a_primary_that_its_demote_has_killed_does_not_vouch(void **state)
+{
+    look(PRIMARY(10));
+    led_by(A, 1, 0);
+    assert_int_equal(
+        act(REPL_DO_KILL, "demote", BECOMES("{\"role\":\"stopped\",\"writer\":false}")), GTM_OK);
+    look(SEALED(10)); /* it went on acknowledging after the last look */
+    assert_true(!db.clean && db.reborn);
+}
+
+static void writes_after_a_promotion_that_no_look_saw_are_of_its_generation(void **state)
+{
+    look(SEALED(10));
+    led_by(A, 3, 10);
+    assert_int_not_equal(act(REPL_DO_PROMOTE, "promote", "exit 1"), GTM_OK);
+    led_by(REPL_NOBODY, 3, 10);
+    assert_int_equal(act(REPL_DO_KILL, "demote", "exit 0"), GTM_OK);
+    assert_true(db.position.timeline == 1 && !db.reborn);
+    restart();
+    look(SEALED(15));
+    assert_true(db.position.timeline == 3 && db.reborn);
+}
+
+static void a_stop_that_was_taken_back_unseen_is_clean_no_more(void **state)
+{
+    look(PRIMARY(10));
+    led_by(A, 1, 0);
+    assert_int_equal(act(REPL_DO_STOP, "demote", BECOMES(SEALED(12))), GTM_OK);
+    assert_int_not_equal(act(REPL_DO_START_PRIMARY, "promote", "exit 1"), GTM_OK);
+    assert_true(db.clean);
+    restart();
+    look(SEALED(15));
+    assert_true(db.position.timeline == 1 && !db.clean && db.reborn);
+}
+
+static void a_standby_beyond_a_primary_that_stepped_back_bounds_no_loss(void **state)
+{
+    look(PRIMARY(50));
+    call.streaming = repl_bit(B); /* its report is a moment old */
+    call.positions[B] = (struct repl_position){1, 100};
+    look(PRIMARY(60));
+    assert_int_equal(db.followers[B].held_ms, 0);
+    call.streaming = 0;
+    look(PRIMARY(110));
+    assert_int_equal(db.followers[B].held_ms, 0);
+}
+
+static void a_damaged_mind_keeps_no_deposed_primary_writing(void **state)
+{
+    put("mind.json", "{");
+    led_by(B, 2, 10);
+    look(PRIMARY(10));
+    assert_true(db.role == REPL_UNKNOWN && db.writer);
+    assert_int_equal(act(REPL_DO_KILL, "demote", BECOMES(SEALED(12))), GTM_OK);
+    assert_true(db.role == REPL_UNKNOWN && !db.writer);
+    restart();
+    look(NULL);
+    HAS(found.trouble, "mind.json: remove it");
+}
+
 static void a_standby_takes_a_generation_with_its_first_write(void **state)
 {
     look(SEALED(10));
@@ -314,7 +383,7 @@ static void without_look_the_status_is_all_there_is(void **state)
     assert_int_equal(db.role, REPL_STANDBY);
     assert_int_equal(act(REPL_DO_PROMOTE, "promote", "exit 0"), GTM_OK);
     restart();
-    call.following = call.streaming = repl_bit(B);
+    call.streaming = repl_bit(B);
     look(NULL);
     assert_true(db.role == REPL_PRIMARY && db.position.timeline == 2 && !db.followers[B].held_ms);
 }
@@ -347,6 +416,12 @@ int main(void)
         T(the_look_decides_not_the_status),
         T(a_promotion_that_comes_late_is_its_own_and_one_that_may_still_is_taken_back),
         T(only_a_primary_that_was_demoted_while_it_ran_vouches_for_its_writes),
+        T(a_demoted_primary_that_comes_back_with_less_vouches_no_more),
+        T(a_primary_that_its_demote_has_killed_does_not_vouch),
+        T(writes_after_a_promotion_that_no_look_saw_are_of_its_generation),
+        T(a_stop_that_was_taken_back_unseen_is_clean_no_more),
+        T(a_standby_beyond_a_primary_that_stepped_back_bounds_no_loss),
+        T(a_damaged_mind_keeps_no_deposed_primary_writing),
         T(a_standby_takes_a_generation_with_its_first_write),
         T(a_member_whose_data_is_replaced_is_empty_until_it_has_the_floor),
         T(a_verb_that_is_wanted_no_more_is_killed),
