@@ -31,11 +31,13 @@ static bool takes_two(const struct gtm_intent *intent, const char *overridden)
 }
 
 /* In the route's order of members. Each person has a reason of their own; ends are compared apart.
+ * `allowed` tells routes apart that end in one verb: a failback is a switchover to another member.
  */
 static bool hash_body(const char *allowed, const struct gtm_json *body,
                       char out[GTM_SHA256_HEX_BYTES])
 {
     struct gtm_json *asked = gtm_json_object();
+    const char *route = allowed;
     for (size_t n = 0; *allowed; allowed += n + (allowed[n] == ' ')) {
         char key[GTM_NAME_MAX + 1];
         n = strcspn(allowed, " ");
@@ -46,7 +48,7 @@ static bool hash_body(const char *allowed, const struct gtm_json *body,
             gtm_json_add(asked, key, gtm_json_copy(member));
     }
     char *text = gtm_json_print(asked, false);
-    bool hashed = text && gtm_sha256_hex(text, strlen(text), out);
+    bool hashed = text && gtm_sha256_hex2(route, strlen(route), text, strlen(text), out);
     gtm_free(text);
     gtm_json_free(asked);
     return hashed;
@@ -125,7 +127,7 @@ static void on_noted(void *req, const struct gtm_store_result *result)
 }
 
 static void note(const struct gtm_api_order *order, const char *verb, const char *subject,
-                 int64_t revision)
+                 int64_t revision, int64_t now_ms)
 {
     const struct gtm_api_parts *d = gtm_api_parts(order->req);
     const struct gtm_order *put = &order->order.put;
@@ -133,15 +135,15 @@ static void note(const struct gtm_api_order *order, const char *verb, const char
     struct gtm_json *word = gtm_json_object();
     gtm_json_add_i64(word, "v", 1);
     gtm_json_add_str(word, "by", put->owner);
-    gtm_json_add_i64(word, "at_ms", put->since_ms);
+    gtm_json_add_i64(word, "at_ms", now_ms);
     gtm_json_add_i64(word, "lasts_ms", lasts_ms(put));
     char *text = gtm_json_print(word, false);
-    struct noting n = {.now_ms = put->since_ms, .count = 1};
+    struct noting n = {.now_ms = now_ms, .count = 1};
     n.changes[0] = (struct gtm_store_change){GTM_STORE_PUT,           order->consent_key, text,
                                              text ? strlen(text) : 0, revision,           false};
     snprintf(why, sizeof(why), "%s [first of two, for %.32s; rules to override: %s]", put->reason,
              verb, put->rules);
-    const struct gtm_audit_entry entry = {.time_ms = put->since_ms,
+    const struct gtm_audit_entry entry = {.time_ms = now_ms,
                                           .who = put->owner,
                                           .role = order->order.role,
                                           .node = d->now->node->name,
@@ -172,6 +174,8 @@ bool gtm_api_consent(struct gtm_api_order *order, const char *verb, const char *
     char what[GTM_ORDER_VERB_BYTES + GTM_ORDER_KEY_BYTES], hash[GTM_SHA256_HEX_BYTES];
     struct gtm_store_entry entry;
     struct word first;
+    /* Not the order's since_ms: a word on a shift has that of the shift's beginning. */
+    int64_t now_ms = gtm_wall_ms(gtm_api_parts(order->req)->common);
     *ret_guard = order->asked[0] ? &order->consent : NULL;
     if (!order->asked[0] || order->consent.key)
         return true;
@@ -183,9 +187,9 @@ bool gtm_api_consent(struct gtm_api_order *order, const char *verb, const char *
     snprintf(order->consent_key, sizeof(order->consent_key), GTM_API_CONSENT_PREFIX "%s", hash);
     bool there =
         gtm_store_get(gtm_api_parts(order->req)->store, order->consent_key, &entry) == GTM_OK;
-    if (!there || !read_word(&entry, put->since_ms, &first) || strcmp(first.by, put->owner) == 0 ||
+    if (!there || !read_word(&entry, now_ms, &first) || strcmp(first.by, put->owner) == 0 ||
         (first.lasts_ms && (!put->until_ms || lasts_ms(put) - SLACK_MS > first.lasts_ms))) {
-        note(order, verb, subject, there ? entry.revision : GTM_STORE_ABSENT);
+        note(order, verb, subject, there ? entry.revision : GTM_STORE_ABSENT, now_ms);
         return false;
     }
     size_t len = strlen(put->reason);

@@ -382,12 +382,13 @@ static bool commit(struct move *m, const struct gtm_group_now *now,
 static void on_woken(void *arg, bool serves)
 {
     struct move *m = arg;
-    if (serves) {
+    if (serves && !gtm_api_client_gone(m->req)) {
         go(m);
         return;
     }
-    gtm_api_problem(m->req, 503, "unavailable",
-                    "nothing was changed: gtmd is stopping; ask another node");
+    gtm_api_problem(m->req, 503, "unavailable", "nothing was changed: %s",
+                    serves ? "the client hung up while a drill's switchover was waited for"
+                           : "gtmd is stopping; ask another node");
     move_free(m);
 }
 

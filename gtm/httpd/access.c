@@ -11,6 +11,7 @@
 #include "gtm/httpd/httpd_int.h"
 
 #include <event2/bufferevent.h>
+#include <poll.h>
 #include <pwd.h>
 #include <stdio.h>
 #include <string.h>
@@ -26,6 +27,15 @@ static bool peer_of(const struct gtm_api_req *req, struct ucred *ret)
     struct bufferevent *bev = con ? evhttp_connection_get_bufferevent(con) : NULL;
     socklen_t len = sizeof(*ret);
     return bev && !getsockopt(bufferevent_getfd(bev), SOL_SOCKET, SO_PEERCRED, ret, &len);
+}
+
+/* The socket is asked, since nothing reads from it while a request waits for its answer. */
+bool gtm_api_client_gone(const struct gtm_api_req *req)
+{
+    struct evhttp_connection *con = req->http ? evhttp_request_get_connection(req->http) : NULL;
+    struct bufferevent *bev = con ? evhttp_connection_get_bufferevent(con) : NULL;
+    struct pollfd peer = {.fd = bev ? bufferevent_getfd(bev) : -1, .events = POLLRDHUP};
+    return peer.fd < 0 || poll(&peer, 1, 0) > 0;
 }
 
 static enum gtm_api_role role_of_peer(const struct gtm_api_req *req)

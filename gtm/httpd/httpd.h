@@ -138,6 +138,8 @@ const char *gtm_api_content_type(const struct gtm_api_req *req);
 /* Who asks: by their certificate the user's name or "node/NAME"; else by the socket's peer
  * credentials a user's name, "uid N", or "unknown". */
 void gtm_api_owner(const struct gtm_api_req *req, char out[GTM_API_OWNER_MAX]);
+/* Has the client hung up, or been told that the server closes? It must be answered all the same. */
+bool gtm_api_client_gone(const struct gtm_api_req *req);
 /* What they may do. */
 enum gtm_api_role gtm_api_role(const struct gtm_api_req *req);
 /* Did it come over the network? Whoever asks there may have no right to see this host's files. */

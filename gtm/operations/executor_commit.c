@@ -8,6 +8,7 @@
 #include "gtm/operations/operations_int.h"
 #include "replication/core/evidence.h"
 
+#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -126,10 +127,12 @@ static int add_ousted(const struct gtm_store *store, const struct gtm_group_writ
 }
 
 /* As the gate has read it: nothing has come in since. */
-static int add_counted(const struct gtm_store *store, const char *group, struct steps *steps)
+static int add_counted(const struct gtm_store *store, const struct repl_view *view,
+                       struct steps *steps)
 {
     struct gtm_store_entry head;
-    char *text = gtm_asprintf("{\"v\":1,\"group\":\"%s\"}", group);
+    char *text = gtm_asprintf("{\"v\":1,\"group\":\"%s\",\"store_epoch\":%" PRId64 "}",
+                              view->spec->name, view->store_epoch);
     add(steps, GTM_MOVES_HEAD, "", text,
         gtm_store_get(store, GTM_MOVES_HEAD, &head) ? GTM_STORE_ABSENT : head.revision);
     return text ? GTM_OK : GTM_ENOMEM;
@@ -187,7 +190,7 @@ int gtm_group_commit(struct gtm_store *store, const struct gtm_group_write *writ
     if (change->ousts)
         rc = add_ousted(store, write, &steps);
     if (!rc && change->counted)
-        rc = add_counted(store, write->group->view.spec->name, &steps);
+        rc = add_counted(store, &write->group->view, &steps);
     if (!rc)
         rc = send_steps(store, write, &writes, &steps, done, arg);
     for (size_t i = 0; i < steps.more; i++)

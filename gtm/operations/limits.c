@@ -10,24 +10,28 @@
 _Static_assert(REPL_FAILOVERS_KEPT == GTM_RULE_FAILOVERS_MAX, "all that a rule may count are kept");
 
 /* The executor's copy hears "head/" and "group/" apart. False: it lacks the move that began last.
- */
-static bool has_last_move(const struct gtm_limits_source *s, const struct gtm_store_entry *head)
+ * A restore writes the two in an order of its own, so revisions say nothing of an earlier epoch. */
+static bool has_last_move(const struct gtm_limits_source *s, const struct gtm_store_entry *head,
+                          int64_t store_epoch)
 {
     struct gtm_json *root = gtm_json_parse(head->value, head->value_len, NULL);
     struct gtm_store_entry own;
     char key[REPL_KEY_BYTES];
     repl_key(gtm_json_str(root, "group", ""), "own", NULL, key);
+    bool earlier = gtm_json_i64(root, "store_epoch", 0) < store_epoch;
     gtm_json_free(root);
-    return gtm_store_get(s->store, key, &own) != GTM_OK || own.revision >= head->revision;
+    return earlier || gtm_store_get(s->store, key, &own) != GTM_OK ||
+           own.revision >= head->revision;
 }
 
 /* A drill holds nothing against anybody but itself. */
-static unsigned others_moving(const struct gtm_limits_source *s, const struct repl_request *request)
+static unsigned others_moving(const struct gtm_limits_source *s, const struct repl_view *view,
+                              const struct repl_request *request)
 {
     struct gtm_store_entry head;
     bool any = gtm_store_get(s->store, GTM_MOVES_HEAD, &head) == GTM_OK;
     struct repl_moving moving = repl_table_moving(s->table, any ? head.revision : 0);
-    if (any && !has_last_move(s, &head))
+    if (any && !has_last_move(s, &head, view->store_epoch))
         return UINT32_MAX;
     return request->practice ? moving.all : moving.all - moving.practised;
 }
@@ -79,7 +83,7 @@ static void ask(const void *ctx, const struct repl_view *view, const struct repl
         bool counts = l->kind == GTM_RULE_GROUPS_MOVING;
         struct policy_ruling v = {.word = POLICY_RULE_BLOCKED,
                                   .text = "another group has just begun to move"};
-        move.moving = counts ? others_moving(s, request) : 0;
+        move.moving = counts ? others_moving(s, view, request) : 0;
         ret->counted |= counts;
         if (move.moving != UINT32_MAX)
             policy_limit(&rule, &move, &v);

@@ -13,7 +13,8 @@
 #include "policies/rules.h"
 #include "replication/store/table.h"
 
-#define GTM_MOVES_HEAD "head/moves" /* {"v":1,"group":NAME}: whose move began last */
+/* {"v":1,"group":NAME,"store_epoch":N}: whose move began last. */
+#define GTM_MOVES_HEAD "head/moves"
 
 /* What the control thread knows. Plain data, so that it outlives its intent. */
 struct gtm_limits {

@@ -419,6 +419,16 @@ void plans__calls_stop(struct plans__charge *charge)
     }
 }
 
+bool plans__calls_undo(const struct plans__charge *charge)
+{
+    for (unsigned i = 0; charge && i < POLICY_PLAN_STEPS_MAX; i++) {
+        const struct plans__call *call = charge->calls[i];
+        if (call && !call->does && !call->looks && call->answer == POLICY_PLAN_SILENT)
+            return true;
+    }
+    return false;
+}
+
 void plans__calls_follow(struct plans__run *r)
 {
     for (unsigned i = 0; i < r->plan.count; i++) {

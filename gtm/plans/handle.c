@@ -265,7 +265,10 @@ static void call_next(struct plans__handle *h)
             next = u;
     if (!next)
         return;
-    plans__calls_stop(gtm_map_get(h->room->charges, told(next->errand, "operation")));
+    struct plans__charge *charge = gtm_map_get(h->room->charges, told(next->errand, "operation"));
+    if (plans__calls_undo(charge))
+        return; /* the run's own, from before etcd was lost; it ends by its timeout */
+    plans__calls_stop(charge);
     h->calling = (size_t)(next - h->undos);
     h->call = plans__call_start(h->room, next->errand);
 }

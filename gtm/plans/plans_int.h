@@ -111,7 +111,8 @@ void plans__calls_follow(struct plans__run *r);
 void plans__calls_again(struct plans__run *r);
 enum policy_plan_answer plans__answer(void *run, unsigned i, uint32_t serial,
                                       char text[PLANS_TEXT_BYTES]);
-bool plans__calls_open(const struct plans__run *r); /* the record waits for this process */
+bool plans__calls_open(const struct plans__run *r);         /* the record waits for this process */
+bool plans__calls_undo(const struct plans__charge *charge); /* one runs now; NULL is fine */
 void plans__calls_end(struct plans__charge *charge);
 void plans__calls_stop(struct plans__charge *charge); /* kills programs that do; NULL is fine */
 

@@ -81,3 +81,19 @@ def test_no_fault_is_made_whose_undo_cannot_be_written():
     with drilled(lambda hooks, node: (node.dir / "data/undo.json").mkdir()) as (_, node, hooks, report):
         assert outcome(node, report) == "FAIL" and hooks.calls() == []
         assert "its undo cannot be written" in ctl(node, "drill report chaos")
+
+
+@long
+def test_an_undo_that_still_runs_is_not_called_beside_itself():
+    with drilled(lambda hooks, node: (hooks.dir / "b.undo-waits").touch()) as (world, node, hooks, _):
+        wait_for(lambda: hooks.calls() == DONE, "the fault is made", 90, every_s=0.2)
+        ctl(node, "drill abort --yes --no-wait")
+        wait_for(lambda: hooks.calls() == DONE + UNDONE[:1], "the leader takes it back", 60, every_s=0.2)
+        world.etcd.members[0].signal(signal.SIGSTOP)
+        try:
+            with pytest.raises(AssertionError):
+                wait_for(lambda: hooks.calls() != DONE + UNDONE[:1], "it is called again", HOLD_S + 5, every_s=0.5)
+            (hooks.dir / "b.undo-waits").unlink()
+            wait_for(lambda: "undo a fault" in hooks.calls(), "the others follow", 30, every_s=0.2)
+        finally:
+            world.etcd.members[0].signal(signal.SIGCONT)

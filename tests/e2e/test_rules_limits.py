@@ -2,6 +2,7 @@
 """Rules that limit moves of writers, and a move behind a drill's: three controllers, and groups whose agents are played."""
 import json
 import signal
+import socket
 import time
 from concurrent.futures import ThreadPoolExecutor
 
@@ -71,6 +72,16 @@ def test_no_more_groups_move_than_the_rule_allows(how):
 
 
 @long
+def test_the_last_move_of_a_restored_snapshot_holds_up_no_other():
+    """A restore writes head/ after group/, and the agents of that group may never come back to have it written again."""
+    with Cluster(nodes=1) as world, played(world, 1, AUTO, rules(FEW)) as fail:
+        World(world.etcd, None, None).put({"group/gone/own": own(world, "g0")})
+        World(world.etcd, None, None).put({"head/moves": {"v": 1, "group": "gone", "store_epoch": -1}})
+        fail()
+        wait_for(lambda: "g0" in failovers(world.nodes[0]), "g0 fails over", 20, every_s=0.3)
+
+
+@long
 def test_a_third_failover_in_a_day_and_one_in_a_freeze_ask_a_person():
     with Cluster(nodes=1) as world, played(world, 3, AUTO, rules(DAILY, FREEZE)) as fail:
         node, now = world.nodes[0], int(time.time() * 1000)
@@ -121,6 +132,25 @@ def test_a_move_runs_right_after_a_drills_switchover_that_has_claimed_the_group(
         World(world.etcd, None, None).put({"group/g0/own": before})
         assert said in asked.result()
         assert len(node.get("/operations").items) == (code == 0)
+
+
+@long
+def test_a_held_move_is_dropped_when_its_client_has_gone():
+    with Cluster(nodes=1) as world, played(world, 1, MANUAL):
+        node, before = world.nodes[0], own(world, "g0")
+        wait_for(lambda: node.ctl("switchover", "run", "g0", "--dry-run").code == 0, "the agents are heard", every_s=0.3)
+        change_own(world, "g0", state="HANDING", operation="20270101-000000-000001", practice=True, next="pg-eu")
+        wait_for(lambda: node.get("/groups/g0").item["operation"], "the drill has it")
+        with socket.socket(socket.AF_UNIX) as client:
+            client.connect(str(node.socket))
+            client.sendall(b"POST /api/v1/groups/g0/switchover HTTP/1.1\r\nHost: gtm\r\n"
+                           b"Content-Type: application/json\r\nContent-Length: 2\r\n\r\n{}")
+            client.settimeout(2)
+            with pytest.raises(TimeoutError):
+                client.recv(1)
+        World(world.etcd, None, None).put({"group/g0/own": before})
+        with pytest.raises(AssertionError):
+            wait_for(lambda: node.get("/operations").items, "it begins", 4, every_s=0.3)
 
 
 GROUPS = "groups:\n" + "".join(f"""  - name: {name}

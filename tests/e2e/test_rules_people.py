@@ -12,7 +12,7 @@ from harness import ZONE, Gtmd, address, cluster, wait_for
 from lengths import long
 from plan_world import ctl, hook
 from test_groups_api import World
-from test_groups_region import played
+from test_groups_region import played, report
 
 RULES = f"""rules:
   - {{name: freeze, kind: gate, switch: open, allow: "on", people: 2}}
@@ -83,6 +83,16 @@ def test_operations_take_two_as_well(both, words):
     assert NOTED in ctl(node, f"{words} --yes --reason used-up", 5)
 
 
+def test_a_word_on_a_shift_counts_from_when_it_is_given(both):
+    node, ann = both
+    ctl(node, "rule switch open on")
+    ctl(node, "traffic shift ap-south --steps 10,20 --pause 1h --yes")
+    ctl(node, "traffic hold ap-south")
+    assert NOTED in ann("traffic resume ap-south --yes --override-rule freeze --reason first", 5)
+    held, noted = node.get("/audit").items[-2:]
+    assert noted["verb"] == "rule override" and noted["time"] >= held["time"]
+
+
 def test_a_plan_runs_only_green_and_as_approved(both):
     node, _ = both
     assert "rule proven: name what was approved" in ctl(node, "plan run green --yes", 5)
@@ -108,3 +118,20 @@ def test_a_move_of_a_writer_on_two_nodes_and_a_word_that_is_too_old(tmp_path):
             assert NOTED in ctl(node, words, 5)
             ann(words)
             assert etcd.keys("consent/") == [] and json.loads(etcd.get("group/g0/own"))["operation"]
+
+
+@long
+def test_a_word_for_a_failback_is_none_for_a_switchover(tmp_path, monkeypatch):
+    monkeypatch.setattr("test_groups_region.report", lambda member: {**report(member), "epoch": 2})
+    with Etcd(1) as etcd:
+        world = Cluster(nodes=1, etcd=etcd)
+        ann, node = with_ann(world.nodes[0], tmp_path), world.nodes[1]
+        with world, played(world, 1, MANUAL, RULES):
+            own = {**json.loads(etcd.get("group/g0/own")), "epoch": 2}
+            World(etcd, None, None).put({"group/g0/own": own, "group/g0/lineage/2": own,
+                                         "group/g0/lineage/1": {**own, "epoch": 1, "member": "pg-ap"}})
+            words = "run g0 --yes --no-wait --override-rule freeze --reason x"
+            wait_for(lambda: all(n.ctl("failback", *words.split(), "--dry-run").code == 0 for n in world.nodes), "the agents are heard", every_s=0.3)
+            assert NOTED in ann(f"failback {words}", 5)
+            assert NOTED in ctl(node, f"switchover {words}", 5)
+            ctl(node, f"failback {words}")
