@@ -5,6 +5,7 @@ import json
 import re
 import shutil
 import signal
+import subprocess
 
 import pytest
 import yaml
@@ -14,7 +15,7 @@ from group_harness import GROUP, READER, WHOLE_S, Writer, check_writers
 from group_poolers import Pgbouncer
 from group_servers import as_owner, send
 from group_world import frozen, long, wait_named
-from harness import wait_for
+from harness import BUILD, wait_for
 from patroni_harness import API_PASSWORD, CONFIG, PASSWORD, patroni_group
 
 STARTED = "SELECT pg_postmaster_start_time()"
@@ -272,3 +273,12 @@ def test_a_drill_moves_the_writer_and_counts_its_rows(group):
 @long
 def test_a_rebuild_is_patronis_to_do(group):
     says(group, "patronictl reinit", "replication", "rebuild", GROUP, group.other().name, "--yes")
+
+
+def test_a_password_in_the_address_of_the_api_is_refused(tmp_path):
+    """Troubles name the address, and go to the log and the store."""
+    member = {"group": GROUP, "member": "a", "driver": "patroni", "api": ["http://127.0.0.1:1", "http://operator:hunter2@127.0.0.1:2"]}
+    (tmp_path / "db.yaml").write_text(json.dumps({"node": {"name": "n", "region": "r"}, "roles": ["agent"], "agent": {"members": [member]},
+                                                  "etcd": {"endpoints": ["http://127.0.0.1:1"]}}))
+    ran = subprocess.run([BUILD / "bin" / "gtmctl", "config", "check", tmp_path / "db.yaml"], capture_output=True, text=True, timeout=30)
+    assert ran.returncode and "give 'api_user' and 'api_password'" in ran.stdout + ran.stderr

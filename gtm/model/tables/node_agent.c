@@ -200,6 +200,18 @@ static void check_poolers(struct gtm_parse *p, const struct gtm_node *node)
     }
 }
 
+/* Troubles name these addresses, in the log and in the store. */
+static void check_apis(struct gtm_parse *p, const struct gtm_node *node)
+{
+    for (size_t i = 0; i < node->members_count; i++) {
+        const struct gtm_node_member *m = &node->members[i];
+        for (size_t a = 0; a < m->api_count; a++)
+            if (m->api[a] && strchr(m->api[a], '@'))
+                gtm_parse_error_at(p, m->pos,
+                                   "'api' takes no login: give 'api_user' and 'api_password'");
+    }
+}
+
 /* Somebody else sets it up, so its agent needs neither its folder nor a password. */
 static bool is_managed(const struct gtm_node_member *member)
 {
@@ -226,6 +238,7 @@ void gtm_node_check_agent(struct gtm_parse *p, const struct gtm_yaml_node *root,
         gtm_parse_error_at(p, gtm_node_place(root, "agent", NULL),
                            "'agent' needs 'members' or 'poolers'");
     check_poolers(p, node);
+    check_apis(p, node);
     if (section && off)
         gtm_diags_add(p->diags, GTM_SEV_NOTE, p->file, section->key_line, section->key_col,
                       "'agent' is off: %s", off);
