@@ -179,7 +179,8 @@ static uint64_t unwatched_ms(const struct repl_view *view, int old)
     int64_t most_ms = 0;
     for (int m = 0; m < view->spec->members_count; m++) {
         const struct repl_report *report = view->reports[m];
-        if (m == old || !report || !report->db.quiet_ms || report->set_back)
+        if (m == old || !report || !report->db.quiet_ms ||
+            (report->set_back && !view->reports[old]->db.followers[m].connected))
             continue;
         int64_t ms = later_ms(view, old, m) - report->db.quiet_ms;
         ms = ms > REPL_REPORT_MS ? ms : REPL_REPORT_MS; /* so that a plan does not waver */

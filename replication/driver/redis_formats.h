@@ -134,6 +134,9 @@ struct rd_mind {
  * clean, reborn, stamped and stamped_epoch. group_id: as system_id of struct repl_call. */
 void rd_place(struct rd_mind *mind, const struct rd_facts *facts, uint64_t group_id,
               struct repl_database *ret);
+/* A whole copy was asked for by giving its stream a new name, and has not come. One more name would
+ * hide the one that it is known by. */
+bool rd_is_renamed(const struct rd_mind *mind, const struct rd_facts *facts);
 /* Of a master: the store has that of the group's timeline, and a new one adds where it began. */
 void rd_history(const struct rd_mind *mind, uint32_t stored_timeline,
                 const struct repl_history *stored, struct repl_database *ret);

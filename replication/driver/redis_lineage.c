@@ -147,6 +147,12 @@ void rd_place(struct rd_mind *mind, const struct rd_facts *facts, uint64_t group
         ret->stamped_epoch = f->stamp.epoch;
 }
 
+bool rd_is_renamed(const struct rd_mind *mind, const struct rd_facts *facts)
+{
+    return rd_is_sealed(facts) && !is_stamped(facts) && same(mind->replid, facts->former) &&
+           facts->offset <= facts->former_end;
+}
+
 void rd_history(const struct rd_mind *mind, uint32_t stored_timeline,
                 const struct repl_history *stored, struct repl_database *ret)
 {

@@ -40,18 +40,24 @@ static int upstream_of(const struct rd *rd)
     return REPL_STRANGER;
 }
 
+/* One that has ended counts as moving until that is seen. */
+static void look_at_offset(struct rd *rd, uint64_t offset, struct repl_database *ret)
+{
+    uint64_t now_ms = rd_now_ms();
+    if (offset != rd->moved_offset || !rd->moved_ms)
+        rd->moved_ms = now_ms;
+    rd->moved_offset = offset;
+    uint64_t ms = now_ms - rd->moved_ms + 1;
+    ret->quiet_ms = ret->role == REPL_PRIMARY ? 0 : ms < UINT32_MAX ? (uint32_t)ms : UINT32_MAX;
+}
+
 static void look_at_stream(struct rd *rd, struct repl_database *ret, char trouble[REPL_TEXT_BYTES])
 {
     const struct rd_facts *facts = &rd->facts;
-    uint64_t now_ms = rd_now_ms();
     ret->upstream = upstream_of(rd);
     ret->still = ret->role == REPL_STANDBY && ret->upstream == REPL_NOBODY;
-    if (facts->offset != rd->moved_offset)
-        rd->moved_ms = now_ms;
-    rd->moved_offset = facts->offset;
-    if (ret->role == REPL_STANDBY && rd->moved_ms)
-        ret->quiet_ms =
-            now_ms - rd->moved_ms < UINT32_MAX ? (uint32_t)(now_ms - rd->moved_ms) + 1 : UINT32_MAX;
+    look_at_offset(rd, facts->offset, ret);
+    uint64_t now_ms = rd_now_ms();
     ret->streaming = facts->linked && now_ms - rd->moved_ms <= REPL_SILENT_MS;
     if (facts->linked || facts->syncing || facts->loading || ret->upstream == REPL_NOBODY)
         rd->unlinked_ms = now_ms;
@@ -90,6 +96,7 @@ static void look_at_silence(struct rd *rd, struct repl_database *ret, char troub
     if (rd->err.code == GTM_EUNREACHABLE && !rd_lives(rd)) {
         ret->role = REPL_STOPPED;
         ret->reborn = true;
+        look_at_offset(rd, UINT64_MAX, ret);
         rd_remark(trouble, REPL_TEXT_BYTES,
                   "its server does not run, and no agent starts Redis: start it%s",
                   ret->braked ? "; it comes up as a replica" : "");

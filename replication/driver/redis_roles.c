@@ -207,7 +207,7 @@ static bool await_stream(struct rd *rd, const struct repl_action *action)
 bool rd_follow(struct rd *rd, const struct repl_action *action)
 {
     const struct repl_member *source = &rd->call->spec->members[action->member];
-    bool whole = action->kind == REPL_DO_REBUILD;
+    bool whole = action->kind == REPL_DO_REBUILD && !rd_is_renamed(&rd->mind, &rd->facts);
     if (rd->db.system_id && rd->db.system_id != rd->call->system_id)
         return rd_fail(rd, GTM_ESTATE, "it holds other data than the group's, which is left alone");
     if (!rd_set_up(rd))

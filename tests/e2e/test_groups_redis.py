@@ -70,7 +70,7 @@ def test_adoption_restarts_nothing_and_lays_the_brake(group):
     group.wait_same("before")
     for host in group.hosts:
         wait_for(lambda h=host: h.config.read_text().endswith(f'include "{h.config}.gtm"\n'), f"{host} has its brake")
-        assert host.members("before") == BEFORE and host.log.read_text().count("Redis is starting") == 1
+        assert host.members("before") == BEFORE and host.log.read_text().count(" is starting") == 1
     wait_named(group, group.standbys(), READER)
 
 

@@ -34,6 +34,7 @@ static struct redis {
 } servers[MEMBERS];
 static struct rd_stamp stamps[4 * EPOCHS];
 static uint16_t stamp_of[UINT16_MAX + 1]; /* by record: the epoch key after it */
+static struct rd_facts facts;             /* by the last survey */
 static unsigned names, stamps_count;
 
 static void copy_log(struct log *to, const struct log *from)
@@ -241,7 +242,6 @@ static uint64_t offset_of(int m, int length)
 
 static void survey(int m, struct repl_database *ret)
 {
-    static struct rd_facts facts;
     const struct database *db = &sim.db[m];
     struct redis *r = &servers[m];
     name_of(r->run, facts.run);
@@ -293,8 +293,9 @@ void redis_look(int m, struct repl_database *ret)
         ret->upstream = db->upstream;
         ret->still = ret->role == REPL_STANDBY && db->upstream == REPL_NOBODY;
         ret->streaming = db->connected && sim.now - r->moved_at <= REPL_SILENT_MS;
-        ret->quiet_ms = ret->role == REPL_STANDBY && r->moved_at ? sim.now - r->moved_at + 1 : 0;
     }
+    if (ret->role != REPL_PRIMARY && ret->role != REPL_UNKNOWN && r->moved_at)
+        ret->quiet_ms = sim.now - r->moved_at + 1;
     ret->braked = db->braked;
     ret->can_rewind = true;
     if (ret->role == REPL_PRIMARY)
@@ -341,7 +342,7 @@ static void follow(int m, const struct repl_action *action)
 {
     sim.db[m].set_up = true;
     servers[m].mind.wrote = false;
-    if (action->kind == REPL_DO_REBUILD)
+    if (action->kind == REPL_DO_REBUILD && !rd_is_renamed(&servers[m].mind, &facts))
         rename_stream(m, ++names);
     point(m, action->member);
 }
@@ -381,6 +382,7 @@ const char *redis_act(int m, const struct repl_action *action, bool ends)
         return NULL;
     case REPL_DO_STOP:
     case REPL_DO_KILL:
+        sim.disturbed |= repl_bit(m);
         servers[m].mind.demoted |= found.role == REPL_PRIMARY;
         if (db->writer && !db->by_hand)
             copy_log(&servers[m].wrote, db->log);

@@ -231,6 +231,12 @@ static void time_in_which_nobody_saw_the_lag_counts_as_lost(void **state)
     assert_int_equal(promoted(6), B);
     assert_int_equal(own.loss.most_ms, 58000 + REPL_TETHER_MS + 200);
     setup(state);
+    view.heard_ms[A] = NOW_MS - 60000;
+    reports[B].db.quiet_ms = 59900;
+    reports[C].db.quiet_ms = 2000; /* it was beside the primary, and kept it writing */
+    restart(C, 0);
+    assert_false(decide());
+    setup(state);
     view.heard_ms[A] = NOW_MS - 60000; /* it has been lost for so long */
     reports[B].db.quiet_ms = reports[C].db.quiet_ms = 59900;
     assert_int_equal(promoted(6), B);

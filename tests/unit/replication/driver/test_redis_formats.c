@@ -202,7 +202,10 @@ static void a_stream_that_no_agent_has_named_is_another_generation(void **state)
     facts.replid[0] = 'b';
     facts.former_end = 900;
     is_at(REPL_STANDBY, 3, 900);
+    facts.upstream_port = RD_NOWHERE_PORT;
+    assert_true(rd_is_renamed(&mind, &facts));
     facts.offset = 950;
+    assert_false(rd_is_renamed(&mind, &facts));
     is_at(REPL_STANDBY, 4, 950);
     assert_false(db.stamped);
     facts.master = true;
