@@ -67,6 +67,12 @@ static bool all_speak(const struct repl_view *view, char out[REPL_TEXT_BYTES])
                       report->trouble);
             return false;
         }
+        if (report && report->epoch && report->db.role == REPL_STARTING &&
+            repl_traits(view->spec)->in_memory) {
+            repl__say(out, "%s loads its data, which may be the newest",
+                      view->spec->members[m].name);
+            return false;
+        }
         silent |= report && !unheard_since_restore(view, m) ? 0 : repl_bit(m);
     }
     if (silent)

@@ -57,10 +57,16 @@ static bool holds(int m, const struct reign *reign)
     return log->length > reign->index && log->records[reign->index].id == reign->id;
 }
 
+/* It has ended with its writer's memory, and a restored store has no word on that. */
+static bool is_forgotten(const struct reign *reign)
+{
+    return sim.in_memory && struck(F_RESTORE) && !holds(reign->member, reign);
+}
+
 static void must_hold_all(int m, int64_t epoch)
 {
     for (const struct reign *r = reigns; r < reigns + seen.reigns_count; r++)
-        if (r->epoch <= epoch && r->epoch >= seen.waived_below && !holds(m, r))
+        if (r->epoch <= epoch && r->epoch >= seen.waived_below && !holds(m, r) && !is_forgotten(r))
             sim_fail(NOTHING_LOST, "%s lacks record %d, which %s acknowledged in epoch %d",
                      sim_name(m), r->index + 1, sim_name(r->member), (int)r->epoch);
 }

@@ -270,11 +270,9 @@ static const char *start(int m, const struct repl_action *action)
     return database_runs(m) || one_in(2) ? NULL : "it does not start";
 }
 
-const char *driver_end(int m, const struct repl_action *action)
+static const char *end(int m, const struct repl_action *action)
 {
     struct database *db = &sim.db[m];
-    if (sim.in_memory)
-        return redis_act(m, action, copies(action));
     const char *failure =
         refusal(m, action->kind == REPL_DO_PROMOTE ? REPL_DO_STAMP : action->kind);
     if (failure)
@@ -331,4 +329,9 @@ const char *driver_end(int m, const struct repl_action *action)
         break;
     }
     return NULL;
+}
+
+const char *driver_end(int m, const struct repl_action *action)
+{
+    return sim.in_memory ? redis_act(m, action, copies(action)) : end(m, action);
 }

@@ -407,6 +407,15 @@ static void a_copy_of_a_primary_that_has_ended_is_broken_off(void **state)
     assert_true(repl_member_overtaken(&mind, &view, &copy));
 }
 
+static void a_restored_store_waits_for_one_that_loads(void **state)
+{
+    reports[B].epoch = 3;
+    reports[B].db.role = REPL_STARTING;
+    assert_false(repl_decide(&world, &change));
+    reports[B].db.role = REPL_STANDBY;
+    assert_true(repl_decide(&world, &change) && change.own.member == A);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -419,6 +428,7 @@ int main(void)
         cmocka_unit_test_setup(empty_and_loading_servers_are_no_candidates, setup),
         cmocka_unit_test_setup(a_restarted_primary_is_not_made_one_by_its_agent, setup),
         cmocka_unit_test_setup(an_agent_lets_the_tether_go_only_after_the_store_knows, setup),
+        cmocka_unit_test_setup(a_restored_store_waits_for_one_that_loads, setup),
         cmocka_unit_test_setup(a_copy_of_a_primary_that_has_ended_is_broken_off, setup),
         cmocka_unit_test_setup(no_disk_wins_against_a_memory_that_may_not_take_over, setup),
         cmocka_unit_test_setup(the_last_disk_is_offered_without_being_named, setup),
