@@ -17,12 +17,14 @@
 
 #define BEGAN "extract(epoch FROM pg_postmaster_start_time())::text AS began"
 
+/* The receiver of a server that has diverged waits for ever, and is not woken without an upstream.
+ */
 static const char status_sql[] =
     "SELECT s.standby, " BEGAN ", (SELECT system_identifier FROM pg_control_system()) AS system_id,"
     " CASE WHEN s.standby THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_flush_lsn() END AS lsn,"
     " pg_last_wal_receive_lsn() AS received,"
     " CASE WHEN s.standby THEN pg_is_wal_replay_paused() END AS replay_paused,"
-    " current_setting('primary_conninfo') <> '' OR r.pid IS NOT NULL"
+    " current_setting('primary_conninfo') <> '' OR coalesce(r.status <> 'waiting', false)"
     "  OR current_setting('restore_command') NOT IN ('', '" PT_SEAL "') AS fed,"
     " CASE WHEN r.status = 'streaming' THEN r.pid END AS receiver, r.sender_host, r.sender_port,"
     " (extract(epoch FROM clock_timestamp() - r.last_msg_receipt_time) * 1000)::bigint AS "

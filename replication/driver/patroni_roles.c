@@ -107,7 +107,8 @@ static bool writes_no_more(struct pt *pt)
 
 bool pt_kill(struct pt *pt)
 {
-    return pt_point_at(pt, NULL) && resume(pt) && await(pt, writes_no_more, "Patroni to demote its leader");
+    return pt_point_at(pt, NULL) && resume(pt) &&
+           await(pt, writes_no_more, "Patroni to demote its leader");
 }
 
 /* --- following --- */
@@ -246,6 +247,7 @@ bool pt_follow(struct pt *pt, const struct repl_action *action)
     pt->rewinding[0] = '\0';
     if (!await(pt, has_outcome, "Patroni to rewind its leader"))
         return false;
+    pg_allow(&pt->pg, PG_STOP_MS);
     return pt->status.has_stream ||
            (pt_seal(pt) &&
             needs_copy(pt, to, "it has diverged, and Patroni does not rewind it (use_pg_rewind)"));
