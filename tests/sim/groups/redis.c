@@ -309,7 +309,7 @@ static const char *stamp(int m, const struct repl_action *action)
         return NULL;
     }
     struct rd_stamp *key = &stamps[stamps_count];
-    *key = (struct rd_stamp){.system_id = sim.copies[m].view.own->system_id,
+    *key = (struct rd_stamp){.system_id = servers[m].mind.system_id,
                              .timeline = action->timeline,
                              .epoch = action->epoch,
                              .offset = offset_of(m, sim.db[m].log->length)};
