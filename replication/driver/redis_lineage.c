@@ -77,7 +77,7 @@ static struct place of_master(struct rd_mind *mind, const struct rd_facts *f)
         return first(f);
     mind->parent = f->former[0] ? place.timeline : 0;
     mind->began = f->former_end;
-    place.timeline++;
+    place.timeline = later(place.timeline, mind->spent) + 1;
     return place;
 }
 

@@ -174,6 +174,9 @@ static void a_generation_that_a_crash_took_out_of_the_data_is_not_begun_again(vo
     facts.run[0] = '2';
     is_at(REPL_STANDBY, 3, 900);
     assert_int_equal(db.newest_timeline, 4);
+    facts.master = true; /* by hand, or without its brake */
+    facts.replid[0] = 'b';
+    is_at(REPL_PRIMARY, 5, 900);
 }
 
 static void a_restart_leaves_what_the_disk_had(void **state)
