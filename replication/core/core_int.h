@@ -177,8 +177,8 @@ bool repl__set_back(struct repl_mind *mind, const struct repl_view *view, int me
 /* machine.c: an automatic failover promotes, as own->promotions counts already. */
 void repl__note_failover(struct repl_own *own, int64_t wall_ms);
 
-/* lost.c. A primary with a standby: the last word of a host that has just gone, or of an agent whose
- * look hangs, is fresh too. report may be NULL. */
+/* lost.c. A primary with a standby: the last word of a host that has just gone, or of an agent
+ * whose look hangs, is fresh too. report may be NULL. */
 bool repl__knows_no_trouble(const struct repl_view *view, const struct repl_report *report);
 
 #endif

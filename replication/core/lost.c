@@ -68,7 +68,8 @@ bool repl_lost(const struct repl_view *view, char out[REPL_TEXT_BYTES])
         return false;
     }
     if (mends_ms && !down_ms && repl__knows_no_trouble(view, report)) {
-        repl__say(out, "the agent of %s has not said yet whether %s brings it back", name, repl_traits(view->spec)->product);
+        repl__say(out, "the agent of %s has not said yet whether %s brings it back", name,
+                  repl_traits(view->spec)->product);
         return false;
     }
     uint32_t streaming = still_streaming(view);

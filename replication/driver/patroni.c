@@ -8,7 +8,7 @@
 #include "gtm/base/loop.h"
 #include "gtm/base/mem.h"
 
-#define ACT_MS  30000u
+#define ACT_MS 30000u
 
 static struct pt *enter(void *store, const struct repl_call *call, unsigned ms)
 {

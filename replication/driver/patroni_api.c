@@ -13,7 +13,7 @@
 #include <stdio.h>
 
 #define NODE_MS     1000u /* for a node, while there is another to ask */
-#define NO_CHANGE "{\"gtm_nudge\":null}"
+#define NO_CHANGE   "{\"gtm_nudge\":null}"
 #define WATCH_MS    20u
 #define LOGIN_MAX   (128 + 1 + PT_SECRET_BYTES)
 #define BASIC       "Authorization: Basic "
@@ -262,7 +262,8 @@ bool pt_nudge(struct pt *pt)
 
 bool pt_may_patch(struct pt *pt)
 {
-    return ask_any((struct exchange){.pt = pt, .method = "PATCH", .path = "/config", .body = NO_CHANGE});
+    return ask_any(
+        (struct exchange){.pt = pt, .method = "PATCH", .path = "/config", .body = NO_CHANGE});
 }
 
 static bool patch_by(struct pt *pt, const struct gtm_json *patch)
