@@ -117,6 +117,8 @@ def killed(w, job, draw):
         with contextlib.suppress(common.Unable):
             common.wait_for(lambda: back.took_s is not None, "its orders are gone", GONE_S, 0.1)
     w.revive(owner)
+    if (job.level, job.step, job.late) == ("isolated", "leave", False):  # it goes on if it had ordered nothing yet, and its check never ends
+        common.wait_for(lambda: w.report(operation).get("ended") or owner.post("/drills/abort", {"reason": "benchmark"}).status == 202, "an abort")
     report = w.end(operation)
     return {"step": step_at(report, began), "took_s": back.took_s, "outcome": report["outcome"], "verdict": report["verdict"]}
 

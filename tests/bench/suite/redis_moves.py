@@ -246,7 +246,8 @@ def tell(report, event, rounds):
     if event == "redis-planned":
         report.bar(EVENTS[event], f"{1000 * median_s:.0f} ms, {lost} lost", median_s <= PLANNED_BAR_S and not lost, "median ≤ 150 ms, 0 lost")
     else:
-        report.bar(EVENTS[event], f"{median_s:.2f} s", median_s <= LOST_BAR_S, "median ≤ 2 s")
+        worst_s = max(f["gap_s"] for f in ours)
+        report.bar(EVENTS[event], f"{worst_s:.2f} s", worst_s <= LOST_BAR_S, "≤ 2 s")
         report.bar(EVENTS[event] + ": loss counted exactly", f"{exact} of {len(rounds)}", exact == len(rounds), "always")
 
 
