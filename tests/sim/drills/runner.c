@@ -5,6 +5,7 @@
 #include "tests/sim/drills/world.h"
 
 #include "gtm/base/log.h"
+#include "tests/support/sim_options.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -35,8 +36,9 @@ static const struct mutant_kind {
     {"joins-at-once", M_JOINS_AT_ONCE, COMES_HOME, T_REPLAY},
 };
 
-static uint64_t from = 1, seeds = TROUBLE_SEEDS, virtual_ms, outcomes[GTM_DRILL_OUTCOMES];
-static bool trace, over;
+static struct sim_options options = {.from = 1, .seeds = TROUBLE_SEEDS};
+static uint64_t virtual_ms, outcomes[GTM_DRILL_OUTCOMES];
+static bool over;
 
 static struct gtm_intent *make_intent(void)
 {
@@ -113,15 +115,15 @@ static bool passes(uint64_t seed, const struct mutant_kind *kind, bool traced)
 static int run_seeds(void)
 {
     unsigned failed = 0;
-    for (uint64_t seed = from; seed - from < seeds; seed++) {
-        if (passes(seed, NULL, trace))
+    for (uint64_t seed = options.from; seed - options.from < options.seeds; seed++) {
+        if (passes(seed, NULL, options.trace))
             continue;
         printf("seed %" PRIu64 ": %s: %s\n", seed, invariant_words[sim.broken], sim.failure);
         if (!failed++)
             printf("again: gtm_sim_drills --from %" PRIu64 " --seeds 1 --trace\n", seed);
     }
-    printf("%" PRIu64 " drills, %" PRIu64 " virtual seconds, in %.1f s:", seeds, virtual_ms / 1000,
-           (double)clock() / CLOCKS_PER_SEC);
+    printf("%" PRIu64 " drills, %" PRIu64 " virtual seconds, in %.1f s:", options.seeds,
+           virtual_ms / 1000, (double)clock() / CLOCKS_PER_SEC);
     for (int i = GTM_DRILL_PASS; i < GTM_DRILL_OUTCOMES; i++)
         printf(" %s %" PRIu64, gtm_drill_outcome_words[i], outcomes[i]);
     putchar('\n');
@@ -132,10 +134,10 @@ static int run_seeds(void)
 static bool caught(const struct mutant_kind *kind)
 {
     const char *by = invariant_words[kind->caught_by];
-    for (uint64_t i = 0; i < seeds; i++) {
+    for (uint64_t i = 0; i < options.seeds; i++) {
         uint64_t seed =
             i / 4 * TROUBLE_SEEDS + SEEDS_OF(kind->by_way_of) + 2 * POLICY_DRILL_LEAVE + i % 4;
-        if (passes(seed, kind, trace))
+        if (passes(seed, kind, options.trace))
             continue;
         printf("%-18s seed %" PRIu64 ": %s: %s\n", kind->name, seed, by, sim.failure);
         return passes(seed, NULL, false); /* or it was not the mutant's doing */
@@ -156,33 +158,12 @@ static int run_mutants(const char *name)
     return tried ? failed : 2;
 }
 
-static bool number(const char *text, uint64_t *ret)
-{
-    char *end;
-    *ret = strtoull(text, &end, 10);
-    return *text >= '1' && *text <= '9' && !*end;
-}
-
 int main(int argc, char **argv)
 {
-    const char *mutant = NULL;
-    bool understood = true;
-    for (int i = 1; i < argc && understood; i++) {
-        bool more = i + 1 < argc;
-        if (strcmp(argv[i], "--trace") == 0)
-            trace = true;
-        else if (more && strcmp(argv[i], "--seeds") == 0)
-            understood = number(argv[++i], &seeds);
-        else if (more && strcmp(argv[i], "--from") == 0)
-            understood = number(argv[++i], &from);
-        else if (more && strcmp(argv[i], "--mutant") == 0)
-            mutant = argv[++i];
-        else
-            understood = false;
-    }
+    bool understood = sim_options_read(argc, argv, &options);
     gtm_log_set_level(GTM_LOG_ERROR);
     gtm_log_set_sink(log_line, NULL);
-    int status = !understood ? 2 : mutant ? run_mutants(mutant) : run_seeds();
+    int status = !understood ? 2 : options.mutant ? run_mutants(options.mutant) : run_seeds();
     if (status == 2)
         fputs(usage, stderr);
     return status;

@@ -5,6 +5,7 @@
 #include "tests/sim/kv/world.h"
 
 #include "gtm/base/log.h"
+#include "tests/support/sim_options.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -40,8 +41,7 @@ static const struct mutant_kind {
     {"deaf-to-elections", M_DEAF_TO_ELECTIONS, PROMPT},
 };
 
-static uint64_t from = 1, seeds = SEEDS;
-static bool trace;
+static struct sim_options options = {.from = 1, .seeds = SEEDS};
 
 /* --- what the linker leads through here (--wrap, tests/tests.cmake) --- */
 
@@ -100,17 +100,17 @@ static bool passes(uint64_t seed, const struct mutant_kind *kind, bool traced)
 static int run_seeds(void)
 {
     unsigned failed = 0;
-    for (uint64_t seed = from; seed - from < seeds; seed++) {
-        if (passes(seed, NULL, trace))
+    for (uint64_t seed = options.from; seed - options.from < options.seeds; seed++) {
+        if (passes(seed, NULL, options.trace))
             continue;
         printf("seed %" PRIu64 ": %s: %s\n", seed, invariant_words[sim.broken], sim.failure);
         if (!failed++)
             printf("again: gtm_sim_kv --from %" PRIu64 " --seeds 1 --trace\n", seed);
     }
-    printf("%" PRIu64 " seeds in %.1f s", seeds, (double)clock() / CLOCKS_PER_SEC);
+    printf("%" PRIu64 " seeds in %.1f s", options.seeds, (double)clock() / CLOCKS_PER_SEC);
     for (int i = 0; i < SIGHTS; i++) {
         printf("%s %s %" PRIu64, i ? "," : ":", sight_words[i], sights[i]);
-        failed += !sights[i] && seeds >= SEEDS;
+        failed += !sights[i] && options.seeds >= SEEDS;
     }
     putchar('\n');
     return failed > 0;
@@ -119,8 +119,8 @@ static int run_seeds(void)
 static bool caught(const struct mutant_kind *kind)
 {
     const char *by = invariant_words[kind->caught_by];
-    for (uint64_t seed = from; seed - from < seeds; seed++) {
-        if (passes(seed, kind, trace))
+    for (uint64_t seed = options.from; seed - options.from < options.seeds; seed++) {
+        if (passes(seed, kind, options.trace))
             continue;
         printf("%-16s seed %" PRIu64 ": %s: %s\n", kind->name, seed, by, sim.failure);
         return passes(seed, NULL, false); /* or it was not the mutant's doing */
@@ -141,32 +141,11 @@ static int run_mutants(const char *name)
     return tried ? failed : 2;
 }
 
-static bool number(const char *text, uint64_t *ret)
-{
-    char *end;
-    *ret = strtoull(text, &end, 10);
-    return *text >= '1' && *text <= '9' && !*end;
-}
-
 int main(int argc, char **argv)
 {
-    const char *mutant = NULL;
-    bool understood = true;
-    for (int i = 1; i < argc && understood; i++) {
-        bool more = i + 1 < argc;
-        if (strcmp(argv[i], "--trace") == 0)
-            trace = true;
-        else if (more && strcmp(argv[i], "--seeds") == 0)
-            understood = number(argv[++i], &seeds);
-        else if (more && strcmp(argv[i], "--from") == 0)
-            understood = number(argv[++i], &from);
-        else if (more && strcmp(argv[i], "--mutant") == 0)
-            mutant = argv[++i];
-        else
-            understood = false;
-    }
+    bool understood = sim_options_read(argc, argv, &options);
     gtm_log_set_level(GTM_LOG_ERROR);
-    int status = !understood ? 2 : mutant ? run_mutants(mutant) : run_seeds();
+    int status = !understood ? 2 : options.mutant ? run_mutants(options.mutant) : run_seeds();
     if (status == 2)
         fputs(usage, stderr);
     return status;
