@@ -45,7 +45,7 @@ static bool write_row(struct rd *rd, struct repl_ledger_task *task)
     rd_queue(rd, "RPUSHX " RD_LEDGER " %s/%s", task->book, number);
     redisReply *length = rd_answer(rd);
     task->unanswered = !length;
-    bool good = !rd_is_refusal(rd, length, "a row") &&
+    bool good = length && !rd_is_refusal(rd, length, "a row") &&
                 (length->integer > 0 || rd_fail(rd, GTM_ESTATE, "it has no " RD_LEDGER));
     freeReplyObject(length);
     return good;

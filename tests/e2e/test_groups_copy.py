@@ -210,7 +210,7 @@ def test_it_goes_by_itself_without_store_and_controllers(group):
     wait_asked(host)
     with frozen(*group.world.running(), *group.etcd.members):
         wait_for(lambda: not folders(host), "the copy is gone", 120 + DEADLINE_S, every_s=0.5)
-    ended(group, run, "INCONCLUSIVE", "nobody renewed its order")
+    ended(group, run, "INCONCLUSIVE", "nobody renewed its order|no node could go on with it in time")  # the latter from a new leader
 
 
 @long

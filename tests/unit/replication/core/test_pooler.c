@@ -63,8 +63,9 @@ static void after_an_abort_it_waits_until_the_primary_runs_again(void **state)
 
 static void a_group_that_is_not_of_postgresql_has_no_poolers(void **state)
 {
-    struct repl_spec other = spec;
+    static struct repl_spec other;
     struct repl_pooler_report report;
+    other = spec;
     other.driver = REPL_EXEC;
     view.spec = &other;
     pooler.filed = false;
