@@ -32,6 +32,10 @@ static inline uint64_t gtm_mono_ms(const struct gtm_clock *clock)
 {
     return clock->mono_ns(clock->ctx) / 1000000u;
 }
+static inline uint64_t gtm_boot_ms(void)
+{
+    return gtm_boot_ns() / 1000000u;
+}
 static inline int64_t gtm_wall_ms(const struct gtm_clock *clock)
 {
     return clock->wall_ms(clock->ctx);

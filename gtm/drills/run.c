@@ -63,7 +63,7 @@ static void take_time(struct drills__run *run)
 {
     struct gtm_drills *room = run->room;
     enum policy_drill_step step = policy_drill_step(&run->op);
-    int64_t now_ms = (int64_t)(gtm_boot_ns() / 1000000);
+    int64_t now_ms = (int64_t)gtm_boot_ms();
     int64_t spent_ms = drills__record_spent_ms(run->record, gtm_operation_step(&run->op));
     if (strcmp(room->timed.id, run->op.id) != 0 || room->timed.step != step)
         room->timed.began_ms = now_ms;

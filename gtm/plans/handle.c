@@ -39,11 +39,6 @@ struct plans__handle {
     struct undo undos[UNDOS_MAX];
 };
 
-static uint64_t boot_ms(void)
-{
-    return gtm_boot_ns() / 1000000u;
-}
-
 static const char *told(const struct gtm_json *errand, const char *key)
 {
     return gtm_json_str(gtm_json_get(errand, "told"), key, "");
@@ -110,7 +105,7 @@ static void load(struct plans__handle *h)
     for (const struct gtm_json *e = gtm_json_first(list); e && h->count < UNDOS_MAX;
          e = gtm_json_next(e))
         h->undos[h->count++] =
-            (struct undo){.errand = gtm_json_copy(e), .due_ms = boot_ms() + RESTART_MS};
+            (struct undo){.errand = gtm_json_copy(e), .due_ms = gtm_boot_ms() + RESTART_MS};
     if (gtm_store_get(h->room->opts.store, ALIVE_KEY, &alive) == GTM_OK)
         h->alive_revision = alive.revision;
     h->loaded = true;
@@ -136,7 +131,8 @@ bool plans__handle_arm(struct plans__handle *h, struct gtm_json *errand, int64_t
         return false;
     }
     gtm_json_add_i64(errand, "hold_ms", hold_ms);
-    h->undos[h->count++] = (struct undo){.errand = errand, .due_ms = boot_ms() + hold_of(errand)};
+    h->undos[h->count++] =
+        (struct undo){.errand = errand, .due_ms = gtm_boot_ms() + hold_of(errand)};
     int rc = save(h, &err);
     policy_plan_say(why, "its undo cannot be written into data_dir: %s", err.text);
     return rc == GTM_OK;
@@ -148,9 +144,9 @@ void plans__handle_renew(const struct plans__run *r)
 {
     struct plans__handle *h = r->room->handle;
     char text[PLANS_KEY_BYTES];
-    if (r->record.level != GTM_DRILL_FAULT || boot_ms() - h->renewed_ms < RENEW_MS)
+    if (r->record.level != GTM_DRILL_FAULT || gtm_boot_ms() - h->renewed_ms < RENEW_MS)
         return;
-    h->renewed_ms = boot_ms();
+    h->renewed_ms = gtm_boot_ms();
     snprintf(text, sizeof(text), "{\"v\":1,\"operation\":\"%s\"}", r->op.id);
     const struct gtm_store_change put = {GTM_STORE_PUT, ALIVE_KEY,     text,
                                          strlen(text),  GTM_STORE_ANY, false};
@@ -169,7 +165,7 @@ static void hear_renewal(struct plans__handle *h)
     struct gtm_json *root = gtm_json_parse(alive.value, alive.value_len, NULL);
     for (struct undo *u = h->undos; u < h->undos + h->count; u++)
         if (strcmp(told(u->errand, "operation"), gtm_json_str(root, "operation", "")) == 0)
-            u->due_ms = boot_ms() + hold_of(u->errand);
+            u->due_ms = gtm_boot_ms() + hold_of(u->errand);
     gtm_json_free(root);
 }
 
@@ -240,7 +236,7 @@ static void take_answer(struct plans__handle *h)
                     "nobody renewed operation %s, so this node has called the undo of step %s: %s",
                     told(u->errand, "operation"), told(u->errand, "step"), text);
     policy_plan_say(u->trouble, "%s", well ? "" : cause);
-    u->due_ms = boot_ms() + AGAIN_MS;
+    u->due_ms = gtm_boot_ms() + AGAIN_MS;
     if (well)
         gtm_json_add_bool(gtm_json_without(u->errand, "undone"), "undone", true);
     h->unsaved |= well;
@@ -257,7 +253,7 @@ static void take_answer(struct plans__handle *h)
 /* One at a time. One that has failed goes behind those that have not been tried. */
 static void call_next(struct plans__handle *h)
 {
-    uint64_t now_ms = boot_ms();
+    uint64_t now_ms = gtm_boot_ms();
     const struct undo *next = NULL;
     for (const struct undo *u = h->undos; u < h->undos + h->count; u++)
         if (!is_undone(u) && u->due_ms <= now_ms &&

@@ -151,7 +151,7 @@ struct scouts__party {
 
 static inline uint64_t scouts__now_ms(void)
 {
-    return gtm_boot_ns() / 1000000u;
+    return gtm_boot_ms();
 }
 
 /* Out at once. resolver may be NULL. NULL: nothing can be asked, or out of memory. */

@@ -202,7 +202,7 @@ static void read_order(struct agent__copier *c, struct gtm_store_entry *ret)
         return;
     struct repl_copy_order *order = fetch_order(c, ret);
     c->revision = ret->revision;
-    c->changed_ms = gtm_boot_ns() / 1000000u;
+    c->changed_ms = gtm_boot_ms();
     snprintf(c->ordered, sizeof(c->ordered), "%s", order ? order->operation : "");
     c->withdrawn = !order || order->withdrawn;
     c->epoch = order ? order->epoch : 0;
@@ -221,7 +221,7 @@ static enum repl_copy_end judge(struct agent__copier *c, const char *operation,
                                   .report = &c->m->reporter.sent,
                                   .epoch = same || me < 0 ? c->epoch : group->view.own->epoch,
                                   .withdrawn = c->withdrawn || !same,
-                                  .still_ms = gtm_boot_ns() / 1000000u - c->changed_ms},
+                                  .still_ms = gtm_boot_ms() - c->changed_ms},
         why);
 }
 

@@ -51,7 +51,7 @@ static void on_timer(void *arg)
     if (m->busy) /* a grant that runs out is no change in the store */
         agent__round_changed(m);
     if (g->busy || !m->driver ||
-        (!m->released && !repl_grant_order(&m->mind.grant, gtm_boot_ns() / 1000000u, &order)))
+        (!m->released && !repl_grant_order(&m->mind.grant, gtm_boot_ms(), &order)))
         return;
     bool same = order.under == g->order.under && !order.until_ms == !g->order.until_ms &&
                 order.until_ms - g->order.until_ms < TICK_MS;
@@ -68,7 +68,7 @@ static void on_timer(void *arg)
 void agent__guard_leave(const struct agent__member *m)
 {
     const struct repl_grant *grant = &m->mind.grant;
-    uint64_t now_ms = gtm_boot_ns() / 1000000u;
+    uint64_t now_ms = gtm_boot_ms();
     if (grant->holds && grant->held.until_ms > now_ms)
         agent__log(m, GTM_LOG_WARN, "its guard kills this primary unless an agent is back in time",
                    gtm_kv_int("ms", grant->held.until_ms - now_ms));

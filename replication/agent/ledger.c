@@ -60,11 +60,6 @@ struct agent__ledger {
     struct lane *lanes[LANES];
 };
 
-static uint64_t now_ms(void)
-{
-    return gtm_boot_ns() / 1000000u;
-}
-
 static const struct repl_client_ops *client_of(const struct agent__ledger *l)
 {
     return l->member->agent->opts.client;
@@ -132,9 +127,9 @@ static void wrote(struct agent__ledger *l, const struct lane *lane)
     row->fate = REPL_ROW_ACKNOWLEDGED;
     sum->acknowledged++;
     if (writes(l) && l->tally.epoch)
-        client_of(l)->answer(l->gap, lane->asked_ms, now_ms(), &l->tally.sums[l->tally.phase]);
+        client_of(l)->answer(l->gap, lane->asked_ms, gtm_boot_ms(), &l->tally.sums[l->tally.phase]);
     else if (writes(l))
-        client_of(l)->answer(l->gap, lane->asked_ms, now_ms(), &(struct repl_ledger_sum){0});
+        client_of(l)->answer(l->gap, lane->asked_ms, gtm_boot_ms(), &(struct repl_ledger_sum){0});
     if (lane->task.member == lane->writer && lane->epoch > l->tally.epoch) {
         l->tally.epoch = lane->epoch;
         l->news = true;
@@ -154,7 +149,7 @@ static void on_done(void *arg)
     if (kind == REPL_LEDGER_WRITE)
         wrote(l, lane);
     else
-        l->chore_ms = now_ms() + (!lane->code ? 0 : l->revision ? AGENT__AGAIN_MS : CHORE_MS);
+        l->chore_ms = gtm_boot_ms() + (!lane->code ? 0 : l->revision ? AGENT__AGAIN_MS : CHORE_MS);
     if (kind == REPL_LEDGER_READ && !lane->code)
         repl_ledger_count(l->rows, lane->task.present, lane->task.number, &l->tally);
     l->opened |= kind == REPL_LEDGER_OPEN && !lane->code;
@@ -204,7 +199,7 @@ static struct lane *take_lane(struct agent__ledger *l, const struct repl_view *v
     lane->me = me;
     memcpy(lane->password, l->member->password.text, sizeof(lane->password));
     lane->server[0] = '\0';
-    lane->asked_ms = now_ms();
+    lane->asked_ms = gtm_boot_ms();
     lane->epoch = view->own->state == REPL_ACTIVE ? view->own->epoch : 0;
     lane->writer = view->own->member;
     lane->task =
@@ -235,7 +230,7 @@ static void free_spare_lanes(struct agent__ledger *l)
 {
     for (size_t i = LANES - 1; i > 0; i--) {
         struct lane *lane = l->lanes[i];
-        if (lane && (lane->busy || now_ms() - lane->asked_ms <= ROW_MS || !free_lane(lane, 0)))
+        if (lane && (lane->busy || gtm_boot_ms() - lane->asked_ms <= ROW_MS || !free_lane(lane, 0)))
             return;
         l->lanes[i] = NULL;
     }
@@ -281,8 +276,8 @@ static void do_chore(struct agent__ledger *l, const struct repl_view *view, int 
     bool reads =
         tally->phase == REPL_LEDGER_COUNT && tally->epoch && !tally->counted && !tally->broken;
     bool drops = leads && tally->phase == REPL_LEDGER_REMOVE && !tally->removed;
-    if (tally->none || view->own->state != REPL_ACTIVE || now_ms() < l->chore_ms || !is_idle(l) ||
-        !(opens || reads || drops))
+    if (tally->none || view->own->state != REPL_ACTIVE || gtm_boot_ms() < l->chore_ms ||
+        !is_idle(l) || !(opens || reads || drops))
         return;
     struct lane *lane = take_lane(l, view, me,
                                   opens   ? REPL_LEDGER_OPEN
@@ -306,11 +301,11 @@ static void tell(struct agent__ledger *l)
 {
     const struct agent__member *m = l->member;
     char key[REPL_KEY_BYTES], order[REPL_KEY_BYTES];
-    if (l->telling || !l->revision || (!l->news && now_ms() - l->told_ms < REPL_REPORT_MS) ||
+    if (l->telling || !l->revision || (!l->news && gtm_boot_ms() - l->told_ms < REPL_REPORT_MS) ||
         (!l->news && l->tally.phase == REPL_LEDGER_REMOVE))
         return;
     if (writes(l) && l->tally.epoch)
-        client_of(l)->so_far(l->gap, now_ms(), &l->tally.sums[l->tally.phase]);
+        client_of(l)->so_far(l->gap, gtm_boot_ms(), &l->tally.sums[l->tally.phase]);
     char *text = gtm_codec_print(repl_ledger_tally_fields, &l->tally, NULL);
     const struct gtm_store_change changes[] = {
         {GTM_STORE_PUT, repl_tally_key(m->config->group, m->config->member, key), text,
@@ -320,7 +315,7 @@ static void tell(struct agent__ledger *l)
          .expect = l->revision}};
     l->telling = text && !gtm_store_commit(m->agent->store, changes, 2, on_told, l);
     l->news = !l->telling;
-    l->told_ms = now_ms();
+    l->told_ms = gtm_boot_ms();
     gtm_free(text);
 }
 
@@ -329,7 +324,7 @@ static void enter(struct agent__ledger *l, enum repl_ledger_phase phase)
     if (phase <= l->tally.phase)
         return;
     if (writes(l) && l->tally.epoch)
-        client_of(l)->so_far(l->gap, now_ms(), &l->tally.sums[l->tally.phase]);
+        client_of(l)->so_far(l->gap, gtm_boot_ms(), &l->tally.sums[l->tally.phase]);
     l->tally.phase = phase;
     l->news = true;
 }
@@ -348,7 +343,7 @@ static void on_tick(void *arg)
     struct agent__member *m = l->member;
     struct repl_group group;
     char why[REPL_TEXT_BYTES];
-    uint64_t late_ms = now_ms() > l->tick_ms ? now_ms() - l->tick_ms : 0;
+    uint64_t late_ms = gtm_boot_ms() > l->tick_ms ? gtm_boot_ms() - l->tick_ms : 0;
     int me = agent__admit(m, &group, why);
     if (is_over(l, &group.view, me)) {
         agent__ledger_free(m);
@@ -358,10 +353,11 @@ static void on_tick(void *arg)
     if (late_ms >= REPL_LEDGER_EVERY_MS)
         client_of(l)->blind(l->gap, late_ms);
     uint64_t next_ms = REPL_LEDGER_EVERY_MS - late_ms % REPL_LEDGER_EVERY_MS;
-    l->tick_ms = now_ms() + next_ms;
+    l->tick_ms = gtm_boot_ms() + next_ms;
     gtm_timer_start(l->timer, next_ms);
     free_spare_lanes(l);
-    if (now_ms() - l->heard_ms > REPL_LEDGER_HOLDS_MS && l->tally.phase != REPL_LEDGER_REMOVE) {
+    if (gtm_boot_ms() - l->heard_ms > REPL_LEDGER_HOLDS_MS &&
+        l->tally.phase != REPL_LEDGER_REMOVE) {
         agent__say(l->tally.trouble, "its agent heard nothing of the drill for too long");
         l->tally.broken = !l->tally.counted;
         enter(l, REPL_LEDGER_REMOVE);
@@ -419,7 +415,7 @@ static void begin(struct agent__member *m, const struct repl_ledger_order *order
             l->tally.sums[i].phase = (enum repl_ledger_phase)i;
     }
     snprintf(l->book, sizeof(l->book), "%s/%.63s", order->operation, m->config->member);
-    l->first_ms = l->tick_ms = now_ms();
+    l->first_ms = l->tick_ms = gtm_boot_ms();
     l->news = true;
     gtm_timer_start(l->timer, 0);
 }
@@ -456,7 +452,7 @@ void agent__ledger_changed(struct agent__member *m)
         order.phase = REPL_LEDGER_REMOVE;
     }
     if (revision != l->revision)
-        l->heard_ms = now_ms();
+        l->heard_ms = gtm_boot_ms();
     l->revision = revision;
     enter(l, order.phase);
     if (l->news)

@@ -40,11 +40,6 @@ struct managed {
     char remark[REPL_TEXT_BYTES]; /* on the last verb */
 };
 
-static uint64_t now_ms(void)
-{
-    return gtm_boot_ns() / 1000000u;
-}
-
 /* --- the mind --- */
 
 static int recall(struct managed *m, struct gtm_error *err)
@@ -106,7 +101,7 @@ static void suppose(struct managed *m, const struct repl_call *call, struct repl
 static void see(struct managed *m, const struct repl_call *call)
 {
     memset(&m->findings, 0, sizeof(m->findings));
-    m->asked_ms = now_ms();
+    m->asked_ms = gtm_boot_ms();
     m->intent = call->spec->intent;
     m->members_count = call->spec->members_count;
     m->sight = (struct repl_sight){.upstream = REPL_NOBODY};
@@ -141,7 +136,7 @@ static void look_at_followers(struct managed *m, const struct repl_call *call,
 static uint32_t quiet_ms(struct managed *m)
 {
     if (!m->moved_ms || m->sight.position != m->moved_to)
-        m->moved_ms = now_ms();
+        m->moved_ms = gtm_boot_ms();
     m->moved_to = m->sight.position;
     uint64_t ms = m->asked_ms > m->moved_ms ? m->asked_ms - m->moved_ms : 1;
     return ms < UINT32_MAX ? (uint32_t)ms : UINT32_MAX;
@@ -174,7 +169,7 @@ static void look(struct repl_driver *driver, const struct repl_call *call,
     struct gtm_error err = {0};
     int rc = recall(m, &err);
     if (rc == GTM_OK) {
-        if (!m->judged_ms || now_ms() - m->judged_ms > FRESH_MS ||
+        if (!m->judged_ms || gtm_boot_ms() - m->judged_ms > FRESH_MS ||
             m->intent != call->spec->intent || m->members_count != call->spec->members_count)
             see(m, call);
         m->judged_ms = 0;
@@ -220,14 +215,14 @@ static int judge(struct managed *m, const struct repl_call *call, const struct r
 {
     char seen[REPL_TEXT_BYTES];
     bool before = repl_managed_shows(deed, &m->sight), shown = false;
-    for (uint64_t until_ms = now_ms() + SHOW_MS; !atomic_load(call->cancel);
+    for (uint64_t until_ms = gtm_boot_ms() + SHOW_MS; !atomic_load(call->cancel);
          poll(NULL, 0, AGAIN_MS)) {
         see(m, call);
         shown = repl_managed_shows(deed, &m->sight);
-        if (shown || code != GTM_OK || now_ms() >= until_ms)
+        if (shown || code != GTM_OK || gtm_boot_ms() >= until_ms)
             break;
     }
-    m->judged_ms = shown ? now_ms() : 0;
+    m->judged_ms = shown ? gtm_boot_ms() : 0;
     if (shown && code != GTM_OK && !before)
         snprintf(m->remark, sizeof(m->remark), "its last %s took effect, although %.180s",
                  repl_deed_words[deed->verb], err->text);

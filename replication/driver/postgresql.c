@@ -77,7 +77,7 @@ static struct pg *enter(struct repl_driver *driver, const struct repl_call *call
 {
     struct pg *pg = (struct pg *)driver;
     pg->call = call;
-    pg->boot_ms = gtm_boot_ns() / 1000000u;
+    pg->boot_ms = gtm_boot_ms();
     pg->err = (struct gtm_error){0};
     pg_allow(pg, ms);
     return pg;

@@ -52,7 +52,7 @@ static const struct gtm_codec_field mind_fields[] = {
 
 uint64_t rd_now_ms(void)
 {
-    return gtm_boot_ns() / 1000000u;
+    return gtm_boot_ms();
 }
 
 bool rd_fail(struct rd *rd, int code, const char *fmt, ...)

@@ -275,7 +275,7 @@ static int get(struct repl_table *table, const char *group, bool trial, struct r
                                         .store_epoch = gtm_store_etcd_epoch(table->opts.store),
                                         .now_ms = gtm_mono_ms(table->opts.clock),
                                         .wall_ms = gtm_wall_ms(table->opts.clock),
-                                        .boot_ms = gtm_boot_ns() / 1000000u},
+                                        .boot_ms = gtm_boot_ms()},
                                .trial = trial};
     struct reading r = {.table = table, .group = ret, .name = group};
     int rc = read_group(&r, err);
