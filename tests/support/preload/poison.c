@@ -1,0 +1,108 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * A bug that only one configuration sets off, for one process and its children: LD_PRELOAD this.
+ * gtmd has no such switch of its own. A comment in the YAML says what befalls whoever parses it:
+ *
+ *     # poison: crash        abort
+ *     # poison: spin         never ends
+ *     # poison: memory       takes memory until there is none, 4 GiB at most
+ *     # poison: after 1500   abort, so many milliseconds later
+ *     # poison: slow 2000    each batch of UDP answers waits so many microseconds, from then on
+ */
+#include <dlfcn.h>
+#include <pthread.h>
+#include <stdatomic.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <sys/socket.h>
+#include <sys/syscall.h>
+#include <time.h>
+#include <unistd.h>
+
+#define MARK        "# poison: "
+#define BITE_BYTES  ((size_t)16 << 20)
+#define BITES_MAX   256
+#define WORDS_BYTES 32
+
+typedef void set_input_fn(void *parser, const unsigned char *text, size_t len);
+set_input_fn yaml_parser_set_input_string;
+
+static atomic_long after_ms, slow_us;
+
+static void wait_us(long us)
+{
+    struct timespec left = {.tv_sec = us / 1000000, .tv_nsec = us % 1000000 * 1000};
+    while (nanosleep(&left, &left) != 0)
+        continue;
+}
+
+static void *abort_later(void *arg)
+{
+    (void)arg;
+    wait_us(after_ms * 1000);
+    abort();
+}
+
+static void eat_memory(void)
+{
+    for (unsigned i = 0; i < BITES_MAX; i++) {
+        char *bite =
+            mmap(NULL, BITE_BYTES, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+        if (bite == MAP_FAILED)
+            break;
+        memset(bite, 1, BITE_BYTES);
+    }
+    abort();
+}
+
+/* "after 1500", "after " → 1500; 0 = other words. */
+static long number_after(const char *words, const char *word)
+{
+    return strncmp(words, word, strlen(word)) == 0 ? strtol(words + strlen(word), NULL, 10) : 0;
+}
+
+static void befall(const char *words)
+{
+    static atomic_ulong turns;
+    pthread_t thread;
+    if (strcmp(words, "crash") == 0)
+        abort();
+    if (strcmp(words, "memory") == 0)
+        eat_memory();
+    if (strcmp(words, "spin") == 0)
+        for (;;)
+            turns++;
+    if (number_after(words, "slow "))
+        slow_us = number_after(words, "slow ");
+    if (number_after(words, "after ")) {
+        after_ms = number_after(words, "after ");
+        if (pthread_create(&thread, NULL, abort_later, NULL) == 0)
+            pthread_detach(thread);
+    }
+}
+
+void yaml_parser_set_input_string(void *parser, const unsigned char *text, size_t len)
+{
+    const char *mark = memmem(text, len, MARK, strlen(MARK));
+    if (mark) {
+        char words[WORDS_BYTES] = "";
+        const char *from = mark + strlen(MARK);
+        size_t left = len - (size_t)(from - (const char *)text);
+        memcpy(words, from, left < sizeof(words) ? left : sizeof(words) - 1);
+        words[strcspn(words, "\r\n")] = '\0';
+        befall(words);
+    }
+    set_input_fn *real;
+    void *found = dlsym(RTLD_NEXT, "yaml_parser_set_input_string");
+    memcpy((void *)&real, (const void *)&found, sizeof(real));
+    real(parser, text, len);
+}
+
+int sendmmsg(int fd, struct mmsghdr *vmessages, unsigned vlen, int flags)
+{
+    if (slow_us)
+        wait_us(slow_us);
+    return (int)syscall(SYS_sendmmsg, fd, vmessages, vlen, flags);
+}
