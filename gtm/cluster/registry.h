@@ -37,7 +37,8 @@ enum gtm_node_can {
     GTM_CAN_GROUPS = 1,
     GTM_CAN_GRANTS = 2,
     GTM_CAN_CAPACITY = 4,
-    GTM_CAN_DRIVERS = 8
+    GTM_CAN_DRIVERS = 8,
+    GTM_CAN_FAIL_SMALL = 16 /* roll-outs, emergency drains, recovery, fates, local verdicts */
 };
 
 /* An entry, parsed; texts cut to fit. */

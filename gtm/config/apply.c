@@ -321,15 +321,20 @@ static int begin_sections(struct apply *a, const struct gtm_intent *intent)
     char older[64];
     if (!a->sync || !intent)
         return GTM_OK;
-    if (gtm_intent_sync__older(a->sync, older)) {
-        const char *what = gtm_begun_beyond_older(a->opts.now->intent, intent);
+    for (enum gtm_begun_level level = 0; level < GTM_BEGUN_LEVELS; level++) {
+        const char *what = gtm_intent_sync__older(a->sync, level, older)
+                               ? gtm_begun_beyond_older(a->opts.now->intent, intent, level)
+                               : NULL;
+        if (what)
+            return gtm_error_set(&a->err, GTM_EUNSUPPORTED,
+                                 "this adds or changes %s, which the older gtmd of node %s "
+                                 "cannot read or do: nothing was changed; upgrade that node, or "
+                                 "stop it, and apply again",
+                                 what, older);
+    }
+    if (gtm_intent_sync__older(a->sync, GTM_BEGUN_CAPACITY, older)) {
         a->next_begun = a->base_begun;
-        return what ? gtm_error_set(&a->err, GTM_EUNSUPPORTED,
-                                    "this adds or changes %s, which the older gtmd of node %s "
-                                    "cannot read or do: nothing was changed; upgrade that node, or "
-                                    "stop it, and apply again",
-                                    what, older)
-                    : GTM_OK;
+        return GTM_OK;
     }
     size_t before = gtm_json_count(a->begins);
     if (a->next_begun != a->base_begun)

@@ -68,6 +68,7 @@ void apply__free(struct apply *a);
 bool gtm_intent_sync__join(struct gtm_intent_sync *sync, struct apply *apply);
 void gtm_intent_sync__leave(struct gtm_intent_sync *sync, const struct apply *apply);
 const struct gtm_intent_sync_opts *gtm_intent_sync__opts(const struct gtm_intent_sync *sync);
-bool gtm_intent_sync__older(const struct gtm_intent_sync *sync, char ret_node[64]);
+bool gtm_intent_sync__older(const struct gtm_intent_sync *sync, enum gtm_begun_level level,
+                            char ret_node[64]);
 
 #endif

@@ -135,7 +135,7 @@ void gtm_begun_problems(struct gtm_begun *begun, const struct gtm_intent_sync *s
     for (size_t i = 0; i < WAITING; i++) {
         if (!waiting[i].is_in(now->intent))
             continue;
-        if (sync && gtm_intent_sync__older(sync, older)) {
+        if (sync && gtm_intent_sync__older(sync, GTM_BEGUN_CAPACITY, older)) {
             snprintf(upgrade, sizeof(upgrade),
                      "node %s runs an older gtmd: upgrade it, or stop it; then gtmctl apply -f "
                      "cluster.yaml",
@@ -225,24 +225,30 @@ static bool gains(const struct gtm_json *base, const struct gtm_json *next, item
     return gained;
 }
 
-const char *gtm_begun_beyond_older(const struct gtm_intent *base, const struct gtm_intent *next)
+const char *gtm_begun_beyond_older(const struct gtm_intent *base, const struct gtm_intent *next,
+                                   enum gtm_begun_level level)
 {
     static const struct {
+        enum gtm_begun_level level;
         const char *section, *words;
         item_text_fn *text_of;
-    } beyond[] = {{"fleets", "fleets", whole},
-                  {"capacity", "capacity", member},
-                  {"alerts", "alerts", whole},
-                  {"signals", "signals", whole},
-                  {"drills", "drills", whole},
-                  {"plans", "plans", whole},
-                  {"groups", "the key kv of a group", kv},
-                  {"rules", "a rule with at_least", counting},
-                  {"rules", "a rule that limits operations, or asks for people", limiting},
-                  {"regions", "the cloud of a region", cloud},
-                  {"monitors", "a monitor of kind prometheus", prometheus}};
+    } beyond[] = {
+        {GTM_BEGUN_CAPACITY, "fleets", "fleets", whole},
+        {GTM_BEGUN_CAPACITY, "capacity", "capacity", member},
+        {GTM_BEGUN_CAPACITY, "alerts", "alerts", whole},
+        {GTM_BEGUN_CAPACITY, "signals", "signals", whole},
+        {GTM_BEGUN_CAPACITY, "drills", "drills", whole},
+        {GTM_BEGUN_CAPACITY, "plans", "plans", whole},
+        {GTM_BEGUN_CAPACITY, "groups", "the key kv of a group", kv},
+        {GTM_BEGUN_CAPACITY, "rules", "a rule with at_least", counting},
+        {GTM_BEGUN_CAPACITY, "rules", "a rule that limits operations, or asks for people",
+         limiting},
+        {GTM_BEGUN_CAPACITY, "regions", "the cloud of a region", cloud},
+        {GTM_BEGUN_CAPACITY, "monitors", "a monitor of kind prometheus", prometheus},
+    };
     for (size_t i = 0; i < sizeof(beyond) / sizeof(beyond[0]); i++)
-        if (gains(gtm_intent_section(base, beyond[i].section),
+        if (beyond[i].level == level &&
+            gains(gtm_intent_section(base, beyond[i].section),
                   gtm_intent_section(next, beyond[i].section), beyond[i].text_of))
             return beyond[i].words;
     return NULL;

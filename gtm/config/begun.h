@@ -20,6 +20,9 @@
 
 struct gtm_intent_sync;
 
+/* What versions have learnt to read, in their order. */
+enum gtm_begun_level { GTM_BEGUN_CAPACITY = 0, GTM_BEGUN_FAIL_SMALL, GTM_BEGUN_LEVELS };
+
 /* Zero-initialise. */
 struct gtm_begun {
     bool alone;           /* a standalone node has begun */
@@ -40,7 +43,8 @@ void gtm_begun_problems(struct gtm_begun *begun, const struct gtm_intent_sync *s
 
 /* What of the intent waits until then: appends {"kind","name"} to the array. Pure, as the next. */
 void gtm_begun_list(const struct gtm_intent *intent, struct gtm_json *list);
-/* What `next` adds or changes that an older node cannot read or do, for people; NULL: nothing. */
-const char *gtm_begun_beyond_older(const struct gtm_intent *base, const struct gtm_intent *next);
+/* What `next` adds or changes that came with that level, for people; NULL: nothing. */
+const char *gtm_begun_beyond_older(const struct gtm_intent *base, const struct gtm_intent *next,
+                                   enum gtm_begun_level level);
 
 #endif

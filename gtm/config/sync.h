@@ -13,6 +13,7 @@
 
 #include "gtm/base/metrics.h"
 #include "gtm/base/problems.h"
+#include "gtm/config/begun.h"
 #include "gtm/config/reload.h"
 #include "gtm/coord/store.h"
 #include "gtm/model/revision/manifest.h"
@@ -33,8 +34,8 @@ struct gtm_intent_sync_opts {
     struct gtm_events *events;
     const struct gtm_in_force *now; /* node and intent are there */
     struct gtm_reload *reload;      /* brings revisions into force, and tries proposals */
-    /* Is a node registered that knows nothing of capacity and alerts? May be NULL: none is. */
-    bool (*older)(void *ctx, char ret_node[64]);
+    /* Is a node registered that is older than that? May be NULL: none is. */
+    bool (*older)(void *ctx, enum gtm_begun_level level, char ret_node[64]);
     void *ctx;
 };
 

@@ -64,6 +64,13 @@ static bool serves_revision(void *ctx, int64_t rev, const char *sha256)
     return gtm_intent_sync_serves(d->intent_sync, rev, sha256);
 }
 
+static bool older_than_intent(void *ctx, enum gtm_begun_level level, char ret_node[64])
+{
+    const struct gtmd *d = ctx;
+    enum gtm_node_can can = level == GTM_BEGUN_FAIL_SMALL ? GTM_CAN_FAIL_SMALL : GTM_CAN_CAPACITY;
+    return d->cluster && gtm_nodes_older(d->store, can, ret_node);
+}
+
 static bool older_than_groups(void *ctx, enum gtm_groups_level level,
                               char ret_node[REPL_NAME_BYTES])
 {
@@ -105,16 +112,15 @@ int gtmd__start_cluster(struct gtmd *d)
 {
     if (!d->cluster)
         return GTMD_OK;
-    d->intent_sync =
-        gtm_intent_sync_new(&(struct gtm_intent_sync_opts){.loop = d->loop,
-                                                           .clock = d->clock,
-                                                           .store = d->store,
-                                                           .faults = d->faults,
-                                                           .events = d->events,
-                                                           .now = &d->now,
-                                                           .reload = d->reload,
-                                                           .older = gtmd__older_than_capacity,
-                                                           .ctx = d});
+    d->intent_sync = gtm_intent_sync_new(&(struct gtm_intent_sync_opts){.loop = d->loop,
+                                                                        .clock = d->clock,
+                                                                        .store = d->store,
+                                                                        .faults = d->faults,
+                                                                        .events = d->events,
+                                                                        .now = &d->now,
+                                                                        .reload = d->reload,
+                                                                        .older = older_than_intent,
+                                                                        .ctx = d});
     d->collector = gtm_chunks_collector_new(
         &(struct gtm_chunks_collector_opts){.loop = d->loop,
                                             .clock = d->clock,

@@ -77,6 +77,7 @@ struct gtm_region {
     bool has_location;
     double lat, lon;
     char *failure_domain;           /* NULL = its own */
+    struct gtm_fate *fate;          /* fate.h; NULL = none is stated */
     char *cloud;                    /* "aws/us-east-1", or NULL */
     double capacity_requests_per_s; /* negative = unknown */
     struct gtm_srcpos pos;
@@ -504,6 +505,7 @@ struct gtm_intent {
     unsigned *vantages; /* regions that vote; default all */
     size_t vantages_count;
     enum gtm_quorum quorum;
+    bool local_verdicts; /* what one region cannot reach is taken out for its users */
     struct gtm_canary *canaries;
     size_t canaries_count;
     struct gtm_group *groups;
@@ -518,6 +520,7 @@ struct gtm_intent {
     size_t signals_count;
     struct gtm_alert_route *alerts; /* alert.h */
     size_t alerts_count;
+    struct gtm_rollout_conf *rollout; /* rollout.h; NULL = the defaults */
     struct gtm_inactive *inactive;
     size_t inactive_count;
     char *path;                     /* of the file it came from */

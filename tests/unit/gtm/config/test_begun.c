@@ -44,9 +44,9 @@ static void rules_that_an_older_node_cannot_read(void **state)
     (void)state;
     for (size_t i = 0; i < sizeof(rules) / sizeof(rules[0]); i++) {
         struct gtm_intent *next = with_rule(rules[i]);
-        assert_int_equal(gtm_begun_beyond_older(base, next) != NULL, i > 0);
-        assert_null(gtm_begun_beyond_older(next, next));
-        assert_null(gtm_begun_beyond_older(next, base));
+        assert_int_equal(gtm_begun_beyond_older(base, next, GTM_BEGUN_CAPACITY) != NULL, i > 0);
+        assert_null(gtm_begun_beyond_older(next, next, GTM_BEGUN_CAPACITY));
+        assert_null(gtm_begun_beyond_older(next, base, GTM_BEGUN_CAPACITY));
         gtm_intent_unref(next);
     }
     gtm_intent_unref(base);
