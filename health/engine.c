@@ -11,12 +11,12 @@
 #include "health/engine.h"
 
 #include "gtm/base/mem.h"
+#include "gtm/base/thread.h"
 #include "health/probe/exec.h"
 #include "health/probe/probe_http.h"
 #include "health/probe/shard.h"
 
 #include <curl/curl.h>
-#include <signal.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -283,11 +283,7 @@ static void *thread_main(void *ctx)
 /* Signals belong to the main thread. */
 static int start_thread(struct health_engine *engine)
 {
-    sigset_t all, before;
-    sigfillset(&all);
-    pthread_sigmask(SIG_SETMASK, &all, &before);
-    int rc = pthread_create(&engine->thread, NULL, thread_main, engine);
-    pthread_sigmask(SIG_SETMASK, &before, NULL);
+    int rc = gtm_thread_start(&engine->thread, thread_main, engine);
     engine->started = rc == 0;
     return rc == 0 ? GTM_OK : gtm_err_from_errno(rc);
 }

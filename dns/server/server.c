@@ -10,6 +10,7 @@
 #include "dns/server/socket.h"
 #include "gtm/base/mem.h"
 #include "gtm/base/rcu.h"
+#include "gtm/base/thread.h"
 
 #include <pthread.h>
 #include <stdbool.h>
@@ -108,7 +109,7 @@ struct dns_server *dns_server_new(const struct dns_server_opts *opts, struct gtm
 
 int dns_server_start(struct dns_server *server, struct gtm_error *err)
 {
-    int rc = pthread_create(&server->reclaimer, NULL, reclaim, server);
+    int rc = gtm_thread_start(&server->reclaimer, reclaim, server);
 
     if (rc != 0)
         return gtm_error_set(err, gtm_err_from_errno(rc), "helper thread: %s", strerror(rc));

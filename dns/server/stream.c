@@ -12,11 +12,11 @@
 #include "dns/server/tls.h"
 #include "gtm/base/mem.h"
 #include "gtm/base/rcu.h"
+#include "gtm/base/thread.h"
 
 #include <errno.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
-#include <signal.h>
 #include <string.h>
 #include <sys/eventfd.h>
 #include <unistd.h>
@@ -200,11 +200,7 @@ static void wake(struct dns_stream *stream)
 
 int dns_stream_start(struct dns_stream *stream, struct gtm_error *err)
 {
-    sigset_t all, before;
-    sigfillset(&all); /* signals are the control thread's, and a broken pipe must not kill us */
-    pthread_sigmask(SIG_SETMASK, &all, &before);
-    int rc = pthread_create(&stream->thread, NULL, run, stream);
-    pthread_sigmask(SIG_SETMASK, &before, NULL);
+    int rc = gtm_thread_start(&stream->thread, run, stream);
     if (rc != 0)
         return gtm_error_set(err, gtm_err_from_errno(rc), "thread of TCP: %s", strerror(rc));
     stream->running = true;

@@ -9,6 +9,7 @@
 #include "dns/server/proxy.h"
 #include "gtm/base/mem.h"
 #include "gtm/base/rcu.h"
+#include "gtm/base/thread.h"
 
 #include <errno.h>
 #include <netinet/in.h>
@@ -235,7 +236,7 @@ struct dns_udp_worker *dns_udp_worker_new(const struct dns_udp_opts *opts, struc
 int dns_udp_worker_start(struct dns_udp_worker *worker, struct gtm_error *err)
 {
     atomic_store(&worker->running, true);
-    int rc = pthread_create(&worker->thread, NULL, run, worker);
+    int rc = gtm_thread_start(&worker->thread, run, worker);
 
     if (rc != 0) {
         atomic_store(&worker->running, false);

@@ -12,6 +12,7 @@
 #include "gtm/base/loop.h"
 #include "gtm/base/mem.h"
 #include "gtm/base/spawn.h"
+#include "gtm/base/thread.h"
 
 #include <errno.h>
 #include <event2/event.h>
@@ -361,15 +362,11 @@ static bool copy_ask(struct gtm_child *c, const struct gtm_child_ask *ask)
 
 static int start_thread(struct gtm_child *c)
 {
-    sigset_t all, before;
     pthread_t thread;
     int rc = atomic_fetch_add(&running, 1) < GTM_CHILD_RUNNING_MAX ? GTM_OK : GTM_ELIMIT;
     atomic_store(&c->refs, 2);
-    sigfillset(&all); /* signals belong to the main thread */
-    pthread_sigmask(SIG_SETMASK, &all, &before);
-    if (rc == GTM_OK && pthread_create(&thread, NULL, thread_main, c) != 0)
+    if (rc == GTM_OK && gtm_thread_start(&thread, thread_main, c) != 0)
         rc = GTM_ENOMEM;
-    pthread_sigmask(SIG_SETMASK, &before, NULL);
     if (rc == GTM_OK) {
         pthread_detach(thread);
         return GTM_OK;

@@ -13,12 +13,12 @@
 
 #include "gtm/base/clock.h"
 #include "gtm/base/mem.h"
+#include "gtm/base/thread.h"
 
 #include <errno.h>
 #include <event2/event.h>
 #include <event2/thread.h>
 #include <pthread.h>
-#include <signal.h>
 #include <stdatomic.h>
 #include <stdbool.h>
 #include <sys/eventfd.h>
@@ -381,15 +381,11 @@ static void *helper_main(void *ctx)
  * enough to go on. */
 static int start_helpers(struct gtm_loop *loop)
 {
-    sigset_t all, before;
-    sigfillset(&all);
-    pthread_sigmask(SIG_SETMASK, &all, &before);
     while (loop->helper_count < HELPERS) {
-        if (pthread_create(&loop->helpers[loop->helper_count], NULL, helper_main, loop) != 0)
+        if (gtm_thread_start(&loop->helpers[loop->helper_count], helper_main, loop) != 0)
             break;
         loop->helper_count++;
     }
-    pthread_sigmask(SIG_SETMASK, &before, NULL);
     return loop->helper_count > 0 ? GTM_OK : GTM_EIO;
 }
 

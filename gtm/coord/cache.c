@@ -7,11 +7,11 @@
 
 #include "gtm/base/json.h"
 #include "gtm/base/mem.h"
+#include "gtm/base/thread.h"
 #include "gtm/coord/snapshot.h"
 
 #include <inttypes.h>
 #include <pthread.h>
-#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -108,11 +108,7 @@ struct coord__cache *coord__cache_new(struct coord__dir *dir, struct gtm_error *
         cache->why = (struct gtm_error){0};
     pthread_mutex_init(&cache->mutex, NULL);
     pthread_cond_init(&cache->changed, NULL);
-    sigset_t all, before;
-    sigfillset(&all);
-    pthread_sigmask(SIG_SETMASK, &all, &before);
-    int errnum = pthread_create(&cache->thread, NULL, saver_main, cache);
-    pthread_sigmask(SIG_SETMASK, &before, NULL);
+    int errnum = gtm_thread_start(&cache->thread, saver_main, cache);
     if (errnum == 0)
         return cache;
     gtm_error_set(err, GTM_EIO, "cannot start a thread: %s", strerror(errnum));

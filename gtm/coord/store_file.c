@@ -18,6 +18,7 @@
 #include "gtm/base/log.h"
 #include "gtm/base/loop.h"
 #include "gtm/base/mem.h"
+#include "gtm/base/thread.h"
 #include "gtm/coord/commit.h"
 #include "gtm/coord/fetch.h"
 #include "gtm/coord/snapshot.h"
@@ -28,7 +29,6 @@
 #include <errno.h>
 #include <event2/event.h>
 #include <pthread.h>
-#include <signal.h>
 #include <string.h>
 #include <sys/eventfd.h>
 #include <unistd.h>
@@ -447,11 +447,7 @@ static int start(struct file_store *file, struct gtm_loop *loop, struct gtm_erro
             event_new(gtm_loop_base(loop), file->wake_fd, EV_READ | EV_PERSIST, on_wake, file);
     if (!file->wake_ev || event_add(file->wake_ev, NULL) != 0)
         return gtm_error_set(err, GTM_EIO, "cannot watch an eventfd");
-    sigset_t all, before;
-    sigfillset(&all);
-    pthread_sigmask(SIG_SETMASK, &all, &before);
-    int errnum = pthread_create(&file->writer, NULL, writer_main, file);
-    pthread_sigmask(SIG_SETMASK, &before, NULL);
+    int errnum = gtm_thread_start(&file->writer, writer_main, file);
     if (errnum != 0)
         return gtm_error_set(err, GTM_EIO, "cannot start a thread: %s", strerror(errnum));
     file->writer_started = true;

@@ -14,12 +14,12 @@
 
 #include "gtm/base/clock.h"
 #include "gtm/base/mem.h"
+#include "gtm/base/thread.h"
 #include "gtm/etcdc/session_clock.h"
 
 #include <errno.h>
 #include <event2/event.h>
 #include <pthread.h>
-#include <signal.h>
 #include <stdatomic.h>
 #include <sys/eventfd.h>
 #include <unistd.h>
@@ -299,11 +299,7 @@ static void drop(struct etcdc__leftover *leftover)
 
 static bool start_thread(struct etcdc_session *s)
 {
-    sigset_t all, before;
-    sigfillset(&all);
-    pthread_sigmask(SIG_SETMASK, &all, &before); /* signals are for the thread that runs the loop */
-    s->started = pthread_create(&s->thread, NULL, thread_main, s) == 0;
-    pthread_sigmask(SIG_SETMASK, &before, NULL);
+    s->started = gtm_thread_start(&s->thread, thread_main, s) == 0;
     return s->started;
 }
 

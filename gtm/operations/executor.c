@@ -8,6 +8,7 @@
 #include "gtm/base/map.h"
 #include "gtm/base/mem.h"
 #include "gtm/base/rand.h"
+#include "gtm/base/thread.h"
 #include "gtm/coord/store_etcd.h"
 #include "gtm/operations/journal.h"
 #include "gtm/operations/vantage.h"
@@ -301,11 +302,7 @@ static int start(struct gtm_executor *x, const struct gtm_node *node, struct gtm
     if (!x->tick || !x->table || !gtm_store_watch(x->store, GTM_OPERATION_PREFIX, on_operation, x))
         return gtm_error_set(err, GTM_ENOMEM, "out of memory");
     poke(x);
-    sigset_t all, before;
-    sigfillset(&all);
-    pthread_sigmask(SIG_SETMASK, &all, &before); /* signals are for the control thread */
-    x->started = pthread_create(&x->thread, NULL, run, x) == 0;
-    pthread_sigmask(SIG_SETMASK, &before, NULL);
+    x->started = gtm_thread_start(&x->thread, run, x) == 0;
     return x->started ? GTM_OK : gtm_error_set(err, GTM_ELIMIT, "no thread for operations");
 }
 

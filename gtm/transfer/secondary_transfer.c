@@ -5,12 +5,12 @@
  * the copy's file.
  */
 #include "gtm/base/mem.h"
+#include "gtm/base/thread.h"
 #include "gtm/publish/publish.h"
 #include "gtm/transfer/secondary_int.h"
 
 #include <arpa/inet.h>
 #include <fcntl.h>
-#include <signal.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -217,11 +217,7 @@ static void *work(void *arg)
 
 bool gtm__transfer_start(struct gtm__transfer *t)
 {
-    sigset_t all, before;
-    sigfillset(&all);
-    pthread_sigmask(SIG_SETMASK, &all, &before);
-    int rc = pthread_create(&t->thread, NULL, work, t);
-    pthread_sigmask(SIG_SETMASK, &before, NULL);
+    int rc = gtm_thread_start(&t->thread, work, t);
     t->joined = rc != 0;
     return rc == 0;
 }

@@ -8,6 +8,7 @@
 #include "health/probe/exec.h"
 
 #include "gtm/base/mem.h"
+#include "gtm/base/thread.h"
 #include "health/probe/probe.h"
 
 #include <errno.h>
@@ -302,7 +303,6 @@ static void on_outbox(evutil_socket_t fd, short what, void *ctx)
 
 static int open_exec(struct health_exec *exec)
 {
-    sigset_t all, before;
     exec->inbox_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     exec->outbox_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     exec->base = event_base_new();
@@ -314,10 +314,7 @@ static int open_exec(struct health_exec *exec)
     if (!exec->inbox_event || !exec->outbox_event || event_add(exec->inbox_event, NULL) != 0 ||
         event_add(exec->outbox_event, NULL) != 0)
         return GTM_ENOMEM;
-    sigfillset(&all); /* signals belong to the main thread */
-    pthread_sigmask(SIG_SETMASK, &all, &before);
-    exec->started = pthread_create(&exec->thread, NULL, thread_main, exec) == 0;
-    pthread_sigmask(SIG_SETMASK, &before, NULL);
+    exec->started = gtm_thread_start(&exec->thread, thread_main, exec) == 0;
     return exec->started ? GTM_OK : GTM_ENOMEM;
 }
 

@@ -5,6 +5,7 @@
 #include "replication/agent/worker.h"
 
 #include "gtm/base/mem.h"
+#include "gtm/base/thread.h"
 
 #include <errno.h>
 #include <event2/event.h>
@@ -71,7 +72,7 @@ struct agent__worker *agent__worker_new(struct gtm_loop *loop, void (*work)(void
         worker->ended = event_new(gtm_loop_base(loop), worker->ended_fd, EV_READ | EV_PERSIST,
                                   on_ended, worker);
     if (worker->ended && event_add(worker->ended, NULL) == 0 &&
-        pthread_create(&worker->thread, NULL, serve, worker) == 0)
+        gtm_thread_start(&worker->thread, serve, worker) == 0)
         return worker;
     free_parts(worker);
     return NULL;
