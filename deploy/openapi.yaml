@@ -307,6 +307,12 @@ paths:
       responses: {"200": {$ref: "#/components/responses/Snapshot"}, "400": {$ref: "#/components/responses/Problem"}, "403": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}, "422": {$ref: "#/components/responses/Problem"}}
   /traffic:
     get: {summary: Where users are being moved away, responses: {"200": {$ref: "#/components/responses/TrafficList"}}}
+  /fates:
+    get:
+      summary: "What each shared fate would take: majorities, voters, failover targets, answers and room"
+      parameters:
+        - {name: limit, in: query, description: "fates, the worst first; default 100", schema: {type: integer, minimum: 1, maximum: 10000}}
+      responses: {"200": {$ref: "#/components/responses/Fates"}, "400": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
   /capacity:
     get:
       summary: "Could the others carry a lost region? 409 without a section `capacity` or fleets"
@@ -974,6 +980,7 @@ components:
     AuditCheck: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: AuditCheck}, item: {$ref: "#/components/schemas/AuditCheck"}}}]}}}}
     Snapshot: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: Snapshot}, item: {$ref: "#/components/schemas/Snapshot"}}}]}}}}
     Capacity: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: Capacity}, item: {$ref: "#/components/schemas/Capacity"}}}]}}}}
+    Fates: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: Fates}, item: {$ref: "#/components/schemas/Fates"}}}]}}}}
     CapacityPromise: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: CapacityPromise}, item: {$ref: "#/components/schemas/CapacityPromise"}}}]}}}}
     CapacitySimulation: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: CapacitySimulation}, item: {$ref: "#/components/schemas/CapacitySimulation"}}}]}}}}
     FlowList: {description: list, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ListEnvelope"}, {properties: {kind: {const: FlowList}, items: {items: {$ref: "#/components/schemas/Flow"}}}}]}}}}
@@ -2008,7 +2015,7 @@ components:
         AddressMissing, AgentOff, AgentSilent, AlertNotDelivered, AlertRouteWrong, AliasWrong, ApiNotListening, ApprovalWaits, ArchiveHole, ArchiverFails,
         AuditBroken, AutoNeedsApproval, AutomationPaused, BudgetExceeded, CapacityDiffers, CapacityRunsOut, CapacityUnknown, CertificateExpiresSoon, CertificateWrong, CheckNotMade, ClockOff, ConfigReloadFailed,
         CopiesNotKept, CostAbovePlan, CostInefficient, DemandAboveRoom, DiskNearlyFull, DnsNotListening, DrillFailed, DrillOrder, DrillOverdue, DrillReportsFull, DrillRuns, DrillUndoFails, EndpointHeld, EndpointsNotChecked, ExecutorNotRunning,
-        FleetCeiling, FleetDemandUnknown, FleetEventShort, FleetFloorPutBack, FleetLate, FleetNotKept, FleetProviderFailing, FleetUnreached, FleetWrong,
+        FateUnknown, FleetCeiling, FleetDemandUnknown, FleetEventShort, FleetFloorPutBack, FleetLate, FleetNotKept, FleetProviderFailing, FleetUnreached, FleetWrong,
         ForecastDropped, ForecastLimited, GeoDatabaseMissing,
         GeoDatabaseStale, GroupNotFounded, GroupStoreBehind, GroupUnprotected, GroupUnreadable, GroupWaits, GuardMissing,
         HealthUnknown, InMaintenance, IntentDamaged, IntentNotServed, IsolatedFrozen, KindNotActive,
@@ -2019,7 +2026,7 @@ components:
         NothingServed, ObservationsDamaged, OperationParked, OverrideActive, PanicHeld, PlanNotGreen, PlanStepSlow, PlanWaitsForApproval, PoolDegraded, PoolDown, PoolNotChecked,
         PoolerTrouble, PricesUnusable, PrimaryLeaving, PrimaryLost, PushNotListening, PushTokenMissing, RateLimiting, RegionDown, RegionFull,
         RegionLossNotCovered, RestartWouldFail, RevocationsOld, RouteMatchesNobody, RuleOverridden, SecondPrimary, SecretNotUsed, SecretWrong,
-        ShiftHeld, SignalUnknown, SlotIdle, SolverFailed, StateDamaged, StateLost, StateNotSaved, StoreAlienObjects, StoreAway, StoreFull, StoreLarge,
+        SharedFate, ShiftHeld, SignalUnknown, SlotIdle, SolverFailed, StateDamaged, StateLost, StateNotSaved, StoreAlienObjects, StoreAway, StoreFull, StoreLarge,
         StoreMemberAway, StoreNotWritable, StoreRefused, TailKept, UpgradeFailed, UsersHaveNoRoom, VantageMissing, VantageQuorumLost, VantageUnfit,
         VerdictsDamaged, WaitsToBegin, WritesLost, WritesWait, ZoneBehind, ZoneExpired, ZoneFileWrong, ZoneNotSaved, ZoneNotTransferred,
         ZoneRefreshFailed, ZoneSerial, ZoneSerialWentBack, ZoneShrunk, ZoneSigned]
@@ -2179,6 +2186,51 @@ components:
       allOf: [{$ref: "#/components/schemas/Admin"}]
       required: [moved, steps, done, pause_s, held, held_why, next]
       properties: {moved: {type: number, minimum: 0, maximum: 1, description: "of the region's users"}, steps: {type: array, items: {type: integer}}, done: {type: integer, description: steps taken}, pause_s: {type: number}, held: {type: boolean}, held_why: {type: [string, "null"]}, next: {$ref: "#/components/schemas/Time", description: when the next step is due}}
+    Fates:
+      type: object
+      description: "`gtmctl fate --file` makes the same, without what only a running cluster knows."
+      required: [verdict, counts, stated, running, fates, left_out, doubts]
+      properties:
+        verdict: {enum: [takes, unknown, accepted, survives], description: "takes: a fate does; unknown: a doubt is a warning"}
+        counts: {type: object, description: of all fates by verdict, required: [takes, accepted, unknown, survives], properties: {takes: {type: integer}, accepted: {type: integer}, unknown: {type: integer}, survives: {type: integer}}}
+        stated: {type: boolean, description: "the intent has fate, etcd_members or accepted_fates; else nothing warns of all this"}
+        running: {type: boolean, description: "it is of a node, not of a file"}
+        fates: {type: array, items: {$ref: "#/components/schemas/Fate"}}
+        left_out: {type: integer}
+        doubts:
+          type: array
+          items:
+            type: object
+            required: [kind, level, key, text, mend, regions]
+            properties:
+              kind: {enum: [unknown, spelling]}
+              level: {enum: [warning, accepted, note]}
+              key: {type: [string, "null"], description: "null: it is about etcd, nodes or loads"}
+              text: {type: string}
+              mend: {type: string}
+              regions: {type: array, items: {type: string}}
+    Fate:
+      type: object
+      required: [names, regions, verdict, reason, takes]
+      properties:
+        names: {type: array, items: {type: string}, description: "KEY=VALUE; all of them take the same regions"}
+        regions: {type: array, items: {type: string}}
+        verdict: {enum: [takes, accepted, unknown, survives]}
+        reason: {type: [string, "null"], description: from accepted_fates}
+        takes:
+          type: array
+          items:
+            type: object
+            required: [kind, level, text, mend, now, count, line, subjects]
+            properties:
+              kind: {enum: [everything, etcd, vantages, controllers, name_servers, copies, writes, voters, targets, quorum, policy, pool, room]}
+              level: {enum: [warning, accepted, note]}
+              text: {type: string, description: "what follows the word takes"}
+              mend: {type: string}
+              now: {type: boolean, description: "it rests on where nodes, primaries or loads are now"}
+              count: {type: integer, description: "groups, policies or pools; else 1"}
+              line: {type: integer, description: of cluster.yaml}
+              subjects: {type: array, items: {type: string}, description: the first five of them}
     Capacity:
       type: object
       description: "What is not known is null. `gtmctl capacity --file` makes the same."

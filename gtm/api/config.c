@@ -6,6 +6,7 @@
 #include "gtm/base/mem.h"
 #include "gtm/model/revision/intent_diff.h"
 #include "gtm/model/revision/manifest.h"
+#include "policies/fate.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -99,6 +100,8 @@ static char *validate_build(void *arg)
     struct gtm_diags diags = {0};
     struct gtm_intent *intent = gtm_intent_parse(job->path, job->text, job->len, &diags);
     struct gtm_json *item = gtm_json_object();
+    if (intent)
+        policy_fates_warn(intent, &diags);
     gtm_json_add_bool(item, "valid", intent != NULL);
     gtm_json_add_i64(item, "errors", (int64_t)diags.errors);
     gtm_json_add_i64(item, "warnings", (int64_t)diags.warnings);

@@ -7,6 +7,7 @@
 #define GTM_API_GROUPS_H
 
 #include "gtm/api/api.h"
+#include "replication/core/preflight.h"
 
 #define GTM_API_UNLINKED "this node does not hear etcd, so what it knows may be old: ask another"
 
@@ -43,6 +44,10 @@ int gtm_api_group_now(const struct gtm_api_parts *d, const char *group, bool pla
 struct gtm_json *gtm_api_offer(const struct gtm_api_parts *d, const struct repl_world *world);
 /* "proofs" and "findings" of its preflight; returns the worst verdict's word. */
 const char *gtm_api_add_preflight(struct gtm_json *item, const struct repl_view *view);
+/* Appends what fates take of it, if the intent states any. Returns the worst, which never blocks.
+ */
+enum repl_verdict gtm_api_add_fate_checks(const struct gtm_api_parts *d, const char *group,
+                                          struct gtm_json *proofs);
 /* trial.c: the end of POST /groups/{group}/trial, as the callbacks of a proposal in dry. */
 struct gtm_api_trial {
     char *spec; /* NULL: err says why there is none */

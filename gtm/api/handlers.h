@@ -110,6 +110,8 @@ struct gtm_json *gtm_api_name_counts_json(const struct gtm_api_parts *d);
 void gtm_api_get_forecast(struct gtm_api_req *req);
 void gtm_api_get_signals(struct gtm_api_req *req);
 void gtm_api_post_signal(struct gtm_api_req *req);
+/* fates.c */
+void gtm_api_get_fates(struct gtm_api_req *req);
 /* capacity.c */
 void gtm_api_get_capacity(struct gtm_api_req *req);
 void gtm_api_get_capacity_simulate(struct gtm_api_req *req);

@@ -53,6 +53,10 @@ void gtm_api_get_group_preflight(struct gtm_api_req *req)
     struct gtm_json *item = gtm_json_object();
     gtm_json_add_str(item, "group", name);
     const char *worst = gtm_api_add_preflight(item, now.world.view);
+    enum repl_verdict fates =
+        gtm_api_add_fate_checks(gtm_api_parts(req), name, gtm_json_get(item, "proofs"));
+    for (enum repl_verdict less = 0; less < fates; less++)
+        worst = worst == repl_verdict_words[less] ? repl_verdict_words[fates] : worst;
     gtm_json_add_bool(item, "ready", worst != repl_verdict_words[REPL_CHECK_BLOCKS]);
     gtm_json_add_str(item, "verdict", worst);
     gtm_api_item(req, 200, "GroupPreflight", item);

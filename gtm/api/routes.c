@@ -91,6 +91,8 @@ const struct gtm_api_route gtm_api_routes[] = {
      "Save or restore the store, or adopt what etcd has (save, restore, adopt)", 0},
     {GTM_API_GET, V1 "/traffic", gtm_api_get_traffic, GTM_API_VIEWER, NULL,
      "Where users are being moved away", 0},
+    {GTM_API_GET, V1 "/fates", gtm_api_get_fates, GTM_API_VIEWER, "limit",
+     "What each shared fate would take", 0},
     {GTM_API_GET, V1 "/capacity", gtm_api_get_capacity, GTM_API_VIEWER, "pool limit",
      "Could the others carry a lost region?", 0},
     {GTM_API_GET, V1 "/capacity/forecast", gtm_api_get_forecast, GTM_API_VIEWER, "pool history",

@@ -177,6 +177,12 @@ static char *cloud(const struct gtm_json *item, bool *ret_matters)
     return word ? gtm_asprintf("%s=%s", gtm_json_str(item, "name", ""), word) : NULL;
 }
 
+static char *fate(const struct gtm_json *item, bool *ret_matters)
+{
+    *ret_matters = gtm_json_get(item, "fate") || gtm_json_get(item, "etcd_members");
+    return *ret_matters ? gtm_json_print(item, false) : NULL;
+}
+
 static char *kv(const struct gtm_json *item, bool *ret_matters)
 {
     *ret_matters = gtm_json_get(item, "kv") != NULL;
@@ -244,6 +250,8 @@ const char *gtm_begun_beyond_older(const struct gtm_intent *base, const struct g
         {GTM_BEGUN_CAPACITY, "rules", "a rule that limits operations, or asks for people",
          limiting},
         {GTM_BEGUN_CAPACITY, "regions", "the cloud of a region", cloud},
+        {GTM_BEGUN_FAIL_SMALL, "regions", "the fate or etcd_members of a region", fate},
+        {GTM_BEGUN_FAIL_SMALL, "accepted_fates", "accepted_fates", whole},
         {GTM_BEGUN_CAPACITY, "monitors", "a monitor of kind prometheus", prometheus},
     };
     for (size_t i = 0; i < sizeof(beyond) / sizeof(beyond[0]); i++)

@@ -13,6 +13,7 @@
 #include "gtm/config/source.h"
 #include "gtm/model/tables/node_changes.h"
 #include "gtm/publish/publish.h"
+#include "policies/fate.h"
 
 #include <malloc.h>
 #include <stdio.h>
@@ -133,6 +134,7 @@ static void compile(struct gtm__job *job)
         char whose[GTM_NAME_MAX + 16];
         snprintf(whose, sizeof(whose), "of node %s", job->reload->now->node->name);
         gtm_compiled_warn_routes(job->compiled, whose, &job->diags);
+        policy_fates_warn(job->intent, &job->diags);
     }
     gtm_free(copies);
     gtm_free(good);

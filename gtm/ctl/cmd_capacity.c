@@ -117,16 +117,11 @@ static int work_out(const struct ctl *ctl, bool promise, const struct gtm_intent
 
 static int from_files(const struct ctl *ctl, bool promise, struct gtm_json **ret_root)
 {
-    if (ctl->file == NULL) {
-        ctl_error("--load goes with --file cluster.yaml; gtmd has its own load reports");
-        return CTL_USAGE;
-    }
-    if (ctl->load != NULL && strcmp(ctl->file, "-") == 0 && strcmp(ctl->load, "-") == 0) {
-        ctl_error("only one of the files can be standard input");
-        return CTL_USAGE;
-    }
-    struct gtm_intent *intent = ctl_read_intent(ctl->file);
-    int rc = intent != NULL ? work_out(ctl, promise, intent, ret_root) : CTL_FAILED;
+    struct gtm_intent *intent = NULL;
+    int rc = ctl_read_intent_for_load(ctl, &intent);
+
+    if (rc == CTL_OK)
+        rc = work_out(ctl, promise, intent, ret_root);
     gtm_intent_unref(intent);
     return rc;
 }

@@ -17,10 +17,10 @@
 
 /* ---- kinds ---- */
 
-static const char *const kinds[] = {"regions", "monitors", "pools",  "policies",  "zones",
-                                    "names",   "keys",     "groups", "rules",     "plans",
-                                    "drills",  "signals",  "fleets", "calendars", "alerts",
-                                    "health",  "capacity"};
+static const char *const kinds[] = {"regions", "monitors", "pools",         "policies",  "zones",
+                                    "names",   "keys",     "groups",        "rules",     "plans",
+                                    "drills",  "signals",  "fleets",        "calendars", "alerts",
+                                    "health",  "capacity", "accepted_fates"};
 #define KINDS (sizeof(kinds) / sizeof(kinds[0]))
 
 const char *ctl_kind(const char *word)

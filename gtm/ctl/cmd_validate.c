@@ -10,6 +10,7 @@
 #include "gtm/ctl/offline.h"
 #include "gtm/ctl/say.h"
 #include "gtm/model/intent.h"
+#include "policies/fate.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -44,6 +45,7 @@ static int validate(struct ctl *ctl, const char *path, struct gtm_intent *intent
         ok = ctl_check_zones(intent, ctl->allow_signed, diags);
         ok = ctl_check_tables(intent, diags) && ok;
         ok = ctl_check_prices(intent, false, diags) && ok;
+        policy_fates_warn(intent, diags);
         add_inactive(intent, diags);
         add_counts(facts, intent);
         snprintf(more, sizeof(more), ", %zu regions, %zu pools, %zu policies, %zu zones",

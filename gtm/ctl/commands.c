@@ -213,6 +213,9 @@ const struct ctl_command ctl_commands[] = {
      "  Ends by itself after an hour unless --for says otherwise (at most 7 days).\n",
      ctl_automation_order},
     {"automation", "resume", "", 0, 0, GIVE, "decide again", NULL, ctl_automation_order},
+    {"fate", NULL, "", 0, 0, LOSSES & ~CTL_OPT_POOL, "what one zone, account or country would take",
+     "  With --file it needs no gtmd. With --exit-code: 9 unless all is survived or accepted.\n",
+     ctl_fate},
     {"capacity", NULL, "", 0, 0, LOSSES, "can the others carry a lost region?",
      "  For each region: where its users go and how full the fullest is then, without and with\n"
      "  the split by room. With --file it needs no gtmd; --load has region,requests_per_s, or a\n"

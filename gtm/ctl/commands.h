@@ -162,6 +162,7 @@ int ctl_rule_test_file(struct ctl *ctl);
 int ctl_rule_switch(struct ctl *ctl);
 int ctl_automation_status(struct ctl *ctl);
 int ctl_automation_order(struct ctl *ctl); /* pause, resume */
+int ctl_fate(struct ctl *ctl);
 int ctl_capacity(struct ctl *ctl);
 int ctl_capacity_forecast(struct ctl *ctl);
 int ctl_capacity_simulate(struct ctl *ctl);

@@ -128,6 +128,20 @@ struct gtm_intent *ctl_read_intent(const char *path)
     return intent;
 }
 
+int ctl_read_intent_for_load(const struct ctl *ctl, struct gtm_intent **ret)
+{
+    if (ctl->file == NULL) {
+        ctl_error("--load goes with --file cluster.yaml; gtmd has its own load reports");
+        return CTL_USAGE;
+    }
+    if (ctl->load != NULL && strcmp(ctl->file, "-") == 0 && strcmp(ctl->load, "-") == 0) {
+        ctl_error("only one of the files can be standard input");
+        return CTL_USAGE;
+    }
+    *ret = ctl_read_intent(ctl->file);
+    return *ret != NULL ? CTL_OK : CTL_FAILED;
+}
+
 struct policy_load *ctl_read_load(const struct gtm_intent *intent, int pool, const char *path)
 {
     struct gtm_diags diags = {0};

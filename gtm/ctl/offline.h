@@ -33,7 +33,9 @@ int ctl_read_saved(const char *path, size_t max_bytes, const char *hint,
  * policy_load_parse. */
 struct gtm_intent *ctl_read_intent(const char *path);
 struct policy_load *ctl_read_load(const struct gtm_intent *intent, int pool, const char *path);
-/* The same for who needs it by site: says so when it has no regions. */
+/* That of --file, which --load may go with: an exit code, with the reason said. */
+int ctl_read_intent_for_load(const struct ctl *ctl, struct gtm_intent **ret);
+/* A load file for who needs it by site: says so when it has no regions. */
 struct policy_load *ctl_read_load_by_site(const struct gtm_intent *intent, int pool,
                                           const char *path);
 

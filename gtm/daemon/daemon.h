@@ -82,6 +82,7 @@ struct gtmd {
     struct gtm_signals *signals;
     struct gtm_forecasts *forecasts;
     struct gtm_capacity *capacity;
+    struct gtm_fates *fates;
     struct gtm_scouts *scouts;
     struct gtm_kvs *kvs;
     struct gtm_fleets *fleets;

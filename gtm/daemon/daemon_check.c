@@ -12,6 +12,7 @@
 #include "gtm/coord/store_file.h"
 #include "gtm/model/tables/intent_compare.h"
 #include "gtm/publish/publish.h"
+#include "policies/fate.h"
 
 #include <stdio.h>
 #include <unistd.h>
@@ -98,6 +99,7 @@ int gtmd_check(const char *node_path)
                                                         .known_dir = good},
                              &diags);
         check_losses(&d, &diags);
+        policy_fates_warn(d.now.intent, &diags);
         gtm_free(copies);
         gtm_free(good);
         if (d.now.compiled)

@@ -7,6 +7,7 @@
 #include "gtm/alerts/alerts.h"
 #include "gtm/config/config.h"
 #include "gtm/daemon/daemon.h"
+#include "gtm/fates/fates.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -145,6 +146,7 @@ static struct gtm_json *collect(const struct gtmd *d, struct gtm_problem_counts 
         gtm_state_problems(&age, &c);
         gtm_forecasts_problems(d->forecasts, &c);
         gtm_capacity_problems(d->capacity, &c);
+        gtm_fates_problems(d->fates, &c);
         gtm_fleets_problems(d->fleets, &c);
         gtm_costs_problems(d->costs, &c);
         gtm_drills_problems(d->drills, &c);

@@ -5,6 +5,7 @@
  */
 #include "gtm/alerts/alerts.h"
 #include "gtm/daemon/daemon.h"
+#include "gtm/fates/fates.h"
 #include "gtm/scouts/scouts.h"
 
 bool gtmd__serves(void *d)
@@ -36,7 +37,8 @@ int gtmd__start_rooms(struct gtmd *d)
                                                                .in_cluster = d->cluster != NULL,
                                                                .begun = gtmd_begun,
                                                                .ctx = d});
-    int rc = d->capacity ? GTMD_OK : gtmd__say(GTMD_FAILED, "out of memory");
+    d->fates = gtm_fates_new(d->loop, d->clock);
+    int rc = d->capacity && d->fates ? GTMD_OK : gtmd__say(GTMD_FAILED, "out of memory");
     rc = rc ? rc : gtmd__start_scouts(d);
     rc = rc ? rc : gtmd__start_kvs(d);
     rc = rc ? rc : gtmd__start_fleets(d);
@@ -52,6 +54,8 @@ int gtmd__start_rooms(struct gtmd *d)
 void gtmd__rooms_second(struct gtmd *d)
 {
     gtm_capacity_second(d->capacity);
+    gtm_fates_second(d->fates,
+                     &(struct gtm_fates_parts){&d->now, d->cluster, d->groups, d->capacity});
     gtm_scouts_second(d->scouts);
     gtm_kvs_look(d->kvs);
     gtm_signals_second(d->signals);
@@ -88,6 +92,8 @@ void gtmd__stop_rooms(struct gtmd *d)
     d->scouts = NULL;
     gtm_kvs_free(d->kvs);
     d->kvs = NULL;
+    gtm_fates_free(d->fates);
+    d->fates = NULL;
     gtm_capacity_free(d->capacity);
     d->capacity = NULL;
 }

@@ -3,6 +3,7 @@
  * From a group of the intent to its spec. Pure.
  */
 #include "gtm/groups/groups_int.h"
+#include "gtm/model/fate.h"
 
 #include <arpa/inet.h>
 #include <libpq-fe.h>
@@ -159,6 +160,32 @@ static void set_successors(const struct gtm__spec_source *source, struct repl_sp
     }
 }
 
+/* The members of the intent that share the key with this one; none when all do. */
+static uint32_t sharing(const struct gtm__spec_source *source, size_t member, const char *key)
+{
+    const struct gtm_region *regions = source->intent->regions;
+    const struct gtm_member *members = source->group->members;
+    uint32_t set = 0;
+    for (size_t i = 0; i < source->group->members_count; i++)
+        if (gtm_fate_shared(&regions[members[member].region], &regions[members[i].region], key))
+            set |= repl_bit((int)i);
+    return repl_count(set) == source->group->members_count ? 0 : set & ~repl_bit((int)member);
+}
+
+/* Those of the intent come first in a spec, in their order. */
+static void set_kin(const struct gtm__spec_source *source, struct repl_spec *spec)
+{
+    size_t count = gtm_fates_stated(source->intent) ? source->group->members_count : 0;
+    for (size_t i = 0; i < (size_t)spec->members_count; i++)
+        spec->members[i].kin = i < count ? sharing(source, i, GTM_FATE_REGION) : 0;
+    for (size_t i = 0; i < count; i++) {
+        const struct gtm_fate *fate =
+            source->intent->regions[source->group->members[i].region].fate;
+        for (size_t w = 0; fate && w < fate->count; w++)
+            spec->members[i].kin |= sharing(source, i, fate->words[w].key);
+    }
+}
+
 /* An asynchronous group has no voters that could promise; where there is a tether any standby can.
  */
 static enum repl_store_loss on_store_loss(const struct gtm_group *group, bool tethers)
@@ -227,5 +254,6 @@ int gtm_groups__spec(const struct gtm__spec_source *source, struct repl_spec *re
     }
     rc = add_leaving(source, ret, err);
     set_successors(source, ret);
+    set_kin(source, ret);
     return rc ? rc : check_servers(ret, err);
 }

@@ -15,7 +15,8 @@ struct gtm_intent_later {
 };
 
 /* A kept section: "regions", "health", "monitors", "groups", "rules", "plans", "drills", "signals",
- * "calendars", "fleets", "capacity" or "alerts"; NULL when the file has none. Borrowed. */
+ * "calendars", "accepted_fates", "fleets", "capacity" or "alerts"; NULL when the file has none.
+ * Borrowed. */
 const struct gtm_json *gtm_intent_section(const struct gtm_intent *intent, const char *key);
 /* Index of a name of any kind, or -1. */
 int gtm_intent_find(const struct gtm_intent *intent, enum gtm_ref_kind kind, const char *name);

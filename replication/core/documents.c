@@ -169,6 +169,7 @@ static const struct gtm_codec_field member_fields[] = {
     {GTM_CODEC(repl_member, joined, gtm_codec_number)},
     {GTM_CODEC(repl_member, leaving, gtm_codec_bool)},
     {GTM_CODEC(repl_member, successors, set_kind)},
+    {GTM_CODEC(repl_member, kin, loose_set_kind)},
     {0},
 };
 

@@ -65,6 +65,7 @@ struct repl_member {
     bool leaving;             /* not in the intent any more, but `own` or `sync` still name it */
     int64_t joined;           /* the revision of the intent that brought it, last time */
     uint32_t successors;      /* members that failover.pairs lets take over from it */
+    uint32_t kin;             /* members that share a fate with it which not all of them have */
 };
 /* When a primary that does not reach the store stops; the strictest last. */
 enum repl_store_loss {

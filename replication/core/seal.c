@@ -11,11 +11,15 @@
 int repl__furthest(const struct repl_view *view, uint32_t members)
 {
     int best = REPL_NOBODY;
+    uint32_t kin = view->own->member < 0 ? 0 : view->spec->members[view->own->member].kin;
     for (int m = 0; m < view->spec->members_count; m++) {
         if (!(members & repl_bit(m)) || !view->reports[m])
             continue;
-        if (best < 0 || repl_position_compare(view->reports[m]->db.position,
-                                              view->reports[best]->db.position) > 0)
+        int order = best < 0 ? 1
+                             : repl_position_compare(view->reports[m]->db.position,
+                                                     view->reports[best]->db.position);
+        /* Among equals: what has struck the primary may strike its kin next. */
+        if (order > 0 || (order == 0 && (kin & repl_bit(best)) && !(kin & repl_bit(m))))
             best = m;
     }
     return best;

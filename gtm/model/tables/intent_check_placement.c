@@ -4,6 +4,7 @@
  * any more, groups that must not fail over by themselves. See intent_tables.h.
  */
 #include "gtm/base/buf.h"
+#include "gtm/model/fate.h"
 #include "gtm/model/tables/intent_tables.h"
 
 #include <string.h>
@@ -43,8 +44,7 @@ static const char *domain_of(const struct gtm_intent *intent, size_t region)
 /* A word of one region's own is another domain than the name of a region elsewhere. */
 static bool together(const struct gtm_intent *intent, size_t a, size_t b)
 {
-    bool named = intent->regions[a].failure_domain && intent->regions[b].failure_domain;
-    return a == b || (named && strcmp(domain_of(intent, a), domain_of(intent, b)) == 0);
+    return a == b || gtm_fate_shared(&intent->regions[a], &intent->regions[b], GTM_FATE_DOMAIN);
 }
 
 /* How many of the places stand in the domain of this region. */

@@ -5,6 +5,7 @@
 #include "gtm/base/map.h"
 #include "gtm/base/mem.h"
 #include "gtm/base/sha.h"
+#include "gtm/model/fate.h"
 #include "gtm/model/intent_later.h"
 #include "gtm/model/schema/config_file.h"
 #include "gtm/model/tables/intent_tables.h"
@@ -28,6 +29,8 @@ static void fini(struct gtm_intent *intent)
         gtm_free(intent->pools[i].by_name);
     for (size_t i = 0; i < intent->groups_count; i++)
         gtm_free(intent->groups[i].pairs);
+    for (size_t i = 0; i < intent->regions_count; i++)
+        gtm_fate_free(intent->regions[i].fate);
     gtm_schema_fini(&gtm_intent_table, intent);
     for (size_t i = 0; i < intent->inactive_count; i++)
         gtm_free(intent->inactive[i].name);
@@ -101,6 +104,8 @@ static void parse_root(struct gtm_parse *p, struct gtm_intent *intent,
         gtm_intent_resolve_paths(p, intent);
     if (!p->nomem)
         gtm_intent_resolve_pairs(p, intent, root);
+    if (!p->nomem)
+        gtm_intent_resolve_fates(p, intent, root);
     if (!p->nomem)
         gtm_check_intent(p, intent);
     if (!p->nomem)

@@ -5,6 +5,7 @@
  */
 #include "gtm/model/tables/intent_tables.h"
 #include "gtm/model/alert.h"
+#include "gtm/model/fate.h"
 #include "gtm/model/fleet.h"
 #include "gtm/model/schema/schema_forms.h"
 #include "gtm/model/signal.h"
@@ -39,6 +40,8 @@ static const struct gtm_field region_capacity_fields[] = {
 static const struct gtm_table region_capacity_table = {.title = "capacity",
                                                        GTM_FIELDS(region_capacity_fields)};
 
+static const struct gtm_field fate_item = {.type = GTM_T_STRING, .max = GTM_FATE_VALUE_MAX};
+
 static const struct gtm_field region_fields[] = {
     NAME_OF(struct gtm_region, "the region's name"),
     {.key = "location",
@@ -57,6 +60,16 @@ static const struct gtm_field region_fields[] = {
      GTM_AT(struct gtm_region, cloud),
      .min = 1,
      .max = 127},
+    {.key = "fate",
+     .doc = "what it shares with others, in your own words: {account: prod, country: US}. Regions "
+            "with one value under a key can be lost together; see gtmctl fate",
+     .type = GTM_T_MAP,
+     .item = &fate_item,
+     .max = GTM_FATE_KEYS_MAX},
+    {.key = "etcd_members",
+     .doc = "how many voting members of gtm's etcd stand here; only for gtmctl fate and warnings",
+     .type = GTM_T_UINT,
+     .max = 16},
     {.key = "capacity",
      .doc = "what the region can serve; unset means unknown",
      .type = GTM_T_OBJECT,
@@ -153,6 +166,8 @@ static const struct gtm_table key_table = {
 /* --- the file --- */
 
 static const struct gtm_field region_elem = {.type = GTM_T_OBJECT, .table = &region_table};
+static const struct gtm_field accepted_elem = {.type = GTM_T_OBJECT,
+                                               .table = &gtm_accepted_fate_table};
 static const struct gtm_field monitor_elem = {.type = GTM_T_OBJECT, .table = &gtm_monitor_table};
 static const struct gtm_field key_elem = {.type = GTM_T_OBJECT, .table = &key_table};
 static const struct gtm_field pool_elem = {.type = GTM_T_OBJECT, .table = &gtm_pool_table};
@@ -184,6 +199,13 @@ static const struct gtm_field intent_fields[] = {
      .ref = GTM_REF_REGION,
      .min = 1,
      .max = GTM_REGIONS_MAX},
+    {.key = "accepted_fates",
+     .doc = "fates that are known and borne: nothing warns of what they take",
+     .type = GTM_T_LIST,
+     .flags = GTM_F_KEEP,
+     .item = &accepted_elem,
+     .min = 1,
+     .max = GTM_FATE_ACCEPTED_MAX},
     {.key = "health",
      .doc = "who votes on health",
      .type = GTM_T_OBJECT,

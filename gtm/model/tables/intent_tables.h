@@ -32,7 +32,8 @@ extern const struct gtm_table gtm_price_table, gtm_mix_table, gtm_scaling_table,
 
 /* Sections that are also kept as JSON. */
 extern const struct gtm_table gtm_rule_table, gtm_plan_table, gtm_drill_table, gtm_signal_table,
-    gtm_calendar_table, gtm_fleet_table, gtm_capacity_table, gtm_alert_table;
+    gtm_calendar_table, gtm_fleet_table, gtm_capacity_table, gtm_alert_table,
+    gtm_accepted_fate_table;
 
 /* Checks of one object that a table cannot express; see struct gtm_table. */
 void gtm_check_monitor(struct gtm_parse *p, const struct gtm_yaml_node *node, void *obj);
@@ -71,6 +72,9 @@ void gtm_check_graph(struct gtm_parse *p, const struct gtm_intent *intent);
 void gtm_check_aliases(struct gtm_parse *p, const struct gtm_intent *intent);
 /* The failover.pairs of groups: a table cannot store a list of lists. */
 void gtm_intent_resolve_pairs(struct gtm_parse *p, struct gtm_intent *intent,
+                              const struct gtm_yaml_node *root);
+/* The fates of regions, and whether those that are accepted are any. */
+void gtm_intent_resolve_fates(struct gtm_parse *p, struct gtm_intent *intent,
                               const struct gtm_yaml_node *root);
 /* Policies whose users go elsewhere by IPv6: warnings. */
 void gtm_check_families(struct gtm_parse *p, const struct gtm_intent *intent);

@@ -52,8 +52,28 @@ static void rules_that_an_older_node_cannot_read(void **state)
     gtm_intent_unref(base);
 }
 
+static void fates_that_an_older_node_cannot_read(void **state)
+{
+    static const char *const texts[] = {"regions: [{name: eu, failure_domain: x}]",
+                                        "regions: [{name: eu, fate: {}}]",
+                                        "regions: [{name: eu, etcd_members: 0}]",
+                                        "regions: [{name: eu}]\naccepted_fates: [{fate: region}]"};
+    struct gtm_intent *base = with_rule("kind: answers_left, min: 1");
+    for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++) {
+        struct gtm_diags diags = {0};
+        struct gtm_intent *next =
+            gtm_intent_parse("cluster.yaml", texts[i], strlen(texts[i]), &diags);
+        assert_int_equal(gtm_begun_beyond_older(base, next, GTM_BEGUN_FAIL_SMALL) != NULL, i > 0);
+        assert_null(gtm_begun_beyond_older(next, next, GTM_BEGUN_FAIL_SMALL));
+        gtm_intent_unref(next);
+        gtm_diags_fini(&diags);
+    }
+    gtm_intent_unref(base);
+}
+
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(rules_that_an_older_node_cannot_read)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(fates_that_an_older_node_cannot_read),
+                                       cmocka_unit_test(rules_that_an_older_node_cannot_read)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

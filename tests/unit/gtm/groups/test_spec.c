@@ -81,6 +81,18 @@ static void defaults_and_keys(void **state)
     assert_int_equal(spec.cooldown_ms, 30 * 86400000ull);
 }
 
+static void kin_share_a_fate_that_not_all_have(void **state)
+{
+#define FATES(us, eu, ap)                                                     \
+    "regions: [{name: us, " us "}, {name: eu, " eu "}, {name: ap, " ap "}]\n" \
+    "groups: [{name: g, driver: postgresql, mode: synchronous, members: [" A ", " B ", " D "]}]"
+    assert_int_equal(make_new(FATES("fate: {k: x, l: z}", "fate: {k: x, l: z}", "fate: {l: z}")),
+                     0);
+    assert_true(spec.members[0].kin == 2 && spec.members[1].kin == 1 && spec.members[2].kin == 0);
+    assert_int_equal(make_new(FATES("failure_domain: x", "failure_domain: x", "")), 0);
+    assert_int_equal(spec.members[0].kin, 0); /* an upgrade changes no spec */
+}
+
 static void pairs_hold_both_ways_and_none_is_not_all(void **state)
 {
     assert_int_equal(
@@ -228,6 +240,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(each_group_has_its_level),
         cmocka_unit_test(defaults_and_keys),
+        cmocka_unit_test(kin_share_a_fate_that_not_all_have),
         cmocka_unit_test(redis_has_its_own_port_and_is_never_synchronous),
         cmocka_unit_test(a_store_of_ones_own_needs_a_port_and_is_never_synchronous),
         cmocka_unit_test(pairs_hold_both_ways_and_none_is_not_all),

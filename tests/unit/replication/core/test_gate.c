@@ -96,6 +96,16 @@ static void a_failover_takes_a_member_that_cannot_write_only_for_want_of_another
     assert_int_equal(plan_of(&repl_failover, NULL)->to, B);
 }
 
+static void of_equals_the_one_that_shares_no_fate_takes_over(void **state)
+{
+    spec.members[A].kin = repl_bit(B);
+    assert_int_equal(plan_of(&repl_failover, NULL)->to, B); /* it is further */
+    reports[C].db.position = reports[B].db.position;
+    assert_int_equal(plan_of(&repl_failover, NULL)->to, C);
+    spec.members[A].kin = 0;
+    assert_int_equal(plan_of(&repl_failover, NULL)->to, B);
+}
+
 static void a_read_only_target_is_refused_unless_the_primary_is_so_too(void **state)
 {
     repl_flaw_add(&reports[B].flaws, REPL_FLAW_READ_ONLY, "");
@@ -158,6 +168,7 @@ int main(void)
         TEST(forecast_hides_an_hour_of_replay),
         TEST(a_failover_takes_a_member_that_cannot_write_only_for_want_of_another),
         TEST(a_read_only_target_is_refused_unless_the_primary_is_so_too),
+        TEST(of_equals_the_one_that_shares_no_fate_takes_over),
         TEST(a_target_that_has_diverged_or_is_in_an_old_epoch_is_refused),
         cmocka_unit_test_setup(a_rule_that_closes_before_the_claim_stops_a_switchover, setup),
     };

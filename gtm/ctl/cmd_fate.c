@@ -1,0 +1,137 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * gtmctl fate: what each fate would take. From gtmd, or made here from files by the same functions.
+ */
+#include "gtm/base/mem.h"
+#include "gtm/ctl/client.h"
+#include "gtm/ctl/commands.h"
+#include "gtm/ctl/offline.h"
+#include "gtm/ctl/say.h"
+#include "gtm/ctl/show.h"
+#include "policies/fate.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#define INDENT 11
+
+static int work_out(const struct ctl *ctl, const struct gtm_intent *intent,
+                    struct gtm_json **ret_root)
+{
+    struct policy_fate_of of = {.intent = intent};
+    struct policy_load *load = NULL;
+
+    if (ctl->load != NULL && (load = ctl_read_load_by_site(intent, -1, ctl->load)) == NULL)
+        return CTL_FAILED;
+    of.study = load != NULL ? policy_study_new(intent, load) : NULL;
+    of.survey = of.study != NULL ? policy_study_survey(of.study) : NULL;
+    struct policy_fates *table = load == NULL || of.study != NULL ? policy_fates_new(&of) : NULL;
+    struct gtm_json *item = table != NULL ? policy_fates_json(table, (size_t)ctl->limit) : NULL;
+    policy_fates_free(table);
+    policy_study_free(of.study);
+    policy_load_free(load);
+    if (item == NULL) {
+        ctl_error("out of memory");
+        return CTL_FAILED;
+    }
+    *ret_root = ctl_envelope("Fates", NULL);
+    gtm_json_add(*ret_root, "item", item);
+    return CTL_OK;
+}
+
+static int from_gtmd(struct ctl *ctl, struct gtm_json **ret_root)
+{
+    char limit[24];
+    snprintf(limit, sizeof(limit), "%" PRIu64, ctl->limit ? ctl->limit : POLICY_FATE_LISTED);
+    int rc = ctl_get(ctl, ctl_path("/api/v1/fates?limit=%s", limit), ret_root);
+
+    if (rc == CTL_UNREACHABLE)
+        ctl_hint("it also works without gtmd: add --file cluster.yaml");
+    return rc;
+}
+
+/* ---- for people ---- */
+
+static const char *text_of(const struct gtm_json *object, const char *key)
+{
+    return gtm_json_str(object, key, "");
+}
+
+static void add_finding(struct gtm_buf *out, const struct gtm_json *one)
+{
+    const char *level = text_of(one, "level");
+
+    ctl_line(out, INDENT, "  %-8s %s: %s", level, text_of(one, "kind"), text_of(one, "text"));
+    if (strcmp(level, "warning") == 0 || gtm_json_get(one, "key") != NULL)
+        ctl_line(out, INDENT + 2, "%*smend: %s", INDENT, "", text_of(one, "mend"));
+}
+
+static void add_fate(struct gtm_buf *out, const struct gtm_json *fate)
+{
+    struct gtm_buf names = {0}, regions = {0};
+    bool several = gtm_json_count(gtm_json_get(fate, "regions")) > 1;
+    const char *verdict = text_of(fate, "verdict");
+
+    ctl_line(out, 4, "%s%s%s%s: %s", ctl_join(&names, gtm_json_get(fate, "names")),
+             several ? " (" : "", several ? ctl_join(&regions, gtm_json_get(fate, "regions")) : "",
+             several ? ")" : "",
+             strcmp(verdict, "survives") == 0  ? "the rest goes on"
+             : strcmp(verdict, "unknown") == 0 ? "nothing that is known"
+                                               : "it takes");
+    for (const struct gtm_json *one = gtm_json_first(gtm_json_get(fate, "takes")); one != NULL;
+         one = gtm_json_next(one))
+        add_finding(out, one);
+    if (text_of(fate, "reason")[0] != 0)
+        ctl_line(out, INDENT, "  %-8s %s", "reason", text_of(fate, "reason"));
+    gtm_buf_fini(&names);
+    gtm_buf_fini(&regions);
+}
+
+static int show(const struct gtm_json *item)
+{
+    const struct gtm_json *counts = gtm_json_get(item, "counts"),
+                          *doubts = gtm_json_get(item, "doubts");
+    struct gtm_buf out = {0};
+
+    ctl_line(&out, 2,
+             "Fates: %" PRId64 " take too much, %" PRId64 " accepted, %" PRId64 " unknown, %" PRId64
+             " survived",
+             gtm_json_i64(counts, "takes", 0), gtm_json_i64(counts, "accepted", 0),
+             gtm_json_i64(counts, "unknown", 0), gtm_json_i64(counts, "survives", 0));
+    gtm_buf_addc(&out, '\n');
+    for (const struct gtm_json *fate = gtm_json_first(gtm_json_get(item, "fates")); fate != NULL;
+         fate = gtm_json_next(fate))
+        add_fate(&out, fate);
+    if (gtm_json_i64(item, "left_out", 0) > 0)
+        ctl_line(&out, 2, "… and %" PRId64 " more: --limit", gtm_json_i64(item, "left_out", 0));
+    gtm_buf_adds(&out, gtm_json_count(doubts) > 0 ? "\nIn doubt\n" : "");
+    for (const struct gtm_json *one = gtm_json_first(doubts); one != NULL; one = gtm_json_next(one))
+        add_finding(&out, one);
+    if (!gtm_json_bool(item, "stated", true))
+        ctl_line(
+            &out, 0, "%s",
+            "No region states what it shares. For example: fate: {account: prod, country: US}");
+    return ctl_put(&out);
+}
+
+int ctl_fate(struct ctl *ctl)
+{
+    struct gtm_json *root = NULL;
+    struct gtm_intent *intent = NULL;
+    bool offline = ctl->file != NULL || ctl->load != NULL;
+    int rc = offline ? ctl_read_intent_for_load(ctl, &intent) : from_gtmd(ctl, &root);
+
+    if (rc == CTL_OK && offline)
+        rc = work_out(ctl, intent, &root);
+    const struct gtm_json *item = gtm_json_get(root, "item");
+    const char *verdict = text_of(item, "verdict");
+    if (rc == CTL_OK)
+        rc = ctl_machine(ctl) ? ctl_show_machine(ctl, root) : show(item);
+    if (rc == CTL_OK && ctl->exit_code &&
+        (strcmp(verdict, "takes") == 0 || strcmp(verdict, "unknown") == 0))
+        rc = CTL_DEGRADED;
+    gtm_json_free(root);
+    gtm_intent_unref(intent);
+    return rc;
+}
