@@ -160,13 +160,10 @@ static bool list_fates(struct policy_fates *t)
 const struct policy_fate_name *policy__fate_unaccepted(const struct policy_fate *fate,
                                                        enum gtm_fate_kind kind)
 {
-    for (const struct policy_fate_name *name = fate->names; name; name = name->next) {
-        if (!(name->accepted >> kind & 1))
-            return name;
-        if (name->regions_count == 1)
-            break;
-    }
-    return NULL;
+    const struct policy_fate_name *name = fate->names;
+    while (name && name->accepted >> kind & 1)
+        name = name->regions_count == 1 ? NULL : name->next;
+    return name;
 }
 
 /* --- doubts --- */

@@ -367,16 +367,15 @@ struct spread {
 };
 
 /* Room is kept for the largest region. */
-static bool exceeds_room(const struct spread *s, const uint16_t *lost, size_t count)
+static bool exceeds_room(const struct spread *s, const struct policy_fate *fate)
 {
     double largest = 0, gone = 0;
     for (size_t i = 0; i < s->count; i++) {
         if (s->capacity[s->region[i]] < 0)
             return true;
         largest = s->capacity[s->region[i]] > largest ? s->capacity[s->region[i]] : largest;
+        gone += takes(fate, s->region[i]) ? s->capacity[s->region[i]] : 0;
     }
-    for (size_t i = 0; i < count; i++)
-        gone += s->capacity[lost[i]];
     return gone > largest;
 }
 
@@ -427,7 +426,7 @@ static void take_spread(struct work *w, const struct policy_survey *survey, cons
         fate->unsure |= w->t->of.survey != NULL;
         detail.now = false;
         detail.guessed =
-            detail.lost > 1 && gtm_intent_survives(w->intent) && exceeds_room(s, lost, detail.lost);
+            detail.lost > 1 && gtm_intent_survives(w->intent) && exceeds_room(s, fate);
     }
     if (fit == POLICY_SHORT && detail.lost == 1 && fate->names->regions_count > 1)
         find_alone(fate, GTM_FATE_ROOM, pool);

@@ -191,8 +191,8 @@ static struct gtm_srcpos place_of(const struct policy_fates *t, const struct pol
 static bool is_said(const struct gtm_intent *intent, const struct policy_fate *fate,
                     enum gtm_fate_kind kind)
 {
-    bool domain = fate->names->regions_count == 1;
-    for (const struct policy_fate_name *name = fate->names; name; name = name->next)
+    bool domain = fate->names->regions_count == 1 || strcmp(fate->names->key, GTM_FATE_DOMAIN) == 0;
+    for (const struct policy_fate_name *name = fate->names->next; name; name = name->next)
         domain |= strcmp(name->key, GTM_FATE_DOMAIN) == 0;
     if (kind != GTM_FATE_VANTAGES || !domain ||
         !gtm_json_get(gtm_intent_section(intent, "health"), "vantages"))
@@ -319,6 +319,7 @@ static bool add_fate(struct gtm_json *list, const struct policy_fates *t,
     struct gtm_json *one = gtm_json_append_object(list), *names = gtm_json_add_array(one, "names");
     const char *reason = NULL;
     bool good = true;
+    add_regions(one, t->of.intent, &fate->names->regions);
     for (const struct policy_fate_name *name = fate->names; name; name = name->next) {
         char *text = gtm_asprintf("%s=%s", name->key, name->value);
         good &= text != NULL;
@@ -326,7 +327,6 @@ static bool add_fate(struct gtm_json *list, const struct policy_fates *t,
         gtm_free(text);
         reason = reason ? reason : name->reason;
     }
-    add_regions(one, t->of.intent, &fate->names->regions);
     gtm_json_add_str(one, "verdict", verdict_words[verdict]);
     gtm_json_add_str(one, "reason", reason);
     struct gtm_json *takes = gtm_json_add_array(one, "takes");
