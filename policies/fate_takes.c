@@ -425,8 +425,7 @@ static void take_spread(struct work *w, const struct policy_survey *survey, cons
         w->room_unknown++;
         fate->unsure |= w->t->of.survey != NULL;
         detail.now = false;
-        detail.guessed =
-            detail.lost > 1 && gtm_intent_survives(w->intent) && exceeds_room(s, fate);
+        detail.guessed = detail.lost > 1 && gtm_intent_survives(w->intent) && exceeds_room(s, fate);
     }
     if (fit == POLICY_SHORT && detail.lost == 1 && fate->names->regions_count > 1)
         find_alone(fate, GTM_FATE_ROOM, pool);

@@ -320,13 +320,15 @@ static bool add_fate(struct gtm_json *list, const struct policy_fates *t,
     const char *reason = NULL;
     bool good = true;
     add_regions(one, t->of.intent, &fate->names->regions);
-    for (const struct policy_fate_name *name = fate->names; name; name = name->next) {
+    const struct policy_fate_name *name = fate->names;
+    do {
         char *text = gtm_asprintf("%s=%s", name->key, name->value);
         good &= text != NULL;
         gtm_json_append_str(names, text ? text : "");
         gtm_free(text);
         reason = reason ? reason : name->reason;
-    }
+        name = name->next;
+    } while (name);
     gtm_json_add_str(one, "verdict", verdict_words[verdict]);
     gtm_json_add_str(one, "reason", reason);
     struct gtm_json *takes = gtm_json_add_array(one, "takes");

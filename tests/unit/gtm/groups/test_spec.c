@@ -8,7 +8,9 @@
 #include <stddef.h>
 #include <cmocka.h>
 /* clang-format on */
+#include "gtm/base/mem.h"
 #include "gtm/groups/groups_int.h"
+#include "replication/core/documents.h"
 #include "tests/support/cluster_nodes.h"
 
 #include <stdio.h>
@@ -89,6 +91,10 @@ static void kin_share_a_fate_that_not_all_have(void **state)
     assert_int_equal(make_new(FATES("fate: {k: x, l: z}", "fate: {k: x, l: z}", "fate: {l: z}")),
                      0);
     assert_true(spec.members[0].kin == 2 && spec.members[1].kin == 1 && spec.members[2].kin == 0);
+    char *stored = repl_spec_print(&spec);
+    assert_int_equal(repl_spec_parse(stored, strlen(stored), &spec, &err), 0);
+    assert_int_equal(spec.members[0].kin, 2);
+    gtm_free(stored);
     assert_int_equal(make_new(FATES("failure_domain: x", "failure_domain: x", "")), 0);
     assert_int_equal(spec.members[0].kin, 0); /* an upgrade changes no spec */
 }
