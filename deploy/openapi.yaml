@@ -2027,7 +2027,7 @@ components:
         PoolerTrouble, PricesUnusable, PrimaryLeaving, PrimaryLost, PushNotListening, PushTokenMissing, RateLimiting, RegionDown, RegionFull,
         RegionLossNotCovered, RestartWouldFail, RevocationsOld, RouteMatchesNobody, RuleOverridden, SecondPrimary, SecretNotUsed, SecretWrong,
         SharedFate, ShiftHeld, SignalUnknown, SlotIdle, SolverFailed, StateDamaged, StateLost, StateNotSaved, StoreAlienObjects, StoreAway, StoreFull, StoreLarge,
-        StoreMemberAway, StoreNotWritable, StoreRefused, TailKept, UpgradeFailed, UsersHaveNoRoom, VantageMissing, VantageQuorumLost, VantageUnfit,
+        StoreMemberAway, StoreNotWritable, StoreRefused, TailKept, TrialNotPossible, UpgradeFailed, UsersHaveNoRoom, VantageMissing, VantageQuorumLost, VantageUnfit,
         VerdictsDamaged, WaitsToBegin, WritesLost, WritesWait, ZoneBehind, ZoneExpired, ZoneFileWrong, ZoneNotSaved, ZoneNotTransferred,
         ZoneRefreshFailed, ZoneSerial, ZoneSerialWentBack, ZoneShrunk, ZoneSigned]
     Problem:
@@ -2962,6 +2962,7 @@ components:
         rev: {type: [integer, "null"], description: the revision that was made}
         diff: {$ref: "#/components/schemas/IntentDiff"}
         mass_delete: {type: array, description: "what needs allow_mass_delete", items: {type: string}}
+        trial: {$ref: "#/components/schemas/Trial"}
         begins: {type: array, description: "what gtm takes charge of with this revision; after an upgrade that makes a revision of unchanged files too", items: {type: object, required: [kind, name], properties: {kind: {type: string}, name: {type: string}}}}
         operations: {type: array, description: "those that have not ended; no revision takes their orders back", items: {$ref: "#/components/schemas/Operation"}}
         again: {type: object, description: "the files are those of an earlier revision, and what came after it is undone", required: [rev, undoes], properties: {rev: {type: integer}, undoes: {type: array, description: newest first, items: {type: object, required: [rev, who, reason, time], properties: {rev: {type: integer}, who: {type: [string, "null"]}, reason: {type: [string, "null"]}, time: {$ref: "#/components/schemas/Time"}}}}}}
@@ -2971,4 +2972,21 @@ components:
     Reload:
       type: object
       required: [dry_run, changed, sha256, warnings, diagnostics]
-      properties: {dry_run: {type: boolean}, changed: {type: boolean}, sha256: {type: string}, warnings: {type: integer}, diagnostics: {type: array, items: {$ref: "#/components/schemas/Diagnostic"}}, diff: {$ref: "#/components/schemas/IntentDiff"}, mass_delete: {type: array, description: "what needs allowMassDelete", items: {type: string}}}
+      properties: {dry_run: {type: boolean}, changed: {type: boolean}, sha256: {type: string}, warnings: {type: integer}, diagnostics: {type: array, items: {$ref: "#/components/schemas/Diagnostic"}}, diff: {$ref: "#/components/schemas/IntentDiff"}, trial: {$ref: "#/components/schemas/Trial"}, mass_delete: {type: array, description: "what needs allowMassDelete", items: {type: string}}}
+    Trial:
+      type: object
+      description: "what a child process answered with the new configuration, beside the one in force on this node; both with every endpoint up and without orders"
+      required: [outcome, reason, questions, changed, added, failing, recent, examples, load_seconds, answer_seconds, slowest_answer_seconds, memory_bytes]
+      properties:
+        outcome: {enum: [passed, untried], description: "untried: no child process could be started; one that fails is an error, 422"}
+        reason: {type: [string, "null"], description: why it is untried}
+        questions: {type: integer, description: that were compared}
+        changed: {type: integer, description: "other records, or another TTL"}
+        added: {type: integer, description: records where there were none}
+        failing: {type: integer, description: "SERVFAIL, an answer that became empty, a name that is gone"}
+        recent: {type: [object, "null"], description: "the same, weighted by the questions for dynamic names that this node got lately; null = none", required: [questions, changed_ratio, failing_ratio], properties: {questions: {type: integer}, changed_ratio: {type: number}, failing_ratio: {type: number}}}
+        examples: {type: array, description: "up to 10, the worst first", items: {type: object, required: [name, type, client, change, before, after], properties: {name: {type: string}, type: {type: string}, client: {type: string}, change: {enum: [servfail, gone, empty, changed, added]}, before: {type: string}, after: {type: string}}}}
+        load_seconds: {type: number, description: processor time}
+        answer_seconds: {type: number, description: "processor time of one answer, with cold caches; the mean"}
+        slowest_answer_seconds: {type: number}
+        memory_bytes: {type: integer, description: "the most that it was seen to have; 0 = it ended before it was looked at"}

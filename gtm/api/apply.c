@@ -94,6 +94,8 @@ static void on_outcome(void *arg, struct gtm_intent_outcome *outcome)
         gtm_json_add(item, "diff", outcome->diff);
         gtm_json_add(item, "mass_delete", outcome->mass);
         gtm_json_add(item, "summary", outcome->summary);
+        if (outcome->trial)
+            gtm_json_add(item, "trial", gtm_json_copy(outcome->trial));
         if (outcome->again)
             gtm_json_add(item, "again", outcome->again);
         if (gtm_json_count(outcome->begins) > 0)

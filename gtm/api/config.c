@@ -6,6 +6,7 @@
 #include "gtm/base/mem.h"
 #include "gtm/model/revision/intent_diff.h"
 #include "gtm/model/revision/manifest.h"
+#include "gtm/trial/trial.h"
 #include "policies/fate.h"
 
 #include <stdio.h>
@@ -98,7 +99,12 @@ static char *validate_build(void *arg)
 {
     struct validate_job *job = arg;
     struct gtm_diags diags = {0};
-    struct gtm_intent *intent = gtm_intent_parse(job->path, job->text, job->len, &diags);
+    struct gtm_error err = {0};
+    struct gtm_intent *intent = NULL;
+    if (gtm_trial_text(GTM_TRIAL_INTENT, job->path, job->text, job->len, &err) == GTM_OK)
+        intent = gtm_intent_parse(job->path, job->text, job->len, &diags);
+    else
+        gtm_diags_add(&diags, GTM_SEV_ERROR, job->path, 0, 0, "%s", err.text);
     struct gtm_json *item = gtm_json_object();
     if (intent)
         policy_fates_warn(intent, &diags);
@@ -196,6 +202,8 @@ static void on_reloaded(void *arg, const struct gtm_reload_result *result)
             gtm_json_add(item, "diff", gtm_json_copy(result->diff));
             gtm_json_add(item, "mass_delete", gtm_json_copy(result->mass));
         }
+        if (result->trial)
+            gtm_json_add(item, "trial", gtm_json_copy(result->trial));
         gtm_api_item(wait->req, 200, "Reload", item);
     }
     gtm_free(wait);

@@ -2,23 +2,27 @@
  *
  * /policies/{policy}/latency: the table of a latency policy, pushed instead of its file.
  *
- * Happy path: the text is parsed and kept on a helper thread, then everything is compiled again and
- * answered when it is in force. Failure modes: a wrong table changes nothing, and the answer has
- * each line that is wrong (422); one that is right while something else cannot be compiled by now
- * is kept and comes into force with the next reload, which the answer says.
+ * Happy path: the text is tried (gtm/trial), parsed and kept on a helper thread, then everything is
+ * compiled again and answered when it is in force. Failure modes: a wrong table changes nothing,
+ * and the answer has each line that is wrong (422); one that is right while something else cannot
+ * be compiled by now is kept and comes into force with the next reload, which the answer says.
  */
 #include "policies/latency.h"
 #include "gtm/api/handlers.h"
 #include "gtm/base/fs.h"
 #include "gtm/base/loop.h"
 #include "gtm/base/mem.h"
+#include "gtm/trial/trial.h"
 
 #include <stdio.h>
 #include <string.h>
 
 struct push_job {
     struct gtm_api_req *req;
-    struct gtm_intent *intent; /* a reference */
+    struct gtm_intent *intent;     /* a reference */
+    struct gtm_compiled *compiled; /* the same, as the next */
+    struct gtm_geo *geo;
+    char *data_dir;
     size_t policy;
     char *copies_dir, *text; /* text NULL: back to the file */
     size_t len, networks;
@@ -30,6 +34,9 @@ struct push_job {
 static void push_free(struct push_job *job)
 {
     gtm_intent_unref(job->intent);
+    gtm_compiled_unref(job->compiled);
+    gtm_geo_unref(job->geo);
+    gtm_free(job->data_dir);
     gtm_free(job->copies_dir);
     gtm_free(job->text);
     gtm_diags_fini(&job->diags);
@@ -41,7 +48,17 @@ static void push_work(void *arg)
 {
     struct push_job *job = arg;
     const struct gtm_policy *policy = &job->intent->policies[job->policy];
-    if (job->text) {
+    const struct gtm_trial_order order = {.in_force = job->compiled,
+                                          .data_dir = job->data_dir,
+                                          .text = job->text,
+                                          .len = job->len,
+                                          .policy = policy->name,
+                                          .geo = job->geo,
+                                          .spares = true};
+    struct gtm_error err = {0};
+    if (job->text && job->compiled && (job->code = gtm_trial_once(&order, &err)) != GTM_OK) {
+        gtm_diags_add(&job->diags, GTM_SEV_ERROR, "pushed", 0, 0, "%s", err.text);
+    } else if (job->text) {
         struct policy_latency *table = policy_latency_parse(
             job->intent, (unsigned)job->policy, "pushed", job->text, job->len, &job->diags);
         job->networks = table ? policy_latency_networks(table) : 0;
@@ -136,10 +153,13 @@ static struct push_job *push_new(struct gtm_api_req *req, int policy, bool dry_r
         return NULL;
     job->req = req;
     job->intent = gtm_intent_ref(d->now->intent);
+    job->compiled = d->now->compiled ? gtm_compiled_ref(d->now->compiled) : NULL;
+    job->geo = gtm_geo_ref(d->now->geo);
+    job->data_dir = gtm_strdup(d->now->node->data_dir);
     job->policy = (size_t)policy;
     job->dry_run = dry_run;
     job->copies_dir = gtm_fs_join(d->now->node->data_dir, "zones");
-    if (job->copies_dir)
+    if (job->copies_dir && job->data_dir)
         return job;
     push_free(job);
     return NULL;

@@ -147,6 +147,7 @@ static const struct title {
     {"StoreNotWritable", "etcd refuses writes"},
     {"StoreRefused", "etcd is not what this cluster left"},
     {"TailKept", "@ kept writes that its group lacks"},
+    {"TrialNotPossible", "Changes are taken without a trial"},
     {"UpgradeFailed", "An upgrade failed"},
     {"UsersHaveNoRoom", "The users of @ do not fit"},
     {"VantageMissing", "A region has no vote"},

@@ -7,6 +7,7 @@
 #include "gtm/base/fs.h"
 
 #include "gtm/base/buf.h"
+#include "gtm/base/fs_witness.h"
 #include "gtm/base/mem.h"
 #include "gtm/base/text.h"
 
@@ -23,6 +24,8 @@
 
 static atomic_uint fail_countdown; /* 0 = off, 1 = the next call fails */
 static atomic_int fail_errno;
+static _Thread_local gtm_fs_witness_fn *witness;
+static _Thread_local void *witness_ctx;
 
 void gtm_fs_fail_at(unsigned n, int errnum)
 {
@@ -97,8 +100,8 @@ static int read_all(int fd, size_t max_bytes, struct gtm_buf *buf)
     }
 }
 
-int gtm_fs_read(const char *path, size_t max_bytes, char **ret_data, size_t *ret_len,
-                struct gtm_error *err)
+static int read_file(const char *path, size_t max_bytes, char **ret_data, size_t *ret_len,
+                     struct gtm_error *err)
 {
     /* O_NONBLOCK: opening a pipe by mistake must not hang. */
     int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
@@ -134,6 +137,32 @@ out:
     gtm_buf_fini(&buf);
     close(fd);
     return rc;
+}
+
+void gtm_fs_witness(gtm_fs_witness_fn *fn, void *ctx)
+{
+    witness = fn;
+    witness_ctx = ctx;
+}
+
+int gtm_fs_read(const char *path, size_t max_bytes, char **ret_data, size_t *ret_len,
+                struct gtm_error *err)
+{
+    struct gtm_fs_seen seen = {.path = path, .err = err};
+    gtm_fs_witness_fn *fn = witness;
+    seen.code = read_file(path, max_bytes, &seen.data, &seen.len, err);
+    if (fn) {
+        witness = NULL;
+        fn(witness_ctx, &seen);
+        witness = fn;
+    }
+    if (seen.code) {
+        gtm_free(seen.data);
+        return seen.code;
+    }
+    *ret_data = seen.data;
+    *ret_len = seen.len;
+    return GTM_OK;
 }
 
 int gtm_fs_read_text(const char *path, size_t max_bytes, char **ret_text, size_t *ret_len,

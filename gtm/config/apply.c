@@ -48,6 +48,7 @@ static void finish(struct apply *a)
                                          .mass = a->mass,
                                          .summary = a->summary,
                                          .again = a->again,
+                                         .trial = a->trial,
                                          .begins = a->changed ? a->begins : NULL};
     if (a->sync)
         gtm_intent_sync__leave(a->sync, a);
@@ -347,6 +348,7 @@ static void on_checked(void *arg, const struct gtm_reload_result *result)
 {
     struct apply *a = arg;
     keep_findings(a, result->diags);
+    a->trial = result->trial ? gtm_json_copy(result->trial) : NULL;
     if (!result->code) {
         list_begins(a, result->intent);
         a->code = begin_sections(a, result->intent);

@@ -61,6 +61,7 @@ struct gtm_intent_outcome {
      * {"rev":1,"undoes":[{"rev":2,"who":…,"reason":…,"time":…}]}, newest first. */
     struct gtm_json *again;
     const struct gtm_json *begins; /* [{"kind":"group","name":…}]: what gtm runs from now on */
+    const struct gtm_json *trial;  /* see struct gtm_reload_result */
 };
 typedef void gtm_intent_outcome_fn(void *arg, struct gtm_intent_outcome *outcome);
 

@@ -32,7 +32,7 @@ struct apply {
     struct gtm_manifest *base, *next; /* base NULL: the first apply; borrowed from history */
     char *next_folder;
     struct gtm_diags findings; /* their files as the operator names them */
-    struct gtm_json *diff, *mass, *summary, *again, *begins;
+    struct gtm_json *diff, *mass, *summary, *again, *begins, *trial;
     enum gtm_groups_level base_groups, next_groups; /* which of its groups may begin */
     int64_t base_begun, next_begun;                 /* see gtm_intent_cur_print */
     bool sections_begin;                            /* some of `begins` do by that */

@@ -8,6 +8,7 @@
 #include "gtm/config/disk.h"
 #include "gtm/model/revision/intent_diff.h"
 #include "gtm/model/revision/intent_edit.h"
+#include "gtm/trial/trial.h"
 
 #include <malloc.h>
 #include <string.h>
@@ -44,6 +45,7 @@ void apply__free(struct apply *a)
     gtm_json_free(a->summary);
     gtm_json_free(a->again);
     gtm_json_free(a->begins);
+    gtm_json_free(a->trial);
     gtm_map_free(a->known, NULL);
     gtm_free(a->puts);
     gtm_free(a->manifest_text);
@@ -134,6 +136,16 @@ static int put_chunk(void *arg, const struct gtm_blob_ref *blob, const char *tex
     return gtm_intent_disk_put(a->data_dir, blob, text, &a->err);
 }
 
+/* Before a cluster.yaml is parsed here. */
+static int try_main(struct apply *a, const char *text, size_t len)
+{
+    struct gtm_error why = {0};
+    if (gtm_trial_text(GTM_TRIAL_YAML, GTM_MANIFEST_MAIN, text, len, &why) == GTM_OK)
+        return GTM_OK;
+    gtm_diags_add(&a->findings, GTM_SEV_ERROR, why.file, 0, 0, "%s", why.text);
+    return gtm_error_set(&a->err, GTM_EPARSE, "the intent failed its trial; nothing was changed");
+}
+
 /* Takes the object out of cluster.yaml, whose chunks are then on disk. */
 static int remove_object(struct apply *a)
 {
@@ -144,6 +156,8 @@ static int remove_object(struct apply *a)
     if (!edited)
         return nomem(a);
     int rc = gtm_intent_disk_file(a->data_dir, main, &text, &a->err);
+    if (rc == GTM_OK)
+        rc = try_main(a, text, main->bytes);
     if (rc == GTM_OK)
         rc = gtm_intent_remove(text, main->bytes, a->want.delete_kind, a->want.delete_name, &less,
                                &len, &a->err);
@@ -168,6 +182,8 @@ static int follow(struct apply *a, const struct gtm_manifest_file *file, bool ma
 {
     char *text = NULL;
     int rc = gtm_intent_disk_file(a->data_dir, file, &text, &a->err);
+    if (rc == GTM_OK && main)
+        rc = try_main(a, text, file->bytes);
     if (rc == GTM_OK)
         rc = main ? gtm_file_names_main(names, text, file->bytes, &a->err)
                   : gtm_file_names_zone(names, file->name, text, file->bytes, &a->err);
@@ -267,10 +283,29 @@ static int read_side(struct apply *a, const struct gtm_manifest *manifest, struc
     return rc;
 }
 
+/* A revision that nobody survives must be replaceable: it is compared as if it had no files. */
+static void try_base(struct apply *a, struct side *base)
+{
+    struct gtm_error why = {0};
+    for (size_t i = 0; i < base->view.files_count && !why.code; i++)
+        if (strcmp(base->files[i].name, GTM_MANIFEST_MAIN) == 0)
+            (void)!gtm_trial_text(GTM_TRIAL_YAML, GTM_MANIFEST_MAIN, base->files[i].text,
+                                  base->files[i].len, &why);
+    if (!why.code)
+        return;
+    gtm_diags_add(
+        &a->findings, GTM_SEV_WARNING, GTM_MANIFEST_MAIN, 0, 0,
+        "revision %lld fails its trial, so nothing is compared with it: all counts as new",
+        (long long)a->base_rev);
+    free_side(base);
+    *base = (struct side){0};
+}
+
 static int compare(struct apply *a)
 {
     struct side before = {0}, after = {0};
     int rc = read_side(a, a->base, &before);
+    try_base(a, &before);
     if (rc == GTM_OK)
         rc = read_side(a, a->next, &after);
     if (rc == GTM_OK) {

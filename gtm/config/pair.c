@@ -9,6 +9,7 @@
 #include "gtm/config/disk.h"
 #include "gtm/config/fetch.h"
 #include "gtm/model/revision/intent_diff.h"
+#include "gtm/trial/trial.h"
 
 #include <inttypes.h>
 #include <string.h>
@@ -151,6 +152,11 @@ static int read_texts(const struct gtm_intent_pair *pair, int side,
         if (rc)
             return rc;
         (*ret_files)[(*ret_count)++] = (struct gtm_intent_text){file->name, text, file->bytes};
+        if (strcmp(file->name, GTM_MANIFEST_MAIN) == 0 &&
+            (rc = gtm_trial_text(GTM_TRIAL_YAML, file->name, text, file->bytes, err)) != GTM_OK) {
+            gtm_error_wrap(err, "revision %" PRId64, manifest->rev);
+            return rc;
+        }
     }
     return GTM_OK;
 }

@@ -6,6 +6,7 @@
 #include "gtm/config/reload.h"
 #include "gtm/config/sync.h"
 #include "gtm/publish/publish.h"
+#include "gtm/trial/trial.h"
 
 #include <stdio.h>
 
@@ -105,6 +106,7 @@ void gtm_reload_problems(const struct gtm_reload *reload, const struct gtm_in_fo
     check_config(list, reload, now);
     check_geo(list, reload, now);
     check_zones(list, reload, now);
+    gtm_trial_problems(list);
 }
 
 void gtm_intent_sync_problems(const struct gtm_intent_sync *sync, struct gtm_problem_list *list)

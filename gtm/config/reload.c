@@ -37,7 +37,8 @@ static void answer_waiters(struct gtm__job *job, int code, bool changed)
                                        .sha256 = job->intent ? job->intent->sha256 : "",
                                        .intent = job->intent,
                                        .diff = job->diff,
-                                       .mass = job->mass};
+                                       .mass = job->mass,
+                                       .trial = job->report};
     while (job->waiters) {
         struct gtm__waiter *waiter = job->waiters;
         job->waiters = waiter->next;
@@ -323,6 +324,7 @@ struct gtm_reload *gtm_reload_new(const struct gtm_reload_opts *opts)
         return NULL;
     reload->opts = *opts;
     reload->now = opts->now;
+    gtm_trial_follow(opts->now->node);
     reload->status.config_ok = reload->status.geo_ok = true;
     reload->watch = gtm_timer_new(opts->loop, on_watch, reload);
     if (!reload->watch) {

@@ -5,6 +5,9 @@
  * time; requests that come meanwhile share the next. Databases and zone files are watched: a
  * changed file is loaded by itself, a zone file without anything else. The control thread only.
  *
+ * All but the start is tried by a child process first (gtm/trial); what that does not survive
+ * counts as a wrong file.
+ *
  * Failure modes: an operator's reload is whole or not at all: a wrong file keeps everything as it
  * is. The start, a revision of the cluster, and what changes by itself take what is fine, and each
  * thing that is wrong as it was good last (gtm/publish/good.h). All findings are kept for
@@ -69,6 +72,8 @@ struct gtm_reload_calls {
     /* Any job but one of zones is over, and who waited for it has been told. */
     void (*told)(void *ctx);
     void (*drop)(struct gtm_reload_beside *beside); /* NULL is fine */
+    /* Who asked lately, for a trial; returns how many. May be NULL. */
+    size_t (*askers)(void *ctx, struct dns_asker *ret, size_t most);
 };
 
 /* All borrowed until gtm_reload_free. */
@@ -105,6 +110,7 @@ struct gtm_reload_result {
     /* Of an operator's reload: what differs (gtm_intent_compare, with what zones and tables lost),
      * and of that what needs `allow`: then the code is GTM_EBLOCKED unless it is dry. Borrowed. */
     const struct gtm_json *diff, *mass;
+    const struct gtm_json *trial; /* its report (gtm/trial/trial.h), borrowed; or NULL */
 };
 typedef void (*gtm_reload_done_fn)(void *arg, const struct gtm_reload_result *result);
 

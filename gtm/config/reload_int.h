@@ -6,6 +6,7 @@
 #define GTM_CONFIG_RELOAD_INT_H
 
 #include "gtm/config/reload.h"
+#include "gtm/trial/trial.h"
 
 struct gtm__waiter {
     struct gtm__waiter *next;
@@ -56,6 +57,12 @@ struct gtm__job {
     bool *zones_loaded;
     size_t zones_count;
     struct gtm_diags diags, faults;
+    struct gtm_trial *trial; /* while it is worked on, or NULL */
+    struct gtm_json *report; /* of that */
+    char *tried_path;        /* these two are lent to it */
+    size_t *tried_zones;
+    struct dns_asker askers[GTM_TRIAL_ASKERS];
+    size_t askers_count;
     char *intent_fault; /* the start: why the intent is the one that was good last */
     struct gtm__waiter *waiters;
 };
@@ -100,6 +107,12 @@ void gtm__job_note_geo(struct gtm__job *job);
 void gtm__job_note_config(struct gtm__job *job, int code);
 /* Puts what the job made in force: all of it or nothing. */
 int gtm__job_install(struct gtm__job *job);
+
+/* reload_trial.c: helper thread. False: it is not to be loaded, and diags says why. */
+bool gtm__job_load_node(struct gtm__job *job);
+/* Also sets `print`, and geo_failed when the databases are not to be loaded. */
+bool gtm__job_try(struct gtm__job *job, const struct gtm_node *node, const char *path);
+bool gtm__job_try_zones(struct gtm__job *job);
 
 /* reload_losses.c */
 /* Helper thread: compares with what is in force, and blocks what removes too much. */

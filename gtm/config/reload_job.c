@@ -52,6 +52,9 @@ void gtm__job_free(struct gtm__job *job)
     gtm_free(job->intent_fault);
     gtm_json_free(job->diff);
     gtm_json_free(job->mass);
+    gtm_json_free(job->report);
+    gtm_free(job->tried_path);
+    gtm_free(job->tried_zones);
     gtm_free(job);
 }
 
@@ -81,6 +84,9 @@ struct gtm__job *gtm__job_new(struct gtm_reload *reload, enum gtm__job_kind kind
     job->intent = job->config ? NULL : gtm_intent_ref(now->intent);
     job->geo = gtm_geo_ref(now->geo);
     job->previous = now->compiled ? gtm_compiled_ref(now->compiled) : NULL;
+    if (job->config && reload->opts.calls->askers)
+        job->askers_count =
+            reload->opts.calls->askers(reload->opts.ctx, job->askers, GTM_TRIAL_ASKERS);
     job->cookies = *reload->opts.cookies;
     job->settings_now = now->settings ? gtm_settings_ref(now->settings) : NULL;
     return job;
@@ -90,7 +96,10 @@ static void load_geo(struct gtm__job *job)
 {
     char *const *paths = job->node ? job->node->geo_databases : job->paths;
     size_t count = job->node ? job->node->geo_databases_count : job->paths_count;
-    job->print = gtm_geo_fingerprint(paths, count);
+    /* Those that have changed since their trial are for the watch to find. */
+    if (job->geo_failed ||
+        (job->trial && gtm_geo_fingerprint(paths, count).hash != job->print.hash))
+        return;
     if (count == 0) {
         gtm_geo_unref(job->geo);
         job->geo = NULL;
@@ -262,19 +271,17 @@ static bool saved_is_whole(struct gtm__job *job, const char **ret_path)
     return false;
 }
 
-void gtm__job_work(void *arg)
+static void load_all(struct gtm__job *job)
 {
-    struct gtm__job *job = arg;
-    if (job->zones_count) {
-        gtm__zones_work(job);
-        return;
-    }
     /* A revision is no occasion to take up changes of the node file, or to fail on one. */
     const char *path = job->intent_path;
-    if (job->config && !path && !(job->node = gtm_node_load(job->node_path, &job->diags)))
+    if (job->config && !path && !gtm__job_load_node(job))
         return;
     const struct gtm_node *node = job->node ? job->node : job->reload->now->node;
-    if (job->config && (path || saved_is_whole(job, &path)))
+    bool whole = path || saved_is_whole(job, &path);
+    if ((job->config && !whole) || !gtm__job_try(job, node, path))
+        return;
+    if (job->config)
         load_intent(job, node, path);
     if (!job->intent)
         return;
@@ -287,7 +294,7 @@ void gtm__job_work(void *arg)
     /* A database that fails changes nothing by itself. */
     if (!job->config && !job->first && !job->again && !job->geo_new)
         return;
-    if (!job->config && !saved_is_whole(job, &path))
+    if (!whole)
         return;
     compile(job);
     if (job->config && !job->intent_path && job->previous && job->compiled)
@@ -299,9 +306,22 @@ void gtm__job_work(void *arg)
     /* Of the intent that it comes to: a start may have gone back to the one that was good last. */
     if (job->compiled && !job->dry)
         job->outline = gtm_state_outline(job->intent);
-    gtm_geo_release_pages(job->geo);
     /* Seconds of compiling leave holes; what is at rest should be small. */
     malloc_trim(0);
+}
+
+void gtm__job_work(void *arg)
+{
+    struct gtm__job *job = arg;
+    uint64_t began_ns = gtm_thread_cpu_ns();
+    if (!job->zones_count)
+        load_all(job);
+    else if (gtm__job_try_zones(job))
+        gtm__zones_work(job);
+    gtm_trial_end(job->trial);
+    job->trial = NULL;
+    gtm_geo_release_pages(job->geo);
+    gtm_trial_note_load(gtm_thread_cpu_ns() - began_ns);
 }
 
 /* --- what a reload of the node file may change --- */
@@ -415,6 +435,7 @@ static struct gtm_compiled *replace(struct gtm__job *job)
         now->intent_loaded_ms = gtm_wall_ms(job->reload->opts.clock);
     if (job->node) {
         gtm_log_set_level((enum gtm_log_level)job->node->log_level);
+        gtm_trial_follow(job->node);
         gtm_node_free(now->node);
         now->node = job->node;
         job->node = NULL;

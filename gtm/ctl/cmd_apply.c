@@ -115,6 +115,8 @@ static int show(struct ctl *ctl, const struct change *c, const struct gtm_json *
         ctl_tell_changes(item, seen_by(ctl));
     if (ctl_machine(ctl))
         return ctl_show_machine(ctl, root);
+    if (!c->shown && gtm_json_bool(item, "changed", false))
+        ctl_tell_trial(item);
     if (!c->shown)
         ctl_tell_holders(gtm_json_get(item, "operations"));
     if (ctl->dry_run)
@@ -162,6 +164,7 @@ static int preview(struct ctl *ctl, struct change *c)
     c->shown = rc == CTL_OK && gtm_json_bool(item, "changed", false);
     if (c->shown) {
         ctl_tell_changes(item, seen_by(ctl));
+        ctl_tell_trial(item);
         ctl_tell_holders(gtm_json_get(item, "operations"));
     }
     if (rc == CTL_OK && !ctl->allow_mass_delete &&

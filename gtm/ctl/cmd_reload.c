@@ -34,6 +34,8 @@ int ctl_reload(struct ctl *ctl)
         ctl_tell_findings(ctl, gtm_json_get(item, "diagnostics"));
     if (rc == CTL_OK && diff != NULL && differs && !ctl->dry_run)
         ctl_tell_changes(item, more);
+    if (rc == CTL_OK && !ctl_machine(ctl))
+        ctl_tell_trial(item);
     if (rc == CTL_OK && ctl_machine(ctl)) {
         rc = ctl_show_machine(ctl, root);
     } else if (rc == CTL_OK) {

@@ -13,6 +13,7 @@
 #include "gtm/daemon/sdnotify.h"
 #include "gtm/operations/operations.h"
 #include "gtm/publish/publish.h"
+#include "gtm/trial/trial.h"
 
 #include <errno.h>
 #include <malloc.h>
@@ -370,6 +371,7 @@ static int start_health(struct gtmd *d)
 
 static void stop_parts(struct gtmd *d)
 {
+    gtm_trial_stop();
     gtm_handover_free(d->handover);
     dns_server_stop(d->dns);
     gtm_secondary_free(d->secondary);

@@ -102,6 +102,12 @@ static void told(void *ctx)
     gtmd_tell_ready(ctx);
 }
 
+static size_t askers(void *ctx, struct dns_asker *ret, size_t most)
+{
+    const struct gtmd *d = ctx;
+    return gtm_users_askers(d->users, ret, most);
+}
+
 static const struct gtm_reload_calls calls = {.serves = gtmd__serves,
                                               .begins = begins,
                                               .accept = accept_files,
@@ -109,7 +115,8 @@ static const struct gtm_reload_calls calls = {.serves = gtmd__serves,
                                               .installed = installed,
                                               .ended = ended,
                                               .told = told,
-                                              .drop = drop};
+                                              .drop = drop,
+                                              .askers = askers};
 
 bool gtmd_begun(void *d)
 {

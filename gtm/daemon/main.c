@@ -4,6 +4,7 @@
  */
 #include "gtm/daemon/daemon.h"
 #include "gtm/daemon/options.h"
+#include "gtm/trial/trial.h"
 
 #include <stdio.h>
 
@@ -21,7 +22,10 @@ int main(int argc, char **argv)
         break;
     case GTMD_ACTION_CHECK:
         return gtmd_check(options.config);
+    case GTMD_ACTION_TRIAL:
+        return gtm_trial_main();
     case GTMD_ACTION_RUN:
+        gtm_trial_setup(GTM_TRIAL_SELF);
         return gtmd_run(options.config, options.replace);
     }
     return fflush(stdout) ? GTMD_FAILED : GTMD_OK;

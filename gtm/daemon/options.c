@@ -31,10 +31,11 @@ void gtmd_options_help(FILE *out)
 
 int gtmd_options_parse(int argc, char **argv, struct gtmd_options *ret_options, FILE *err)
 {
-    enum { OPT_CHECK = 256, OPT_VERSION, OPT_REPLACE };
+    enum { OPT_CHECK = 256, OPT_VERSION, OPT_REPLACE, OPT_TRIAL };
     static const struct option longs[] = {{"config", required_argument, NULL, 'c'},
                                           {"check", no_argument, NULL, OPT_CHECK},
                                           {"replace", no_argument, NULL, OPT_REPLACE},
+                                          {"trial", no_argument, NULL, OPT_TRIAL},
                                           {"version", no_argument, NULL, OPT_VERSION},
                                           {"help", no_argument, NULL, 'h'},
                                           {0}};
@@ -53,6 +54,9 @@ int gtmd_options_parse(int argc, char **argv, struct gtmd_options *ret_options, 
         case OPT_REPLACE:
             ret_options->replace = true;
             break;
+        case OPT_TRIAL:
+            ret_options->action = GTMD_ACTION_TRIAL;
+            return 0;
         case OPT_VERSION:
             ret_options->action = GTMD_ACTION_VERSION;
             return 0;

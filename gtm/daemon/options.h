@@ -8,7 +8,13 @@
 #include <stdbool.h>
 #include <stdio.h>
 
-enum gtmd_action { GTMD_ACTION_RUN = 0, GTMD_ACTION_CHECK, GTMD_ACTION_VERSION, GTMD_ACTION_HELP };
+enum gtmd_action {
+    GTMD_ACTION_RUN = 0,
+    GTMD_ACTION_CHECK,
+    GTMD_ACTION_TRIAL,
+    GTMD_ACTION_VERSION,
+    GTMD_ACTION_HELP
+};
 
 struct gtmd_options {
     enum gtmd_action action;

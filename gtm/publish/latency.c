@@ -43,7 +43,7 @@ struct gtm__latency *gtm__latency_ref(struct gtm__latency *s)
     return s;
 }
 
-static char *pushed_path(const char *copies_dir, const char *policy)
+char *gtm_latency_pushed_path(const char *copies_dir, const char *policy)
 {
     char file[GOOD_FILE_BYTES];
     snprintf(file, sizeof(file), "%s%s", policy, GTM__LATENCY_SUFFIX);
@@ -54,7 +54,7 @@ static char *pushed_path(const char *copies_dir, const char *policy)
  */
 static char *table_path(const struct gtm_compiled *c, const struct gtm_policy *p, bool *ret_nomem)
 {
-    char *path = c->copies_dir ? pushed_path(c->copies_dir, p->name) : NULL;
+    char *path = c->copies_dir ? gtm_latency_pushed_path(c->copies_dir, p->name) : NULL;
     *ret_nomem = c->copies_dir && !path;
     if (path && access(path, F_OK) == 0)
         return path;
@@ -227,7 +227,7 @@ int gtm_latency_push(const struct gtm_intent *intent, const char *copies_dir, co
     if (at < 0 || intent->policies[at].steer != GTM_STEER_LATENCY)
         return GTM_ENOTFOUND;
     if (!text) {
-        char *gone = pushed_path(copies_dir, policy);
+        char *gone = gtm_latency_pushed_path(copies_dir, policy);
         int rc = !gone ? GTM_ENOMEM : unlink(gone) == 0 ? GTM_OK : GTM_ENOTFOUND;
         gtm_free(gone);
         return rc;
@@ -237,7 +237,7 @@ int gtm_latency_push(const struct gtm_intent *intent, const char *copies_dir, co
     if (!table)
         return GTM_EPARSE;
     policy_latency_free(table);
-    char *path = pushed_path(copies_dir, policy);
+    char *path = gtm_latency_pushed_path(copies_dir, policy);
     int rc = path ? gtm_fs_mkdirs(copies_dir, 0750, &err) : GTM_ENOMEM;
     if (rc == GTM_OK)
         rc = gtm_fs_write_atomic(path, text, len, 0640, &err);

@@ -21,6 +21,7 @@
 #include "gtm/publish/group_names.h"
 #include "gtm/publish/in_force.h"
 #include "gtm/publish/publisher.h"
+#include "gtm/publish/sample.h"
 #include "gtm/publish/settings.h"
 #include "gtm/publish/tables.h"
 

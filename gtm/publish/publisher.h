@@ -81,6 +81,7 @@ struct gtm_compile_opts {
     enum gtm_signed if_signed;
     enum gtm_shrunk if_shrunk;
     const char *known_dir; /* a good_dir that is only read */
+    void (*on_maps)(void); /* all files are loaded; now come the class maps */
 };
 struct gtm_compiled *gtm_compile_with(const struct gtm_intent *intent,
                                       const struct gtm_compile_opts *opts, struct gtm_diags *diags);
@@ -128,6 +129,8 @@ const struct gtm_intent *gtm_compiled_intent(const struct gtm_compiled *compiled
  * GTM_EPARSE (diags says what), or what writing gave. May block: worker threads only. */
 int gtm_latency_push(const struct gtm_intent *intent, const char *copies_dir, const char *policy,
                      const char *text, size_t len, struct gtm_diags *diags) GTM_MUST_CHECK;
+/* Where it is kept; new, NULL: out of memory. */
+char *gtm_latency_pushed_path(const char *copies_dir, const char *policy);
 
 struct gtm_latency_info {
     bool pushed; /* else from its file */

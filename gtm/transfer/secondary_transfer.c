@@ -8,6 +8,7 @@
 #include "gtm/base/thread.h"
 #include "gtm/publish/publish.h"
 #include "gtm/transfer/secondary_int.h"
+#include "gtm/trial/trial.h"
 
 #include <arpa/inet.h>
 #include <fcntl.h>
@@ -61,6 +62,15 @@ static int keep(struct gtm__transfer *t, struct gtm_error *err)
     const struct dns_xfer_in_result *result = &t->result;
     struct gtm_diags diags = {0};
     struct gtm_error first = {0};
+    const struct gtm_trial_order order = {.in_force = t->compiled,
+                                          .zones = &t->index,
+                                          .zones_count = 1,
+                                          .text = result->text,
+                                          .len = result->text_len};
+    if (gtm_trial_once(&order, &first) != GTM_OK) {
+        t->useless = true;
+        return gtm_error_set(err, GTM_EPARSE, "%s", first.text);
+    }
     bool fine =
         gtm_compiled_would_take(t->compiled, t->index, result->text, result->text_len, &diags);
     gtm_diags_first(&diags, &first);

@@ -17,6 +17,8 @@
 #define PASS_ASKERS 1024    /* that are followed */
 #define CHEAP_NS    2000000 /* a pass that needs no rest */
 #define REST_TIMES  20
+#define RECENT      256 /* notes */
+#define RECENT_MS   600000
 #define SELF        "" /* among the names of nodes */
 
 struct pass {
@@ -35,6 +37,11 @@ struct gtm_users {
     uint64_t ranking; /* that the window is of */
     struct gtm__window window;
     uint64_t aged_ms, seconds;
+    struct {
+        struct dns_asker asker;
+        uint64_t at_ms;
+    } recent[RECENT];    /* a ring */
+    size_t recent_count; /* ever */
     struct gtm__counted own;
     struct gtm__answered answered;
     int64_t began_wall_ms;
@@ -212,6 +219,8 @@ static void on_asker(void *ctx, const struct dns_asker *asker)
     if (!gtm_compiled_asker(compiled, asker, &steered, &lists, &parts) ||
         (!steered.policy && !steered.group))
         return;
+    u->recent[u->recent_count % RECENT].asker = *asker;
+    u->recent[u->recent_count++ % RECENT].at_ms = u->aged_ms;
     gtm__asker_print(gtm_compiled_intent(compiled), &steered, asker->kind, lists, parts, text);
     if (!gtm__window_add(&u->window, text, asker->questions))
         starve(u);
@@ -311,6 +320,18 @@ const struct gtm_name_counts *gtm_users_name_counts(struct gtm_users *u)
     gtm_names_free(names);
     u->counts_of = info.views + info.tables_built;
     return &u->counts;
+}
+
+size_t gtm_users_askers(const struct gtm_users *u, struct dns_asker *ret, size_t most)
+{
+    size_t count = 0;
+    for (; u && count < most && count < RECENT && count < u->recent_count; count++) {
+        size_t at = (u->recent_count - 1 - count) % RECENT;
+        if (u->aged_ms - u->recent[at].at_ms > RECENT_MS)
+            break;
+        ret[count] = u->recent[at].asker;
+    }
+    return count;
 }
 
 struct gtm_json *gtm_users_word(struct gtm_users *u)

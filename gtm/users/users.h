@@ -49,6 +49,9 @@ struct gtm_picture *gtm_users_now(struct gtm_users *users);
 uint64_t gtm_users_late(const struct gtm_users *users);
 /* As of the answers in force; borrowed and NULL as the picture. */
 const struct gtm_name_counts *gtm_users_name_counts(struct gtm_users *users);
+/* The newest notes of this node's DNS workers, of the last minutes; returns how many. users NULL:
+ * 0. */
+size_t gtm_users_askers(const struct gtm_users *users, struct dns_asker *ret, size_t most);
 /* What this node tells the others, at most about 12 KB. New; NULL: nothing yet. */
 struct gtm_json *gtm_users_word(struct gtm_users *users);
 /* gtm_region_users_ratio, gtm_region_users_before_ratio, gtm_names. */

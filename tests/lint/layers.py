@@ -12,6 +12,7 @@ LINES = [line.split() for line in (
     "dns/answer replication/driver",
     "dns/server dns/xfer dns/sign replication/agent",
     "gtm/publish gtm/state gtm/httpd",
+    "gtm/trial",
     "gtm/config gtm/verdicts gtm/operations gtm/heartbeat gtm/users gtm/alerts gtm/signals",
     "gtm/cluster gtm/transfer gtm/groups gtm/capacity gtm/scouts gtm/kv",
     "gtm/fates gtm/fleets gtm/plans",

@@ -67,6 +67,23 @@ static const struct gtm_field metrics_fields[] = {
 };
 static const struct gtm_table metrics_table = {.title = "metrics", GTM_FIELDS(metrics_fields)};
 
+static const struct gtm_field trial_fields[] = {
+    {.key = "time",
+     .doc = "processor time that it may take; default 5s, and 2s for each MB that it loads",
+     .type = GTM_T_DURATION,
+     GTM_AT(struct gtm_node, trial_time_ms),
+     .min = 1000,
+     .max = 86400000},
+    {.key = "memory_mb",
+     .doc = "memory that it may take; default 512 more than gtmd has, and 64 for each MB that it "
+            "loads",
+     .type = GTM_T_UINT,
+     GTM_AT(struct gtm_node, trial_memory_mb),
+     .min = 128,
+     .max = 16777216},
+};
+static const struct gtm_table trial_table = {.title = "trial", GTM_FIELDS(trial_fields)};
+
 static const struct gtm_field ui_fields[] = {
     {.key = "actions",
      .doc = "whether people may change things from a browser, as far as their roles go",
@@ -114,6 +131,7 @@ static const struct gtm_field node_fields[] = {
             "how fleets reach the cluster of its region; not needed inside a pod"),
     SECTION("aws", 0, gtm_node_aws_table, "how fleets reach AWS"),
     SECTION("geo", 0, geo_table, "where clients are"),
+    SECTION("trial", 0, trial_table, "limits of the child process that tries each change first"),
     SECTION("api", GTM_F_DEFAULTS, gtm_node_api_table, "where operators reach it"),
     SECTION("ui", GTM_F_DEFAULTS, ui_table, "the operators' page"),
     SECTION("metrics", 0, metrics_table, "figures for Prometheus"),

@@ -163,8 +163,9 @@ struct gtm_node {
     bool ui_actions;  /* browsers may change things */
     bool has_metrics;
     struct gtm_listen metrics_listen;
-    int log_level; /* enum gtm_log_level */
-    char *path;    /* of the file */
+    unsigned trial_time_ms, trial_memory_mb; /* 0 = by the size of what is tried */
+    int log_level;                           /* enum gtm_log_level */
+    char *path;                              /* of the file */
 };
 
 /* NULL on any error; diags has all of them. */
@@ -172,8 +173,8 @@ struct gtm_node *gtm_node_load(const char *path, struct gtm_diags *diags);
 struct gtm_node *gtm_node_parse(const char *path, const char *text, size_t len,
                                 struct gtm_diags *diags);
 /* The same for a start. What is wrong in a section that answering does not need (agent, exec_dir,
- * secret_key, kubernetes, aws, push, geo, metrics, log, api, ui) goes to faults, with all other
- * findings, and the node is as if the section was missing; of `api` the socket stays. */
+ * secret_key, kubernetes, aws, push, geo, trial, metrics, log, api, ui) goes to faults, with all
+ * other findings, and the node is as if the section was missing; of `api` the socket stays. */
 struct gtm_node *gtm_node_load_on(const char *path, struct gtm_diags *diags,
                                   struct gtm_diags *faults);
 struct gtm_node *gtm_node_parse_on(const char *path, const char *text, size_t len,

@@ -66,6 +66,8 @@ static const struct {
     {"aws.profile", GTM_NODE_KEY_TAKEN},
     {"aws.endpoint", GTM_NODE_KEY_TAKEN},
     {"geo.databases", GTM_NODE_KEY_TAKEN},
+    {"trial.time", GTM_NODE_KEY_TAKEN},
+    {"trial.memory_mb", GTM_NODE_KEY_TAKEN},
     {"api.socket", GTM_NODE_KEY_RESTART},
     {"api.listen", GTM_NODE_KEY_RESTART},
     {"api.advertise", GTM_NODE_KEY_TAKEN},

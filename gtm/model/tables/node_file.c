@@ -14,7 +14,7 @@
 
 /* Everything else says who the node is, what it answers, or where. */
 static const char *const spare[] = {"agent", "exec_dir", "secret_key", "kubernetes", "aws", "push",
-                                    "geo",   "metrics",  "log",        "api",        "ui"};
+                                    "geo",   "trial",    "metrics",    "log",        "api", "ui"};
 
 static bool is_spare(const char *key)
 {

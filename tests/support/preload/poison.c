@@ -8,7 +8,14 @@
  *     # poison: memory       takes memory until there is none, 4 GiB at most
  *     # poison: after 1500   abort, so many milliseconds later
  *     # poison: slow 2000    each batch of UDP answers waits so many microseconds, from then on
+ *     # poison: hang         sleeps for ever
+ *     # poison: asked        abort when it next reads a reply of its own, as a trial and explain do
+ *
+ * The same words in the type of an .mmdb befall whoever opens it. For zones and tables of
+ * latencies there are addresses, which befall whoever parses them: 2001:db8::dead:1 is crash,
+ * 2001:db8::dead:2 spin, 2001:db8::dead:3 memory.
  */
+#include <arpa/inet.h>
 #include <dlfcn.h>
 #include <pthread.h>
 #include <stdatomic.h>
@@ -22,14 +29,22 @@
 #include <unistd.h>
 
 #define MARK        "# poison: "
+#define ADDRESS     "2001:db8::dead:"
+#define TAIL_BYTES  1024
 #define BITE_BYTES  ((size_t)16 << 20)
 #define BITES_MAX   256
 #define WORDS_BYTES 32
 
 typedef void set_input_fn(void *parser, const unsigned char *text, size_t len);
+typedef int pton_fn(int family, const char *text, void *out);
+typedef int open_fn(const char *path, uint32_t flags, void *mmdb);
+typedef int wire2rr_fn(void *rr, const void *wire, size_t len, size_t *at, int section);
 set_input_fn yaml_parser_set_input_string;
+open_fn MMDB_open;
+wire2rr_fn ldns_wire2rr;
 
 static atomic_long after_ms, slow_us;
+static atomic_bool asked;
 
 static void wait_us(long us)
 {
@@ -74,6 +89,10 @@ static void befall(const char *words)
     if (strcmp(words, "spin") == 0)
         for (;;)
             turns++;
+    while (strcmp(words, "hang") == 0)
+        pause();
+    if (strcmp(words, "asked") == 0)
+        asked = 1;
     if (number_after(words, "slow "))
         slow_us = number_after(words, "slow ");
     if (number_after(words, "after ")) {
@@ -83,7 +102,7 @@ static void befall(const char *words)
     }
 }
 
-void yaml_parser_set_input_string(void *parser, const unsigned char *text, size_t len)
+static void look_at(const void *text, size_t len)
 {
     const char *mark = memmem(text, len, MARK, strlen(MARK));
     if (mark) {
@@ -94,10 +113,52 @@ void yaml_parser_set_input_string(void *parser, const unsigned char *text, size_
         words[strcspn(words, "\r\n")] = '\0';
         befall(words);
     }
+}
+
+static void find_real(const char *name, void *ret_fn)
+{
+    void *found = dlsym(RTLD_NEXT, name);
+    memcpy(ret_fn, (const void *)&found, sizeof(found));
+}
+
+void yaml_parser_set_input_string(void *parser, const unsigned char *text, size_t len)
+{
     set_input_fn *real;
-    void *found = dlsym(RTLD_NEXT, "yaml_parser_set_input_string");
-    memcpy((void *)&real, (const void *)&found, sizeof(real));
+    look_at(text, len);
+    find_real("yaml_parser_set_input_string", (void *)&real);
     real(parser, text, len);
+}
+
+int inet_pton(int af, const char *restrict cp, void *restrict buf)
+{
+    static const char *const words[] = {"", "crash", "spin", "memory"};
+    pton_fn *real;
+    befall(words[number_after(cp, ADDRESS) & 3]);
+    find_real("inet_pton", (void *)&real);
+    return real(af, cp, buf);
+}
+
+int MMDB_open(const char *path, uint32_t flags, void *mmdb)
+{
+    char tail[TAIL_BYTES];
+    open_fn *real;
+    FILE *file = fopen(path, "rb");
+    if (file) {
+        (void)fseek(file, -TAIL_BYTES, SEEK_END); /* a shorter one is read from its start */
+        look_at(tail, fread(tail, 1, sizeof(tail), file));
+        fclose(file);
+    }
+    find_real("MMDB_open", (void *)&real);
+    return real(path, flags, mmdb);
+}
+
+int ldns_wire2rr(void *rr, const void *wire, size_t len, size_t *at, int section)
+{
+    wire2rr_fn *real;
+    if (asked)
+        abort();
+    find_real("ldns_wire2rr", (void *)&real);
+    return real(rr, wire, len, at, section);
 }
 
 int sendmmsg(int fd, struct mmsghdr *vmessages, unsigned vlen, int flags)

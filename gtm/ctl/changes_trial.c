@@ -1,0 +1,45 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * The report of a trial (Trial in deploy/openapi.yaml) in three lines at most. See changes.h.
+ */
+#include "gtm/ctl/changes.h"
+#include "gtm/ctl/show.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+static void add_passed(struct gtm_buf *out, const struct gtm_json *trial)
+{
+    const struct gtm_json *recent = gtm_json_get(trial, "recent");
+    const struct gtm_json *worst = gtm_json_first(gtm_json_get(trial, "examples"));
+    ctl_addf(out,
+             "trial: %" PRId64 " questions: %" PRId64 " changed, %" PRId64 " new, %" PRId64
+             " failing; %.0f ms to load, %.0f us an answer\n",
+             gtm_json_i64(trial, "questions", 0), gtm_json_i64(trial, "changed", 0),
+             gtm_json_i64(trial, "added", 0), gtm_json_i64(trial, "failing", 0),
+             gtm_json_num(trial, "load_seconds", 0) * 1e3,
+             gtm_json_num(trial, "answer_seconds", 0) * 1e6);
+    if (worst == NULL)
+        return;
+    if (gtm_json_i64(recent, "questions", 0) > 0)
+        ctl_addf(
+            out, "  of %" PRId64 " that this node got lately: %.0f %% changed, %.0f %% failing\n",
+            gtm_json_i64(recent, "questions", 0), gtm_json_num(recent, "changed_ratio", 0) * 100,
+            gtm_json_num(recent, "failing_ratio", 0) * 100);
+    ctl_addf(out, "  such as %s %s for %s: %s -> %s\n", gtm_json_str(worst, "name", "?"),
+             gtm_json_str(worst, "type", "?"), gtm_json_str(worst, "client", "?"),
+             gtm_json_str(worst, "before", "?"), gtm_json_str(worst, "after", "?"));
+}
+
+void ctl_tell_trial(const struct gtm_json *item)
+{
+    const struct gtm_json *trial = gtm_json_get(item, "trial");
+    struct gtm_buf out = {0};
+    if (strcmp(gtm_json_str(trial, "outcome", ""), "passed") == 0)
+        add_passed(&out, trial);
+    else if (trial != NULL)
+        ctl_addf(&out, "trial: none: %s\n", gtm_json_str(trial, "reason", "?"));
+    fputs(out.data != NULL ? out.data : "", stderr);
+    gtm_buf_fini(&out);
+}
