@@ -4,6 +4,7 @@
  */
 #include "gtm/api/handlers.h"
 #include "gtm/api/objects.h"
+#include "gtm/api/orders.h"
 #include "gtm/base/assert.h"
 #include "gtm/base/mem.h"
 
@@ -208,8 +209,10 @@ void gtm_api_post_health_check(struct gtm_api_req *req)
     if (!gtm_api_query_dry_run(req, &dry_run) || !gtm_api_if_match(req))
         return;
     struct gtm_json *body = gtm_api_body_object(req, "pool endpoint");
-    if (!body)
+    if (!body || !gtm_api_has_type(req, body, "endpoint", GTM_JSON_STRING)) {
+        gtm_json_free(body);
         return;
+    }
     const char *pool_name = gtm_json_str(body, "pool", "");
     const char *name = gtm_json_str(body, "endpoint", NULL);
     int pool = gtm_intent_pool(d->now->intent, pool_name);
@@ -329,8 +332,10 @@ void gtm_api_post_health_push(struct gtm_api_req *req)
         return;
     struct gtm_json *body = gtm_api_body_object(
         req, "pool endpoint monitor status text load connections latency_ms requests_per_s");
-    if (!body)
+    if (!body || !gtm_api_has_type(req, body, "monitor", GTM_JSON_STRING)) {
+        gtm_json_free(body);
         return;
+    }
     const char *pool_name = gtm_json_str(body, "pool", "");
     const char *name = gtm_json_str(body, "endpoint", "");
     int pool = gtm_intent_pool(d->now->intent, pool_name);

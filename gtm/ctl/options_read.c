@@ -86,9 +86,22 @@ struct scan {
     const char *words[WORDS_MAX];
     int count;
     uint64_t bits;
-    uint64_t takes; /* what the noun's commands take, to tell -f from -f */
+    const char *empty; /* an option that selects something, and was given no text */
+    uint64_t takes;    /* what the noun's commands take, to tell -f from -f */
     bool help;
 };
+
+/* Words for people, and a list that says "none". */
+static bool may_be_empty(const char *option)
+{
+    static const char *const words[] = {"--reason", "--text",   "--owner",
+                                        "--due",    "--repeat", "--override-rule"};
+
+    for (size_t i = 0; i < sizeof(words) / sizeof(words[0]); i++)
+        if (strcmp(option, words[i]) == 0)
+            return true;
+    return false;
+}
 
 static bool set_value(struct ctl *ctl, struct scan *s, const struct option *o, const char *value)
 {
@@ -102,6 +115,8 @@ static bool set_value(struct ctl *ctl, struct scan *s, const struct option *o, c
         return true;
     case TEXT:
         *(const char **)at = value;
+        if (value[0] == 0 && !may_be_empty(o->row.word))
+            s->empty = o->row.word;
         return true;
     case TIME:
     case OPTIONAL_TIME:
@@ -252,6 +267,32 @@ static int check_taken(const struct ctl_command *c, const struct ctl *ctl, const
     return CTL_OK;
 }
 
+/* Whether the last argument of a command is a TEXT or a VALUE, which selects nothing. */
+static bool ends_in_text(const struct ctl_command *c)
+{
+    const char *last = strrchr(c->args, ' ');
+
+    return last != NULL && (strstr(last, "TEXT") != NULL || strcmp(last, " [VALUE]") == 0);
+}
+
+/* What an unset variable of a shell leaves must not pass for left out, which often means all. Every
+ * command that changes something takes --dry-run. */
+static int check_empty(const struct ctl_command *c, const struct ctl *ctl, const struct scan *s)
+{
+    char text[CTL_COMMAND_TEXT_BYTES];
+    const char *empty = s->empty;
+
+    for (int i = 0; i < ctl->argc && i < c->max_args - ends_in_text(c); i++)
+        if (ctl->argv[i][0] == 0)
+            empty = "an argument";
+    if (empty == NULL || (c->options & CTL_OPT_DRY_RUN) == 0)
+        return CTL_OK;
+    ctl_error("%s is empty (a variable that is not set?), and that never means all or any; usage: "
+              "gtmctl %s",
+              empty, ctl_command_text(c, text));
+    return CTL_USAGE;
+}
+
 static bool want_colour(const struct ctl *ctl)
 {
     const char *no_colour = getenv("NO_COLOR"), *term = getenv("TERM");
@@ -326,6 +367,8 @@ const struct ctl_command *ctl_parse(struct ctl *ctl, int argc, char **argv, int 
     memcpy(ctl->argv, s.words + used, (size_t)ctl->argc * sizeof(ctl->argv[0]));
     ctl->colour = want_colour(ctl);
     *ret_exit = check_taken(c, ctl, &s);
+    if (*ret_exit == CTL_OK)
+        *ret_exit = check_empty(c, ctl, &s);
     if (*ret_exit == CTL_OK)
         *ret_exit = read_domains(ctl);
     if (*ret_exit == CTL_OK)

@@ -130,8 +130,8 @@ bool gtm_api_if_match(struct gtm_api_req *req);
 const char *gtm_api_header(const struct gtm_api_req *req, const char *name);
 /* The body's bytes (not NUL-terminated); NULL when empty or out of memory. */
 const char *gtm_api_body(struct gtm_api_req *req, size_t *ret_len);
-/* The body as a JSON object with no other members than the space-separated `allowed`; NULL: it is
- * not, and 400 or 415 was answered. Caller frees. */
+/* The body as a JSON object with no other members than the space-separated `allowed`, of which none
+ * that selects something is empty; NULL: it is not, and 400 or 415 was answered. Caller frees. */
 struct gtm_json *gtm_api_body_object(struct gtm_api_req *req, const char *allowed);
 /* The media type without parameters, lower case is up to the client; NULL when absent. */
 const char *gtm_api_content_type(const struct gtm_api_req *req);

@@ -12,7 +12,30 @@
 #include <string.h>
 #include <strings.h>
 
+/* Members and parameters that select nothing, so that they may be empty: words for people, and
+ * lists that say "none", and a secret that is only wrong then. Any other would pass for left out,
+ * which often means all. */
+#define MAY_BE_EMPTY "reason text owner due repeat override_rules with link"
+
+static void refuse_empty(struct gtm_api_req *req, const char *name)
+{
+    gtm_api_problem(req, 400, "badrequest",
+                    "'%.100s' is empty, and that never means all or any: give it a value, or leave "
+                    "it out. Nothing was changed",
+                    name);
+}
+
 /* --- dispatch --- */
+
+/* The first empty query parameter of a request that changes something, or NULL. */
+static const char *empty_parameter(const struct gtm_api_req *req)
+{
+    const struct gtm_api_params *query = &req->target.query;
+    for (size_t i = 0; req->route && req->route->method != GTM_API_GET && i < query->count; i++)
+        if (!query->items[i].value[0] && !gtm_api_list_has(MAY_BE_EMPTY, query->items[i].name))
+            return query->items[i].name;
+    return NULL;
+}
 
 size_t gtm_api__body_max(const struct gtm_api_route *route)
 {
@@ -91,6 +114,8 @@ void gtm_api__dispatch(struct gtm_api_listener *listener, struct evhttp_request 
         gtm_api_problem(req, 400, "badrequest",
                         "unknown query parameter '%.100s'; this path takes %s", unknown,
                         match.route->query ? match.route->query : "none");
+    else if (empty_parameter(req))
+        refuse_empty(req, empty_parameter(req));
     else if (evbuffer_get_length(evhttp_request_get_input_buffer(http)) >
              gtm_api__body_max(match.route))
         gtm_api_problem(req, 413, "toolarge", "the body may have %zu bytes",
@@ -202,6 +227,14 @@ static bool is_json_type(const char *type)
     return !type || (!strncasecmp(type, json, n) && (!type[n] || type[n] == ';' || type[n] == ' '));
 }
 
+static bool is_empty(const struct gtm_json *value)
+{
+    enum gtm_json_type type = gtm_json_type(value);
+    const char *text = gtm_json_as_str(value);
+    return text ? !text[0]
+                : (type == GTM_JSON_ARRAY || type == GTM_JSON_OBJECT) && !gtm_json_first(value);
+}
+
 struct gtm_json *gtm_api_body_object(struct gtm_api_req *req, const char *allowed)
 {
     if (!is_json_type(gtm_api_content_type(req))) {
@@ -223,10 +256,13 @@ struct gtm_json *gtm_api_body_object(struct gtm_api_req *req, const char *allowe
         return NULL;
     }
     for (struct gtm_json *m = gtm_json_first(root); m; m = gtm_json_next(m)) {
-        if (gtm_api_list_has(allowed, gtm_json_key(m)))
+        if (!gtm_api_list_has(allowed, gtm_json_key(m)))
+            gtm_api_problem(req, 400, "badrequest", "unknown member '%.100s'; the body takes %s",
+                            gtm_json_key(m), allowed);
+        else if (is_empty(m) && !gtm_api_list_has(MAY_BE_EMPTY, gtm_json_key(m)))
+            refuse_empty(req, gtm_json_key(m));
+        else
             continue;
-        gtm_api_problem(req, 400, "badrequest", "unknown member '%.100s'; the body takes %s",
-                        gtm_json_key(m), allowed);
         gtm_json_free(root);
         return NULL;
     }

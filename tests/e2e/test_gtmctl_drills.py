@@ -59,9 +59,9 @@ def test_before_the_first_run(ctl):
     assert {s["drill"] for s in slots if s["held_why"]} == {"frozen"} and len(slots) >= 3
     assert "freeze" in ctl("drill", "calendar", "--days", "366").out and "freeze" in ctl("drill", "list").out
     for args, code, says in (
-            (["run"], 2, "name a drill: look, weekly, frozen"), (["run", ""], 2, "name a drill"), (["run", "nope"], 4, "no drill 'nope'"),
+            (["run"], 2, "name a drill: look, weekly, frozen"), (["run", ""], 2, "is empty"), (["run", "nope"], 4, "no drill 'nope'"),
             (["run", "weekly"], 2, "--yes"), (["run", "weekly", "--yes", "--region", "mars"], 4, "no region 'mars'"),
-            (["run", "weekly", "--yes", "--region", ""], 2, "region must be"), (["abort"], 5, "no drill runs"), (["abort", ""], 2, "drill must be"),
+            (["run", "weekly", "--yes", "--region", ""], 2, "--region is empty"), (["abort"], 5, "no drill runs"), (["abort", ""], 2, "is empty"),
             (["report"], 4, "no drill has run yet"), (["report", "look"], 4, "has not run yet"), (["list", "-o", "md"], 2, "only reports"),
             (["report", "20261215-100000-9f3a1c"], 4, "no report"), (["sign", "nope"], 4, "no drill or report")):
         done = ctl("drill", *args)

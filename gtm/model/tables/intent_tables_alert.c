@@ -103,7 +103,18 @@ static const struct gtm_field match_fields[] = {
     TEXT("subject", 0, 255, "only problems of this subject, such as pool/www or group/*",
          ROUTE(subject)),
 };
-static const struct gtm_table match_table = {.title = "match", GTM_FIELDS(match_fields)};
+
+static void check_match(struct gtm_parse *p, const struct gtm_yaml_node *node, void *obj)
+{
+    (void)obj;
+    if (node->count == 0)
+        gtm_parse_late_error_at(p, (struct gtm_srcpos){node->line, node->col},
+                                "'match' needs a condition, since an empty one never means all: "
+                                "leave it out to be told of every problem");
+}
+
+static const struct gtm_table match_table = {
+    .title = "match", GTM_FIELDS(match_fields), .check = check_match};
 static const struct gtm_field escalate_item = {
     .type = GTM_T_DURATION, .size = sizeof(uint64_t), .min = 1000, .max = 7 * DAY};
 
