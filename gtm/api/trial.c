@@ -55,7 +55,7 @@ void gtm_api_trial_begin(struct gtm_api_req *req, const struct gtm_api_trial *tr
     const char *name = gtm_api_path(req, "group");
     char key[REPL_KEY_BYTES], spec_key[REPL_KEY_BYTES], own_key[REPL_KEY_BYTES],
         secret_key[REPL_KEY_BYTES];
-    struct gtm_store_entry own;
+    struct gtm_store_entry own, last;
     if (!gtm_api_may_try(req))
         return;
     if (!trial->spec) {
@@ -66,17 +66,20 @@ void gtm_api_trial_begin(struct gtm_api_req *req, const struct gtm_api_trial *tr
         answer_begun(req, 0);
         return;
     }
-    const struct gtm_store_change changes[] = {{.key = repl_key(name, "trial", NULL, key),
+    struct gtm_store *store = gtm_api_parts(req)->store;
+    if (gtm_store_get(store, repl_key(name, "trial", NULL, key), &last))
+        last.revision = GTM_STORE_ABSENT;
+    /* lint: late — only over the trial that was seen, and while the group is not applied. */
+    const struct gtm_store_change changes[] = {{.key = key,
                                                 .value = trial->spec,
                                                 .value_len = strlen(trial->spec),
-                                                .expect = GTM_STORE_ANY},
+                                                .expect = last.revision},
                                                {.kind = GTM_STORE_CHECK,
                                                 .key = repl_key(name, "spec", NULL, spec_key),
                                                 .expect = GTM_STORE_ABSENT},
                                                {.kind = GTM_STORE_DELETE,
                                                 .key = repl_key(name, "secret", NULL, secret_key),
                                                 .expect = GTM_STORE_ANY}};
-    struct gtm_store *store = gtm_api_parts(req)->store;
     /* A password that only an earlier trial has made would bind the agents to their keys of then.
      */
     bool in_use = gtm_store_get(store, repl_key(name, "own", NULL, own_key), &own) == GTM_OK;

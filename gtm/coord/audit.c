@@ -5,13 +5,15 @@
  */
 #include "gtm/coord/audit.h"
 
+#include "gtm/base/clock.h"
 #include "gtm/base/mem.h"
 #include "gtm/coord/commit.h"
 
 #include <stdio.h>
 #include <string.h>
 
-#define TRIES_MAX 50 /* each lost one means that somebody else's entry was written */
+#define TRIES_MAX 50     /* each lost one means that somebody else's entry was written */
+#define WAIT_MS   60000u /* for its turn; a node that was frozen does not say it later */
 #define OWN_MAX   (GTM_STORE_CHANGES_MAX - 4)
 #define PRUNE_MAX 100 /* entries in one commit of the leader */
 #define FILE_DROP 2   /* with one commit of a standalone store */
@@ -22,6 +24,7 @@ struct coord__audit {
     struct gtm_json *entry;    /* all but v, seq, prev and hash */
     struct coord__commit *own; /* the caller's changes, and whom to tell */
     int64_t head_revision;     /* that the present try rests on */
+    uint64_t until_ms;         /* monotonic: no try begins after it */
     unsigned tries;
 };
 
@@ -81,6 +84,9 @@ static void on_done(void *arg, const struct gtm_store_result *result);
 static int try_commit(struct coord__audit *a, struct gtm_error *err)
 {
     struct gtm_audit_head head;
+    if (gtm_mono_ms(gtm_clock_system()) > a->until_ms)
+        return gtm_error_set(err, GTM_ETIMEOUT,
+                             "it has waited too long for its turn; nothing was changed");
     int rc = gtm_audit_read_head(a->store, &head, &a->head_revision, err);
     if (rc != GTM_OK)
         return rc;
@@ -179,6 +185,7 @@ int gtm_audit_commit(struct gtm_store *store, const struct gtm_audit_entry *entr
     if (!a)
         return GTM_ENOMEM;
     a->store = store;
+    a->until_ms = gtm_mono_ms(gtm_clock_system()) + WAIT_MS;
     a->entry = gtm_audit_entry_json(entry);
     a->own = coord__commit_copy(changes, count, done, arg);
     int rc = a->entry && a->own ? GTM_OK : GTM_ENOMEM;

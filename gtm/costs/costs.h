@@ -23,6 +23,7 @@ struct gtm_costs_opts {
     const struct gtm_in_force *now;
     struct gtm_store *store;
     struct gtm_fleets *fleets;
+    struct gtm_lead lead;
 };
 struct gtm_costs *gtm_costs_new(const struct gtm_costs_opts *opts); /* NULL: no memory */
 void gtm_costs_free(struct gtm_costs *costs);      /* before gtm_fleets; NULL is fine */

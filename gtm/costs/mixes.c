@@ -91,11 +91,13 @@ static int forget_one(void *arg, const struct gtm_store_entry *entry)
     int fleet =
         gtm_intent_find(costs->book.intent, GTM_REF_FLEET, entry->key + strlen(COSTS_KEY_PREFIX));
     const struct policy_prices *prices = fleet >= 0 ? costs->book.fleets[fleet].prices : NULL;
-    struct gtm_store_change change = {
-        .kind = GTM_STORE_DELETE, .key = entry->key, .expect = entry->revision};
-    return prices && policy_prices_mixed(prices)
-               ? 0
-               : gtm_store_commit(costs->opts.store, &change, 1, NULL, NULL);
+    struct gtm_store_change changes[2] = {
+        {.kind = GTM_STORE_DELETE, .key = entry->key, .expect = entry->revision}};
+    if (prices && policy_prices_mixed(prices))
+        return 0;
+    /* A fleet that is back has its mix again, unchanged: the revision alone would not tell. */
+    int rc = costs->opts.lead.guard(costs->opts.lead.ctx, &changes[1]);
+    return rc ? rc : gtm_store_commit(costs->opts.store, changes, 2, NULL, NULL);
 }
 
 /* ---- the problem of this moment ---- */

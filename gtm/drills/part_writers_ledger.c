@@ -114,15 +114,16 @@ static bool withdraw(struct writers__turn *t, const char *key)
     struct gtm_store_entry entry;
     struct leftovers l = {0};
     char prefix[REPL_KEY_BYTES];
-    if (!gtm_store_get(store, key, &entry))
-        l.changes[l.count++] = (struct gtm_store_change){
-            .kind = GTM_STORE_DELETE, .key = key, .expect = entry.revision};
+    bool stands = !gtm_store_get(store, key, &entry);
+    l.changes[l.count++] = (struct gtm_store_change){
+        .kind = GTM_STORE_DELETE, .key = key, .expect = stands ? entry.revision : GTM_STORE_ABSENT};
     if (gtm_store_list(store, repl_key(t->w.group, "member", "", prefix), take_tally, &l))
         return false;
-    if (l.count)
-        drills__sent(t->run, gtm_store_commit(store, l.changes, l.count, drills__committed,
-                                              drills__pending(t->run)));
-    return !l.count;
+    if (!stands && l.count == 1)
+        return true;
+    drills__sent(t->run, gtm_store_commit(store, l.changes, l.count, drills__committed,
+                                          drills__pending(t->run)));
+    return false;
 }
 
 bool writers__order(struct writers__turn *t)

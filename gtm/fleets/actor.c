@@ -15,6 +15,7 @@
 
 #define LOOK_MS       1000 /* while replicas are awaited */
 #define LOOK_IDLE_MS  5000
+#define OVERDUE_MS    30000 /* a look is: this node was frozen, or another has acted */
 #define OPEN_AGAIN_MS 10000
 #define OUTSIDER_MS   3000 /* for which the region's own nodes come first */
 #define BACK_OFF_MS   UINT64_C(1000)
@@ -184,7 +185,9 @@ static void work(struct fleets__actor *a, const struct policy_survey *survey)
         call(a, FLEETS_CHECKS);
         return;
     }
-    if (a->has_seen && order(a, survey, may_call))
+    /* Else a step up from the floor of long ago may be a fall from that of now. */
+    bool outdated = may_call && !a->looks.count && now_ms > a->look_ms + OVERDUE_MS;
+    if (a->has_seen && !outdated && order(a, survey, may_call))
         return;
     if (may_call && now_ms >= a->look_ms && now_ms >= a->looks.next_ms)
         call(a, FLEETS_LOOKS);

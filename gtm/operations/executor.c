@@ -29,6 +29,8 @@ struct charge {
     struct gtm_vantage *vantage;
     bool committing, sighting; /* a commit of either kind is under way */
     uint64_t due_ms;           /* since when another node's operation could go on; 0 = it cannot */
+    bool sighting_lost;        /* the last one met another revision … */
+    int64_t sighted_over;      /* … than this */
     int64_t op_revision;
     uint64_t op_heard_ms;
     char text[REPL_TEXT_BYTES]; /* of the commit under way */
@@ -73,7 +75,8 @@ static void on_sighted(void *arg, const struct gtm_store_result *result)
 {
     struct charge *charge = arg;
     charge->sighting = false;
-    if (result->code)
+    charge->sighting_lost = result->code == GTM_ECONFLICT;
+    if (result->code && !charge->sighting_lost)
         failed(charge, result->err->text);
 }
 
@@ -85,10 +88,17 @@ static void sight(struct charge *charge, const struct repl_view *view)
     if (!gtm_vantage_look(charge->vantage, view, &seen) || charge->sighting)
         return;
     char *text = repl_sighting_print(&seen);
-    const struct gtm_store_change put = {.key = repl_key(charge->name, "seen", x->region, key),
+    struct gtm_store_entry before;
+    if (gtm_store_get(x->store, repl_key(charge->name, "seen", x->region, key), &before))
+        before.revision = GTM_STORE_ABSENT;
+    /* lint: late — a vote counts from its arrival, so it goes only over what was seen. What the
+     * copy does not show is no JSON, and is written over. */
+    bool junk = charge->sighting_lost && charge->sighted_over == before.revision;
+    charge->sighted_over = before.revision;
+    const struct gtm_store_change put = {.key = key,
                                          .value = text,
                                          .value_len = text ? strlen(text) : 0,
-                                         .expect = GTM_STORE_ANY};
+                                         .expect = junk ? GTM_STORE_ANY : before.revision};
     int rc = text ? gtm_store_commit(x->store, &put, 1, on_sighted, charge) : GTM_ENOMEM;
     gtm_free(text);
     charge->sighting = rc == GTM_OK;

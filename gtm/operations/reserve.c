@@ -50,13 +50,14 @@ int gtm_reserve_commit(struct gtm_store *store, const struct gtm_reserve_write *
     struct gtm_store_change changes[2] = {{.kind = text ? GTM_STORE_PUT : GTM_STORE_DELETE,
                                            .key = key,
                                            .value = text,
-                                           .value_len = text ? strlen(text) : 0,
-                                           .expect = GTM_STORE_ANY}};
+                                           .value_len = text ? strlen(text) : 0}};
+    struct gtm_store_entry seen;
     if (write->op && !text)
         return GTM_ENOMEM;
     if (write->only_if)
         changes[1] = *write->only_if;
     snprintf(key, sizeof(key), GTM_RESERVE_PREFIX "%s", write->region);
+    changes[0].expect = gtm_store_get(store, key, &seen) ? GTM_STORE_ABSENT : seen.revision;
     int rc = gtm_store_commit(store, changes, write->only_if ? 2 : 1, done, arg);
     gtm_free(text);
     return rc;

@@ -148,9 +148,12 @@ void plans__handle_renew(const struct plans__run *r)
         return;
     h->renewed_ms = gtm_boot_ms();
     snprintf(text, sizeof(text), "{\"v\":1,\"operation\":\"%s\"}", r->op.id);
-    const struct gtm_store_change put = {GTM_STORE_PUT, ALIVE_KEY,     text,
-                                         strlen(text),  GTM_STORE_ANY, false};
-    int rc = gtm_store_commit(r->room->opts.store, &put, 1, NULL, NULL);
+    /* lint: late — the leader's guard: one that is gone must not prolong a fault. */
+    struct gtm_store_change changes[2] = {
+        {GTM_STORE_PUT, ALIVE_KEY, text, strlen(text), GTM_STORE_ANY, false}};
+    if (r->room->opts.lead.guard(r->room->opts.lead.ctx, &changes[1]))
+        return;
+    int rc = gtm_store_commit(r->room->opts.store, changes, 2, NULL, NULL);
     if (rc)
         plans__failed(r->room, gtm_err_text(rc));
 }

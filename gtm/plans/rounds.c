@@ -57,9 +57,12 @@ static void on_written(void *arg, const struct gtm_store_result *result)
                                                                 : gtm_err_text(result->code));
 }
 
-static void write_all(struct gtm_plans *room, const struct gtm_store_change *changes, size_t count)
+/* As the leader. changes has room for one more. */
+static void write_all(struct gtm_plans *room, struct gtm_store_change *changes, size_t count)
 {
-    int rc = gtm_store_commit(room->opts.store, changes, count, on_written, room);
+    if (room->opts.lead.guard(room->opts.lead.ctx, &changes[count]))
+        return;
+    int rc = gtm_store_commit(room->opts.store, changes, count + 1, on_written, room);
     room->writing = !rc;
     if (rc)
         plans__failed(room, gtm_err_text(rc));
@@ -77,12 +80,11 @@ static void store_round(struct gtm_plans *room, const char *name, const struct r
     gtm_json_add_i64(seen, "at_ms", plans__wall_ms(room));
     gtm_json_add_i64(seen, "since_ms", since_ms);
     char *text = gtm_json_print(seen, false);
+    /* lint: late — write_all adds the leader's guard. */
+    struct gtm_store_change changes[2] = {{GTM_STORE_PUT, plans__key(PLANS_SEEN_PREFIX, name, key),
+                                           text, text ? strlen(text) : 0, GTM_STORE_ANY, false}};
     if (text)
-        write_all(room,
-                  &(struct gtm_store_change){GTM_STORE_PUT,
-                                             plans__key(PLANS_SEEN_PREFIX, name, key), text,
-                                             strlen(text), GTM_STORE_ANY, false},
-                  1);
+        write_all(room, changes, 1);
     gtm_free(text);
     gtm_json_free(seen);
 }
@@ -168,7 +170,7 @@ static struct round *due_round(struct gtm_plans *room, const struct gtm_json *pl
 struct sweeping {
     const struct gtm_plans *room;
     size_t count;
-    struct gtm_store_change changes[SWEEP_MAX];
+    struct gtm_store_change changes[SWEEP_MAX + 1];
 };
 
 static int sweep_key(void *arg, const struct gtm_store_entry *entry)

@@ -89,7 +89,7 @@ static int on_old(void *arg, const struct gtm_store_entry *entry)
     struct sweep *s = arg;
     if (!s->keep[0] || strncmp(entry->key, s->keep, strlen(s->keep)) != 0)
         s->changes[s->count++] = (struct gtm_store_change){
-            .kind = GTM_STORE_DELETE, .key = entry->key, .expect = GTM_STORE_ANY};
+            .kind = GTM_STORE_DELETE, .key = entry->key, .expect = entry->revision};
     return s->count == SCOUTS_WORDS_MAX;
 }
 

@@ -3,14 +3,17 @@
  * Pushed numbers: signal/<name> and signal/<name>/<region> hold {"value", "at_ms"}.
  */
 #include "gtm/base/log.h"
+#include "gtm/base/mem.h"
 #include "gtm/signals/signals_int.h"
 
 #include <stdio.h>
+#include <string.h>
 
 #define PREFIX    "signal/"
 #define KEY_BYTES (sizeof(PREFIX) + (size_t)2 * GTM_NAME_MAX + 1)
 #define KEPT_MS   INT64_C(172800000) /* twice the longest max_age */
 #define SWEPT_MAX 64
+#define AGAIN_MS  10000u
 
 static const char *key_of(const struct gtm_intent *intent, const struct gtm_signal *signal,
                           int region, char out[KEY_BYTES])
@@ -18,20 +21,6 @@ static const char *key_of(const struct gtm_intent *intent, const struct gtm_sign
     snprintf(out, KEY_BYTES, PREFIX "%s%s%s", signal->name, region < 0 ? "" : "/",
              region < 0 ? "" : intent->regions[region].name);
     return out;
-}
-
-int gtm_signals_push(struct gtm_signals *signals, size_t signal, int region, double value,
-                     gtm_store_done_fn *done, void *arg)
-{
-    const struct gtm_intent *intent = signals->opts.now->intent;
-    char key[KEY_BYTES], text[96];
-    int len = snprintf(text, sizeof(text), "{\"value\":%.17g,\"at_ms\":%lld}", value,
-                       (long long)gtm_wall_ms(signals->opts.clock));
-    struct gtm_store_change put = {.key = key_of(intent, &intent->signals[signal], region, key),
-                                   .value = text,
-                                   .value_len = (size_t)len,
-                                   .expect = GTM_STORE_ANY};
-    return gtm_store_commit(signals->opts.store, &put, 1, done, arg);
 }
 
 static struct signals__number read_entry(const struct gtm_store_entry *entry)
@@ -47,6 +36,68 @@ static struct signals__number read_entry(const struct gtm_store_entry *entry)
         n.at_ms = 0;
     }
     return n;
+}
+
+/* A number on its way. It is written only over what this node has seen, so that one which arrives
+ * late replaces no newer one. */
+struct push {
+    struct gtm_store *store;
+    char key[KEY_BYTES], text[96];
+    int64_t at_ms, expect;
+    uint64_t until_ms; /* monotonic: so long it is tried again */
+    gtm_store_done_fn *done;
+    void *arg;
+};
+
+static void on_pushed(void *arg, const struct gtm_store_result *result);
+
+static int send_push(struct push *p)
+{
+    const struct gtm_store_change put = {
+        .key = p->key, .value = p->text, .value_len = strlen(p->text), .expect = p->expect};
+    return gtm_store_commit(p->store, &put, 1, on_pushed, p);
+}
+
+static void on_pushed(void *arg, const struct gtm_store_result *result)
+{
+    struct push *p = arg;
+    struct gtm_store_result outcome = *result;
+    struct gtm_store_entry entry = {.revision = GTM_STORE_ABSENT};
+    bool there = gtm_store_get(p->store, p->key, &entry) == GTM_OK;
+    if (result->code == GTM_ECONFLICT && there && entry.revision != p->expect &&
+        read_entry(&entry).at_ms > p->at_ms) {
+        outcome.code = GTM_OK; /* as if this one had come first */
+    } else if (result->code == GTM_ECONFLICT && gtm_mono_ms(gtm_clock_system()) < p->until_ms) {
+        /* lint: late — what the copy does not show is no JSON, and is written over. */
+        p->expect = entry.revision == p->expect ? GTM_STORE_ANY : entry.revision;
+        if (send_push(p) == GTM_OK)
+            return;
+    }
+    p->done(p->arg, &outcome);
+    gtm_free(p);
+}
+
+int gtm_signals_push(struct gtm_signals *signals, size_t signal, int region, double value,
+                     gtm_store_done_fn *done, void *arg)
+{
+    const struct gtm_intent *intent = signals->opts.now->intent;
+    struct gtm_store_entry entry;
+    struct push *p = gtm_malloc(sizeof(*p));
+    if (!p)
+        return GTM_ENOMEM;
+    *p = (struct push){.store = signals->opts.store,
+                       .at_ms = gtm_wall_ms(signals->opts.clock),
+                       .until_ms = gtm_mono_ms(gtm_clock_system()) + AGAIN_MS,
+                       .done = done,
+                       .arg = arg};
+    key_of(intent, &intent->signals[signal], region, p->key);
+    snprintf(p->text, sizeof(p->text), "{\"value\":%.17g,\"at_ms\":%lld}", value,
+             (long long)p->at_ms);
+    p->expect = gtm_store_get(p->store, p->key, &entry) ? GTM_STORE_ABSENT : entry.revision;
+    int rc = send_push(p);
+    if (rc)
+        gtm_free(p);
+    return rc;
 }
 
 void signals__pushed(struct signals__one *one, int region)

@@ -55,7 +55,8 @@ unsigned gtm_signals_read_worst(struct gtm_signals *signals, size_t signal, bool
  * New. */
 struct gtm_json *gtm_signals_list(struct gtm_signals *signals, int signal);
 
-/* For a signal without `prometheus`; value is finite and not negative. As gtm_store_commit. */
+/* For a signal without `prometheus`; value is finite and not negative. As gtm_store_commit, but
+ * done must be given. Of two that cross, the younger stands, and both succeed. */
 int gtm_signals_push(struct gtm_signals *signals, size_t signal, int region, double value,
                      gtm_store_done_fn *done, void *arg) GTM_MUST_CHECK;
 

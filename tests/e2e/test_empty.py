@@ -29,7 +29,8 @@ STEADY = ("override/", "intent/", "head/audit", "operation/", "signal/", "resume
 def intent(url):
     members = ", ".join(f'{{name: pg-{r[:2]}, region: {r}, addresses: [{address(31 + i)}], dsn: "host={address(31 + i)} port=15432"}}'
                         for i, r in enumerate(("us-east", "eu-west", "ap-south")))
-    return cluster(extra=DRILLS + f"""groups: [{{name: orders, driver: postgresql, mode: synchronous, failover: {{mode: manual}}, members: [{members}]}}]
+    return cluster(extra=DRILLS + f"""
+groups: [{{name: orders, driver: postgresql, mode: synchronous, failover: {{mode: manual}}, members: [{members}]}}]
 rules: [{{name: freeze, kind: gate, switch: freeze, allow: "off"}}]
 signals: [{{name: queue}}]
 fleets: [{{name: www, pool: www}}]

@@ -124,6 +124,19 @@ static void ranges_and_flags(void **state)
     etcd_client_close(&c);
 }
 
+static void an_empty_prefix_deletes_nothing(void **state)
+{
+    struct etcd_client c;
+    uint8_t end[1];
+    open_client(&c);
+    struct etcdc_buf none = etcdc_str(""), all = etcdc_prefix_end(none, end);
+    assert_int_equal(etcdc_delete(c.etcdc, none, all, 0, etcd_client_done, &c), ETCDC_E_ARG);
+    struct etcdc_txn *txn = etcdc_txn_new();
+    etcdc_txn_delete(txn, false, none, all);
+    assert_int_equal(etcdc_commit(c.etcdc, txn, 0, etcd_client_done, &c), ETCDC_E_ARG);
+    etcd_client_close(&c);
+}
+
 static void transactions(void **state)
 {
     struct etcd_client c;
@@ -308,10 +321,16 @@ static void the_status_of_a_member(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(put_get_delete),   cmocka_unit_test(any_octets),
-        cmocka_unit_test(ranges_and_flags), cmocka_unit_test(transactions),
-        cmocka_unit_test(limits),           cmocka_unit_test(leases),
-        cmocka_unit_test(compaction),       cmocka_unit_test(the_status_of_a_member),
+        cmocka_unit_test(put_get_delete),
+        cmocka_unit_test(any_octets),
+        cmocka_unit_test(ranges_and_flags),
+        cmocka_unit_test(transactions),
+        cmocka_unit_test(an_empty_prefix_deletes_nothing),
+        cmocka_unit_test(transactions),
+        cmocka_unit_test(limits),
+        cmocka_unit_test(leases),
+        cmocka_unit_test(compaction),
+        cmocka_unit_test(the_status_of_a_member),
     };
     return cmocka_run_group_tests(tests, set_up, tear_down);
 }

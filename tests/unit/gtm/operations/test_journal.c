@@ -3,6 +3,7 @@
  * Operations in a real store: one at a time for a subject, one writer for a revision.
  */
 #include "gtm/operations/journal.h"
+#include "gtm/operations/reserve.h"
 
 #include "tests/unit/gtm/coord/store_fixture.h"
 
@@ -126,6 +127,21 @@ static void the_oldest_that_have_ended_are_pruned(void **state)
     assert_int_equal(get("0101"), 0);
 }
 
+/* The newer one is on its way, and not yet seen, when the older one is made. */
+static void a_late_reservation_does_not_shorten_a_newer_one(void **state)
+{
+    const int64_t now_ms = 1795276800000;
+    struct gtm_reserve_write write = {"eu", make("a", GTM_OPERATION_RUNNING), now_ms, NULL};
+    struct outcome newer = {0}, late = {.stop = true};
+    assert_int_equal(gtm_reserve_commit(store, &write, done, &newer), 0);
+    write.now_ms -= 86400000;
+    assert_int_equal(gtm_reserve_commit(store, &write, done, &late), 0);
+    assert_int_equal(gtm_loop_run(loop), 0);
+    assert_int_equal(newer.code, 0);
+    assert_true(gtm_reserve_get(store, "eu", now_ms).stands);
+    assert_int_equal(late.code, GTM_ECONFLICT);
+}
+
 #define TEST(f) cmocka_unit_test_setup_teardown(f, setup, teardown)
 
 int main(void)
@@ -137,6 +153,7 @@ int main(void)
         TEST(all_goes_in_one_commit_or_nothing),
         TEST(damage_is_told_and_frees_no_subject),
         TEST(the_oldest_that_have_ended_are_pruned),
+        TEST(a_late_reservation_does_not_shorten_a_newer_one),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
