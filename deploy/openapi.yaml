@@ -713,15 +713,25 @@ paths:
       summary: "The revision of the intent that is wanted in the cluster, and what is served here"
       responses: {"200": {$ref: "#/components/responses/IntentRevision"}, "422": {$ref: "#/components/responses/Problem"}}
     post:
-      summary: "Apply an intent: it is checked as a node would load it, then put in force everywhere with one guarded transaction; 409 when expect_rev is not the present revision, 422 blocked for a mass delete"
-      parameters: [{$ref: "#/components/parameters/dryRun"}, {name: limit, in: query, description: "the most objects, and lines of a file, that diff tells; default 500 and 10", schema: {type: integer, minimum: 1, maximum: 100000}}]
+      summary: "Apply an intent: it is checked as a node would load it, tried on one node and one region, then put in force everywhere; 202 while it is on its way after nine minutes; 409 when expect_rev is not the present revision or another is on its way, 422 blocked for a mass delete, 422 takenback"
+      parameters: [{$ref: "#/components/parameters/dryRun"}, {$ref: "#/components/parameters/now"}, {$ref: "#/components/parameters/follow"}, {name: limit, in: query, description: "the most objects, and lines of a file, that diff tells; default 500 and 10", schema: {type: integer, minimum: 1, maximum: 100000}}]
       requestBody: {required: true, description: at most 64 MiB, content: {application/json: {schema: {$ref: "#/components/schemas/IntentProposal"}}}}
-      responses: {"200": {$ref: "#/components/responses/IntentChange"}, "400": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}, "413": {$ref: "#/components/responses/Problem"}, "422": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
+      responses: {"200": {$ref: "#/components/responses/IntentChange"}, "202": {$ref: "#/components/responses/IntentChange"}, "400": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}, "413": {$ref: "#/components/responses/Problem"}, "422": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
   /intent/history:
     get:
       summary: "Revisions of the intent that can be rolled back to, newest first"
       parameters: [{name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 10000, default: 50}}]
       responses: {"200": {$ref: "#/components/responses/IntentHistory"}, "422": {$ref: "#/components/responses/Problem"}}
+  /intent/rollout:
+    get:
+      summary: "The revision that is on its way, or was last"
+      responses: {"200": {$ref: "#/components/responses/Rollout"}, "422": {$ref: "#/components/responses/Problem"}}
+  /intent/rollout/abort:
+    post:
+      summary: "Take back the revision that is on its way; 404 when none is"
+      parameters: [{$ref: "#/components/parameters/dryRun"}]
+      requestBody: {required: true, content: {application/json: {schema: {type: object, additionalProperties: false, properties: {reason: {type: [string, "null"], maxLength: 256}}}}}}
+      responses: {"200": {$ref: "#/components/responses/Rollout"}, "400": {$ref: "#/components/responses/Problem"}, "404": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}, "422": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
   /intent/diff:
     get:
       summary: "What one revision changed against another; its files have cluster.yaml first, and lines"
@@ -748,19 +758,21 @@ paths:
   /intent/rollback:
     post:
       summary: "Apply an earlier revision again, as a new one"
-      parameters: [{$ref: "#/components/parameters/dryRun"}, {name: limit, in: query, description: "the most objects, and lines of a file, that diff tells; default 500 and 10", schema: {type: integer, minimum: 1, maximum: 100000}}]
+      parameters: [{$ref: "#/components/parameters/dryRun"}, {$ref: "#/components/parameters/now"}, {$ref: "#/components/parameters/follow"}, {name: limit, in: query, description: "the most objects, and lines of a file, that diff tells; default 500 and 10", schema: {type: integer, minimum: 1, maximum: 100000}}]
       requestBody: {required: true, content: {application/json: {schema: {type: object, required: [to], additionalProperties: false, properties: {to: {type: integer, minimum: 1}, expect_rev: {type: [integer, "null"], minimum: 0}, allow_mass_delete: {type: [boolean, "null"]}, reason: {type: [string, "null"], maxLength: 1024}}}}}}
-      responses: {"200": {$ref: "#/components/responses/IntentChange"}, "400": {$ref: "#/components/responses/Problem"}, "404": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}, "422": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
+      responses: {"200": {$ref: "#/components/responses/IntentChange"}, "202": {$ref: "#/components/responses/IntentChange"}, "400": {$ref: "#/components/responses/Problem"}, "404": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}, "422": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
   /intent/objects/{kind}/{name}:
     parameters: [{name: kind, in: path, required: true, description: "pools, zones, …; names for dynamic names", schema: {type: string}}, {name: name, in: path, required: true, description: "of names: ZONE/NAME", schema: {type: string}}]
     delete:
       summary: "Take one object out of the operator's text and apply the rest"
       parameters:
         - {$ref: "#/components/parameters/dryRun"}
+        - {$ref: "#/components/parameters/now"}
+        - {$ref: "#/components/parameters/follow"}
         - {name: reason, in: query, schema: {type: string, maxLength: 1024}}
         - {name: expectRev, in: query, schema: {type: integer, minimum: 0}}
         - {name: allowMassDelete, in: query, schema: {type: boolean}}
-      responses: {"200": {$ref: "#/components/responses/IntentChange"}, "400": {$ref: "#/components/responses/Problem"}, "404": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}, "422": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
+      responses: {"200": {$ref: "#/components/responses/IntentChange"}, "202": {$ref: "#/components/responses/IntentChange"}, "400": {$ref: "#/components/responses/Problem"}, "404": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}, "422": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
   /reload:
     post:
       summary: "Read the configuration again: whole or not at all; 422 blocked for a mass delete"
@@ -791,6 +803,8 @@ components:
     kvAcks: {name: acks, in: query, description: "default: all in a synchronous group", schema: {enum: [all, majority]}}
     kvIfMatch: {name: If-Match, in: header, description: "a key_revision; 0: the key is absent; *: it is there", schema: {type: string}}
     kvIfNoneMatch: {name: If-None-Match, in: header, description: "the key is absent", schema: {const: "*"}}
+    now: {name: now, in: query, description: "on all nodes at once; a revision that is on its way is taken back", schema: {type: boolean}}
+    follow: {name: follow, in: query, description: "answer 202 as soon as a roll-out has begun: the caller follows GET /intent/rollout", schema: {type: boolean}}
     dryRun: {name: dryRun, in: query, schema: {type: boolean}}
     limit: {name: limit, in: query, description: a page of at most so many items instead of the whole list, schema: {type: integer, minimum: 1, maximum: 10000}}
     after: {name: after, in: query, description: the `next` of the page before, schema: {type: integer, minimum: 0}}
@@ -1032,6 +1046,7 @@ components:
     Validation: {description: checked, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: Validation}, item: {$ref: "#/components/schemas/Validation"}}}]}}}}
     IntentRevision: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: IntentRevision}, item: {$ref: "#/components/schemas/IntentRevision"}}}]}}}}
     IntentDiff: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: IntentDiff}, item: {$ref: "#/components/schemas/IntentDiff"}}}]}}}}
+    Rollout: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: Rollout}, item: {$ref: "#/components/schemas/Rollout"}}}]}}}}
     IntentChange: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: IntentChange}, item: {$ref: "#/components/schemas/IntentChange"}}}]}}}}
     IntentBlobs: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: IntentBlobs}, item: {$ref: "#/components/schemas/IntentBlobs"}}}]}}}}
     IntentHistory: {description: list, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ListEnvelope"}, {properties: {kind: {const: IntentHistory}, items: {items: {$ref: "#/components/schemas/IntentSummary"}}}}]}}}}
@@ -1079,7 +1094,7 @@ components:
         title: {type: string}
         status: {type: integer}
         detail: {type: string}
-        code: {type: string, description: "stable word: notfound, badrequest, method, mediatype, toolarge, conflict, blocked, denied, readonly, session, invalid, standalone, starting, busy, unavailable, internal; of keys and values also indeterminate, idused, nospace, compacted, deadletter"}
+        code: {type: string, description: "stable word: notfound, badrequest, method, mediatype, toolarge, conflict, blocked, denied, readonly, session, invalid, takenback, standalone, starting, busy, unavailable, internal; of keys and values also indeterminate, idused, nospace, compacted, deadletter"}
         errors: {type: array, items: {$ref: "#/components/schemas/Diagnostic"}}
         hint: {type: string, description: what to do}
         plan: {type: object, description: "of a move that is blocked: its plan as it is now"}
@@ -2025,7 +2040,7 @@ components:
         MetricsNotListening, MixImpossible, NoLeader, NoVerdict, NoZones, NodeDrained, NodeFileWrong, NodeNameTaken, NothingApplied,
         NothingServed, ObservationsDamaged, OperationParked, OverrideActive, PanicHeld, PlanNotGreen, PlanStepSlow, PlanWaitsForApproval, PoolDegraded, PoolDown, PoolNotChecked,
         PoolerTrouble, PricesUnusable, PrimaryLeaving, PrimaryLost, PushNotListening, PushTokenMissing, RateLimiting, RegionDown, RegionFull,
-        RegionLossNotCovered, RestartWouldFail, RevocationsOld, RouteMatchesNobody, RuleOverridden, SecondPrimary, SecretNotUsed, SecretWrong,
+        RegionLossNotCovered, RestartWouldFail, RevisionTakenBack, RevocationsOld, RouteMatchesNobody, RuleOverridden, SecondPrimary, SecretNotUsed, SecretWrong,
         SharedFate, ShiftHeld, SignalUnknown, SlotIdle, SolverFailed, StateDamaged, StateLost, StateNotSaved, StoreAlienObjects, StoreAway, StoreFull, StoreLarge,
         StoreMemberAway, StoreNotWritable, StoreRefused, TailKept, TrialNotPossible, UpgradeFailed, UsersHaveNoRoom, VantageMissing, VantageQuorumLost, VantageUnfit,
         VerdictsDamaged, WaitsToBegin, WritesLost, WritesWait, ZoneBehind, ZoneExpired, ZoneFileWrong, ZoneNotSaved, ZoneNotTransferred,
@@ -2049,7 +2064,7 @@ components:
       properties:
         id: {type: integer}
         time: {$ref: "#/components/schemas/Time"}
-        type: {enum: [Started, HealthChanged, Panic, Recovery, Spillover, AdminChanged, OverrideExpired, ConfigReloaded, ConfigReloadFailed, GeoLoaded, GeoFailed, ModeChanged, RegionChanged, GroupChanged, OperationChanged, LeaderChanged, RevisionServed]}
+        type: {enum: [Started, HealthChanged, Panic, Recovery, Spillover, AdminChanged, OverrideExpired, ConfigReloaded, ConfigReloadFailed, GeoLoaded, GeoFailed, ModeChanged, RegionChanged, GroupChanged, OperationChanged, LeaderChanged, RevisionServed, RolloutChanged]}
         severity: {enum: [info, warning, error]}
         subject: {type: string}
         from: {type: [string, "null"]}
@@ -2920,7 +2935,7 @@ components:
     IntentSummary:
       type: object
       required: [rev, parent, time, who, reason, bytes, files_count, summary]
-      properties: {rev: {type: integer}, parent: {type: [integer, "null"]}, time: {$ref: "#/components/schemas/Time"}, who: {type: [string, "null"]}, reason: {type: [string, "null"]}, bytes: {type: integer}, files_count: {type: integer}, summary: {type: object, description: objects by kind, additionalProperties: {type: integer}}, current: {type: boolean}, served: {type: boolean, description: by this node}}
+      properties: {rev: {type: integer}, parent: {type: [integer, "null"]}, time: {$ref: "#/components/schemas/Time"}, who: {type: [string, "null"]}, reason: {type: [string, "null"]}, taken_back: {type: [string, "null"], description: why it never came into force}, bytes: {type: integer}, files_count: {type: integer}, summary: {type: object, description: objects by kind, additionalProperties: {type: integer}}, current: {type: boolean}, served: {type: boolean, description: by this node}}
     IntentRevision:
       type: object
       required: [rev, files, current_rev, served_rev, served_since, problem, problem_since]
@@ -2934,12 +2949,27 @@ components:
         files_count: {type: integer}
         summary: {type: object, additionalProperties: {type: integer}}
         files: {type: array, items: {$ref: "#/components/schemas/IntentFile"}}
+        taken_back: {type: [string, "null"], description: why it never came into force}
         damage: {type: [string, "null"], description: why the manifest cannot be read}
         current_rev: {type: integer}
         served_rev: {type: integer, description: by this node}
         served_since: {$ref: "#/components/schemas/Time"}
         problem: {type: [string, "null"], description: why this node does not serve current_rev}
         problem_since: {$ref: "#/components/schemas/Time"}
+    Rollout:
+      type: object
+      required: [state]
+      properties:
+        state: {enum: [none, asking, node, region, passed, taken_back], description: "none: there has been no roll-out, and nothing else is told; asking: canaries are being chosen"}
+        rev: {type: integer}
+        base_rev: {type: integer, description: in force until it has passed}
+        who: {type: string}
+        began: {$ref: "#/components/schemas/Time"}
+        since: {$ref: "#/components/schemas/Time"}
+        wait_seconds: {type: number, description: of each step}
+        steps: {type: array, items: {type: object, required: [step, region, nodes, found], properties: {step: {enum: [node, region]}, region: {type: string}, nodes: {type: array, items: {type: string}}, found: {type: [string, "null"], description: "what was measured, for people; null until the step has passed"}}}}
+        proved: {type: boolean, description: a canary had users}
+        why: {type: [string, "null"], description: it was taken back}
     IntentDiff:
       type: object
       required: [changed, kinds, objects, objects_more, files]
@@ -2960,6 +2990,7 @@ components:
         changed: {type: boolean, description: "false: there are no differences, and no revision was made"}
         base_rev: {type: integer, description: what it was compared with; 0 = nothing}
         rev: {type: [integer, "null"], description: the revision that was made}
+        rollout: {$ref: "#/components/schemas/Rollout"}
         diff: {$ref: "#/components/schemas/IntentDiff"}
         mass_delete: {type: array, description: "what needs allow_mass_delete", items: {type: string}}
         trial: {$ref: "#/components/schemas/Trial"}

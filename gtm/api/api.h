@@ -115,6 +115,7 @@ struct gtm_api_parts {
     struct gtm_shared_cookie *cookie;
     struct gtm_cluster *cluster;
     struct gtm_intent_sync *intent_sync;
+    struct gtm_rollouts *rollouts;
     const struct gtm_chunks_collector *collector;
     struct gtm_api_chronicle *chronicle;
     struct gtm_api_feed *feed;

@@ -9,6 +9,7 @@
  */
 #include "gtm/api/groups.h"
 #include "gtm/api/handlers.h"
+#include "gtm/api/rollout.h"
 #include "gtm/base/assert.h"
 #include "gtm/base/loop.h"
 #include "gtm/base/mem.h"
@@ -59,7 +60,8 @@ static void answer_blocked(struct gtm_api_req *req, const struct gtm_intent_outc
 struct apply_wait {
     struct gtm_api_req *req;
     bool dry_run;
-    bool tries; /* the intent stays, whatever dry_run says: a group of it is looked at */
+    bool patient; /* the answer waits for the end of a roll-out */
+    bool tries;   /* the intent stays, whatever dry_run says: a group of it is looked at */
     struct gtm_api_trial trial;
 };
 
@@ -105,7 +107,10 @@ static void on_outcome(void *arg, struct gtm_intent_outcome *outcome)
         gtm_json_add(item, "diagnostics",
                      gtm_api_diags(wait->req, outcome->findings, GTM_API_FILES_SENT));
         outcome->diff = outcome->mass = outcome->summary = outcome->again = NULL;
-        gtm_api_item(wait->req, 200, "IntentChange", item);
+        if (outcome->rollout)
+            gtm_api_rollout_await(wait->req, item, outcome->rollout, wait->patient);
+        else
+            gtm_api_item(wait->req, 200, "IntentChange", item);
     }
     gtm_free(wait->trial.spec);
     gtm_free(wait);
@@ -114,11 +119,20 @@ static void on_outcome(void *arg, struct gtm_intent_outcome *outcome)
 /* Takes the proposal. */
 static void propose(struct gtm_api_req *req, struct gtm_intent_proposal *proposal)
 {
+    bool follows = false;
+    if (!gtm_api_query_bool(req, "now", &proposal->now) ||
+        !gtm_api_query_bool(req, "follow", &follows)) {
+        gtm_intent_proposal_fini(proposal);
+        return;
+    }
+    proposal->has_canary = gtm_rollouts_possible(gtm_api_parts(req)->rollouts);
     struct apply_wait *wait = gtm_calloc(1, sizeof(*wait));
     int rc = GTM_ENOMEM;
     if (wait) {
-        *wait = (struct apply_wait){
-            .req = req, .dry_run = proposal->dry_run, .tries = proposal->compiled != NULL};
+        *wait = (struct apply_wait){.req = req,
+                                    .patient = !follows,
+                                    .dry_run = proposal->dry_run,
+                                    .tries = proposal->compiled != NULL};
         proposal->dry_run = proposal->dry_run || wait->tries;
         rc = gtm_intent_apply(gtm_api_parts(req)->intent_sync, proposal, on_outcome, wait);
     } else {

@@ -59,6 +59,7 @@ static void fill(struct gtm_json *item, const struct gtm_manifest *m)
     gtm_json_add_time(item, "time", m->time_ms);
     gtm_json_add_str(item, "who", m->who);
     gtm_json_add_str(item, "reason", m->why);
+    gtm_json_add_str(item, "taken_back", m->taken_back);
     gtm_json_add_i64(item, "bytes", (int64_t)bytes);
     gtm_json_add_i64(item, "files_count", (int64_t)m->files_count);
     gtm_json_add(item, "summary", m->summary ? gtm_json_copy(m->summary) : gtm_json_object());

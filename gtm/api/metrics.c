@@ -11,6 +11,7 @@
 #include "gtm/base/loop.h"
 #include "gtm/base/mem.h"
 #include "gtm/config/config.h"
+#include "gtm/rollout/rollout.h"
 #include "gtm/trial/trial.h"
 
 #include <dirent.h>
@@ -468,6 +469,7 @@ void gtm_api_get_metrics(struct gtm_api_req *req)
     gtm_chunks_collector_metrics(d->collector, &job->m);
     gtm_intent_sync_metrics(d->intent_sync, &job->m);
     gtm_trial_metrics(&job->m);
+    gtm_rollouts_metrics(d->rollouts, &job->m);
     gtm_groups_metrics(d->groups, &job->m);
     gtm_kvs_metrics(d->kvs, &job->m);
     gtm_regions_metrics(d->store, d->now->intent, &job->m);

@@ -5,6 +5,7 @@
  */
 #include "gtm/api/drills.h"
 #include "gtm/api/handlers.h"
+#include "gtm/api/rollout.h"
 
 #define V1 "/api/v1"
 
@@ -267,10 +268,14 @@ const struct gtm_api_route gtm_api_routes[] = {
      "Check an intent without applying it", 0},
     {GTM_API_GET, V1 "/intent", gtm_api_get_intent, GTM_API_VIEWER, NULL,
      "The revision of the intent that is wanted, and what is served here", 0},
-    {GTM_API_POST, V1 "/intent", gtm_api_post_intent, GTM_API_ADMIN, "limit",
+    {GTM_API_POST, V1 "/intent", gtm_api_post_intent, GTM_API_ADMIN, "limit now follow",
      "Apply an intent: whole or not at all", TABLE_BYTES},
     {GTM_API_GET, V1 "/intent/history", gtm_api_get_intent_history, GTM_API_VIEWER, "limit",
      "Revisions of the intent, newest first", 0},
+    {GTM_API_GET, V1 "/intent/rollout", gtm_api_get_rollout, GTM_API_VIEWER, NULL,
+     "The revision that is on its way, or was last", 0},
+    {GTM_API_POST, V1 "/intent/rollout/abort", gtm_api_post_rollout_abort, GTM_API_OPERATOR, NULL,
+     "Take back the revision that is on its way", 0},
     {GTM_API_GET, V1 "/intent/diff", gtm_api_get_intent_diff, GTM_API_VIEWER, "from to",
      "What one revision changed against another", 0},
     {GTM_API_GET, V1 "/intent/revisions/{rev}", gtm_api_get_intent_revision, GTM_API_VIEWER, NULL,
@@ -279,10 +284,11 @@ const struct gtm_api_route gtm_api_routes[] = {
      "Upload chunks of files before they are applied", CHUNKS_BYTES},
     {GTM_API_GET, V1 "/intent/blobs/{sha256}", gtm_api_get_intent_blob, GTM_API_VIEWER, NULL,
      "The text of one chunk", 0},
-    {GTM_API_POST, V1 "/intent/rollback", gtm_api_post_intent_rollback, GTM_API_ADMIN, "limit",
-     "Apply an earlier revision again", 0},
+    {GTM_API_POST, V1 "/intent/rollback", gtm_api_post_intent_rollback, GTM_API_ADMIN,
+     "limit now follow", "Apply an earlier revision again", 0},
     {GTM_API_DELETE, V1 "/intent/objects/{kind}/{name}", gtm_api_delete_intent_object,
-     GTM_API_ADMIN, "reason expectRev allowMassDelete", "Take one object out of the intent", 0},
+     GTM_API_ADMIN, "reason expectRev allowMassDelete now follow",
+     "Take one object out of the intent", 0},
     {GTM_API_POST, V1 "/reload", gtm_api_post_reload, GTM_API_ADMIN, "allowMassDelete limit",
      "Read the configuration again: whole or not at all", 0},
 };

@@ -17,7 +17,8 @@
 #include <string.h>
 
 #define DROP_REVISIONS_MAX 20 /* with one apply */
-#define ROUNDS_MAX         5  /* each but the first means that chunks were deleted meanwhile */
+#define CHANGES_MAX        (6 + DROP_REVISIONS_MAX)
+#define ROUNDS_MAX         5 /* each but the first means that chunks were deleted meanwhile */
 
 void gtm_intent_proposal_fini(struct gtm_intent_proposal *proposal)
 {
@@ -43,6 +44,7 @@ static void finish(struct apply *a)
                                          .base_rev = a->base_rev,
                                          .rev = a->rev,
                                          .changed = a->changed,
+                                         .rollout = a->rev && a->own.rev ? &a->own : NULL,
                                          .findings = &a->findings,
                                          .diff = a->diff,
                                          .mass = a->mass,
@@ -86,6 +88,30 @@ static bool still_base(const struct apply *a)
     return there ? entry.revision == a->base_revision : a->base_revision == GTM_STORE_ABSENT;
 }
 
+/* Looks at intent/next as it is now. False: another revision is on its way, and this one may not
+ * overtake it. */
+static bool way_is_free(struct apply *a)
+{
+    a->last_revision = gtm_intent_next_read(a->opts.store, &a->last);
+    if (!policy_rollout_runs(&a->last) || a->overtakes || a->want.dry_run)
+        return true;
+    a->code = gtm_error_set(&a->err, GTM_ECONFLICT,
+                            "revision %lld of %s is on its way: nothing was changed; wait for it "
+                            "(gtmctl rollout status), take it back (gtmctl rollout abort), or "
+                            "overtake it (--now)",
+                            (long long)a->last.rev, a->last.who);
+    return false;
+}
+
+static void fail_conflict(struct apply *a)
+{
+    if (way_is_free(a))
+        a->code = gtm_error_set(&a->err, GTM_ECONFLICT,
+                                "somebody else applied at the same time: look at the differences "
+                                "again (gtmctl diff)");
+    finish(a);
+}
+
 static void committed(void *arg, const struct gtm_store_result *result)
 {
     struct apply *a = arg;
@@ -94,10 +120,10 @@ static void committed(void *arg, const struct gtm_store_result *result)
         return;
     }
     if (result->code == GTM_ECONFLICT) {
-        fail(a, GTM_ECONFLICT,
-             still_base(a) ? "chunks were deleted from the store again and again: try again"
-                           : "somebody else applied at the same time: look at the differences "
-                             "again (gtmctl diff)");
+        if (still_base(a))
+            fail(a, GTM_ECONFLICT, "chunks were deleted from the store again and again: try again");
+        else
+            fail_conflict(a);
         return;
     }
     if (result->code) {
@@ -136,12 +162,56 @@ static int commit_audited(struct apply *a, const struct gtm_store_change *change
     return rc;
 }
 
+static void plan_steps(struct apply *a)
+{
+    struct policy_rollout *own = &a->own;
+    if (a->overtakes || !a->want.has_canary || !a->base || (!own->conf.node && !own->conf.region))
+        return;
+    own->rev = a->next->rev;
+    own->base_rev = a->base_rev;
+    own->judged = policy_rollout_judged(a->diff);
+    own->groups_level = a->next_groups;
+    own->begun_rev = a->next_begun;
+    own->began_ms = own->moved_ms = a->next->time_ms;
+    memcpy(own->sha256, a->sha256, sizeof(own->sha256));
+    snprintf(own->who, sizeof(own->who), "%s", a->want.who);
+    snprintf(own->origin, sizeof(own->origin), "%s", a->opts.now->node->name);
+}
+
+/* What becomes of intent/next: this one's roll-out, or the end of one that it overtakes. */
+static int write_next(struct apply *a, struct gtm_intent_next_write *ret)
+{
+    struct policy_rollout ended = a->last;
+    *ret = (struct gtm_intent_next_write){.count = 0};
+    if (a->own.rev)
+        return gtm_intent_next_write(a->opts.store, &a->own, a->last_revision, ret);
+    if (!policy_rollout_runs(&ended))
+        return GTM_OK;
+    policy_rollout_take_back(&ended, "revision %lld of %s overtook it", (long long)a->next->rev,
+                             a->want.who);
+    ended.ordered = true;
+    ended.moved_ms = a->next->time_ms;
+    return gtm_intent_next_write(a->opts.store, &ended, a->last_revision, ret);
+}
+
+/* A roll-out writes intent/cur too, as it is: whoever began before, to apply or to delete chunks,
+ * fails on that, also an older gtmd. */
 static void commit(struct apply *a)
 {
-    struct gtm_store_change changes[3 + DROP_REVISIONS_MAX];
+    struct gtm_store_change changes[CHANGES_MAX];
+    struct gtm_intent_next_write next;
     char key[GTM_MANIFEST_KEY_BYTES];
-    char *cur = gtm_intent_cur_print(a->next->rev, a->sha256, a->next_groups, a->next_begun);
-    size_t count = 0;
+    if (!still_base(a) || !way_is_free(a)) {
+        fail_conflict(a);
+        return;
+    }
+    plan_steps(a);
+    int rc = write_next(a, &next);
+    char *cur = a->own.rev
+                    ? gtm_strdup(a->base_text)
+                    : gtm_intent_cur_print(a->next->rev, a->sha256, a->next_groups, a->next_begun);
+    size_t count = next.count;
+    memcpy(changes, next.changes, count * sizeof(*changes));
     changes[count++] = (struct gtm_store_change){.kind = GTM_STORE_PUT,
                                                  .key = gtm_manifest_key(a->next->rev, key),
                                                  .value = a->manifest_text,
@@ -153,12 +223,14 @@ static void commit(struct apply *a)
                                                  .value_len = cur ? strlen(cur) : 0,
                                                  .expect = a->base_revision};
     changes[count++] = gtm_chunks_check(&a->mark);
-    for (size_t i = 0; i < a->history_count && count < 3 + DROP_REVISIONS_MAX; i++)
+    for (size_t i = 0; i < a->history_count && count < CHANGES_MAX; i++)
         if (a->history[i].old)
             changes[count++] = (struct gtm_store_change){
                 .kind = GTM_STORE_DELETE, .key = a->history[i].key, .expect = GTM_STORE_ANY};
-    int rc = cur ? commit_audited(a, changes, count) : GTM_ENOMEM;
+    if (!rc)
+        rc = cur ? commit_audited(a, changes, count) : GTM_ENOMEM;
     gtm_free(cur);
+    gtm_intent_next_write_fini(&next);
     if (rc)
         fail(a, rc,
              rc == GTM_ELIMIT ? "too many commits wait, or the list of files is too long"
@@ -255,10 +327,10 @@ static bool is_allowed(struct apply *a)
 static void compared(void *arg)
 {
     struct apply *a = arg;
-    if (!a->code && !still_base(a))
-        a->code = gtm_error_set(&a->err, GTM_ECONFLICT,
-                                "somebody else applied at the same time: look at the differences "
-                                "again (gtmctl diff)");
+    if (!a->code && !still_base(a)) {
+        fail_conflict(a);
+        return;
+    }
     /* One object that was named is no accident, but a zone has names. */
     if (!a->code && a->want.delete_kind && strcmp(a->want.delete_kind, "zones") != 0) {
         gtm_json_free(a->mass);
@@ -351,6 +423,8 @@ static void on_checked(void *arg, const struct gtm_reload_result *result)
     a->trial = result->trial ? gtm_json_copy(result->trial) : NULL;
     if (!result->code) {
         list_begins(a, result->intent);
+        if (a->sync && result->intent)
+            a->own.conf = gtm_rollout_between(a->opts.now->intent, result->intent);
         a->code = begin_sections(a, result->intent);
         if (a->code) {
             finish(a);
@@ -401,6 +475,8 @@ static void fetched(void *arg, int code, const struct gtm_error *err)
 static void parsed(void *arg)
 {
     struct apply *a = arg;
+    if (!a->code && a->sync)
+        way_is_free(a);
     struct gtm_intent_fetch *fetch = a->code
                                          ? NULL
                                          : gtm_intent_fetch_start(&(struct gtm_intent_fetch_opts){
@@ -441,12 +517,16 @@ static int read_base(struct apply *a)
         if (rc)
             return rc;
         a->base_revision = entry.revision;
+        if (!(a->base_text = gtm_strndup(entry.value, entry.value_len)))
+            return gtm_error_set(&a->err, GTM_ENOMEM, "out of memory");
         a->base_groups = gtm_intent_cur_groups(entry.value, entry.value_len);
         a->base_begun = gtm_intent_cur_begun(entry.value, entry.value_len);
     }
+    a->last_revision = gtm_intent_next_read(a->opts.store, &a->last);
+    a->next_rev = (a->last.rev > a->base_rev ? a->last.rev : a->base_rev) + 1;
     /* Who rolls back or deletes after an upgrade does not mean to start anything. */
     a->next_groups = a->want.files ? GTM_GROUPS_DRIVERS : a->base_groups;
-    a->next_begun = a->want.files && a->base_begun <= 0 ? a->base_rev + 1 : a->base_begun;
+    a->next_begun = a->want.files && a->base_begun <= 0 ? a->next_rev : a->base_begun;
     if (a->want.has_expect && a->want.expect_rev != a->base_rev)
         return gtm_error_set(&a->err, GTM_ECONFLICT,
                              "revision %lld is in force, and this was based on revision %lld: "

@@ -7,7 +7,8 @@
  * in a folder of their own → loaded and compiled exactly as a reload would, in dry → compared with
  *     base → (dry run ends here) → chunks into the store → ONE guarded transaction: intent/cur is
  *     still base, no chunk was deleted meanwhile (else they are put again), intent/rev/N,
- *     intent/cur, the audit entry.
+ * intent/cur, the audit entry. A revision that goes by steps leaves intent/cur as it is, and begins
+ * a roll-out instead (next.h).
  *
  * Failure modes: any step that fails leaves everything as it was, but for chunks that nobody
  * refers to, which go later (chunks.h); a process that is killed in the middle as well. Of two at a
@@ -29,6 +30,7 @@
 
 struct gtm_intent;
 struct gtm_intent_sync;
+struct policy_rollout;
 
 /* What is proposed: files, or a change of what is in force. */
 struct gtm_intent_proposal {
@@ -38,6 +40,8 @@ struct gtm_intent_proposal {
     bool has_expect;
     int64_t expect_rev; /* GTM_ECONFLICT when intent/cur is another */
     bool allow_mass_delete, dry_run;
+    bool now;         /* without steps; one that is on its way is taken back */
+    bool has_canary;  /* one name server can try it while another does not */
     size_t most;      /* objects and lines of the differences that are told; 0 = the usual */
     char *why;        /* taken, or NULL */
     const char *verb; /* "intent apply"; a constant */
@@ -55,6 +59,7 @@ struct gtm_intent_outcome {
     const char *text;      /* why, when code is not 0 */
     int64_t base_rev, rev; /* rev 0: none was made (a dry run, no differences, a failure) */
     bool changed;          /* the proposal differs from base, or something begins */
+    const struct policy_rollout *rollout; /* rev is on its way, not in force; else NULL */
     const struct gtm_diags *findings;
     struct gtm_json *diff, *mass, *summary; /* or NULL; taken by setting them to NULL */
     /* The same: the files are those of an earlier revision, and what came after it is undone:

@@ -9,6 +9,7 @@
 #include "gtm/config/apply.h"
 #include "gtm/config/chunks.h"
 #include "gtm/config/fetch.h"
+#include "gtm/config/next.h"
 #include "gtm/config/sync.h"
 
 struct apply__text {
@@ -31,7 +32,12 @@ struct apply {
     int64_t base_rev, base_revision;  /* of intent/cur; the latter in the store */
     struct gtm_manifest *base, *next; /* base NULL: the first apply; borrowed from history */
     char *next_folder;
-    struct gtm_diags findings; /* their files as the operator names them */
+    int64_t next_rev;           /* above all that were ever given */
+    char *base_text;            /* of intent/cur */
+    struct policy_rollout last; /* of intent/next; rev 0 = none */
+    int64_t last_revision;      /* of that key in the store */
+    struct policy_rollout own;  /* by which it goes; rev 0 = at once */
+    struct gtm_diags findings;  /* their files as the operator names them */
     struct gtm_json *diff, *mass, *summary, *again, *begins, *trial;
     enum gtm_groups_level base_groups, next_groups; /* which of its groups may begin */
     int64_t base_begun, next_begun;                 /* see gtm_intent_cur_print */
@@ -49,7 +55,8 @@ struct apply {
     int code;
     struct gtm_error err;
     bool changed;
-    int64_t rev; /* made */
+    bool overtakes; /* it goes at once, whatever is on its way */
+    int64_t rev;    /* made */
 };
 
 #define APPLY__BATCH_BYTES (768u << 10)

@@ -50,6 +50,7 @@ void apply__free(struct apply *a)
     gtm_free(a->puts);
     gtm_free(a->manifest_text);
     gtm_free(a->next_folder);
+    gtm_free(a->base_text);
     gtm_free(a->data_dir);
     gtm_free(a);
 }
@@ -79,7 +80,7 @@ static int parse_history(struct apply *a)
             continue; /* one that cannot be read can only be replaced */
         if (h->manifest->rev == a->base_rev)
             a->base = h->manifest;
-        h->old = h->manifest->rev <= a->base_rev + 1 - GTM_INTENT_HISTORY_MAX;
+        h->old = h->manifest != a->base && h->manifest->rev <= a->next_rev - GTM_INTENT_HISTORY_MAX;
     }
     return rc;
 }
@@ -91,6 +92,15 @@ static const struct gtm_manifest *revision(const struct apply *a, int64_t rev)
         if (a->history[i].manifest && a->history[i].manifest->rev == rev)
             return a->history[i].manifest;
     return NULL;
+}
+
+/* One that was taken back, or is on its way, is nobody's parent. */
+static bool was_in_force(const struct apply *a, int64_t rev)
+{
+    const struct gtm_manifest *m = a->base;
+    while (m && m->rev > rev && m->parent < m->rev)
+        m = revision(a, m->parent);
+    return m && m->rev == rev;
 }
 
 static int take_old_files(struct apply *a, int64_t rev)
@@ -126,6 +136,7 @@ void apply__work_parse(void *arg)
         a->next = a->want.files;
         a->want.files = NULL;
     }
+    a->overtakes = a->want.now || (a->want.rollback_to && was_in_force(a, a->want.rollback_to));
 }
 
 /* --- files and folders --- */
@@ -335,7 +346,7 @@ static void find_again(struct apply *a)
     const struct gtm_manifest *old = NULL;
     int64_t oldest = a->base_rev - GTM_INTENT_HISTORY_MAX, rev = a->base_rev - 1;
     for (; rev > 0 && rev >= oldest; rev--)
-        if ((old = revision(a, rev)) != NULL && same_files(a->next, old))
+        if ((old = revision(a, rev)) != NULL && same_files(a->next, old) && was_in_force(a, rev))
             break;
     if (!old || rev <= 0 || rev < oldest)
         return;
@@ -344,6 +355,8 @@ static void find_again(struct apply *a)
     struct gtm_json *undoes = gtm_json_add_array(a->again, "undoes");
     for (int64_t r = a->base_rev; r > rev; r--) {
         const struct gtm_manifest *gone = revision(a, r);
+        if (gone && !was_in_force(a, r))
+            continue;
         struct gtm_json *one = gtm_json_append_object(undoes);
         gtm_json_add_i64(one, "rev", r);
         gtm_json_add_str(one, "who", gone ? gone->who : NULL);
@@ -357,7 +370,7 @@ static void find_again(struct apply *a)
 static int print_manifest(struct apply *a)
 {
     struct gtm_manifest *m = a->next;
-    m->rev = a->base_rev + 1;
+    m->rev = a->next_rev;
     m->parent = a->base_rev;
     m->time_ms = gtm_wall_ms(gtm_clock_system());
     m->who = gtm_strdup(a->want.who);
@@ -401,6 +414,7 @@ void apply__work_compare(void *arg)
     if (a->changed)
         find_again(a);
     a->changed = a->changed || a->sections_begin ||
+                 (a->overtakes && policy_rollout_runs(&a->last)) ||
                  (a->base_groups < a->next_groups && gtm_json_count(a->begins) > 0);
     a->mass = gtm_intent_diff_mass(a->diff);
     a->code = a->mass ? print_manifest(a) : nomem(a);

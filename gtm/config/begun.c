@@ -241,6 +241,7 @@ const char *gtm_begun_beyond_older(const struct gtm_intent *base, const struct g
     } beyond[] = {
         {GTM_BEGUN_CAPACITY, "fleets", "fleets", whole},
         {GTM_BEGUN_CAPACITY, "capacity", "capacity", member},
+        {GTM_BEGUN_FAIL_SMALL, "rollout", "rollout", member},
         {GTM_BEGUN_CAPACITY, "alerts", "alerts", whole},
         {GTM_BEGUN_CAPACITY, "signals", "signals", whole},
         {GTM_BEGUN_CAPACITY, "drills", "drills", whole},

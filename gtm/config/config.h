@@ -18,6 +18,8 @@
 #include "gtm/config/begun.h"
 #include "gtm/config/chunks.h"
 #include "gtm/config/disk.h"
+#include "gtm/config/fetch.h"
+#include "gtm/config/next.h"
 #include "gtm/config/pair.h"
 #include "gtm/config/reload.h"
 #include "gtm/config/source.h"

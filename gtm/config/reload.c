@@ -36,6 +36,7 @@ static void answer_waiters(struct gtm__job *job, int code, bool changed)
                                        .diags = &job->diags,
                                        .sha256 = job->intent ? job->intent->sha256 : "",
                                        .intent = job->intent,
+                                       .compiled = job->compiled,
                                        .diff = job->diff,
                                        .mass = job->mass,
                                        .trial = job->report};

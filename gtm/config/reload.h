@@ -107,6 +107,7 @@ struct gtm_reload_result {
     const struct gtm_diags *diags;   /* all findings */
     const char *sha256;              /* of the intent read; "" when it could not be */
     const struct gtm_intent *intent; /* that one, borrowed; or NULL */
+    struct gtm_compiled *compiled;   /* of it, the same */
     /* Of an operator's reload: what differs (gtm_intent_compare, with what zones and tables lost),
      * and of that what needs `allow`: then the code is GTM_EBLOCKED unless it is dry. Borrowed. */
     const struct gtm_json *diff, *mass;

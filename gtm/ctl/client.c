@@ -406,6 +406,12 @@ int ctl_try(struct ctl *ctl, char *path, bool *ret_refused, struct gtm_json **re
     return request(ctl, "GET", path, NULL, ret_refused, NULL, ret_json);
 }
 
+int ctl_try_request(struct ctl *ctl, const char *method, char *path, const char *body,
+                    bool *ret_refused, struct gtm_json **ret_json)
+{
+    return request(ctl, method, path, body, ret_refused, NULL, ret_json);
+}
+
 int ctl_get(struct ctl *ctl, char *path, struct gtm_json **ret_json)
 {
     return ctl_request(ctl, "GET", path, NULL, ret_json);

@@ -35,6 +35,9 @@ int ctl_get(struct ctl *ctl, char *path, struct gtm_json **ret_json) GTM_MUST_CH
  * nothing is said and *ret_refused is true. */
 int ctl_try(struct ctl *ctl, char *path, bool *ret_refused,
             struct gtm_json **ret_json) GTM_MUST_CHECK;
+/* The same with any method and body. */
+int ctl_try_request(struct ctl *ctl, const char *method, char *path, const char *body,
+                    bool *ret_refused, struct gtm_json **ret_json) GTM_MUST_CHECK;
 /* GET of text, appended to out. */
 int ctl_get_buf(struct ctl *ctl, char *path, struct gtm_buf *out) GTM_MUST_CHECK;
 /* GET of text (metrics) to standard output. */

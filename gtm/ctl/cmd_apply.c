@@ -7,6 +7,7 @@
 #include "gtm/ctl/changes.h"
 #include "gtm/ctl/check_prices.h"
 #include "gtm/ctl/client.h"
+#include "gtm/ctl/cmd_rollout.h"
 #include "gtm/ctl/commands.h"
 #include "gtm/ctl/follow.h"
 #include "gtm/ctl/say.h"
@@ -36,6 +37,17 @@ struct change {
 
 /* ---- requests ---- */
 
+/* An older gtmd has no roll-outs, and refuses to hear of them. */
+static int send_change(struct ctl *ctl, const char *method, const char *path, const char *body,
+                       struct gtm_json **ret)
+{
+    bool refused = false;
+    char *steps = gtm_asprintf("%s%cfollow=true%s", path, strchr(path, '?') != NULL ? '&' : '?',
+                               ctl->now ? "&now=true" : "");
+    int rc = ctl_try_request(ctl, method, steps, body, &refused, ret);
+    return refused ? ctl_request(ctl, method, gtm_strdup(path), body, ret) : rc;
+}
+
 static int post(struct ctl *ctl, const char *path, struct gtm_json *body, struct gtm_json **ret)
 {
     char *text = gtm_json_print(body, false);
@@ -44,7 +56,7 @@ static int post(struct ctl *ctl, const char *path, struct gtm_json *body, struct
         ctl_error("out of memory");
         return CTL_FAILED;
     }
-    int rc = ctl_request(ctl, "POST", gtm_strdup(path), text, ret);
+    int rc = send_change(ctl, "POST", path, text, ret);
     gtm_free(text);
     return rc;
 }
@@ -95,7 +107,11 @@ static int ask_delete(struct ctl *ctl, struct change *c, bool dry_run, struct gt
                       : NULL;
     gtm_free(path);
     gtm_free(reason);
-    return ctl_request(ctl, "DELETE", whole, NULL, ret_root);
+    int rc = whole != NULL ? send_change(ctl, "DELETE", whole, NULL, ret_root) : CTL_FAILED;
+    if (whole == NULL)
+        ctl_error("out of memory");
+    gtm_free(whole);
+    return rc;
 }
 
 /* ---- showing ---- */
@@ -106,21 +122,30 @@ static const char *seen_by(const struct ctl *ctl)
     return strcmp(ctl->command->noun, "apply") == 0 ? "gtmctl diff" : "-o json";
 }
 
+/* Follows a roll-out, which changes the item. */
 static int show(struct ctl *ctl, const struct change *c, const struct gtm_json *root)
 {
-    const struct gtm_json *item = gtm_json_get(root, "item");
+    struct gtm_json *item = gtm_json_get(root, "item");
     struct gtm_buf out = {0};
     ctl_tell_findings(ctl, gtm_json_get(item, "diagnostics"));
     if (!ctl->dry_run && !c->shown && gtm_json_bool(item, "changed", false))
         ctl_tell_changes(item, seen_by(ctl));
-    if (ctl_machine(ctl))
-        return ctl_show_machine(ctl, root);
-    if (!c->shown && gtm_json_bool(item, "changed", false))
+    if (!ctl_machine(ctl) && !c->shown && gtm_json_bool(item, "changed", false))
         ctl_tell_trial(item);
+    int rc = ctl_rollout_follow(ctl, item);
+    if (ctl_machine(ctl)) {
+        int shown = ctl_show_machine(ctl, root);
+        return rc != CTL_OK ? rc : shown;
+    }
+    if (rc != CTL_OK)
+        return rc;
     if (!c->shown)
         ctl_tell_holders(gtm_json_get(item, "operations"));
     if (ctl->dry_run)
         ctl_add_changes(&out, item, c->done != NULL ? seen_by(ctl) : NULL);
+    else if (ctl_rollout_runs(gtm_json_get(item, "rollout")))
+        ctl_addf(&out, "on its way: revision %" PRId64 " (gtmctl rollout status)\n",
+                 gtm_json_i64(item, "rev", 0));
     else if (gtm_json_i64(item, "rev", 0) > 0)
         ctl_addf(&out, "%s: revision %" PRId64 " (was %" PRId64 ")\n", c->done,
                  gtm_json_i64(item, "rev", 0), gtm_json_i64(item, "base_rev", 0));
@@ -196,7 +221,7 @@ static int carry_out(struct ctl *ctl, struct change *c)
     if (rc == CTL_OK && ctl->dry_run && !ctl->allow_mass_delete &&
         gtm_json_count(gtm_json_get(item, "mass_delete")) > 0)
         rc = ctl_tell_mass(item);
-    if (rc == CTL_OK && ctl->wait && gtm_json_i64(item, "rev", 0) > 0)
+    if (rc == CTL_OK && ctl->wait && !ctl->no_wait && gtm_json_i64(item, "rev", 0) > 0)
         rc = wait_served(ctl, gtm_json_i64(item, "rev", 0));
     gtm_json_free(root);
     return rc;
@@ -263,6 +288,8 @@ int ctl_apply_if(struct ctl *ctl, int (*check)(struct ctl *ctl, const struct ctl
     /* One document: that of an adoption is its trial. */
     if (rc == CTL_OK && !(ctl_machine(ctl) && ctl->command->run == ctl_replication_adopt))
         rc = show(ctl, &c, ctl->dry_run ? dry : root);
+    else if (rc == CTL_OK)
+        rc = ctl_rollout_follow(ctl, gtm_json_get(root, "item"));
     if (rc == CTL_OK && root != NULL && !ctl->no_wait)
         rc = wait_served(ctl, gtm_json_i64(gtm_json_get(root, "item"), "rev", 0));
     gtm_json_free(dry);

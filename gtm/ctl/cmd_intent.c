@@ -17,10 +17,10 @@
 
 /* ---- kinds ---- */
 
-static const char *const kinds[] = {"regions", "monitors", "pools",         "policies",  "zones",
-                                    "names",   "keys",     "groups",        "rules",     "plans",
-                                    "drills",  "signals",  "fleets",        "calendars", "alerts",
-                                    "health",  "capacity", "accepted_fates"};
+static const char *const kinds[] = {"regions", "monitors", "pools",          "policies",  "zones",
+                                    "names",   "keys",     "groups",         "rules",     "plans",
+                                    "drills",  "signals",  "fleets",         "calendars", "alerts",
+                                    "health",  "capacity", "accepted_fates", "rollout"};
 #define KINDS (sizeof(kinds) / sizeof(kinds[0]))
 
 const char *ctl_kind(const char *word)
@@ -58,10 +58,21 @@ int ctl_history(struct ctl *ctl)
         {"CURRENT", "current", CTL_COL_TEXT, false, false},
         {"SERVED", "served", CTL_COL_TEXT, true, false},
         {"REASON", "reason", CTL_COL_LINE, false, false},
+        {"TAKEN BACK", "taken_back", CTL_COL_LINE, false, false},
     };
     char *path = ctl->limit > 0 ? gtm_asprintf("/api/v1/intent/history?limit=%" PRIu64, ctl->limit)
                                 : gtm_strdup("/api/v1/intent/history");
-    return ctl_get_and_show(ctl, path, columns, sizeof(columns) / sizeof(columns[0]));
+    struct gtm_json *root = NULL;
+    bool any_back = false;
+    int rc = ctl_get(ctl, path, &root);
+    const struct gtm_json *one = gtm_json_first(gtm_json_get(root, "items"));
+    for (; one != NULL; one = gtm_json_next(one))
+        any_back = any_back || gtm_json_str(one, "taken_back", NULL) != NULL;
+    if (rc == CTL_OK)
+        rc =
+            ctl_show(ctl, root, columns, sizeof(columns) / sizeof(columns[0]) - (any_back ? 0 : 1));
+    gtm_json_free(root);
+    return rc;
 }
 
 /* ---- export ---- */

@@ -5,6 +5,7 @@
 #include "gtm/ctl/commands.h"
 
 #include "gtm/ctl/cmd_drill.h"
+#include "gtm/ctl/cmd_rollout.h"
 
 #include <stdio.h>
 
@@ -22,13 +23,13 @@
 
 #define CHANGE                                                                            \
     (OUT | CTL_OPT_DRY_RUN | CTL_OPT_YES | CTL_OPT_REASON | CTL_OPT_WAIT | CTL_OPT_MASS | \
-     CTL_OPT_EXPECT)
+     CTL_OPT_EXPECT | CTL_OPT_NO_WAIT)
 #define CHANGE_HELP                                                                               \
     "  Shows the differences, and whether it undoes a newer revision, and asks first when it\n"   \
     "  changes or removes something; without a terminal that needs --yes. More than 30 % of a\n"  \
     "  kind, or more than 10, go only with --allow-mass-delete (exit 5). Exit 6: somebody else\n" \
     "  applied meanwhile, or since the revision of --expect-rev. --wait: until this node\n"       \
-    "  serves it.\n"
+    "  serves it. It follows the roll-out (gtmctl rollout status); exit 1: it was taken back.\n"
 
 #define DRAIN_HELP                                                                            \
     "  With --over its share of users falls to nothing in steps, else at once. Users leave\n" \
@@ -94,6 +95,12 @@ const struct ctl_command ctl_commands[] = {
      "  first. A dynamic name is ZONE/NAME. Example:\n"
      "    gtmctl delete name example.com/old\n" CHANGE_HELP,
      ctl_delete},
+    {"rollout", "status", "", 0, 0, OUT | CTL_OPT_FOLLOW,
+     "the revision that is on its way, or was last",
+     "  With --follow it waits for the end; exit 1: the revision was taken back.\n",
+     ctl_rollout_status},
+    {"rollout", "abort", "", 0, 0, OUT | CTL_OPT_DRY_RUN | CTL_OPT_REASON,
+     "take back the revision that is on its way", NULL, ctl_rollout_abort},
     {"history", NULL, "", 0, 0, OUT | CTL_OPT_LIMIT, "revisions of the intent, newest first", NULL,
      ctl_history},
     {"export", NULL, "", 0, 0, CTL_OPT_REV | CTL_OPT_DIR | CTL_OPT_YES,

@@ -99,7 +99,7 @@ int ctl_describe(struct ctl *ctl);
 /* Of the intent's objects. */
 #define CTL_KINDS                                                                                \
     "regions monitors pools policies zones names keys groups rules plans drills signals fleets " \
-    "calendars alerts health capacity"
+    "calendars alerts health capacity rollout"
 /* "pools" for "pool" and "pools"; NULL after having said that there is no such kind. */
 const char *ctl_kind(const char *word);
 int ctl_problems(struct ctl *ctl);

@@ -68,6 +68,7 @@ static void renew(struct gtm_api_parts *parts)
         .cookie = d->cookie,
         .cluster = d->cluster,
         .intent_sync = d->intent_sync,
+        .rollouts = d->rollouts,
         .collector = d->collector,
         .chronicle = d->chronicle,
         .feed = d->feed,

@@ -39,6 +39,7 @@ static int publish_groups(void *ctx)
     struct gtm_error err = {0};
     int rc = gtm_publisher_flip(d->publisher, gtm_state_facts(d->state)->states,
                                 &(struct gtm_touched){0}, &err);
+    gtm_rollouts_flipped(d->rollouts, NULL);
     if (rc)
         gtm_log_error(GTM_LOG_ERROR, "publish", "names of groups stay; trying again", &err);
     return rc;

@@ -27,10 +27,11 @@
 static void on_view(void *ctx, struct dns_view *view)
 {
     struct gtmd *d = ctx;
-    if (d->dns)
+    if (d->dns && !gtm_rollouts_answers(d->rollouts))
         dns_server_publish(d->dns, view);
     else
         dns_view_unref(view);
+    gtm_rollouts_flipped(d->rollouts, NULL);
 }
 
 static int on_flip(void *ctx, const struct gtm_states *states, const struct gtm_touched *touched)
@@ -40,6 +41,7 @@ static int on_flip(void *ctx, const struct gtm_states *states, const struct gtm_
         return 0; /* starting: the first install takes the states as they are then */
     struct gtm_error err = {0};
     int rc = gtm_publisher_flip(d->publisher, states, touched, &err);
+    gtm_rollouts_flipped(d->rollouts, touched);
     gtm_fleets_look(d->fleets);
     if (rc)
         gtm_log_error(GTM_LOG_ERROR, "publish", "the old answers stay; trying again", &err);
@@ -408,6 +410,7 @@ void gtmd__free_parts(struct gtmd *d)
     gtm_api_feed_free(d->feed);
     gtm_api_chronicle_free(d->chronicle);
     gtm_reload_free(d->reload);
+    gtm_rollouts_free(d->rollouts);
     gtm_operations_free(d->operations);
     gtm_regions_free(d->regions);
     gtm_drills_free(d->drills);

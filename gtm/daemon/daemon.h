@@ -30,6 +30,7 @@
 #include "gtm/model/tables/node.h"
 #include "gtm/operations/operations.h"
 #include "gtm/publish/publish.h"
+#include "gtm/rollout/rollout.h"
 #include "gtm/state/state.h"
 #include "gtm/transfer/transfer.h"
 #include "health/health.h"
@@ -90,6 +91,7 @@ struct gtmd {
     struct gtm_receipts *receipts;
     struct gtm_reload *reload;
     struct gtm_intent_sync *intent_sync; /* NULL: standalone */
+    struct gtm_rollouts *rollouts;       /* the same */
     struct gtm_begun begun;
     struct gtm_copies *copies;       /* the texts of those that came */
     struct gtm_secondary *secondary; /* zones that are transferred from elsewhere */
@@ -161,6 +163,8 @@ int gtmd__start_plans(struct gtmd *d);    /* gtmd__free_parts frees it, after th
 int gtmd__start_receipts(struct gtmd *d); /* receipts.c: the same for d->receipts */
 /* drills.c: makes d->drills, after signals and scouts. GTMD_OK or an exit code. */
 int gtmd__start_drills(struct gtmd *d);
+/* rollouts.c: makes d->rollouts, in a cluster. GTMD_OK or an exit code. */
+int gtmd__start_rollouts(struct gtmd *d);
 /* kv.c: makes d->kvs. GTMD_OK or an exit code. */
 int gtmd__start_kvs(struct gtmd *d);
 /* fleets.c: makes d->fleets. GTMD_OK or an exit code. */

@@ -66,6 +66,7 @@ static void installed(void *ctx, enum gtm_reload_news news)
             gtm_groups_intent_changed(d->groups);
         gtmd__rooms_installed(d);
     }
+    gtm_rollouts_installed(d->rollouts);
     gtm_notifier_zones(d->notifier);
     gtm_secondary_follow(d->secondary);
 }

@@ -143,6 +143,7 @@ static struct gtm_json *collect(const struct gtmd *d, struct gtm_problem_counts 
         check_zones(&c, d);
         struct gtm_begun begun = d->begun;
         gtm_begun_problems(&begun, d->intent_sync, &d->now, &c);
+        gtm_rollouts_problems(d->rollouts, &c);
         gtm_state_problems(&age, &c);
         gtm_forecasts_problems(d->forecasts, &c);
         gtm_capacity_problems(d->capacity, &c);

@@ -43,6 +43,7 @@ int gtmd__start_rooms(struct gtmd *d)
     rc = rc ? rc : gtmd__start_kvs(d);
     rc = rc ? rc : gtmd__start_fleets(d);
     rc = rc ? rc : gtmd__start_plans(d);
+    rc = rc ? rc : gtmd__start_rollouts(d);
     rc = rc ? rc : gtmd__start_forecasts(d);
     rc = rc ? rc : gtmd__start_costs(d);
     rc = rc ? rc : gtmd__start_receipts(d);
@@ -62,6 +63,7 @@ void gtmd__rooms_second(struct gtmd *d)
     gtm_forecasts_second(d->forecasts);
     gtm_fleets_look(d->fleets);
     gtm_plans_second(d->plans);
+    gtm_rollouts_second(d->rollouts);
     gtm_costs_second(d->costs);
     gtm_receipts_second(d->receipts);
     gtm_drills_second(d->drills);
@@ -86,6 +88,7 @@ void gtmd__stop_rooms(struct gtmd *d)
     d->receipts = NULL;
     gtm_costs_free(d->costs);
     d->costs = NULL;
+    gtm_rollouts_stop(d->rollouts);
     gtm_fleets_free(d->fleets);
     d->fleets = NULL;
     gtm_scouts_free(d->scouts);

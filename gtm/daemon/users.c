@@ -49,6 +49,12 @@ static const struct gtm_facts *facts(void *ctx)
     return gtm_state_facts(d->state);
 }
 
+static bool sorted_otherwise(void *ctx)
+{
+    const struct gtmd *d = ctx;
+    return gtm_rollouts_sorted_otherwise(d->rollouts);
+}
+
 int gtmd__count_users(struct gtmd *d)
 {
     struct gtm_rand rand;
@@ -58,6 +64,7 @@ int gtmd__count_users(struct gtmd *d)
                                                       .publisher = d->publisher,
                                                       .facts = facts,
                                                       .others = others,
+                                                      .sorted_otherwise = sorted_otherwise,
                                                       .ctx = d,
                                                       .seed = gtm_rand_next(&rand)});
     return d->users ? GTMD_OK : gtmd__say(GTMD_FAILED, "out of memory");

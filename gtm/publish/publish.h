@@ -20,6 +20,7 @@
 #include "gtm/publish/good.h"
 #include "gtm/publish/group_names.h"
 #include "gtm/publish/in_force.h"
+#include "gtm/publish/preview.h"
 #include "gtm/publish/publisher.h"
 #include "gtm/publish/sample.h"
 #include "gtm/publish/settings.h"

@@ -41,7 +41,7 @@ const char *gtm_event_type_word(enum gtm_event_type type)
         "OverrideExpired", "ConfigReloaded", "ConfigReloadFailed",
         "GeoLoaded",       "GeoFailed",      "ModeChanged",
         "RegionChanged",   "GroupChanged",   "OperationChanged",
-        "LeaderChanged",   "RevisionServed"};
+        "LeaderChanged",   "RevisionServed", "RolloutChanged"};
     return (unsigned)type < GTM_EVENT_TYPE_COUNT ? words[type] : "?";
 }
 

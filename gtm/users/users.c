@@ -208,6 +208,12 @@ static void work(void *arg)
 
 /* ---- every second ---- */
 
+static void drop_asker(void *ctx, const struct dns_asker *asker)
+{
+    (void)ctx;
+    (void)asker;
+}
+
 static void on_asker(void *ctx, const struct dns_asker *asker)
 {
     struct gtm_users *u = ctx;
@@ -233,10 +239,12 @@ void gtm_users_second(struct gtm_users *u, struct dns_server *dns)
     if (!facts || now_ms == u->aged_ms)
         return;
     follow_install(u, facts->intent);
-    gtm__window_age(&u->window, (double)(now_ms - u->aged_ms) / 1000);
+    bool held = u->opts.sorted_otherwise && u->opts.sorted_otherwise(u->opts.ctx);
+    if (!held)
+        gtm__window_age(&u->window, (double)(now_ms - u->aged_ms) / 1000);
     u->aged_ms = now_ms;
     if (dns)
-        dns_server_askers(dns, on_asker, u, &u->own.sum);
+        dns_server_askers(dns, held ? drop_asker : on_asker, u, &u->own.sum);
     /* Another salt each time: else the same rare ones would never get in. */
     if (!gtm__askers_thin(&u->window.askers, GTM__WINDOW_ASKERS, gtm_scatter64(++u->seconds)))
         starve(u);

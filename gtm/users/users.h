@@ -32,6 +32,9 @@ struct gtm_users_opts {
     const struct gtm_facts *(*facts)(void *ctx);
     /* Calls hear for every other node that is heard now; returns how many others there are. */
     size_t (*others)(void *ctx, gtm_users_hear_fn *hear, void *arg);
+    /* Has this node, since it was asked last, answered from a compile that sorts clients otherwise
+     * than the publisher's? Who asked before then stands for who asks. May be NULL. */
+    bool (*sorted_otherwise)(void *ctx);
     void *ctx;
     uint64_t seed; /* another in every run */
 };

@@ -16,7 +16,16 @@ class Ran:
         self.code, self.out, self.err = done.returncode, done.stdout, done.stderr
 
 
-def run(*args, env=None, stdin="", cwd=None):
+def at_once(args):
+    """A change of the intent goes without a roll-out, which takes seconds."""
+    at = 0
+    while at < len(args) and str(args[at]).startswith("-"):
+        at += 2
+    return (*args, "--now") if at < len(args) and args[at] in ("apply", "rollback", "delete") else args
+
+
+def run(*args, env=None, stdin="", cwd=None, steps=False):
+    args = args if steps else at_once(args)
     return Ran(subprocess.run([GTMCTL, *args], input=stdin, capture_output=True, text=True, timeout=60, check=False,
                               env={**ENV, **(env or {})}, cwd=cwd))
 

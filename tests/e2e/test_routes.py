@@ -60,6 +60,7 @@ USUAL = {
     "POST /intent": {"files": [{"name": "cluster.yaml", "text": cluster()}, {"name": "example.com.zone", "text": ZONE}], "reason": "first"},
     "POST /groups/{group}/trial": {"files": [{"name": "cluster.yaml", "text": cluster()}, {"name": "example.com.zone", "text": ZONE}]},
     "POST /intent/blobs": {"texts": ["$TTL 60\n"]},
+    "POST /intent/rollout/abort": {"reason": "INC-2"},
     "POST /intent/rollback": {"to": 1, "reason": "INC-2"},
 }
 ODD_VALUES = (None, True, -1, 0, 2 ** 63, 1e308, "", "x" * 5000, "\0", "\u202e\x1b[2J", "%s%n", [], [None], [[]], {}, {"a": None})

@@ -69,7 +69,7 @@ struct gtm_json *gtm_intent_diff_mass(const struct gtm_json *diff)
         const char *kind = gtm_json_str(one, "kind", "");
         if (strcmp(kind, "names") == 0)
             add_few(list, one, kind, NULL);
-        else
+        else if (strcmp(kind, "rollout") != 0) /* without it there are the defaults */
             add_mass(list, one, kind, false);
     }
     add_few(list, gtm_json_get(diff, "endpoints"), "endpoints", "pools that stay");

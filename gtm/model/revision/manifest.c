@@ -79,6 +79,7 @@ void gtm_manifest_free(struct gtm_manifest *manifest)
     gtm_free(manifest->files);
     gtm_free(manifest->who);
     gtm_free(manifest->why);
+    gtm_free(manifest->taken_back);
     gtm_json_free(manifest->summary);
     gtm_free(manifest);
 }

@@ -57,6 +57,7 @@ struct gtm_manifest {
     int64_t rev, parent; /* parent 0 = the first */
     int64_t time_ms;     /* Unix time */
     char *who, *why;     /* NULL = unknown, none */
+    char *taken_back;    /* why it never came into force; NULL: it did, or is on its way */
     struct gtm_manifest_file *files;
     size_t files_count, files_cap;
     struct gtm_json *summary; /* objects by kind; NULL = none */

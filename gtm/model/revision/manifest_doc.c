@@ -42,6 +42,8 @@ char *gtm_manifest_print(const struct gtm_manifest *manifest)
     gtm_json_add_i64(root, "time", manifest->time_ms);
     gtm_json_add_str(root, "who", manifest->who);
     gtm_json_add_str(root, "why", manifest->why);
+    if (manifest->taken_back)
+        gtm_json_add_str(root, "taken_back", manifest->taken_back);
     gtm_json_add(root, "files", gtm_manifest_files_json(manifest));
     if (manifest->summary)
         gtm_json_add(root, "summary", gtm_json_copy(manifest->summary));
@@ -216,7 +218,11 @@ static int read_texts(struct gtm_manifest *manifest, const struct gtm_json *root
         manifest->summary = gtm_json_copy(summary);
     manifest->who = who ? gtm_strndup(who, GTM_MANIFEST_WHO_MAX) : NULL;
     manifest->why = why ? gtm_strndup(why, GTM_MANIFEST_WHY_MAX) : NULL;
-    return (who && !manifest->who) || (why && !manifest->why) ? GTM_ENOMEM : GTM_OK;
+    const char *back = gtm_json_str(root, "taken_back", NULL);
+    manifest->taken_back = back ? gtm_strndup(back, GTM_MANIFEST_WHY_MAX) : NULL;
+    return (who && !manifest->who) || (why && !manifest->why) || (back && !manifest->taken_back)
+               ? GTM_ENOMEM
+               : GTM_OK;
 }
 
 static int read_manifest(struct gtm_manifest *manifest, const struct gtm_json *root,

@@ -7,6 +7,7 @@
 #include "gtm/model/alert.h"
 #include "gtm/model/fate.h"
 #include "gtm/model/fleet.h"
+#include "gtm/model/rollout.h"
 #include "gtm/model/schema/schema_forms.h"
 #include "gtm/model/signal.h"
 
@@ -139,6 +140,27 @@ static const struct gtm_field health_fields[] = {
 };
 static const struct gtm_table health_table = {.title = "health", GTM_FIELDS(health_fields)};
 
+/* --- rollout --- */
+
+static const char *const step_words[] = {"node", "region"};
+static const struct gtm_field step_item = {.type = GTM_T_ENUM, GTM_WORDS(step_words)};
+static const struct gtm_field rollout_fields[] = {
+    {.key = "steps",
+     .doc = "who answers from it before all do: one name server, then its region; default: both. "
+            "An empty list: nobody",
+     .type = GTM_T_LIST,
+     .flags = GTM_F_UNIQUE,
+     .item = &step_item,
+     .max = 2},
+    {.key = "wait",
+     .doc = "how long each step is watched",
+     .type = GTM_T_DURATION,
+     .min = GTM_ROLLOUT_WAIT_MIN_MS,
+     .max = GTM_ROLLOUT_WAIT_MAX_MS,
+     .def = "2s"},
+};
+static const struct gtm_table rollout_table = {.title = "rollout", GTM_FIELDS(rollout_fields)};
+
 /* --- keys --- */
 
 static const struct gtm_field key_fields[] = {
@@ -212,6 +234,12 @@ static const struct gtm_field intent_fields[] = {
      .flags = GTM_F_KEEP | GTM_F_DEFAULTS,
      GTM_INLINE,
      .table = &health_table},
+    {.key = "rollout",
+     .doc = "how a new revision comes into force in a cluster; of the one in force and the new one "
+            "all steps and the longer wait count",
+     .type = GTM_T_OBJECT,
+     .flags = GTM_F_KEEP,
+     .table = &rollout_table},
     {.key = "keys",
      .doc = "secrets shared with other name servers, which sign transfers",
      .type = GTM_T_LIST,

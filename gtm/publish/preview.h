@@ -1,0 +1,29 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * Views of an intent that is not in force, for a node that tries it on its users. All that is known
+ * comes by name from the one in force: health, orders, shares, who writes in a group, secrets.
+ * Nothing goes the other way. Control thread.
+ *
+ * An address that nobody checks yet is doubted: answers that have others go without it. A zone that
+ * is not, record for record, the one in force is transferred to nobody.
+ */
+#ifndef GTM_PUBLISH_PREVIEW_H
+#define GTM_PUBLISH_PREVIEW_H
+
+#include "gtm/publish/publisher.h"
+
+struct gtm_preview;
+
+/* real: installed, and there as long as the preview; states: its own, now. Takes a reference on
+ * compiled. NULL: err says why. */
+struct gtm_preview *gtm_preview_new(const struct gtm_publisher *real, struct gtm_compiled *compiled,
+                                    const struct gtm_states *states, struct gtm_error *err);
+void gtm_preview_free(struct gtm_preview *preview); /* NULL is fine */
+
+/* These pools of the real intent have changed; NULL: any may have. */
+void gtm_preview_touched(struct gtm_preview *preview, const struct gtm_touched *touched);
+/* As of the real states now; one reference. NULL: err says why. */
+struct dns_view *gtm_preview_view(struct gtm_preview *preview, const struct gtm_states *states,
+                                  struct gtm_error *err);
+
+#endif

@@ -1,0 +1,297 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A revision is in force on one node, then one region, then all; a bad one is taken back, and says why.
+
+Four name servers in two regions and one etcd member. Applies go through the first node, which is never poisoned.
+"""
+import contextlib
+import hashlib
+import json
+import os
+import signal
+import socket
+import threading
+
+import dns.message
+import dns.query
+import dns.xfr
+import pytest
+
+from bad_store import problem
+from cluster_harness import Cluster, Etcd, Loopback
+from harness import BUILD, DNS_PORT, WEB_PORT, ZONE, address, cluster, wait_for
+from lengths import long
+
+REGIONS = ("us-east", "eu-west")
+SLOWLY = "rollout: {wait: 10m}\n"
+OLD, NEW = ["192.0.2.99"], ["192.0.2.100"]
+NEW_ZONE = ZONE.replace(OLD[0], NEW[0])
+PATIENCE_S = 40
+
+
+def text(c, extra="", **kw):
+    return cluster(addresses=[c.place.web(r) for r in REGIONS], regions=REGIONS, extra=extra, **kw)
+
+
+class Apart(Loopback):
+    """Beside the world that tests share."""
+
+    def __init__(self):
+        super().__init__(first=111)
+
+    def node(self, region, index, per_region):
+        return address(21 + REGIONS.index(region) * per_region + index)
+
+    def web(self, region):
+        return address(31 + REGIONS.index(region))
+
+
+@contextlib.contextmanager
+def world(place=None):
+    with Etcd(1, place=place) as etcd:
+        c = Cluster(regions=REGIONS, etcd=etcd, place=place)
+        asan = os.environ.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0"
+        for node in c.nodes[1:]:
+            node.prefix += ["env", f"LD_PRELOAD={BUILD / 'tests' / 'libpoison.so'}", f"ASAN_OPTIONS={asan}"]
+        with c:
+            c.apply(text(c))
+            c.wait_healthy()
+            c.wait_leader()
+            yield c
+
+
+@pytest.fixture(name="c")
+def own_world():
+    with world(Apart()) as c:
+        yield c
+
+
+@pytest.fixture(name="shared_world", scope="module")
+def one_world():
+    with world() as c:
+        yield c
+
+
+@pytest.fixture(name="s")
+def calm_world(shared_world):
+    shared_world.apply(text(shared_world))
+    shared_world.wait_healthy()
+    return shared_world
+
+
+def apply(c, intent, *args, zone=NEW_ZONE, node=None):
+    (c.files / "cluster.yaml").write_text(intent)
+    (c.files / "example.com.zone").write_text(zone)
+    return (node or c.nodes[0]).ctl("apply", "-f", str(c.files / "cluster.yaml"), "--yes", *args, steps=True)
+
+
+def rollout(node):
+    return node.get("/intent/rollout").item
+
+
+def begin(c, intent, **kw):
+    """Returns its revision and its first canary, once that answers from it."""
+    ran = apply(c, intent, "--no-wait", "-o", "json", **kw)
+    assert ran.code == 0, ran.err
+    canary = c[wait_for(lambda: rollout(c.nodes[0])["steps"], "a canary is chosen")[0]["nodes"][0]]
+    wait_for(lambda: canary.metrics()["gtm_rollout_canary"] == 1, "it answers from the revision")
+    return json.loads(ran.out)["item"]["rev"], canary
+
+
+def ended(node):
+    return wait_for(lambda: (r := rollout(node))["state"] in ("passed", "taken_back") and r, "the roll-out ends", PATIENCE_S)
+
+
+def in_force(c):
+    return json.loads(c.etcd.get("intent/cur"))["rev"]
+
+
+def all_answer(c, addresses):
+    for node in c.running():
+        wait_for(lambda n=node: n.answers("plain.example.com") == addresses, f"{node.name} answers {addresses}")
+
+
+@contextlib.contextmanager
+def users(nodes, name="plain.example.com"):
+    """Some hundred queries a second for each of the nodes, from before the block on."""
+    stop, query = threading.Event(), dns.message.make_query(name, "A").to_wire()
+
+    def ask():
+        with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as sock:
+            while not stop.wait(0.005):
+                for node in nodes:
+                    sock.sendto(query, (node.address, DNS_PORT))
+
+    def asked(node):
+        return sum(n for key, n in node.metrics().items() if key.startswith("gtm_dns_requests_total"))
+
+    before = asked(nodes[-1])
+    thread = threading.Thread(target=ask)
+    thread.start()
+    try:
+        wait_for(lambda: asked(nodes[-1]) > before + 50, "users have come")
+        yield
+    finally:
+        stop.set()
+        thread.join()
+
+
+def test_without_users_it_goes_on_and_says_that_it_proved_nothing(s):
+    files = [{"name": "cluster.yaml", "text": text(s, "rollout: {steps: [node]}\n")}, {"name": "example.com.zone", "text": NEW_ZONE}]
+    reply = s.nodes[0].post("/intent", {"files": files}, timeout=PATIENCE_S)
+    assert reply.status == 200 and reply.item["rev"] == in_force(s), "the answer waits until it is in force"
+    told = reply.item["rollout"]
+    assert (told["state"], told["proved"]) == ("passed", False)
+    assert [step["step"] for step in told["steps"]] == ["node", "region"], "the revision in force asks for both"
+    assert all("proved nothing" in step["found"] for step in told["steps"])
+    assert told["steps"][0]["nodes"] != [s.leader().name]
+    all_answer(s, NEW)
+    wait_for(lambda: not s.etcd.keys("rollout/"), "the reports are gone")
+    assert "rollout pass" in s.nodes[1].ctl("audit", "list").out
+
+
+def test_one_on_its_way_changes_one_nodes_answers_and_nothing_else(s):
+    base, dead = in_force(s), address(19)
+    broken = text(s, SLOWLY).replace(f"port: {WEB_PORT}", "port: 9").replace(
+        "policies:", f'      - {{name: www-new, region: us-east, addresses: ["{dead}"]}}\npolicies:')
+    rev, canary = begin(s, broken)
+    assert {n.name: n.answers("plain.example.com") for n in s.nodes} == {n.name: NEW if n is canary else OLD for n in s.nodes}
+    assert in_force(s) == base and canary.status()["cluster"]["intent"] == base
+    assert all(canary.answers("first.example.com") == [s.place.web("us-east")] for _ in range(20)), "nobody has checked the new one"
+
+    s.webs["us-east"].set("stopped")
+    try:
+        wait_for(lambda: s.place.web("us-east") not in canary.answers("first.example.com"), "the canary follows verdicts")
+        assert canary.answers("first.example.com") == [s.place.web("eu-west")]
+    finally:
+        s.webs["us-east"].set("ok")
+    s.wait_healthy()  # by the monitor in force, and without the new endpoint
+    assert "www-new" not in s.etcd.get("verdict/www") and "www-new" not in s.etcd.get(f"obs/{canary.name}/www")
+
+    second = apply(s, text(s), zone=ZONE, node=s.nodes[3])
+    assert second.code == 6 and f"revision {rev} of" in second.err and "is on its way" in second.err
+    assert f"revision {rev}" in s.nodes[2].ctl("rollout", "status").out
+    assert s.nodes[2].ctl("rollout", "abort", "--dry-run").code == 0 and rollout(s.nodes[2])["state"] == "node"
+    assert s.nodes[2].ctl("rollout", "abort", "--reason", "second thoughts").code == 0
+    all_answer(s, OLD)
+    assert s.nodes[2].ctl("rollout", "abort").code == 4 and problem(s.nodes[2], "RevisionTakenBack") is None
+    assert "second thoughts" in s.nodes[2].ctl("history").out
+    assert f"revision {rev + 1} (was {base})" in apply(s, text(s), "--now").out, "its number is not given again"
+
+
+def test_now_and_a_rollback_overtake(s):
+    base = in_force(s)
+    rev, _ = begin(s, text(s, SLOWLY))
+    assert apply(s, text(s), "--now", zone=ZONE).code == 0, "also with the files that are in force"
+    all_answer(s, OLD)
+    assert in_force(s) == rev + 1 and "overtook it" in s.nodes[0].get(f"/intent/revisions/{rev}").item["taken_back"]
+    again = s.nodes[0].ctl("rollback", "--to", str(rev), "--yes", "--no-wait", steps=True)
+    assert "on its way" in again.out, "that one has never proved itself"
+    assert s.nodes[0].ctl("rollback", "--to", str(base), "--yes", steps=True).code == 0
+    assert in_force(s) == rev + 3
+    all_answer(s, OLD)
+
+
+def test_worse_answers_take_it_back(s):
+    base = in_force(s)
+    with users(s.region("eu-west")):
+        ran = apply(s, text(s), zone=ZONE.replace("plain", "plian"))
+    assert ran.code == 1 and "was taken back: node eu-west-" in ran.err and "NXDOMAIN" in ran.err and not ran.out, ran.err
+    assert in_force(s) == base and "NXDOMAIN" in problem(s.nodes[0], "RevisionTakenBack")["detail"]
+    assert [e["to"] for e in s.nodes[0].get("/events").items if e["type"] == "RolloutChanged"][-2:] == ["node", "taken_back"]
+    all_answer(s, OLD)
+
+
+@long
+def test_a_name_that_is_removed_on_purpose_passes(s):
+    with users(s.nodes):
+        ran = apply(s, text(s), zone=ZONE.replace("plain IN A 192.0.2.99\n", ""))
+    assert ran.code == 0 and "  node " in ran.err and "  region " in ran.err and "% errors or empty (before" in ran.err, ran.err
+    assert rollout(s.nodes[0])["proved"]
+
+
+@long
+def test_a_canary_transfers_no_zone_that_is_on_its_way(s):
+    def serial(node, zone):
+        try:
+            return next(dns.query.xfr(node.address, zone, port=DNS_PORT, timeout=5)).answer[0][0].serial
+        except dns.xfr.TransferError:
+            return None
+
+    transfer = '    transfer: [{networks: [127.0.0.0/8]}]\n'
+    intent = text(s, "  - name: example.org\n    file: other.zone\n" + transfer).replace("    names:\n", transfer + "    names:\n")
+    s.apply(intent, zones={"example.com.zone": ZONE, "other.zone": ZONE})
+    _, canary = begin(s, intent + SLOWLY)
+    assert [serial(n, "example.com") for n in s.nodes] == [None if n is canary else 2026112001 for n in s.nodes]
+    assert serial(canary, "example.org") == 2026112001
+
+
+def test_a_revision_that_kills_its_canary_reaches_nobody_else(c):
+    with users(c.region("eu-west")):
+        rev, canary = begin(c, text(c, SLOWLY + "# poison: after 1500\n"))
+    wait_for(lambda: canary.process.poll() is not None, "the canary dies")
+    canary.spawn_only()
+    ran = c.nodes[0].ctl("rollout", "status", "--follow")
+    assert ran.code == 1 and f"revision {rev} was taken back: node {canary.name} " in ran.err, ran.err
+    wait_for(canary.up, "the canary is back")
+    all_answer(c, OLD)
+    assert in_force(c) == 1 and all(n.process.poll() is None for n in c.nodes)
+
+
+@long
+def test_a_revision_that_makes_answers_slow_is_taken_back(c):
+    with users(c.region("eu-west")):
+        ran = apply(c, text(c, "# poison: slow 3000\n"))
+    assert ran.code == 1 and "ms for its fastest answer" in ran.err, ran.err
+    all_answer(c, OLD)
+
+
+@long
+def test_it_goes_on_when_the_leader_dies_who_took_the_apply(c):
+    leader = c.leader()
+    ran = apply(c, text(c, "rollout: {wait: 3s}\n"), "--no-wait", node=leader)
+    assert ran.code == 0, ran.err
+    leader.kill()
+    assert ended(c.running()[0])["state"] == "passed"
+    all_answer(c, NEW)
+
+
+@long
+@pytest.mark.parametrize("signum", [signal.SIGKILL, signal.SIGSTOP])
+def test_a_canary_that_vanishes_takes_it_back(c, signum):
+    _, canary = begin(c, text(c, SLOWLY))
+    canary.signal(signum)
+    assert f"node {canary.name} " in ended(next(n for n in c.nodes if n is not canary))["why"]
+    if signum == signal.SIGSTOP:
+        canary.signal(signal.SIGCONT)
+        all_answer(c, OLD)
+
+
+@long
+def test_a_canary_that_cannot_load_it_says_why(c):
+    with users(c.region("eu-west")):
+        (c.nodes[0].dir / "tsig").write_text("c2VjcmV0c2VjcmV0c2VjcmV0c2VjcmV0c2VjcmV0c2U=\n")
+        (c.nodes[0].dir / "tsig").chmod(0o600)
+        ran = apply(c, text(c, "keys: [{name: k, algorithm: hmac-sha256, secret: {file: tsig}}]\n"))
+    assert ran.code == 1 and "cannot load it" in ran.err and "tsig" in ran.err, ran.err
+
+
+@long
+def test_without_etcd_a_canary_goes_back_by_itself(c):
+    _, canary = begin(c, text(c, SLOWLY))
+    c.etcd.members[0].kill()
+    wait_for(lambda: canary.answers("plain.example.com") == OLD, "the canary goes back", PATIENCE_S)
+    c.etcd.members[0].start()
+    assert ended(canary)["state"] == "taken_back" and in_force(c) == 1
+
+
+@long
+def test_an_older_gtmd_that_applies_meanwhile_wins(c):
+    """It knows no intent/next: it writes its manifest over that of the same number, and moves intent/cur."""
+    rev, _ = begin(c, text(c, SLOWLY))
+    manifest = json.dumps({**json.loads(c.etcd.get("intent/rev/0000000001")), "rev": rev, "parent": 1})
+    cur = {**json.loads(c.etcd.get("intent/cur")), "rev": rev, "sha256": hashlib.sha256(manifest.encode()).hexdigest()}
+    c.etcd.ctl("put", f"/gtm/v1/intent/rev/{rev:010}", manifest)
+    c.etcd.ctl("put", "/gtm/v1/intent/cur", json.dumps(cur))
+    assert ended(c.nodes[0])["state"] == "taken_back"
+    c.wait_same_intent()
+    all_answer(c, OLD)
