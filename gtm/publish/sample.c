@@ -235,3 +235,26 @@ void gtm_compiled_sample_asked(const struct gtm_compiled *compiled, const struct
     }
     sampling_fini(&s);
 }
+
+/* --- zones that need not be loaded again --- */
+
+static uint64_t print_of(const struct gtm_zone_conf *conf, uint64_t text_hash)
+{
+    uint64_t hash = gtm__hash_bytes(text_hash, conf->name, strlen(conf->name) + 1);
+    for (size_t n = 0; n < conf->names_count; n++) {
+        hash = gtm__hash_bytes(hash, conf->names[n].name, strlen(conf->names[n].name) + 1);
+        hash = gtm__hash_word(hash, gtm__kinds_of(&conf->names[n]));
+    }
+    return gtm__hash_word(hash, conf->file != NULL) | 1;
+}
+
+uint64_t gtm_zone_print(const struct gtm_zone_conf *conf, const char *text, size_t len)
+{
+    return print_of(conf, gtm__hash_bytes(1, text, len)); /* as text_hash[0] */
+}
+
+uint64_t gtm_compiled_zone_print(const struct gtm_compiled *compiled, size_t zone)
+{
+    const struct gtm__zone *z = &compiled->zones[zone];
+    return z->includes ? 0 : print_of(&compiled->intent->zones[zone], z->text_hash[0]);
+}

@@ -26,8 +26,19 @@ void gtm_zone_sample(const struct dns_zone *zone, size_t most, gtm_question_fn *
  * of another compile are left out. */
 void gtm_compiled_sample_asked(const struct gtm_compiled *compiled, const struct dns_asker *askers,
                                size_t count, gtm_question_fn *fn, void *ctx);
-/* Does the compile alone decide the answer? Not for names of groups, and zones without a text. */
-bool gtm_compiled_decides(const struct gtm_compiled *compiled, const char *question);
+
+struct gtm_question_place {
+    int zone; /* of the intent; -1 = none */
+    bool dynamic;
+    bool decided; /* by the compile alone: not so names of groups, and zones without a text */
+};
+struct gtm_question_place gtm_compiled_place(const struct gtm_compiled *compiled,
+                                             const char *question);
+
+/* The same for the same text with the same dynamic names, wherever its file is; never 0. */
+uint64_t gtm_zone_print(const struct gtm_zone_conf *conf, const char *text, size_t len);
+/* That of what is loaded; 0: it includes other files. */
+uint64_t gtm_compiled_zone_print(const struct gtm_compiled *compiled, size_t zone);
 
 /* The view of a calm day: all endpoints serve, there are no orders. One reference; NULL: err. */
 struct dns_view *gtm_compiled_calm_view(struct gtm_compiled *compiled, struct gtm_error *err);
@@ -35,6 +46,7 @@ struct dns_view *gtm_compiled_calm_view(struct gtm_compiled *compiled, struct gt
 struct gtm_said {
     unsigned rcode, records; /* of the answer section */
     uint32_t hash;           /* of both, in any order */
+    bool leads_on;           /* by a CNAME that was not asked for */
     uint64_t cpu_ns;
     char text[120]; /* "192.0.2.1, 192.0.2.2 (TTL 30)", "NXDOMAIN" */
 };

@@ -57,22 +57,26 @@ void gtm_question_add(struct gtm_json *object, const char *question)
     gtm_json_add_str(object, "client", q.client);
 }
 
-bool gtm_compiled_decides(const struct gtm_compiled *compiled, const char *question)
+struct gtm_question_place gtm_compiled_place(const struct gtm_compiled *compiled,
+                                             const char *question)
 {
+    struct gtm_question_place place = {.zone = -1};
     char text[DNS_NAME_TEXT_MAX];
     struct question q;
-    int z = -1;
-    if (!parse(question, &q))
-        return false;
+    place.decided = parse(question, &q);
+    if (!place.decided)
+        return place;
     dns_name_lower(q.name, q.name);
-    for (const uint8_t *top = q.name; z < 0 && *top; top += *top + 1)
-        z = gtm_intent_zone(compiled->intent, plain_name(top, text));
-    if (z < 0)
-        return true;
-    const struct gtm__zone *zone = &compiled->zones[z];
+    for (const uint8_t *top = q.name; place.zone < 0 && *top; top += *top + 1)
+        place.zone = gtm_intent_zone(compiled->intent, plain_name(top, text));
+    if (place.zone < 0)
+        return place;
+    const struct gtm__zone *zone = &compiled->zones[place.zone];
     int64_t slot = dns_zone_slot(zone->zone, q.name, q.query.type);
-    return !zone->placeholder &&
-           (slot < 0 || compiled->tables[zone->tables[slot]].of != GTM__TABLE_GROUP);
+    place.dynamic = slot >= 0;
+    place.decided = !zone->placeholder &&
+                    (slot < 0 || compiled->tables[zone->tables[slot]].of != GTM__TABLE_GROUP);
+    return place;
 }
 
 struct dns_view *gtm_compiled_calm_view(struct gtm_compiled *compiled, struct gtm_error *err)
@@ -135,6 +139,7 @@ int gtm_view_ask(struct dns_view *view, const char *question, struct gtm_said *r
     }
     if (rc == GTM_OK) {
         ret->rcode = x.reply[3] & 15u;
+        ret->leads_on = !dns_name_equal(x.qname, q.name);
         sum_up(gtm_json_get(x.root, "answer"), ret);
     }
     gtm_json_free(x.root);

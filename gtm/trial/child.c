@@ -3,7 +3,6 @@
  * The child: takes its order, and says what it is about to do, so that its parent knows where it
  * died. It writes no file. One thread; what it has is given back by its end. See trial_int.h.
  */
-#include "gtm/base/fs_witness.h"
 #include "gtm/base/mem.h"
 #include "gtm/trial/trial_int.h"
 
@@ -73,7 +72,14 @@ void gtm__ask(void *child, const char *question, double asked)
     gtm_json_add_i64(line, "hash", said.hash);
     gtm_json_add_i64(line, "ns", (int64_t)said.cpu_ns);
     gtm_json_add_str(line, "text", said.text);
-    gtm_json_add_bool(line, "decides", c->compiled && gtm_compiled_decides(c->compiled, question));
+    if (c->compiled) {
+        struct gtm_question_place place = gtm_compiled_place(c->compiled, question);
+        const struct gtm_zone_conf *zones = gtm_compiled_intent(c->compiled)->zones;
+        gtm_json_add_bool(line, "decides", place.decided && !(c->hollow && said.leads_on));
+        gtm_json_add_bool(line, "hollow",
+                          c->hollow && place.zone >= 0 &&
+                              gtm_map_get(c->hollow, zones[place.zone].name));
+    }
     put("said", line); /* goes with the next */
 }
 
@@ -91,7 +97,7 @@ static bool is_left_out(const struct gtm__child *c, const char *path, const char
 
 static void on_read(void *ctx, struct gtm_fs_seen *seen)
 {
-    const struct gtm__child *c = ctx;
+    struct gtm__child *c = ctx;
     const struct gtm__bytes *text = &c->parts[GTM__PART_TEXT];
     char sha256[GTM_SHA256_HEX_BYTES] = "";
     if (c->text_path && !strcmp(seen->path, c->text_path)) {
@@ -113,6 +119,8 @@ static void on_read(void *ctx, struct gtm_fs_seen *seen)
     }
     if (!seen->code && is_left_out(c, seen->path, sha256))
         seen->code = gtm_error_at(seen->err, GTM_EPARSE, seen->path, 0, 0, "left out");
+    if (!seen->code)
+        gtm__load_hollow(c, seen);
     if (!seen->code)
         gtm__say_work(seen->len + (strcasestr(seen->data, "$GENERATE") ? GENERATED_BYTES : 0));
 }

@@ -178,6 +178,46 @@ static void take_table(struct gtm__child *c, struct gtm_intent *intent)
             gtm_latency_pushed_path(gtm_json_str(c->order, "copies_dir", ""), name);
 }
 
+/* Not with aliases, which look into zones. */
+static void find_large(struct gtm__child *c, const struct gtm_intent *intent)
+{
+    const struct gtm_json *prints = gtm_json_get(c->order, "large");
+    for (size_t z = 0; z < intent->zones_count; z++)
+        for (size_t n = 0; n < intent->zones[z].names_count; n++)
+            if (intent->zones[z].names[n].alias)
+                return;
+    c->large = gtm_map_new();
+    for (size_t z = 0; c->large && z < intent->zones_count; z++) {
+        struct gtm_zone_conf *conf = &intent->zones[z];
+        const struct gtm_json *zone = gtm_json_get(prints, conf->name);
+        const char *path = conf->file ? conf->file : gtm_json_str(zone, "path", NULL);
+        /* A file that several zones have would be hollow for all: it is so for none. */
+        if (path)
+            (void)!gtm_map_put(c->large, path, gtm_map_get(c->large, path) ? (void *)c : conf,
+                               NULL);
+    }
+}
+
+void gtm__load_hollow(struct gtm__child *c, struct gtm_fs_seen *seen)
+{
+    void *found = c->large ? gtm_map_get(c->large, seen->path) : NULL;
+    const struct gtm_zone_conf *conf = found != c ? found : NULL;
+    const struct gtm_json *zone =
+        conf ? gtm_json_get(gtm_json_get(c->order, "large"), conf->name) : NULL;
+    size_t seal = 0;
+    if (!zone || seen->len < sizeof(DNS_ZONE_NOTHING) ||
+        (!conf->file && !gtm_good_whole(';', seen->data, seen->len, &seal)) ||
+        gtm_zone_print(conf, seen->data + seal, seen->len - seal) !=
+            (uint64_t)gtm_json_i64(zone, "print", 0))
+        return;
+    if (!c->hollow)
+        c->hollow = gtm_map_new();
+    if (!c->hollow || gtm_map_put(c->hollow, conf->name, c, NULL) != GTM_OK)
+        return;
+    memcpy(seen->data, DNS_ZONE_NOTHING, sizeof(DNS_ZONE_NOTHING));
+    seen->len = sizeof(DNS_ZONE_NOTHING) - 1;
+}
+
 static void on_maps(void)
 {
     gtm__say_phase("compiling who gets what", NULL);
@@ -198,6 +238,7 @@ void gtm__load_whole(struct gtm__child *c)
                        (intent->policies_count < MAPS_MAX ? intent->policies_count : MAPS_MAX)) /
                       MAP_SHARE);
     take_table(c, intent);
+    find_large(c, intent);
     c->spare = true;
     gtm__say_phase("compiling", NULL);
     struct gtm_compiled *compiled = gtm_compile_with(

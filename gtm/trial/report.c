@@ -93,7 +93,9 @@ static void compare(struct sums *s, const struct gtm_json *answers, struct gtm_c
         const double *asked = gtm_map_get(questions, question);
         int64_t ns = gtm_json_i64(a, "ns", 0) & INT32_MAX;
         struct gtm_said was;
-        if (!gtm_json_bool(a, "decides", false) || !gtm_compiled_decides(in_force, question) ||
+        struct gtm_question_place place = gtm_compiled_place(in_force, question);
+        if (!gtm_json_bool(a, "decides", false) || !place.decided ||
+            (gtm_json_bool(a, "hollow", false) && !place.dynamic) ||
             gtm_view_ask(view, question, &was) != GTM_OK)
             continue;
         enum change change = change_of(&was, a);

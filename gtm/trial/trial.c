@@ -13,8 +13,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#define LEFT_OUT_MAX 4 /* by one order */
-#define AGAIN_MAX    2 /* because a file has changed since */
+#define LEFT_OUT_MAX  4 /* by one order */
+#define LARGE_RECORDS 10000
+#define AGAIN_MAX     2 /* because a file has changed since */
 
 struct gtm_trial {
     struct gtm_trial_order order;
@@ -157,6 +158,23 @@ static void add_intent(struct gtm_trial *t, struct gtm_json *order, struct gtm__
     *part = (struct gtm__bytes){t->intent_text, t->intent_text ? strlen(t->intent_text) : 0};
 }
 
+/* Zones that the child need not load if they are as they are here: it would take most of its time.
+ */
+static void add_large(const struct gtm_trial *t, struct gtm_json *large)
+{
+    for (size_t z = 0; !t->order.zones_count && z < t->intent->zones_count; z++) {
+        struct dns_zone_info info;
+        dns_zone_info(gtm_compiled_zone(t->order.in_force, z), &info);
+        if (info.records < LARGE_RECORDS)
+            continue;
+        struct gtm_json *zone = gtm_json_add_object(large, t->intent->zones[z].name);
+        char *path = t->intent->zones[z].file ? NULL : gtm_compiled_zone_path(t->order.in_force, z);
+        gtm_json_add_i64(zone, "print", (int64_t)gtm_compiled_zone_print(t->order.in_force, z));
+        gtm_json_add_str(zone, "path", path);
+        gtm_free(path);
+    }
+}
+
 static void run_round(struct gtm_trial *t)
 {
     const struct gtm_trial_order *o = &t->order;
@@ -171,6 +189,7 @@ static void run_round(struct gtm_trial *t)
     for (size_t it = 0; t->questions && gtm_map_next(t->questions, &it, &question, &asked);)
         gtm_json_append_str(list, question);
     gtm_json_add(order, "left_out", gtm_json_copy(t->left_out));
+    add_large(t, gtm_json_add_object(order, "large"));
     add_intent(t, order, &parts[GTM__PART_INTENT]);
     if (db) {
         parts[GTM__PART_LOCATIONS] =

@@ -8,13 +8,15 @@
  *     {"is":"begun"}                                  {"is":"work","bytes":…}: limits grow by that
  *     {"is":"file","path":…,"sha256":…,"spare":true}  {"is":"phase","text":…,"file":…}
  *     {"is":"loaded","seconds":…}                     {"is":"ask","question":…}
- *     {"is":"said","rcode":…,"records":…,"hash":…,"ns":…,"text":…,"decides":true}
+ *     {"is":"said","rcode":…,"records":…,"hash":…,"ns":…,"text":…,"decides":true,
+ *      "hollow":false}
  *     {"is":"end","broken":why or null,"untried":false}
  */
 #ifndef GTM_TRIAL_TRIAL_INT_H
 #define GTM_TRIAL_TRIAL_INT_H
 
 #include "gtm/base/clock.h"
+#include "gtm/base/fs_witness.h"
 #include "gtm/base/map.h"
 #include "gtm/base/sha.h"
 #include "gtm/trial/trial.h"
@@ -125,6 +127,9 @@ struct gtm__child {
     struct dns_view *view;
     const struct gtm_compiled *compiled; /* NULL: a zone by itself */
     struct gtm_map *asked;
+    /* Large zones that are in force as they are get their dynamic names only. */
+    struct gtm_map *large;  /* path → its struct gtm_zone_conf; NULL: none */
+    struct gtm_map *hollow; /* by name, those that did; NULL: none */
     const char *broken;
     bool untried; /* the intent in force does not load here */
 };
@@ -134,6 +139,8 @@ void gtm__say_phase(const char *text, const char *file);
 void gtm__say_work(uint64_t bytes);
 void gtm__ask(void *child, const char *question, double asked);
 /* child_load.c */
+/* Replaces the text of such a zone. */
+void gtm__load_hollow(struct gtm__child *child, struct gtm_fs_seen *seen);
 void gtm__load_text(const struct gtm__child *child);
 void gtm__load_zones(struct gtm__child *child);
 void gtm__load_whole(struct gtm__child *child);

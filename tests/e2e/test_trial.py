@@ -123,6 +123,19 @@ def test_clients_of_every_region_are_asked(tmp_path):
         assert [(e["name"], e["client"]) for e in trial["examples"]] == [("www.example.com", "203.0.113.0")]
 
 
+def test_a_large_zone_that_stays_is_not_loaded_again():
+    large = ZONE + "to CNAME plain\n" + "".join(f"r{i} A 10.0.{i >> 8}.{i & 255}\n" for i in range(10000))
+    text = world('      - {name: "*", types: [A], policy: first}\n')
+    with gtmd(text, zones={"example.com.zone": large}) as node:
+        node.write("cluster.yaml", text.replace("ttl: 5s", "ttl: 6s"))
+        trial = node.post("/reload").item["trial"]
+        assert trial["questions"] < 10 and [(e["name"], e["change"]) for e in trial["examples"]] == [("first.example.com", "changed")]
+        node.write("cluster.yaml", text + "      - {name: new, types: [A], policy: first}\n")
+        assert node.post("/reload").item["trial"]["questions"] > 100, "other dynamic names"
+        node.write("example.com.zone", large + f"a AAAA {CRASH}\n")
+        assert "crashed (SIGABRT)" in node.post("/reload").body
+
+
 def test_a_poisoned_reload_is_refused_in_words():
     cases = {"crash": "crashed (SIGABRT) while loading this file", "memory": "more than 400 MB of memory while loading",
              "spin": "more than 1 s of processor time", "hang": "hung for 1 s", "asked": "(SIGABRT) while answering example.com SOA for "}
