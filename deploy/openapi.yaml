@@ -119,6 +119,18 @@ paths:
       responses: {"200": {$ref: "#/components/responses/SessionsEnd"}, "403": {$ref: "#/components/responses/Problem"}}
   /peer:
     get: {summary: What this node tells the others of itself, responses: {"200": {$ref: "#/components/responses/Peer"}}}
+  /peer/copy:
+    get: {summary: "How far this node's copy of the store has come", responses: {"200": {$ref: "#/components/responses/PeerCopy"}, "409": {$ref: "#/components/responses/Problem"}}}
+  /peer/keys:
+    get:
+      summary: "A page of that copy, at most 4 MiB, for a node that recovers the store; for nodes and the role breakglass"
+      parameters: [{name: from, in: query, description: "0, or the value of the key !next of the page before", schema: {type: integer, minimum: 0, maximum: 1200000}}]
+      responses: {"200": {description: "as a snapshot's file", content: {application/x-ndjson: {schema: {type: string}}}}, "400": {$ref: "#/components/responses/Problem"}, "403": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}}
+  /peer/chunks/{sha256}:
+    parameters: [{name: sha256, in: path, required: true, schema: {type: string}}]
+    get:
+      summary: "A chunk of the intent as it lies in data_dir, for a node that recovers the store; for nodes and the role breakglass"
+      responses: {"200": {description: not checked against its hash, content: {application/octet-stream: {schema: {type: string}}}}, "403": {$ref: "#/components/responses/Problem"}, "404": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}}
   /peers:
     get: {summary: The other nodes as this one sees them, responses: {"200": {$ref: "#/components/responses/PeerList"}}}
   /metrics:
@@ -305,6 +317,14 @@ paths:
         required: true
         content: {application/json: {schema: {type: object, additionalProperties: false, properties: {path: {type: string}, reason: {type: [string, "null"]}, keep: {type: boolean, description: "adopt: write orders and the revision of the intent in force, as this node knows them, back into etcd first"}}}}}
       responses: {"200": {$ref: "#/components/responses/Snapshot"}, "400": {$ref: "#/components/responses/Problem"}, "403": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}, "422": {$ref: "#/components/responses/Problem"}}
+  /store/recover:
+    post:
+      summary: "Write the newest copy that a node has into an empty etcd, with a higher epoch; needs the role breakglass and a reason. A dry run compares the copies, also without an etcd, and answers 200 whatever it finds. It may take minutes"
+      parameters: [{$ref: "#/components/parameters/dryRun"}]
+      requestBody:
+        required: true
+        content: {application/json: {schema: {type: object, additionalProperties: false, properties: {reason: {type: [string, "null"]}, node: {type: [string, "null"], description: "whose copy; default: the newest"}, plan: {type: [string, "null"], description: "of a dry run: 409 unless the newest copy is still that one"}}}}}
+      responses: {"200": {$ref: "#/components/responses/StoreRecovery"}, "400": {$ref: "#/components/responses/Problem"}, "403": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
   /traffic:
     get: {summary: Where users are being moved away, responses: {"200": {$ref: "#/components/responses/TrafficList"}}}
   /fates:
@@ -992,6 +1012,8 @@ components:
     Leader: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: Leader}, item: {type: object, required: [node, region, fence, since, this_node], properties: {resigned: {type: string, description: who led before}}}}}]}}}}
     AuditList: {description: list, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ListEnvelope"}, {properties: {kind: {const: AuditList}, items: {items: {$ref: "#/components/schemas/AuditEntry"}}}}]}}}}
     AuditCheck: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: AuditCheck}, item: {$ref: "#/components/schemas/AuditCheck"}}}]}}}}
+    PeerCopy: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: PeerCopy}, item: {$ref: "#/components/schemas/PeerCopy"}}}]}}}}
+    StoreRecovery: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: StoreRecovery}, item: {$ref: "#/components/schemas/StoreRecovery"}}}]}}}}
     Snapshot: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: Snapshot}, item: {$ref: "#/components/schemas/Snapshot"}}}]}}}}
     Capacity: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: Capacity}, item: {$ref: "#/components/schemas/Capacity"}}}]}}}}
     Fates: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: Fates}, item: {$ref: "#/components/schemas/Fates"}}}]}}}}
@@ -1138,6 +1160,50 @@ components:
         error: {type: [string, "null"]}
         wrong: {type: [integer, "null"], description: "the first entry that is wrong or missing; null = none, or the head"}
         checked: {$ref: "#/components/schemas/Time", description: when all entries were read last}
+    PeerCopy:
+      type: object
+      required: [node, cluster, id, before, epoch, revision, intent, view, audit, audit_hash, follows, refuses, was_ahead, at_work, nodes]
+      properties:
+        node: {type: string}
+        cluster: {type: string, description: "etcd's cluster id"}
+        id: {type: string, description: "of the store in this epoch; empty: there is no copy"}
+        before: {type: array, description: "the stores that it has followed, at most 16", items: {type: object, required: [id, revision], properties: {id: {type: string}, revision: {type: integer}}}}
+        epoch: {type: integer}
+        revision: {type: integer}
+        intent: {type: integer}
+        view: {type: integer}
+        audit: {type: integer}
+        audit_hash: {type: string}
+        follows: {type: boolean}
+        refuses: {type: boolean}
+        was_ahead: {type: boolean, description: it has refused an older state of its own store}
+        at_work: {type: boolean, description: it is recovering the store}
+        changed_ms_ago: {type: integer}
+        heard_ms_ago: {type: integer}
+        nodes: {type: object, description: "those that it knows, by name", additionalProperties: {type: object, properties: {region: {type: string}, api: {type: string}}}}
+    StoreRecovery:
+      type: object
+      required: [outcome, possible, done, text, newest, why, epoch, plan, copies, has, missing, afterwards, commands]
+      properties:
+        outcome: {enum: [write, raise, no_etcd, not_lost, heard_elsewhere, busy, foreign_etcd, disputed, diverged, no_copy], description: "raise: etcd lacks nothing, and only its epoch rises"}
+        possible: {type: boolean}
+        done: {type: boolean}
+        text: {type: string}
+        newest: {type: [string, "null"]}
+        why: {type: [string, "null"]}
+        epoch: {type: integer, description: the new one}
+        plan: {type: string}
+        copies:
+          type: array
+          description: "this node's first; the last is what etcd has"
+          items:
+            type: object
+            required: [node, standing, why]
+            properties: {node: {type: string}, standing: {enum: [not reached, gtmd too old, damaged, heard, empty, another cluster, older, diverged, newest]}, why: {type: [string, "null"]}, cluster: {type: string}, id: {type: [string, "null"]}, epoch: {type: integer}, revision: {type: integer}, intent: {type: integer}, audit: {type: integer}, changed: {$ref: "#/components/schemas/Time"}, heard: {$ref: "#/components/schemas/Time"}}
+        has: {type: array, items: {type: object, required: [what, count], properties: {what: {type: string}, count: {type: integer}}}}
+        missing: {type: array, items: {type: string}}
+        afterwards: {type: array, description: what becomes of groups and open operations, items: {type: string}}
+        commands: {type: array, description: "no_etcd: how to start an empty one", items: {type: object, required: [member, command], properties: {member: {type: string}, command: {type: string}}}}
     Snapshot:
       type: object
       properties:
@@ -1157,7 +1223,7 @@ components:
     Route:
       type: object
       required: [method, path, role, summary, query]
-      properties: {method: {enum: [GET, PUT, POST, DELETE]}, path: {type: string}, role: {enum: [viewer, operator, admin]}, summary: {type: string}, query: {type: array, items: {type: string}}}
+      properties: {method: {enum: [GET, PUT, POST, DELETE]}, path: {type: string}, role: {enum: [viewer, operator, admin, breakglass]}, summary: {type: string}, query: {type: array, items: {type: string}}}
     Status:
       type: object
       required: [node, region, version, state, started_at, uptime_seconds, revision, intent, endpoints, pools, regions, zones, secondaries, problems, dns, geo, memory]

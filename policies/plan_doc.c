@@ -57,6 +57,7 @@ static const struct gtm_codec_field run_fields[] = {
     {GTM_CODEC_WORD(policy_plan_run, level, level_words), .required = true},
     {GTM_CODEC(policy_plan_run, back, gtm_codec_bool)},
     {GTM_CODEC(policy_plan_run, yields, gtm_codec_bool)},
+    {GTM_CODEC(policy_plan_run, held, gtm_codec_bool)},
     {GTM_CODEC(policy_plan_run, why, gtm_codec_text)},
     {GTM_CODEC_LIST(policy_plan_run, steps, count, step_fields), .required = true},
     {0},

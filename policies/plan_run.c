@@ -325,7 +325,14 @@ void policy_plan_turn(struct policy_plan_turn *t, struct gtm_operation *op)
     for (unsigned i = 0; i < t->plan->count; i++) {
         t->due[i] = false;
         t->waits[i][0] = '\0';
-        turn_step(t, i);
+        if (!t->run->held)
+            turn_step(t, i);
+    }
+    if (t->run->held) {
+        t->changed |= was != GTM_OPERATION_PARKED;
+        op->state = GTM_OPERATION_PARKED;
+        policy_plan_say(op->why, "%s", POLICY_PLAN_RECOVERED);
+        return;
     }
     for (bool more = true; more;) { /* ends: no step returns to where it was */
         more = false;

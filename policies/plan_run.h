@@ -96,13 +96,18 @@ struct policy_plan_at {
     uint64_t agreed_epoch, agreed_risk;
 };
 
+#define POLICY_PLAN_RECOVERED                                                                \
+    "the store was recovered, and it may have got further than is written here: look, then " \
+    "resume or abort it"
+
 /* Too large for a stack. */
 struct policy_plan_run {
     char plan[GTM_OPERATION_NAME_BYTES], hash[POLICY_PLAN_HASH_BYTES];
     char rules[GTM_OPERATION_TEXT_BYTES]; /* overridden for this run: "a,b" */
     enum gtm_drill_level level;           /* or POLICY_PLAN_FOR_REAL */
     bool back, yields;                    /* yields: to another run, which decides on writers */
-    char why[POLICY_PLAN_TEXT_BYTES];     /* it goes back */
+    bool held; /* from a node's copy, which may lack what it did last: it waits for a word */
+    char why[POLICY_PLAN_TEXT_BYTES]; /* it goes back */
     unsigned count;
     struct policy_plan_at steps[POLICY_PLAN_STEPS_MAX];
 };

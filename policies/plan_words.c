@@ -17,6 +17,7 @@ void policy_plan_go_back(struct policy_plan_run *run, const char *why)
     if (!run->back)
         policy_plan_say(run->why, "%s", why);
     run->back = true;
+    run->held = false;
 }
 
 static int give_up(struct policy_plan_turn *t, const char *by, char cost[POLICY_PLAN_TEXT_BYTES],
@@ -39,7 +40,7 @@ int policy_plan_abort(struct policy_plan_turn *t, const char *by, char cost[POLI
                       struct gtm_error *err)
 {
     char back[POLICY_PLAN_TEXT_BYTES] = "", stay[POLICY_PLAN_TEXT_BYTES] = "";
-    if (t->run->back)
+    if (t->run->back && !t->run->held)
         return give_up(t, by, cost, err);
     for (unsigned i = t->run->count; i-- > 0;) {
         const struct policy_plan_step *step = &t->plan->steps[i];
@@ -60,6 +61,12 @@ int policy_plan_resume(struct policy_plan_turn *t, char cost[POLICY_PLAN_TEXT_BY
 {
     char names[POLICY_PLAN_TEXT_BYTES] = "", once[POLICY_PLAN_TEXT_BYTES] = "";
     bool back = t->run->back;
+    if (t->run->held) {
+        t->run->held = false;
+        t->changed = true;
+        policy_plan_say(cost, "goes on from what is written: a hook called since is called again");
+        return GTM_OK;
+    }
     for (unsigned i = 0; i < t->run->count; i++) {
         const struct policy_plan_step *step = &t->plan->steps[i];
         if (t->run->steps[i].state != (back ? POLICY_PLAN_STUCK : POLICY_PLAN_STANDS))

@@ -217,7 +217,7 @@ gtm_test_properties(sim/kv/seeds sim 600)
 gtm_test_properties(sim/kv/mutants sim 600)
 
 # --- lint: each takes the tree as its argument; selftest proves that each can go red
-foreach(check layers sizes banned headers layout docs complaints page)
+foreach(check layers sizes banned headers layout docs complaints keys page)
   if(EXISTS ${CMAKE_CURRENT_LIST_DIR}/lint/check_${check}.py)
     add_test(NAME lint/${check} COMMAND ${GTM_PYTHON} ${CMAKE_CURRENT_LIST_DIR}/lint/check_${check}.py
                                         ${CMAKE_SOURCE_DIR})

@@ -41,6 +41,7 @@
 
 struct dns_server;
 struct gtm_alerts;
+struct gtm_recover;
 
 /* For gtm_httpd_opts. */
 extern const struct gtm_api_route gtm_api_routes[];
@@ -112,6 +113,7 @@ struct gtm_api_parts {
     struct gtm_push *push;
     struct gtm_peers *peers;
     struct gtm_told *told;
+    struct gtm_recover *recover;
     struct gtm_shared_cookie *cookie;
     struct gtm_cluster *cluster;
     struct gtm_intent_sync *intent_sync;

@@ -38,6 +38,12 @@ void gtm_api_post_alert_test(struct gtm_api_req *req);
 void gtm_api_get_overview(struct gtm_api_req *req);
 /* Resident memory of this process; 0 = unknown. */
 int64_t gtm_api_rss_bytes(void);
+/* recover.c */
+void gtm_api_get_peer_copy(struct gtm_api_req *req);
+void gtm_api_get_peer_keys(struct gtm_api_req *req);
+void gtm_api_get_peer_chunk(struct gtm_api_req *req);
+void gtm_api_post_store_recover(struct gtm_api_req *req);
+
 /* peers.c */
 void gtm_api_get_peer(struct gtm_api_req *req);
 void gtm_api_get_peers(struct gtm_api_req *req);

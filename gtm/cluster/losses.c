@@ -221,7 +221,7 @@ static int keep_chunk(struct gtm_losses *l, const struct gtm_blob_ref *blob, con
 static bool keep_intent(struct gtm_losses *l, const struct intent *intent, const char *data_dir)
 {
     size_t before = l->keep_count;
-    int rc = intent->current && intent->grown ? GTM_OK : GTM_ENOTFOUND;
+    int rc = data_dir && intent->current && intent->grown ? GTM_OK : GTM_ENOTFOUND;
     for (size_t f = 0; rc == GTM_OK && f < intent->current->files_count; f++) {
         const struct gtm_manifest_file *file = &intent->current->files[f];
         for (size_t b = 0; rc == GTM_OK && b < file->blobs_count; b++)

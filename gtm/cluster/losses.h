@@ -48,7 +48,7 @@ extern const char *const gtm_losses_prefixes[];
 /* Copies; NULL: out of memory. */
 struct gtm_losses *gtm_losses_new(const struct gtm_store_pair *pairs, size_t count);
 void gtm_losses_free(struct gtm_losses *losses); /* NULL is fine */
-/* Finds them, and what to write back; sets code. */
+/* Finds them, and what to write back (data_dir NULL: no intent); sets code. */
 void gtm_losses_work(struct gtm_losses *losses, const char *data_dir, int64_t now_ms);
 
 #endif

@@ -40,20 +40,22 @@ static void check_store(struct gtm_problem_list *list, const struct gtm_cluster 
     if (info.link == GTM_STORE_REFUSED)
         gtm_problem_add(
             list,
-            &(struct gtm_problem){GTM_PROBLEM_CRITICAL, "StoreRefused", "etcd",
-                                  "if this etcd is meant (restored, moved): gtmctl snapshot adopt "
-                                  "--dry-run shows what it lacks, and --reason TEXT accepts it; "
-                                  "else correct etcd.endpoints",
-                                  info.since_ms},
+            &(struct gtm_problem){
+                GTM_PROBLEM_CRITICAL, "StoreRefused", "etcd",
+                "if this etcd is meant: gtmctl store recover gives it what the nodes have, gtmctl "
+                "snapshot adopt accepts it as it is (both with --dry-run first); "
+                "else correct etcd.endpoints",
+                info.since_ms},
             "%s; the last verdicts stand", info.why);
     else if (info.link != GTM_STORE_FRESH)
-        gtm_problem_add(list,
-                        &(struct gtm_problem){GTM_PROBLEM_CRITICAL, "StoreAway", "etcd",
-                                              "see gtmctl status -o json, cluster.store.endpoints",
-                                              info.since_ms},
-                        "no quorum of etcd is heard%s%s; the last verdicts stand%s",
-                        info.why[0] ? ": " : "", info.why,
-                        info.saved_copy ? " (from this node's disk)" : "");
+        gtm_problem_add(
+            list,
+            &(struct gtm_problem){GTM_PROBLEM_CRITICAL, "StoreAway", "etcd",
+                                  "see gtmctl status -o json, cluster.store.endpoints; if most "
+                                  "members are lost for good: gtmctl store recover --dry-run",
+                                  info.since_ms},
+            "no quorum of etcd is heard%s%s; the last verdicts stand%s", info.why[0] ? ": " : "",
+            info.why, info.saved_copy ? " (from this node's disk)" : "");
     else if (info.unwritable[0])
         add_unwritable(list, &info);
 }

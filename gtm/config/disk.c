@@ -121,6 +121,18 @@ int gtm_intent_disk_read(const char *data_dir, const struct gtm_blob_ref *blob, 
     return rc;
 }
 
+int gtm_intent_disk_peek(const char *data_dir, const char *sha256, char **ret_text, size_t *ret_len)
+{
+    struct gtm_blob_ref blob = {0};
+    if (!gtm_sha256_ok(sha256))
+        return GTM_ENOTFOUND;
+    memcpy(blob.sha256, sha256, sizeof(blob.sha256));
+    char *path = blob_path(data_dir, &blob);
+    int rc = path ? gtm_fs_read(path, GTM_BLOB_MAX_BYTES, ret_text, ret_len, NULL) : GTM_ENOMEM;
+    gtm_free(path);
+    return rc;
+}
+
 int gtm_intent_disk_file(const char *data_dir, const struct gtm_manifest_file *file,
                          char **ret_text, struct gtm_error *err)
 {

@@ -35,6 +35,10 @@ int gtm_intent_disk_put(const char *data_dir, const struct gtm_blob_ref *blob, c
 int gtm_intent_disk_read(const char *data_dir, const struct gtm_blob_ref *blob, char **ret_text,
                          struct gtm_error *err) GTM_MUST_CHECK;
 
+/* A chunk as it lies there, for who checks it himself. GTM_ENOTFOUND also for what is no hash. */
+int gtm_intent_disk_peek(const char *data_dir, const char *sha256, char **ret_text,
+                         size_t *ret_len) GTM_MUST_CHECK;
+
 /* The whole text of a file from its chunks, new; checks the file's own hash too (GTM_ECORRUPT). */
 int gtm_intent_disk_file(const char *data_dir, const struct gtm_manifest_file *file,
                          char **ret_text, struct gtm_error *err) GTM_MUST_CHECK;

@@ -41,12 +41,13 @@ static void free_items(struct coord__item **items, size_t count)
 static int write_copy(struct coord__dir *dir, struct coord__item *const *items, size_t count,
                       const struct coord__identity *known, struct gtm_error *err)
 {
-    char about[240];
+    char about[320];
     int n = snprintf(about, sizeof(about),
                      "{\"cluster\":\"%" PRIx64 "\",\"epoch\":%" PRId64
-                     ",\"id\":\"%s\",\"term\":%" PRIu64 "%s}",
-                     known->cluster_id, known->epoch, known->id, known->term,
-                     known->refused ? ",\"refused\":true" : "");
+                     ",\"id\":\"%s\",\"term\":%" PRIu64 ",\"changed\":%" PRId64
+                     ",\"heard\":%" PRId64 "%s}",
+                     known->cluster_id, known->epoch, known->id, known->term, known->changed_ms,
+                     known->heard_ms, known->refused ? ",\"refused\":true" : "");
     struct gtm_buf body = {0};
     coord__snapshot_add(&body, &(struct coord__record){.key = ABOUT_KEY,
                                                        .value = about,
@@ -195,6 +196,8 @@ static int parse_about(struct load *load, const struct coord__record *record)
     load->known.refused = gtm_json_bool(json, "refused", false);
     int64_t term = gtm_json_i64(json, "term", 0); /* one saved before has none, either */
     load->known.term = term > 0 ? (uint64_t)term : 0;
+    load->known.changed_ms = gtm_json_i64(json, "changed", 0);
+    load->known.heard_ms = gtm_json_i64(json, "heard", 0);
     load->about = load->known.cluster_id != 0 && *end == '\0' && load->known.epoch >= 0 && id;
     gtm_json_free(json);
     return load->about ? GTM_OK : GTM_ECORRUPT;

@@ -117,7 +117,8 @@ enum coord__judgement coord__identity_judge(const struct coord__identity *known,
     why[0] = '\0';
     if (found->restoring) {
         snprintf(why, COORD__WHY_BYTES,
-                 "a snapshot is being restored (epoch %" PRId64 "); if nobody is doing so, restore "
+                 "a snapshot is being restored, or the store recovered (epoch %" PRId64
+                 "); if nobody is doing so, do it "
                  "again or run gtmctl snapshot adopt",
                  found->epoch);
         return COORD__REFUSED;
@@ -171,7 +172,8 @@ int coord__identity_parse(const char *text, size_t len, struct coord__identity *
 }
 
 char *coord__identity_print(int64_t epoch, bool restoring, int64_t made_ms, const char *node,
-                            const char *owner, const char *reason)
+                            const char *owner, const char *reason,
+                            const struct gtm_store_forebears *before)
 {
     unsigned char id[16];
     char text[33];
@@ -187,6 +189,8 @@ char *coord__identity_print(int64_t epoch, bool restoring, int64_t made_ms, cons
     gtm_json_add_str(json, "by", owner ? owner : "local");
     gtm_json_add_str(json, "node", node);
     gtm_json_add_str(json, "reason", reason);
+    if (before)
+        gtm_store_forebears_print(before, json);
     if (restoring)
         gtm_json_add_bool(json, "restoring", true);
     char *out = gtm_json_print(json, false);

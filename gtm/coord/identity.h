@@ -31,13 +31,14 @@
 
 #include "gtm/base/err.h"
 #include "gtm/base/sha.h"
+#include "gtm/coord/card.h"
 
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
 #define COORD__WHY_BYTES 256
-#define COORD__ID_BYTES  33
+#define COORD__ID_BYTES  GTM_STORE_ID_BYTES
 
 /* What gtm itself counts in its store. Known ones are of the copy. */
 struct coord__marks {
@@ -56,6 +57,7 @@ struct coord__identity {
     struct coord__marks marks;
     uint64_t term; /* raft's, as a quorum said; 0 = not known */
     bool refused;  /* known only: a copy from before was refused, and nobody has adopted it */
+    int64_t changed_ms, heard_ms; /* known only, for people: as in struct gtm_store_card */
 };
 enum coord__judgement { COORD__OURS = 0, COORD__ADOPTED, COORD__REFUSED, COORD__BEHIND };
 /* why: "" when it is OURS or ADOPTED. */
@@ -84,8 +86,10 @@ bool coord__identity_set_id(struct coord__identity *identity, const char *id);
 /* store/id → epoch, id and restoring; text NULL: there is none. GTM_ECORRUPT, GTM_EUNSUPPORTED. */
 int coord__identity_parse(const char *text, size_t len, struct coord__identity *ret,
                           struct gtm_error *err) GTM_MUST_CHECK;
-/* The text of store/id with a random id; owner and reason may be NULL. NULL: out of memory. */
+/* The text of store/id with a random id; owner, reason and before may be NULL. NULL: out of
+ * memory. */
 char *coord__identity_print(int64_t epoch, bool restoring, int64_t made_ms, const char *node,
-                            const char *owner, const char *reason);
+                            const char *owner, const char *reason,
+                            const struct gtm_store_forebears *before);
 
 #endif

@@ -110,6 +110,7 @@ static void on_save(void *arg)
     bool storm = store->came_bytes > STORM_BYTES && store->put_off < PUT_OFF_MAX;
     store->put_off = storm ? store->put_off + 1 : 0;
     store->came_bytes = 0;
+    store->known.heard_ms = etcd__heard_ms(store);
     if (!storm)
         save(store);
     gtm_timer_start(store->save_timer, SAVE_MS);
@@ -204,6 +205,7 @@ static void free_store(struct etcd__store *store)
     gtm_timer_free(store->commit_timer);
     etcd__feeds_free(store);
     coord__watches_fini(&store->watches);
+    etcd__forget_left(store);
     coord__mirror_fini(&store->mirror);
     gtm_map_free(store->aliens, NULL);
     gtm_map_free(store->busy, NULL);

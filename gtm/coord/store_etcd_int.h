@@ -13,6 +13,7 @@
  *   store_etcd_snapshot.c  saving everything
  *   store_etcd_restore.c   restoring it, and an operator's word whose store it is
  *   store_etcd_compare.c   what that would change
+ *   store_etcd_copy.c      the copy as the source of a recovery
  */
 #ifndef GTM_COORD_STORE_ETCD_INT_H
 #define GTM_COORD_STORE_ETCD_INT_H
@@ -38,6 +39,7 @@ struct etcd__snapshot;
 struct etcd__question {
     bool asking;
     struct coord__identity known, found; /* when it began; by now */
+    struct gtm_store_forebears before;   /* of what is found */
     int code;                            /* of reading store/id */
     struct gtm_error err;
 };
@@ -53,6 +55,13 @@ struct etcd__feed {
     bool listing;     /* what is staged is all of it */
     bool stale;       /* the watch's last word: what it brings may be of long ago */
     bool failed;      /* the same: it is not allowed */
+};
+
+/* The copy as it was before this node followed a store that was recovered from an older one. */
+struct etcd__left {
+    struct coord__item **items; /* NULL: there is none */
+    size_t count;
+    int64_t epoch, taken; /* its own; the revision of it that the recovery had */
 };
 
 struct etcd__store {
@@ -103,6 +112,7 @@ struct etcd__store {
 
     /* the copy */
     struct coord__mirror mirror;
+    struct etcd__left left;
     struct coord__watches watches;
     struct coord__cache *cache;
     struct gtm_timer *save_timer;
@@ -186,6 +196,11 @@ void etcd__told(struct etcd__store *store, const struct etcdc_answer *answer);
 /* Of the copy; and of one object, if it holds any: the others stay. */
 struct coord__marks etcd__marks(const struct etcd__store *store);
 void etcd__marks_of(const char *key, const char *text, size_t len, struct coord__marks *marks);
+
+int64_t etcd__heard_ms(const struct etcd__store *store); /* struct gtm_store_card */
+/* Before the copy gives way to a store with these forebears. */
+void etcd__note_left(struct etcd__store *store, const struct gtm_store_forebears *before);
+void etcd__forget_left(struct etcd__store *store);
 
 int etcd__commit(struct gtm_store *base, const struct gtm_store_change *changes, size_t count,
                  gtm_store_done_fn *done, void *arg);

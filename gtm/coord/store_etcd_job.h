@@ -1,14 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * A long piece of work over the whole prefix: saving, restoring, or an operator's word whose store
- * this is, and what that would change. Between store_etcd_snapshot.c, store_etcd_restore.c and
- * store_etcd_compare.c; the loop's thread, but for what a helper thread does with a job that nobody
- * else touches meanwhile.
+ * this is, and what that would change. Between store_etcd_snapshot.c, store_etcd_restore.c,
+ * store_etcd_compare.c and store_etcd_copy.c; the loop's thread, but for what a helper thread does
+ * with a job that nobody else touches meanwhile.
  */
 #ifndef GTM_COORD_STORE_ETCD_JOB_H
 #define GTM_COORD_STORE_ETCD_JOB_H
 
 #include "gtm/base/buf.h"
+#include "gtm/coord/copy.h"
 #include "gtm/coord/store_etcd_int.h"
 
 struct etcd__snapshot {
@@ -34,7 +35,16 @@ struct etcd__snapshot {
     size_t step_doomed, step_records; /* in the transaction under way */
     int64_t file_epoch, epoch, id_revision;
     char *id_text;
+    struct gtm_store_forebears before;
     void (*after_id)(struct etcd__snapshot *job);
+
+    /* renew, look */
+    bool renews;
+    struct gtm_store_card card; /* etcd's */
+    bool (*stays)(const char *key);
+    int64_t pass; /* etcd's revision is to be beyond this before anything is written */
+    struct gtm_map *chunks;
+    gtm_store_look_fn *looked;
 
     /* compare: `records` is what etcd has, from `at` on under the present prefix */
     const char *const *prefixes, *const *prefixes_all;

@@ -195,7 +195,7 @@ static void make_id(struct etcd__store *store)
         store->link != GTM_STORE_FRESH)
         return;
     char *text = coord__identity_print(1, false, gtm_wall_ms(store->clock), store->node, NULL,
-                                       "the store had none");
+                                       "the store had none", NULL);
     if (!text)
         return; /* it is tried again with the next question */
     struct gtm_store_change change = {GTM_STORE_PUT, GTM_STORE_ID_KEY, text,
@@ -264,6 +264,9 @@ static void apply(struct etcd__feed *feed, int64_t revision)
         coord__identity_take(&store->known, epoch, store->staged_id);
     store->staged_epoch = -1;
     store->known.revision = revision;
+    store->known.heard_ms = gtm_wall_ms(store->clock);
+    if (changed.count > 0)
+        store->known.changed_ms = store->known.heard_ms;
     store->seen = true;
     notify(store, &changed);
     coord__changed_fini(&changed);
@@ -389,6 +392,8 @@ static void accept(struct etcd__store *store, const struct coord__identity *foun
     }
     etcd__feeds_close(store);
     coord__mirror_drop(&store->mirror);
+    if (adopted)
+        etcd__note_left(store, &store->question.before);
     /* Nothing is saved until the first listing is here: the copy is still the other one's. */
     store->dirty = false;
     if (found->revision < store->known.revision)

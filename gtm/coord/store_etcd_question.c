@@ -82,6 +82,11 @@ static void on_id(void *arg, const struct etcdc_answer *answer)
     q->err = (struct gtm_error){0};
     q->code =
         coord__identity_parse(kv ? kv->value.p : NULL, kv ? kv->value.n : 0, &q->found, &q->err);
+    if (kv && q->code == GTM_OK && q->found.epoch > q->known.epoch) {
+        struct gtm_json *json = gtm_json_parse(kv->value.p, kv->value.n, NULL);
+        gtm_store_forebears_parse(json, &q->before);
+        gtm_json_free(json);
+    }
     etcd__told(store, answer);
 }
 

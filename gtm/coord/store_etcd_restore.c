@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Restoring a snapshot, and an operator's word whose store this is. See store_etcd.h and
- * store_etcd_job.h.
+ * Restoring a snapshot or a node's copy, and an operator's word whose store this is. See
+ * store_etcd.h, copy.h and store_etcd_job.h.
  *
  * Restore: the file is read and checked as a whole → what etcd has is listed → store/id gets the
  * new epoch and "restoring", guarded by its own revision → deletions and writes, a hundred at a
@@ -23,6 +23,8 @@
 #define AGAIN_MS       500
 #define SEE_MS         50
 #define SEE_TRIES      100
+#define PASS_BY        64
+#define PASS_MAX       1024
 
 static const struct etcdc_buf none = {"", 0};
 
@@ -84,7 +86,7 @@ static void write_id(struct etcd__snapshot *job, bool restoring,
     struct etcd__store *store = job->store;
     gtm_free(job->id_text);
     job->id_text = coord__identity_print(job->epoch, restoring, gtm_wall_ms(store->clock),
-                                         store->node, job->owner, job->reason);
+                                         store->node, job->owner, job->reason, &job->before);
     gtm_timer_free(job->timer);
     job->timer = gtm_timer_new(store->loop, put_id, job);
     job->after_id = after;
@@ -93,6 +95,18 @@ static void write_id(struct etcd__snapshot *job, bool restoring,
         put_id(job);
     else
         etcd__job_fail(job, ETCDC_E_NOMEM, "");
+}
+
+/* Whoever has a copy of either, etcd's or this node's, is of the same cluster from now on. */
+static void inherit(struct etcd__snapshot *job, const struct etcdc_kv *kv)
+{
+    struct gtm_store_card own, there = {0};
+    gtm_store_etcd_card(&job->store->base, &own);
+    gtm_store_forebears_add(&job->before, &own, 0);
+    if (kv && kv->value.n)
+        gtm_store_card_take(&there, &(struct gtm_store_entry){GTM_STORE_ID_KEY, kv->value.p,
+                                                              kv->value.n, kv->mod_revision});
+    gtm_store_forebears_add(&job->before, &there, 0);
 }
 
 /* store/id as it is in etcd now, before it is written: the epoch goes above all that is known. */
@@ -109,7 +123,13 @@ static int read_id(struct etcd__snapshot *job, const struct etcdc_answer *answer
     epoch = epoch > job->store->known.epoch ? epoch : job->store->known.epoch;
     job->epoch = (epoch > job->file_epoch ? epoch : job->file_epoch) + 1;
     job->id_revision = kv ? kv->mod_revision : 0;
-    return ETCDC_OK;
+    if (!job->renews) {
+        inherit(job, kv);
+        return ETCDC_OK;
+    }
+    /* What was decided rests on the look. */
+    job->id_revision = job->card.id_revision;
+    return answer->header.cluster_id == job->card.cluster_id ? ETCDC_OK : ETCDC_E_CLUSTER_CHANGED;
 }
 
 /* As with commits: it is done when this node's copy shows it, or after a while. */
@@ -227,6 +247,7 @@ static void on_step(void *arg, const struct etcdc_answer *answer)
         etcd__job_end(job);
         return;
     }
+    job->revision = answer->header.revision;
     job->doomed_at += job->step_doomed;
     job->at += job->step_records;
     job->tries = 0;
@@ -239,6 +260,10 @@ static void fill_step(struct etcd__snapshot *job, struct etcdc_txn *txn)
     size_t bytes = 0;
     char key[COORD__KEY_BYTES];
     job->step_doomed = job->step_records = 0;
+    if (job->revision < job->pass) {
+        etcdc_txn_put(txn, false, etcd__key(COORD__ACTS "-", key), etcdc_str("{}"), 0, 0);
+        return;
+    }
     while (job->doomed_at + job->step_doomed < job->doomed_count && job->step_doomed < STEP_OPS)
         etcdc_txn_delete(txn, false, etcdc_str(job->doomed[job->doomed_at + job->step_doomed++]),
                          none);
@@ -315,7 +340,7 @@ static void look_at(struct etcd__snapshot *job, const struct etcdc_kv *kv)
     int rc = GTM_OK;
     if (kv->lease) {
         rc = gtm_map_put(job->leased, key, job, NULL);
-    } else if (!in_file(job, key)) {
+    } else if (!in_file(job, key) && !(job->stays && job->stays(key))) {
         rc = gtm_grow((void **)&job->doomed, &job->doomed_cap, job->doomed_count + 1,
                       sizeof(char *));
         char *full = rc == GTM_OK ? gtm_strndup(kv->key.p, kv->key.n) : NULL;
@@ -451,6 +476,54 @@ int gtm_store_etcd_restore(struct gtm_store *base, const char *path, const char 
     int rc =
         job->leased ? gtm_loop_work(store->loop, etcd__read_snapshot, read_done, job) : GTM_ENOMEM;
     job->at_work = rc == GTM_OK;
+    if (rc != GTM_OK)
+        etcd__job_free(job);
+    return rc;
+}
+
+/* --- restoring: a node's copy --- */
+
+/* A new etcd counts from 1, and parts of a node take a key for unchanged while its revision is the
+ * same. What is written at the start of a store's life often stays, and a recovery writes
+ * everything then: so the next one goes beyond those revisions first. */
+static int64_t revision_to_pass(const struct gtm_store_card *source)
+{
+    return PASS_BY + (source->id_revision < PASS_MAX ? source->id_revision : 0);
+}
+
+static int take_entries(struct etcd__snapshot *job, const struct gtm_store_renewal *renewal)
+{
+    int rc = (job->leased = gtm_map_new()) ? GTM_OK : GTM_ENOMEM;
+    for (size_t i = 0; i < renewal->count && rc == GTM_OK; i++) {
+        const struct gtm_store_entry *e = &renewal->entries[i];
+        rc = add_record(job, &(struct coord__record){e->key, e->value, e->value_len, 0});
+    }
+    return rc;
+}
+
+int gtm_store_etcd_renew(struct gtm_store *base, const struct gtm_store_renewal *renewal,
+                         gtm_store_done_fn *done, void *arg)
+{
+    struct etcd__store *store = etcd__of(base);
+    char key[COORD__KEY_BYTES];
+    if (store->closing)
+        return GTM_ESTATE;
+    struct etcd__snapshot *job =
+        etcd__job_new(store, NULL, renewal->owner, renewal->reason, done, arg);
+    if (!job)
+        return GTM_ELIMIT;
+    int rc = take_entries(job, renewal);
+    job->renews = true;
+    job->card = *renewal->etcd;
+    job->stays = renewal->stays;
+    job->file_epoch = renewal->epoch - 1;
+    job->pass = revision_to_pass(renewal->source);
+    gtm_store_forebears_add(&job->before, renewal->source, renewal->source->revision);
+    etcd__meant_cluster(store);
+    if (rc == GTM_OK &&
+        etcdc_range(store->client, etcd__key(GTM_STORE_ID_KEY, key), none, 1, 0, 0,
+                    renewal->entries ? on_restore_id : on_adopt_id, job) != ETCDC_OK)
+        rc = GTM_ENOMEM;
     if (rc != GTM_OK)
         etcd__job_free(job);
     return rc;

@@ -54,6 +54,7 @@ void etcd__job_free(struct etcd__snapshot *job)
     gtm_free(job->records);
     gtm_free(job->doomed);
     gtm_map_free(job->leased, NULL);
+    gtm_map_free(job->chunks, NULL);
     gtm_timer_free(job->timer);
     gtm_buf_fini(&job->body);
     gtm_free(job->id_text);

@@ -551,6 +551,13 @@ const struct ctl_command ctl_commands[] = {
      "no\n"
      "  node's answers change for them; on a terminal it asks. Role breakglass and --reason.\n",
      ctl_snapshot_adopt},
+    {"store", "recover", "[NODE]", 0, 1, GIVE,
+     "etcd has lost its majority: write the newest copy into a new one",
+     "  Compares the copies of all nodes, says what may be missing, and writes the newest, or "
+     "that\n"
+     "  of NODE. --dry-run needs no etcd, and says how to start one. Role breakglass and "
+     "--reason.\n",
+     ctl_store_recover},
     {"node", "show", "", 0, 0, OUT, "the node file in force", NULL, ctl_node_show},
     {"node", "peers", "", 0, 0, OUT, "the other nodes as this one sees them", NULL, ctl_node_peers},
     {"reload", NULL, "", 0, 0, OUT | CTL_OPT_DRY_RUN | CTL_OPT_MASS | CTL_OPT_LIMIT,

@@ -148,6 +148,7 @@ int ctl_audit_check_file(const char *path, struct ctl_audit_find *find, struct g
 int ctl_snapshot(struct ctl *ctl); /* save */
 int ctl_snapshot_restore(struct ctl *ctl);
 int ctl_snapshot_adopt(struct ctl *ctl);
+int ctl_store_recover(struct ctl *ctl);
 int ctl_traffic_show(struct ctl *ctl);
 int ctl_traffic_order(struct ctl *ctl); /* shift, hold, resume, undo */
 int ctl_override_list(struct ctl *ctl);

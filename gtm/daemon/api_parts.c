@@ -55,6 +55,7 @@ static void renew(struct gtm_api_parts *parts)
         .fleets = d->fleets,
         .drills = d->drills,
         .plans = d->plans,
+        .recover = d->recover,
         .costs = d->costs,
         .receipts = d->receipts,
         .reload = d->reload,

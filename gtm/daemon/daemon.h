@@ -78,6 +78,7 @@ struct gtmd {
     struct gtm_regions *regions;
     struct gtm_drills *drills;
     struct gtm_plans *plans;
+    struct gtm_recover *recover;
     struct gtm_publisher *publisher;
     struct gtm_users *users;
     struct gtm_signals *signals;
@@ -159,6 +160,7 @@ void gtmd__stop_cluster(struct gtmd *d);
 int gtmd__start_alerts(struct gtmd *d);
 /* costs.c: makes d->costs. GTMD_OK or an exit code. */
 int gtmd__start_costs(struct gtmd *d);
+int gtmd__start_recover(struct gtmd *d);
 int gtmd__start_plans(struct gtmd *d);    /* gtmd__free_parts frees it, after the store */
 int gtmd__start_receipts(struct gtmd *d); /* receipts.c: the same for d->receipts */
 /* drills.c: makes d->drills, after signals and scouts. GTMD_OK or an exit code. */

@@ -6,6 +6,7 @@
 #include "gtm/alerts/alerts.h"
 #include "gtm/daemon/daemon.h"
 #include "gtm/fates/fates.h"
+#include "gtm/recover/recover.h"
 #include "gtm/scouts/scouts.h"
 
 bool gtmd__serves(void *d)
@@ -44,6 +45,7 @@ int gtmd__start_rooms(struct gtmd *d)
     rc = rc ? rc : gtmd__start_fleets(d);
     rc = rc ? rc : gtmd__start_plans(d);
     rc = rc ? rc : gtmd__start_rollouts(d);
+    rc = rc ? rc : gtmd__start_recover(d);
     rc = rc ? rc : gtmd__start_forecasts(d);
     rc = rc ? rc : gtmd__start_costs(d);
     rc = rc ? rc : gtmd__start_receipts(d);
@@ -64,6 +66,7 @@ void gtmd__rooms_second(struct gtmd *d)
     gtm_fleets_look(d->fleets);
     gtm_plans_second(d->plans);
     gtm_rollouts_second(d->rollouts);
+    gtm_recover_second(d->recover);
     gtm_costs_second(d->costs);
     gtm_receipts_second(d->receipts);
     gtm_drills_second(d->drills);
@@ -89,6 +92,8 @@ void gtmd__stop_rooms(struct gtmd *d)
     gtm_costs_free(d->costs);
     d->costs = NULL;
     gtm_rollouts_stop(d->rollouts);
+    gtm_recover_free(d->recover);
+    d->recover = NULL;
     gtm_fleets_free(d->fleets);
     d->fleets = NULL;
     gtm_scouts_free(d->scouts);

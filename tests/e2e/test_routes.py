@@ -30,6 +30,7 @@ USUAL = {
     "PUT /pools/{pool}/admin": ORDER, "PUT /pools/{pool}/endpoints/{endpoint}/admin": ORDER, "PUT /regions/{region}/admin": ORDER,
     "PUT /nodes/{node}/admin": {"state": "drain", "reason": "disk"},
     "POST /snapshots/{verb}": {"path": "/nonexistent/folder/snapshot", "reason": "nightly"},
+    "POST /store/recover": {"reason": "disks lost"},
     "PUT /traffic/{region}": {"state": "shift", "steps": [10, 100], "pause_s": 3600, "reason": "INC-1", "until": UNTIL, "override_rules": []},
     "POST /problems/{problem}/acknowledge": {"reason": "given again"},
     "POST /alerts/test": {"receiver": "slack-1", "reason": "new key"}, "POST /alerts/{alert}/acknowledge": {"reason": "on it"},

@@ -286,7 +286,7 @@ static int parse(const char *text, struct coord__identity *ret)
 static void the_text_of_an_identity(void **state)
 {
     struct coord__identity id, other;
-    char *text = coord__identity_print(4, true, 1, "us-1", "uli", NULL);
+    char *text = coord__identity_print(4, true, 1, "us-1", "uli", NULL, NULL);
     assert_int_equal(parse(text, &id), 0);
     assert_int_equal(id.epoch, 4);
     assert_true(id.restoring);
@@ -294,7 +294,7 @@ static void the_text_of_an_identity(void **state)
     for (size_t i = 0; i < strlen(text); i++)
         assert_int_not_equal(coord__identity_parse(text, i, &other, NULL), 0);
     gtm_free(text);
-    text = coord__identity_print(4, true, 1, "us-1", "uli", NULL);
+    text = coord__identity_print(4, true, 1, "us-1", "uli", NULL, NULL);
     assert_int_equal(parse(text, &other), 0);
     assert_string_not_equal(id.id, other.id);
     gtm_free(text);
