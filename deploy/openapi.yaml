@@ -1237,6 +1237,25 @@ components:
         cluster: {$ref: "#/components/schemas/ClusterStatus"}
         revision: {type: integer, description: rises with every change of the answers}
         intent: {type: object, required: [path, sha256, loaded_at], properties: {path: {type: string}, sha256: {type: string}, loaded_at: {$ref: "#/components/schemas/Time"}}}
+        kept:
+          type: object
+          description: what this node could go back to after a crash
+          required: [intents, stepped_back, on_probation]
+          properties:
+            stepped_back: {type: integer, description: "of intent, zones, tables and geography: how many are held at an earlier version"}
+            on_probation: {type: integer, description: how many are in force and not good yet}
+            intents:
+              type: array
+              items:
+                type: object
+                required: [rev, print, state, in_force, since, death]
+                properties:
+                  rev: {type: integer, description: 0 on a standalone node}
+                  print: {type: string, description: "tells versions apart; on a standalone node the first 16 digits of the file's SHA-256"}
+                  state: {enum: [good, probation, kept, suspect], description: "good: served for ten minutes; probation: in force, not yet so long; kept: replaced before that; suspect: gtmd died after loading it"}
+                  in_force: {type: boolean}
+                  since: {$ref: "#/components/schemas/Time"}
+                  death: {type: [string, "null"], description: "of a suspect: when and how"}
         endpoints: {$ref: "#/components/schemas/EndpointCounts"}
         pools: {$ref: "#/components/schemas/HealthCounts"}
         regions: {$ref: "#/components/schemas/HealthCounts"}
@@ -2094,7 +2113,7 @@ components:
       description: "x-extensible-enum has those of this version, which problems.md explains; later versions may have others, and other nodes may tell them"
       x-extensible-enum: [
         AddressMissing, AgentOff, AgentSilent, AlertNotDelivered, AlertRouteWrong, AliasWrong, ApiNotListening, ApprovalWaits, ArchiveHole, ArchiverFails,
-        AuditBroken, AutoNeedsApproval, AutomationPaused, BudgetExceeded, CapacityDiffers, CapacityRunsOut, CapacityUnknown, CertificateExpiresSoon, CertificateWrong, CheckNotMade, ClockOff, ConfigReloadFailed,
+        AuditBroken, AutoNeedsApproval, AutomationPaused, BudgetExceeded, CannotStepBack, CapacityDiffers, CapacityRunsOut, CapacityUnknown, CertificateExpiresSoon, CertificateWrong, CheckNotMade, ClockOff, ConfigReloadFailed,
         CopiesNotKept, CostAbovePlan, CostInefficient, DemandAboveRoom, DiskNearlyFull, DnsNotListening, DrillFailed, DrillOrder, DrillOverdue, DrillReportsFull, DrillRuns, DrillUndoFails, EndpointHeld, EndpointsNotChecked, ExecutorNotRunning,
         FateUnknown, FleetCeiling, FleetDemandUnknown, FleetEventShort, FleetFloorPutBack, FleetLate, FleetNotKept, FleetProviderFailing, FleetUnreached, FleetWrong,
         ForecastDropped, ForecastLimited, GeoDatabaseMissing,
@@ -2107,7 +2126,7 @@ components:
         NothingServed, ObservationsDamaged, OperationParked, OverrideActive, PanicHeld, PlanNotGreen, PlanStepSlow, PlanWaitsForApproval, PoolDegraded, PoolDown, PoolNotChecked,
         PoolerTrouble, PricesUnusable, PrimaryLeaving, PrimaryLost, PushNotListening, PushTokenMissing, RateLimiting, RegionDown, RegionFull,
         RegionLossNotCovered, RestartWouldFail, RevisionTakenBack, RevocationsOld, RouteMatchesNobody, RuleOverridden, SecondPrimary, SecretNotUsed, SecretWrong,
-        SharedFate, ShiftHeld, SignalUnknown, SlotIdle, SolverFailed, StateDamaged, StateLost, StateNotSaved, StoreAlienObjects, StoreAway, StoreFull, StoreLarge,
+        SharedFate, ShiftHeld, SignalUnknown, SlotIdle, SolverFailed, StateDamaged, StateLost, StateNotSaved, SteppedBack, StoreAlienObjects, StoreAway, StoreFull, StoreLarge,
         StoreMemberAway, StoreNotWritable, StoreRefused, TailKept, TrialNotPossible, UpgradeFailed, UsersHaveNoRoom, VantageMissing, VantageQuorumLost, VantageUnfit,
         VerdictsDamaged, WaitsToBegin, WritesLost, WritesWait, ZoneBehind, ZoneExpired, ZoneFileWrong, ZoneNotSaved, ZoneNotTransferred,
         ZoneRefreshFailed, ZoneSerial, ZoneSerialWentBack, ZoneShrunk, ZoneSigned]
@@ -3001,7 +3020,7 @@ components:
     IntentSummary:
       type: object
       required: [rev, parent, time, who, reason, bytes, files_count, summary]
-      properties: {rev: {type: integer}, parent: {type: [integer, "null"]}, time: {$ref: "#/components/schemas/Time"}, who: {type: [string, "null"]}, reason: {type: [string, "null"]}, taken_back: {type: [string, "null"], description: why it never came into force}, bytes: {type: integer}, files_count: {type: integer}, summary: {type: object, description: objects by kind, additionalProperties: {type: integer}}, current: {type: boolean}, served: {type: boolean, description: by this node}}
+      properties: {rev: {type: integer}, parent: {type: [integer, "null"]}, time: {$ref: "#/components/schemas/Time"}, who: {type: [string, "null"]}, reason: {type: [string, "null"]}, taken_back: {type: [string, "null"], description: why it never came into force}, bytes: {type: integer}, files_count: {type: integer}, summary: {type: object, description: objects by kind, additionalProperties: {type: integer}}, current: {type: boolean}, served: {type: boolean, description: by this node}, here: {enum: [good, probation, kept, suspect, null], description: "what this node keeps it as; see kept of the status"}}
     IntentRevision:
       type: object
       required: [rev, files, current_rev, served_rev, served_since, problem, problem_since]

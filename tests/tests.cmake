@@ -200,6 +200,15 @@ add_test(NAME sim/drills/mutants COMMAND gtm_sim_drills --mutant all)
 gtm_test_properties(sim/drills/seeds sim 600)
 gtm_test_properties(sim/drills/mutants sim 600)
 
+# --- sim/probation: one node that loads, dies and is started again
+add_executable(gtm_sim_probation ${CMAKE_CURRENT_LIST_DIR}/sim/probation/sim.c)
+target_link_libraries(gtm_sim_probation PRIVATE gtm_test_support gtm_policies)
+set_target_properties(gtm_sim_probation PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
+add_test(NAME sim/probation/seeds COMMAND gtm_sim_probation --seeds 2000)
+add_test(NAME sim/probation/mutants COMMAND gtm_sim_probation --mutant all)
+gtm_test_properties(sim/probation/seeds sim 120)
+gtm_test_properties(sim/probation/mutants sim 120)
+
 # --- sim/kv: the real room over timers and an etcd client of its own, which the linker finds first
 file(GLOB sim_kv_srcs CONFIGURE_DEPENDS ${CMAKE_CURRENT_LIST_DIR}/sim/kv/*.c)
 add_executable(gtm_sim_kv ${sim_kv_srcs})

@@ -34,6 +34,7 @@ struct read_job {
     char cur_sha256[GTM_SHA256_HEX_BYTES];
     struct gtm_intent_status status;
     char *problem;
+    struct gtm_kept *kept;
 };
 
 static void read_fini(void *arg)
@@ -106,6 +107,7 @@ static char *build_list(void *arg)
         fill(item, m);
         gtm_json_add_bool(item, "current", m->rev == job->cur_rev);
         gtm_json_add_bool(item, "served", m->rev == job->status.served_rev);
+        gtm_json_add_str(item, "here", gtm_kept_word(job->kept, m->rev));
         gtm_manifest_free(m);
     }
     return gtm_api_print(gtm_api_list_root("IntentHistory", job->revision, items));
@@ -134,6 +136,7 @@ static struct read_job *read_new(struct gtm_api_req *req)
     if (job) {
         job->revision = gtm_publisher_revision(d->publisher);
         gtm_intent_sync_status(d->intent_sync, &job->status);
+        job->kept = d->now->kept;
         job->problem = gtm_strdup(job->status.problem);
         if (gtm_store_get(d->store, GTM_INTENT_CUR_KEY, &entry) == GTM_OK &&
             gtm_intent_cur_parse(entry.value, entry.value_len, &job->cur_rev, job->cur_sha256,

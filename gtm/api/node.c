@@ -202,6 +202,7 @@ struct gtm_json *gtm_api_status_json(const struct gtm_api_parts *d,
     gtm_json_add_str(intent, "path", d->now->intent->path);
     gtm_json_add_str(intent, "sha256", d->now->intent->sha256);
     gtm_json_add_time(intent, "loaded_at", d->now->intent_loaded_ms);
+    gtm_json_add(item, "kept", gtm_kept_json(d->now->kept));
     add_endpoint_counts(item, facts);
     add_group_counts(item, "pools", facts->pools, facts->intent->pools_count);
     add_group_counts(item, "regions", facts->regions, facts->intent->regions_count);

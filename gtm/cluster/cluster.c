@@ -115,8 +115,51 @@ void gtm_cluster__poke(struct gtm_cluster *cluster)
 
 static bool candidate(const struct gtm_cluster *c)
 {
-    return (c->opts.now->node->roles & GTM_ROLE_CONTROLLER) && !c->drained &&
+    return (c->opts.now->node->roles & GTM_ROLE_CONTROLLER) && !c->drained && !c->yields &&
            gtm_registry_name(c->registry) != GTM_NAME_TAKEN;
+}
+
+struct ahead {
+    int64_t rev;
+    bool any, leads; /* some node serves it or a later one; such a one could lead */
+};
+
+static void note_ahead(void *arg, const struct gtm_node_entry *node)
+{
+    struct ahead *ahead = arg;
+    ahead->any |= node->intent >= ahead->rev;
+    ahead->leads |=
+        node->intent >= ahead->rev && node->controller && strcmp(node->state, "serving") == 0;
+}
+
+/* Of the revision that this node has stepped back from; rev 0: there is none. */
+static struct ahead who_is_ahead(const struct gtm_cluster *c)
+{
+    struct ahead ahead = {.rev = gtm_kept_revisions(c->opts.now->kept).shunned};
+    if (ahead.rev)
+        gtm_nodes_each(c->store, note_ahead, &ahead);
+    return ahead;
+}
+
+bool gtm_cluster_all_shun(const struct gtm_cluster *cluster)
+{
+    struct gtm_store_etcd_info info;
+    struct ahead ahead = who_is_ahead(cluster);
+    gtm_store_etcd_info(cluster->store, &info);
+    return ahead.rev && !ahead.any && info.link == GTM_STORE_FRESH;
+}
+
+void gtm_cluster__yield(struct gtm_cluster *cluster)
+{
+    bool yields = who_is_ahead(cluster).leads;
+    if (yields == cluster->yields)
+        return;
+    cluster->yields = yields;
+    gtm_log0(GTM_LOG_INFO, "cluster",
+             yields ? "this node has stepped back, and leaves leading to one that has not"
+                    : "this node may lead again");
+    if (cluster->leader)
+        gtm_leader_stand(cluster->leader, candidate(cluster));
 }
 
 static void on_link(void *arg, enum gtm_store_link link)

@@ -104,6 +104,9 @@ enum policy_role_mode gtm_cluster_mode(const struct gtm_cluster *cluster);
 /* The view/rev and the intent revision that are served here; 0 = none yet. */
 int64_t gtm_cluster_view(const struct gtm_cluster *cluster);
 int64_t gtm_cluster_intent(const struct gtm_cluster *cluster);
+/* This node has stepped back from a revision (gtm/publish/kept.h), and etcd knows of no node that
+ * serves it. */
+bool gtm_cluster_all_shun(const struct gtm_cluster *cluster);
 /* An order drains this node: it answers, but is no vantage and no candidate. */
 bool gtm_cluster_drained(const struct gtm_cluster *cluster);
 /* What a restart without etcd would begin with is on disk. */

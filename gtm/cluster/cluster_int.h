@@ -43,12 +43,15 @@ struct gtm_cluster {
     uint64_t rejoin_ms; /* until when own checks may remove, though no more isolated; monotonic */
     int64_t lease, intent_told; /* as told to the parts */
     bool drained;
+    bool yields; /* it has stepped back from a revision that another controller serves */
 };
 
 /* May this node's observations count? *ret_why (may be NULL): for people, "" when they may. */
 bool gtm_cluster__fit(const struct gtm_cluster *cluster, const char **ret_why);
 /* gtm_registry_name is another. */
 void gtm_cluster__name_changed(struct gtm_cluster *cluster);
+/* Looks whether it has to leave leading to others; every second. */
+void gtm_cluster__yield(struct gtm_cluster *cluster);
 /* Something that the mode depends on has changed: looks again, soon. */
 void gtm_cluster__poke(struct gtm_cluster *cluster);
 

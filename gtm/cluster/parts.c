@@ -216,6 +216,7 @@ void gtm_cluster_pause(struct gtm_cluster *cluster, bool paused)
 
 void gtm_cluster_second(struct gtm_cluster *cluster, struct health_engine *engine)
 {
+    gtm_cluster__yield(cluster);
     if (cluster->verdicts)
         gtm_verdicts_second(cluster->verdicts, engine);
 }

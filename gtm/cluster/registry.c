@@ -157,6 +157,8 @@ static const char *state_word(const struct gtm_cluster *c)
 {
     if (gtm_cluster_drained(c))
         return "draining";
+    if (gtm_kept_revisions(c->opts.now->kept).shunned)
+        return "stepped_back";
     return c->life < GTM_CLUSTER__SERVES ? "starting" : "serving";
 }
 

@@ -24,8 +24,9 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#define GTM_INTENT_KEPT  2 /* revisions on disk, the one in force among them */
 #define GTM_INTENT_FOUND 8 /* at most told by gtm_intent_disk_kept */
+
+struct gtm_kept;
 
 /* Chunks. Has: whole, so it reads it; a damaged one is removed, and not there. Put checks the hash:
  * GTM_ECORRUPT. Read: *ret_text is new and NUL-terminated; GTM_ENOTFOUND also for a damaged one. */
@@ -54,9 +55,9 @@ void gtm_intent_disk_drop(const char *folder);
 
 /* The folder in force last and its revision (ret_rev may be NULL), new; NULL: none. */
 char *gtm_intent_disk_current(const char *data_dir, int64_t *ret_rev);
-/* Makes rev the one in force, and removes all but GTM_INTENT_KEPT, and chunks that no kept revision
- * has. */
-int gtm_intent_disk_set_current(const char *data_dir, int64_t rev,
+/* Makes rev the one in force, and removes all others but the one before and those that `kept` (may
+ * be NULL) needs, and chunks that no kept revision has. */
+int gtm_intent_disk_set_current(const char *data_dir, int64_t rev, struct gtm_kept *kept,
                                 struct gtm_error *err) GTM_MUST_CHECK;
 /* The same without removing anything. */
 int gtm_intent_disk_point(const char *data_dir, int64_t rev, struct gtm_error *err) GTM_MUST_CHECK;

@@ -7,6 +7,7 @@
 #include "gtm/base/mem.h"
 #include "gtm/config/disk.h"
 #include "gtm/config/disk_int.h"
+#include "gtm/publish/publish.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -146,17 +147,24 @@ static void mark(const char *data_dir, int64_t rev)
 /* --- what can go --- */
 
 struct keep {
+    const char *data_dir;
+    struct gtm_kept *kept;
     int64_t current, before; /* 0 = none */
+    bool unknown;            /* the chunks of one that stays cannot be told */
     struct gtm_map *used;
     time_t now_s;
 };
 
 static void drop_folder(void *arg, const char *dir, const char *name)
 {
-    const struct keep *keep = arg;
+    struct keep *keep = arg;
     int64_t rev = intent__rev_of(name);
     if (rev == 0 || rev == keep->current || rev == keep->before)
         return;
+    if (gtm_kept_needs(keep->kept, rev)) {
+        keep->unknown |= !keep->used || !note_blobs(keep->data_dir, rev, keep->used);
+        return;
+    }
     char *path = gtm_fs_join(dir, name);
     if (path)
         intent__remove_tree(path);
@@ -176,13 +184,17 @@ static void drop_blob(void *arg, const char *dir, const char *name)
     gtm_free(path);
 }
 
-static void prune(const char *data_dir, int64_t rev, int64_t before)
+static void prune(const char *data_dir, int64_t rev, int64_t before, struct gtm_kept *kept)
 {
-    struct keep keep = {
-        .current = rev, .before = before, .used = gtm_map_new(), .now_s = time(NULL)};
+    struct keep keep = {.data_dir = data_dir,
+                        .kept = kept,
+                        .current = rev,
+                        .before = before,
+                        .used = gtm_map_new(),
+                        .now_s = time(NULL)};
     each(data_dir, "", drop_folder, &keep);
     /* Without knowing all that is used, none is removed. */
-    if (keep.used && note_blobs(data_dir, rev, keep.used) &&
+    if (keep.used && !keep.unknown && note_blobs(data_dir, rev, keep.used) &&
         (keep.before == 0 || note_blobs(data_dir, keep.before, keep.used)))
         each(data_dir, "/blobs", drop_blob, &keep);
     gtm_map_free(keep.used, NULL);
@@ -225,7 +237,8 @@ int gtm_intent_disk_point(const char *data_dir, int64_t rev, struct gtm_error *e
     return now == rev ? GTM_OK : set_link(data_dir, rev, err);
 }
 
-int gtm_intent_disk_set_current(const char *data_dir, int64_t rev, struct gtm_error *err)
+int gtm_intent_disk_set_current(const char *data_dir, int64_t rev, struct gtm_kept *kept,
+                                struct gtm_error *err)
 {
     int64_t was[GTM_INTENT_FOUND], before = 0;
     struct gtm_error none = {0};
@@ -235,7 +248,7 @@ int gtm_intent_disk_set_current(const char *data_dir, int64_t rev, struct gtm_er
             before = was[i];
     int rc = gtm_intent_disk_point(data_dir, rev, err);
     if (rc == GTM_OK)
-        prune(data_dir, rev, before);
+        prune(data_dir, rev, before, kept);
     return rc;
 }
 

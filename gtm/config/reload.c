@@ -181,6 +181,8 @@ void gtm__reload_next(struct gtm_reload *reload)
         take_waiters(reload, job);
         /* An operator's change is whole or not at all; a cluster's revision has been checked. */
         job->strict = job->dry || (job->config && !job->intent_path);
+        if (job->strict && !job->dry)
+            gtm_kept_pardon(reload->now->kept);
         if (!job->dry && !job->again)
             reload->opts.calls->begins(reload->opts.ctx);
     }

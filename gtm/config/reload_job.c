@@ -107,7 +107,8 @@ static void load_geo(struct gtm__job *job)
     }
     if (job->geo && job->geo->print.hash == job->print.hash)
         return;
-    struct gtm_geo *geo = gtm_geo_load(paths, count, job->data_dir, &job->geo_error);
+    struct gtm_geo *geo = gtm_geo_load_noted(
+        paths, count, job->data_dir, job->dry ? NULL : job->reload->now->kept, &job->geo_error);
     if (!geo) {
         job->geo_failed = true;
         if (!job->geo && job->first)
@@ -130,6 +131,7 @@ static void compile(struct gtm__job *job)
         .copies_dir = copies,
         .copies = job->reload->parts.copies,
         .good_dir = job->dry ? NULL : good,
+        .kept = job->dry ? NULL : job->reload->now->kept,
         .faults = job->strict ? NULL : &job->faults,
         .takes_over = job->strict && job->first,
         .if_signed = job->strict && !job->first ? GTM_SIGNED_NEW_REFUSED : GTM_SIGNED_TAKEN,
@@ -172,7 +174,7 @@ static void load_beside(struct gtm__job *job, const struct gtm_node *node)
 static void keep_intent(struct gtm__job *job, const struct gtm_node *node)
 {
     struct gtm_error err = {0};
-    if (gtm_intent_source_keep(node, job->intent, &err) != GTM_OK)
+    if (gtm_intent_source_keep(node, job->intent, job->reload->now->kept, &err) != GTM_OK)
         gtm_log_error(GTM_LOG_WARN, "config", "no copy of the intent is kept", &err);
     gtm_compiled_prune_good(job->compiled);
 }
@@ -234,7 +236,8 @@ static void load_intent(struct gtm__job *job, const struct gtm_node *node, const
     const char *taken = job->previous ? gtm_compiled_intent(job->previous)->sha256 : NULL;
     if (node->has_etcd && !job->dry)
         taken = GTM_INTENT_TAKEN;
-    job->intent = gtm_intent_source_load(node, path, taken, &job->diags);
+    job->intent =
+        gtm_intent_source_noted(node, path, taken, job->reload->now->kept, job->dry, &job->diags);
 }
 
 /* When nothing at all could be answered the start ends, with all findings. */

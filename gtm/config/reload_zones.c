@@ -16,12 +16,6 @@
 
 #include <stdio.h>
 #include <string.h>
-#include <strings.h>
-
-#define INCLUDE_DEPTH   8
-#define INCLUDE_MAX     4096 /* files watched for one zone: as many as it may include */
-#define INCLUDE_TEXT    (64u << 20)
-#define INCLUDE_KEYWORD "$INCLUDE"
 
 /* --- notes --- */
 
@@ -115,6 +109,7 @@ void gtm__zones_work(struct gtm__job *job)
                                           .copies_dir = copies,
                                           .copies = job->reload->parts.copies,
                                           .good_dir = good,
+                                          .kept = job->reload->now->kept,
                                           .faults = &job->diags,
                                           .if_signed = GTM_SIGNED_NEW_REFUSED,
                                           .if_shrunk = GTM_SHRUNK_HELD};
@@ -245,43 +240,17 @@ static int put_in_force(struct gtm__job *job, struct gtm_error *err)
 
 /* --- what is watched --- */
 
-static void add_includes(struct gtm_zonewatch *watch, const char *path, size_t zone, unsigned depth,
-                         unsigned *count);
+struct watched {
+    struct gtm_zonewatch *watch;
+    size_t zone;
+};
 
-/* One line of a file: `$INCLUDE name …`. */
-static void add_include(struct gtm_zonewatch *watch, const char *file, const char *line, size_t len,
-                        size_t zone, unsigned depth, unsigned *count)
+static void watch_included(void *arg, const char *path, const char *text, size_t len)
 {
-    const size_t skip = sizeof(INCLUDE_KEYWORD) - 1;
-    if (len <= skip || strncasecmp(line, INCLUDE_KEYWORD, skip) != 0 || (*count)++ >= INCLUDE_MAX)
-        return;
-    size_t at = skip + strspn(line + skip, " \t\"");
-    size_t end = at + strcspn(line + at, " \t\r\n\";");
-    char *name = at < len ? gtm_strndup(line + at, (end < len ? end : len) - at) : NULL;
-    char *dir = gtm_fs_dirname(file), *path = name && dir ? gtm_fs_join(dir, name) : NULL;
-    if (path && name[0]) {
-        (void)gtm_zonewatch_add(watch, path, zone);
-        add_includes(watch, path, zone, depth + 1, count);
-    }
-    gtm_free(path);
-    gtm_free(dir);
-    gtm_free(name);
-}
-
-static void add_includes(struct gtm_zonewatch *watch, const char *path, size_t zone, unsigned depth,
-                         unsigned *count)
-{
-    char *text = NULL;
-    size_t len = 0;
-    if (depth > INCLUDE_DEPTH || gtm_fs_read_text(path, INCLUDE_TEXT, &text, &len, NULL) != GTM_OK)
-        return;
-    for (const char *line = text, *end = text + len; line < end;) {
-        const char *stop = memchr(line, '\n', (size_t)(end - line));
-        size_t n = (size_t)((stop ? stop : end) - line);
-        add_include(watch, path, line, n, zone, depth, count);
-        line += n + 1;
-    }
-    gtm_free(text);
+    const struct watched *of = arg;
+    (void)text;
+    (void)len;
+    (void)gtm_zonewatch_add(of->watch, path, of->zone);
 }
 
 static void on_changed(void *arg, size_t zone)
@@ -306,12 +275,11 @@ static void follow_files(struct gtm_reload *reload)
     gtm_zonewatch_begin(reload->zonewatch);
     for (size_t z = 0; z < now->intent->zones_count; z++) {
         const char *file = now->intent->zones[z].file;
-        unsigned count = 0;
         if (!file || is_own(now->node, file))
             continue; /* a copy: whoever writes it says so; a revision's files never change */
         (void)gtm_zonewatch_add(reload->zonewatch, file, z);
         if (gtm_compiled_includes(now->compiled, z))
-            add_includes(reload->zonewatch, file, z, 1, &count);
+            gtm_includes_each(file, watch_included, &(struct watched){reload->zonewatch, z});
     }
     gtm_zonewatch_commit(reload->zonewatch);
 }

@@ -8,6 +8,7 @@
 #include "gtm/base/log.h"
 #include "gtm/base/mem.h"
 #include "gtm/config/disk.h"
+#include "gtm/config/disk_int.h"
 #include "gtm/coord/store_file.h"
 #include "gtm/model/revision/manifest.h"
 #include "gtm/model/schema/yaml.h"
@@ -81,6 +82,88 @@ static char *load_good(const struct gtm_node *node, size_t *ret_len)
     return text;
 }
 
+/* --- probation --- */
+
+static struct gtm_kept_version version_of_text(const char *text, size_t len)
+{
+    char hex[GTM_SHA256_HEX_BYTES];
+    bool known = text && gtm_sha256_hex(text, len, hex);
+    return (struct gtm_kept_version){.kind = GTM_KEPT_INTENT,
+                                     .print = known ? gtm_kept_print(hex) : 0};
+}
+
+/* Of the intent at path, without parsing it; print 0: it cannot be read. A revision goes by its
+ * files alone, so that one which a rollback brings is as good as it was. */
+static struct gtm_kept_version version_at(const struct gtm_node *node, const char *path)
+{
+    char *text = NULL, *folder = node->has_etcd ? gtm_fs_dirname(path) : NULL;
+    char *file = folder ? gtm_fs_join(folder, INTENT__MANIFEST) : NULL;
+    struct gtm_manifest *manifest = NULL;
+    struct gtm_error err = {0};
+    struct gtm_buf files = {0};
+    struct gtm_kept_version version = {0};
+    size_t len = 0;
+    if (!node->has_etcd && gtm_fs_read(path, GTM_YAML_MAX_BYTES, &text, &len, &err) == GTM_OK)
+        version = version_of_text(text, len);
+    if (file && gtm_fs_read(file, INTENT__MANIFEST_MAX_BYTES, &text, &len, &err) == GTM_OK &&
+        gtm_manifest_parse(text, len, &manifest, &err) == GTM_OK) {
+        for (size_t i = 0; i < manifest->files_count; i++)
+            gtm_buf_addf(&files, "%s %s\n", manifest->files[i].sha256, manifest->files[i].name);
+        version = version_of_text(files.failed ? NULL : files.data, files.len);
+        version.kind = GTM_KEPT_REVISION;
+        version.rev = gtm_intent_disk_rev(node->data_dir, path);
+        version.own = true;
+    }
+    gtm_buf_fini(&files);
+    gtm_manifest_free(manifest);
+    gtm_free(text);
+    gtm_free(file);
+    gtm_free(folder);
+    return version;
+}
+
+struct gtm_intent *gtm_intent_source_noted(const struct gtm_node *node, const char *path,
+                                           const char *taken, struct gtm_kept *kept, bool dry,
+                                           struct gtm_diags *diags)
+{
+    char *own = path ? NULL : gtm_intent_source_path(node);
+    const char *file = path ? path : own;
+    struct gtm_kept_version version = {0};
+    struct gtm_intent *intent = NULL;
+    struct gtm_error err = {0};
+    if (kept && file)
+        version = version_at(node, file);
+    version.dry = dry;
+    kept = version.print ? kept : NULL;
+    if (gtm_kept_read(kept, &version, &err) == GTM_OK) {
+        intent = gtm_intent_source_load(node, path, taken, diags);
+        gtm_kept_read_ends(kept, &version, intent != NULL);
+    } else {
+        gtm_diags_add(diags, GTM_SEV_ERROR, file, 0, 0, "%s", err.text);
+    }
+    gtm_free(own);
+    return intent;
+}
+
+void gtm_intent_source_begin(const struct gtm_node *node, struct gtm_kept *kept)
+{
+    struct gtm_error err = {0};
+    size_t len = 0;
+    char *text = load_good(node, &len);
+    char *path = node->has_etcd ? gtm_intent_source_path(node) : NULL;
+    struct gtm_kept_version last = path ? version_at(node, path) : version_of_text(text, len);
+    if (last.print)
+        gtm_kept_adopt(kept, &last);
+    struct gtm_kept_revisions revs = gtm_kept_revisions(kept);
+    if (revs.shunned && revs.served && revs.served != last.rev &&
+        gtm_intent_disk_point(node->data_dir, revs.served, &err) != GTM_OK)
+        gtm_log_error(GTM_LOG_WARN, "intent", "what is in force cannot be noted", &err);
+    gtm_free(text);
+    gtm_free(path);
+}
+
+/* --- what was good last --- */
+
 struct gtm_intent *gtm_intent_source_good(const struct gtm_node *node)
 {
     struct gtm_intent *intent = NULL;
@@ -109,7 +192,7 @@ void gtm_intent_source_taken(const struct gtm_node *node, char ret[GTM_SHA256_HE
 }
 
 int gtm_intent_source_keep(const struct gtm_node *node, const struct gtm_intent *intent,
-                           struct gtm_error *err)
+                           struct gtm_kept *kept, struct gtm_error *err)
 {
     char hex[GTM_SHA256_HEX_BYTES], *text = NULL;
     size_t len = 0;
@@ -117,14 +200,17 @@ int gtm_intent_source_keep(const struct gtm_node *node, const struct gtm_intent 
         return GTM_OK;
     int rc = gtm_fs_read(node->cluster_file, GTM_YAML_MAX_BYTES, &text, &len, err);
     char *dir = rc == GTM_OK ? gtm_fs_join(node->data_dir, GTM_GOOD_FOLDER) : NULL;
-    if (dir && gtm_sha256_hex(text, len, hex) && strcmp(hex, intent->sha256) == 0)
-        rc = gtm_good_save(dir, GTM_MANIFEST_MAIN, text, len, err);
+    if (dir && gtm_sha256_hex(text, len, hex) && strcmp(hex, intent->sha256) == 0 &&
+        (rc = gtm_good_save(dir, GTM_MANIFEST_MAIN, text, len, err)) == GTM_OK)
+        gtm_kept_saved(kept, &(struct gtm_kept_version){.kind = GTM_KEPT_INTENT,
+                                                        .print = gtm_kept_print(hex)});
     gtm_free(text);
     gtm_free(dir);
     return rc;
 }
 
-struct gtm_intent *gtm_intent_source_mend(const struct gtm_node *node, bool *ret_last)
+struct gtm_intent *gtm_intent_source_mend(const struct gtm_node *node, struct gtm_kept *kept,
+                                          bool *ret_last)
 {
     int64_t revs[GTM_INTENT_FOUND];
     size_t count = gtm_intent_disk_kept(node->data_dir, revs, NULL);
@@ -137,7 +223,7 @@ struct gtm_intent *gtm_intent_source_mend(const struct gtm_node *node, bool *ret
         char *folder = gtm_intent_disk_folder(node->data_dir, revs[i]);
         char *path = folder ? gtm_fs_join(folder, GTM_MANIFEST_MAIN) : NULL;
         if (path && gtm_intent_disk_mend(node->data_dir, revs[i], &err) == GTM_OK) {
-            intent = gtm_intent_source_load(node, path, GTM_INTENT_TAKEN, &diags);
+            intent = gtm_intent_source_noted(node, path, GTM_INTENT_TAKEN, kept, false, &diags);
             gtm_diags_first(&diags, &err);
         }
         *ret_last = intent && i == 0;

@@ -12,12 +12,22 @@
 #include "gtm/model/intent.h"
 #include "gtm/model/tables/node.h"
 
+struct gtm_kept;
+
 /* The path of what gtm_intent_source_load would read; NULL: nothing yet, or out of memory. New. */
 char *gtm_intent_source_path(const struct gtm_node *node);
 /* path NULL: as above. taken: what is in force, see struct gtm_intent_reading. NULL when anything
  * is wrong; diags has all findings. One reference. */
 struct gtm_intent *gtm_intent_source_load(const struct gtm_node *node, const char *path,
                                           const char *taken, struct gtm_diags *diags);
+/* The same on probation (gtm/publish/kept.h): a suspect is not parsed, but a finding. dry: it is
+ * not to come into force. */
+struct gtm_intent *gtm_intent_source_noted(const struct gtm_node *node, const char *path,
+                                           const char *taken, struct gtm_kept *kept, bool dry,
+                                           struct gtm_diags *diags);
+/* The start, before any load: tells `kept` what an earlier gtmd had in force, and makes the
+ * revision that it stepped back to the current one. */
+void gtm_intent_source_begin(const struct gtm_node *node, struct gtm_kept *kept);
 /* What was in force when gtmd ended: the SHA-256 of the kept text, or GTM_INTENT_TAKEN where the
  * file itself must be it: in a cluster, and after a version that kept none. "": nothing was. */
 void gtm_intent_source_taken(const struct gtm_node *node, char ret[GTM_SHA256_HEX_BYTES]);
@@ -27,11 +37,12 @@ struct gtm_intent *gtm_intent_source_good(const struct gtm_node *node);
 /* Keeps the text of the intent, which is in force, for that. Does nothing in a cluster, where
  * revisions are kept, and when cluster_file is another one by now. */
 int gtm_intent_source_keep(const struct gtm_node *node, const struct gtm_intent *intent,
-                           struct gtm_error *err) GTM_MUST_CHECK;
+                           struct gtm_kept *kept, struct gtm_error *err) GTM_MUST_CHECK;
 /* The start of a node of a cluster whose saved intent does not load: what was in force last, mended
  * (*ret_last), or else one before it, or the empty one. What is wrong is logged. NULL: out of
  * memory. */
-struct gtm_intent *gtm_intent_source_mend(const struct gtm_node *node, bool *ret_last);
+struct gtm_intent *gtm_intent_source_mend(const struct gtm_node *node, struct gtm_kept *kept,
+                                          bool *ret_last);
 /* Is it the empty one of a node that waits for the first `gtmctl apply`? */
 bool gtm_intent_source_empty(const struct gtm_intent *intent);
 

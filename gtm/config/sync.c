@@ -30,6 +30,7 @@
 struct run {
     struct gtm_intent_sync *sync; /* NULL: nobody waits any more */
     char *data_dir;
+    struct gtm_kept *kept;
     struct gtm_manifest *manifest;
     struct gtm_intent_fetch *fetch;
     char *folder;
@@ -194,7 +195,8 @@ static void run_ends(struct run *run)
 static void work_current(void *arg)
 {
     struct run *run = arg;
-    run->code = gtm_intent_disk_set_current(run->data_dir, run->manifest->rev, &run->err);
+    run->code =
+        gtm_intent_disk_set_current(run->data_dir, run->manifest->rev, run->kept, &run->err);
 }
 
 static void current_done(void *arg)
@@ -293,6 +295,7 @@ static int run_begins(struct gtm_intent_sync *sync, struct gtm_error *err)
     if (run) {
         run->manifest = manifest;
         run->sync = sync;
+        run->kept = sync->opts.now->kept;
         run->data_dir = gtm_strdup(sync->opts.now->node->data_dir);
     } else {
         gtm_manifest_free(manifest);

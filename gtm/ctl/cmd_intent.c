@@ -57,6 +57,7 @@ int ctl_history(struct ctl *ctl)
         {"NAMES", "/summary/names", CTL_COL_TEXT, false, true},
         {"CURRENT", "current", CTL_COL_TEXT, false, false},
         {"SERVED", "served", CTL_COL_TEXT, true, false},
+        {"HERE", "here", CTL_COL_TEXT, false, false},
         {"REASON", "reason", CTL_COL_LINE, false, false},
         {"TAKEN BACK", "taken_back", CTL_COL_LINE, false, false},
     };

@@ -124,6 +124,25 @@ static void add_more(struct gtm_buf *out, const struct gtm_json *item)
     gtm_buf_addc(out, '\n');
 }
 
+/* Only while there is more than the one in force. */
+static void add_kept(struct gtm_buf *out, const struct gtm_json *intents)
+{
+    const char *between = "Kept here: ";
+
+    if (gtm_json_count(intents) < 2)
+        return;
+    for (const struct gtm_json *i = gtm_json_first(intents); i != NULL; i = gtm_json_next(i)) {
+        if (gtm_json_i64(i, "rev", 0) > 0)
+            ctl_addf(out, "%s%" PRId64, between, gtm_json_i64(i, "rev", 0));
+        else
+            ctl_addf(out, "%s%.8s", between, gtm_json_str(i, "print", ""));
+        ctl_addf(out, " %s%s", gtm_json_str(i, "state", ""),
+                 gtm_json_bool(i, "in_force", false) ? " (in force)" : "");
+        between = ", ";
+    }
+    gtm_buf_addc(out, '\n');
+}
+
 static void add_groups(const struct ctl *ctl, struct gtm_buf *out, const struct gtm_json *groups)
 {
     static const char *const words[] = {"down", "unknown", "degraded", "up"};
@@ -258,6 +277,7 @@ static int show_status(struct ctl *ctl, const struct gtm_json *item)
         add_head(&out, item);
         add_cluster(&out, gtm_json_get(item, "cluster"));
         add_more(&out, item);
+        add_kept(&out, gtm_json_pointer(item, "/kept/intents"));
         add_groups(ctl, &out, gtm_json_get(item, "groups"));
         ctl_fold_lines(&out, ctl_terminal_width());
         gtm_buf_addc(&out, '\n');

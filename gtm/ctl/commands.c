@@ -101,7 +101,9 @@ const struct ctl_command ctl_commands[] = {
      ctl_rollout_status},
     {"rollout", "abort", "", 0, 0, OUT | CTL_OPT_DRY_RUN | CTL_OPT_REASON,
      "take back the revision that is on its way", NULL, ctl_rollout_abort},
-    {"history", NULL, "", 0, 0, OUT | CTL_OPT_LIMIT, "revisions of the intent, newest first", NULL,
+    {"history", NULL, "", 0, 0, OUT | CTL_OPT_LIMIT, "revisions of the intent, newest first",
+     "  HERE is what the node that was asked keeps it as: good (it has served for ten minutes),\n"
+     "  probation (in force, not yet so long), kept, or suspect (gtmd died after loading it).\n",
      ctl_history},
     {"export", NULL, "", 0, 0, CTL_OPT_REV | CTL_OPT_DIR | CTL_OPT_YES,
      "the files of a revision, byte for byte",

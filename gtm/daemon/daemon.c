@@ -112,6 +112,7 @@ static void on_second(void *arg)
     else if (d->phase == GTMD_SERVING)
         gtm_state_balance(d->state, d->health);
     if (d->phase == GTMD_SERVING) {
+        gtmd__kept_second(d);
         gtm_operations_second(d->operations);
         gtm_regions_second(d->regions);
         gtm_lost_second(&d->lost);
@@ -160,6 +161,7 @@ int gtmd_freeze(struct gtmd *d)
 {
     gtm_forecasts_save(d->forecasts);
     d->phase = GTMD_FROZEN;
+    gtm_kept_pause(d->now.kept, true);
     gtmd__pause_cluster(d, true);
     gtm_secondary_pause(d->secondary, true);
     gtm_state_flush(d->state);
@@ -174,6 +176,7 @@ void gtmd_thaw(struct gtmd *d)
     if (d->phase != GTMD_FROZEN)
         return;
     d->phase = GTMD_SERVING;
+    gtm_kept_pause(d->now.kept, false);
     gtmd__pause_cluster(d, false);
     resume_store(d);
     gtm_secondary_pause(d->secondary, false);
@@ -212,6 +215,7 @@ void gtmd_serve(struct gtmd *d)
     }
     d->phase = GTMD_SERVING;
     d->served = true;
+    gtm_kept_take(d->now.kept);
     if (took_over)
         gtmd_tell_took_over(d);
     if (d->watchdog_ms) /* the process before may have said it last long ago */
@@ -430,6 +434,7 @@ void gtmd__free_parts(struct gtmd *d)
     gtm_loop_free(d->loop);
     gtm_compiled_unref(d->now.compiled);
     gtm_copies_free(d->copies);
+    gtm_kept_free(d->now.kept);
     gtm_geo_unref(d->now.geo);
     gtm_settings_unref(d->now.settings);
     gtm_intent_unref(d->now.intent);
@@ -469,6 +474,8 @@ static int start(struct gtmd *d, bool replace)
     int rc = gtmd__make_reload(d);
     if (!rc && replace)
         rc = begin_takeover(d);
+    if (!rc)
+        rc = gtmd__open_kept(d);
     if (!rc)
         rc = gtmd__find_intent(d);
     /* All that takes long is done before that one is asked for anything but its sockets. */
@@ -538,6 +545,7 @@ int gtmd_run(const char *node_path, bool replace)
     d.phase = GTMD_STOPPING;
     if (d.exit_code != GTMD_OK && !d.served)
         gtmd__tell_failure(&d, replace);
+    gtmd__kept_ends(&d);
     stop_parts(&d);
     gtmd__free_parts(&d);
     return d.exit_code;

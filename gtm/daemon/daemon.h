@@ -119,7 +119,8 @@ struct gtmd {
     struct gtm_addresses addresses;
 
     enum gtmd_phase phase;
-    bool served; /* it has been GTMD_SERVING */
+    bool served;  /* it has been GTMD_SERVING */
+    bool looking; /* gtm_death_look is on a helper thread */
     struct gtm_ready_told ready_told;
     int exit_code;
     int64_t started_ms; /* Unix time */
@@ -219,6 +220,11 @@ void gtmd_stop(struct gtmd *d, int code);
 void gtmd__serve_soon(struct gtmd *d);
 /* The first compile is in force: serve. Called by install.c. */
 void gtmd_serve(struct gtmd *d);
+/* probation.c: makes d->now.kept, before anything is loaded. GTMD_OK or GTMD_FAILED. */
+int gtmd__open_kept(struct gtmd *d);
+void gtmd__kept_installed(struct gtmd *d); /* anything else is in force */
+void gtmd__kept_second(struct gtmd *d);    /* while it serves */
+void gtmd__kept_ends(struct gtmd *d);      /* in order, with d->exit_code */
 /* install.c: loading, and who must hear of it. GTMD_OK or GTMD_FAILED. */
 int gtmd__make_reload(struct gtmd *d);
 /* May alerts and the split of a lost region's users act (gtm/config/begun.h)? Cheap; d is a struct

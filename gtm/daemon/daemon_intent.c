@@ -11,7 +11,7 @@
 int gtmd__load_intent(struct gtmd *d, const char *taken, char **ret_why)
 {
     struct gtm_diags diags = {0}, none = {0};
-    d->now.intent = gtm_intent_source_load(d->now.node, NULL, taken, &diags);
+    d->now.intent = gtm_intent_source_noted(d->now.node, NULL, taken, d->now.kept, false, &diags);
     gtmd__say_findings(&diags);
     char *why = gtm_diags_move(&diags, &none);
     gtm_diags_fini(&none);
@@ -58,7 +58,7 @@ int gtmd__find_intent(struct gtmd *d)
     gtm_intent_source_taken(d->now.node, taken);
     int rc = gtmd__load_intent(d, taken, &why);
     if (rc && d->now.node->has_etcd) {
-        d->now.intent = gtm_intent_source_mend(d->now.node, &last);
+        d->now.intent = gtm_intent_source_mend(d->now.node, d->now.kept, &last);
         rc = d->now.intent ? GTMD_OK : GTMD_FAILED;
     } else if (rc && !d->takeover &&
                (d->now.intent = gtm_intent_source_good(d->now.node)) != NULL) {

@@ -58,6 +58,7 @@ static void use(void *ctx, struct gtm_reload_beside *beside, bool node_read)
 static void installed(void *ctx, enum gtm_reload_news news)
 {
     struct gtmd *d = ctx;
+    gtmd__kept_installed(d);
     if (news == GTM_RELOAD_NEWS_ALL) {
         gtmd_probe(d);
         if (d->cluster)
@@ -94,6 +95,8 @@ static void ended(void *ctx, const struct gtm_reload_end *end)
     if (!end->code) {
         gtm_push_reload(d->push);
         gtm_handover_reloaded(d->handover);
+        if (d->intent_sync) /* a suspect may have been pardoned */
+            gtm_intent_sync_start(d->intent_sync);
     }
     gtmd_tell_reload(d, true);
 }

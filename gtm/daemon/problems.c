@@ -97,6 +97,7 @@ static void collect_own(struct gtm_problem_list *c, const struct gtmd *d,
     c->node = d->now.node->name;
     gtm_reload_problems(d->reload, &d->now, c);
     gtm_faults_problems(d->faults, c);
+    gtm_kept_problems(d->now.kept, d->cluster && gtm_cluster_all_shun(d->cluster), c);
     gtm_cluster_problems_own(d->cluster, c);
     gtm_groups_problems_own(d->groups, c);
     gtm_kvs_problems(d->kvs, c);

@@ -330,6 +330,7 @@ struct gtm_compiled *gtm_compile_with(const struct gtm_intent *intent,
         return NULL;
     }
     w.out->copies = opts->copies;
+    w.out->kept = opts->kept;
     w.out->if_signed = opts->if_signed;
     w.out->if_shrunk = opts->if_shrunk;
     w.out->takes_over = opts->takes_over;

@@ -8,6 +8,7 @@
 #include "gtm/base/fs.h"
 #include "gtm/base/mem.h"
 #include "gtm/publish/intern.h"
+#include "gtm/publish/kept.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -15,8 +16,6 @@
 #include <sys/mman.h>
 #include <sys/stat.h>
 #include <unistd.h>
-
-#define KEPT "geography" /* in data_dir */
 
 /* FNV-1a (Fowler, Noll, Vo): no secret, only "is it another one?". */
 static void mix(uint64_t *hash, uint64_t v)
@@ -218,7 +217,7 @@ static struct dns_geodb *read_kept(int fd, const struct head *head)
 struct gtm_geo *gtm_geo_load_kept(char *const *paths, size_t count, const char *data_dir)
 {
     struct gtm_geo *geo = gtm_calloc(1, sizeof(*geo));
-    char *path = gtm_fs_join(data_dir, KEPT);
+    char *path = gtm_fs_join(data_dir, GTM_GEO_KEPT);
     int fd = path ? open(path, O_RDONLY | O_CLOEXEC) : -1;
     struct head head = {0};
     if (geo && read_head(fd, &head) && (geo->db = read_kept(fd, &head)) != NULL) {
@@ -258,7 +257,7 @@ struct gtm_geo *gtm_geo_load(char *const *paths, size_t count, const char *data_
     geo->db = dns_geodb_load((const char *const *)geo->paths, geo->count, geo->infos, err);
     if (!geo->db)
         goto fail;
-    char *path = data_dir ? gtm_fs_join(data_dir, KEPT) : NULL;
+    char *path = data_dir ? gtm_fs_join(data_dir, GTM_GEO_KEPT) : NULL;
     if (path)
         keep(geo, path);
     gtm_free(path);
@@ -269,6 +268,37 @@ struct gtm_geo *gtm_geo_load(char *const *paths, size_t count, const char *data_
 fail:
     gtm_geo_unref(geo);
     return NULL;
+}
+
+/* Of the databases that the kept file was made of; 0: there is none. */
+static uint64_t kept_print(const char *data_dir)
+{
+    struct head head;
+    char *path = gtm_fs_join(data_dir, GTM_GEO_KEPT);
+    int fd = path ? open(path, O_RDONLY | O_CLOEXEC) : -1;
+    uint64_t print = read_head(fd, &head) ? head.print : 0;
+    if (fd >= 0)
+        close(fd);
+    gtm_free(path);
+    return print;
+}
+
+struct gtm_geo *gtm_geo_load_noted(char *const *paths, size_t count, const char *data_dir,
+                                   struct gtm_kept *kept, struct gtm_error *err)
+{
+    struct gtm_kept_version version = {.kind = GTM_KEPT_GEO, .print = kept_print(data_dir)};
+    struct gtm_error why = {0};
+    gtm_kept_adopt(kept, &version);
+    version.print = gtm_geo_fingerprint(paths, count).hash;
+    if (gtm_kept_read(kept, &version, &why) != GTM_OK) {
+        gtm_error_at(err, why.code, paths[0], 0, 0, "%s", why.text);
+        return NULL;
+    }
+    struct gtm_geo *geo = gtm_geo_load(paths, count, data_dir, err);
+    if (geo && kept_print(data_dir) == version.print)
+        gtm_kept_saved(kept, &version);
+    gtm_kept_read_ends(kept, &version, geo != NULL);
+    return geo;
 }
 
 struct gtm_geo *gtm_geo_ref(struct gtm_geo *geo)

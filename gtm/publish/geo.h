@@ -16,6 +16,10 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#define GTM_GEO_KEPT "geography" /* in data_dir: what was loaded last */
+
+struct gtm_kept;
+
 /* What tells one state of the files from another: device, inode, size and time of change. */
 struct gtm_geo_print {
     uint64_t hash; /* over all files, also of those that are missing */
@@ -39,6 +43,9 @@ struct gtm_geo {
  * wrong. NULL on failure (err names the file). Returns one reference. */
 struct gtm_geo *gtm_geo_load(char *const *paths, size_t count, const char *data_dir,
                              struct gtm_error *err);
+/* The same on probation (gtm/publish/kept.h): databases that are suspects are a failure. */
+struct gtm_geo *gtm_geo_load_noted(char *const *paths, size_t count, const char *data_dir,
+                                   struct gtm_kept *kept, struct gtm_error *err);
 /* What was loaded last on this data_dir, whatever the databases are now; paths as above, for
  * showing. The next load from them is another one. NULL: nothing that can be used. */
 struct gtm_geo *gtm_geo_load_kept(char *const *paths, size_t count, const char *data_dir);

@@ -12,6 +12,7 @@
 #include <dirent.h>
 #include <fcntl.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <time.h>
@@ -22,11 +23,26 @@
 #define KEPT_S     (30 * 86400)
 #define BYTES_MAX  ((1u << 30) + GTM_GOOD_SEAL_BYTES) /* the largest zone file */
 
+uint64_t gtm_good_print(const char *text, size_t len)
+{
+    return gtm__hash_bytes(1, text, len);
+}
+
+uint64_t gtm_good_sealed_print(const char *text, size_t len)
+{
+    char digits[17] = "";
+    size_t at = 1 + strlen(SEAL_START);
+    if (len < at + 16 || memcmp(text + 1, SEAL_START, at - 1) != 0)
+        return 0;
+    memcpy(digits, text + at, 16);
+    return strtoull(digits, NULL, 16);
+}
+
 /* Two hashes: one of 64 bits would be enough against damage, and this is what compiles go by. */
 size_t gtm_good_seal(char mark, const char *text, size_t len, char out[GTM_GOOD_SEAL_BYTES])
 {
     int n = snprintf(out, GTM_GOOD_SEAL_BYTES, SEAL, mark,
-                     (unsigned long long)gtm__hash_bytes(1, text, len),
+                     (unsigned long long)gtm_good_print(text, len),
                      (unsigned long long)gtm__hash_bytes(2, text, len), len);
     return (size_t)n;
 }

@@ -3,7 +3,8 @@
  * Texts as they were good last, in DATA_DIR/good, for a start that finds the file itself wrong or
  * gone: the intent of a standalone node, zone files (with what they include) and tables of
  * latencies. Each begins with a line that has the hash of the rest: one that was cut off by a power
- * cut counts as missing. People may read them; nobody has to write there.
+ * cut counts as missing. People may read them; nobody has to write there. They are what was loaded
+ * last, or what the node stepped back to; those before them are in gtm/publish/kept.h.
  *
  * Blocks for the disk: worker threads, or the start.
  */
@@ -14,6 +15,7 @@
 
 #include <stdbool.h>
 #include <stddef.h>
+#include <stdint.h>
 
 #define GTM_GOOD_FOLDER "good" /* of data_dir */
 
@@ -25,6 +27,11 @@ struct gtm_map;
 size_t gtm_good_seal(char mark, const char *text, size_t len, char out[GTM_GOOD_SEAL_BYTES]);
 /* The length of the seal that a text begins with, 0 = it has none; false: it is damaged. */
 bool gtm_good_whole(char mark, const char *text, size_t len, size_t *ret_seal);
+
+/* The first hash of the seal that a text begins with, which is gtm_good_print of the rest; 0: it
+ * has none. */
+uint64_t gtm_good_sealed_print(const char *text, size_t len);
+uint64_t gtm_good_print(const char *text, size_t len);
 
 /* Is the text at this path worth keeping? Not what gtmd itself writes into the same data_dir. False
  * when dir is NULL. */

@@ -23,6 +23,7 @@ struct gtm_in_force {
     struct gtm_compiled *compiled; /* NULL while starting */
     struct gtm_geo *geo;           /* the last good one; NULL = none yet */
     struct gtm_settings *settings; /* NULL while starting */
+    struct gtm_kept *kept;         /* which versions are good; the same for all of its life */
 };
 
 /* Routes that no client can take, and policies that lack what they go by. */

@@ -13,6 +13,7 @@
 #include "gtm/base/mem.h"
 #include "gtm/model/revision/intent_diff.h"
 #include "gtm/publish/good.h"
+#include "gtm/publish/kept.h"
 #include "gtm/publish/publish_int.h"
 
 #include <stdio.h>
@@ -32,6 +33,7 @@ void gtm__latency_unref(struct gtm__latency *s)
         gtm_free(s->faults[p]);
     gtm_free(s->tables);
     gtm_free(s->infos);
+    gtm_free(s->prints);
     gtm_free(s->faults);
     gtm_free(s);
 }
@@ -127,13 +129,21 @@ static struct policy_latency *read_table(struct gtm_compiled *c, unsigned policy
     struct policy_latency *table = NULL;
     char *text = NULL, file[GOOD_FILE_BYTES];
     size_t len = 0;
-    if (gtm_fs_read(path, POLICY_LATENCY_BYTES_MAX, &text, &len, &err) != GTM_OK)
+    snprintf(file, sizeof(file), "%s" GTM__LATENCY_SUFFIX, p->name);
+    /* Else it is a part of a cluster's revision. */
+    bool alone = c->good_dir && (pushed || gtm_good_wants(c->good_dir, path));
+    struct gtm_kept *kept = alone ? c->kept : NULL;
+    struct gtm_kept_version version = {.kind = GTM_KEPT_LATENCY, .name = file};
+    int rc = gtm_fs_read(path, POLICY_LATENCY_BYTES_MAX, &text, &len, &err);
+    version.print = rc == GTM_OK && kept ? gtm_good_print(text, len) : 0;
+    if (rc != GTM_OK || gtm_kept_read(kept, &version, &err) != GTM_OK) {
         gtm_diags_add(diags, GTM_SEV_ERROR, c->intent->path, p->pos.line, p->pos.col,
                       "policy %s: its table of latencies: %s: %s", p->name, path, err.text);
-    else
+    } else {
         table = policy_latency_parse(c->intent, policy, path, text, len, diags);
+        gtm_kept_read_ends(kept, &version, table != NULL);
+    }
     *ret_empty = !err.code && !table && says_nothing(text, len);
-    snprintf(file, sizeof(file), "%s" GTM__LATENCY_SUFFIX, p->name);
     struct policy_latency *good = table && !pushed ? fuller(c, policy, path, table) : NULL;
     if (good && c->if_shrunk == GTM_SHRUNK_HELD) {
         size_t had = policy_latency_networks(good), has = policy_latency_networks(table);
@@ -146,9 +156,11 @@ static struct policy_latency *read_table(struct gtm_compiled *c, unsigned policy
     }
     bool keeps = table && !good;
     policy_latency_free(good);
-    if (keeps && c->good_dir && (pushed || gtm_good_wants(c->good_dir, path)) &&
-        gtm_good_save(c->good_dir, file, text, len, &err) != GTM_OK)
+    c->latency->prints[policy] = table ? version.print : 0;
+    if (keeps && alone && gtm_good_save(c->good_dir, file, text, len, &err) != GTM_OK)
         gtm__good_failed(c, path, &err);
+    else if (keeps)
+        gtm_kept_saved(kept, &version);
     gtm_free(text);
     return table;
 }
@@ -196,10 +208,11 @@ bool gtm__latency_load(struct gtm_compiled *c, struct gtm_diags *faults, struct 
         s->policies = c->intent->policies_count;
         s->tables = gtm_calloc(s->policies, sizeof(struct policy_latency *));
         s->infos = gtm_calloc(s->policies + 1, sizeof(*s->infos));
+        s->prints = gtm_calloc(s->policies + 1, sizeof(*s->prints));
         s->faults = gtm_calloc(s->policies + 1, sizeof(char *));
     }
     c->latency = s;
-    if (!s || !s->tables || !s->infos || !s->faults) {
+    if (!s || !s->tables || !s->infos || !s->prints || !s->faults) {
         gtm_diags_add(diags, GTM_SEV_ERROR, c->intent->path, 0, 0, "no memory for latencies");
         return false;
     }

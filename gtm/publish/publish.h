@@ -20,6 +20,8 @@
 #include "gtm/publish/good.h"
 #include "gtm/publish/group_names.h"
 #include "gtm/publish/in_force.h"
+#include "gtm/publish/includes.h"
+#include "gtm/publish/kept.h"
 #include "gtm/publish/preview.h"
 #include "gtm/publish/publisher.h"
 #include "gtm/publish/sample.h"

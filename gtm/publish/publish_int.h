@@ -77,6 +77,7 @@ struct gtm__table {
 struct gtm__zone {
     struct dns_zone *zone;
     uint64_t text_hash[2], names_hash[2];
+    uint64_t print;   /* for gtm/publish/kept.h; 0: it is the one that was good last, or none */
     bool includes;    /* its text includes other files: never taken over unread */
     bool placeholder; /* there is no text of it: it cannot answer */
     char *fault;      /* why it is not what its file says now, or NULL */
@@ -101,6 +102,7 @@ struct gtm__latency {
     size_t policies;
     struct policy_latency **tables; /* by policy; NULL = no times are known */
     struct gtm_latency_info *infos; /* by policy; networks is not filled in */
+    uint64_t *prints;               /* by policy: as that of a zone */
     char **faults;                  /* by policy: why it is not what its file says, or NULL */
 };
 
@@ -115,6 +117,7 @@ struct gtm_compiled {
     struct gtm_intent *intent;
     char *copies_dir;          /* of zones with primaries; NULL = none */
     struct gtm_copies *copies; /* borrowed */
+    struct gtm_kept *kept;     /* borrowed, or NULL */
     char *good_dir;            /* where texts that are fine are kept; NULL = nowhere */
     char *good_fault;          /* the first that could not be kept, and why; NULL = all are */
     enum gtm_signed if_signed;

@@ -61,6 +61,7 @@ enum gtm_shrunk {
 
 /* All may be NULL. */
 struct gtm_copies;
+struct gtm_kept;
 struct gtm_compile_opts {
     const struct dns_geodb *geodb;
     const struct gtm_compiled *previous;
@@ -82,6 +83,7 @@ struct gtm_compile_opts {
     enum gtm_shrunk if_shrunk;
     const char *known_dir; /* a good_dir that is only read */
     void (*on_maps)(void); /* all files are loaded; now come the class maps */
+    struct gtm_kept *kept; /* is told of each text, and may refuse it; outlives what is compiled */
 };
 struct gtm_compiled *gtm_compile_with(const struct gtm_intent *intent,
                                       const struct gtm_compile_opts *opts, struct gtm_diags *diags);

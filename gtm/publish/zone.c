@@ -10,6 +10,8 @@
 #include "gtm/model/revision/intent_diff.h"
 #include "gtm/publish/copies.h"
 #include "gtm/publish/good.h"
+#include "gtm/publish/includes.h"
+#include "gtm/publish/kept.h"
 #include "gtm/publish/publish_int.h"
 
 #include <string.h>
@@ -213,6 +215,56 @@ static struct dns_zone *load_text(const struct load *l, const char *path, struct
     return dns_zone_load_text(&spec, l->text, l->text_len, diags);
 }
 
+/* --- probation --- */
+
+static void print_included(void *arg, const char *path, const char *text, size_t len)
+{
+    uint64_t *print = arg;
+    (void)path;
+    *print = gtm__hash_word(*print, text ? gtm_good_print(text, len) : 0);
+}
+
+static struct gtm_kept_version version_of(const struct load *l, char file[GTM__ZONE_FILE_BYTES])
+{
+    gtm__zone_file(l->conf, file);
+    return (struct gtm_kept_version){.kind = l->conf->file ? GTM_KEPT_ZONE : GTM_KEPT_COPY,
+                                     .name = file,
+                                     .print = l->zone->print};
+}
+
+/* The files of a cluster's revision are on probation as a part of it. */
+static struct gtm_kept *kept_of(const struct load *l, const struct gtm_compiled *c)
+{
+    bool alone = l->conf->file ? gtm_good_wants(c->good_dir, l->path) : !l->zone->placeholder;
+    return alone ? c->kept : NULL;
+}
+
+/* Loads the text, or takes `same` (a reference, or NULL) for it, unless it is a suspect. stored: it
+ * is a copy that is on disk already. */
+static struct dns_zone *load_noted(const struct load *l, const struct gtm_compiled *c,
+                                   struct dns_zone *same, bool stored, struct gtm_diags *diags)
+{
+    char file[GTM__ZONE_FILE_BYTES];
+    struct gtm_kept *kept = kept_of(l, c);
+    struct gtm_error err = {0};
+    if (kept)
+        l->zone->print = gtm_good_print(l->text, l->text_len);
+    if (kept && l->conf->file && l->zone->includes)
+        gtm_includes_each(l->path, print_included, &l->zone->print);
+    struct gtm_kept_version version = version_of(l, file);
+    version.own = stored;
+    if (gtm_kept_read(kept, &version, &err) != GTM_OK) {
+        gtm_diags_add(diags, GTM_SEV_ERROR, l->path, 0, 0, "%s", err.text);
+        dns_zone_unref(same);
+        return NULL;
+    }
+    if (stored)
+        gtm_kept_saved(kept, &version);
+    struct dns_zone *zone = same ? same : load_text(l, l->path, diags);
+    gtm_kept_read_ends(kept, &version, zone != NULL);
+    return zone;
+}
+
 static bool load_end(struct load *l, struct gtm_compiled *out)
 {
     struct dns_zone_info info;
@@ -234,12 +286,14 @@ static void keep_good(const struct load *l, struct gtm_compiled *out)
     struct gtm_error err = {0};
     if (!l->conf->file || !gtm_good_wants(out->good_dir, l->path))
         return;
-    gtm__zone_file(l->conf, file);
+    const struct gtm_kept_version version = version_of(l, file);
     int rc = l->zone->includes ? dns_zone_text(l->zone->zone, &text, &len, &err) : GTM_OK;
     if (rc == GTM_OK)
         rc = gtm_good_save(out->good_dir, file, text, len, &err);
     if (rc != GTM_OK)
         gtm__good_failed(out, l->path, &err);
+    else
+        gtm_kept_saved(out->kept, &version);
     if (text != l->text)
         gtm_free(text);
 }
@@ -372,6 +426,7 @@ static bool hold(struct load *l, const struct gtm_compiled *out,
     gtm_free(text);
     l->zone->includes |= now.includes; /* to be watched */
     l->zone->held = true;
+    l->zone->print = 0;
     l->zone->fault = gtm_asprintf("%s: " GTM_SHRUNK_TEXT, l->path, l->zone->loss.lost,
                                   l->zone->loss.had, "records");
     return true;
@@ -408,11 +463,9 @@ bool gtm__zone_compile(struct gtm_compiled *out, const struct gtm_compiled *prev
         return false;
     }
     hash_text(&l);
-    l.zone->zone = reuse(&l, previous, i);
-    if (l.zone->zone)
-        out->info.zones_reused++;
-    else
-        l.zone->zone = load_text(&l, l.path, diags);
+    struct dns_zone *same = reuse(&l, previous, i);
+    out->info.zones_reused += same != NULL;
+    l.zone->zone = load_noted(&l, out, same, !l.conf->file, diags);
     if (l.zone->zone && !may_be_signed(&l, out, previous, diags)) {
         dns_zone_unref(l.zone->zone);
         l.zone->zone = NULL;
@@ -431,7 +484,7 @@ bool gtm_compiled_would_take(const struct gtm_compiled *compiled, size_t zone, c
     if (l.path && assign_slots(&l, compiled, compiled->zones[zone].table_of) == GTM_OK) {
         l.text = (char *)(uintptr_t)text; /* only read */
         l.text_len = len;
-        scratch.zone = load_text(&l, l.path, diags);
+        scratch.zone = load_noted(&l, compiled, NULL, false, diags);
         l.text = NULL;
     } else {
         gtm_diags_add(diags, GTM_SEV_ERROR, l.path, 0, 0, "out of memory");

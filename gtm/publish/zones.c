@@ -157,6 +157,7 @@ static struct gtm_compiled *copy_rest(const struct gtm_compiled *from)
     c->info.zones_reused = 0;
     c->info.maps_reused = from->maps_count;
     c->copies = from->copies;
+    c->kept = from->kept;
     c->copies_dir = from->copies_dir ? gtm_strdup(from->copies_dir) : NULL;
     c->good_dir = from->good_dir ? gtm_strdup(from->good_dir) : NULL;
     bool ok = (c->copies_dir || !from->copies_dir) && (c->good_dir || !from->good_dir) &&

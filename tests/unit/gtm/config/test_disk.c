@@ -52,7 +52,7 @@ static void revision(int64_t rev, const char *text)
 {
     struct gtm_error err = {0};
     written(rev, text);
-    assert_int_equal(gtm_intent_disk_set_current(dir, rev, &err), 0);
+    assert_int_equal(gtm_intent_disk_set_current(dir, rev, NULL, &err), 0);
 }
 
 static void age(const struct gtm_blob_ref *blob)
