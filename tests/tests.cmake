@@ -226,7 +226,7 @@ gtm_test_properties(sim/kv/seeds sim 600)
 gtm_test_properties(sim/kv/mutants sim 600)
 
 # --- lint: each takes the tree as its argument; selftest proves that each can go red
-foreach(check layers sizes banned headers layout docs complaints keys page)
+foreach(check layers sizes banned headers layout docs complaints keys writers page)
   if(EXISTS ${CMAKE_CURRENT_LIST_DIR}/lint/check_${check}.py)
     add_test(NAME lint/${check} COMMAND ${GTM_PYTHON} ${CMAKE_CURRENT_LIST_DIR}/lint/check_${check}.py
                                         ${CMAKE_SOURCE_DIR})
@@ -278,7 +278,7 @@ endforeach()
 # these, which only compute. Then the long ones, so that none of them is left to run alone at the end.
 foreach(name sim/groups/schedules sim/groups/mutants sim/mutants lint/layers lint/sizes lint/banned lint/headers lint/docs
              lint/format lint/shell lint/selftest unit/dns/geo/geo_truth unit/dns/geo/geodb unit/policies/rules
-             lint/complaints unit/gtm/verdicts/quorum_table e2e/gtmctl_offline e2e/make_certs e2e/routes e2e/differential)
+             lint/complaints lint/writers unit/gtm/verdicts/quorum_table e2e/gtmctl_offline e2e/make_certs e2e/routes e2e/differential)
   if(TEST ${name})
     set_tests_properties(${name} PROPERTIES COST 2000)
   endif()

@@ -128,6 +128,7 @@ static void on_said(void *arg, const struct gtm_store_result *result)
     free_said(said);
 }
 
+/* lint: late — a key of its own; the book merges words by their times. */
 static void commit_said(struct gtm_alerts *alerts)
 {
     struct alerts__said *said = alerts->said;
@@ -200,6 +201,7 @@ struct saving {
     size_t count;
 };
 
+/* lint: late — goes with the book that has taken it, over that one's revision. */
 static int drop_said(void *arg, const struct gtm_store_entry *entry)
 {
     struct saving *s = arg;
@@ -238,6 +240,7 @@ static char *print_book(const struct alert_book *book, size_t max_bytes)
     return text;
 }
 
+/* lint: late — over the revision that was seen, unless what is there is no JSON. */
 static void save_book(struct gtm_alerts *alerts)
 {
     struct gtm_store *store = alerts->opts.store;

@@ -474,6 +474,7 @@ static void on_uploaded(void *arg, const struct gtm_store_result *result)
     request_free(r);
 }
 
+/* lint: late — a chunk is named by its content. */
 static void upload_read(void *arg)
 {
     struct request *r = arg;

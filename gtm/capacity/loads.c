@@ -99,6 +99,7 @@ struct telling {
 };
 
 /* Returns false when there is nothing of this number, here or in the store. */
+/* lint: late — a key of this node's own, which goes with its session. */
 static bool add_change(struct gtm__loads *l, size_t n, struct telling *t)
 {
     struct gtm__world *w = &l->c->world;

@@ -88,6 +88,7 @@ static struct gtm_loss *add(struct gtm_losses *l, const char *kind)
 }
 
 /* text NULL: deletes. Borrows both. */
+/* lint: late — written by an adoption, which raises the store's epoch. */
 static int keep(struct gtm_losses *l, const char *key, const char *text, size_t len)
 {
     void *changes = l->keep;

@@ -262,6 +262,7 @@ static void on_written(void *arg, const struct gtm_store_result *result)
 
 /* Of two that start at once one gets it, and the other one's copy shows whose it is. What the copy
  * does not show is no node's entry, and is written over. */
+/* lint: late — over the revision that was seen, unless what is there is no JSON. */
 static int put_entry(struct gtm_registry *registry, const char *key, const char *text,
                      int64_t revision)
 {

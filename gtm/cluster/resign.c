@@ -157,6 +157,7 @@ static void on_asked(void *arg, const struct gtm_store_result *result)
     gtm_timer_start(ask->resign->timer, LOOK_MS);
 }
 
+/* lint: late — it names the leadership that it is meant for, and checks it. */
 static int write_request(struct ask *ask)
 {
     const struct gtm_resign_opts *opts = &ask->resign->opts;

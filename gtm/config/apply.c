@@ -196,6 +196,7 @@ static int write_next(struct apply *a, struct gtm_intent_next_write *ret)
 
 /* A roll-out writes intent/cur too, as it is: whoever began before, to apply or to delete chunks,
  * fails on that, also an older gtmd. */
+/* lint: late — goes with the intent in force, over its revision. */
 static void commit(struct apply *a)
 {
     struct gtm_store_change changes[CHANGES_MAX];
@@ -256,6 +257,7 @@ static void batch_stored(void *arg, const struct gtm_store_result *result)
         put_next(a);
 }
 
+/* lint: late — a chunk is named by its content. */
 static void batch_read(void *arg)
 {
     struct apply *a = arg;

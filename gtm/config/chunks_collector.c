@@ -106,6 +106,7 @@ static void on_deleted(void *arg, const struct gtm_store_result *result)
     delete_next(p);
 }
 
+/* lint: late — the leader's guard, and intent and chunks as they were seen. */
 static void delete_next(struct pass *p)
 {
     const struct gtm_chunks_collector_opts *opts = &p->collector->opts;

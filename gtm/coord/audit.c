@@ -54,6 +54,7 @@ int gtm_audit_read_head(const struct gtm_store *store, struct gtm_audit_head *re
 }
 
 /* Where all keys are in memory nobody else prunes. */
+/* lint: late — goes with the head of the chain, over its revision. */
 static void drop_oldest(const struct gtm_store *store, struct gtm_audit_head *head,
                         struct steps *steps)
 {
@@ -200,6 +201,7 @@ int gtm_audit_commit(struct gtm_store *store, const struct gtm_audit_entry *entr
     return rc;
 }
 
+/* lint: late — goes with the head of the chain, over its revision. */
 int gtm_audit_prune(struct gtm_store *store, int64_t keep, const struct gtm_store_change *guard,
                     gtm_store_done_fn *done, void *arg)
 {

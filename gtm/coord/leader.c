@@ -267,6 +267,7 @@ static int64_t alone_fence(void *ctx)
     return 1;
 }
 
+/* lint: late — a standalone node's store has one writer, in order. */
 static int alone_guard(void *ctx, struct gtm_store_change *ret_change)
 {
     (void)ctx;

@@ -197,6 +197,7 @@ static void survey(struct gtm_drills *room)
           alone ? "all reports may take 8 MiB" : "all reports may take 128 MiB");
 }
 
+/* lint: late — goes with the list of runs, over its revision. */
 static int commit_removal(struct gtm_drills *room, const struct drills__going *going,
                           const struct gtm_audit_entry *audit)
 {

@@ -94,6 +94,7 @@ struct leftovers {
     struct gtm_store_change changes[REPL_MEMBERS_MAX + 2];
 };
 
+/* lint: late — goes with the order as it was seen, or its absence. */
 static int take_tally(void *arg, const struct gtm_store_entry *entry)
 {
     struct leftovers *l = arg;
@@ -126,6 +127,7 @@ static bool withdraw(struct writers__turn *t, const char *key)
     return false;
 }
 
+/* lint: late — goes with the operation, over its revision. */
 bool writers__order(struct writers__turn *t)
 {
     static const enum repl_ledger_phase phases[WRITERS_STAGES] = {

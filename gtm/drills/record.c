@@ -396,11 +396,13 @@ static char *state_after(struct drills__run *run, const struct drills__entry *en
     return text;
 }
 
+/* lint: late — goes with the operation, over its revision. */
 static struct gtm_store_change deletion(const char *key)
 {
     return (struct gtm_store_change){.kind = GTM_STORE_DELETE, .key = key, .expect = GTM_STORE_ANY};
 }
 
+/* lint: late — goes with the operation, over its revision. */
 int drills__record_end(struct drills__run *run, const struct gtm_operation *op)
 {
     const struct drills__entry *entry = drills__entry(run->room, op->to);

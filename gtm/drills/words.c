@@ -73,6 +73,7 @@ int gtm_drills_try(struct gtm_drills *drills, const struct gtm_drill_word *word,
     return rc;
 }
 
+/* lint: late — only while no drill runs, and over the drill's state as it was seen. */
 static int commit_beginning(struct drills__run *run, const struct gtm_drill_word *word,
                             int64_t slot_ms, gtm_store_done_fn *done, void *arg)
 {
@@ -157,6 +158,7 @@ static void on_stopped(void *arg, const struct gtm_store_result *result)
     gtm_free(stopping);
 }
 
+/* lint: late — it names its run, and is audited: tried for a minute at most. */
 static int commit_stop(const struct drills__run *run, const struct gtm_drill_word *word,
                        gtm_store_done_fn *done, void *arg)
 {

@@ -156,6 +156,7 @@ static char *print(const struct forecasts__past *past)
 }
 
 /* Returns false when nothing was left to write, or it cannot be written. */
+/* lint: late — the commit has the leader's guard. */
 static bool save_page(struct gtm_forecasts *room, bool announce)
 {
     struct gtm_store_change changes[PAGE + 2];

@@ -197,6 +197,7 @@ void gtm_region_room(struct gtm_region_run *r, const struct gtm_order_plan *plan
 
 /* --- writing --- */
 
+/* lint: late — goes with the operation, over its revision. */
 int gtm_region_commit(struct gtm_region_run *r, const struct gtm_audit_entry *entry,
                       gtm_store_done_fn *done, void *arg)
 {

@@ -44,6 +44,7 @@ struct kept {
 };
 
 /* They go at the end; those of an operation that an older version has ended, with any commit. */
+/* lint: late — goes with the group's spec, own and sync, over their revisions. */
 static int take_record(void *arg, const struct gtm_store_entry *entry)
 {
     struct kept *kept = arg;
@@ -61,6 +62,7 @@ static int take_record(void *arg, const struct gtm_store_entry *entry)
 }
 
 /* Takes records. */
+/* lint: late — goes with the group's spec, own and sync, over their revisions. */
 static void add_archive(const struct gtm_operation *op, struct gtm_json *records, int64_t audit_seq,
                         struct steps *steps)
 {
@@ -75,6 +77,7 @@ static void add_archive(const struct gtm_operation *op, struct gtm_json *records
 }
 
 /* No failover waits for this: without memory a record is missing, and its certificate says so. */
+/* lint: late — goes with the group's spec, own and sync, over their revisions. */
 static void add_evidence(const struct gtm_store *store, const struct gtm_group_write *write,
                          struct steps *steps)
 {
@@ -108,6 +111,7 @@ static void add_evidence(const struct gtm_store *store, const struct gtm_group_w
 }
 
 /* A drill's switchover that has closed nothing ends in the commit that begins an operator's. */
+/* lint: late — goes with the group's spec, own and sync, over their revisions. */
 static int add_ousted(const struct gtm_store *store, const struct gtm_group_write *write,
                       struct steps *steps)
 {
@@ -138,6 +142,7 @@ static int add_counted(const struct gtm_store *store, const struct repl_view *vi
     return text ? GTM_OK : GTM_ENOMEM;
 }
 
+/* lint: late — goes with the group's spec, own and sync, over their revisions. */
 static int send_steps(struct gtm_store *store, const struct gtm_group_write *write,
                       const struct repl_writes *writes, const struct steps *steps,
                       gtm_store_done_fn *done, void *arg)

@@ -67,6 +67,7 @@ bool gtm_journal_running(const struct gtm_store *store, const char *subject,
     return true;
 }
 
+/* lint: late — the run goes with its operation, which the caller guards. */
 int gtm_journal_commit(struct gtm_store *store, const struct gtm_journal_write *write,
                        gtm_store_done_fn *done, void *arg)
 {
@@ -150,6 +151,7 @@ static int take_ended(void *arg, const struct gtm_store_entry *entry)
     return p->count == p->wanted || p->count == PRUNE_MAX;
 }
 
+/* lint: late — evidence goes with its operation, over that one's revision. */
 void gtm_journal_prune(struct gtm_store *store)
 {
     size_t all = 0, running = 0;

@@ -66,6 +66,7 @@ static void on_stored(void *arg, const struct gtm_store_result *result)
 }
 
 /* Into the store: text NULL = none any more. */
+/* lint: late — in a cluster it goes with the head of orders, over its revision. */
 static int store(struct gtm_operations *ops, const struct gtm_order_write *put, const char *text,
                  gtm_operations_done_fn done, void *arg)
 {
@@ -140,6 +141,7 @@ static struct gtm_store_change stamp(const char *key, char text[STAMP_BYTES], in
                                      .expect = expect};
 }
 
+/* lint: late — in a cluster it goes with the head of orders, over its revision. */
 int gtm_operations_commit(struct gtm_operations *ops, const struct gtm_order_change *change,
                           const struct gtm_order_plan *plan, gtm_operations_done_fn done, void *arg)
 {

@@ -12,6 +12,7 @@
 
 /* Asks the leader, through the store. Trouble is logged by the store; who asked sees whether it
  * serves. */
+/* lint: late — audited: it loses to any later word, and is tried for a minute at most. */
 static int ask_leader(struct gtm_operations *ops, size_t pool, size_t endpoint, const char *owner)
 {
     const struct gtm_pool *p = &gtm_state_facts(ops->opts.state)->intent->pools[pool];

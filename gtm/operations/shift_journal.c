@@ -115,6 +115,7 @@ static bool give_up(const struct gtm_operations *ops, struct gtm_operation *op, 
 
 /* --- into the store --- */
 
+/* lint: late — goes with the order of the shift, or with a check of it. */
 static struct gtm_store_change put_any(const char *key, const char *text)
 {
     return (struct gtm_store_change){GTM_STORE_PUT, key, text, strlen(text), GTM_STORE_ANY, false};
@@ -166,6 +167,7 @@ static int commit(struct gtm_operations *ops, const char *key, const char *id,
     return other ? gtm_journal_commit(ops->opts.store, &write, done, arg) : GTM_ENOTFOUND;
 }
 
+/* lint: late — in a cluster it goes with the head of orders, over its revision. */
 int gtm_operations__commit_shift(struct gtm_operations *ops, const struct gtm_order_write *put,
                                  gtm_store_done_fn *done, void *arg)
 {
@@ -207,6 +209,7 @@ static void on_followed(void *arg, const struct gtm_store_result *result)
 }
 
 /* An order of a shift, or the run of a region. The first commit stops the visit. */
+/* lint: late — only while the order is the one that was seen. */
 static int follow(void *arg, const struct gtm_store_entry *entry)
 {
     struct gtm_operations *ops = arg;

@@ -204,6 +204,7 @@ static char *history_text(const struct plans__run *r)
     return text;
 }
 
+/* lint: late — goes with the operation, over its revision. */
 static struct gtm_store_change put(const char *key, const char *text)
 {
     return (struct gtm_store_change){text ? GTM_STORE_PUT : GTM_STORE_DELETE,

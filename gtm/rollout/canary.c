@@ -120,6 +120,7 @@ static void on_reported(void *arg, const struct gtm_store_result *result)
 }
 
 /* text NULL: removes it. */
+/* lint: late — a key of this node's own, which goes with its session. */
 static void write_report(struct gtm_rollouts *r, const char *text)
 {
     char key[sizeof(GTM_ROLLOUT_REPORT_PREFIX) + POLICY_ROLLOUT_NAME_BYTES];

@@ -50,6 +50,7 @@ static void complain(struct gtm_scouts *scouts, const char *what, int code)
 }
 
 /* Whether it arrived shows in the store; who judges misses one that does not. */
+/* lint: late — a key of this process's own, for this drill only. */
 static void tell(struct gtm_scouts *scouts, bool news)
 {
     struct gtm_store_entry entry = {0};

@@ -82,6 +82,7 @@ static void on_saved(void *arg, const struct gtm_store_result *result)
     lost->saved = result->code == GTM_OK;
 }
 
+/* lint: late — a standalone node's store has one writer, in order. */
 void gtm_lost_second(struct gtm_lost *lost)
 {
     if (!lost->said || lost->saving)
@@ -106,6 +107,7 @@ void gtm_lost_second(struct gtm_lost *lost)
     }
 }
 
+/* lint: late — a standalone node's store has one writer, in order. */
 int gtm_lost_acknowledge(struct gtm_lost *lost, const struct gtm_lost_word *word,
                          gtm_store_done_fn *done, void *arg)
 {

@@ -213,6 +213,7 @@ struct commit {
 };
 
 /* Takes text; NULL = delete. */
+/* lint: late — a standalone node's store has one writer, in order. */
 static void commit_add(struct commit *commit, const char *dir, size_t number, char *text)
 {
     if (commit->count == GTM_STORE_CHANGES_MAX) {
@@ -342,6 +343,7 @@ static void on_order_kept(void *arg, const struct gtm_store_result *result)
 }
 
 /* Writes it as it is in force; NULL: none any more. */
+/* lint: late — a standalone node's store has one writer, in order. */
 static int keep_order(struct gtm_state *state, const char *key, const struct gtm_order *order)
 {
     struct keeping *k = gtm_calloc(1, sizeof(*k));
@@ -406,6 +408,7 @@ static void save_orders(struct gtm_state *state)
 
 /* --- all that is due --- */
 
+/* lint: late — a standalone node's store has one writer, in order. */
 static void save(struct gtm_state *state)
 {
     struct gtm_memory *m = state->memory;

@@ -81,6 +81,7 @@ static bool shares_wait(const struct gtm_conductor *c, size_t pool,
     return true;
 }
 
+/* lint: late — the commit has the leader's guard. */
 static int add_pool(struct gtm_conductor *c, struct conductor__flight *flight, struct batch *batch,
                     size_t pool)
 {
@@ -134,6 +135,7 @@ static bool intent_is_current(const struct gtm_conductor *c)
 
 /* Goes on where the last transaction ended: pools that change all the time keep no others waiting.
  */
+/* lint: late — the commit has the leader's guard. */
 static void collect(struct gtm_conductor *c, struct conductor__flight *flight, struct batch *batch)
 {
     struct gtm_turn turn = gtm_turn_begin(c->clock);

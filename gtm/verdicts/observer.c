@@ -138,6 +138,7 @@ static bool needless(const struct gtm_observer *observer, const struct batch *ba
 }
 
 /* Adds the pool's object, or its end. */
+/* lint: late — a key of this node's own, which goes with its session. */
 static int batch_add(struct gtm_observer *observer, struct batch *batch, const char *name,
                      struct written *w)
 {

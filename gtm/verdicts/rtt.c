@@ -102,6 +102,7 @@ static struct gtm_json *measure(const struct gtm_intent *intent, struct health_e
 }
 
 /* Nobody waits for the result: the next look compares with what the store has then. */
+/* lint: late — a key of this node's own, which goes with its session. */
 static void write_doc(const struct gtm_rtt *rtt, struct gtm_store *store,
                       const struct gtm_json *doc)
 {

@@ -297,6 +297,7 @@ static void on_told(void *arg, const struct gtm_store_result *result)
 }
 
 /* Only while the order stands, so that no tally outlives it. */
+/* lint: late — only over the order that it was counted for. */
 static void tell(struct agent__ledger *l)
 {
     const struct agent__member *m = l->member;

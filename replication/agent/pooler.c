@@ -90,6 +90,7 @@ static bool is_news(const struct repl_pooler_report *was, const struct repl_pool
            strcmp(was->trouble, is->trouble) != 0;
 }
 
+/* lint: late — a key of this agent's own, written anew every few seconds. */
 static void send_report(struct agent__pooler *p)
 {
     const struct gtm_clock *clock = p->agent->opts.clock;

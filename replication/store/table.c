@@ -426,6 +426,7 @@ static void add_step(struct repl_writes *writes, const char *group, const char *
                                   .expect = expect};
 }
 
+/* lint: late — goes with the group's spec, own and sync, over their revisions. */
 int repl_writes(const struct repl_group *group, const struct repl_change *change,
                 struct repl_writes *ret)
 {

@@ -24,9 +24,17 @@ PREFIX = "/gtm/v1/"
 EXTRA = "signals: [{name: queue, max_age: 1h}]\nhealth: {vantages: [us-east]}\n"
 
 
-def stepped(clock):
-    """The environment of a process whose clocks are ahead by what that file says."""
-    return {"LD_PRELOAD": str(BUILD / "tests" / "libclock_step.so"), "GTM_TEST_CLOCK": str(clock), "GTM_TEST_MONOTONIC": str(clock),
+def move_clocks(folder, ahead_ms):
+    """The times of files do not move: an hour ahead, a node would take what it has just written for old."""
+    for name, ms in (("wall", min(ahead_ms, 40 * MINUTE_MS)), ("monotonic", ahead_ms)):
+        with open(folder / name, "r+b" if ahead_ms else "wb") as f:
+            f.write(struct.pack("=q", ms))
+
+
+def stepped(folder):
+    """The environment of a process whose clocks move_clocks moves."""
+    return {"LD_PRELOAD": str(BUILD / "tests" / "libclock_step.so"), "GTM_TEST_CLOCK": str(folder / "wall"),
+            "GTM_TEST_MONOTONIC": str(folder / "monotonic"),
             "ASAN_OPTIONS": os.environ.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0"}
 
 
@@ -74,12 +82,11 @@ class World:
         for node in nodes.nodes:
             text = node.node_text.replace("]}\ndns:", "], session_ttl: 2s}\ndns:")
             node.write("node.yaml", text.replace(self.etcd.urls[0], slow.url) if node is self.late else text)
-            node.prefix = ["env", *(f"{name}={value}" for name, value in stepped(nodes.files / "clock").items())]
+            node.prefix = ["env", *(f"{name}={value}" for name, value in stepped(nodes.files).items())]
 
     def move_clocks(self, by_ms):
         self.ahead_ms += by_ms
-        with open(self.cluster.files / "clock", "r+b" if by_ms else "wb") as f:
-            f.write(struct.pack("=q", self.ahead_ms))
+        move_clocks(self.cluster.files, self.ahead_ms)
 
     def intent(self, extra=""):
         text = cluster(addresses=[address(11), address(12)], regions=("us-east", "eu-west"), extra=EXTRA + extra)
@@ -141,9 +148,8 @@ def fixture_world(shared):
 @long
 def test_a_node_that_wakes_looks_before_it_sets_a_floor(tmp_path, monkeypatch):
     """It was about to raise 27 to 30. Meanwhile somebody has raised it to 60."""
-    clock = tmp_path / "clock"
-    clock.write_bytes(struct.pack("=q", 0))
-    for name, value in stepped(clock).items():
+    move_clocks(tmp_path, 0)
+    for name, value in stepped(tmp_path).items():
         monkeypatch.setenv(name, value)
     with kubes() as clusters, standalone(clusters, lower={"after": "1h", "every": "1m"}) as w:
         kube, seen = clusters[US], []
@@ -158,8 +164,7 @@ def test_a_node_that_wakes_looks_before_it_sets_a_floor(tmp_path, monkeypatch):
             kube.faults.clear()
             kube.hpa(w.space, "www", 60, 100)
             kube.requests.clear()
-            with open(clock, "r+b") as f:
-                f.write(struct.pack("=q", 10 * MINUTE_MS))
+            move_clocks(tmp_path, 10 * MINUTE_MS)
         finally:
             w.node.process.send_signal(signal.SIGCONT)
         w.until(lambda: w.regions()[US]["floor_there"], 60)

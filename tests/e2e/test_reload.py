@@ -193,7 +193,10 @@ def test_geography_comes_goes_and_changes(tmp_path):
         # It changes.
         write_geo(path, london="JP")
         wait_for(lambda: node.addresses("www.example.com", subnet=LONDON) == [address(13)], "now it is in Japan")
-        # It breaks, then vanishes: the last good geography stays.
+        # It is empty, it breaks, then vanishes: the last good geography stays.
+        mmdb.write(str(path), {}, type="Test-Country")
+        wait_for(lambda: "says nothing" in (node.get("/geo").item["error"] or ""), "the empty file is told")
+        assert node.addresses("www.example.com", subnet=LONDON) == [address(13)]
         path.write_bytes(b"this is no database")
         wait_for(lambda: "GeoDatabaseMissing" in problem_names(node), "the broken file is told")
         assert node.addresses("www.example.com", subnet=LONDON) == [address(13)]

@@ -1,14 +1,14 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: Apache-2.0
-"""Every row of tests/COMPLAINTS.md names tests, and each of them is one that runs."""
+"""Every row of tests/COMPLAINTS.md and tests/WRITERS.md names tests, and each of them is one that runs."""
 import os
 import re
 
 import tree
 
-PAGE = "tests/COMPLAINTS.md"
+PAGES = {"tests/COMPLAINTS.md": None, "tests/WRITERS.md": "no test"}  # and how a row may say that it has none
 IN_PYTHON = re.compile(r"^def (test_\w+)\(", re.M)
-IN_C = re.compile(r"\b(?:SCENARIO|TEST|cmocka_unit_test\w*)\(\s*(\w+)")  # where it is listed: a function alone does not run
+IN_C = re.compile(r"\b(?:SCENARIO|\w*TEST|cmocka_unit_test\w*)\(\s*(\w+)")  # where it is listed: a function alone does not run
 NAMED = re.compile(r"`(\w+)`")
 
 
@@ -22,17 +22,22 @@ def tests_in(root):
     return found
 
 
+def rows_of(root, page):
+    lines = tree.read(root, page).splitlines() if os.path.exists(os.path.join(root, page)) else []
+    return [(page, n, line) for n, (line, below) in enumerate(zip(lines, lines[1:] + [""]), 1)
+            if line.startswith("| ") and not below.startswith("|-")]
+
+
 def main():
     root = tree.root_argument()
-    lines = tree.read(root, PAGE).splitlines() if os.path.exists(os.path.join(root, PAGE)) else []
-    rows = [(n, line) for n, (line, below) in enumerate(zip(lines, lines[1:] + [""]), 1)
-            if line.startswith("| ") and not below.startswith("|-")]
+    rows = [row for page in PAGES for row in rows_of(root, page)]
     tests, problems = tests_in(root), []
-    for n, row in rows:
-        names = NAMED.findall(row.rstrip("| ").rpartition("|")[2])
-        problems += [f"{PAGE}:{n}: there is no test {name}" for name in names if name not in tests]
-        if not names:
-            problems.append(f"{PAGE}:{n}: names no test")
+    for page, n, row in rows:
+        cell = row.rstrip("| ").rpartition("|")[2]
+        names = NAMED.findall(cell)
+        problems += [f"{page}:{n}: there is no test {name}" for name in names if name not in tests]
+        if not names and cell.strip() != PAGES[page]:
+            problems.append(f"{page}:{n}: names no test")
     tree.finish("complaints", problems, len(rows))
 
 

@@ -135,10 +135,16 @@ RED = [
     ("complaints", "tests/e2e/test_x.py", "def test_it_hangs_no_more():\n    pass\n", "there is no test test_it_hangs"),
     ("complaints", "tests/sim/x.c", c_with("static void it_hangs(void);\n/* SCENARIO(it_hangs) */\n"), "there is no test it_hangs"),
     ("complaints", "tests/COMPLAINTS.md", "| a | b | c |\n|---|---|---|\n| it hangs | x | later |\n", "names no test"),
+    ("complaints", "tests/WRITERS.md", "| a | b | c |\n|---|---|---|\n| x | y | `gone` |\n", "there is no test gone"),
+    ("writers", "dns/x.c", function("    gtm_thing(GTM_STORE_ANY);\n"), "writes over whatever is there"),
+    ("writers", "dns/x.c", function("    unlink(a);\n"), "has no row for `dns`"),
     ("shell", "deploy/start", '#!/bin/sh\ncd "$1"\nfor f in $(ls *.c); do [ $f = "a" ] && let x=1; done\n', "findings"),
 ]
 # Must stay clean: what a naive check would flag.
 GREEN = [
+    ("complaints", "tests/WRITERS.md", "| a | b | c |\n|---|---|---|\n| x | y | no test |\n"),
+    ("writers", "dns/x.c", function("    /* lint: late - its own key. */\n    gtm_thing(GTM_STORE_ANY);\n")),
+    ("writers", "dns/x.c", function("    gtm_thing(b != GTM_STORE_ANY);\n    ops->remove(a);\n")),
     ("layers", "gtm/base/json.c", includes("<cjson/cJSON.h>")),
     ("layers", "gtm/base/rcu.c", includes("<urcu/urcu-qsbr.h>")),
     ("layers", "tests/unit/test_x.c", includes('"policies/steer.h"') + '#include "dns/wire/name.h"\n'),

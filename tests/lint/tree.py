@@ -8,6 +8,7 @@ SKIP_DIRS = {".git", "__pycache__", ".pytest_cache", "node_modules", "corpus"}
 C_TOP = ("gtm", "dns", "health", "policies", "replication", "tests")
 COMMENT = r"/\*(?s:.*?)(?:\*/|\Z)|//.*"
 LITERAL = r"""(?P<quote>["'])(?P<inside>(?:\\(?s:.)|(?!(?P=quote)).)*)(?P<end>(?P=quote)?)"""
+NAME = re.compile(r"([A-Za-z_]\w*)\s*\(")
 NOT_NEWLINE = re.compile(".")
 
 
@@ -43,6 +44,43 @@ def blank(text, keep_strings=False):
     if keep_strings:
         return re.sub(COMMENT, lambda found: NOT_NEWLINE.sub(" ", found[0]), text)
     return re.sub(f"{COMMENT}|{LITERAL}", spaces, text)
+
+
+def functions(code):
+    """(name, first line, last line), 1-based, of each function.
+
+    The house style is what makes this simple and right: a function's braces stand alone in column 0, and nothing
+    else's do; clang-format keeps it so. `code` is without comments and strings.
+    """
+    lines = code.split("\n")
+    found, i = [], 0
+    while i < len(lines):
+        line = lines[i]
+        opens = line.rstrip() == "{"
+        # A brace at the end of the head is not our style; it is measured all the same.
+        inline = re.match(r"^[A-Za-z_][^;=]*\)\s*\{\s*$", line) is not None
+        if not (opens or inline):
+            i += 1
+            continue
+        start = i
+        while start > 0 and lines[start - 1].strip() and not re.search(r"[;}]\s*$|^\s*#", lines[start - 1]):
+            start -= 1
+        end = i + 1
+        while end < len(lines) and not lines[end].startswith("}"):
+            end += 1
+        head = " ".join(lines[start:i + 1])
+        names = [n for n in NAME.findall(head) if n != "__attribute__"]
+        found.append((names[0] if names else "?", start + 1, min(end, len(lines) - 1) + 1))
+        i = end + 1
+    return found
+
+
+def waived(waiver, lines, first, last):
+    """A waiver inside the function, or in the comment that ends right above it."""
+    above = first - 1
+    while above > 0 and re.match(r"^\s*(/\*|\*|//)", lines[above - 1]):
+        above -= 1
+    return any(waiver.search(x) for x in lines[above:last])
 
 
 def finish(name, problems, checked):
