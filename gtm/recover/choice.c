@@ -60,14 +60,18 @@ static bool has_marks_of(const struct gtm_store_card *a, const struct gtm_store_
 /* Where b has refused an older state of its store, what has passed b since grew on that one. */
 static bool covers(const struct gtm_store_card *a, const struct gtm_store_card *b)
 {
-    bool passed = b->was_ahead && !a->was_ahead && (a->revision > b->revision || a->follows);
+    bool further = a->revision > b->revision || a->audit > b->audit || a->view > b->view;
+    bool passed = b->was_ahead && !a->was_ahead && (further || a->follows);
     return descends(a, b) || (has_marks_of(a, b) && a->revision >= b->revision && !passed);
 }
 
-/* An operator's word has ended b's epoch, but with less than b has. */
+/* Though a covers it, b may have something of its own: an operator's word has ended its epoch with
+ * less than it has, or it has gone on a little with an older state that a has refused. */
 static bool left_behind(const struct gtm_store_card *a, const struct gtm_store_card *b)
 {
     const struct gtm_store_forebear *taken = gtm_store_forebear(&a->before, b->id);
+    if (same_store(a, b))
+        return a->was_ahead && !b->was_ahead && a->audit > b->audit;
     return taken && taken->revision && taken->revision < b->revision;
 }
 

@@ -19,7 +19,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define BACK_PREFIX     "intent/back/"
 #define PLAN_RUN_PREFIX "plan/run/"
 #define SENTENCE_BYTES  1024
 
@@ -96,15 +95,14 @@ static int mend_revisions(struct gtm_content *content, struct gtm_json *report)
     size_t gone = 0;
     for (size_t i = 0; i < content->sorted; i++) {
         struct gtm_store_entry *entry = &content->entries[i];
-        bool manifest = is_under(entry, GTM_INTENT_REV_PREFIX);
-        if (!manifest && !is_under(entry, BACK_PREFIX))
+        if (!is_under(entry, GTM_INTENT_REV_PREFIX))
             continue;
         int64_t rev = strtoll(strrchr(entry->key, '/') + 1, NULL, 10);
         bool later = rev > content->card.intent;
-        int rc = manifest && !later ? has_chunks(content, entry) : GTM_OK;
+        int rc = later ? GTM_OK : has_chunks(content, entry);
         if (rc == GTM_ENOMEM || (rc && rev == content->card.intent))
             return rc;
-        if (manifest && later)
+        if (later)
             gtm_recover_say(report, "missing",
                             "revision %" PRId64 " of the intent: it had not come into force, and "
                             "does not now",

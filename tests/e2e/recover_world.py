@@ -71,10 +71,10 @@ def wait_following(world):
                  not {"StoreAway", "StoreRefused"} & set(problem_names(n)), f"{node.name} follows")
 
 
-def restart(world, node):
+def restart(node):
     node.spawn_only()
     wait_for(node.up, f"{node.name} is up")
-    return world
+    return node
 
 
 def look(node, *args):

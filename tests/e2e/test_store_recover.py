@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""gtmctl store recover, against real members of etcd that are lost. Each test leaves a cluster that works."""
+"""gtmctl store recover, against real members of etcd that are lost. Each test but the last leaves a cluster that works."""
 import json
 import pathlib
 import re
@@ -64,7 +64,7 @@ def test_the_newest_copy_wins_though_an_older_node_is_asked(world):
     order(world, eu, "drain", "us-east")
     rev, newest = apply_zone(world, 98), store_of(eu)
     start_empty(world.etcd)
-    restart(world, us)
+    restart(us)
 
     ran = good(try_recover(us))
     assert re.search(rf"{us.name} +older", ran.out) and re.search(r"\(etcd\) +empty", ran.out), ran.out
@@ -105,7 +105,8 @@ def test_who_may(world):
 @long
 def test_a_dry_run_says_how_to_start_an_etcd_and_the_old_one_is_refused(world, tmp_path):
     node = world.nodes[2]
-    lose(world.etcd)
+    for member in world.etcd.members[:2]:  # the third is forgotten, and it is the one that this node asks first
+        member.kill()
     code, report = look(node)
     assert (code, report["outcome"]) == (0, "no_etcd") and report["has"], report
     refused(try_recover(node), "start an empty one")
@@ -122,12 +123,28 @@ def test_a_dry_run_says_how_to_start_an_etcd_and_the_old_one_is_refused(world, t
         for member in members:
             member.kill()
             member.wait()
+    lose(world.etcd)
     start(world.etcd)
     for other in world.nodes:
         complains(other, "StoreRefused")
     agreed(world, "eu-west")
     assert "older state" in recover(world, node)["text"]
     order(world, node, "undrain", "us-east")
+
+
+@long
+def test_no_second_store_beside_one_that_works(world):
+    node = world.nodes[1]
+    text = (node.dir / "node.yaml").read_text()
+    with Etcd(1, first=111) as empty:
+        node.stop()
+        node.write("node.yaml", re.sub(r"endpoints: \[.*?\]", f"endpoints: {json.dumps(empty.urls)}", text))
+        refused(try_recover(restart(node)), "still hears a majority")
+        assert not empty.keys()
+    node.stop()
+    node.write("node.yaml", text)
+    restart(node)
+    wait_following(world)
 
 
 @long
@@ -149,9 +166,9 @@ def test_a_node_that_returns_with_more_follows_and_tells(world):
     rev = apply_zone(world, 97, ap)
     ap.stop()
     start_empty(world.etcd)
-    restart(world, us), restart(world, eu)
+    restart(us), restart(eu)
     assert any(ap.name in m for m in recover(world, us)["missing"])
-    restart(world, ap)
+    restart(ap)
     wait_following(world)
     world.wait_same_intent()
     agreed(world, "us-east")
@@ -171,7 +188,7 @@ def test_another_clusters_copy_and_etcd(world):
         stranger = other.nodes[0]
         ap.stop(), us.stop()  # the stranger has the address of us
         try:
-            restart(other, stranger)
+            restart(stranger)
             (other.files / "cluster.yaml").write_text((world.files / "cluster.yaml").read_text())
             (other.files / "example.com.zone").write_text(ZONE)
             good(stranger.ctl("apply", "-f", str(other.files / "cluster.yaml"), "--yes", "--wait"))
@@ -185,9 +202,9 @@ def test_another_clusters_copy_and_etcd(world):
             stranger.close()
             shutil.rmtree(other.files)
     start_empty(world.etcd)
-    restart(world, ap)
+    restart(ap)
     refused(try_recover(eu), "different clusters", "store recover NODE")
-    restart(world, us)
+    restart(us)
     assert look(eu)[1]["standings"][ap.name] == "another cluster"
 
     world.etcd.ctl("put", "/gtm/v1/store/id", '{"v":1,"id":"abc","epoch":1}')
@@ -211,10 +228,10 @@ def test_copies_that_have_diverged_need_a_name(world):
     order(world, us, "drain", "us-east")
     us.stop()
     start_empty(world.etcd)
-    restart(world, eu), restart(world, ap)
+    restart(eu), restart(ap)
     recover(world, eu)
     start_empty(world.etcd)
-    restart(world, us)
+    restart(us)
     refused(try_recover(ap), "diverged", "store recover NODE")
     assert not world.etcd.keys()
     assert any(eu.name in m for m in recover(world, ap, us.name)["missing"])
@@ -252,7 +269,8 @@ def test_one_that_is_killed_in_the_middle_is_run_again(world):
     assert "half written" in recover(world, eu)["text"]
     assert len(world.etcd.keys("notice/filler/")) == 40
     world.etcd.ctl("del", "/gtm/v1/notice/filler/", "--prefix")
-    wait_following(restart(world, us))
+    restart(us)
+    wait_following(world)
     order(world, us, "undrain", "us-east")
 
 
@@ -274,7 +292,7 @@ def test_damage_is_made_good_by_others_or_refused(world):
     eu.stop()
     for path in (eu.dir / "data").glob("cluster.jsonl*"):
         path.write_bytes(path.read_bytes()[:-20])
-    restart(world, eu)  # it knows nothing, and takes the empty etcd for its own
+    restart(eu)  # it knows nothing, and takes the empty etcd for its own
     wait_for(lambda: world.etcd.get("store/id"), "it has given that an identity")
     assert look(us)[1]["standings"][eu.name] == "empty"
     recover(world, us)
@@ -282,18 +300,18 @@ def test_damage_is_made_good_by_others_or_refused(world):
 
 
 @long
-def test_the_last_member_goes_on_alone():
-    with listening_cluster() as world:
-        world.apply()
-        node, last = world.nodes[0], world.etcd.members[0]
-        order(world, node, "drain", "us-east")
-        lose(world.etcd)
-        last.args.append("--force-new-cluster")
-        start(world.etcd, [last])
-        wait_for(lambda: look(node)[1]["possible"], "it is seen that the others are gone")
-        report = recover(world, node)
-        assert store_of(node)["epoch"] == 2 and world.etcd.get("audit/000000000001"), report
-        agreed(world, "eu-west")
-        last.kill()
-        start(world.etcd, world.etcd.members[1:])
-        complains(node, "StoreRefused", "epoch")
+def test_the_last_member_goes_on_alone(world):
+    """The last test: it leaves no etcd."""
+    node, last = world.nodes[0], world.etcd.members[0]
+    order(world, node, "drain", "us-east")
+    before = store_of(node)
+    lose(world.etcd)
+    last.args.append("--force-new-cluster")
+    start(world.etcd, [last])
+    wait_for(lambda: look(node)[1]["possible"], "it is seen that the others are gone")
+    report = recover(world, node)
+    assert store_of(node)["epoch"] == before["epoch"] + 1 and world.etcd.get(f"audit/{before['audit']:012}"), report
+    agreed(world, "eu-west")
+    last.kill()
+    start(world.etcd, world.etcd.members[1:])
+    complains(node, "StoreRefused", "epoch")

@@ -37,6 +37,9 @@ CLEAN = {
     "gtm/base/thing_int.h": header("GTM_BASE_THING_INT_H", "int gtm__thing(int x);\n"),
     "gtm/state/state.h": header("GTM_STATE_STATE_H", '#include "gtm/state/facts.h"\n'),
     "gtm/state/facts.h": header("GTM_STATE_FACTS_H", "int gtm_facts(int x);\n"),
+    "gtm/recover/keys.c": HEAD + 'const struct kind kinds[] = {\n    {"old/", GTM_KEY_KEPT, 0},\n};\n',
+    "gtm/recover/README.md": "# x\n",
+    "gtm/model/old.h": header("GTM_MODEL_OLD_H", '#define GTM_OLD_PREFIX "old/"\n'),
     "README.md": "# x\n\nRun `tests/run`.\n",
     "gtm/state/told.c": HEAD + 'static const char *const name = "ThingBroken";\n',
     "deploy/docs/problems.md": "[ThingBroken](#thingbroken)\n\n### ThingBroken\nBuy a new one.\n",
@@ -72,6 +75,8 @@ WAIVER = "/* lint: size - " + "a table reads best in one piece */\n"
 UNFINISHED = "/* TO" + "DO: later */\n"
 
 RED = [
+    ("keys", "gtm/state/x.c", HEAD + '#define X_PREFIX "new/"\nint x = gtm_store_get;\n', "new/ has no row"),
+    ("keys", "gtm/state/x.c", HEAD + 'int x = gtm_store_list(store, "new/", f, 0);\n', "new/ has no row"),
     ("page", "gtm/ui/src/main.tsx", "changed", "was made of other sources"),
     ("page", "gtm/ui/src/new.ts", "", "was made of other sources"),
     ("page", "gtm/ui/dist/app.js", PAGE_MADE + "".join(hashlib.sha256(bytes(n)).hexdigest() for n in range(5000)), "at most 150000"),
