@@ -108,7 +108,7 @@ gtm_library(gtm_replication_agent replication/agent gtm_replication_driver gtm_r
 set(gtm_rooms gtm_dns_server gtm_dns_xfer gtm_health gtm_policies gtm_replication_agent gtm_coord gtm_act)
 foreach(line "publish state httpd" "trial"
         "config verdicts operations heartbeat users alerts signals"
-        "cluster transfer groups capacity scouts kv" "fates fleets plans recover rollout" "forecasts costs drills" "api")
+        "cluster transfer groups capacity scouts kv" "emergency fates fleets plans recover rollout" "forecasts costs drills" "api")
   separate_arguments(line)
   set(below ${gtm_rooms})
   foreach(room ${line})

@@ -133,6 +133,11 @@ paths:
     get:
       summary: "A chunk of the intent as it lies in data_dir, for a node that recovers the store; for nodes and the role breakglass"
       responses: {"200": {description: not checked against its hash, content: {application/octet-stream: {schema: {type: string}}}}, "403": {$ref: "#/components/responses/Problem"}, "404": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}}
+  /peer/emergency:
+    post:
+      summary: "For nodes only (403 without a node's certificate): exchange emergency orders. The form of the message belongs to the nodes and may change"
+      requestBody: {required: true, content: {application/json: {schema: {type: object, required: [node, words]}}}}
+      responses: {"200": {$ref: "#/components/responses/EmergencyExchange"}, "400": {$ref: "#/components/responses/Problem"}, "403": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
   /peers:
     get: {summary: The other nodes as this one sees them, responses: {"200": {$ref: "#/components/responses/PeerList"}}}
   /metrics:
@@ -276,6 +281,15 @@ paths:
       parameters: [{$ref: "#/components/parameters/dryRun"}]
       requestBody: {$ref: "#/components/requestBodies/Admin"}
       responses: {"200": {$ref: "#/components/responses/AdminChange"}, "400": {$ref: "#/components/responses/Problem"}, "403": {$ref: "#/components/responses/Problem"}, "404": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}}
+  /regions/{region}/emergency:
+    parameters: [{$ref: "#/components/parameters/region"}]
+    put:
+      summary: "Drain a region for a time (drain), or withdraw its order (auto), without the store: the nodes pass it on. Answered within 5 s, in a cluster with `emergency`. 409 also when it would leave a name without an answer"
+      parameters: [{$ref: "#/components/parameters/dryRun"}]
+      requestBody: {required: true, content: {application/json: {schema: {type: object, required: [state], additionalProperties: false, properties: {state: {enum: [drain, auto]}, reason: {type: [string, "null"]}, for_s: {type: [number, "null"], minimum: 1, maximum: 86400, description: "of a drain; default 7200"}, override_rules: {type: [array, "null"], items: {type: string}}}}}}}
+      responses: {"200": {$ref: "#/components/responses/AdminChange"}, "400": {$ref: "#/components/responses/Problem"}, "403": {$ref: "#/components/responses/Problem"}, "404": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
+  /emergency:
+    get: {summary: "Emergency orders that this node knows, the newest first; at most 256", responses: {"200": {$ref: "#/components/responses/EmergencyList"}}}
   /nodes:
     get: {summary: Who is there, responses: {"200": {$ref: "#/components/responses/NodeList"}}}
   /nodes/{node}/admin:
@@ -993,6 +1007,8 @@ components:
     EndpointList: {description: list, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ListEnvelope"}, {properties: {kind: {const: EndpointList}, items: {items: {$ref: "#/components/schemas/Endpoint"}}}}]}}}}
     Endpoint: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: Endpoint}, item: {$ref: "#/components/schemas/Endpoint"}}}]}}}}
     AdminChange: {description: done, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: AdminChange}, item: {$ref: "#/components/schemas/AdminChange"}}}]}}}}
+    EmergencyList: {description: list, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ListEnvelope"}, {properties: {kind: {const: EmergencyList}, items: {items: {allOf: [{$ref: "#/components/schemas/Emergency"}, {required: [id, region, order, owner, role, node, reason, overridden_rules, given, until, state, why, audited]}]}}}}]}}}}
+    EmergencyExchange: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: EmergencyExchange}, item: {type: object, required: [node, words]}}}]}}}}
     HealthList: {description: list, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ListEnvelope"}, {properties: {kind: {const: HealthList}, items: {items: {$ref: "#/components/schemas/Health"}}}}]}}}}
     VoteList: {description: list, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ListEnvelope"}, {required: [vantages, total, next, history_until], properties: {kind: {const: VoteList}, vantages: {type: array, items: {$ref: "#/components/schemas/Vantage"}}, total: {type: integer, description: of all pages}, history_until: {$ref: "#/components/schemas/Time"}, items: {items: {$ref: "#/components/schemas/Votes"}}}}]}}}}
     HealthCheck: {description: started, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: HealthCheck}, item: {$ref: "#/components/schemas/HealthCheck"}}}]}}}}
@@ -2116,7 +2132,7 @@ components:
       x-extensible-enum: [
         AddressMissing, AgentOff, AgentSilent, AlertNotDelivered, AlertRouteWrong, AliasWrong, ApiNotListening, ApprovalWaits, ArchiveHole, ArchiverFails,
         AuditBroken, AutoNeedsApproval, AutomationPaused, BudgetExceeded, CannotStepBack, CapacityDiffers, CapacityRunsOut, CapacityUnknown, CertificateExpiresSoon, CertificateWrong, CheckNotMade, ClockOff, ConfigReloadFailed,
-        CopiesNotKept, CostAbovePlan, CostInefficient, DemandAboveRoom, DiskNearlyFull, DnsNotListening, DrillFailed, DrillOrder, DrillOverdue, DrillReportsFull, DrillRuns, DrillUndoFails, EndpointHeld, EndpointsNotChecked, ExecutorNotRunning,
+        CopiesNotKept, CostAbovePlan, CostInefficient, DemandAboveRoom, DiskNearlyFull, DnsNotListening, DrillFailed, DrillOrder, DrillOverdue, DrillReportsFull, DrillRuns, DrillUndoFails, EmergencyHeld, EmergencyOrder, EmergencyUnheard, EmergencyUnsaved, EndpointHeld, EndpointsNotChecked, ExecutorNotRunning,
         FateUnknown, FleetCeiling, FleetDemandUnknown, FleetEventShort, FleetFloorPutBack, FleetLate, FleetNotKept, FleetProviderFailing, FleetUnreached, FleetWrong,
         ForecastDropped, ForecastLimited, GeoDatabaseMissing,
         GeoDatabaseStale, GroupNotFounded, GroupStoreBehind, GroupUnprotected, GroupUnreadable, GroupWaits, GuardMissing,
@@ -2283,7 +2299,7 @@ components:
     Admin:
       type: object
       required: [state, owner, reason, since, until, over_s]
-      properties: {state: {type: string, description: "auto = no order, up, down, drain; shift 50 %, on, off, paused; of a drill: drill 100 %, pretended loss"}, overridden_rules: {type: string, description: "safety rules that it may break, with commas between"}, owner: {type: [string, "null"]}, reason: {type: [string, "null"]}, since: {$ref: "#/components/schemas/Time"}, until: {$ref: "#/components/schemas/Time"}, over_s: {type: [integer, "null"]}}
+      properties: {state: {type: string, description: "auto = no order, up, down, drain; shift 50 %, on, off, paused; of a drill: drill 100 %, pretended loss"}, overridden_rules: {type: string, description: "safety rules that it may break, with commas between"}, emergency: {const: true, description: only of an emergency order}, owner: {type: [string, "null"]}, reason: {type: [string, "null"]}, since: {$ref: "#/components/schemas/Time"}, until: {$ref: "#/components/schemas/Time"}, over_s: {type: [integer, "null"]}}
     Shift:
       allOf: [{$ref: "#/components/schemas/Admin"}]
       required: [moved, steps, done, pause_s, held, held_why, next]
@@ -2685,10 +2701,34 @@ components:
             type: object
             required: [family, address, health, serves, reason, share, share_reason, since]
             properties: {family: {$ref: "#/components/schemas/Family"}, address: {type: string}, health: {$ref: "#/components/schemas/HealthWord"}, serves: {type: boolean}, reason: {type: string}, share: {type: number, minimum: 0, maximum: 1, description: "of its weight: less while it is held, ramps up or drains"}, share_reason: {type: [string, "null"]}, since: {$ref: "#/components/schemas/Time"}}
+    Emergency:
+      type: object
+      properties:
+        id: {type: string, description: "of a region's orders the highest counts"}
+        region: {type: string}
+        order: {enum: [drain, auto]}
+        owner: {type: string}
+        role: {type: string}
+        node: {type: string, description: where it was given}
+        reason: {type: [string, "null"]}
+        overridden_rules: {type: [string, "null"]}
+        given: {$ref: "#/components/schemas/Time"}
+        until: {$ref: "#/components/schemas/Time"}
+        state: {enum: [in_force, held, overtaken, ended], description: on this node}
+        why: {type: [string, "null"], description: it is held}
+        audited: {type: boolean, description: "it has its entry in the audit chain, as far as this node has seen"}
     AdminChange:
       type: object
       required: [key, pool, endpoint, dry_run, before, after, serving_before, serving_after, rules, blocked_by, warning]
       properties:
+        emergency:
+          description: "of an emergency order in a cluster; of a dry run only nodes and everywhere, as they answered last"
+          allOf: [{$ref: "#/components/schemas/Emergency"}]
+          required: [nodes, everywhere]
+          properties:
+            saved: {type: boolean, description: on this node's disk}
+            everywhere: {type: boolean, description: every node that answers DNS obeys it}
+            nodes: {type: array, items: {type: object, required: [name, region, dns, state, why], properties: {name: {type: string}, region: {type: string}, dns: {type: boolean}, state: {type: string, description: "in_force, held, overtaken, ended, by_store, too_old, unreached; of a dry run also reached"}, why: {type: [string, "null"]}}}}
         key: {type: string, description: "endpoint/www/www-us, region/eu-west, …"}
         pool: {type: [string, "null"], description: null = it is about something else}
         endpoint: {type: [string, "null"], description: null = the whole pool}
@@ -2930,6 +2970,7 @@ components:
       type: object
       required: [name, type, revision, client, answer, zone, steps, stages, route]
       properties:
+        emergency: {type: array, items: {$ref: "#/components/schemas/Emergency"}, description: "emergency drains that have not ended; only when there are any"}
         name: {type: string}
         type: {type: string}
         revision: {type: integer, description: of the answers}

@@ -205,6 +205,50 @@ int policy_taken(const struct gtm_intent *intent, const struct policy_order *ord
     return rc;
 }
 
+/* Does the step from one world to the other leave nothing of the policy? */
+static bool empties(struct reach *r, unsigned policy, enum gtm_family family,
+                    struct gtm_states *const worlds[2])
+{
+    r->mark++;
+    r->left_before = r->left_after = 0;
+    r->before = (struct policy_env){.intent = r->intent, .states = worlds[0], .family = family};
+    r->after = (struct policy_env){.intent = r->intent, .states = worlds[1], .family = family};
+    reach_policy(r, policy);
+    return r->left_before > 0 && r->left_after == 0;
+}
+
+int policy_drain_takes(const struct gtm_intent *intent, const struct gtm_states *states,
+                       size_t region, int *ret_policy)
+{
+    /* As it is, and with all else well: each without the drain and with it. */
+    struct gtm_states *real[2] = {gtm_states_clone(states), gtm_states_clone(states)};
+    struct gtm_states *ideal[2] = {gtm_states_new(intent), gtm_states_new(intent)};
+    bool has[GTM_REGIONS_MAX], in[GTM_REGIONS_MAX], others = false;
+    struct reach r;
+    int rc = reach_init(&r, intent, &(struct policy_order){0});
+    *ret_policy = -1;
+    if (!real[0] || !real[1] || !ideal[0] || !ideal[1])
+        rc = GTM_ENOMEM;
+    if (rc == GTM_OK) {
+        gtm_states_set_region_admin(real[1], region, GTM_ADMIN_DRAIN, NULL);
+        gtm_states_set_region_admin(ideal[1], region, GTM_ADMIN_DRAIN, NULL);
+        policy__regions_in(intent, &(struct policy_world){real[1], NULL}, has, in);
+        for (size_t i = 0; i < intent->regions_count; i++)
+            others |= in[i];
+    }
+    for (unsigned p = 0; rc == GTM_OK && *ret_policy < 0 && p < intent->policies_count; p++)
+        for (unsigned f = 0; r.named[p] && f <= GTM_FAMILY_ANY; f++)
+            if (empties(&r, p, (enum gtm_family)f, real) &&
+                (!others || !empties(&r, p, (enum gtm_family)f, ideal)))
+                *ret_policy = (int)p;
+    reach_fini(&r);
+    for (size_t i = 0; i < 2; i++) {
+        gtm_states_free(real[i]);
+        gtm_states_free(ideal[i]);
+    }
+    return rc;
+}
+
 /* --- regions --- */
 
 #define REGION_NAMES 160

@@ -42,6 +42,7 @@
 struct dns_server;
 struct gtm_alerts;
 struct gtm_recover;
+struct gtm_emergency;
 
 /* For gtm_httpd_opts. */
 extern const struct gtm_api_route gtm_api_routes[];
@@ -93,6 +94,7 @@ struct gtm_api_parts {
     struct gtm_state *state;
     struct gtm_history *history;
     struct gtm_operations *operations;
+    struct gtm_emergency *emergency;
     struct gtm_groups *groups;
     struct gtm_kvs *kvs;
     struct gtm_publisher *publisher;

@@ -5,11 +5,13 @@
  *
  *     consent/<hash of the request>    {"v":1,"by":USER,"at_ms":…,"lasts_ms":…}
  *
- * which the commit of the second deletes, so that it is used once. See orders.h.
+ * which the commit of the second deletes, so that it is used once. An emergency order has no store:
+ * there the first word stays in the memory of the node, which both must ask. See orders.h.
  */
 #include "gtm/api/orders.h"
 #include "gtm/base/mem.h"
 #include "gtm/coord/audit.h"
+#include "gtm/emergency/emergency.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -167,6 +169,24 @@ static void note(const struct gtm_api_order *order, const char *verb, const char
 
 /* --- the second --- */
 
+static bool consent_here(struct gtm_api_order *order, const char *hash)
+{
+    struct gtm_order *put = &order->order.put;
+    const struct gtm_api_parts *d = gtm_api_parts(order->req);
+    char first[GTM_ORDER_OWNER_BYTES];
+    size_t len = strlen(put->reason);
+    bool second = gtm_emergency_second_person(d->emergency, hash, put->owner, VALID_MS, first);
+    if (second)
+        snprintf(put->reason + len, sizeof(put->reason) - len, " [with %s]", first);
+    else
+        gtm_api_problem(order->req, 409, "blocked",
+                        "nothing was changed yet: this override takes two people, and your word is "
+                        "noted on this node. Another user with the role breakglass must give the "
+                        "same command to %s within %d minutes",
+                        d->now->node->name, VALID_MS / 60000);
+    return second;
+}
+
 bool gtm_api_consent(struct gtm_api_order *order, const char *verb, const char *subject,
                      const struct gtm_store_change **ret_guard)
 {
@@ -184,6 +204,8 @@ bool gtm_api_consent(struct gtm_api_order *order, const char *verb, const char *
         gtm_api_problem(order->req, 500, "internal", "out of memory");
         return false;
     }
+    if (order->emergency && gtm_api_parts(order->req)->emergency)
+        return consent_here(order, hash);
     snprintf(order->consent_key, sizeof(order->consent_key), GTM_API_CONSENT_PREFIX "%s", hash);
     bool there =
         gtm_store_get(gtm_api_parts(order->req)->store, order->consent_key, &entry) == GTM_OK;

@@ -217,6 +217,7 @@ void gtm_api_get_explain(struct gtm_api_req *req)
     struct gtm_json *item =
         gtm_explain(d->publisher, gtm_state_facts(d->state)->states, &query, &err);
     gtm_api_add_transfer(d, item);
+    gtm_api_add_emergency(d, item);
     if (item)
         gtm_api_item(req, 200, "Explain", item);
     else if (err.code == GTM_EPARSE)

@@ -38,6 +38,13 @@ void gtm_api_post_alert_test(struct gtm_api_req *req);
 void gtm_api_get_overview(struct gtm_api_req *req);
 /* Resident memory of this process; 0 = unknown. */
 int64_t gtm_api_rss_bytes(void);
+/* emergency.c */
+/* To an explanation (NULL is fine): "emergency", the drains that have not ended, if there are any.
+ */
+void gtm_api_add_emergency(const struct gtm_api_parts *d, struct gtm_json *item);
+void gtm_api_get_emergency(struct gtm_api_req *req);
+void gtm_api_post_peer_emergency(struct gtm_api_req *req);
+
 /* recover.c */
 void gtm_api_get_peer_copy(struct gtm_api_req *req);
 void gtm_api_get_peer_keys(struct gtm_api_req *req);
@@ -71,6 +78,7 @@ void gtm_api_post_endpoint_resume(struct gtm_api_req *req);
 void gtm_api_get_regions(struct gtm_api_req *req);
 void gtm_api_get_region(struct gtm_api_req *req);
 void gtm_api_put_region_admin(struct gtm_api_req *req);
+void gtm_api_put_region_emergency(struct gtm_api_req *req);
 /* cluster.c */
 void gtm_api_get_nodes(struct gtm_api_req *req);
 void gtm_api_put_node_admin(struct gtm_api_req *req);

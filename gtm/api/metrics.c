@@ -11,6 +11,7 @@
 #include "gtm/base/loop.h"
 #include "gtm/base/mem.h"
 #include "gtm/config/config.h"
+#include "gtm/emergency/emergency.h"
 #include "gtm/rollout/rollout.h"
 #include "gtm/trial/trial.h"
 
@@ -493,6 +494,7 @@ void gtm_api_get_metrics(struct gtm_api_req *req)
     gtm_alerts_metrics(d->alerts, &job->m);
     gtm_push_metrics(d->push, &job->m);
     gtm_peers_metrics(d->peers, &job->m);
+    gtm_emergency_metrics(d->emergency, &job->m);
     gtm_api_metrics(gtm_api_server(req), &job->m);
     if (big && !gtm_loop_work_sure(d->loop, metrics_work, metrics_done, job))
         return;

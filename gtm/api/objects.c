@@ -61,6 +61,8 @@ struct gtm_json *gtm_api_order(const struct gtm_order *override)
         gtm_json_add_null(one, "over_s");
     if (override && override->rules[0])
         gtm_json_add_str(one, "overridden_rules", override->rules);
+    if (override && override->emergency[0])
+        gtm_json_add_bool(one, "emergency", true);
     if (override && override->kind == GTM_ORDER_SHIFT)
         add_shift(one, override);
     return one;

@@ -7,6 +7,7 @@
 #include "gtm/api/objects.h"
 #include "gtm/base/mem.h"
 #include "gtm/base/timetext.h"
+#include "gtm/emergency/emergency.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -245,11 +246,53 @@ static void refuse(struct gtm_api_order *o, const struct gtm_order_plan *plan)
     gtm_free(o);
 }
 
+/* No rule and no override lets an emergency drain take the last answer: every node would hold it.
+ * True: it does, and that was answered. */
+static bool refuse_last(struct gtm_api_order *o)
+{
+    const struct gtm_api_parts *d = gtm_api_parts(o->req);
+    int region = gtm_facts_find_region(gtm_state_facts(d->state), o->order.key);
+    char why[GTM_LAID_WHY_BYTES];
+    if (!o->emergency || o->order.clear || !gtm_state_would_hold(d->state, (size_t)region, why))
+        return false;
+    gtm_api_problem(o->req, 409, "blocked",
+                    "nothing was changed: %s. An emergency drain never leaves a name without an "
+                    "answer, whatever is overridden; bring another region back first",
+                    why);
+    gtm_free(o);
+    return true;
+}
+
+static void on_spread(void *arg, struct gtm_json *report)
+{
+    struct gtm_api_order *o = arg;
+    gtm_json_add(o->item, "emergency", report);
+    answer(o, NULL);
+}
+
+/* Into the store, or from node to node. */
+static void commit(struct gtm_api_order *o, const struct gtm_order_plan *plan)
+{
+    const struct gtm_api_parts *d = gtm_api_parts(o->req);
+    struct gtm_error err = {0};
+    if (!o->emergency || !d->emergency) {
+        int rc = gtm_operations_commit(d->operations, &o->order, plan, on_stored, o);
+        if (rc)
+            fail(o, rc, gtm_err_text(rc));
+    } else if (gtm_emergency_give(d->emergency, &o->order, on_spread, o, &err)) {
+        fail(o, GTM_ESTATE, err.text);
+    } else {
+        gtm_api_in_doubt(o->req);
+    }
+}
+
 void gtm_api_order_go(struct gtm_api_order *o)
 {
     const struct gtm_api_parts *d = gtm_api_parts(o->req);
     struct gtm_order_plan plan;
     struct gtm_error err = {0};
+    if (refuse_last(o))
+        return;
     int rc = gtm_operations_plan(d->operations, &o->order, &plan, &err);
     if (rc == GTM_EINVAL) {
         gtm_api_problem(o->req, 404, "notfound", "%s", err.text);
@@ -265,6 +308,8 @@ void gtm_api_order_go(struct gtm_api_order *o)
         o->item = item_of(o, &plan);
     /* An OperationChange has no place for rules: there a dry run is refused too. */
     if (o->dry_run && !(o->on_operation && gtm_order_plan_blocked(&plan))) {
+        if (o->emergency && d->emergency)
+            gtm_json_add(o->item, "emergency", gtm_emergency_reach(d->emergency));
         answer(o, NULL);
     } else if (gtm_order_plan_blocked(&plan)) {
         refuse(o, &plan);
@@ -272,9 +317,7 @@ void gtm_api_order_go(struct gtm_api_order *o)
         gtm_json_free(o->item);
         gtm_free(o);
     } else {
-        rc = gtm_operations_commit(d->operations, &o->order, &plan, on_stored, o);
-        if (rc)
-            fail(o, rc, gtm_err_text(rc));
+        commit(o, &plan);
     }
     gtm_order_plan_fini(&plan);
 }
@@ -340,5 +383,47 @@ void gtm_api_order_admin(struct gtm_api_req *req, const char *noun, const char *
     } else {
         gtm_api_order_drop(o);
     }
+    gtm_json_free(body);
+}
+
+/* --- emergency orders --- */
+
+/* A length of time, not an end: the clock of who asks may be wrong. */
+static bool read_emergency(struct gtm_api_order *o, const struct gtm_json *body)
+{
+    const char *state = gtm_json_str(body, "state", "");
+    const struct gtm_json *given = gtm_json_get(body, "for_s");
+    bool has = gtm_json_type(given) != GTM_JSON_NULL;
+    double lasts_ms = has ? gtm_json_as_num(given, -1) * 1000 : (double)POLICY_WORD_LASTS_MS;
+    if (strcmp(state, "drain") != 0 && strcmp(state, "auto") != 0) {
+        gtm_api_problem(o->req, 400, "badrequest", "state must be drain or auto");
+        return false;
+    }
+    if (!read_admin(o, body, "region"))
+        return false;
+    if (o->order.clear ? has : !(lasts_ms >= 1000 && lasts_ms <= (double)POLICY_WORD_LONGEST_MS)) {
+        gtm_api_problem(o->req, 400, "badrequest",
+                        "an emergency drain lasts from a second to %d hours, and can be given "
+                        "again; an undrain has no end",
+                        (int)(POLICY_WORD_LONGEST_MS / 3600000));
+        return false;
+    }
+    if (!o->order.clear)
+        o->order.put.until_ms = o->order.put.since_ms + (int64_t)lasts_ms;
+    return true;
+}
+
+void gtm_api_order_emergency(struct gtm_api_req *req, const char *region)
+{
+    struct gtm_json *body = NULL;
+    struct gtm_api_order *o = gtm_api_order_new(req, "state reason for_s override_rules", &body);
+    if (!o)
+        return;
+    o->emergency = true;
+    snprintf(o->order.key, sizeof(o->order.key), "region/%s", region);
+    if (read_emergency(o, body))
+        gtm_api_order_go(o);
+    else
+        gtm_api_order_drop(o);
     gtm_json_free(body);
 }

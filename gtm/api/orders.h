@@ -17,6 +17,7 @@ struct gtm_api_order {
     struct gtm_api_req *req;
     struct gtm_order_change order;
     bool dry_run;
+    bool emergency; /* it leaves no name without an answer; in a cluster it needs no store */
     char pool[GTM_NAME_MAX + 1], endpoint[GTM_NAME_MAX + 1]; /* "" = none */
     bool on_operation; /* the answer is an OperationChange, which the handler has put in item */
     /* else made by _go */
@@ -58,5 +59,7 @@ bool gtm_api_consent(struct gtm_api_order *order, const char *verb, const char *
  * name is the object itself, else its pool. */
 void gtm_api_order_admin(struct gtm_api_req *req, const char *noun, const char *name,
                          const char *endpoint);
+/* The same for an emergency order. */
+void gtm_api_order_emergency(struct gtm_api_req *req, const char *region);
 
 #endif

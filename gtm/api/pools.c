@@ -183,6 +183,13 @@ void gtm_api_put_region_admin(struct gtm_api_req *req)
                             NULL);
 }
 
+void gtm_api_put_region_emergency(struct gtm_api_req *req)
+{
+    int region = find_region(req);
+    if (region >= 0)
+        gtm_api_order_emergency(req, gtm_api_parts(req)->now->intent->regions[region].name);
+}
+
 /* --- orders --- */
 
 void gtm_api_put_pool_admin(struct gtm_api_req *req)

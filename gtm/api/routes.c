@@ -6,6 +6,7 @@
 #include "gtm/api/drills.h"
 #include "gtm/api/handlers.h"
 #include "gtm/api/rollout.h"
+#include "gtm/emergency/emergency.h"
 
 #define V1 "/api/v1"
 
@@ -58,6 +59,8 @@ const struct gtm_api_route gtm_api_routes[] = {
      "A page of that copy, for a node that recovers the store", 0},
     {GTM_API_GET, V1 "/peer/chunks/{sha256}", gtm_api_get_peer_chunk, GTM_API_VIEWER, NULL,
      "A chunk of the intent from data_dir, for a node that recovers the store", 0},
+    {GTM_API_POST, V1 "/peer/emergency", gtm_api_post_peer_emergency, GTM_API_VIEWER, NULL,
+     "For nodes only: exchange emergency orders", GTM_EMERGENCY_TEXT_BYTES},
     {GTM_API_GET, V1 "/peers", gtm_api_get_peers, GTM_API_VIEWER, NULL,
      "The other nodes as this one sees them", 0},
     {GTM_API_GET, V1 "/metrics", gtm_api_get_metrics, GTM_API_VIEWER, NULL, "Prometheus metrics",
@@ -82,6 +85,10 @@ const struct gtm_api_route gtm_api_routes[] = {
      0},
     {GTM_API_PUT, V1 "/regions/{region}/admin", gtm_api_put_region_admin, GTM_API_OPERATOR, NULL,
      "Order a state for all endpoints of a region", 0},
+    {GTM_API_PUT, V1 "/regions/{region}/emergency", gtm_api_put_region_emergency, GTM_API_OPERATOR,
+     NULL, "Drain a region for a time, or withdraw its order, without the store", 0},
+    {GTM_API_GET, V1 "/emergency", gtm_api_get_emergency, GTM_API_VIEWER, NULL,
+     "Emergency orders that this node knows, the newest first", 0},
     {GTM_API_GET, V1 "/nodes", gtm_api_get_nodes, GTM_API_VIEWER, NULL, "Who is there", 0},
     {GTM_API_PUT, V1 "/nodes/{node}/admin", gtm_api_put_node_admin, GTM_API_OPERATOR, NULL,
      "Drain a node: it answers, but has no vote, does not lead and is not ready", 0},

@@ -67,6 +67,19 @@ static void add_shares(struct gtm_buf *out, const struct gtm_json *item)
     }
 }
 
+static void add_emergency(struct gtm_buf *out, const struct gtm_json *item)
+{
+    const struct gtm_json *list = gtm_json_get(item, "emergency");
+
+    for (const struct gtm_json *e = gtm_json_first(list); e != NULL; e = gtm_json_next(e)) {
+        const char *why = gtm_json_str(e, "why", NULL);
+        ctl_addf(out, "order   emergency drain of %s by %s, until %s%s%s\n",
+                 gtm_json_str(e, "region", "?"), gtm_json_str(e, "owner", "?"),
+                 gtm_json_str(e, "until", "?"), why != NULL ? "; held: " : "",
+                 why != NULL ? why : "");
+    }
+}
+
 static void add_transfer(struct gtm_buf *out, const struct gtm_json *item)
 {
     const struct gtm_json *list = gtm_json_get(item, "transfer");
@@ -120,6 +133,7 @@ int ctl_explain(struct ctl *ctl)
         ctl_addf(&out, "%s %s\n", gtm_json_str(item, "name", "?"), gtm_json_str(item, "type", "?"));
         add_client(&out, item);
         add_policy(&out, item);
+        add_emergency(&out, item);
         add_steps(&out, item);
         add_shares(&out, item);
         add_transfer(&out, item);

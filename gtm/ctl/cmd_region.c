@@ -26,12 +26,13 @@ static const struct ctl_column columns[] = {
     {"USERS", "users", CTL_COL_PERCENT, true, true},
     {"BEFORE", "users_before", CTL_COL_PERCENT, true, true},
     {"REASON", "/admin/reason", CTL_COL_NOTE, true, false},
+    {"EMERGENCY", "/admin/emergency", CTL_COL_TEXT, false, false},
 };
 
 int ctl_region_list(struct ctl *ctl)
 {
-    return ctl_get_and_show(ctl, ctl_path("/api/v1/regions"), columns,
-                            sizeof(columns) / sizeof(columns[0]));
+    return ctl_show_orders(ctl, ctl_path("/api/v1/regions"), columns,
+                           sizeof(columns) / sizeof(columns[0]));
 }
 
 /* The one region with its endpoints; NULL after having said that there is none. */
@@ -74,8 +75,13 @@ int ctl_region_order(struct ctl *ctl)
 {
     bool drain = strcmp(ctl->command->verb, "drain") == 0;
     char what[CTL_NAME_BYTES + 8];
-    char *path = ctl_path("/api/v1/regions/%s/admin", ctl->argv[0]);
 
+    if (ctl->emergency && ctl->over_ms > 0) {
+        ctl_error("--over does not go with --emergency: its steps need a leader");
+        return CTL_USAGE;
+    }
+    char *path =
+        ctl_path("/api/v1/regions/%s/%s", ctl->argv[0], ctl->emergency ? "emergency" : "admin");
     snprintf(what, sizeof(what), "region/%s", ctl->argv[0]);
     int rc = ctl_order_send(ctl, &(struct ctl_order){.what = what, .path = path, .hurts = drain},
                             ctl_order_body(ctl, drain ? "drain" : "auto"));

@@ -86,12 +86,13 @@ static const struct ctl_column override_columns[] = {
     {"LEFT", "until", CTL_COL_LEFT, false, true},
     {"BREAKS", "overridden_rules", CTL_COL_TEXT, true, false},
     {"REASON", "reason", CTL_COL_NOTE, false, false},
+    {"EMERGENCY", "/emergency", CTL_COL_TEXT, false, false},
 };
 
 int ctl_override_list(struct ctl *ctl)
 {
-    return ctl_get_and_show(ctl, ctl_path("/api/v1/overrides"), override_columns,
-                            COUNT(override_columns));
+    return ctl_show_orders(ctl, ctl_path("/api/v1/overrides"), override_columns,
+                           COUNT(override_columns));
 }
 
 int ctl_override_show(struct ctl *ctl)

@@ -176,13 +176,20 @@ const struct ctl_command ctl_commands[] = {
     {"region", "list", "", 0, 0, WATCH, "regions: health, order, endpoints", NULL, ctl_region_list},
     {"region", "show", "REGION", 1, 1, WATCH, "one region and its endpoints", NULL,
      ctl_region_show},
-    {"region", "drain", "REGION", 1, 1, ORDER | CTL_OPT_OVER,
+    {"region", "drain", "REGION", 1, 1, ORDER | CTL_OPT_OVER | CTL_OPT_EMERGENCY,
      "no new users for any endpoint of a region",
      DRAIN_HELP
-     "  Shows what it would do and asks first; without a terminal it needs --yes.\n" RULES_HELP,
+     "  Shows what it would do and asks first; without a terminal it needs --yes.\n" RULES_HELP
+     "  --emergency needs no etcd, leader or DNS: the nodes pass it on. It lasts 2h, with --for "
+     "up\n"
+     "  to 24h, and never takes the last region. Exit 9: it holds, but not on every node.\n",
      ctl_region_order},
-    {"region", "undrain", "REGION", 1, 1, GIVE, "the region follows the checks again", NULL,
+    {"region", "undrain", "REGION", 1, 1, GIVE | CTL_OPT_EMERGENCY,
+     "the region follows the checks again",
+     "  With --emergency also without etcd, whether or not the drain was an emergency's.\n",
      ctl_region_order},
+    {"region", "emergencies", "", 0, 0, WATCH, "emergency orders, and whether they are audited",
+     NULL, ctl_region_emergencies},
     {"traffic", "show", "", 0, 0, WATCH, "where users are being moved away", NULL,
      ctl_traffic_show},
     {"traffic", "shift", "[REGION]", 0, 1, ORDER | CTL_OPT_STEPS,

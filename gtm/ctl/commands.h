@@ -61,6 +61,7 @@ enum ctl_option {
 #define CTL_OPT_KV_READ     (UINT64_C(1) << 57)
 #define CTL_OPT_KV_WRITE    (UINT64_C(1) << 58)
 #define CTL_OPT_KV_WATCH    (UINT64_C(1) << 59)
+#define CTL_OPT_EMERGENCY   (UINT64_C(1) << 53)
 #define CTL_OPT_SCALE       (UINT64_C(1) << 55)
 #define CTL_OPT_UI          (UINT64_C(1) << 47)
 
@@ -129,6 +130,7 @@ int ctl_pool_show(struct ctl *ctl);
 int ctl_pool_order(struct ctl *ctl);
 int ctl_region_list(struct ctl *ctl);
 int ctl_region_show(struct ctl *ctl);
+int ctl_region_emergencies(struct ctl *ctl);
 int ctl_region_order(struct ctl *ctl); /* drain, undrain */
 int ctl_node_list(struct ctl *ctl);
 int ctl_node_drain(struct ctl *ctl);

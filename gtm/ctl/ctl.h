@@ -70,7 +70,7 @@ struct ctl {
     bool accept_loss, no_wait, graph, timeout_given;
     const char *min; /* replicas, as it was written */
     bool max;
-    bool link;
+    bool link, emergency;
     struct {
         const char *regions, *types, *out;
         bool skip_zero;

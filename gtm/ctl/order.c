@@ -52,7 +52,9 @@ struct gtm_json *ctl_order_body(const struct ctl *ctl, const char *state)
     if (state != NULL)
         gtm_json_add_str(body, "state", state);
     gtm_json_add_str(body, "reason", ctl->reason);
-    if (ctl->for_ms > 0)
+    if (ctl->for_ms > 0 && ctl->emergency)
+        gtm_json_add_num(body, "for_s", (double)ctl->for_ms / 1000);
+    else if (ctl->for_ms > 0)
         gtm_json_add_str(
             body, "until",
             gtm_time_format(gtm_wall_ms(gtm_clock_system()) + (int64_t)ctl->for_ms, until));
@@ -113,6 +115,7 @@ static int show(const struct ctl *ctl, const struct ctl_order *o, const struct g
 {
     const struct gtm_json *item = gtm_json_get(root, "item");
     const char *warning = gtm_json_str(item, "warning", NULL);
+    const struct gtm_json *spread = gtm_json_get(item, "emergency");
     bool blocked = gtm_json_first(gtm_json_get(item, "blocked_by")) != NULL;
     struct gtm_buf out = {0};
     int rc;
@@ -128,8 +131,12 @@ static int show(const struct ctl *ctl, const struct ctl_order *o, const struct g
         gtm_buf_adds(&out, ctl->dry_run ? " (dry run: nothing was changed)\n" : "\n");
         if (ctl->dry_run && gtm_json_first(gtm_json_get(item, "rules")) != NULL)
             ctl_rulings_table(ctl, &out, gtm_json_get(item, "rules"));
+        if (spread != NULL)
+            ctl_emergency_table(ctl, &out, spread);
         rc = ctl_put(&out);
     }
+    if (rc == CTL_OK && spread != NULL)
+        rc = ctl_emergency_outcome(ctl, spread);
     if (rc == CTL_OK && ctl->dry_run && blocked) {
         ctl_error("it would be blocked");
         rc = CTL_BLOCKED;

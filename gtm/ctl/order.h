@@ -45,4 +45,12 @@ extern const size_t ctl_endpoint_columns_count;
 struct gtm_buf;
 void ctl_rulings_table(const struct ctl *ctl, struct gtm_buf *out, const struct gtm_json *rules);
 
+/* cmd_emergency.c. As ctl_get_and_show; the last column, which marks emergency orders, is left out
+ * when no item has anything in it. */
+int ctl_show_orders(struct ctl *ctl, char *path, const struct ctl_column *columns, size_t count);
+/* Of an answer's "emergency": the nodes; and what it means that some lack it,
+ * which is said, with the exit code. */
+void ctl_emergency_table(const struct ctl *ctl, struct gtm_buf *out, const struct gtm_json *report);
+int ctl_emergency_outcome(const struct ctl *ctl, const struct gtm_json *report);
+
 #endif

@@ -45,6 +45,7 @@ static void renew(struct gtm_api_parts *parts)
         .state = d->state,
         .history = d->history,
         .operations = d->operations,
+        .emergency = d->emergency,
         .groups = d->groups,
         .kvs = d->kvs,
         .publisher = d->publisher,

@@ -75,6 +75,7 @@ struct gtmd {
     struct gtm_state *state;
     struct gtm_history *history;
     struct gtm_operations *operations;
+    struct gtm_emergency *emergency; /* NULL: standalone */
     struct gtm_regions *regions;
     struct gtm_drills *drills;
     struct gtm_plans *plans;
@@ -168,6 +169,8 @@ int gtmd__start_receipts(struct gtmd *d); /* receipts.c: the same for d->receipt
 int gtmd__start_drills(struct gtmd *d);
 /* rollouts.c: makes d->rollouts, in a cluster. GTMD_OK or an exit code. */
 int gtmd__start_rollouts(struct gtmd *d);
+/* emergency.c: makes d->emergency, in a cluster. GTMD_OK or an exit code. */
+int gtmd__start_emergency(struct gtmd *d);
 /* kv.c: makes d->kvs. GTMD_OK or an exit code. */
 int gtmd__start_kvs(struct gtmd *d);
 /* fleets.c: makes d->fleets. GTMD_OK or an exit code. */

@@ -7,6 +7,7 @@
 #include "gtm/alerts/alerts.h"
 #include "gtm/config/config.h"
 #include "gtm/daemon/daemon.h"
+#include "gtm/emergency/emergency.h"
 #include "gtm/fates/fates.h"
 
 #include <stdio.h>
@@ -100,6 +101,7 @@ static void collect_own(struct gtm_problem_list *c, const struct gtmd *d,
     gtm_kept_problems(d->now.kept, d->cluster && gtm_cluster_all_shun(d->cluster), c);
     gtm_cluster_problems_own(d->cluster, c);
     gtm_groups_problems_own(d->groups, c);
+    gtm_emergency_problems_own(d->emergency, c);
     gtm_kvs_problems(d->kvs, c);
     gtm_intent_sync_problems(d->intent_sync, c);
     gtm_peers_problems(d->peers, d->now.node->name, c);
@@ -146,6 +148,7 @@ static struct gtm_json *collect(const struct gtmd *d, struct gtm_problem_counts 
         gtm_begun_problems(&begun, d->intent_sync, &d->now, &c);
         gtm_rollouts_problems(d->rollouts, &c);
         gtm_state_problems(&age, &c);
+        gtm_emergency_problems(d->emergency, &c);
         gtm_forecasts_problems(d->forecasts, &c);
         gtm_capacity_problems(d->capacity, &c);
         gtm_fates_problems(d->fates, &c);

@@ -5,6 +5,7 @@
  */
 #include "gtm/alerts/alerts.h"
 #include "gtm/daemon/daemon.h"
+#include "gtm/emergency/emergency.h"
 #include "gtm/fates/fates.h"
 #include "gtm/recover/recover.h"
 #include "gtm/scouts/scouts.h"
@@ -40,6 +41,7 @@ int gtmd__start_rooms(struct gtmd *d)
                                                                .ctx = d});
     d->fates = gtm_fates_new(d->loop, d->clock);
     int rc = d->capacity && d->fates ? GTMD_OK : gtmd__say(GTMD_FAILED, "out of memory");
+    rc = rc ? rc : gtmd__start_emergency(d);
     rc = rc ? rc : gtmd__start_scouts(d);
     rc = rc ? rc : gtmd__start_kvs(d);
     rc = rc ? rc : gtmd__start_fleets(d);
@@ -100,6 +102,8 @@ void gtmd__stop_rooms(struct gtmd *d)
     d->scouts = NULL;
     gtm_kvs_free(d->kvs);
     d->kvs = NULL;
+    gtm_emergency_free(d->emergency);
+    d->emergency = NULL;
     gtm_fates_free(d->fates);
     d->fates = NULL;
     gtm_capacity_free(d->capacity);

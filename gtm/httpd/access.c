@@ -239,6 +239,11 @@ enum gtm_api_role gtm_api_role(const struct gtm_api_req *req)
     return req->role;
 }
 
+const char *gtm_api_node(const struct gtm_api_req *req)
+{
+    return req->is_node ? req->owner + strlen("node/") : NULL;
+}
+
 enum gtm_api_way gtm_api_way_in(const struct gtm_api_req *req)
 {
     const char *page = gtm_api__header(req, GTM_PAGE_HEADER);

@@ -145,6 +145,9 @@ enum gtm_api_role gtm_api_role(const struct gtm_api_req *req);
 /* Did it come over the network? Whoever asks there may have no right to see this host's files. */
 bool gtm_api_is_remote(const struct gtm_api_req *req);
 
+/* The name in a node's certificate; NULL: whoever asks has none such. */
+const char *gtm_api_node(const struct gtm_api_req *req);
+
 enum gtm_api_way { GTM_API_BY_CERTIFICATE = 0, GTM_API_BY_LINK, GTM_API_BY_GTMCTL };
 /* How they came in. The socket counts as gtmctl, and so does what `gtmctl ui` passes on. */
 enum gtm_api_way gtm_api_way_in(const struct gtm_api_req *req);

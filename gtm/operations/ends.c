@@ -53,10 +53,11 @@ void gtm_operations__end_orders(struct gtm_operations *ops)
     size_t it = 0, count = 0;
     const char *key;
     void *value;
-    /* The map stays as it is: here an order goes when the store says so. */
+    /* The map stays as it is: here an order goes when the store says so. One that is laid over the
+     * store's ends by its age, in gtm/emergency. */
     while (count < GTM_ORDERS_A_SECOND && gtm_map_next(all->map, &it, &key, &value)) {
         const struct gtm_order *order = value;
-        if (order->until_ms && order->until_ms <= now) {
+        if (order->until_ms && order->until_ms <= now && !order->laid) {
             end_for_all(ops, key, order);
             count++;
         }

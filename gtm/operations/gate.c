@@ -9,6 +9,7 @@
 
 #include "gtm/base/assert.h"
 #include "gtm/base/mem.h"
+#include "gtm/base/num.h"
 #include "gtm/operations/operations_int.h"
 
 #include <stdio.h>
@@ -90,16 +91,15 @@ static double demand_of(const struct gtm_facts *facts, size_t pool, uint64_t now
 /* --- how long ago users were moved elsewhere --- */
 
 /* When the users of a region were moved last; 0 = never. */
-static int64_t moved_ms(const struct gtm_store *store, const char *region)
+static int64_t moved_ms(const struct gtm_operations *ops, const char *region)
 {
-    char key[GTM_ORDERS_COOL_BYTES];
-    struct gtm_store_entry entry;
-    if (gtm_store_get(store, gtm_operations__cool_key(region, key), &entry))
-        return 0;
-    struct gtm_json *root = gtm_json_parse(entry.value, entry.value_len, NULL);
-    int64_t at = gtm_json_i64(root, "at_ms", 0);
-    gtm_json_free(root);
-    return at;
+    char cool[GTM_ORDERS_COOL_BYTES], key[GTM_ORDER_KEY_BYTES];
+    const struct gtm_orders *all = &gtm_state_facts(ops->opts.state)->orders;
+    const struct gtm_order *order =
+        gtm_order_key_of("region", region, key) ? gtm_orders_get(all, key) : NULL;
+    return gtm_max(
+        gtm_operations_stamped_ms(ops->opts.store, gtm_operations__cool_key(region, cool)),
+        order && order->laid ? order->since_ms : 0);
 }
 
 /* For an order that moves a region: which other one was moved last, and how long ago. */
@@ -109,8 +109,7 @@ static void find_last(const struct gtm_operations *ops, const struct gtm_intent 
     int64_t last = 0, now = gtm_wall_ms(ops->opts.clock);
     order->last_region = POLICY_NO_REGION;
     for (size_t r = 0; order->moves_region && r < intent->regions_count; r++) {
-        int64_t at =
-            (int)r == order->region ? 0 : moved_ms(ops->opts.store, intent->regions[r].name);
+        int64_t at = (int)r == order->region ? 0 : moved_ms(ops, intent->regions[r].name);
         if (at <= last)
             continue;
         last = at;

@@ -29,7 +29,7 @@ struct gtm_operations {
 const char *gtm_operations__cool_key(const char *region, char out[GTM_ORDERS_COOL_BYTES]);
 
 /* An order on its way into force and into the store. Everything is copied. */
-#define GTM_ORDERS_MORE_MAX 3
+#define GTM_ORDERS_MORE_MAX 4
 struct gtm_audit_entry;
 struct gtm_order_write {
     const char *key;

@@ -13,11 +13,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#define STAMP_BYTES 96
-
 const char *gtm_operations__cool_key(const char *region, char out[GTM_ORDERS_COOL_BYTES])
 {
-    snprintf(out, GTM_ORDERS_COOL_BYTES, "cool/%s", region);
+    snprintf(out, GTM_ORDERS_COOL_BYTES, GTM_ORDERS_COOL "%s", region);
     return out;
 }
 
@@ -130,10 +128,21 @@ int gtm_operations__write(struct gtm_operations *ops, const struct gtm_order_wri
 
 /* --- what goes with it --- */
 
-static struct gtm_store_change stamp(const char *key, char text[STAMP_BYTES], int64_t now,
-                                     int64_t expect)
+int64_t gtm_operations_stamped_ms(const struct gtm_store *store, const char *key)
 {
-    snprintf(text, STAMP_BYTES, "{\"v\":1,\"at_ms\":%" PRId64 "}", now);
+    struct gtm_store_entry entry;
+    if (gtm_store_get(store, key, &entry))
+        return 0;
+    struct gtm_json *root = gtm_json_parse(entry.value, entry.value_len, NULL);
+    int64_t at = gtm_json_i64(root, "at_ms", 0);
+    gtm_json_free(root);
+    return at;
+}
+
+struct gtm_store_change gtm_operations_stamp(const char *key, char text[GTM_ORDERS_STAMP_BYTES],
+                                             int64_t at_ms, int64_t expect)
+{
+    snprintf(text, GTM_ORDERS_STAMP_BYTES, "{\"v\":1,\"at_ms\":%" PRId64 "}", at_ms);
     return (struct gtm_store_change){.kind = GTM_STORE_PUT,
                                      .key = key,
                                      .value = text,
@@ -148,8 +157,9 @@ int gtm_operations_commit(struct gtm_operations *ops, const struct gtm_order_cha
     const struct gtm_facts *facts = gtm_state_facts(ops->opts.state);
     int64_t now = gtm_wall_ms(ops->opts.clock);
     struct gtm_store_change more[GTM_ORDERS_MORE_MAX];
-    char text[STAMP_BYTES], key[GTM_ORDERS_COOL_BYTES], broken[GTM_ORDER_RULES_BYTES];
+    char text[GTM_ORDERS_STAMP_BYTES], key[GTM_ORDERS_COOL_BYTES], broken[GTM_ORDER_RULES_BYTES];
     char why[GTM_ORDER_REASON_BYTES + GTM_ORDER_RULES_BYTES + 32];
+    char ordered[sizeof(GTM_ORDERS_ORDERED) + GTM_ORDER_KEY_BYTES];
     size_t count = 0;
     int region = gtm_facts_find_region(facts, change->key);
     gtm_invariant(plan->had_before == (gtm_orders_get(&facts->orders, change->key) != NULL),
@@ -158,10 +168,16 @@ int gtm_operations_commit(struct gtm_operations *ops, const struct gtm_order_cha
     bool recalls = region >= 0 && change->clear && gtm_facts_drill(facts, (size_t)region) &&
                    (!plan->had_before || plan->before.kind == GTM_ORDER_DRILL);
     if (region >= 0 && !recalls)
-        more[count++] = stamp(gtm_operations__cool_key(facts->intent->regions[region].name, key),
-                              text, now, GTM_STORE_ANY);
+        more[count++] =
+            gtm_operations_stamp(gtm_operations__cool_key(facts->intent->regions[region].name, key),
+                                 text, now, GTM_STORE_ANY);
     if (ops->opts.cluster)
-        more[count++] = stamp(GTM_ORDERS_HEAD, text, now, plan->head);
+        more[count++] = gtm_operations_stamp(GTM_ORDERS_HEAD, text, now, plan->head);
+    /* An emergency order that the store has not heard of yet must not undo this one. */
+    if (ops->opts.cluster && !change->ended && strncmp(change->key, "region/", 7) == 0) {
+        snprintf(ordered, sizeof(ordered), GTM_ORDERS_ORDERED "%s", change->key + 7);
+        more[count++] = gtm_operations_stamp(ordered, text, now, GTM_STORE_ANY);
+    }
     if (change->guarded && ops->opts.lead.guard(ops->opts.lead.ctx, &more[count++]))
         return GTM_ESTATE; /* another node leads, and does it */
     if (change->only_if && !change->guarded)

@@ -15,6 +15,17 @@
 
 /* Moves with every order of a cluster. */
 #define GTM_ORDERS_HEAD "head/orders"
+/* Before a region's name: when its users were moved last, so that others get time to settle; and,
+ * in a cluster, when an operator last gave or withdrew its order. */
+#define GTM_ORDERS_COOL    "cool/"
+#define GTM_ORDERS_ORDERED "ordered/"
+
+/* These keys hold a time. What one says, 0 = nothing; and the change that writes one, which borrows
+ * key and text. */
+#define GTM_ORDERS_STAMP_BYTES 96
+int64_t gtm_operations_stamped_ms(const struct gtm_store *store, const char *key);
+struct gtm_store_change gtm_operations_stamp(const char *key, char text[GTM_ORDERS_STAMP_BYTES],
+                                             int64_t at_ms, int64_t expect);
 
 /* Carries out what was planned in this turn of the loop (also when it is blocked: that is the
  * caller's to look at), and says it among the events. done(arg) comes later, once. Standalone: the

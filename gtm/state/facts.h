@@ -60,6 +60,8 @@ struct gtm_order {
     uint64_t over_ms;                    /* drain: this long, in steps; 0 = at once */
     bool draining;                       /* … and that is not over */
     bool saved;                          /* the store has it, or is to have it */
+    char emergency[32];                  /* the id of the word that it was made from; "" = none */
+    bool laid;                           /* it lies over what the store has: laid.h */
 };
 
 /* Orders by key, also for objects that the present intent does not have. */

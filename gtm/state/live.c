@@ -68,6 +68,7 @@ void gtm_state__publish(struct gtm_state *state)
 {
     struct gtm_state_next *now = state->now;
     state->machine->settle(state);
+    gtm_state__weigh_laid(state);
     gtm_state__split(state, false);
     if (!now->touched.count)
         return;
@@ -223,6 +224,8 @@ int gtm_state_order(struct gtm_state *state, const char *key, const char *text, 
     int rc = text ? gtm_order_parse(text, len, &order) : 0;
     if (!rc && text && !strncmp(key, "drill/", 6))
         rc = GTM_ECORRUPT; /* one that is stored would never end */
+    if (!rc && gtm_state__lies_over(state, key, text ? &order : NULL))
+        return 0;
     if (!rc)
         gtm_state__practice_ordered(state, key, text ? &order : NULL);
     if (!rc && text)
@@ -357,6 +360,7 @@ void gtm_state_free(struct gtm_state *state)
     gtm_timer_free(state->drain);
     gtm_timer_free(state->practice_timer);
     gtm_orders_fini(&state->boot);
+    gtm_state__laid_free(state);
     gtm_state_next_free(state->now);
     state->machine->free(state);
     pthread_mutex_destroy(&state->mutex);

@@ -114,6 +114,8 @@ char *gtm_order_print(const struct gtm_order *order)
         gtm_json_add_i64(root, "over_ms", (int64_t)order->over_ms);
     if (order->rules[0])
         gtm_json_add_str(root, "rules", order->rules);
+    if (order->emergency[0])
+        gtm_json_add_str(root, "emergency", order->emergency);
     if (shift)
         print_shift(root, order);
     char *text = gtm_json_print(root, false);
@@ -177,6 +179,8 @@ int gtm_order_parse(const char *text, size_t len, struct gtm_order *ret_override
              gtm_json_str(root, "reason", ""));
     snprintf(ret_override->rules, sizeof(ret_override->rules), "%s",
              gtm_json_str(root, "rules", ""));
+    snprintf(ret_override->emergency, sizeof(ret_override->emergency), "%s",
+             gtm_json_str(root, "emergency", ""));
     gtm_json_free(root);
     return 0;
 }

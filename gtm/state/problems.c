@@ -431,6 +431,8 @@ static void check_overrides(struct gtm_problem_list *c, const struct gtm_facts *
             note_drill(c, key, override);
             continue;
         }
+        if (override->laid && !override->rules[0])
+            continue; /* gtm/emergency tells of it */
         char until[GTM_TIME_TEXT_BYTES + 8] = "without an end", time[GTM_TIME_TEXT_BYTES];
         if (override->until_ms)
             snprintf(until, sizeof(until), "until %s", gtm_time_format(override->until_ms, time));

@@ -2,7 +2,7 @@
  *
  * See split.h. Who decides keeps the sheds where spillover has its own, so they outlive a reload, a
  * restart and a leader as those do. Who follows splits only what its own checks have taken out,
- * and for a drill.
+ * and for a drill or an emergency order.
  */
 #include "gtm/model/capacity.h"
 #include "gtm/state/state_int.h"
@@ -155,8 +155,9 @@ static void split_pool(struct gtm_state *state, size_t pool)
 {
     struct gtm_state_next *now = state->now;
     struct policy_loss loss;
-    bool was = now->splits[pool].on,
-         own = state->decide || state->practice.on || any_taken_out(now, pool);
+    bool was = now->splits[pool].on, own = state->decide || state->practice.on ||
+                                           gtm_state__ahead_of_store(state) ||
+                                           any_taken_out(now, pool);
     if (now->splits[pool].round == state->split_round || (!own && !was))
         return;
     const struct policy_service *s = gtm_state_service(state, now->facts, pool);
@@ -179,7 +180,7 @@ static void split_pool(struct gtm_state *state, size_t pool)
         return;
     bool moved = moves_any(now->facts, s);
     put(state, s, &loss.split, whole);
-    if (state->follow && state->practice.on)
+    if (state->follow && (state->practice.on || gtm_state__ahead_of_store(state)))
         return; /* every verdict undoes it for a moment: that is no news */
     if (whole ? was && moved : !moved && moves_any(now->facts, s))
         tell(state, s, &loss, whole);

@@ -25,6 +25,7 @@
 #include "gtm/state/facts.h"
 #include "gtm/state/follow.h"
 #include "gtm/state/history.h"
+#include "gtm/state/laid.h"
 #include "gtm/state/live.h"
 #include "gtm/state/lost.h"
 #include "gtm/state/practised.h"

@@ -196,6 +196,8 @@ struct gtm_state {
     uint32_t split_round;
     const struct gtm_state *followed; /* of a leader's: its node's own */
 
+    struct gtm_laid *laid; /* laid.c's: a list */
+
     struct gtm_state_practice practice;
     char practice_key[GTM_ORDER_KEY_BYTES];
     struct gtm_timer *practice_timer;
@@ -281,6 +283,16 @@ void gtm_state__put_away(struct gtm_state_next *next, size_t pool,
 
 /* Of the pools that are touched, or of all. */
 void gtm_state__split(struct gtm_state *state, bool all);
+
+/* --- laid.c --- */
+
+/* The store's order under the key is this now (NULL: none). True: it was put beneath another. */
+bool gtm_state__lies_over(struct gtm_state *state, const char *key, const struct gtm_order *stored);
+/* Before publishing: which drains are held? */
+void gtm_state__weigh_laid(struct gtm_state *state);
+/* Does anything hold here that the leader's split knows nothing of? */
+bool gtm_state__ahead_of_store(const struct gtm_state *state);
+void gtm_state__laid_free(struct gtm_state *state);
 
 /* --- practised.c --- */
 

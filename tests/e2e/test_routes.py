@@ -28,6 +28,8 @@ NAMES = {"pool": "www", "endpoint": "www-us-east", "region": "us-east", "node": 
 # What a client usually sends; each route that takes a body has a row.
 USUAL = {
     "PUT /pools/{pool}/admin": ORDER, "PUT /pools/{pool}/endpoints/{endpoint}/admin": ORDER, "PUT /regions/{region}/admin": ORDER,
+    "PUT /regions/{region}/emergency": {"state": "drain", "reason": "INC-1", "for_s": 60, "override_rules": []},
+    "POST /peer/emergency": {"node": "n2", "region": "us-east", "api": "", "words": [], "has": {}, "others": {}},  # more in test_emergency.py
     "PUT /nodes/{node}/admin": {"state": "drain", "reason": "disk"},
     "POST /snapshots/{verb}": {"path": "/nonexistent/folder/snapshot", "reason": "nightly"},
     "POST /store/recover": {"reason": "disks lost"},
@@ -237,7 +239,8 @@ def ask_as(who):
         for body in (None, usual_text(route)):
             reply = asked.ask(who, route, filled(route) + dry, body)
             no_person = who == "node" and body and key_of(route) == "POST /session/links"
-            assert (reply.status == 403) == bool(rank < ROLES.index(route["role"]) or no_person), (who, route, reply.body)
+            no_node = who != "node" and key_of(route) == "POST /peer/emergency"
+            assert (reply.status == 403) == bool(rank < ROLES.index(route["role"]) or no_person or no_node), (who, route, reply.body)
 
     return ask
 

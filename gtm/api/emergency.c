@@ -1,0 +1,57 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * Emergency orders: /emergency, and what nodes exchange. Giving one is in orders.c. See
+ * gtm/emergency/emergency.h.
+ */
+#include "gtm/emergency/emergency.h"
+#include "gtm/api/handlers.h"
+
+#include <string.h>
+
+void gtm_api_add_emergency(const struct gtm_api_parts *d, struct gtm_json *item)
+{
+    struct gtm_json *all = gtm_emergency_list(d->emergency), *list = NULL;
+    for (const struct gtm_json *one = gtm_json_first(all); one; one = gtm_json_next(one)) {
+        const char *state = gtm_json_str(one, "state", "");
+        if (strcmp(gtm_json_str(one, "order", ""), "drain") != 0 ||
+            (strcmp(state, "in_force") != 0 && strcmp(state, "held") != 0))
+            continue;
+        list = list ? list : gtm_json_add_array(item, "emergency");
+        gtm_json_append(list, gtm_json_copy(one));
+    }
+    gtm_json_free(all);
+}
+
+void gtm_api_get_emergency(struct gtm_api_req *req)
+{
+    gtm_api_list(req, "EmergencyList", gtm_emergency_list(gtm_api_parts(req)->emergency));
+}
+
+void gtm_api_post_peer_emergency(struct gtm_api_req *req)
+{
+    struct gtm_emergency *emergency = gtm_api_parts(req)->emergency;
+    if (!gtm_api_node(req)) {
+        gtm_api_problem(req, 403, "denied",
+                        "only a node's certificate may hand emergency orders over; people give "
+                        "them with gtmctl region drain --emergency");
+        return;
+    }
+    if (!emergency) {
+        gtm_api_problem(req, 409, "conflict", "this node is in no cluster");
+        return;
+    }
+    /* Who has given up has waited too long for the ages in it to be true. */
+    if (gtm_api_client_gone(req)) {
+        gtm_api_problem(req, 503, "unavailable", "the message came too late");
+        return;
+    }
+    struct gtm_error err = {0};
+    size_t len = 0;
+    const char *text = gtm_api_body(req, &len);
+    struct gtm_json *message = gtm_json_parse(text ? text : "", len, &err), *answer = NULL;
+    if (!message || gtm_emergency_exchange(emergency, gtm_api_node(req), message, &answer, &err))
+        gtm_api_problem(req, 400, "badrequest", "%s", err.text);
+    else
+        gtm_api_item(req, 200, "EmergencyExchange", answer);
+    gtm_json_free(message);
+}

@@ -1,0 +1,95 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * gtmctl region emergencies, and what --emergency prints beyond an ordinary order.
+ */
+#include "gtm/ctl/client.h"
+#include "gtm/ctl/commands.h"
+#include "gtm/ctl/order.h"
+#include "gtm/ctl/say.h"
+
+#include <string.h>
+
+static const struct ctl_column word_columns[] = {
+    {"REGION", "region", CTL_COL_TEXT, false, false},
+    {"ORDER", "order", CTL_COL_TEXT, false, false},
+    {"STATE", "state", CTL_COL_WORD, false, false},
+    {"OWNER", "owner", CTL_COL_TEXT, false, false},
+    {"NODE", "node", CTL_COL_TEXT, false, false},
+    {"AGE", "given", CTL_COL_AGE, false, true},
+    {"UNTIL", "until", CTL_COL_TEXT, true, false},
+    {"AUDITED", "audited", CTL_COL_TEXT, false, false},
+    {"ID", "id", CTL_COL_TEXT, true, false},
+    {"REASON", "reason", CTL_COL_NOTE, false, false},
+    {"WHY", "why", CTL_COL_LINE, false, false},
+};
+
+int ctl_region_emergencies(struct ctl *ctl)
+{
+    return ctl_get_and_show(ctl, ctl_path("/api/v1/emergency"), word_columns,
+                            sizeof(word_columns) / sizeof(word_columns[0]));
+}
+
+int ctl_show_orders(struct ctl *ctl, char *path, const struct ctl_column *columns, size_t count)
+{
+    struct gtm_json *root = NULL;
+    int rc = ctl_get(ctl, path, &root);
+    const struct gtm_json *item = gtm_json_first(gtm_json_get(root, "items"));
+
+    while (item != NULL && gtm_json_pointer(item, columns[count - 1].key) == NULL)
+        item = gtm_json_next(item);
+    if (rc == CTL_OK)
+        rc = ctl_show(ctl, root, columns, item != NULL ? count : count - 1);
+    gtm_json_free(root);
+    return rc;
+}
+
+static const struct ctl_column node_columns[] = {
+    {"NODE", "name", CTL_COL_TEXT, false, false},
+    {"REGION", "region", CTL_COL_TEXT, false, false},
+    {"STATE", "state", CTL_COL_WORD, false, false},
+    {"WHY", "why", CTL_COL_LINE, false, false},
+};
+
+void ctl_emergency_table(const struct ctl *ctl, struct gtm_buf *out, const struct gtm_json *report)
+{
+    ctl_table(ctl, out, gtm_json_get(report, "nodes"), node_columns,
+              sizeof(node_columns) / sizeof(node_columns[0]));
+    if (!ctl->dry_run && !gtm_json_bool(report, "audited", false))
+        ctl_line(out, 0, "It enters the audit chain when the store takes changes again.");
+}
+
+static const struct {
+    const char *state, *means, *next;
+} lacks[] = {
+    {"unreached", "not reached",
+     "If they run, their users get answers as before. They take the order as soon as any node that "
+     "has it reaches them; or give it in their shells, too."},
+    {"too_old", "too old for emergency orders",
+     "Their users get answers as before until the store is back. Upgrade them, or stop them."},
+    {"held", "held",
+     "There it would leave a name without an answer, so users still go to the region."},
+    {"overtaken", "overtaken by a later order",
+     "See gtmctl region emergencies; given again, this one is the later."},
+    {"ended", "ended already", "Give it again, with a longer --for."},
+};
+
+int ctl_emergency_outcome(const struct ctl *ctl, const struct gtm_json *report)
+{
+    if (!ctl->dry_run && !gtm_json_bool(report, "saved", true))
+        ctl_error(
+            "warning: this node has not saved it; after a restart it must hear it from another");
+    for (size_t i = 0; i < sizeof(lacks) / sizeof(lacks[0]); i++) {
+        struct gtm_buf names = {0};
+        for (const struct gtm_json *n = gtm_json_first(gtm_json_get(report, "nodes")); n != NULL;
+             n = gtm_json_next(n))
+            if (gtm_json_bool(n, "dns", true) &&
+                !strcmp(gtm_json_str(n, "state", ""), lacks[i].state))
+                ctl_addf(&names, "%s%s", names.len ? ", " : "", gtm_json_str(n, "name", "?"));
+        if (names.data != NULL) {
+            ctl_error("%s: %s", lacks[i].means, names.data);
+            ctl_hint("%s", lacks[i].next);
+        }
+        gtm_buf_fini(&names);
+    }
+    return ctl->dry_run || gtm_json_bool(report, "everywhere", false) ? CTL_OK : CTL_DEGRADED;
+}
