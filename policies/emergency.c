@@ -37,7 +37,8 @@ bool policy_word_give(struct policy_word *word, const struct policy_words *words
 {
     const struct policy_word *newest = policy_words_newest(words, word->region);
     int64_t known = gtm_max(rank_of(stored->newest), rank_of(stored->order_of));
-    known = gtm_max(known, newest ? rank_of(newest->id) : 0);
+    known = gtm_max(known,
+                    newest ? rank_of(newest->id) + policy_word_tell_age(newest, now).least_ms : 0);
     int64_t rank = gtm_max(now.wall_ms, known + 1);
     if (rank < 0 || rank > RANK_MAX)
         return false;
@@ -73,6 +74,8 @@ static bool learn(struct policy_word *own, const struct policy_word *told)
     own->measured |= told->measured;
     if (told->born_ms < own->born_ms)
         own->born_ms = told->born_ms;
+    if (!own->measured && told->born_wall_ms < own->born_wall_ms)
+        own->born_wall_ms = told->born_wall_ms;
     return news;
 }
 
@@ -98,7 +101,9 @@ bool policy_words_merge(struct policy_words *words, const struct policy_word *wo
 int64_t policy_word_age_ms(const struct policy_word *word, struct policy_moment now)
 {
     int64_t least_ms = gtm_max(now.boot_ms - word->born_ms, 0);
-    return word->measured ? least_ms : gtm_max(least_ms, now.wall_ms - word->born_wall_ms);
+    /* It takes two clocks that were behind, this node's and the giver's, to end it early. */
+    int64_t guess_ms = now.wall_ms - gtm_max(word->born_wall_ms, word->given_ms);
+    return word->measured ? least_ms : gtm_max(least_ms, guess_ms);
 }
 
 struct policy_age policy_word_tell_age(const struct policy_word *word, struct policy_moment now)
@@ -136,25 +141,55 @@ int64_t policy_stored_said_ms(const struct policy_stored *stored)
                    stored->has_order && !stored->order_of[0] ? stored->since_ms : 0);
 }
 
+/* What its giver saw is older, whatever the clocks say. A node without the store may be without
+ * the clock of most nodes, too: there the giver's must agree. */
+static bool said_later(const struct policy_word *word, const struct policy_stored *stored,
+                       struct policy_moment now)
+{
+    int64_t said_ms = policy_stored_said_ms(stored);
+    return said_ms && said_ms != word->seen_ms &&
+           said_ms >= now.wall_ms - policy_word_age_ms(word, now) &&
+           (stored->fresh || said_ms >= word->given_ms);
+}
+
+void policy_words_note_withdrawn(const struct policy_words *words, const char *region,
+                                 struct policy_stored *stored, struct policy_moment now)
+{
+    const struct policy_word *newest = policy_words_newest(words, region);
+    stored->withdrawn = false;
+    for (size_t i = 0; stored->has_order && newest && newest->drain && i < words->count; i++)
+        stored->withdrawn |= !words->all[i].drain && strcmp(words->all[i].region, region) == 0 &&
+                             !said_later(&words->all[i], stored, now);
+}
+
+static bool is_carried(const struct policy_stored *stored)
+{
+    return stored->audited && stored->carried_ms;
+}
+
 bool policy_word_overtaken(const struct policy_word *word, const struct policy_stored *stored,
                            struct policy_moment now)
 {
     if (strcmp(stored->newest, word->id) > 0 || strcmp(stored->order_of, word->id) > 0)
         return true;
-    if (stored->audited && stored->carried_ms)
-        return !stored->has_order || stored->since_ms != stored->carried_ms;
-    /* What its giver saw is older, whatever the clocks say. */
-    int64_t said_ms = policy_stored_said_ms(stored);
-    return said_ms && said_ms != word->seen_ms &&
-           said_ms >= now.wall_ms - policy_word_age_ms(word, now);
+    return is_carried(stored) ? !stored->has_order || stored->since_ms != stored->carried_ms
+                              : said_later(word, stored, now);
 }
 
-/* After a later drain, a node without the store is better off with this one than with none. */
+/* After a later drain, a node without the store is better off with this one than with none. And
+ * where clocks decide, the giver's must agree: one that is behind must not end it for all. */
 bool policy_word_ended_by(const struct policy_word *word, const struct policy_stored *stored,
                           struct policy_moment now)
 {
     return word->drain && policy_word_overtaken(word, stored, now) &&
-           !(stored->has_order && stored->out);
+           !(stored->has_order && stored->out) &&
+           (is_carried(stored) || policy_stored_said_ms(stored) >= word->given_ms);
+}
+
+/* The order that is there lives no longer than the word that counts. */
+static bool of_a_word(const struct policy_stored *stored)
+{
+    return stored->has_order && (stored->order_of[0] || stored->withdrawn);
 }
 
 /* An ordinary order does all that the word wants, and a word never shortens one. */
@@ -162,7 +197,7 @@ static bool covered(const struct policy_word *word, const struct policy_stored *
                     struct policy_moment now)
 {
     int64_t until_ms = now.wall_ms + word->lasts_ms - policy_word_age_ms(word, now);
-    return stored->has_order && !stored->order_of[0] && stored->out &&
+    return stored->has_order && !of_a_word(stored) && stored->out &&
            (!stored->until_ms || stored->until_ms >= until_ms);
 }
 
@@ -174,9 +209,9 @@ enum policy_lay policy_word_lay(const struct policy_word *word, const struct pol
     if (!word->drain)
         return stored->has_order && !stored->audited ? POLICY_LAY_AUTO : POLICY_LAY_NOTHING;
     if (!policy_word_runs(word, now))
-        return stored->has_order && stored->order_of[0] ? POLICY_LAY_AUTO : POLICY_LAY_NOTHING;
-    return covered(word, stored, now) || (stored->has_order && stored->down) ? POLICY_LAY_NOTHING
-                                                                             : POLICY_LAY_DRAIN;
+        return of_a_word(stored) ? POLICY_LAY_AUTO : POLICY_LAY_NOTHING;
+    return covered(word, stored, now) || (stored->down && !of_a_word(stored)) ? POLICY_LAY_NOTHING
+                                                                              : POLICY_LAY_DRAIN;
 }
 
 enum policy_word_step policy_word_step(const struct policy_word *word, bool counts, bool held,
@@ -184,15 +219,16 @@ enum policy_word_step policy_word_step(const struct policy_word *word, bool coun
 {
     bool acts = counts && !policy_word_overtaken(word, stored, now);
     bool runs = policy_word_runs(word, now);
-    bool of_a_word = stored->has_order && stored->order_of[0];
+    /* A guess ends nothing for all before the time that the store has. */
+    bool over = !runs && (word->measured || word->ended || stored->until_ms <= now.wall_ms);
     if (stored->audited)
-        return acts && !runs && of_a_word ? POLICY_WORD_END : POLICY_WORD_REST;
+        return acts && over && of_a_word(stored) ? POLICY_WORD_END : POLICY_WORD_REST;
     if (!acts)
         return POLICY_WORD_AUDIT;
     if (runs && covered(word, stored, now))
         return POLICY_WORD_COVERED;
     if (runs && !held)
         return POLICY_WORD_ORDER;
-    return of_a_word || (!word->drain && stored->has_order) ? POLICY_WORD_WITHDRAW
-                                                            : POLICY_WORD_AUDIT;
+    return of_a_word(stored) || (!word->drain && stored->has_order) ? POLICY_WORD_WITHDRAW
+                                                                    : POLICY_WORD_AUDIT;
 }

@@ -4,9 +4,10 @@
  * they merge, how old they are, and what they come to beside what the store says. Pure.
  *
  * Merging is a union, so it takes messages in any order and any number of times. Of a region's
- * words the one with the highest id counts. An id begins with the time of day, or with more than
- * every id of the region that its node knows: so a word beats all that was known where it was
- * given, whatever the clocks say, and of two that knew nothing of each other the later one wins.
+ * words the one with the highest id counts. An id begins with the time of day, or, if that is more,
+ * with the newest id of the region that its node knows and that word's age: so a word beats all
+ * that was known where it was given, whatever the clocks say, and of two that knew nothing of each
+ * other the later one wins.
  *
  * A word ends by its age, which travels with it and is measured on each node's boot-time clock.
  * Travel only makes an age too small, so the greatest is the best. The time of day counts only
@@ -56,14 +57,16 @@ struct policy_words {
 
 /* What a node's copy of the store says about a word's region. Ids are "" for none. */
 struct policy_stored {
+    bool fresh; /* the store is heard */
     bool has_order;
     bool out, down; /* it is a drain at once, or down; the latter */
     int64_t since_ms, until_ms;
     char order_of[POLICY_WORD_ID_BYTES]; /* the word that it was made from */
-    int64_t ordered_ms;                  /* when an operator last gave or withdrew an order */
-    char newest[POLICY_WORD_ID_BYTES];   /* of the words in the audit chain */
-    bool audited;                        /* this word is */
-    int64_t carried_ms;                  /* … and the order of this since_ms carries it; or 0 */
+    bool withdrawn;     /* by a word that no longer counts: policy_words_note_withdrawn */
+    int64_t ordered_ms; /* when an operator last gave or withdrew an order */
+    char newest[POLICY_WORD_ID_BYTES]; /* of the words in the audit chain */
+    bool audited;                      /* this word is */
+    int64_t carried_ms;                /* … and the order of this since_ms carries it; or 0 */
 };
 
 /* --- giving and merging --- */
@@ -101,6 +104,9 @@ bool policy_word_runs(const struct policy_word *word, struct policy_moment now);
 
 /* When an operator last spoke of the region through the store; 0 = never. */
 int64_t policy_stored_said_ms(const struct policy_stored *stored);
+/* An undrain that a drain has followed must still take an older order away, at that drain's end. */
+void policy_words_note_withdrawn(const struct policy_words *words, const char *region,
+                                 struct policy_stored *stored, struct policy_moment now);
 /* Does the store have a later word on the region? */
 bool policy_word_overtaken(const struct policy_word *word, const struct policy_stored *stored,
                            struct policy_moment now);

@@ -217,34 +217,53 @@ static bool empties(struct reach *r, unsigned policy, enum gtm_family family,
     return r->left_before > 0 && r->left_after == 0;
 }
 
+/* Only the orders of these states: everything is well. NULL: out of memory. */
+static struct gtm_states *orders_of(const struct gtm_intent *intent,
+                                    const struct gtm_states *states)
+{
+    struct gtm_states *out = gtm_states_new(intent);
+    for (size_t r = 0; out && r < intent->regions_count; r++)
+        gtm_states_set_region_admin(out, r, gtm_states_region_admin(states, r), NULL);
+    for (size_t p = 0; out && p < intent->pools_count; p++) {
+        gtm_states_set_pool_admin(out, p, gtm_states_pool_admin(states, p), NULL);
+        for (size_t e = 0; e < intent->pools[p].endpoints_count; e++)
+            gtm_states_set_admin(out, p, e, gtm_states_get(states, p, e, GTM_FAMILY_V4).admin,
+                                 NULL);
+    }
+    return out;
+}
+
+/* Where all is down already, answers fall back on what no order has taken out: that must stay. */
 int policy_drain_takes(const struct gtm_intent *intent, const struct gtm_states *states,
                        size_t region, int *ret_policy)
 {
-    /* As it is, and with all else well: each without the drain and with it. */
-    struct gtm_states *real[2] = {gtm_states_clone(states), gtm_states_clone(states)};
-    struct gtm_states *ideal[2] = {gtm_states_new(intent), gtm_states_new(intent)};
+    enum { REAL, ORDERED, IDEAL, WORLDS };
+    struct gtm_states *worlds[WORLDS][2] = {
+        {gtm_states_clone(states)}, {orders_of(intent, states)}, {gtm_states_new(intent)}};
     bool has[GTM_REGIONS_MAX], in[GTM_REGIONS_MAX], others = false;
     struct reach r;
     int rc = reach_init(&r, intent, &(struct policy_order){0});
     *ret_policy = -1;
-    if (!real[0] || !real[1] || !ideal[0] || !ideal[1])
-        rc = GTM_ENOMEM;
-    if (rc == GTM_OK) {
-        gtm_states_set_region_admin(real[1], region, GTM_ADMIN_DRAIN, NULL);
-        gtm_states_set_region_admin(ideal[1], region, GTM_ADMIN_DRAIN, NULL);
-        policy__regions_in(intent, &(struct policy_world){real[1], NULL}, has, in);
-        for (size_t i = 0; i < intent->regions_count; i++)
-            others |= in[i];
+    for (size_t w = 0; rc == GTM_OK && w < WORLDS; w++) {
+        worlds[w][1] = worlds[w][0] ? gtm_states_clone(worlds[w][0]) : NULL;
+        if (worlds[w][1])
+            gtm_states_set_region_admin(worlds[w][1], region, GTM_ADMIN_DRAIN, NULL);
+        else
+            rc = GTM_ENOMEM;
     }
+    if (rc == GTM_OK)
+        policy__regions_in(intent, &(struct policy_world){worlds[REAL][1], NULL}, has, in);
+    for (size_t i = 0; rc == GTM_OK && i < intent->regions_count; i++)
+        others |= in[i];
     for (unsigned p = 0; rc == GTM_OK && *ret_policy < 0 && p < intent->policies_count; p++)
-        for (unsigned f = 0; r.named[p] && f <= GTM_FAMILY_ANY; f++)
-            if (empties(&r, p, (enum gtm_family)f, real) &&
-                (!others || !empties(&r, p, (enum gtm_family)f, ideal)))
+        for (enum gtm_family f = 0; r.named[p] && f <= GTM_FAMILY_ANY; f++)
+            if ((empties(&r, p, f, worlds[REAL]) || empties(&r, p, f, worlds[ORDERED])) &&
+                (!others || !empties(&r, p, f, worlds[IDEAL])))
                 *ret_policy = (int)p;
     reach_fini(&r);
-    for (size_t i = 0; i < 2; i++) {
-        gtm_states_free(real[i]);
-        gtm_states_free(ideal[i]);
+    for (size_t w = 0; w < WORLDS; w++) {
+        gtm_states_free(worlds[w][0]);
+        gtm_states_free(worlds[w][1]);
     }
     return rc;
 }

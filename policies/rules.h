@@ -125,7 +125,8 @@ struct policy_taken {
 int policy_taken(const struct gtm_intent *intent, const struct policy_order *order,
                  struct policy_taken *ret) GTM_MUST_CHECK;
 
-/* The same of a drain of the region: a policy that it would leave nothing of; -1 = none. Those that
+/* The same of a drain of the region: a policy that it would leave nothing of that serves, or
+ * nothing without an order; -1 = none. Those that
  * have nothing in other regions count only if no other region serves at all. GTM_ENOMEM. */
 int policy_drain_takes(const struct gtm_intent *intent, const struct gtm_states *states,
                        size_t region, int *ret_policy) GTM_MUST_CHECK;

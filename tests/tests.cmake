@@ -208,6 +208,14 @@ add_test(NAME sim/probation/seeds COMMAND gtm_sim_probation --seeds 2000)
 add_test(NAME sim/probation/mutants COMMAND gtm_sim_probation --mutant all)
 gtm_test_properties(sim/probation/seeds sim 120)
 gtm_test_properties(sim/probation/mutants sim 120)
+# --- sim/emergency: the words of policies/emergency.h between nodes, disks and a store
+add_executable(gtm_sim_emergency ${CMAKE_CURRENT_LIST_DIR}/sim/emergency/world.c ${CMAKE_CURRENT_LIST_DIR}/sim/emergency/runner.c)
+target_link_libraries(gtm_sim_emergency PRIVATE gtm_test_support gtm_policies)
+set_target_properties(gtm_sim_emergency PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
+add_test(NAME sim/emergency/seeds COMMAND gtm_sim_emergency)
+add_test(NAME sim/emergency/mutants COMMAND gtm_sim_emergency --mutant all)
+gtm_test_properties(sim/emergency/seeds sim 300)
+gtm_test_properties(sim/emergency/mutants sim 300)
 
 # --- sim/kv: the real room over timers and an etcd client of its own, which the linker finds first
 file(GLOB sim_kv_srcs CONFIGURE_DEPENDS ${CMAKE_CURRENT_LIST_DIR}/sim/kv/*.c)

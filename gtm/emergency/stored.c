@@ -18,10 +18,11 @@
 #include <stdio.h>
 #include <string.h>
 
-#define KEY_BYTES    (GTM_ORDER_KEY_BYTES + 16)
-#define RECEIPTS_MAX ((size_t)2 * POLICY_WORDS_MAX) /* of a region: more than any node has words \
-                                                     */
-#define TURN_MS 1000 /* nodes wait up to this long, so that not all try at once */
+#define KEY_BYTES (GTM_ORDER_KEY_BYTES + 16)
+#define RECEIPTS_MAX                                                            \
+    ((size_t)2 * POLICY_WORDS_MAX) /* of a region: more than any node has words \
+                                    */
+#define TURN_MS 1000               /* nodes wait up to this long, so that not all try at once */
 
 /* --- looking --- */
 
@@ -71,7 +72,7 @@ void gtm_emergency__stored(const struct gtm_emergency *e, const struct policy_wo
     struct gtm_store_entry entry;
     struct gtm_order order;
     struct receipts receipts;
-    *ret = (struct policy_stored){0};
+    *ret = (struct policy_stored){.fresh = gtm_store_etcd_linked_ms(e->opts.store) != 0};
     snprintf(key, sizeof(key), "override/region/%.63s", word->region);
     if (!gtm_store_get(e->opts.store, key, &entry) &&
         !gtm_order_parse(entry.value, entry.value_len, &order)) {
@@ -85,6 +86,7 @@ void gtm_emergency__stored(const struct gtm_emergency *e, const struct policy_wo
     }
     snprintf(key, sizeof(key), GTM_ORDERS_ORDERED "%.63s", word->region);
     ret->ordered_ms = gtm_operations_stamped_ms(e->opts.store, key);
+    policy_words_note_withdrawn(e->words, word->region, ret, gtm_emergency__now(e));
     list_receipts(e, word->region, &receipts);
     memcpy(ret->newest, receipts.newest, sizeof(ret->newest));
     receipt_key(word->region, word->id, key);

@@ -15,7 +15,7 @@ from bad_store import FIRST, problem
 from certs import API_PORT, Certs, ask
 from cluster_harness import REGIONS, Cluster, Etcd, OverWan
 from gtmctl import run
-from harness import ZONE, cluster, gtmd, problem_names, wait_for
+from harness import ZONE, address, cluster, gtmd, problem_names, wait_for, webs
 from lengths import long
 from netns_harness import Wan
 from openapi import fits_openapi
@@ -184,7 +184,7 @@ def test_with_etcd_the_last_region_and_who_may():
 
 
 def test_on_a_standalone_node_it_is_a_drain_that_ends():
-    with gtmd(cluster(), zones={"example.com.zone": ZONE}) as node:
+    with webs(*(address(11 + i) for i in range(3))), gtmd(cluster(), zones={"example.com.zone": ZONE}) as node:
         def ctl(region, *args):
             return run("--socket", str(node.socket), "region", "drain", region, "--emergency", "--yes", *args)
         before = node.addresses(FIRST)
