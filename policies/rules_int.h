@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * What the files of the safety rules share: rules.c, and rules_switches.c for gates and assertions.
+ * What the files of the safety rules share: rules.c, rules_answers.c, and rules_switches.c for
+ * gates and assertions.
  */
 #ifndef GTM_POLICIES_RULES_INT_H
 #define GTM_POLICIES_RULES_INT_H
@@ -13,6 +14,10 @@ void policy__rule_says(struct policy_ruling *v, enum policy_rule_word word, cons
 void policy__regions_in(const struct gtm_intent *intent, const struct policy_world *world,
                         bool ret_has[GTM_REGIONS_MAX], bool ret_in[GTM_REGIONS_MAX]);
 
+/* By policy: does a name answer with it? A new array; NULL: out of memory. */
+bool *policy__named(const struct gtm_intent *intent);
+int policy__answers_left(const struct gtm_intent *intent, const struct policy_order *order,
+                         struct policy_ruling *v) GTM_MUST_CHECK;
 void policy__gate(const struct policy_order *order, struct policy_ruling *v);
 void policy__assertion(const struct gtm_intent *intent, const struct policy_order *order,
                        struct policy_ruling *v);

@@ -23,10 +23,7 @@ static struct gtm_recover *room_of(struct gtm_api_req *req)
 /* The whole store is more than a viewer may see. False: that was answered. */
 static bool may_copy(struct gtm_api_req *req)
 {
-    char who[GTM_API_OWNER_MAX];
-    gtm_api_owner(req, who);
-    if ((gtm_api_is_remote(req) && strncmp(who, "node/", 5) == 0) ||
-        gtm_api_role(req) >= GTM_API_BREAKGLASS)
+    if (gtm_api_node(req) || gtm_api_role(req) >= GTM_API_BREAKGLASS)
         return room_of(req) != NULL;
     gtm_api_problem(req, 403, "denied", "this is for nodes, and for the role breakglass");
     return false;
