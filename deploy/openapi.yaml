@@ -2141,11 +2141,11 @@ components:
         LagBeyondRpo,
         LatencyTableMissing, LatencyTableWrong, LoadReportsStale, LoadUnknown, MemberAdvice, MemberRebuilding, MemberTrouble,
         MetricsNotListening, MixImpossible, NoLeader, NoVerdict, NoZones, NodeDrained, NodeFileWrong, NodeNameTaken, NothingApplied,
-        NothingServed, ObservationsDamaged, OperationParked, OverrideActive, PanicHeld, PlanNotGreen, PlanStepSlow, PlanWaitsForApproval, PoolDegraded, PoolDown, PoolNotChecked,
+        NothingServed, ObservationsDamaged, OperationParked, OutOfReach, OverrideActive, PanicHeld, PlanNotGreen, PlanStepSlow, PlanWaitsForApproval, PoolDegraded, PoolDown, PoolNotChecked,
         PoolerTrouble, PricesUnusable, PrimaryLeaving, PrimaryLost, PushNotListening, PushTokenMissing, RateLimiting, RegionDown, RegionFull,
         RegionLossNotCovered, RestartWouldFail, RevisionTakenBack, RevocationsOld, RouteMatchesNobody, RuleOverridden, SecondPrimary, SecretNotUsed, SecretWrong,
         SharedFate, ShiftHeld, SignalUnknown, SlotIdle, SolverFailed, StateDamaged, StateLost, StateNotSaved, SteppedBack, StoreAlienObjects, StoreAway, StoreFull, StoreLarge,
-        StoreMemberAway, StoreNotWritable, StoreRefused, TailKept, TrialNotPossible, UpgradeFailed, UsersHaveNoRoom, VantageMissing, VantageQuorumLost, VantageUnfit,
+        StoreMemberAway, StoreNotWritable, StoreRefused, TailKept, TrialNotPossible, UpgradeFailed, UsersHaveNoRoom, VantageMissing, VantageQuorumLost, VantageUnfit, VantagesDisagree,
         VerdictsDamaged, WaitsToBegin, WritesLost, WritesWait, ZoneBehind, ZoneExpired, ZoneFileWrong, ZoneNotSaved, ZoneNotTransferred,
         ZoneRefreshFailed, ZoneSerial, ZoneSerialWentBack, ZoneShrunk, ZoneSigned]
     Problem:
@@ -2167,7 +2167,7 @@ components:
       properties:
         id: {type: integer}
         time: {$ref: "#/components/schemas/Time"}
-        type: {enum: [Started, HealthChanged, Panic, Recovery, Spillover, AdminChanged, OverrideExpired, ConfigReloaded, ConfigReloadFailed, GeoLoaded, GeoFailed, ModeChanged, RegionChanged, GroupChanged, OperationChanged, LeaderChanged, RevisionServed, RolloutChanged]}
+        type: {enum: [Started, HealthChanged, Panic, Recovery, Spillover, AdminChanged, OverrideExpired, ConfigReloaded, ConfigReloadFailed, GeoLoaded, GeoFailed, ModeChanged, RegionChanged, GroupChanged, OperationChanged, LeaderChanged, RevisionServed, RolloutChanged, ReachChanged]}
         severity: {enum: [info, warning, error]}
         subject: {type: string}
         from: {type: [string, "null"]}
@@ -2700,7 +2700,11 @@ components:
           items:
             type: object
             required: [family, address, health, serves, reason, share, share_reason, since]
-            properties: {family: {$ref: "#/components/schemas/Family"}, address: {type: string}, health: {$ref: "#/components/schemas/HealthWord"}, serves: {type: boolean}, reason: {type: string}, share: {type: number, minimum: 0, maximum: 1, description: "of its weight: less while it is held, ramps up or drains"}, share_reason: {type: [string, "null"]}, since: {$ref: "#/components/schemas/Time"}}
+            properties: {family: {$ref: "#/components/schemas/Family"}, address: {type: string}, health: {$ref: "#/components/schemas/HealthWord"}, serves: {type: boolean}, reason: {type: string}, share: {type: number, minimum: 0, maximum: 1, description: "of its weight: less while it is held, ramps up or drains"}, share_reason: {type: [string, "null"]}, since: {$ref: "#/components/schemas/Time"}, out_of_reach: {$ref: "#/components/schemas/OutOfReach"}}
+    OutOfReach:
+      type: array
+      description: "local verdicts (health.local_verdicts): the regions that do not reach the address, and whose users go elsewhere"
+      items: {type: object, required: [region, since, evidence], properties: {region: {type: string}, since: {$ref: "#/components/schemas/Time"}, evidence: {type: string}}}
     Emergency:
       type: object
       properties:
@@ -2762,6 +2766,7 @@ components:
         evidence: {type: string}
         latency_seconds: {type: [number, "null"]}
         checked: {$ref: "#/components/schemas/Time", description: when the last probe ended}
+        out_of_reach: {$ref: "#/components/schemas/OutOfReach"}
         consecutive_passes: {type: integer}
         consecutive_failures: {type: integer}
         checks_total: {type: integer}
@@ -3019,6 +3024,14 @@ components:
         scope: {type: integer}
         mode: {enum: [normal, backup, held, last_good, fail_open, fail_closed, nodata, inactive]}
         fail_open: {type: boolean}
+        verdict:
+          type: object
+          description: whose verdict counted; only with health.local_verdicts
+          required: [counted, home, out_of_reach]
+          properties:
+            counted: {enum: [local, global], description: "global, though some are out of reach: nothing else would be left"}
+            home: {type: [string, "null"], description: the region whose user the client is}
+            out_of_reach: {type: array, description: "from there, of what the policy leads to; at most 100", items: {type: object, required: [pool, endpoint, family, since, evidence], properties: {pool: {type: string}, endpoint: {type: string}, family: {$ref: "#/components/schemas/Family"}, since: {$ref: "#/components/schemas/Time"}, evidence: {type: string}}}}
         options:
           type: array
           items:

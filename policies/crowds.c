@@ -303,7 +303,7 @@ int policy_services_crowds(struct policy_services *all, size_t service,
     for (const struct policy_askers *a = askers; count > 0 && a < askers + count; a++) {
         struct policy_parts parts;
         policy_parts(all->intent, a->policy, &parts);
-        const struct policy_class class_ = {&parts, a->lists};
+        const struct policy_class class_ = {.parts = &parts, .lists = a->lists};
         g.class_ = &class_;
         if (parts.count == a->lists_count)
             follow(&g, a->policy, (struct branch){.share = a->per_s});

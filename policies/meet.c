@@ -17,7 +17,8 @@ static enum why why_of(const struct policy__walk *walk, unsigned pool, unsigned 
     if (!gtm_endpoint_has(&env->intent->pools[pool].endpoints[e], env->family))
         return EMPTY;
     if (gtm_states_serves(env->states, pool, e, env->family))
-        return walk->level == POLICY_LEVEL_SURE && !policy__endpoint_at(env, pool, e, walk->level)
+        return walk->level <= POLICY_LEVEL_SERVING &&
+                       !policy__endpoint_at(env, pool, e, walk->level)
                    ? DOWN
                    : USABLE;
     if (state.admin == GTM_ADMIN_DOWN || state.admin == GTM_ADMIN_DRAIN)

@@ -30,7 +30,8 @@ static int site_of(const struct policy_env *env, unsigned policy, enum policy__l
 bool policy__waits_for_ipv4(const struct policy_env *env, unsigned policy, int *ret_region)
 {
     const struct gtm_policy *p = &env->intent->policies[policy];
-    struct policy_env v4 = {.intent = env->intent, .states = env->states, .family = GTM_FAMILY_V4};
+    struct policy_env v4 = {
+        .intent = env->intent, .states = env->states, .family = GTM_FAMILY_V4, .home = env->home};
     struct policy_regionset sites = {{0}};
     enum policy_mode mode;
     *ret_region = -1;

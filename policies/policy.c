@@ -5,6 +5,7 @@
  */
 #include "gtm/base/mem.h"
 #include "gtm/model/capacity.h"
+#include "gtm/model/unreached.h"
 #include "policies/policy_int.h"
 #include "policies/sticky.h"
 
@@ -330,6 +331,11 @@ static void finish_option(struct policy_choice *choice, struct policy_option *o)
 int policy_choose(const struct policy_env *env, unsigned policy, const struct policy_class *class_,
                   struct policy_choice *ret)
 {
+    struct policy_env local;
+    if (gtm_states_unreached_count(env->states) > 0) {
+        local = policy_at_home(env, policy, policy_home(env->intent, policy, class_));
+        env = &local;
+    }
     struct policy__walk walk = {.env = env, .class_ = class_, .choice = ret};
     ret->options_count = ret->members_count = ret->buckets_count = 0;
     walk.level = policy__decide(env, policy, &ret->mode);

@@ -48,6 +48,9 @@ struct policy_env {
     const struct gtm_states *states; /* of that intent */
     enum gtm_family family;          /* GTM_FAMILY_ANY for answers that name hosts */
     bool alone; /* the name has no other family: nothing to be at one with (one_site.c) */
+    /* The region whose local verdicts count, + 1; 0 = the global ones alone. Set by policy_at_home.
+     */
+    unsigned home;
     /* For sticky policies: of that intent; NULL = worked out anew for each choice, which is slow.
      */
     const struct policy_orders *orders;
@@ -190,7 +193,25 @@ void policy_path(const struct gtm_intent *intent, unsigned part, const struct po
 struct policy_class {
     const struct policy_parts *parts;
     const struct policy_regions *lists; /* parts->count of them */
+    unsigned place; /* policy_place_region of its clients, where the policy needs it; else 0 */
 };
+
+/* Whose users clients are (home.c), for local verdicts (gtm/model/unreached.h). Regions are given
+ * + 1; 0 = none.
+ *
+ * The first region of the class's list; behind a route that leads to a policy, by that policy; in a
+ * policy without geography, the class's place. */
+unsigned policy_home(const struct gtm_intent *intent, unsigned policy,
+                     const struct policy_class *class_);
+/* Does that depend on the place for any client? */
+bool policy_home_by_place(const struct gtm_intent *intent, unsigned policy);
+/* The nearest of all regions that have a location. */
+unsigned policy_place_region(const struct gtm_intent *intent, const struct gtm_location *loc);
+/* The regions that have a local verdict on anything that the policy leads to, in env's family. */
+void policy_homes(const struct policy_env *env, unsigned policy, struct policy_regionset *ret);
+/* env for the users of a region. Its home is 0 when no local verdict of theirs takes anything out,
+ * or when these would leave nothing that serves. */
+struct policy_env policy_at_home(const struct policy_env *env, unsigned policy, unsigned home);
 
 struct policy_member {
     uint32_t pool;
@@ -218,7 +239,8 @@ struct policy_choice {
     uint16_t *buckets; /* of all options; see policy_option */
     size_t buckets_count, buckets_cap;
 };
-/* The options for one class. 0, or GTM_ENOMEM / GTM_ELIMIT; ret is then empty. */
+/* The options for one class, by the local verdicts of its home. 0, or GTM_ENOMEM / GTM_ELIMIT; ret
+ * is then empty. */
 int policy_choose(const struct policy_env *env, unsigned policy, const struct policy_class *class_,
                   struct policy_choice *ret) GTM_MUST_CHECK;
 /* Says where the order of regions of one part comes from: distances, or the route that matched. */

@@ -32,6 +32,8 @@ struct policy_vote {
     bool fit;
     uint8_t health;       /* enum gtm_health: up, down; unknown says nothing */
     bool content;         /* down by content, not by transport */
+    bool lost;            /* down since nothing came back; for reach.h, as is */
+    bool troubled;        /* … that the vantage sees nearly everything down */
     const char *vantage;  /* for the text; may be NULL */
     const char *evidence; /* may be NULL */
 };

@@ -3,6 +3,7 @@
  * The sentences of an explanation that are more than a format: why endpoints are skipped, and where
  * a client's order of regions comes from. Pure; see policy.h.
  */
+#include "gtm/model/unreached.h"
 #include "policies/latency.h"
 #include "policies/policy_int.h"
 
@@ -38,6 +39,8 @@ static const char *skip_reason(const struct policy_env *env, unsigned pool, unsi
                                               : "no address and no host";
     if (policy__endpoint_at(env, pool, e, level))
         return ep->weight == 0 ? "weight 0" : NULL;
+    if (env->home && gtm_states_keeps_from(env->states, pool, e, env->family, env->home - 1))
+        return "out of reach from this client's region";
     struct gtm_endpoint_state s = gtm_states_effective(env->states, pool, e, env->family);
     if (level == POLICY_LEVEL_SURE && gtm_states_serves(env->states, pool, e, env->family))
         return "it fails by content (status, body, certificate), and others are well";

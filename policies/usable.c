@@ -3,6 +3,7 @@
  * Which endpoints may get users, and how desperate a policy is: the levels from "serves" down to
  * "everything, whatever was ordered". A whole policy tree is on one level. Pure; see policy.h.
  */
+#include "gtm/model/unreached.h"
 #include "policies/policy_int.h"
 
 static bool is_out(enum gtm_admin admin)
@@ -15,6 +16,9 @@ bool policy__endpoint_at(const struct policy_env *env, unsigned pool, unsigned e
 {
     const struct gtm_endpoint *ep = &env->intent->pools[pool].endpoints[endpoint];
     if (!gtm_endpoint_has(ep, env->family))
+        return false;
+    if (env->home && level <= POLICY_LEVEL_SERVING &&
+        gtm_states_keeps_from(env->states, pool, endpoint, env->family, env->home - 1))
         return false;
     if (level == POLICY_LEVEL_SURE)
         return gtm_states_surely_serves(env->states, pool, endpoint, env->family);

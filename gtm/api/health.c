@@ -15,6 +15,7 @@ struct health_job {
     struct gtm_api_health health;
     struct gtm_intent *intent;
     uint8_t *admin; /* [endpoint * 2 + family], counted from the first pool's first endpoint */
+    struct gtm_states *states; /* a clone, while there are local verdicts */
     size_t endpoints;
     uint64_t revision;
     size_t first, end; /* pools */
@@ -26,6 +27,7 @@ static void health_fini(void *arg)
 {
     struct health_job *job = arg;
     gtm_intent_unref(job->intent);
+    gtm_states_free(job->states);
     gtm_free(job->admin);
     gtm_free(job);
 }
@@ -107,7 +109,9 @@ static void add_check(struct health_job *job, const struct check *check)
     struct health_engine *engine = job->health.hold(job->health.ctx);
     bool known = fits && engine && health_engine_report(engine, key, &report) == GTM_OK;
     job->health.let_go(job->health.ctx);
-    gtm_api_items_add(&job->items, check_json(job->intent, check, known ? &report : NULL));
+    struct gtm_json *one = check_json(job->intent, check, known ? &report : NULL);
+    gtm_api_add_unreached(one, job->states, check->pool, check->endpoint, check->family);
+    gtm_api_items_add(&job->items, one);
 }
 
 static void add_endpoint(struct health_job *job, struct check check, size_t at)
@@ -136,7 +140,7 @@ static char *health_build(void *arg)
     return gtm_api_items_end(&job->items);
 }
 
-/* What operators ordered is all that the loop's thread has to copy. */
+/* What operators ordered, and local verdicts, are all that the loop's thread has to copy. */
 static bool copy_admin(struct health_job *job, const struct gtm_facts *facts)
 {
     size_t at = 0;
@@ -147,7 +151,9 @@ static bool copy_admin(struct health_job *job, const struct gtm_facts *facts)
         for (size_t e = 0; e < facts->intent->pools[p].endpoints_count; e++)
             for (unsigned f = 0; f < GTM_FAMILY_COUNT; f++)
                 job->admin[at++] = (uint8_t)gtm_states_effective(facts->states, p, e, f).admin;
-    return job->admin != NULL;
+    bool local = gtm_states_unreached_count(facts->states) > 0;
+    job->states = local ? gtm_states_clone(facts->states) : NULL;
+    return job->admin && (!local || job->states);
 }
 
 void gtm_api_get_health(struct gtm_api_req *req)

@@ -368,6 +368,21 @@ static void add_sheds(struct gtm_metrics *m, const struct gtm_facts *facts)
                                    facts->intent->regions[r].name, NULL);
 }
 
+static void add_unreached(struct gtm_metrics *m, const struct gtm_facts *facts)
+{
+    const struct gtm_intent *intent = facts->intent;
+    unsigned by_region[GTM_REGIONS_MAX] = {0};
+    for (size_t p = 0, count = 0; p < intent->pools_count; p++) {
+        const struct gtm_unreached *list = gtm_states_unreached(facts->states, p, &count);
+        for (size_t i = 0; i < count; i++)
+            by_region[list[i].region]++;
+    }
+    gtm_metrics_family(m, "gtm_out_of_reach_addresses", "gauge",
+                       "Addresses that a local verdict takes out for a region's users.");
+    for (size_t r = 0; r < intent->regions_count; r++)
+        gtm_metrics_sample(m, by_region[r], "region", intent->regions[r].name, NULL);
+}
+
 static void add_groups(struct gtm_metrics *m, const struct gtm_facts *facts)
 {
     const struct gtm_intent *intent = facts->intent;
@@ -388,6 +403,7 @@ static void add_groups(struct gtm_metrics *m, const struct gtm_facts *facts)
         for (unsigned h = 0; h < GTM_HEALTH_COUNT; h++)
             gtm_metrics_sample(m, facts->regions[r].health == h, "region", intent->regions[r].name,
                                "state", gtm_health_word(h), NULL);
+    add_unreached(m, facts);
     size_t it = 0, endpoints = 0, pools = 0;
     const char *key;
     while (gtm_map_next(facts->orders.map, &it, &key, NULL)) {

@@ -78,6 +78,26 @@ static void add_admin(struct gtm_json *one, const struct gtm_facts *facts, const
     gtm_json_add(one, "admin", gtm_api_order(override));
 }
 
+void gtm_api_add_unreached(struct gtm_json *one, const struct gtm_states *states, size_t pool,
+                           size_t endpoint, enum gtm_family family)
+{
+    struct gtm_json *list = gtm_json_add_array(one, "out_of_reach");
+    size_t count = 0;
+    if (!states || !gtm_states_unreached(states, pool, &count))
+        return;
+    const struct gtm_intent *intent = gtm_states_intent(states);
+    for (unsigned r = 0; r < intent->regions_count; r++) {
+        const struct gtm_unreached *from =
+            gtm_states_unreached_find(states, pool, endpoint, family, r);
+        if (!from)
+            continue;
+        struct gtm_json *to = gtm_json_append_object(list);
+        gtm_json_add_str(to, "region", intent->regions[r].name);
+        gtm_json_add_time(to, "since", from->since_ms);
+        gtm_json_add_str(to, "evidence", from->cause);
+    }
+}
+
 static void add_address(struct gtm_json *list, const struct gtm_facts *facts, size_t p, size_t e,
                         enum gtm_family family)
 {
@@ -103,6 +123,7 @@ static void add_address(struct gtm_json *list, const struct gtm_facts *facts, si
     gtm_facts_share_text(facts, p, e, family, gtm_clock_system(), why);
     gtm_json_add_str(one, "share_reason", why[0] ? why : NULL);
     gtm_json_add_time(one, "since", facts->since_ms[at]);
+    gtm_api_add_unreached(one, facts->states, p, e, family);
 }
 
 /* What it said of its load, each figure with its age, and how full that is. */

@@ -45,6 +45,9 @@ char *gtm_api_items_end(struct gtm_api_items *items); /* the text, new; NULL: ou
 
 /* NULL = no order. */
 struct gtm_json *gtm_api_order(const struct gtm_order *override);
+/* The local verdicts on an address, as "out_of_reach". states NULL: none. */
+void gtm_api_add_unreached(struct gtm_json *one, const struct gtm_states *states, size_t pool,
+                           size_t endpoint, enum gtm_family family);
 struct gtm_json *gtm_api_endpoint(const struct gtm_facts *facts, size_t pool, size_t endpoint);
 struct gtm_json *gtm_api_endpoints(const struct gtm_facts *facts, size_t pool);
 struct gtm_json *gtm_api_pool(const struct gtm_facts *facts, size_t pool, bool with_endpoints);

@@ -326,6 +326,7 @@ void gtm_cluster_problems(const struct gtm_cluster *c, struct gtm_problem_list *
     check_leader(list, c);
     check_vantages(list, c);
     check_verdicts(list, c);
+    gtm_verdicts_problems(c->verdicts, list);
 }
 
 void gtm_cluster_problems_own(const struct gtm_cluster *c, struct gtm_problem_list *list)

@@ -170,6 +170,12 @@ static char *member(const struct gtm_json *item, bool *ret_matters)
     return text;
 }
 
+static char *local_verdicts(const struct gtm_json *item, bool *ret_matters)
+{
+    *ret_matters = strcmp(gtm_json_key(item), "local_verdicts") == 0;
+    return *ret_matters ? member(item, ret_matters) : NULL;
+}
+
 static char *cloud(const struct gtm_json *item, bool *ret_matters)
 {
     const char *word = gtm_json_str(item, "cloud", NULL);
@@ -243,6 +249,7 @@ const char *gtm_begun_beyond_older(const struct gtm_intent *base, const struct g
         {GTM_BEGUN_CAPACITY, "capacity", "capacity", member},
         {GTM_BEGUN_FAIL_SMALL, "rollout", "rollout", member},
         {GTM_BEGUN_CAPACITY, "alerts", "alerts", whole},
+        {GTM_BEGUN_FAIL_SMALL, "health", "health.local_verdicts", local_verdicts},
         {GTM_BEGUN_CAPACITY, "signals", "signals", whole},
         {GTM_BEGUN_CAPACITY, "drills", "drills", whole},
         {GTM_BEGUN_CAPACITY, "plans", "plans", whole},

@@ -27,6 +27,7 @@ static const struct ctl_column columns[] = {
     {"ADDRESS", "address", CTL_COL_TEXT, false, false},
     {"PORT", "port", CTL_COL_TEXT, true, true},
     {"HEALTH", "health", CTL_COL_WORD, false, false},
+    {"NOT_REACHED_FROM", "out_of_reach", CTL_COL_REGIONS, false, false},
     {"ADMIN", "admin", CTL_COL_WORD, false, false},
     {"SINCE", "since", CTL_COL_AGE, false, true},
     {"LATENCY", "latency_seconds", CTL_COL_MS, false, true},

@@ -110,6 +110,25 @@ static void add_counts(struct gtm_buf *out, const struct gtm_json *counts)
         gtm_buf_addc(out, '0');
 }
 
+static void add_regions(struct gtm_buf *out, const struct gtm_json *list)
+{
+    for (const struct gtm_json *i = gtm_json_first(list); i != NULL; i = gtm_json_next(i)) {
+        gtm_buf_adds(out, i == gtm_json_first(list) ? "" : ",");
+        ctl_clean(out, gtm_json_str(i, "region", "?"));
+    }
+    if (gtm_json_first(list) == NULL)
+        gtm_buf_addc(out, '-');
+}
+
+static bool has_something(const struct ctl_column *col, const struct gtm_json *items)
+{
+    bool any = col->kind != CTL_COL_REGIONS;
+
+    for (const struct gtm_json *i = gtm_json_first(items); i != NULL && !any; i = gtm_json_next(i))
+        any = gtm_json_first(gtm_json_get(i, col->key)) != NULL;
+    return any;
+}
+
 static void add_cell(struct gtm_buf *out, const struct ctl_column *col, const struct gtm_json *item)
 {
     const struct gtm_json *v =
@@ -146,6 +165,9 @@ static void add_cell(struct gtm_buf *out, const struct ctl_column *col, const st
         break;
     case CTL_COL_BYTES:
         add_bytes(out, gtm_json_as_num(v, 0));
+        break;
+    case CTL_COL_REGIONS:
+        add_regions(out, v);
         break;
     case CTL_COL_COUNTS:
         add_counts(out, v);
@@ -332,7 +354,7 @@ static void add_table(const struct ctl *ctl, struct gtm_buf *out, const struct g
     size_t row = 1;
 
     for (size_t i = 0; i < columns_count && g.columns < CTL_COLUMNS_MAX; i++)
-        if (!columns[i].wide || ctl->output == CTL_WIDE)
+        if ((!columns[i].wide || ctl->output == CTL_WIDE) && has_something(&columns[i], items))
             g.shown[g.columns++] = &columns[i];
     if (g.columns == 0)
         return;

@@ -70,8 +70,25 @@ uint64_t drills__homeward_ms(const struct drills__run *run, struct gtm_json *own
     return run->step_ms > gone_ms ? run->step_ms - gone_ms : 0;
 }
 
+/* Users who are moved may be sent to just what they do not reach. */
+static void check_paths(struct drills__run *run)
+{
+    const struct gtm_facts *facts = gtm_state_facts(run->room->opts.state);
+    for (size_t p = 0, count = 0; p < facts->intent->pools_count; p++) {
+        const struct gtm_unreached *first = gtm_states_unreached(facts->states, p, &count);
+        const struct gtm_pool *pool = &facts->intent->pools[p];
+        if (!first)
+            continue;
+        drills__check(run, "paths", DRILLS_NOT_OK, "%s/%s is out of reach from %s", pool->name,
+                      pool->endpoints[first->endpoint].name,
+                      facts->intent->regions[first->region].name);
+        return;
+    }
+}
+
 static void precheck(struct drills__run *run, struct gtm_json *own)
 {
+    check_paths(run);
     struct census c = take_census(run);
     gtm_json_add_i64(own, "serving", (int64_t)c.whole);
     if (c.easing)

@@ -101,6 +101,10 @@ struct gtm_states *gtm_states_clone(const struct gtm_states *states)
     memcpy(s->counts, states->counts, intent->pools_count * sizeof(*s->counts));
     memcpy(s->away, states->away, sizeof(s->away));
     s->doubts = states->doubts;
+    if (!gtm__unreached_clone(s, states)) {
+        gtm_states_free(s);
+        return NULL;
+    }
     for (size_t p = 0; p < states->balances; p++) {
         const uint32_t *weights = states->balance[p];
         if (!weights)
@@ -118,6 +122,7 @@ void gtm_states_free(struct gtm_states *states)
 {
     if (!states)
         return;
+    gtm__unreached_free(states);
     gtm_free(states->first);
     gtm_free(states->cells);
     gtm_free(states->pool_admin);

@@ -5,6 +5,7 @@
 #include "gtm/base/mem.h"
 #include "gtm/model/capacity.h"
 #include "gtm/model/states_int.h"
+#include "gtm/model/unreached.h"
 
 #include <string.h>
 
@@ -48,6 +49,29 @@ static void carry_sheds(struct gtm_states *to, size_t pool, const struct gtm_sta
         if (region >= 0)
             gtm_states_set_shed(to, pool, (size_t)region, shed, NULL);
     }
+}
+
+/* Without memory the global verdict counts until the pool's next one. */
+static void carry_unreached(struct gtm_states *to, size_t pool, const struct gtm_states *from,
+                            size_t was)
+{
+    size_t count = 0, kept = 0;
+    const struct gtm_unreached *old = gtm_states_unreached(from, was, &count);
+    struct gtm_unreached *list = count > 0 ? gtm_calloc(count, sizeof(*list)) : NULL;
+    const struct gtm_pool *p = &to->intent->pools[pool];
+    for (size_t i = 0; list && i < count; i++) {
+        const struct gtm_endpoint *ep = &from->intent->pools[was].endpoints[old[i].endpoint];
+        int e = gtm_pool_endpoint_near(p, ep->name, old[i].endpoint);
+        int region = gtm_intent_region(to->intent, from->intent->regions[old[i].region].name);
+        if (e < 0 || region < 0 || !same_address(&p->endpoints[e], ep, old[i].family))
+            continue;
+        list[kept] = old[i];
+        list[kept].endpoint = (uint16_t)e;
+        list[kept++].region = (uint16_t)region;
+    }
+    int rc = gtm_states_set_unreached(to, pool, list, kept, NULL);
+    (void)rc;
+    gtm_free(list);
 }
 
 /* The old weights by name; what is new gets its configured weight in the scale of the old ones. */
@@ -103,6 +127,7 @@ void gtm_states_carry(struct gtm_states *states, const struct gtm_states *from)
         const struct gtm_pool *pool = &now->pools[at];
         states->pool_admin[at] = from->pool_admin[p];
         carry_sheds(states, (size_t)at, from, p);
+        carry_unreached(states, (size_t)at, from, p);
         for (size_t e = 0; e < was->pools[p].endpoints_count; e++) {
             int to = gtm_pool_endpoint_near(pool, was->pools[p].endpoints[e].name, e);
             if (to >= 0)

@@ -36,8 +36,14 @@ struct gtm_states {
     uint32_t **balance;        /* by policy, NULL = the configured weights */
     size_t balances;           /* policies */
     uint16_t away[GTM_SHED_TIERS_MAX];
-    size_t doubts; /* addresses */
+    size_t doubts;                     /* addresses */
+    struct gtm__unreached **unreached; /* by pool; NULL while there are none */
+    size_t unreached_count;
 };
+
+/* unreached.c. False: out of memory. */
+bool gtm__unreached_clone(struct gtm_states *to, const struct gtm_states *from);
+void gtm__unreached_free(struct gtm_states *states);
 
 /* NULL when there is no such endpoint. */
 static inline struct cell *gtm__cell_at(const struct gtm_states *states, size_t pool,

@@ -6,6 +6,7 @@
 
 #include "gtm/base/mem.h"
 #include "gtm/model/doc_int.h"
+#include "gtm/model/unreached.h"
 
 #include <inttypes.h>
 #include <math.h>
@@ -134,6 +135,25 @@ static void print_weights(struct gtm_buf *buf, const struct printing *p)
     gtm_buf_adds(buf, p->doc->weights_count > p->sheds ? "}}" : "");
 }
 
+static void print_locals(struct gtm_buf *buf, const struct gtm_verdict_doc *doc, bool causes)
+{
+    const char *above = "";
+    for (size_t i = 0; i < doc->locals_count; i++) {
+        const struct gtm_verdict_local *local = &doc->locals[i];
+        gtm_buf_adds(buf, i > 0 ? ",[" : ",\"local\":[[");
+        gtm__doc_quote(buf, local->region, SIZE_MAX);
+        gtm_buf_addc(buf, ',');
+        gtm__doc_quote(buf, local->endpoint, SIZE_MAX);
+        gtm_buf_addf(buf, ",\"%s\",%" PRId64, gtm__doc_family(local->family), local->since_ms);
+        if (causes && strcmp(local->cause, above) != 0) {
+            gtm_buf_addc(buf, ',');
+            gtm__doc_quote(buf, local->cause, GTM_UNREACHED_CAUSE);
+        }
+        above = local->cause;
+        gtm_buf_adds(buf, i + 1 < doc->locals_count ? "]" : "]]");
+    }
+}
+
 static void print_all(struct gtm_buf *buf, const void *arg, enum gtm__doc_detail detail)
 {
     const struct printing *p = arg;
@@ -166,6 +186,8 @@ static void print_all(struct gtm_buf *buf, const void *arg, enum gtm__doc_detail
                      &(struct gtm_verdict_weight){NULL, doc->away[i].policy, doc->away[i].share});
     }
     gtm_buf_adds(buf, doc->away_count > 0 ? "}" : "");
+    if (detail != GTM__DOC_BARE)
+        print_locals(buf, doc, detail == GTM__DOC_ALL);
     for (unsigned f = 0, any = 0; f < GTM_FAMILY_COUNT; f++) {
         if (doc->panic[f])
             gtm_buf_addf(buf, "%s\"%s\":true", any++ ? "," : ",\"panic\":{", gtm__doc_family(f));
@@ -191,6 +213,12 @@ static bool weight_ok(const struct gtm_verdict_weight *w)
     return gtm__doc_name_ok(w->name) && w->value <= (w->policy ? WEIGHT_MAX : GTM_SHARE_FULL);
 }
 
+static bool local_ok(const struct gtm_verdict_local *local)
+{
+    return gtm__doc_name_ok(local->region) && gtm__doc_name_ok(local->endpoint) &&
+           local->family < GTM_FAMILY_COUNT && local->since_ms >= 0;
+}
+
 static bool printable(const struct gtm_verdict_doc *doc)
 {
     bool ok = doc->rev >= 0 && doc->intent >= 0 && doc->at_ms >= 0 && doc->fence >= 0 &&
@@ -199,7 +227,9 @@ static bool printable(const struct gtm_verdict_doc *doc)
         ok = address_ok(&doc->addresses[i]);
     for (size_t i = 0; ok && i < doc->weights_count; i++)
         ok = weight_ok(&doc->weights[i]);
-    ok = ok && doc->away_count <= GTM_SHED_TIERS_MAX;
+    ok = ok && doc->away_count <= GTM_SHED_TIERS_MAX && doc->locals_count <= GTM_UNREACHED_MAX;
+    for (size_t i = 0; ok && i < doc->locals_count; i++)
+        ok = local_ok(&doc->locals[i]);
     for (size_t i = 0; ok && i < doc->away_count; i++)
         ok = gtm__doc_name_ok(doc->away[i].policy) && doc->away[i].share <= GTM_SHARE_FULL;
     return ok;
@@ -412,6 +442,48 @@ static int read_away(struct reading *r, const struct gtm_json *root)
     return rc;
 }
 
+/* What follows the cause is of a newer writer. */
+static int read_local(struct reading *r, const struct gtm_json *in, struct gtm_verdict_local *ret)
+{
+    const struct gtm_json *at[5] = {gtm_json_type(in) == GTM_JSON_ARRAY ? gtm_json_first(in)
+                                                                        : NULL};
+    for (size_t i = 1; i < 5 && at[i - 1]; i++)
+        at[i] = gtm_json_next(at[i - 1]);
+    const char *region = gtm_json_as_str(at[0]), *endpoint = gtm_json_as_str(at[1]);
+    int family = gtm_json_as_str(at[2]) ? gtm__doc_family_of(gtm_json_as_str(at[2])) : -1;
+    if (!gtm__doc_name_ok(region) || !gtm__doc_name_ok(endpoint) || family < 0 || !at[3] ||
+        (at[4] && !gtm_json_as_str(at[4])))
+        return gtm_error_set(r->err, GTM_EPARSE,
+                             "\"local\" must hold lists of region, endpoint, family, time, cause");
+    if (at[4])
+        r->cause = gtm__doc_keep(&r->texts, gtm_json_as_str(at[4]), GTM_UNREACHED_CAUSE);
+    ret->region = gtm__doc_keep(&r->texts, region, GTM_NAME_MAX + 1);
+    ret->endpoint = gtm__doc_keep(&r->texts, endpoint, GTM_NAME_MAX + 1);
+    ret->family = (uint8_t)family;
+    ret->cause = r->cause;
+    return gtm__doc_uint(at[3], "local", INT64_MAX, &ret->since_ms, r->err);
+}
+
+static int read_locals(struct reading *r, const struct gtm_json *root)
+{
+    struct gtm_verdict_doc *doc = r->doc;
+    const struct gtm_json *list = NULL;
+    int rc = gtm__doc_member(root, "local", GTM_JSON_ARRAY, &list, r->err);
+    size_t count = gtm_json_count(list);
+    if (rc != GTM_OK || count == 0)
+        return rc;
+    if (count > GTM_UNREACHED_MAX)
+        return gtm_error_set(r->err, GTM_EPARSE, "\"local\" holds more than %d", GTM_UNREACHED_MAX);
+    doc->locals = gtm_calloc(count, sizeof(*doc->locals));
+    if (!doc->locals)
+        return gtm_error_set(r->err, GTM_ENOMEM, "out of memory");
+    r->cause = "";
+    for (const struct gtm_json *in = gtm_json_first(list); in && rc == GTM_OK;
+         in = gtm_json_next(in))
+        rc = read_local(r, in, &doc->locals[doc->locals_count++]);
+    return rc;
+}
+
 static int read_all(struct reading *r, const struct gtm_json *root, size_t len)
 {
     struct gtm_verdict_doc *doc = r->doc;
@@ -433,6 +505,8 @@ static int read_all(struct reading *r, const struct gtm_json *root, size_t len)
         rc = read_weights(r, shed, NULL);
     if (rc == GTM_OK)
         rc = read_away(r, root);
+    if (rc == GTM_OK)
+        rc = read_locals(r, root);
     return rc == GTM_OK ? each_named(r, root, "balance", read_weights) : rc;
 }
 
@@ -457,6 +531,7 @@ void gtm_verdict_doc_fini(struct gtm_verdict_doc *doc)
 {
     gtm_free(doc->addresses);
     gtm_free(doc->weights);
+    gtm_free(doc->locals);
     gtm_free(doc->own);
     *doc = (struct gtm_verdict_doc){0};
 }

@@ -9,11 +9,12 @@
  *  "e":{"www-us":{"4":{"h":"up","s":SINCE_MS,"q":"agreed","w":1000,"held":false,"c":"cause",
  *                      "r":[…recovery, opaque numbers…]}}},
  *  "shed":{"us-east":250},"balance":{"POLICY":{"www-us":120}},"away":{"POLICY":300},
- *  "panic":{"4":false,"6":false}}
+ *  "local":[["eu-west","www-us","4",SINCE_MS,"cause"]],"panic":{"4":false,"6":false}}
  *
  * Defaults are left out ("w" 1000, "q" agreed, "held", "pretended", "stale", "panic" false, "c" and
- * "r" empty). "c":"" stands for the last cause before it. Unknown members are ignored (newer minor
- * writers). Pure; any thread.
+ * "r" empty). "c":"" stands for the last cause before it. "local" has the addresses that are out of
+ * reach from one region (unreached.h); an entry without a cause has that of the one before. Unknown
+ * members are ignored (newer minor writers). Pure; any thread.
  */
 #ifndef GTM_MODEL_VERDICT_DOC_H
 #define GTM_MODEL_VERDICT_DOC_H
@@ -54,6 +55,12 @@ struct gtm_verdict_away { /* of 1000 users of a policy, those sent to its backup
     const char *policy;
     unsigned share;
 };
+struct gtm_verdict_local { /* out of reach from the region */
+    const char *region, *endpoint;
+    uint8_t family; /* enum gtm_family */
+    int64_t since_ms;
+    const char *cause; /* never NULL */
+};
 struct gtm_verdict_doc {
     int64_t rev, intent, at_ms, fence;
     char by[64];
@@ -65,11 +72,13 @@ struct gtm_verdict_doc {
     size_t weights_count;
     struct gtm_verdict_away away[GTM_SHED_TIERS_MAX];
     size_t away_count;
+    struct gtm_verdict_local *locals; /* at most GTM_UNREACHED_MAX */
+    size_t locals_count;
     void *own;
 };
-/* As gtm_obs_print and _parse; causes are dropped first when it grows too long. Addresses and
- * weights in any order: they are sorted. GTM_EINVAL also for numbers out of their range, more of
- * them than GTM_VERDICT_NUMBERS or not finite. */
+/* As gtm_obs_print and _parse; causes are dropped first when it grows too long, then local
+ * verdicts. Addresses and weights in any order: they are sorted. GTM_EINVAL also for numbers out of
+ * their range, more of them than GTM_VERDICT_NUMBERS or not finite. */
 int gtm_verdict_doc_print(const struct gtm_verdict_doc *doc, struct gtm_buf *ret) GTM_MUST_CHECK;
 int gtm_verdict_doc_parse(const char *text, size_t len, struct gtm_verdict_doc *ret_doc,
                           struct gtm_error *err) GTM_MUST_CHECK;

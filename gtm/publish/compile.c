@@ -150,8 +150,12 @@ static bool collect_maps(struct gtm__work *w, const struct dns_geodb *geodb,
         struct gtm_error err = {0};
         bool policy = table->of == GTM__TABLE_POLICY;
         const struct gtm_policy *p = policy ? &out->intent->policies[table->index] : NULL;
-        int rc = policy ? gtm__map_for(&b, table->index, &table->map, &err)
+        int rc = policy ? gtm__map_for(&b, table->index, false, &table->map, &err)
                         : gtm__map_trivial(&b, &table->map, &err);
+        table->home_map = table->map;
+        if (rc == GTM_OK && policy && geodb && out->intent->local_verdicts &&
+            policy_home_by_place(out->intent, table->index))
+            rc = gtm__map_for(&b, table->index, true, &table->home_map, &err);
         if (rc == GTM_OK)
             continue;
         fine = false;

@@ -299,7 +299,7 @@ static int add_policy(struct gtm__explain *x, uint32_t table, uint16_t type,
     const struct gtm__serving *s = x->pub->state;
     const struct gtm__table *t = &s->compiled->tables[table];
     const struct gtm_policy *p = &s->compiled->intent->policies[t->index];
-    const struct gtm__map *map = s->compiled->maps[t->map];
+    const struct gtm__map *map = s->compiled->maps[s->tables[table].map];
     struct policy_env env = {.intent = s->compiled->intent,
                              .states = x->states,
                              .family = gtm__family_of(dns_kind_of(type)),
@@ -316,18 +316,18 @@ static int add_policy(struct gtm__explain *x, uint32_t table, uint16_t type,
     dns_steer_find_sent(s->tables[table].steer, type, x->query->family, x->addr, x->from_family,
                         x->from, &at);
     policy_parts(env.intent, t->index, &parts);
-    const struct policy_regions *lists = gtm__map_class(map, at.class_id);
-    struct policy_class class_ = {.parts = &parts, .lists = lists};
+    struct policy_class class_ = gtm__class_of(map, &parts, at.class_id);
     x->policy_told = true;
     if (first) {
         gtm_json_add_str(x->root, "policy", p->name);
         gtm_json_add_str(x->root, "steer", gtm_steer_words[p->steer]);
         gtm_json_add_i64(x->root, "class", at.class_id);
-        add_lists(x, &parts, lists);
+        add_lists(x, &parts, class_.lists);
     }
-    if (parts.count > 0)
+    if (parts.count > 0 || map->placed)
         find_decider(x, at.how, trace, &by);
     add_ranking(x, &env, &parts, &by);
+    gtm__explain_verdict(x, &env, t, &class_, first);
     int rc = policy_choose(&env, t->index, &class_, &choice);
     if (first) { /* what lies behind a dynamic CNAME is told in the steps only */
         gtm_json_add_i64(x->root, "scope", scope_of(x, p, &choice, at.scope));

@@ -33,5 +33,10 @@ bool gtm__explain_reply(struct gtm__explain *x);
 /* The target of the CNAME that the reply has for a name, into the name. False: there is none. */
 bool gtm__explain_cname(const struct gtm__explain *x, uint8_t name[DNS_NAME_MAX]);
 const char *gtm__explain_type(uint16_t type, char out[16]);
+/* explain_verdict.c: says whose verdict counts for this client, and why; `first`: as "verdict",
+ * too. */
+void gtm__explain_verdict(const struct gtm__explain *x, const struct policy_env *env,
+                          const struct gtm__table *table, const struct policy_class *class_,
+                          bool first);
 
 #endif

@@ -123,12 +123,26 @@ static void key_part(struct gtm_buf *key, const struct gtm_compiled *c, unsigned
         key_route(key, &p->routes[i]);
 }
 
+static void key_places(struct gtm_buf *key, const struct gtm_intent *intent)
+{
+    key_num(key, UINT32_MAX); /* no policy steers so */
+    for (unsigned r = 0; r < intent->regions_count; r++) {
+        const struct gtm_region *region = &intent->regions[r];
+        if (!region->has_location)
+            continue;
+        key_num(key, r);
+        gtm_buf_add(key, &region->lat, sizeof(region->lat));
+        gtm_buf_add(key, &region->lon, sizeof(region->lon));
+    }
+}
+
 /* ---- classification ---- */
 
 struct classify {
     const struct gtm_compiled *out;
     const struct gtm_intent *intent;
     struct policy_parts parts;
+    bool placed;
     uint32_t first_label[POLICY_PARTS_MAX + 1]; /* part i's routes (of a latency part, the labels of
                                                    its table): [first[i], first[i + 1]) */
     struct gtm__look
@@ -222,11 +236,12 @@ static void take_table(struct classify *c, const struct policy_latency *table, u
 }
 
 static int classify_init(struct classify *c, const struct gtm_compiled *out,
-                         const struct policy_parts *parts)
+                         const struct policy_parts *parts, bool placed)
 {
     const struct gtm_intent *intent = out->intent;
     size_t asns = 0;
-    *c = (struct classify){.out = out, .intent = intent, .parts = *parts};
+    *c = (struct classify){.out = out, .intent = intent, .parts = *parts, .placed = placed};
+    c->look.things = placed ? GTM__POINT : 0;
     for (size_t i = 0; i < parts->count; i++) {
         const struct gtm_policy *p = &intent->policies[parts->policy[i]];
         const struct policy_latency *table = table_of(out, parts->policy[i]);
@@ -258,7 +273,7 @@ static int classify_init(struct classify *c, const struct gtm_compiled *out,
 static int rank_all(struct classify *c, const struct gtm_location *loc, const uint32_t *labels,
                     size_t labels_count, uint32_t *ret_class)
 {
-    struct policy_regions lists[POLICY_PARTS_MAX];
+    struct policy_regions lists[POLICY_PARTS_MAX + 1];
     memset(lists, 0, sizeof(lists));
     for (size_t i = 0, at = 0; i < c->parts.count; i++) {
         struct policy_place place = {
@@ -272,7 +287,11 @@ static int rank_all(struct classify *c, const struct gtm_location *loc, const ui
         if (route >= 0)
             c->taken[c->first_label[i] + (uint32_t)route] = 1;
     }
-    return gtm__intern_add(&c->lists, lists, c->parts.count * sizeof(lists[0]), ret_class, NULL);
+    unsigned place = c->placed ? policy_place_region(c->intent, loc) : 0;
+    if (place)
+        lists[c->parts.count] = (struct policy_regions){1, {(uint16_t)(place - 1)}};
+    return gtm__intern_add(&c->lists, lists, (c->parts.count + c->placed) * sizeof(lists[0]),
+                           ret_class, NULL);
 }
 
 /* Cuts the special ones off the labels: bit n stands for enum special_label n. */
@@ -338,14 +357,15 @@ void gtm__map_unref(struct gtm__map *map)
 }
 
 static struct gtm__map *map_new(const struct gtm__map_builder *b, const struct gtm_buf *key,
-                                size_t parts)
+                                size_t parts, bool placed)
 {
     struct gtm__map *m = gtm_calloc(1, sizeof(*m));
     if (!m)
         return NULL;
     atomic_init(&m->refs, 1);
     m->parts = parts;
-    m->geography = parts ? b->out->geography : 0;
+    m->placed = placed;
+    m->geography = key->len ? b->out->geography : 0;
     m->key_len = key->len;
     m->key = gtm_memdup(key->len ? key->data : "", key->len);
     if (!m->key) {
@@ -378,22 +398,24 @@ static int keep_dead(const struct classify *c, struct gtm__map *map)
 }
 
 static struct gtm__map *map_build(struct gtm__map_builder *b, const struct gtm_buf *key,
-                                  const struct policy_parts *parts, struct gtm_error *err)
+                                  const struct policy_parts *parts, bool placed,
+                                  struct gtm_error *err)
 {
     struct classify c;
-    struct gtm__map *m = map_new(b, key, parts->count);
-    int rc = classify_init(&c, b->out, parts);
+    struct gtm__map *m = map_new(b, key, parts->count, placed);
+    bool trivial = parts->count == 0 && !placed;
+    int rc = classify_init(&c, b->out, parts, placed);
     if (!m || rc != GTM_OK) {
         gtm_error_set(err, GTM_ENOMEM, "no memory for a class map");
         goto fail;
     }
-    const struct dns_atlas *atlas = parts->count ? gtm__atlas_for(b, c.look.things) : NULL;
-    if (parts->count == 0)
+    const struct dns_atlas *atlas = trivial ? NULL : gtm__atlas_for(b, c.look.things);
+    if (trivial)
         m->map = dns_classmap_trivial();
     else if (atlas)
         m->map = dns_classmap_build_on(atlas, c.networks, c.networks_count, classify, &c, err);
-    m->classes = parts->count == 0 ? 1 : c.lists.count;
-    if (m->map && parts->count > 0) {
+    m->classes = trivial ? 1 : c.lists.count;
+    if (m->map && !trivial) {
         m->lists = gtm_memdup(c.lists.bytes, c.lists.bytes_len);
         if (!m->lists || m->classes == 0 || m->classes < dns_classmap_classes(m->map) ||
             keep_dead(&c, m) != GTM_OK) {
@@ -417,7 +439,7 @@ fail:
 static struct gtm__map *map_reuse(const struct gtm__map_builder *b, const struct gtm_buf *key,
                                   size_t parts)
 {
-    uint64_t geography = parts ? b->out->geography : 0;
+    uint64_t geography = key->len ? b->out->geography : 0;
     for (size_t i = 0; b->previous && i < b->previous->maps_count; i++) {
         struct gtm__map *m = b->previous->maps[i];
         if (m->parts == parts && m->geography == geography && m->key_len == key->len &&
@@ -430,7 +452,8 @@ static struct gtm__map *map_reuse(const struct gtm__map_builder *b, const struct
 }
 
 static int map_add(struct gtm__map_builder *b, const struct gtm_buf *key,
-                   const struct policy_parts *parts, uint32_t *ret_map, struct gtm_error *err)
+                   const struct policy_parts *parts, bool placed, uint32_t *ret_map,
+                   struct gtm_error *err)
 {
     bool fresh = false;
     void *maps = b->out->maps;
@@ -448,7 +471,7 @@ static int map_add(struct gtm__map_builder *b, const struct gtm_buf *key,
     if (m)
         b->out->info.maps_reused++;
     else
-        m = map_build(b, key, parts, &why);
+        m = map_build(b, key, parts, placed, &why);
     if (!m)
         return gtm_error_set(err, why.code ? why.code : GTM_ENOMEM, "%s", why.text);
     b->out->maps[b->out->maps_count++] = m;
@@ -466,10 +489,10 @@ int gtm__map_trivial(struct gtm__map_builder *b, uint32_t *ret_map, struct gtm_e
 {
     struct policy_parts none = {.count = 0};
     struct gtm_buf key = {0};
-    return map_add(b, &key, &none, ret_map, err);
+    return map_add(b, &key, &none, false, ret_map, err);
 }
 
-int gtm__map_for(struct gtm__map_builder *b, unsigned policy, uint32_t *ret_map,
+int gtm__map_for(struct gtm__map_builder *b, unsigned policy, bool placed, uint32_t *ret_map,
                  struct gtm_error *err)
 {
     struct policy_parts parts;
@@ -477,7 +500,9 @@ int gtm__map_for(struct gtm__map_builder *b, unsigned policy, uint32_t *ret_map,
     policy_parts(b->out->intent, policy, &parts);
     for (size_t i = 0; i < parts.count; i++)
         key_part(&key, b->out, parts.policy[i]);
-    int rc = map_add(b, &key, &parts, ret_map, err);
+    if (placed)
+        key_places(&key, b->out->intent);
+    int rc = map_add(b, &key, &parts, placed, ret_map, err);
     gtm_buf_fini(&key);
     return rc;
 }

@@ -3,7 +3,8 @@
  * Picks: for each class the slot of its answer. Two classes share a slot when each geographic part
  * answers both from the same region (and, while it sheds, hands users on along the same path). That
  * depends on the map and on the regions that each part can use now, not on the policy: so ten
- * thousand policies over the same regions share a few picks.
+ * thousand policies over the same regions share a few picks. The users of a region whose local
+ * verdicts count have slots of their own.
  * Control thread.
  */
 #include "gtm/base/mem.h"
@@ -12,7 +13,6 @@
 #include <string.h>
 
 #define UNUSED_MAX 256 /* picks kept although no table uses them: a flapping region comes back */
-#define KEY_WORDS  (1 + POLICY_PARTS_MAX * (sizeof(struct policy_part_look) / sizeof(uint64_t)))
 
 static void picks_free(struct gtm__picks *p)
 {
@@ -66,24 +66,36 @@ void gtm__picks_put(struct gtm__serving *state, struct gtm__picks *picks)
 struct sorting {
     const struct gtm_intent *intent;
     const struct gtm__map *map;
-    const struct policy_parts *parts;
-    const struct policy_look *look;
-    struct gtm__intern slots; /* paths of all parts; number = slot */
+    const struct gtm__picks_of *of;
+    struct gtm__intern slots; /* home, and paths of all parts; number = slot */
     uint16_t *slot_of_class;
 };
+
+static const struct gtm__sight *sight_of(const struct sorting *s, const struct policy_class *class_)
+{
+    unsigned home = s->of->sights_count > 1 ? policy_home(s->intent, s->of->policy, class_) : 0;
+    for (size_t i = 1; i < s->of->sights_count; i++)
+        if (s->of->sights[i].home == home)
+            return &s->of->sights[i];
+    return &s->of->sights[0];
+}
 
 static int sort_classes(struct sorting *s, struct gtm__picks *out)
 {
     size_t cap = 0;
     for (size_t c = 0; c < s->map->classes; c++) {
-        struct policy_path paths[POLICY_PARTS_MAX];
-        const struct policy_regions *lists = gtm__map_class(s->map, c);
+        const struct policy_parts *parts = s->of->parts;
+        const struct policy_class class_ = gtm__class_of(s->map, parts, c);
+        const struct gtm__sight *sight = sight_of(s, &class_);
+        struct policy_path paths[POLICY_PARTS_MAX + 1];
         uint32_t slot = 0;
         bool fresh = false;
-        for (size_t i = 0; i < s->parts->count; i++)
-            policy_path(s->intent, s->parts->policy[i], &lists[i], &s->look->part[i], &paths[i]);
+        for (size_t i = 0; i < parts->count; i++)
+            policy_path(s->intent, parts->policy[i], &class_.lists[i], &sight->look.part[i],
+                        &paths[i]);
+        paths[parts->count] = (struct policy_path){.step = {(uint16_t)sight->home}};
         int rc =
-            gtm__intern_add(&s->slots, paths, s->parts->count * sizeof(paths[0]), &slot, &fresh);
+            gtm__intern_add(&s->slots, paths, (parts->count + 1) * sizeof(paths[0]), &slot, &fresh);
         if (rc != GTM_OK)
             return rc;
         s->slot_of_class[c] = (uint16_t)slot;
@@ -100,14 +112,11 @@ static int sort_classes(struct sorting *s, struct gtm__picks *out)
     return GTM_OK;
 }
 
-static struct gtm__picks *picks_build(struct gtm__serving *state, const struct gtm__table *table,
-                                      const struct policy_parts *parts,
-                                      const struct policy_look *look, struct gtm_error *err)
+static struct gtm__picks *picks_build(struct gtm__serving *state, const struct gtm__picks_of *of,
+                                      struct gtm_error *err)
 {
-    struct sorting s = {.intent = state->compiled->intent,
-                        .map = state->compiled->maps[table->map],
-                        .parts = parts,
-                        .look = look};
+    struct sorting s = {
+        .intent = state->compiled->intent, .map = state->compiled->maps[of->map], .of = of};
     struct gtm__picks *p = gtm_calloc(1, sizeof(*p));
     s.slot_of_class = gtm_calloc(s.map->classes, sizeof(*s.slot_of_class));
     if (!p || !s.slot_of_class || sort_classes(&s, p) != GTM_OK)
@@ -125,43 +134,53 @@ static struct gtm__picks *picks_build(struct gtm__serving *state, const struct g
     return p;
 }
 
-/* The map and what each part can use: sheds and routes to policies only where there are any, so
- * that the usual key stays short. Returns how many words. */
-static size_t key_write(uint64_t key[KEY_WORDS], uint32_t map, size_t parts,
-                        const struct policy_look *look)
+/* What each part can use: sheds and routes to policies only where there are any, so that the usual
+ * key stays short. */
+static void key_sight(struct gtm_buf *key, size_t parts, const struct gtm__sight *sight)
 {
     static const struct policy_part_look none;
-    size_t words = 1;
     bool sheds = false, targets = false;
     for (size_t i = 0; i < parts; i++) {
-        const struct policy_part_look *p = &look->part[i];
+        const struct policy_part_look *p = &sight->look.part[i];
         sheds |= memcmp(&p->shedding, &none.shedding, sizeof(p->shedding)) != 0;
         targets |= memcmp(p->targets, none.targets, sizeof(p->targets)) != 0;
     }
-    key[0] = map | (uint64_t)sheds << 32 | (uint64_t)targets << 33;
+    uint64_t head = sight->home | (uint64_t)sheds << 32 | (uint64_t)targets << 33;
+    gtm_buf_add(key, &head, sizeof(head));
     for (size_t i = 0; i < parts; i++) {
-        const struct policy_part_look *p = &look->part[i];
-        memcpy(&key[words], &p->usable, sizeof(p->usable));
-        words += sizeof(p->usable) / sizeof(*key);
-        if (sheds) {
-            memcpy(&key[words], &p->shedding, sizeof(p->shedding));
-            words += sizeof(p->shedding) / sizeof(*key);
-        }
-        if (targets) {
-            memcpy(&key[words], p->targets, sizeof(p->targets));
-            words += sizeof(p->targets) / sizeof(*key);
-        }
+        const struct policy_part_look *p = &sight->look.part[i];
+        gtm_buf_add(key, &p->usable, sizeof(p->usable));
+        if (sheds)
+            gtm_buf_add(key, &p->shedding, sizeof(p->shedding));
+        if (targets)
+            gtm_buf_add(key, p->targets, sizeof(p->targets));
     }
-    return words;
 }
 
-struct gtm__picks *gtm__picks_get(struct gtm__serving *state, const struct gtm__table *table,
-                                  const struct policy_parts *parts, const struct policy_look *look,
+/* Policies that share a map have the same homes, unless one is its first part and the other leads
+ * to that. False: out of memory. */
+static bool key_write(struct gtm_buf *key, const struct gtm__picks_of *of)
+{
+    bool first = of->sights_count > 1 && of->parts->count > 0 && of->parts->policy[0] == of->policy;
+    uint64_t head = of->map | (uint64_t)first << 32;
+    gtm_buf_clear(key);
+    gtm_buf_add(key, &head, sizeof(head));
+    for (size_t i = 0; i < of->sights_count; i++)
+        key_sight(key, of->parts->count, &of->sights[i]);
+    return !key->failed;
+}
+
+struct gtm__picks *gtm__picks_get(struct gtm__serving *state, const struct gtm__picks_of *of,
                                   struct gtm_error *err)
 {
     struct gtm__picks_cache *cache = &state->picks;
-    uint64_t key[KEY_WORDS];
-    size_t bytes = key_write(key, table->map, parts->count, look) * sizeof(key[0]);
+    if (!key_write(&state->picks_key, of)) {
+        gtm_buf_fini(&state->picks_key);
+        gtm_error_set(err, GTM_ENOMEM, "no memory for picks");
+        return NULL;
+    }
+    const void *key = state->picks_key.data;
+    size_t bytes = state->picks_key.len;
     uint32_t number = 0;
     int64_t known = gtm__intern_find(&cache->keys, key, bytes);
     if (known < 0) {
@@ -170,7 +189,7 @@ struct gtm__picks *gtm__picks_get(struct gtm__serving *state, const struct gtm__
         void *items = cache->items;
         int rc = gtm_grow(&items, &cache->cap, cache->keys.count + 1, sizeof(*cache->items));
         cache->items = items;
-        struct gtm__picks *p = rc == GTM_OK ? picks_build(state, table, parts, look, err) : NULL;
+        struct gtm__picks *p = rc == GTM_OK ? picks_build(state, of, err) : NULL;
         if (p && gtm__intern_add(&cache->keys, key, bytes, &number, NULL) != GTM_OK) {
             picks_free(p);
             p = NULL;

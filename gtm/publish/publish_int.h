@@ -29,7 +29,9 @@ struct gtm__map {
     uint64_t geography; /* fingerprint of the databases, 0 = none */
     struct dns_classmap *map;
     size_t parts, classes;
-    struct policy_regions *lists; /* classes × parts */
+    bool
+        placed; /* its classes tell places apart, too: a list with that region follows the parts' */
+    struct policy_regions *lists; /* classes × (parts + placed) */
     struct gtm__dead {
         uint16_t part;
         uint32_t route;
@@ -61,11 +63,12 @@ struct gtm__table {
     enum gtm__table_of of;
     unsigned index; /* of the policy or group */
     uint32_t ttl_s;
-    uint32_t kinds;                         /* bit n: enum dns_kind n; A and AAAA always together */
-    bool alone;                             /* only one of these two was asked for */
-    bool reader;                            /* of a group */
-    uint32_t max_lag_ms;                    /* with reader; 0 = no bound */
-    uint32_t map;                           /* into maps */
+    uint32_t kinds;      /* bit n: enum dns_kind n; A and AAAA always together */
+    bool alone;          /* only one of these two was asked for */
+    bool reader;         /* of a group */
+    uint32_t max_lag_ms; /* with reader; 0 = no bound */
+    uint32_t map;        /* into maps */
+    uint32_t home_map;   /* instead, while local verdicts count in it; mostly the same */
     const struct gtm_dynamic_name *service; /* whose port, priority and ALPN; NULL for addresses and
                                                CNAME. The intent's */
     struct gtm__fixed *fixed;               /* owned */
@@ -144,7 +147,22 @@ struct gtm_compiled {
 static inline const struct policy_regions *gtm__map_class(const struct gtm__map *map,
                                                           size_t class_id)
 {
-    return map->lists ? &map->lists[class_id * map->parts] : NULL;
+    return map->lists ? &map->lists[class_id * (map->parts + map->placed)] : NULL;
+}
+
+/* See struct policy_class. */
+static inline unsigned gtm__map_place(const struct gtm__map *map, size_t class_id)
+{
+    const struct policy_regions *place =
+        map->placed ? gtm__map_class(map, class_id) + map->parts : NULL;
+    return place && place->count > 0 ? place->region[0] + 1u : 0;
+}
+
+static inline struct policy_class gtm__class_of(const struct gtm__map *map,
+                                                const struct policy_parts *parts, size_t class_id)
+{
+    return (struct policy_class){parts, gtm__map_class(map, class_id),
+                                 gtm__map_place(map, class_id)};
 }
 
 /* latency.c */
@@ -164,7 +182,7 @@ struct gtm__map_builder {
 };
 uint64_t gtm__geography(const struct dns_geodb *geodb);
 /* The index of the map that the policy needs, built when none is there yet. */
-int gtm__map_for(struct gtm__map_builder *b, unsigned policy, uint32_t *ret_map,
+int gtm__map_for(struct gtm__map_builder *b, unsigned policy, bool placed, uint32_t *ret_map,
                  struct gtm_error *err) GTM_MUST_CHECK;
 /* The same for what has no geography in it. */
 int gtm__map_trivial(struct gtm__map_builder *b, uint32_t *ret_map,
@@ -222,7 +240,10 @@ void gtm__bunches_unref(struct gtm__bunches *bunches); /* NULL is fine */
 
 /* tables.c */
 uint64_t gtm__ranking(const struct gtm_compiled *compiled); /* once it has its maps */
-uint32_t gtm__tag_of(const struct gtm_compiled *compiled, size_t table);
+uint32_t gtm__tag_of(const struct gtm_compiled *compiled, size_t table, uint32_t map);
+/* The inverse, for a note. False: it is of another ranking. */
+bool gtm__asked(const struct gtm_compiled *compiled, const struct dns_asker *asker,
+                uint32_t *ret_table, uint32_t *ret_map);
 
 /* alias.c */
 /* Finds the tables of all aliases, once all zones are loaded. False: errors are in the diags. */
@@ -282,6 +303,7 @@ struct gtm__table_kind {
 };
 struct gtm__table_now {
     struct dns_steer *steer;
+    uint32_t map; /* that it has: the table's map or home_map */
     struct gtm__table_kind kind[DNS_KINDS];
 };
 
@@ -301,6 +323,9 @@ struct gtm__serving {
     uint32_t *group_first, *group_next; /* a group's tables, each + 1: by group, then by table */
     /* scratch, kept between builds */
     struct policy_choice choice;
+    struct gtm__sight *sights;
+    size_t sights_cap;
+    struct gtm_buf picks_key;
     uint32_t *spec;
     size_t spec_words, spec_cap;
     struct gtm_buf rdata, rdlens;
@@ -333,10 +358,20 @@ void gtm__table_mark(struct gtm__serving *s, uint32_t table);
 int gtm__publisher_view(struct gtm_publisher *pub, struct gtm_error *err) GTM_MUST_CHECK;
 
 /* picks.c */
-/* The picks of a map under what each part can use now; one use more, to be given back. NULL: err.
- */
-struct gtm__picks *gtm__picks_get(struct gtm__serving *state, const struct gtm__table *table,
-                                  const struct policy_parts *parts, const struct policy_look *look,
+/* What the parts of a policy can use now, for the users of one region. */
+struct gtm__sight {
+    unsigned home; /* region + 1; 0 = of all others */
+    struct policy_look look;
+};
+struct gtm__picks_of {
+    uint32_t map;
+    unsigned policy; /* with more than one sight */
+    const struct policy_parts *parts;
+    const struct gtm__sight *sights; /* by home, so the global one first */
+    size_t sights_count;
+};
+/* One use more, to be given back. NULL: err. */
+struct gtm__picks *gtm__picks_get(struct gtm__serving *state, const struct gtm__picks_of *of,
                                   struct gtm_error *err);
 void gtm__picks_put(struct gtm__serving *state, struct gtm__picks *picks);
 void gtm__picks_fini(struct gtm__picks_cache *cache);

@@ -45,6 +45,8 @@ static void state_free(struct gtm__serving *s)
     gtm_free(s->group_first);
     gtm_free(s->group_next);
     policy_choice_fini(&s->choice);
+    gtm_free(s->sights);
+    gtm_buf_fini(&s->picks_key);
     gtm_free(s->spec);
     gtm_buf_fini(&s->rdata);
     gtm_buf_fini(&s->rdlens);

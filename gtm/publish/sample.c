@@ -90,9 +90,8 @@ static void pick(const struct gtm__map *map, struct clients *c)
     gtm__intern_fini(&seen);
 }
 
-static const struct clients *clients_of(struct sampling *s, uint32_t table)
+static const struct clients *clients_of(struct sampling *s, uint32_t index)
 {
-    uint32_t index = s->compiled->tables[table].map;
     const struct gtm__map *map = s->compiled->maps[index];
     struct clients *c = &s->maps[index];
     if (c->of_class || map->classes < 2)
@@ -153,7 +152,7 @@ static void sample_dynamic(struct sampling *s)
         const struct gtm_bunch *bunch = &all->bunches[b];
         if (bunch->table >= s->compiled->tables_count)
             continue;
-        const struct clients *c = clients_of(s, bunch->table);
+        const struct clients *c = clients_of(s, s->compiled->tables[bunch->table].map);
         for (size_t i = 0; i == 0 || (i < c->picked_count && s->left); i++)
             emit_name(s, bunch->zone, bunch->first, bunch->kinds, client_at(c, i), 0);
     }
@@ -162,7 +161,8 @@ static void sample_dynamic(struct sampling *s)
         for (size_t n = 0; n < s->compiled->intent->zones[z].names_count && s->left; n++) {
             const struct gtm_bunch *bunch = &all->bunches[all->bunch_of[all->zone_base[z] + n]];
             if (at++ % step == 0 && bunch->table < s->compiled->tables_count)
-                emit_name(s, z, n, bunch->kinds, client_at(clients_of(s, bunch->table), n), 0);
+                emit_name(s, z, n, bunch->kinds,
+                          client_at(clients_of(s, s->compiled->tables[bunch->table].map), n), 0);
         }
 }
 
@@ -221,14 +221,14 @@ void gtm_compiled_sample_asked(const struct gtm_compiled *compiled, const struct
     struct sampling s = {compiled, fn, ctx, .left = count};
     s.maps = gtm_calloc(compiled->maps_count + 1, sizeof(*s.maps));
     for (const struct dns_asker *a = askers; s.maps && a < askers + count; a++) {
-        uint32_t table = a->tag - gtm__tag_of(compiled, 0);
+        uint32_t table = 0, map = 0;
         const struct gtm_bunch *bunch =
-            table < compiled->tables_count && a->kind < DNS_KINDS
+            gtm__asked(compiled, a, &table, &map) && a->kind < DNS_KINDS
                 ? bunch_for(gtm_compiled_bunches(compiled), table, a->kind)
                 : NULL;
-        if (!bunch || a->class_id >= compiled->maps[compiled->tables[table].map]->classes)
+        if (!bunch)
             continue;
-        const struct clients *c = clients_of(&s, table);
+        const struct clients *c = clients_of(&s, map);
         const struct gtm_network *client = c->of_class ? &c->of_class[a->class_id] : &anybody;
         if (client->family)
             emit_name(&s, bunch->zone, bunch->first, 1u << a->kind, client, a->questions);

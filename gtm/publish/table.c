@@ -4,6 +4,7 @@
  * choice that comes out as before is the same object as before, a table too. Control thread.
  */
 #include "gtm/base/mem.h"
+#include "gtm/model/unreached.h"
 #include "gtm/publish/publish_int.h"
 
 #include <stdio.h>
@@ -13,6 +14,7 @@
 struct build {
     struct gtm__serving *state;
     const struct gtm__table *table;
+    uint32_t map;
     struct policy_env env;
     const struct policy_parts *parts;
     const struct gtm__table_kind *was;
@@ -96,9 +98,8 @@ static const char *table_name(const struct build *b)
 static int choose(struct build *b, size_t slot, struct gtm_error *err)
 {
     struct gtm__serving *s = b->state;
-    const struct gtm__map *map = s->compiled->maps[b->table->map];
-    struct policy_class class_ = {.parts = b->parts,
-                                  .lists = gtm__map_class(map, b->now.picks->class_of_slot[slot])};
+    struct policy_class class_ =
+        gtm__class_of(s->compiled->maps[b->map], b->parts, b->now.picks->class_of_slot[slot]);
     int rc = GTM_OK;
     if (b->table->of == GTM__TABLE_POLICY) {
         rc = policy_choose(&b->env, b->table->index, &class_, &s->choice);
@@ -119,14 +120,57 @@ static int choose(struct build *b, size_t slot, struct gtm_error *err)
     return GTM_OK;
 }
 
+/* The first region from `from` on whose local verdicts count, as an env; its home is 0: none. */
+static struct policy_env next_home(const struct policy_env *env, unsigned policy,
+                                   const struct policy_regionset *homes, unsigned from)
+{
+    struct policy_env local = *env;
+    for (unsigned r = from; r < env->intent->regions_count && !local.home; r++)
+        if (policy_regionset_has(homes, r))
+            local = policy_at_home(env, policy, r + 1);
+    return local;
+}
+
+/* Into the scratch: the global one, then one for each region whose local verdicts count. Returns
+ * how many; 0: out of memory. */
+static size_t look_around(const struct build *b)
+{
+    struct gtm__serving *s = b->state;
+    struct policy_regionset homes;
+    struct policy_env env = b->env;
+    bool steered = b->table->of == GTM__TABLE_POLICY;
+    bool local = steered && gtm_states_unreached_count(env.states) > 0;
+    size_t count = 0;
+    if (local)
+        policy_homes(&env, b->table->index, &homes);
+    do {
+        void *sights = s->sights;
+        int rc = gtm_grow(&sights, &s->sights_cap, count + 1, sizeof(*s->sights));
+        s->sights = sights;
+        if (rc != GTM_OK)
+            return 0;
+        struct gtm__sight *sight = &s->sights[count++];
+        sight->home = env.home;
+        sight->look.mode = POLICY_NORMAL;
+        if (steered)
+            policy_look(&env, b->table->index, b->parts, &sight->look);
+        if (local)
+            env = next_home(&b->env, b->table->index, &homes, env.home);
+    } while (env.home);
+    return count;
+}
+
 static int build_kind(struct build *b, struct gtm_error *err)
 {
-    struct policy_look look;
-    look.mode = POLICY_NORMAL;
-    if (b->table->of == GTM__TABLE_POLICY)
-        policy_look(&b->env, b->table->index, b->parts, &look);
-    b->now.mode = look.mode;
-    b->now.picks = gtm__picks_get(b->state, b->table, b->parts, &look, err);
+    struct gtm__picks_of of = {.map = b->map,
+                               .policy = b->table->index,
+                               .parts = b->parts,
+                               .sights_count = look_around(b)};
+    if (of.sights_count == 0)
+        return gtm_error_set(err, GTM_ENOMEM, "no memory for picks");
+    of.sights = b->state->sights;
+    b->now.mode = of.sights[0].look.mode;
+    b->now.picks = gtm__picks_get(b->state, &of, err);
     if (!b->now.picks)
         return err->code;
     b->now.choices = gtm_calloc(b->now.picks->slots, sizeof(*b->now.choices));
@@ -150,7 +194,7 @@ static bool same(const struct gtm__table_kind *a, const struct gtm__table_kind *
     return true;
 }
 
-static struct dns_steer *steer_new(struct gtm__serving *state, const struct gtm__table *table,
+static struct dns_steer *steer_new(struct gtm__serving *state, uint32_t map,
                                    const struct gtm__table_kind now[DNS_KINDS],
                                    struct gtm_error *err)
 {
@@ -174,7 +218,7 @@ static struct dns_steer *steer_new(struct gtm__serving *state, const struct gtm_
         for (size_t i = 0; i < now[k].count; i++)
             state->choice_ptrs[at++] = now[k].choices[i]->choice;
     }
-    return dns_steer_new(state->compiled->maps[table->map]->map, kinds, err);
+    return dns_steer_new(state->compiled->maps[map]->map, kinds, err);
 }
 
 /* Keeps the publisher's counts of desperate tables right. */
@@ -190,9 +234,30 @@ static void count_modes(struct gtm_publisher_info *info, const struct gtm__table
     info->fail_open += add ? (size_t)open : (size_t)0 - (size_t)open;
 }
 
+/* Places are told apart, and scopes are longer for it, only while a local verdict counts. */
+static uint32_t map_now(const struct gtm__serving *state, const struct gtm_states *states, size_t t)
+{
+    const struct gtm__table *table = &state->compiled->tables[t];
+    if (table->home_map == table->map || gtm_states_unreached_count(states) == 0)
+        return table->map;
+    for (unsigned k = 0; k < DNS_KINDS; k++) {
+        const struct policy_env env = {.intent = state->compiled->intent,
+                                       .states = states,
+                                       .family = gtm__family_of((int)k),
+                                       .alone = table->alone};
+        struct policy_regionset homes;
+        if ((table->kinds >> k & 1) == 0)
+            continue;
+        policy_homes(&env, table->index, &homes);
+        if (next_home(&env, table->index, &homes, 0).home)
+            return table->home_map;
+    }
+    return table->map;
+}
+
 /* All kinds that the table wants, into now; on failure what was built is in there, too. */
 static int build_kinds(struct gtm__serving *state, const struct gtm_states *states, size_t t,
-                       struct gtm__table_kind now[DNS_KINDS], struct gtm_error *err)
+                       uint32_t map, struct gtm__table_kind now[DNS_KINDS], struct gtm_error *err)
 {
     const struct gtm__table *table = &state->compiled->tables[t];
     struct policy_parts parts = {.count = 0};
@@ -202,6 +267,7 @@ static int build_kinds(struct gtm__serving *state, const struct gtm_states *stat
     for (unsigned k = 0; rc == GTM_OK && k < DNS_KINDS; k++) {
         struct build b = {.state = state,
                           .table = table,
+                          .map = map,
                           .env = {.intent = state->compiled->intent,
                                   .states = states,
                                   .family = gtm__family_of((int)k),
@@ -228,14 +294,14 @@ int gtm__table_build(struct gtm__serving *state, const struct gtm_states *states
     struct gtm__table_kind fresh[DNS_KINDS];
     struct dns_steer *steer = NULL;
     memset(fresh, 0, sizeof(fresh));
-    int rc = build_kinds(state, states, t, fresh, err);
+    uint32_t map = map_now(state, states, t);
+    int rc = build_kinds(state, states, t, map, fresh, err);
     bool changed = now->steer == NULL;
     for (unsigned k = 0; k < DNS_KINDS; k++)
         changed |= !same(&fresh[k], &now->kind[k]);
     state->info->tables_built++;
     *ret_changed = rc == GTM_OK && changed;
-    if (*ret_changed &&
-        (steer = steer_new(state, &state->compiled->tables[t], fresh, err)) == NULL) {
+    if (*ret_changed && (steer = steer_new(state, map, fresh, err)) == NULL) {
         *ret_changed = false;
         rc = err->code;
     }
@@ -251,7 +317,8 @@ int gtm__table_build(struct gtm__serving *state, const struct gtm_states *states
     }
     count_modes(state->info, now, true);
     if (steer) {
-        dns_steer_tag(steer, gtm__tag_of(state->compiled, t));
+        dns_steer_tag(steer, gtm__tag_of(state->compiled, t, map));
+        now->map = map;
         dns_steer_unref(now->steer);
         now->steer = steer;
     }

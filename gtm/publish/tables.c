@@ -67,22 +67,41 @@ uint64_t gtm_compiled_ranking(const struct gtm_compiled *compiled)
 }
 
 /* Tags begin where the ranking says, so that those of another one are hardly ever among them. */
-uint32_t gtm__tag_of(const struct gtm_compiled *compiled, size_t table)
+static uint32_t first_tag(const struct gtm_compiled *compiled)
 {
-    return (uint32_t)(compiled->ranking >> 33) + 1 + (uint32_t)table;
+    return (uint32_t)(compiled->ranking >> 33) + 1;
+}
+
+/* The classes of a home map are others, so it has a tag of its own, behind those of all tables. */
+uint32_t gtm__tag_of(const struct gtm_compiled *compiled, size_t table, uint32_t map)
+{
+    size_t behind = map == compiled->tables[table].map ? 0 : compiled->tables_count;
+    return first_tag(compiled) + (uint32_t)(table + behind);
+}
+
+bool gtm__asked(const struct gtm_compiled *compiled, const struct dns_asker *asker,
+                uint32_t *ret_table, uint32_t *ret_map)
+{
+    uint32_t table = asker->tag - first_tag(compiled);
+    bool at_home = table >= compiled->tables_count;
+    table -= at_home ? (uint32_t)compiled->tables_count : 0;
+    if (table >= compiled->tables_count)
+        return false;
+    *ret_table = table;
+    *ret_map = at_home ? compiled->tables[table].home_map : compiled->tables[table].map;
+    return asker->class_id < compiled->maps[*ret_map]->classes;
 }
 
 bool gtm_compiled_asker(const struct gtm_compiled *compiled, const struct dns_asker *asker,
                         struct gtm_steered *ret, const struct policy_regions **ret_lists,
                         size_t *ret_parts)
 {
-    uint32_t table = asker->tag - gtm__tag_of(compiled, 0);
-    if (table >= compiled->tables_count)
+    uint32_t table = 0, index = 0;
+    if (!gtm__asked(compiled, asker, &table, &index))
         return false;
-    const struct gtm__map *map = compiled->maps[compiled->tables[table].map];
-    if (asker->class_id >= map->classes)
-        return false;
+    const struct gtm__map *map = compiled->maps[index];
     *ret = gtm_compiled_steered(compiled, table);
+    ret->place = gtm__map_place(map, asker->class_id);
     *ret_lists = gtm__map_class(map, asker->class_id);
     *ret_parts = map->parts;
     return true;
@@ -105,7 +124,7 @@ struct gtm_table_answers gtm_publisher_answers(const struct gtm_publisher *pub, 
     struct gtm_table_answers ret = {0, 0, 0};
     for (unsigned k = 0; k < DNS_KINDS; k++) {
         const struct gtm__table_kind *kind = &pub->state->tables[table].kind[k];
-        /* A policy is in one mode for all clients, so one choice speaks for all. */
+        /* A local verdict leaves something that serves, so one choice speaks for all. */
         enum dns_outcome outcome =
             kind->count ? gtm__choice_outcome(kind->choices[0]) : DNS_OUTCOME_NODATA;
         if (outcome == DNS_OUTCOME_SERVFAIL)

@@ -20,6 +20,7 @@ struct gtm_steered {
     bool reader;         /* of a group */
     uint32_t max_lag_ms; /* with reader; 0 = no bound */
     uint32_t ttl_s;
+    unsigned place; /* of who asks it: see struct policy_class */
 };
 struct gtm_steered gtm_compiled_steered(const struct gtm_compiled *compiled, size_t table);
 /* The tables that a pool can change. */

@@ -12,6 +12,7 @@
 #ifndef GTM_STATE_DECIDE_H
 #define GTM_STATE_DECIDE_H
 
+#include "gtm/model/unreached.h"
 #include "gtm/model/verdict_doc.h"
 #include "gtm/state/live.h"
 
@@ -51,6 +52,9 @@ struct gtm_state_fed {
     void *ctx;
 };
 void gtm_state_feed(struct gtm_state *state, const struct gtm_state_fed *fed);
+/* The pool's local verdicts are these now. After a first commit. GTM_ENOMEM: as they were. */
+int gtm_state_feed_unreached(struct gtm_state *state, size_t pool, const struct gtm_unreached *list,
+                             size_t count) GTM_MUST_CHECK;
 /* Publishes what was fed. */
 void gtm_state_fed(struct gtm_state *state);
 /* Load reports that this node's probes brought, from a state of the same intent. */

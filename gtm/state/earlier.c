@@ -222,6 +222,7 @@ int gtm_state_seed(struct gtm_state *state, struct gtm_state_next *outline, size
             seed_address(state, outline, pool, (size_t)e, from);
     }
     gtm_state__put_away(outline, pool, doc, NULL);
+    rc = gtm_state__put_locals(outline->facts, pool, doc, NULL);
     for (size_t i = 0; i < doc->weights_count && !rc; i++)
         rc = seed_weight(state, intent, pool, &doc->weights[i]);
     return rc;

@@ -12,8 +12,8 @@
 #define SUBJECT_BYTES 160
 #define WORD_BYTES    64 /* or the name of a node or member */
 #define CAUSE_BYTES   384
-/* Lines a minute about endpoints on their way back: a large region does that in one moment, and the
- * loop would stand still for its log. */
+/* Lines a minute about endpoints on their way back or out of reach: a large region does that in one
+ * moment, and the loop would stand still for its log. */
 #define RECOVERY_LINES 3000
 
 struct record {
@@ -41,7 +41,8 @@ const char *gtm_event_type_word(enum gtm_event_type type)
         "OverrideExpired", "ConfigReloaded", "ConfigReloadFailed",
         "GeoLoaded",       "GeoFailed",      "ModeChanged",
         "RegionChanged",   "GroupChanged",   "OperationChanged",
-        "LeaderChanged",   "RevisionServed", "RolloutChanged"};
+        "LeaderChanged",   "RevisionServed", "RolloutChanged",
+        "ReachChanged"};
     return (unsigned)type < GTM_EVENT_TYPE_COUNT ? words[type] : "?";
 }
 
@@ -64,7 +65,7 @@ static bool may_log_recovery(struct gtm_events *events)
         return true;
     if (events->recoveries.suppressed == 1)
         gtm_log0(GTM_LOG_INFO, "event",
-                 "more endpoints recover than are logged in a minute: see gtmctl endpoint list");
+                 "more endpoints change than are logged in a minute: see gtmctl endpoint list");
     return false;
 }
 
@@ -82,7 +83,8 @@ static bool is_rare(const struct record *r)
     if (r->type == GTM_EVENT_REGION_CHANGED) /* one endpoint that flaps does this to its region */
         return strcmp(r->from, "down") == 0 || strcmp(r->to, "down") == 0;
     return r->type != GTM_EVENT_HEALTH_CHANGED && r->type != GTM_EVENT_PANIC &&
-           r->type != GTM_EVENT_RECOVERY && r->type != GTM_EVENT_SPILLOVER;
+           r->type != GTM_EVENT_RECOVERY && r->type != GTM_EVENT_SPILLOVER &&
+           r->type != GTM_EVENT_REACH_CHANGED;
 }
 
 void gtm_events_add(struct gtm_events *events, const struct gtm_event *event)
@@ -101,7 +103,8 @@ void gtm_events_add(struct gtm_events *events, const struct gtm_event *event)
     events->counts[event->type]++;
     if (is_rare(r))
         events->rare[events->rare_count++ % GTM_EVENTS_RARE_MAX] = *r;
-    if (event->type == GTM_EVENT_RECOVERY && !may_log_recovery(events))
+    bool many = event->type == GTM_EVENT_RECOVERY || event->type == GTM_EVENT_REACH_CHANGED;
+    if (many && !may_log_recovery(events))
         return;
     /* The health engine logs each change itself, with more of its evidence. */
     enum gtm_log_level level =

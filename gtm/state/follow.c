@@ -251,6 +251,7 @@ void gtm_state_follow_verdict(struct gtm_state *state, size_t pool,
             put_balance(state, i, doc);
     }
     put_panic(state, pool, doc);
+    gtm_state__follow_locals(state, pool, doc);
     if (now->drains > 0)
         follow_drains(state, now);
     each_address(state, pool, doc, put_last_good);

@@ -279,6 +279,17 @@ bool gtm_state__last_good_of(const struct gtm_verdict_address *address);
 void gtm_state__put_away(struct gtm_state_next *next, size_t pool,
                          const struct gtm_verdict_doc *doc, struct gtm_touched *touched);
 
+/* --- reach.c --- */
+
+/* A pool's local verdicts into a verdict, and back. GTM_ENOMEM. */
+int gtm_state__describe_locals(const struct gtm_facts *facts, size_t pool,
+                               struct gtm_verdict_doc *doc) GTM_MUST_CHECK;
+int gtm_state__put_locals(struct gtm_facts *facts, size_t pool, const struct gtm_verdict_doc *doc,
+                          struct gtm_touched *touched) GTM_MUST_CHECK;
+/* … of the state in force, with events. */
+void gtm_state__follow_locals(struct gtm_state *state, size_t pool,
+                              const struct gtm_verdict_doc *doc);
+
 /* --- split.c --- */
 
 /* Of the pools that are touched, or of all. */

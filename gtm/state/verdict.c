@@ -113,7 +113,8 @@ int gtm_state_verdict(const struct gtm_state *state, size_t pool, struct gtm_ver
     size_t weights = balanced(state, pool, NULL) + shed(state, pool, NULL);
     ret_doc->addresses = gtm_calloc(p->endpoints_count * 2 + 1, sizeof(*ret_doc->addresses));
     ret_doc->weights = gtm_calloc(weights + 1, sizeof(*ret_doc->weights));
-    if (!ret_doc->addresses || !ret_doc->weights) {
+    if (gtm_state__describe_locals(facts, pool, ret_doc) || !ret_doc->addresses ||
+        !ret_doc->weights) {
         gtm_state_verdict_free(ret_doc);
         return GTM_ENOMEM;
     }
@@ -164,9 +165,11 @@ void gtm_state_verdict_free(struct gtm_verdict_doc *doc)
 {
     gtm_free(doc->addresses);
     gtm_free(doc->weights);
+    gtm_free(doc->locals);
     doc->addresses = NULL;
     doc->weights = NULL;
-    doc->count = doc->weights_count = 0;
+    doc->locals = NULL;
+    doc->count = doc->weights_count = doc->locals_count = 0;
 }
 
 /* --- own observations --- */

@@ -27,6 +27,8 @@ void gtm__asker_print(const struct gtm_intent *intent, const struct gtm_steered 
                                    lists[p].region[i]);
     }
     out[at] = '\0';
+    if (steered->place)
+        snprintf(out + at, GTM__ASKER_BYTES - at, " @%u", steered->place - 1);
 }
 
 static bool take(const char **at, char c)
@@ -77,6 +79,12 @@ static bool take_lists(const struct gtm_intent *intent, const char **at, struct 
     for (size_t p = 0; p < ret->parts.count; p++)
         if (!take(at, ' ') || !take_list(intent, at, &ret->lists[p]))
             return false;
+    if (!take(at, ' '))
+        return true;
+    uint32_t region = 0;
+    if (!take(at, '@') || !take_number(at, UINT16_MAX, &region) || region >= intent->regions_count)
+        return false;
+    ret->steered.place = region + 1;
     return true;
 }
 

@@ -17,9 +17,10 @@ struct gtm__asker {
     struct policy_parts parts;
     struct policy_regions lists[POLICY_PARTS_MAX];
 };
-#define GTM__ASKER_BYTES (GTM_NAME_MAX + 32 + POLICY_PARTS_MAX * POLICY_REGIONS_MAX * 6)
-/* "policy www 0 0 2,0,1" (kind, alone, regions of each part), "group db 0 1 500" (kind, reader,
- * max_lag_ms). By name and not by class: nodes may have other geographies, and other intents. */
+#define GTM__ASKER_BYTES (GTM_NAME_MAX + 40 + POLICY_PARTS_MAX * POLICY_REGIONS_MAX * 6)
+/* "policy www 0 0 2,0,1" (kind, alone, regions of each part; then " @1", the region nearest to
+ * them, while a local verdict makes that matter), "group db 0 1 500" (kind, reader, max_lag_ms). By
+ * name and not by class: nodes may have other geographies, and other intents. */
 void gtm__asker_print(const struct gtm_intent *intent, const struct gtm_steered *steered,
                       enum dns_kind kind, const struct policy_regions *lists, size_t parts,
                       char out[GTM__ASKER_BYTES]);

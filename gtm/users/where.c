@@ -9,6 +9,7 @@
  */
 #include "gtm/base/mem.h"
 #include "gtm/model/capacity.h"
+#include "gtm/model/unreached.h"
 #include "gtm/users/users_int.h"
 
 #include <math.h>
@@ -76,7 +77,7 @@ static bool choose(const struct gtm__where *w, const struct gtm_states *states,
                                    .alone = asker->steered.alone,
                                    .orders =
                                        gtm_compiled_orders(gtm_publisher_compiled(w->publisher))};
-    const struct policy_class class_ = {&asker->parts, asker->lists};
+    const struct policy_class class_ = {&asker->parts, asker->lists, asker->steered.place};
     int rc = policy_choose(&env, asker->steered.index, &class_, choice);
     spread_of(env.intent, choice, asker->kind, ret);
     return rc != GTM_ENOMEM;
@@ -86,13 +87,15 @@ static bool choose(const struct gtm__where *w, const struct gtm_states *states,
 
 /* GTM_FLOW_WHYS: it takes all that it is given. */
 static enum gtm_flow_why why_of_member(const struct gtm__where *w, const struct policy_member *m,
-                                       enum gtm_family family, unsigned region)
+                                       enum gtm_family family, unsigned region, unsigned home)
 {
     const struct gtm_states *states = w->facts->states;
     struct gtm_endpoint_state state = gtm_states_effective(states, m->pool, m->endpoint, family);
     unsigned left = GTM_SHARE_FULL;
     if (state.admin != GTM_ADMIN_UP && state.health == GTM_HEALTH_DOWN)
         return GTM_FLOW_DOWN;
+    if (home && gtm_states_keeps_from(states, m->pool, m->endpoint, family, home - 1))
+        return GTM_FLOW_DOWN; /* for them */
     if (state.admin == GTM_ADMIN_DOWN || state.admin == GTM_ADMIN_DRAIN)
         return GTM_FLOW_DRAINED;
     if (gtm_states_serves(states, m->pool, m->endpoint, family) &&
@@ -109,9 +112,15 @@ static enum gtm_flow_why why_of_member(const struct gtm__where *w, const struct 
 
 /* By the endpoints that would answer there on a calm day: a shed while any of them serves, else
  * what most of them have. */
-static enum gtm_flow_why why_of(const struct gtm__where *w, enum gtm_family family, unsigned region)
+static enum gtm_flow_why why_of(const struct gtm__where *w, const struct gtm__asker *asker,
+                                unsigned region)
 {
     const struct gtm_facts *facts = w->facts;
+    const struct policy_class class_ = {&asker->parts, asker->lists, asker->steered.place};
+    enum gtm_family family = family_of(asker->kind);
+    unsigned home = asker->steered.policy && gtm_states_unreached_count(facts->states) > 0
+                        ? policy_home(facts->intent, asker->steered.index, &class_)
+                        : 0;
     size_t counts[GTM_FLOW_WHYS + 1] = {0};
     enum gtm_flow_why most = GTM_FLOW_OTHER;
     for (size_t i = 0; i < w->first.members_count; i++) {
@@ -126,7 +135,7 @@ static enum gtm_flow_why why_of(const struct gtm__where *w, enum gtm_family fami
             return GTM_FLOW_RECOVERING;
         if (shed > 0)
             return shed > facts->shifted[region] ? GTM_FLOW_FULL : GTM_FLOW_SHIFTED;
-        counts[why_of_member(w, m, family, region)]++;
+        counts[why_of_member(w, m, family, region, home)]++;
     }
     for (int why = GTM_FLOW_OTHER; why >= 0; why--)
         if (counts[why] > 0 && counts[why] >= counts[most])
@@ -164,7 +173,7 @@ static bool add_flows(const struct gtm__where *w, const struct gtm__asker *asker
     bool few = lost.count * gained.count <= PAIRS_MAX;
     for (size_t i = 0; i < lost.count && gained.count > 0; i++) {
         uint16_t from = lost.regions[i];
-        enum gtm_flow_why why = why_of(w, family_of(asker->kind), from);
+        enum gtm_flow_why why = why_of(w, asker, from);
         for (size_t k = 0; k < gained.count; k++) {
             uint16_t to = gained.regions[k];
             double share = few ? lost.share[from] * gained.share[to] / all

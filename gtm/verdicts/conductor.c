@@ -237,7 +237,9 @@ int gtm_conductor_intent(struct gtm_conductor *c, const struct gtm_intent *inten
             continue;
         pools[p].disputed_ms = c->pools[old].disputed_ms;
         pools[p].stored = c->pools[old].stored;
+        conductor__reach_carry(c, (size_t)old, intent, p, &pools[p].paths);
     }
+    conductor__reach_forget(c);
     gtm_free(c->pools);
     gtm_intent_unref((struct gtm_intent *)c->intent);
     c->intent = gtm_intent_ref(intent);
@@ -269,6 +271,7 @@ void gtm_conductor_second(struct gtm_conductor *c, struct health_engine *engine)
         gtm_conductor_mode(c, c->mode); /* there was no memory for it */
     if (c->unanswered_ms && !c->pipe)
         conductor__disputes_again(c); /* own checks may have put back what they took out */
+    conductor__reach_second(c);
     if (c->mode != POLICY_ROLE_LEAD || !c->pipe)
         return;
     /* Who stood still for so long is merged around: a view says that this is over. */
@@ -307,7 +310,8 @@ struct gtm_conductor *gtm_conductor_new(const struct gtm_conductor_opts *opts)
     c->timer = gtm_timer_new(opts->loop, conductor__write, c);
     c->resumes = gtm_store_watch(opts->store, "resume/", conductor__on_resume, c);
     c->go_on = gtm_timer_new(opts->loop, go_on, c);
-    if (!c->timer || !c->go_on || !c->resumes) {
+    c->round.timer = gtm_timer_new(opts->loop, conductor__reach, c);
+    if (!c->timer || !c->go_on || !c->round.timer || !c->resumes) {
         gtm_conductor_free(c);
         return NULL;
     }
@@ -323,6 +327,7 @@ void gtm_conductor_free(struct gtm_conductor *c)
     gtm_timer_free(c->timer);
     conductor__drop_pipe(c);
     gtm_timer_free(c->go_on);
+    gtm_timer_free(c->round.timer);
     for (size_t i = 0; i < c->gone_count; i++)
         gtm_free(c->gone[i]);
     gtm_free(c->gone);

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * What the units of the conductor share: modes (conductor.c), the pipeline (conductor_pipe.c), what
- * the store has (conductor_stored.c), writing (conductor_write.c) and looking whether verdicts are
- * answered (conductor_dispute.c). What goes over all pools is done in turns, a pool a step.
+ * the store has (conductor_stored.c), writing (conductor_write.c), looking whether verdicts are
+ * answered (conductor_dispute.c) and local verdicts (conductor_reach.c). What goes over all pools
+ * is done in turns, a pool a step.
  */
 #ifndef GTM_VERDICTS_CONDUCTOR_INT_H
 #define GTM_VERDICTS_CONDUCTOR_INT_H
@@ -36,9 +37,26 @@ struct conductor__start {
     size_t seeded, fed;             /* pools */
 };
 
+/* Addresses from one region each, whose local verdict is about to change. */
+struct conductor__paths {
+    struct conductor__path *list; /* by gtm_unreached_compare */
+    size_t count;
+};
+
+/* A round over all pools, once a second. */
+struct conductor__round {
+    struct gtm_timer *timer;
+    size_t at;
+    bool on;
+    bool all;         /* else only pools with paths: no vote has changed */
+    uint64_t changed; /* gtm_quorum_table_changed when it began, + 1; 0 = look at all */
+    uint64_t last_ms; /* of its last turn; monotonic */
+};
+
 /* A pool of the intent. */
 struct conductor__pool {
     struct conductor__stored stored;
+    struct conductor__paths paths;
     uint64_t written_ms; /* monotonic; 0 = not by this one */
     bool dirty, look;
     bool unput;           /* merging: the pipeline's verdict is not in force yet */
@@ -58,6 +76,7 @@ struct gtm_conductor {
     bool kept; /* it is a leader's that lost sight of the store; it decides nothing meanwhile */
     struct conductor__pool *pools;
     struct conductor__start start;
+    struct conductor__round round;
     struct gtm_timer *go_on;           /* with a start, or with what is unput */
     size_t dirty, unput;               /* pools */
     size_t write_at, put_at, judge_at; /* the pool at which the next turn goes on */
@@ -119,6 +138,14 @@ void conductor__let_go(struct gtm_conductor *c); /* before it is freed */
 void conductor__prune(struct gtm_conductor *c);
 void conductor__resumes(struct gtm_conductor *c);
 void conductor__on_resume(void *conductor, const struct gtm_store_entry *entry); /* watch */
+
+/* conductor_reach.c */
+void conductor__reach_second(struct gtm_conductor *c);
+void conductor__reach(void *conductor); /* timer */
+/* Moves the paths of a pool of the conductor's intent to one of the next. */
+void conductor__reach_carry(struct gtm_conductor *c, size_t old, const struct gtm_intent *intent,
+                            size_t pool, struct conductor__paths *ret);
+void conductor__reach_forget(struct gtm_conductor *c);
 
 /* conductor_dispute.c */
 void conductor__disputes(struct gtm_conductor *c);       /* pools to look at */

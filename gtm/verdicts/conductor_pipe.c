@@ -312,6 +312,7 @@ void conductor__drop_pipe(struct gtm_conductor *c)
     c->pipe = NULL;
     c->start = (struct conductor__start){0};
     c->kept = false;
+    conductor__reach_forget(c);
     if (c->go_on)
         gtm_timer_stop(c->go_on);
 }

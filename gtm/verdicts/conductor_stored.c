@@ -60,6 +60,13 @@ struct conductor__print conductor__print_of(const struct gtm_verdict_doc *doc)
     struct conductor__print print = {HASH_START, HASH_START, HASH_START};
     for (size_t i = 0; i < doc->count; i++)
         mix_address(&print, &doc->addresses[i]);
+    for (size_t i = 0; i < doc->locals_count; i++) {
+        uint64_t hash = HASH_START;
+        mix_text(&hash, doc->locals[i].region);
+        mix_text(&hash, doc->locals[i].endpoint);
+        mix_int(&hash, doc->locals[i].family);
+        print.core += gtm_scatter64(hash);
+    }
     mix_int(&print.health, doc->panic[0] | (unsigned)doc->panic[1] << 1);
     mix_int(&print.core, doc->panic[0] | (unsigned)doc->panic[1] << 1 | (unsigned)doc->stale << 2);
     for (size_t i = 0; i < doc->weights_count; i++) {

@@ -120,7 +120,7 @@ void quorum__mark_all(struct gtm_quorum_table *table)
 
 /* --- merging --- */
 
-static const struct quorum__down *down_of(const struct quorum__seen *seen, size_t target)
+const struct quorum__down *quorum__down_of(const struct quorum__seen *seen, size_t target)
 {
     size_t low = 0, high = seen->downs_count;
     while (low < high) {
@@ -133,10 +133,8 @@ static const struct quorum__down *down_of(const struct quorum__seen *seen, size_
     return low < seen->downs_count && seen->downs[low].target == target ? &seen->downs[low] : NULL;
 }
 
-/* Fills `votes` (room for one of each vantage) and returns how many. With ret_since_ms also their
- * evidence, and the earliest that one of them says it is down, 0 = none. */
-static size_t votes_on(const struct gtm_quorum_table *table, size_t pool, size_t target,
-                       int64_t *ret_since_ms)
+size_t quorum__votes_on(const struct gtm_quorum_table *table, size_t pool, size_t target,
+                        int64_t *ret_since_ms)
 {
     size_t n = 0;
     if (ret_since_ms)
@@ -147,13 +145,17 @@ static size_t votes_on(const struct gtm_quorum_table *table, size_t pool, size_t
         uint8_t vote = seen->votes ? seen->votes[target] : 0;
         if (!vantage->here || vantage->region < 0)
             continue;
-        table->votes[n] = (struct policy_vote){.region = (uint16_t)vantage->region,
-                                               .fit = vantage->fit,
-                                               .health = vote & QUORUM__HEALTH,
-                                               .content = vote & QUORUM__CONTENT,
-                                               .vantage = vantage->name};
+        table->votes[n] = (struct policy_vote){
+            .region = (uint16_t)vantage->region,
+            .fit = vantage->fit,
+            .health = vote & QUORUM__HEALTH,
+            .content = vote & QUORUM__CONTENT,
+            .lost = vote & QUORUM__LOST,
+            .troubled = !policy_reach_believed(vantage->failing, vantage->known),
+            .vantage = vantage->name};
         bool down = (vote & QUORUM__HEALTH) == GTM_HEALTH_DOWN;
-        const struct quorum__down *why = down && ret_since_ms ? down_of(seen, target) : NULL;
+        const struct quorum__down *why =
+            down && ret_since_ms ? quorum__down_of(seen, target) : NULL;
         if (why && vantage->fit && (!*ret_since_ms || why->since_ms < *ret_since_ms))
             *ret_since_ms = why->since_ms;
         if (why)
@@ -170,7 +172,8 @@ static struct policy_quorum decide(const struct gtm_quorum_table *table, size_t 
                          table->intent->quorum, before);
 }
 
-/* After votes_on, whose votes it spoils. Vantages in the region itself would be lost with it. */
+/* After quorum__votes_on, whose votes it spoils. Vantages in the region itself would be lost with
+ * it. */
 static bool pretended_down(const struct gtm_quorum_table *table, size_t pool, size_t target,
                            bool before)
 {
@@ -198,7 +201,7 @@ static void merge_target(struct gtm_quorum_table *table, size_t pool, size_t tar
     struct quorum__pool *to = &table->pools[pool];
     uint8_t before = to->results[target];
     int64_t since_ms = 0;
-    size_t votes = votes_on(table, pool, target, NULL);
+    size_t votes = quorum__votes_on(table, pool, target, NULL);
     struct policy_quorum q = decide(table, votes, (enum gtm_health)(before & QUORUM__HEALTH));
     bool known = q.health != GTM_HEALTH_UNKNOWN || q.up + q.down > 0;
     /* What stays by lack of agreement stays for the same reason. */
@@ -215,7 +218,7 @@ static void merge_target(struct gtm_quorum_table *table, size_t pool, size_t tar
         return;
     if ((now & QUORUM__HEALTH) != (before & QUORUM__HEALTH)) {
         if (down)
-            votes_on(table, pool, target, &since_ms);
+            quorum__votes_on(table, pool, target, &since_ms);
         to->since_ms[target] = since_ms ? since_ms : gtm_wall_ms(table->clock);
     }
     to->results[target] = now;
@@ -348,7 +351,7 @@ const char *gtm_quorum_table_text(const struct gtm_quorum_table *table,
     const char *names[POLICY_VANTAGE_REGIONS_MAX] = {NULL};
     for (size_t r = 0; r < table->intent->vantages_count && r < POLICY_VANTAGE_REGIONS_MAX; r++)
         names[r] = table->intent->regions[table->intent->vantages[r]].name;
-    size_t votes = votes_on(table, target->pool, t, &since_ms);
+    size_t votes = quorum__votes_on(table, target->pool, t, &since_ms);
     uint8_t now = table->pools[target->pool].results[t];
     struct policy_quorum q = decide(table, votes, (enum gtm_health)(now & QUORUM__HEALTH));
     return policy_quorum_text(&q, table->votes, votes, names, out);
@@ -360,7 +363,7 @@ size_t quorum__votes(const struct gtm_quorum_table *table, const struct gtm_quor
     size_t t = quorum__index(table, target);
     int64_t since_ms = 0;
     gtm_invariant(t != SIZE_MAX, "votes are asked for a target of the table's intent");
-    size_t votes = votes_on(table, target->pool, t, &since_ms);
+    size_t votes = quorum__votes_on(table, target->pool, t, &since_ms);
     enum gtm_health before =
         (enum gtm_health)(table->pools[target->pool].results[t] & QUORUM__HEALTH);
     *ret = decide(table, votes, before);
@@ -377,7 +380,7 @@ void gtm_quorum_table_votes(const struct gtm_quorum_table *table,
         const struct quorum__vantage *vantage = table->vantages[v];
         const struct quorum__seen *seen = &vantage->pools[target->pool];
         uint8_t vote = seen->votes ? seen->votes[t] : 0;
-        const struct quorum__down *why = vote ? down_of(seen, t) : NULL;
+        const struct quorum__down *why = vote ? quorum__down_of(seen, t) : NULL;
         if (vantage->here && vantage->region >= 0)
             visit(ctx, &(struct gtm_quorum_vote){.vantage = vantage->name,
                                                  .region = vantage->region_name,

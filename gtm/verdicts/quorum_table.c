@@ -56,7 +56,18 @@ static void forget_all(struct quorum__vantage *vantage, size_t pools)
         seen_fini(&vantage->pools[p]);
     gtm_free(vantage->pools);
     vantage->pools = NULL;
-    vantage->spoken = 0;
+    vantage->spoken = vantage->known = vantage->failing = 0;
+}
+
+/* After forget_all. */
+static void take_all(struct quorum__vantage *vantage, struct quorum__seen *seen, size_t pools)
+{
+    vantage->pools = seen;
+    for (size_t p = 0; p < pools; p++) {
+        vantage->spoken += seen[p].votes != NULL;
+        vantage->known += seen[p].known;
+        vantage->failing += seen[p].failing;
+    }
 }
 
 static void vantage_free(struct quorum__vantage *vantage, size_t pools)
@@ -233,7 +244,10 @@ static int seen_fill(const struct gtm_quorum_table *table, size_t pool, const st
         bool down = slot->health == GTM_HEALTH_DOWN;
         if (t == SIZE_MAX)
             continue;
-        seen->votes[t] = (uint8_t)((slot->health & QUORUM__HEALTH) |
+        bool lost = down && policy_reach_lost(slot->result);
+        seen->known += slot->health != GTM_HEALTH_UNKNOWN;
+        seen->failing += down && !slot->content;
+        seen->votes[t] = (uint8_t)((lost ? QUORUM__LOST : 0) | (slot->health & QUORUM__HEALTH) |
                                    (slot->health != GTM_HEALTH_UNKNOWN ? QUORUM__KNOWN : 0) |
                                    (down && slot->content ? QUORUM__CONTENT : 0) |
                                    (slot->pretended ? QUORUM__PRETENDED : 0));
@@ -266,6 +280,8 @@ static void replace(struct gtm_quorum_table *table, struct quorum__vantage *vant
     bool tell = table->opts.seen && !table->quiet && vantage->here && vantage->fit &&
                 strcmp(vantage->name, table->node) != 0;
     vantage->spoken += (size_t)(now.votes != NULL) - (size_t)(was.votes != NULL);
+    vantage->known += (size_t)now.known - was.known;
+    vantage->failing += (size_t)now.failing - was.failing;
     gtm_invariant(vantage->spoken <= table->intent->pools_count,
                   "a vantage speaks once of each pool");
     *old = now;
@@ -431,9 +447,7 @@ int gtm_quorum_table_intent(struct gtm_quorum_table *table, const struct gtm_int
     size_t old = table->intent ? table->intent->pools_count : 0;
     for (size_t v = 0; v < table->vantages_count; v++) {
         forget_all(table->vantages[v], old);
-        table->vantages[v]->pools = seen[v];
-        for (size_t p = 0; p < intent->pools_count; p++)
-            table->vantages[v]->spoken += seen[v][p].votes != NULL;
+        take_all(table->vantages[v], seen[v], intent->pools_count);
     }
     quorum__pools_free(table->pools, old);
     gtm_free(table->due);

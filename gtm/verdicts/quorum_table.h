@@ -16,9 +16,9 @@
 #include "gtm/base/clock.h"
 #include "gtm/coord/store.h"
 #include "gtm/model/intent.h"
-#include "gtm/model/states.h"
+#include "gtm/model/unreached.h"
 #include "health/health.h"
-#include "policies/quorum.h"
+#include "policies/reach.h"
 
 struct gtm_quorum_table;
 
@@ -100,6 +100,19 @@ void gtm_quorum_table_votes(const struct gtm_quorum_table *table,
                             const struct gtm_quorum_target *target,
                             void (*visit)(void *ctx, const struct gtm_quorum_vote *vote),
                             void *ctx);
+
+/* Paths (quorum_reach.c, policies/reach.h). Visits the addresses of a pool that a fit vantage gets
+ * nothing back from, though they are not agreed to be down: once for each vantage and monitor.
+ * `one` has no cause; wait_ms is policy_reach_wait_ms of that monitor. */
+typedef void gtm_quorum_lost_fn(void *ctx, const struct gtm_unreached *one, uint64_t wait_ms);
+void gtm_quorum_table_each_lost(struct gtm_quorum_table *table, size_t pool,
+                                gtm_quorum_lost_fn *visit, void *ctx);
+/* What the region says of the address. */
+enum policy_reach_word gtm_quorum_table_reach(const struct gtm_quorum_table *table, size_t pool,
+                                              const struct gtm_unreached *one);
+/* Fills in since when and why, by the first of the region's nodes that gets nothing back. */
+void gtm_quorum_table_why_lost(const struct gtm_quorum_table *table, size_t pool,
+                               struct gtm_unreached *one);
 
 /* How often a vote, or a vantage's right to one, has changed since the start. */
 uint64_t gtm_quorum_table_changed(const struct gtm_quorum_table *table);

@@ -13,7 +13,8 @@
 #define QUORUM__CONTENT   4u
 #define QUORUM__KNOWN     8u
 #define QUORUM__PRETENDED 64u
-#define QUORUM__STATE     4 /* shift: enum policy_quorum_state, of a result */
+#define QUORUM__LOST      128u /* of a vote: nothing came back */
+#define QUORUM__STATE     4    /* shift: enum policy_quorum_state, of a result */
 
 struct gtm_timer;
 
@@ -31,6 +32,7 @@ struct quorum__seen {
     size_t downs_count;
     char *texts;
     size_t bytes;
+    uint32_t known, failing; /* votes; of these, down but not by content */
     int64_t at_ms;
 };
 
@@ -41,6 +43,7 @@ struct quorum__vantage {
     bool fit;
     struct quorum__seen *pools; /* by pool of the intent */
     size_t spoken;              /* of these, it says something about */
+    size_t known, failing;      /* of all of them */
 };
 
 /* Targets of a pool are numbered (endpoint × 2 + family) × monitors + monitor. */
@@ -103,6 +106,12 @@ struct gtm_quorum_target quorum__target(const struct gtm_quorum_table *table, si
  * come to, and what each region says. */
 size_t quorum__votes(const struct gtm_quorum_table *table, const struct gtm_quorum_target *target,
                      struct policy_quorum *ret, uint8_t ret_regions[POLICY_VANTAGE_REGIONS_MAX]);
+/* NULL: it does not say that the target is down. */
+const struct quorum__down *quorum__down_of(const struct quorum__seen *seen, size_t target);
+/* Fills table->votes and returns how many. With ret_since_ms also their evidence, and the earliest
+ * that one of them says it is down, 0 = none. */
+size_t quorum__votes_on(const struct gtm_quorum_table *table, size_t pool, size_t target,
+                        int64_t *ret_since_ms);
 /* SIZE_MAX: the intent has no such one. */
 size_t quorum__index(const struct gtm_quorum_table *table, const struct gtm_quorum_target *target);
 

@@ -26,6 +26,7 @@
 #ifndef GTM_VERDICTS_VERDICTS_H
 #define GTM_VERDICTS_VERDICTS_H
 
+#include "gtm/base/problems.h"
 #include "gtm/coord/leader.h"
 #include "gtm/verdicts/ballot.h"
 #include "gtm/verdicts/follower.h"
@@ -85,6 +86,8 @@ uint64_t gtm_verdicts_unanswered_ms(const struct gtm_verdicts *verdicts);
 bool gtm_verdicts_caught_up(const struct gtm_verdicts *verdicts);
 /* The fence of whoever wrote the newest view in the store's copy; 0 = none. */
 int64_t gtm_verdicts_view_fence(const struct gtm_verdicts *verdicts);
+/* Regions that do not reach what the others do. */
+void gtm_verdicts_problems(const struct gtm_verdicts *verdicts, struct gtm_problem_list *list);
 /* For questions that only one of the parts can answer. They live as long as this. */
 const struct gtm_quorum_table *gtm_verdicts_table(const struct gtm_verdicts *verdicts);
 const struct gtm_follower *gtm_verdicts_follower(const struct gtm_verdicts *verdicts);

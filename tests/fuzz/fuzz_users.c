@@ -39,7 +39,8 @@ static void follow(const struct gtm_states *states, const char *text)
                                    .family = GTM_FAMILY_V4,
                                    .alone = asker.steered.alone};
     check(policy_choose(&env, asker.steered.index,
-                        &(struct policy_class){&asker.parts, asker.lists}, &choice) != GTM_ENOMEM);
+                        &(struct policy_class){&asker.parts, asker.lists, asker.steered.place},
+                        &choice) != GTM_ENOMEM);
     for (size_t m = 0; m < choice.members_count; m++)
         check(choice.members[m].pool == 0 && choice.members[m].endpoint < 2);
     policy_choice_fini(&choice);

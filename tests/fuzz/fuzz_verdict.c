@@ -6,7 +6,7 @@
 #include "gtm/model/verdict_doc.h"
 
 #include "gtm/base/mem.h"
-#include "gtm/model/states.h"
+#include "gtm/model/unreached.h"
 
 #include <math.h>
 #include <stdlib.h>
@@ -36,7 +36,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct gtm_error err = {0};
     int rc = gtm_verdict_doc_parse((const char *)data, size, &doc, &err);
     if (rc != GTM_OK) {
-        check(err.code == rc && err.text[0] && !doc.addresses && !doc.weights && !doc.own);
+        check(err.code == rc && err.text[0] && !doc.addresses && !doc.weights && !doc.locals &&
+              !doc.own);
         return 0;
     }
     for (size_t i = 0; i < doc.count; i++) {
@@ -46,6 +47,12 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         check(strlen(a->cause) < GTM_VERDICT_CAUSE && a->recovery_count <= GTM_VERDICT_NUMBERS);
         for (unsigned n = 0; n < a->recovery_count; n++)
             check(isfinite(a->recovery[n]));
+    }
+    check(doc.locals_count <= GTM_UNREACHED_MAX);
+    for (size_t i = 0; i < doc.locals_count; i++) {
+        const struct gtm_verdict_local *l = &doc.locals[i];
+        check(l->region[0] && l->endpoint[0] && l->family < GTM_FAMILY_COUNT && l->since_ms >= 0);
+        check(strlen(l->cause) < GTM_UNREACHED_CAUSE);
     }
     char *first = print(&doc);
     if (first) {

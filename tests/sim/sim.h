@@ -8,12 +8,15 @@
  *   sim_etcd.c    the store                     sim_fault.c  what goes wrong and when
  *   sim_node.c    the store's copy, session, probes, observer   sim_decide.c  role, conductor,
  *   sim_check.c   what must always hold                         follower, answers
+ *   sim_reach.c   local verdicts, by the real policies/reach    sim_story.c  broken paths and
+ *   sim_check_story.c  what must hold in those                  blackouts, in half of the worlds
  */
 #ifndef TESTS_SIM_SIM_H
 #define TESTS_SIM_SIM_H
 
 #include "gtm/base/rand.h"
 #include "gtm/model/verdict.h"
+#include "policies/reach.h"
 #include "policies/role.h"
 
 #include <stdbool.h>
@@ -23,22 +26,24 @@
 enum { REGIONS_MAX = 5, NODES_MAX = 10, PLACES_MAX = 5 };
 enum { KEY_OBS = 0, KEY_NODE = NODES_MAX, KEY_LEADER = 2 * NODES_MAX, KEY_VERDICT = 3 * NODES_MAX };
 enum { KEY_VIEW = KEY_VERDICT + 1, KEYS };
-#define PROBE_MS    500u
-#define CONFIRM_MS  200u
-#define SIM_SLOW_MS 150u  /* one way: a probe's time-out */
-#define SIM_LATE_MS 6000u /* nothing is on its way for longer */
-#define TTL_MS      5000u
-#define STALE_MS    3000u /* as store_etcd.h */
-#define TICK_MS     50u
-#define REQUEST_MS  1200u /* then a request is given up, though it may have been done */
-#define MUTE_MS     5000u /* as store_etcd_writes.c */
-#define ELECTION_MS 1000u /* of etcd, to twice that */
-#define DETECT_MS   1200u /* a probe, its confirmation, and the way into the store */
-#define FAULTS_FROM 6000u
-#define HEAL_MS     36000u
-#define AGREE_MS    (TTL_MS + 500u) /* a leader that is dead by then leads on until its lease ends */
-#define LATE_MS     (POLICY_LEADERLESS_MS + 1000u) /* more, after a write of before the healing */
-#define END_MS      52000u
+#define PROBE_MS      500u
+#define CONFIRM_MS    200u
+#define SIM_SLOW_MS   150u  /* one way: a probe's time-out */
+#define SIM_LATE_MS   6000u /* nothing is on its way for longer */
+#define TTL_MS        5000u
+#define STALE_MS      3000u /* as store_etcd.h */
+#define TICK_MS       50u
+#define REQUEST_MS    1200u /* then a request is given up, though it may have been done */
+#define MUTE_MS       5000u /* as store_etcd_writes.c */
+#define ELECTION_MS   1000u /* of etcd, to twice that */
+#define DETECT_MS     1200u /* a probe, its confirmation, and the way into the store */
+#define FAULTS_FROM   6000u
+#define HEAL_MS       36000u
+#define AGREE_MS      (TTL_MS + 500u) /* a leader that is dead by then leads on until its lease ends */
+#define LATE_MS       (POLICY_LEADERLESS_MS + 1000u) /* more, after a write of before the healing */
+#define END_MS        52000u
+#define STORY_MS      12000u /* more, until local verdicts are over */
+#define REACH_WAIT_MS (PROBE_MS + SIM_SLOW_MS + POLICY_REACH_GRACE_MS)
 
 /* Breaks the wiring in one place; the checks must see it. */
 enum sim_mutant {
@@ -57,6 +62,18 @@ enum sim_mutant {
     SIM_OLD_WORDS,         /* who cannot write keeps its session, and with it what it wrote */
     SIM_LATE_PUT,     /* observations are written without comparing: late ones undo newer ones */
     SIM_LAST_REMOVED, /* an isolated node removes the last one, too */
+    SIM_NO_LOCAL_VERDICT,   /* what a region cannot reach stays in its answers */
+    SIM_LOCAL_AT_ONCE,      /* the first vantage that sees a death makes a local verdict */
+    SIM_BACK_AT_ONCE,       /* a path that flaps is followed */
+    SIM_ONE_NODE_ENOUGH,    /* of a region whose nodes disagree */
+    SIM_REFUSAL_COUNTS,     /* as a failure of the path */
+    SIM_TROUBLE_BELIEVED,   /* a vantage that sees nearly everything down */
+    SIM_LOCAL_LAST_REMOVED, /* a local verdict takes the last one, too */
+    SIM_LOCAL_BRINGS_BACK,  /* … or then prefers what is reached to what is up */
+    SIM_LOCAL_FORGOTTEN,    /* a new leader begins without local verdicts */
+    SIM_SILENCE_LIFTS,      /* a local verdict ends with its vantage's session */
+    SIM_COPY_FORGOTTEN,     /* a node starts without the copy that it saved */
+    SIM_GIVES_UP,           /* a node that starts before etcd asks for no session again */
     SIM_MUTANTS
 };
 extern const char *const sim_mutant_words[SIM_MUTANTS];
@@ -67,8 +84,10 @@ struct sim_value {
     char *text;
     /* what it says, parsed once by the real codecs */
     uint8_t health[PLACES_MAX];
-    int64_t rev, fence; /* of a view or a verdict */
-    bool fit;           /* of a node */
+    uint8_t lost; /* of observations: bits of the endpoints from which nothing came back */
+    uint8_t out[REGIONS_MAX]; /* of a verdict: … that are out for a region's users */
+    int64_t rev, fence;       /* of a view or a verdict */
+    bool fit;                 /* of a node */
 };
 struct sim_kv {
     struct sim_value *value; /* NULL: absent */
@@ -126,6 +145,9 @@ struct sim_request {
     int64_t rev;
 };
 
+/* From a node to an endpoint, whatever the links between regions do. */
+enum sim_way { SIM_WAY_OPEN = 0, SIM_WAY_LOST, SIM_WAY_REFUSED };
+
 struct sim_node {
     bool exists, running, broken, witness;
     bool barred;    /* etcd takes no writes from this one */
@@ -135,6 +157,7 @@ struct sim_node {
     int64_t wall_step_ms;
     /* what it sees */
     uint8_t seen[PLACES_MAX], streak[PLACES_MAX];
+    uint8_t lost; /* bits of those that are down since nothing came back */
     bool fit;
     /* the store's copy, and the saved one */
     struct sim_kv copy[KEYS], saved[KEYS];
@@ -158,9 +181,12 @@ struct sim_node {
     int64_t merge_rev;   /* of the view in the store when merging began */
     int64_t began_fence; /* its first view as this leader is written */
     int64_t wait_rev;    /* decides again when the copy has this */
+    bool weighs;         /* it leads or merges, and has these: */
+    struct policy_reach paths[REGIONS_MAX][PLACES_MAX];
     /* in force */
     int64_t view;
     uint8_t verdict[PLACES_MAX];
+    uint8_t out[REGIONS_MAX];
 };
 
 struct sim_world {
@@ -173,6 +199,12 @@ struct sim_world {
     bool down_link[REGIONS_MAX][REGIONS_MAX];
     unsigned delay[REGIONS_MAX][REGIONS_MAX];
     bool alive[PLACES_MAX], region_dead[REGIONS_MAX];
+    bool story;       /* local verdicts are on, and paths break or the power goes */
+    bool quiet;       /* … and nothing else goes wrong */
+    bool dark;        /* in a blackout */
+    bool deaths_hang; /* what is dead does not refuse */
+    uint8_t way[NODES_MAX][PLACES_MAX]; /* enum sim_way */
+    uint64_t end_ms;
     struct sim_etcd etcd;
     struct sim_node nodes[NODES_MAX];
     uint64_t events;
@@ -181,8 +213,9 @@ struct sim_world {
     char failure[256]; /* the first thing that must never be */
     uint64_t calm_ms;  /* since when links and processes are as they are, but for deaths */
     uint64_t views, merges, isolations, elections, resyncs; /* that something happened at all */
-    uint64_t alone;    /* a node took something out though etcd was heard */
-    uint64_t worst_ms; /* that users were sent to what is dead, while etcd worked */
+    uint64_t locals, blackouts; /* local verdicts in the store; blackouts that were judged */
+    uint64_t alone;             /* a node took something out though etcd was heard */
+    uint64_t worst_ms;          /* that users were sent to what is dead, while etcd worked */
 };
 extern struct sim_world sim;
 
@@ -232,6 +265,26 @@ void sim_votes_of(const struct sim_kv *kv, const uint8_t before[PLACES_MAX],
                   uint8_t ret[PLACES_MAX]);
 /* Bits of the endpoints that it would answer with. */
 unsigned sim_answer(int node);
+
+/* --- sim_reach.c --- */
+/* Who leads or merges: looks at the paths, and says what is out. */
+void sim_reach_weigh(int node, const uint8_t health[PLACES_MAX], uint8_t ret_out[REGIONS_MAX]);
+/* As sim_answer, for the users of a region. */
+unsigned sim_answer_at(int node, unsigned region);
+
+/* --- sim_story.c --- */
+/* Decides what kind of world it is, too. */
+void sim_story_begin(uint64_t seed);
+
+/* --- sim_check_story.c --- */
+void sim_check_story_begin(void);
+void sim_check_story_node(int node);
+void sim_check_story_tick(void);
+/* A node that leads or merges takes e out for the users of a region. */
+void sim_check_taken_out(int node, unsigned region, unsigned e);
+/* The power is about to go; it is back, and all start within a second. */
+void sim_check_dark(void);
+void sim_check_light(void);
 
 /* --- sim_fault.c --- */
 void sim_fault_begin(uint64_t seed);

@@ -29,6 +29,7 @@ static struct {
 void sim_check_begin(void)
 {
     memset(&seen, 0, sizeof(seen));
+    sim_check_story_begin();
 }
 
 void sim_check_start(int n)
@@ -77,6 +78,8 @@ void sim_check_node(int n)
             seen.dead_ms[e] + DETECT_MS + POLICY_ANSWERED_MS < sim.now)
             sim_fail("node %d gets a verdict and sends users back to e%u, which is dead", n, e);
     }
+    if (sim.story)
+        sim_check_story_node(n);
     if (answer != seen.answer[n])
         sim_trace("node %d: answers %u (view %lld)", n, answer, (long long)node->view);
     seen.answer[n] = answer;
@@ -239,7 +242,7 @@ static enum knows_by knows(int n, unsigned e)
     for (unsigned p = 0; p < sim.places; p++) {
         bool good = sim.alive[p] && node->verdict[p] != GTM_HEALTH_DOWN;
         others += good;
-        near += good && quick(node->region, (int)p);
+        near += good && quick(node->region, (int)p) && sim.way[n][p] == SIM_WAY_OPEN;
     }
     if (joined && voting * 2 > sim.regions)
         return others > 0 ? BY_QUORUM : NO_MATTER;
@@ -359,6 +362,8 @@ void sim_check_tick(void)
     if (!seen.agreed && sim.now >= later(later(HEAL_MS, seen.store_ms) + AGREE_MS,
                                          sim.late_ms ? sim.late_ms + LATE_MS : 0))
         check_agreement();
-    if (sim.now + TICK_MS >= END_MS)
+    if (sim.story)
+        sim_check_story_tick();
+    if (sim.now + TICK_MS >= sim.end_ms)
         check_end();
 }

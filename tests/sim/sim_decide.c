@@ -147,13 +147,31 @@ static void take_role(struct sim_node *node, int n)
 
 /* --- the leader --- */
 
-static struct sim_value *document(const struct sim_node *node, int n, int64_t rev, int64_t fence,
-                                  const uint8_t health[PLACES_MAX])
+static const char *const names[PLACES_MAX] = {"e0", "e1", "e2", "e3", "e4"};
+
+static size_t list_locals(const uint8_t out[REGIONS_MAX], struct gtm_verdict_local *ret)
 {
-    static const char *const names[PLACES_MAX] = {"e0", "e1", "e2", "e3", "e4"};
+    static const char *const regions[REGIONS_MAX] = {"r0", "r1", "r2", "r3", "r4"};
+    size_t count = 0;
+    for (unsigned r = 0; r < sim.regions; r++)
+        for (unsigned e = 0; e < sim.places; e++)
+            if (out[r] >> e & 1)
+                ret[count++] = (struct gtm_verdict_local){
+                    .region = regions[r], .endpoint = names[e], .cause = "timeout"};
+    return count;
+}
+
+static struct sim_value *document(const struct sim_node *node, int n, int64_t rev, int64_t fence,
+                                  const uint8_t health[PLACES_MAX], const uint8_t out[REGIONS_MAX])
+{
+    struct gtm_verdict_local locals[REGIONS_MAX * PLACES_MAX];
     struct gtm_verdict_address addresses[PLACES_MAX];
-    struct gtm_verdict_doc doc = {
-        .rev = rev, .fence = fence, .addresses = addresses, .count = sim.places};
+    struct gtm_verdict_doc doc = {.rev = rev,
+                                  .fence = fence,
+                                  .addresses = addresses,
+                                  .count = sim.places,
+                                  .locals = locals,
+                                  .locals_count = list_locals(out, locals)};
     struct gtm_verdict_doc again;
     struct gtm_buf buf = {0};
     struct gtm_error err;
@@ -172,6 +190,9 @@ static struct sim_value *document(const struct sim_node *node, int n, int64_t re
         abort();
     for (size_t i = 0; i < again.count; i++)
         value->health[again.addresses[i].endpoint[1] - '0'] = again.addresses[i].health;
+    for (size_t i = 0; i < again.locals_count; i++)
+        value->out[again.locals[i].region[1] - '0'] |=
+            (uint8_t)(1u << (again.locals[i].endpoint[1] - '0'));
     value->rev = again.rev;
     value->fence = again.fence;
     gtm_verdict_doc_fini(&again);
@@ -190,15 +211,18 @@ static void on_written(int n, struct sim_request *request, bool answered)
 
 static void conduct(struct sim_node *node, int n)
 {
-    uint8_t health[PLACES_MAX] = {0};
+    uint8_t health[PLACES_MAX] = {0}, out[REGIONS_MAX];
     int64_t fence = node->copy[KEY_LEADER + n].create;
     const struct sim_value *view = node->copy[KEY_VIEW].value;
+    const struct sim_value *verdict = node->copy[KEY_VERDICT].value;
     if (node->deciding || node->copy_rev < node->wait_rev)
         return;
     /* from what is in force: what was merged with a quorum stays, though the quorum is gone */
     sim_votes_of(node->copy, sim.mutant == SIM_MERGE_FORGOTTEN ? stored(node) : node->verdict,
                  health);
-    if (node->began_fence == fence && same(health, stored(node)))
+    sim_reach_weigh(n, health, out);
+    if (node->began_fence == fence && same(health, stored(node)) &&
+        (!verdict || memcmp(out, verdict->out, sizeof(out)) == 0))
         return;
     sim_check_decision(n, node->verdict, health);
     struct sim_request *request = sim_request_new(n, SIM_WANT_TXN, on_written);
@@ -208,7 +232,7 @@ static void conduct(struct sim_node *node, int n)
     next->fence = fence;
     request->puts[0] = (struct sim_put){.key = KEY_VIEW, .value = next};
     request->puts[1] =
-        (struct sim_put){.key = KEY_VERDICT, .value = document(node, n, rev, fence, health)};
+        (struct sim_put){.key = KEY_VERDICT, .value = document(node, n, rev, fence, health, out)};
     request->puts_count = 2;
     if (sim.mutant != SIM_NO_GUARD) {
         request->guard_key[0] = KEY_LEADER + n;
@@ -260,8 +284,10 @@ static void put_in_force(struct sim_node *node)
         sim_votes_of(node->copy, node->verdict, merged);
         sim_check_decision((int)(node - sim.nodes), node->verdict, merged);
         memcpy(node->verdict, merged, sizeof(merged));
+        sim_reach_weigh((int)(node - sim.nodes), merged, node->out);
     } else if (verdict && (verdict->rev >= node->view || sim.mutant == SIM_OLDER_VIEW)) {
         memcpy(node->verdict, verdict->health, sizeof(node->verdict));
+        memcpy(node->out, verdict->out, sizeof(node->out));
         node->view = verdict->rev;
     }
 }
@@ -273,6 +299,8 @@ void sim_decide(int n)
     put_in_force(node);
     if (node->mode == POLICY_ROLE_LEAD)
         conduct(node, n);
+    else if (!node->merging || !node->fresh)
+        node->weighs = false;
     sim_check_node(n);
 }
 

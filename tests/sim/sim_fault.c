@@ -323,7 +323,8 @@ static void heal(int a, int64_t b, void *p)
 
 void sim_fault_begin(uint64_t seed)
 {
-    sim_at(FAULTS_FROM, next, 0, 0, NULL);
+    if (!sim.quiet)
+        sim_at(FAULTS_FROM, next, 0, 0, NULL);
     sim_at(HEAL_MS, heal, 0, 0, NULL);
     plan_silence(seed);
 }

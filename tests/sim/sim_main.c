@@ -14,14 +14,38 @@
 #include <time.h>
 
 const char *const sim_mutant_words[SIM_MUTANTS] = {
-    "sound",      "no-guard",        "fitness-ignored",  "minority-counts",
-    "older-view", "empty-answer",    "waits-for-leader", "no-local-removal",
-    "no-resync",  "silence-ignored", "merge-forgotten",  "waits-for-verdict",
-    "old-words",  "late-put",        "last-removed",
+    "sound",
+    "no-guard",
+    "fitness-ignored",
+    "minority-counts",
+    "older-view",
+    "empty-answer",
+    "waits-for-leader",
+    "no-local-removal",
+    "no-resync",
+    "silence-ignored",
+    "merge-forgotten",
+    "waits-for-verdict",
+    "old-words",
+    "late-put",
+    "last-removed",
+    "no-local-verdict",
+    "local-at-once",
+    "back-at-once",
+    "one-node-enough",
+    "refusal-counts",
+    "trouble-believed",
+    "local-last-removed",
+    "local-brings-back",
+    "local-forgotten",
+    "silence-lifts",
+    "copy-forgotten",
+    "gives-up",
 };
 
 struct totals {
-    uint64_t events, views, merges, isolations, alone, elections, resyncs, worst_ms;
+    uint64_t events, views, merges, isolations, alone, elections, resyncs, worst_ms, locals,
+        blackouts;
 };
 
 /* The first thing that was wrong, or NULL; valid until the next run. */
@@ -35,6 +59,8 @@ static const char *run(uint64_t seed, enum sim_mutant mutant, bool trace, struct
     totals->merges += sim.merges;
     totals->isolations += sim.isolations;
     totals->alone += sim.alone;
+    totals->locals += sim.locals;
+    totals->blackouts += sim.blackouts;
     totals->elections += sim.elections;
     totals->resyncs += sim.resyncs;
     if (sim.worst_ms > totals->worst_ms)
@@ -63,15 +89,18 @@ static int sound(uint64_t from, uint64_t seeds)
             return replay(seed, SIM_SOUND);
     }
     printf("%llu seeds, %llu events, %llu views, %llu merges, %llu isolations, %llu times alone "
-           "with what is seen, %llu elections of etcd, %llu resyncs, %llu ms to the dead at worst, "
+           "with what is seen, %llu elections of etcd, %llu resyncs, %llu local verdicts, %llu "
+           "blackouts, %llu ms to the dead at worst, "
            "in %.1f s\n",
            (unsigned long long)seeds, (unsigned long long)t.events, (unsigned long long)t.views,
            (unsigned long long)t.merges, (unsigned long long)t.isolations,
            (unsigned long long)t.alone, (unsigned long long)t.elections,
-           (unsigned long long)t.resyncs, (unsigned long long)t.worst_ms,
+           (unsigned long long)t.resyncs, (unsigned long long)t.locals,
+           (unsigned long long)t.blackouts, (unsigned long long)t.worst_ms,
            (double)(clock() - begin) / CLOCKS_PER_SEC);
     /* what never happened was not tested */
-    bool all = t.merges && t.isolations && t.alone && t.elections && t.resyncs;
+    bool all =
+        t.merges && t.isolations && t.alone && t.elections && t.resyncs && t.locals && t.blackouts;
     if (seeds >= 100 && !all)
         puts("but something in that row never happened");
     return seeds >= 100 && !all;

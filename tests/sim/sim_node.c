@@ -170,6 +170,8 @@ static void on_session(int n, struct sim_request *request, bool answered)
         node->keep_ms = sim.now + TTL_MS / 3;
     } else if (answered && request->refused) {
         node->keep_ms = sim.now + 500; /* no session for now */
+    } else if (!answered && !node->lease && sim.mutant == SIM_GIVES_UP && sim.quiet) {
+        node->keep_ms = sim.now + 60000;
     } else if (answered) {
         sim_trace("node %d: its session is gone", n);
         node->lease = 0;
@@ -225,17 +227,23 @@ static void stand(struct sim_node *node, int n)
 
 /* --- probes --- */
 
-static bool answers(const struct sim_node *node, int place)
+static enum sim_way way_to(const struct sim_node *node, int place)
 {
     bool near = node->region == place || (sim.delay[node->region][place] < SIM_SLOW_MS &&
                                           sim.delay[place][node->region] < SIM_SLOW_MS);
-    return sim.alive[place] && !node->broken && near && sim_both(node->region, place);
+    enum sim_way way = sim.way[node - sim.nodes][place];
+    if (node->broken || !near || !sim_both(node->region, place))
+        return SIM_WAY_LOST;
+    if (way != SIM_WAY_OPEN || sim.alive[place])
+        return way;
+    return sim.deaths_hang ? SIM_WAY_LOST : SIM_WAY_REFUSED;
 }
 
 /* As health/ damps: fall 2, rise 3. Returns whether a confirmation is wanted. */
 static bool probe_one(struct sim_node *node, int place)
 {
-    bool ok = answers(node, place), down = node->seen[place] == GTM_HEALTH_DOWN;
+    enum sim_way way = way_to(node, place);
+    bool ok = way == SIM_WAY_OPEN, down = node->seen[place] == GTM_HEALTH_DOWN;
     uint8_t before = node->seen[place];
     if (before == GTM_HEALTH_UNKNOWN && ok) {
         node->seen[place] = GTM_HEALTH_UP;
@@ -244,6 +252,9 @@ static bool probe_one(struct sim_node *node, int place)
     } else if (++node->streak[place] >= (down ? 3 : 2)) {
         node->seen[place] = down ? GTM_HEALTH_UP : GTM_HEALTH_DOWN;
         node->streak[place] = 0;
+        /* what decided is told, and stands while it is down */
+        node->lost =
+            (uint8_t)((node->lost & ~(1u << place)) | (unsigned)(way == SIM_WAY_LOST) << place);
     }
     node->dirty |= node->seen[place] != before;
     return node->streak[place] > 0 && !down;
@@ -306,15 +317,18 @@ static struct sim_value *packed(const struct sim_node *node)
                                          .monitor = "web",
                                          .health = node->seen[e],
                                          .since_ms = obs.at_ms,
-                                         .result = "timeout",
+                                         .result = node->lost >> e & 1 ? "timeout" : "refused",
                                          .evidence = "nothing came within 250 ms"};
     if (gtm_obs_print(&obs, &buf) != GTM_OK)
         abort();
     struct sim_value *value = sim_value_new(gtm_buf_take(&buf));
     if (gtm_obs_parse(value->text, strlen(value->text), &again, &err) != GTM_OK)
         abort();
-    for (size_t i = 0; i < again.count; i++)
-        value->health[again.slots[i].endpoint[1] - '0'] = again.slots[i].health;
+    for (size_t i = 0; i < again.count; i++) {
+        int e = again.slots[i].endpoint[1] - '0';
+        value->health[e] = again.slots[i].health;
+        value->lost |= (uint8_t)(policy_reach_lost(again.slots[i].result) << e);
+    }
     gtm_obs_fini(&again);
     return value;
 }
@@ -394,6 +408,10 @@ void sim_node_start(int n)
     fresh.epoch = node->epoch + 1;
     fresh.running = true;
     fresh.away_ms = sim.now;
+    if (sim.mutant == SIM_COPY_FORGOTTEN) {
+        clear(node->saved);
+        node->saved_rev = 0;
+    }
     memcpy(fresh.saved, node->saved, sizeof(fresh.saved));
     fresh.saved_rev = fresh.copy_rev = node->saved_rev;
     fresh.save_ms = sim.now + 2000;

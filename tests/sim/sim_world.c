@@ -154,13 +154,14 @@ void sim_begin(uint64_t seed, enum sim_mutant mutant, bool trace)
     sim_check_begin();
     for (unsigned n = 0; n < sim.nodes_count; n++)
         sim_node_begin((int)n);
+    sim_story_begin(seed);
     sim_fault_begin(seed);
     sim_at(TICK_MS, world_tick, 0, 0, NULL);
 }
 
 void sim_run(void)
 {
-    while (heap_count > 0 && heap[0].at <= END_MS && !sim.failure[0]) {
+    while (heap_count > 0 && heap[0].at <= sim.end_ms && !sim.failure[0]) {
         struct event e = take();
         sim.now = e.at;
         e.call(e.a, e.b, e.p);

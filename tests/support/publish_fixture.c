@@ -106,7 +106,7 @@ static struct gtm_intent *small_intent(const char *zone_path)
     return in;
 }
 
-static void take_view(void *ctx, struct dns_view *view)
+void publish_take_view(void *ctx, struct dns_view *view)
 {
     struct fixture *f = ctx;
     dns_view_unref(f->view);
@@ -137,7 +137,7 @@ int publish_setup(void **state)
     assert_int_equal(gtm_touched_init(&f->touched, f->in->pools_count), 0);
     f->compiled = publish_compile(f, NULL);
     assert_non_null(f->compiled);
-    f->pub = gtm_publisher_new(take_view, f);
+    f->pub = gtm_publisher_new(publish_take_view, f);
     assert_int_equal(gtm_publisher_install(f->pub, f->compiled, f->states, &err), 0);
     *state = f;
     return 0;

@@ -14,6 +14,7 @@ regions:
 health:
   vantages: [us-east, eu-west, ap-south]
   quorum: majority
+  local_verdicts: true     # what only one region does not reach is taken out for that region's users
   canaries: [{address: 9.9.9.9, port: 53}, {address: 1.1.1.1, port: 53}, {address: 8.8.8.8, port: 53}]
 
 monitors:

@@ -12,6 +12,7 @@ regions:
 health:
   vantages: [us-east, eu-west, frankfurt]
   quorum: majority
+  local_verdicts: true     # what only one region does not reach is taken out for that region's users
 
 monitors:
   - {name: web, kind: http, port: 80, path: /healthz, interval: 1s, timeout: 800ms}

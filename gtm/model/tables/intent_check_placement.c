@@ -107,12 +107,26 @@ static long decisive(const struct places *vantages, unsigned count)
     return -1;
 }
 
+static void check_local_verdicts(struct gtm_parse *p, const struct gtm_intent *intent,
+                                 const struct gtm_yaml_node *key)
+{
+    if (!key || !intent->local_verdicts ||
+        (intent->quorum != GTM_QUORUM_ANY && intent->vantages_count > 1))
+        return;
+    gtm_parse_warn_at(p, (struct gtm_srcpos){key->key_line, key->key_col},
+                      "with %s, what one region does not reach is down for everybody, so "
+                      "'local_verdicts' changes nothing: %s",
+                      intent->quorum == GTM_QUORUM_ANY ? "'quorum: any'" : "one vantage",
+                      intent->quorum == GTM_QUORUM_ANY ? "use 'quorum: majority'" : "add vantages");
+}
+
 static void check_vantages(struct gtm_parse *p, const struct gtm_intent *intent,
                            const struct gtm_yaml_node *health)
 {
     const struct gtm_yaml_node *list = gtm_yaml_get(health, "vantages");
     unsigned count = (unsigned)intent->vantages_count;
     struct places vantages = {.intent = intent};
+    check_local_verdicts(p, intent, gtm_yaml_get(health, "local_verdicts"));
     /* one region has nobody to fail over to; who wrote no list may well be alone */
     if (!list || serving(intent) < 2)
         return;

@@ -129,6 +129,11 @@ static const struct gtm_field health_fields[] = {
      GTM_AT(struct gtm_intent, quorum),
      GTM_WORDS(quorum_words),
      .def = "majority"},
+    {.key = "local_verdicts",
+     .doc = "true: what the others reach and one vantage region does not is taken out for that "
+            "region's users, while something else is left for them; default: false",
+     .type = GTM_T_BOOL,
+     GTM_AT(struct gtm_intent, local_verdicts)},
     {.key = "canaries",
      .doc =
          "TCP connects that tell a vantage whether its own network works: without an answer from "

@@ -127,6 +127,47 @@ def in_cluster(options, scratch, shape):
         return pauses.found
 
 
+def cut_off(options, scratch, shape):
+    """One vantage does not reach a third of the endpoints."""
+    text = storm.intent(*shape).replace("health: {", "health: {local_verdicts: true, ").replace("port: 80", "port: 80, interval: 1s")
+    third = -(-shape[0] * shape[1] // 3)
+    with storm.world(options, scratch, *shape) as (c, vantages), contextlib.closing(Pauses(c.nodes)) as pauses:
+        def wait_for_local(count):
+            for node in c.nodes:
+                common.wait_for(lambda n=node: sum(int(p["detail"].split()[4]) for p in n.get("/problems").items
+                                                   if p["name"] == "OutOfReach") == count,
+                                f"{count} local verdicts", storm.LONGEST_S, 0.5)
+
+        def mib():
+            return max(common.status_kb(n.process.pid, "VmRSS") for n in c.nodes) / 1024
+
+        step_back([vantages.popen.pid, *(m.process.pid for m in c.etcd.members)])
+        storm.apply(c, text)
+        vantages.phase("up", vantages.pools, 0.0)
+        wait_for_regions(c.nodes, "up")
+        common.wait_for(pauses.calm, "the nodes are calm", storm.LONGEST_S)
+        before = mib()
+        with pauses.during("a third is out of reach"):
+            began = vantages.phase("down", vantages.pools, 0.0, lost=3)["began"]
+            wait_for_local(third)
+            common.say(f"  {third:,} local verdicts everywhere after {time.monotonic() - began:.1f} s; {before:.0f} → {mib():.0f} MiB")
+        with pauses.during("everything is read"):
+            read_all(c.nodes[0])
+        with pauses.during("drains and shifts"):
+            give_orders(c.nodes[0])
+        with pauses.during("every pool changes"):
+            storm.apply(c, text.replace("flap: {half_life: 0s}", "flap: {half_life: 1s}"))
+        with pauses.during("another node leads"):
+            leader = c.wait_leader()
+            ctl(leader, "leader", "resign", "--yes")
+            common.wait_for(lambda: c.leader() not in (None, leader), "the other one leads", every_s=0.2)
+            wait_for_local(third)
+        with pauses.during("all come back"):
+            vantages.phase("up", vantages.pools, 0.0, lost=3)
+            wait_for_local(0)
+        return pauses.found
+
+
 def unheard(scratch, shape):
     """An intent whose endpoints are to send heartbeats."""
     token = scratch / "token"
@@ -173,7 +214,9 @@ def standalone(options, scratch, shape):
 def run(options, report, scratch, net):
     columns = {}
     for shape in SHAPES[:1] if options.quick else SHAPES:
-        for kind, measure in (("cluster", in_cluster), ("checking leader", checking), ("standalone", standalone)):
+        for kind, measure in (("cluster", in_cluster), ("cut-off", cut_off), ("checking leader", checking), ("standalone", standalone)):
+            if "cut-off" in (options.scenario or ()) and kind != "cut-off":
+                continue
             title = f"{kind}, {shape[0]:,} × {shape[1]:,}"
             common.say(title)
             columns[title] = measure(options, scratch, shape)

@@ -68,11 +68,11 @@ class Vantages:
         self.popen.wait()
         self.log.close()
 
-    def phase(self, health, pools, spread_s, content=False):
+    def phase(self, health, pools, spread_s, content=False, lost=0):
         """What telling it took, once all vantages have."""
         self.phases += 1
         self.popen.stdin.write(json.dumps({"health": health, "pools": pools, "spread_s": spread_s,
-                                           "seed": self.phases, "content": content}) + "\n")
+                                           "seed": self.phases, "content": content, "lost": lost}) + "\n")
         self.popen.stdin.flush()
         ready, _, _ = select.select([self.popen.stdout], [], [], LONGEST_S)
         line = self.popen.stdout.readline() if ready else ""

@@ -6,7 +6,8 @@ them, but no probes. A program of its own, so that it does not slow down what me
     vantages.py CONFIG     JSON: {"members":[ADDRESS],"port":N,"regions":[R],"pools":[P],"endpoints":N,"monitor":M}
 
 A line of JSON on standard input begins a phase: {"health":"down"|"up","pools":[P],"spread_s":S,"seed":N}, with
-"content":true for failures of content. When every vantage has told all of it, a line with what it took comes back.
+"content":true for failures of content; "lost":N for time-outs of every N-th endpoint that only the first vantage sees.
+When every vantage has told all of it, a line with what it took comes back.
 The end of the input ends the program and its leases.
 
 The rules are those of gtm/verdicts/observer.c: what changes within 2 ms goes together, whole pools in the intent's order,
@@ -80,6 +81,9 @@ class Phase:
     def __init__(self, order, endpoints):
         self.health, self.pools = order["health"], set(order["pools"])
         self.why, self.kind = ('"status","got 503"', ',"content"') if order.get("content") else ('"refused","connection refused"', "")
+        self.lost = order.get("lost", 0)
+        if self.lost:
+            self.why = '"timeout","no connection within 1000 ms"'
         draw = random.Random(order["seed"])
         self.moments = {}  # pool → when each of its endpoints changes, seconds after the start
         for pool in order["pools"]:
@@ -97,7 +101,7 @@ class Vantage(threading.Thread):
     def __init__(self, config, index):
         super().__init__(daemon=True)
         self.config, self.region = config, config["regions"][index]
-        self.name = "vantage-" + self.region
+        self.name, self.first = "vantage-" + self.region, index == 0
         first = index % len(config["members"])
         members = config["members"][first:] + config["members"][:first]
         self.gateway = Gateway(members, config["port"], 10.0)
@@ -158,7 +162,7 @@ class Vantage(threading.Thread):
         self.figures = {"objects": 0, "commits": 0, "bytes": 0, "failures": 0, "slowest_s": 0.0, "over_1s": 0,
                         "told_s": 0.0}
         self.slowest_keep_alive_s = 0.0
-        self.told = dict.fromkeys(phase.pools, 0)
+        self.told = dict.fromkeys(phase.pools, self.endpoints if phase.lost and not self.first else 0)
         self.done.clear()
         self.phase = phase
         self.wake.set()
@@ -171,7 +175,7 @@ class Vantage(threading.Thread):
                 if moment <= now - phase.began:
                     if phase.health == "up":
                         down.pop(i, None)
-                    else:
+                    elif not phase.lost or (self.first and (int(pool[5:]) * self.endpoints + i) % phase.lost == 0):
                         down.setdefault(i, phase.began_ms + int(moment * 1000))
         self.seq += 1
         seen = lists(self.endpoints, tuple(down.items()), phase and phase.why, phase and phase.kind)

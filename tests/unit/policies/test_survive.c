@@ -322,7 +322,8 @@ static void answers_do_what_the_table_says(void **state)
             double demand = service->sites[a % 4].demand * askers[a].per_s /
                             (askers[a].per_s + askers[(a + 4) % 8].per_s);
             assert_int_equal(
-                policy_choose(&env, 0, &(struct policy_class){&parts, &lists[a]}, &choice), GTM_OK);
+                policy_choose(&env, 0, &(struct policy_class){&parts, &lists[a], 0}, &choice),
+                GTM_OK);
             for (size_t o = 0; o < choice.options_count; o++)
                 load[choice.members[choice.options[o].first].endpoint] +=
                     demand * choice.options[o].share;

@@ -71,9 +71,28 @@ static void fates_that_an_older_node_cannot_read(void **state)
     gtm_intent_unref(base);
 }
 
+static void older_nodes_refuse_the_key_of_local_verdicts(void **state)
+{
+    static const char *const texts[] = {"{}", "{local_verdicts: false}", "{local_verdicts: true}"};
+    struct gtm_intent *base = with_rule("kind: answers_left, min: 1");
+    for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++) {
+        struct gtm_diags diags = {0};
+        char text[200];
+        snprintf(text, sizeof(text), "regions: [{name: eu, location: [53, -6]}]\nhealth: %s\n",
+                 texts[i]);
+        struct gtm_intent *next = gtm_intent_parse("cluster.yaml", text, strlen(text), &diags);
+        assert_int_equal(gtm_begun_beyond_older(base, next, GTM_BEGUN_FAIL_SMALL) != NULL, i > 0);
+        gtm_diags_fini(&diags);
+        gtm_intent_unref(next);
+    }
+    gtm_intent_unref(base);
+}
+
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(fates_that_an_older_node_cannot_read),
-                                       cmocka_unit_test(rules_that_an_older_node_cannot_read)};
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(fates_that_an_older_node_cannot_read),
+        cmocka_unit_test(older_nodes_refuse_the_key_of_local_verdicts),
+        cmocka_unit_test(rules_that_an_older_node_cannot_read)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

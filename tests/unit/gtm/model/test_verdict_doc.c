@@ -7,7 +7,7 @@
 
 #include "gtm/base/mem.h"
 #include "gtm/base/rand.h"
-#include "gtm/model/states.h"
+#include "gtm/model/unreached.h"
 #include "policies/quorum.h"
 
 // clang-format off
@@ -456,10 +456,52 @@ static void test_a_long_run_of_one_cause_is_said_once(void **state)
     gtm_verdict_doc_fini(&back);
 }
 
+#define WITH_LOCAL(list) \
+    "{\"v\":1,\"rev\":9,\"intent\":4,\"at\":1,\"by\":\"n\",\"fence\":7,\"e\":{},\"local\":" list "}"
+
+static void test_local_verdicts(void **state)
+{
+    static const char text[] =
+        WITH_LOCAL("[[\"eu\",\"a\",\"4\",5,\"timeout\"],[\"eu\",\"b\",\"6\",6]]");
+    static const char *const wrong[] = {WITH_LOCAL("{}"),
+                                        WITH_LOCAL("[[]]"),
+                                        WITH_LOCAL("[7]"),
+                                        WITH_LOCAL("[[\"eu\",\"a\",\"5\",5]]"),
+                                        WITH_LOCAL("[[\"eu\",\"\",\"4\",5]]"),
+                                        WITH_LOCAL("[[\"eu\",\"a\",\"4\",-1]]"),
+                                        WITH_LOCAL("[[\"eu\",\"a\",\"4\",5,6]]")};
+    struct gtm_verdict_doc doc;
+    struct gtm_error err;
+    assert_int_equal(parse(text, &doc, &err), GTM_OK);
+    assert_true(doc.locals_count == 2 && doc.locals[1].family == GTM_FAMILY_V6);
+    assert_string_equal(doc.locals[1].cause, "timeout");
+    char *again = print(&doc);
+    assert_string_equal(again, text);
+    gtm_free(again);
+    gtm_verdict_doc_fini(&doc);
+    for (size_t i = 0; i < sizeof(wrong) / sizeof(*wrong); i++)
+        assert_int_equal(parse(wrong[i], &doc, &err), GTM_EPARSE);
+}
+
+static void test_local_verdicts_never_cost_the_global_one(void **state)
+{
+    static struct gtm_verdict_local locals[GTM_UNREACHED_MAX];
+    char name[GTM_NAME_MAX + 1] = {0};
+    memset(name, 'n', GTM_NAME_MAX);
+    for (size_t i = 0; i < GTM_UNREACHED_MAX; i++)
+        locals[i] = (struct gtm_verdict_local){name, name, GTM_FAMILY_V4, 1700000000000, ""};
+    char *text = print(
+        &(struct gtm_verdict_doc){.by = "n", .locals = locals, .locals_count = GTM_UNREACHED_MAX});
+    assert_null(strstr(text, "local"));
+    gtm_free(text);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_reads_what_is_written),
+        cmocka_unit_test(test_local_verdicts),
+        cmocka_unit_test(test_local_verdicts_never_cost_the_global_one),
         cmocka_unit_test(test_tolerates_newer_writers),
         cmocka_unit_test(test_refuses),
         cmocka_unit_test(test_a_fixpoint),

@@ -1,0 +1,128 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Local verdicts on a path that really breaks: in the namespace of eu-west the route to the web server of us-east is taken
+away, while etcd, and everybody else, still get everywhere."""
+import contextlib
+
+import pytest
+
+from cluster_harness import REGIONS, Cluster, Etcd, OverWan
+from harness import cluster, problems_of, wait_for
+from lengths import long
+from netns_harness import Wan, run
+
+import mmdb  # harness knows where it is
+
+USERS = {"us-east": "20.1.0.0/24", "eu-west": "30.1.0.0/24", "ap-south": "40.1.0.0/24"}
+PLACES = {"20.0.0.0/8": {"country": {"iso_code": "US"}}, "30.0.0.0/8": {"country": {"iso_code": "IE"}},
+          "40.0.0.0/8": {"country": {"iso_code": "SG"}}}
+FIRST = "first.example.com"  # failover: us-east, then eu-west, then ap-south
+BACK_S = 40.0
+
+
+def intent(world, on=True):
+    text = cluster(addresses=[world.place.web(r) for r in REGIONS], extra=f"health: {{local_verdicts: {str(on).lower()}}}\n")
+    return text.replace("interval: 200ms, timeout: 150ms", "interval: 500ms, timeout: 450ms")
+
+
+@pytest.fixture(scope="module", name="world")
+def fixture_world(tmp_path_factory):
+    places = tmp_path_factory.mktemp("geo") / "places.mmdb"
+    mmdb.write(str(places), PLACES, type="GeoIP2-Country")
+    with Wan(REGIONS) as wan, Etcd(1, place=OverWan(wan)) as etcd:
+        world = Cluster(nodes=1, etcd=etcd, place=OverWan(wan))
+        world.wan = wan
+        for node in world.nodes:
+            node.write("node.yaml", node.node_text.replace("databases: []", f"databases: [{places}]"))
+        with world:
+            world.apply(intent(world))
+            world.wait_healthy()
+            yield world
+
+
+@contextlib.contextmanager
+def broken(world):
+    route = ["unreachable", world.place.web("us-east") + "/32"]
+    run("ip", "-n", world.wan.names["eu-west"], "route", "add", *route)
+    try:
+        yield
+    finally:
+        run("ip", "-n", world.wan.names["eu-west"], "route", "del", *route)
+
+
+def eu_gets(world, region, deadline_s=20.0):
+    """On every node; and all others get us-east."""
+    for node in world.nodes:
+        wait_for(lambda n=node: n.answers(FIRST, USERS["eu-west"]) == [world.place.web(region)],
+                 f"{node.name} sends the users of eu-west to {region}", deadline_s=deadline_s)
+        assert [node.answers(FIRST, USERS[r]) for r in ("us-east", "ap-south")] == [[world.place.web("us-east")]] * 2
+
+
+def scope(node, region):
+    return node.ask(FIRST, subnet=USERS[region]).options[0].scopelen
+
+
+def problem(node, name):
+    return next((p for p in problems_of(node) if p["name"] == name), None)
+
+
+def test_users_of_one_region_go_around_a_broken_path(world):
+    node = world["ap-south-1"]
+    eu_gets(world, "us-east")
+    assert scope(node, "eu-west") == 0
+    with broken(world):
+        eu_gets(world, "eu-west")
+        assert (scope(node, "eu-west"), scope(node, "us-east")) == (8, 8)
+        assert set(world.health(node).values()) == {"up"}
+
+        said = node.ctl("explain", FIRST, "--client", USERS["eu-west"]).out
+        assert "the local verdict of eu-west counts" in said and "eu-west does not reach www/www-us-east" in said, said
+        verdict = node.get(f"/explain?name={FIRST}&client={USERS['eu-west']}").item["verdict"]
+        assert (verdict["counted"], verdict["home"]) == ("local", "eu-west")
+        assert verdict["out_of_reach"][0]["evidence"].startswith("web: unreachable")
+        rows = node.ctl("health", "list").out.splitlines()
+        assert "NOT_REACHED_FROM" in rows[0] and " eu-west " in rows[1], rows
+        assert problem(node, "OutOfReach")["subject"] == "eu-west"
+        assert node.metrics()['gtm_out_of_reach_addresses{region="eu-west"}'] == 1
+        assert [(e["subject"], e["to"]) for e in node.get("/events").items if e["type"] == "ReachChanged"] == [
+            ("endpoint/www/www-us-east", "local")]
+
+        def moved():
+            node.answers(FIRST, USERS["eu-west"])
+            return [f for f in node.get("/traffic/flows").items if (f["from"], f["to"], f["why"]) == ("us-east", "eu-west", "down")]
+        wait_for(moved, "the users who moved are counted")
+
+        assert node.ctl("endpoint", "up", "www/www-us-east", "--yes").code == 0
+        eu_gets(world, "us-east")
+        assert node.ctl("endpoint", "auto", "www/www-us-east", "--yes").code == 0
+        eu_gets(world, "eu-west")
+
+
+@long
+def test_it_outlives_a_blackout_and_ends_when_the_path_is_back(world):
+    with broken(world):
+        eu_gets(world, "eu-west")
+        for node in world.nodes:
+            node.stop()
+        world.etcd.members[0].kill()
+        world.etcd.members[0].start()
+        for node in world.nodes:
+            node.spawn_only()
+        eu_gets(world, "eu-west")
+        world.wait_leader()
+        world.wait_healthy()
+        eu_gets(world, "eu-west")
+        assert not [e for n in world.nodes for e in n.get("/events").items if e["type"] == "ReachChanged" and e["to"] == "global"]
+    eu_gets(world, "us-east", BACK_S)
+    assert scope(world.nodes[0], "eu-west") == 0
+    assert "NOT_REACHED_FROM" not in world.nodes[0].ctl("health", "list").out
+
+
+@long
+def test_without_the_key_nothing_changes_but_a_hint(world):
+    world.apply(intent(world, on=False))
+    with broken(world):
+        note = wait_for(lambda: problem(world.nodes[0], "VantagesDisagree"), "the note", deadline_s=30)
+        assert "health.local_verdicts" in note["hint"]
+        eu_gets(world, "us-east")
+        world.apply(intent(world))
+        eu_gets(world, "eu-west")
