@@ -11,6 +11,8 @@
 #include "gtm/base/loop.h"
 #include "gtm/base/mem.h"
 
+#include "gtm/base/backoff.h"
+
 #include <inttypes.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -212,9 +214,9 @@ static void not_answered(struct aws *aws, const struct gtm_http_result *result)
         refused(aws, &fault, result->retry_after_ms);
         return;
     }
-    uint32_t half_ms = (PAUSE_MS << aws->tries++) / 2;
-    gtm_timer_start(aws->pause,
-                    result->retry_after_ms + half_ms + gtm_rand_below(&aws->rand, half_ms));
+    uint32_t chance = (uint32_t)gtm_rand_next(&aws->rand);
+    gtm_timer_start(aws->pause, result->retry_after_ms +
+                                    gtm_backoff_ms(PAUSE_MS, TOLD_PAUSE_MS, aws->tries++, chance));
 }
 
 static void on_answer(void *arg, const struct gtm_http_result *result)

@@ -4,6 +4,8 @@
  */
 #include "gtm/alerts/decide_int.h"
 
+#include "gtm/base/backoff.h"
+
 #include <string.h>
 
 #define HOLD_MIN_MS        1000u
@@ -216,8 +218,8 @@ void alert_sent(struct alert_book *book, const char *receiver, const struct aler
 
 uint64_t alert_pause_ms(unsigned failures, uint64_t retry_after_ms, uint32_t chance)
 {
-    uint64_t ms = failures > 6 ? PAUSE_MAX_MS : UINT64_C(500) << failures;
+    uint64_t ms = gtm_backoff_ms(500, PAUSE_MAX_MS, failures, chance);
     uint64_t told_ms = retry_after_ms < RETRY_AFTER_MAX_MS ? retry_after_ms : RETRY_AFTER_MAX_MS;
-    ms = ms > told_ms ? ms : told_ms;
-    return ms + chance % (ms / 4 + 1);
+    /* Never before the time that was told: what chance would take off is added. */
+    return ms > told_ms ? ms : 2 * told_ms - gtm_jitter_ms(told_ms, chance);
 }

@@ -5,6 +5,7 @@
 #include "gtm/cluster/registry.h"
 
 #include "gtm/base/assert.h"
+#include "gtm/base/backoff.h"
 #include "gtm/base/fs.h"
 #include "gtm/base/log.h"
 #include "gtm/base/loop.h"
@@ -255,9 +256,10 @@ static void on_written(void *arg, const struct gtm_store_result *result)
         registry->written_ms = gtm_mono_ms(registry->cluster->opts.clock);
         set_name(registry, GTM_NAME_OURS);
     }
-    gtm_timer_start(registry->timer, result->code == GTM_OK          ? WRITE_EVERY_MS
-                                     : result->code == GTM_ECONFLICT ? SOON_MS
-                                                                     : RETRY_MS);
+    gtm_timer_start(registry->timer, result->code == GTM_OK ? WRITE_EVERY_MS
+                                     : result->code == GTM_ECONFLICT
+                                         ? SOON_MS
+                                         : gtm_jitter_ms(RETRY_MS, gtm_chance()));
 }
 
 /* Of two that start at once one gets it, and the other one's copy shows whose it is. What the copy

@@ -61,12 +61,20 @@ static void fail(struct gtm_intent_fetch *f, int code, const char *sha256, const
 static void work(void *arg)
 {
     struct gtm_intent_fetch *f = arg;
-    for (size_t i = 0; i < f->slots_used && !f->code; i++) {
+    for (size_t i = 0; i < f->slots_used; i++) { /* also beside one that failed */
         const struct gtm_blob_ref *blob = &f->blobs[f->slots[i].blob];
-        if (f->slots[i].len != blob->bytes)
+        struct gtm_error err = {0};
+        if (!f->slots[i].text)
+            continue;
+        if (f->slots[i].len != blob->bytes) {
             fail(f, GTM_ECORRUPT, blob->sha256, "it has another length: it was changed");
-        else
-            f->code = gtm_intent_disk_put(f->data_dir, blob, f->slots[i].text, &f->err);
+            continue;
+        }
+        int rc = gtm_intent_disk_put(f->data_dir, blob, f->slots[i].text, &err);
+        if (rc && !f->code) {
+            f->code = rc;
+            f->err = err;
+        }
     }
     free_texts(f);
     while (!f->code && f->next < f->count && f->slots_used < WINDOW) {
@@ -95,7 +103,7 @@ static void on_blob(void *arg, const struct gtm_store_fetched *fetched)
                                                    : gtm_err_text(fetched->code));
     else if (fetched->count == 0)
         fail(f, GTM_ENOTFOUND, sha256, "it is not in the store");
-    if (!f->code) {
+    else {
         slot->text = gtm_memdup(fetched->entries[0].value, fetched->entries[0].value_len + 1);
         slot->len = fetched->entries[0].value_len;
         if (!slot->text)
@@ -129,7 +137,7 @@ static void worked(void *arg)
 
 static void round_begins(struct gtm_intent_fetch *f)
 {
-    if (!f->code && f->opts.done && !gtm_loop_work(f->opts.loop, work, worked, f))
+    if (f->opts.done && !gtm_loop_work(f->opts.loop, work, worked, f))
         return;
     if (!f->code)
         f->code = gtm_error_set(&f->err, GTM_ELIMIT, "too much work is waiting");

@@ -6,6 +6,7 @@
 #include "gtm/config/sync.h"
 
 #include "gtm/base/assert.h"
+#include "gtm/base/backoff.h"
 #include "gtm/base/fs.h"
 #include "gtm/base/log.h"
 #include "gtm/base/mem.h"
@@ -49,7 +50,7 @@ struct gtm_intent_sync {
     char wanted_sha256[GTM_SHA256_HEX_BYTES];
     char served_sha256[GTM_SHA256_HEX_BYTES]; /* "" = from the start: taken as it is */
     char problem[GTM_ERROR_TEXT_BYTES + GTM_ERROR_FILE_BYTES + 64];
-    unsigned retry_ms;
+    unsigned retries; /* in a row, of this revision */
     uint64_t failures;
     bool started;
     bool damaged; /* the start could not take what was in force last, and a fault says so */
@@ -142,10 +143,8 @@ static void note_problem(struct gtm_intent_sync *sync, const struct gtm_error *e
             sync->problem_ms = gtm_wall_ms(sync->opts.clock);
     }
     sync->failures++;
-    sync->retry_ms = sync->retry_ms ? sync->retry_ms * 2 : RETRY_FIRST_MS;
-    if (sync->retry_ms > RETRY_LAST_MS)
-        sync->retry_ms = RETRY_LAST_MS;
-    gtm_timer_start(sync->retry, sync->retry_ms);
+    gtm_timer_start(sync->retry,
+                    gtm_backoff_ms(RETRY_FIRST_MS, RETRY_LAST_MS, sync->retries++, gtm_chance()));
 }
 
 static void tell_served(const struct gtm_intent_sync *sync, const struct gtm_manifest *manifest)
@@ -166,7 +165,7 @@ static void note_served(struct gtm_intent_sync *sync, const struct run *run)
     sync->since_ms = gtm_wall_ms(sync->opts.clock);
     sync->problem[0] = 0;
     sync->problem_ms = 0;
-    sync->retry_ms = 0;
+    sync->retries = 0;
     forget_damage(sync);
     gtm_log(GTM_LOG_INFO, "intent", "a revision is in force", gtm_kv_int("rev", sync->served_rev),
             gtm_kv_str("who", run->manifest->who ? run->manifest->who : "unknown"));
@@ -373,7 +372,7 @@ static void on_cur(void *arg, const struct gtm_store_entry *entry)
     struct gtm_intent_sync *sync = arg;
     if (strcmp(entry->key, GTM_INTENT_CUR_KEY) != 0 || !entry->value)
         return; /* deleted by hand: the last good one stays */
-    sync->retry_ms = 0;
+    sync->retries = 0;
     look(sync);
 }
 

@@ -40,7 +40,7 @@ static int ask_page(struct etcd__fetch *f)
         f->page = left;
     struct etcdc_buf end = f->single ? etcdc_bytes("", 0) : etcdc_str(f->to);
     return etcdc_range(f->store->client, etcdc_bytes(f->from, f->from_len), end, (int64_t)f->page,
-                       f->revision, f->keys_only ? ETCDC_KEYS_ONLY : 0, on_page, f);
+                       f->revision, ETCDC_BULK | (f->keys_only ? ETCDC_KEYS_ONLY : 0), on_page, f);
 }
 
 static void free_fetch(struct etcd__fetch *f)

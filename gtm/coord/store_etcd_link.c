@@ -12,6 +12,7 @@
  */
 #include "gtm/coord/store_etcd_int.h"
 
+#include "gtm/base/backoff.h"
 #include "gtm/base/json.h"
 #include "gtm/base/log.h"
 #include "gtm/base/mem.h"
@@ -421,7 +422,8 @@ static void refuse(struct etcd__store *store, enum coord__judgement word, const 
 void etcd__told(struct etcd__store *store, const struct etcdc_answer *answer)
 {
     const struct etcd__question *q = &store->question;
-    etcd__ask_soon(store, store->open && answer->code == ETCDC_OK ? ASK_AGAIN_MS : ASK_MS);
+    bool heard = store->open && answer->code == ETCDC_OK;
+    etcd__ask_soon(store, gtm_jitter_ms(heard ? ASK_AGAIN_MS : ASK_MS, gtm_chance()));
     if (answer->code != ETCDC_OK) {
         not_told(store, answer->code, answer->text);
         return;

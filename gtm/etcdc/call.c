@@ -7,18 +7,25 @@
  * - a write that may have happened: told as ambiguous, unless its caller allowed repeating.
  * When all endpoints have been tried it waits a little and begins again, as long as the deadline
  * allows.
+ *
+ * A busy member, or a long line, may need more time for a large answer than a call has. Who then
+ * asks again with the same deadline never gets it, and keeps the member busy. So bulk reads get
+ * twice the time after one has run out of it, and less again when they come quickly.
  */
 #include "gtm/etcdc/call_int.h"
 
+#include "gtm/base/backoff.h"
 #include "gtm/base/mem.h"
 
 #include <stdio.h>
 #include <string.h>
 
-#define PAUSE_NS      100000000u
-#define PAUSE_DOUBLES 3u
-#define TRY_MIN_MS    250u
-#define BYTES_PER_MS  512u /* a slow disk, or a far member */
+#define PAUSE_MS     100u
+#define PAUSE_MAX_MS 800u
+#define BACK_MIN_NS  50000000u
+#define BULK_DOUBLES 4u
+#define TRY_MIN_MS   250u
+#define BYTES_PER_MS 512u /* a slow disk, or a far member */
 
 static const char *const paths[] = {
     [ETCDC__RANGE] = "/v3/kv/range",
@@ -95,6 +102,18 @@ void etcdc_cancel(struct etcdc *client, const void *arg)
     }
 }
 
+static void fit_bulk_time(const struct etcdc__call *call, int code)
+{
+    struct etcdc *client = call->client;
+    unsigned doubles = call->bulk_doubles;
+    if (!call->bulk || doubles != client->bulk_doubles) /* many calls end of one cause */
+        return;
+    if (code == ETCDC_E_TIMEOUT && doubles < BULK_DOUBLES)
+        client->bulk_doubles++;
+    else if (code == ETCDC_OK && doubles && left_ms(call) > (client->call_ms << doubles) / 8 * 7)
+        client->bulk_doubles--;
+}
+
 static void finish(struct etcdc__call *call, int code, const char *text,
                    struct etcdc__decoded *decoded)
 {
@@ -110,6 +129,7 @@ static void finish(struct etcdc__call *call, int code, const char *text,
         none.status.alarms = "";
         decoded = &none;
     }
+    fit_bulk_time(call, code);
     call->client->counters.calls++;
     if (code != ETCDC_OK)
         call->client->counters.failures[-code]++;
@@ -354,10 +374,9 @@ static void pause_call(struct etcdc__call *call)
 {
     uint64_t now_ns = gtm_mono_ns(call->client->clock);
     uint64_t back_ns = etcdc__soonest_ns(call->client);
-    uint64_t wait_ns = (uint64_t)PAUSE_NS
-                       << (call->rounds < PAUSE_DOUBLES ? call->rounds : PAUSE_DOUBLES);
-    wait_ns += (uint64_t)gtm_rand_below(&call->client->rand, PAUSE_NS / 4);
-    if (back_ns > now_ns + PAUSE_NS / 2 && back_ns < now_ns + wait_ns)
+    uint32_t chance = (uint32_t)gtm_rand_next(&call->client->rand);
+    uint64_t wait_ns = gtm_backoff_ms(PAUSE_MS, PAUSE_MAX_MS, call->rounds, chance) * 1000000u;
+    if (back_ns > now_ns + BACK_MIN_NS && back_ns < now_ns + wait_ns)
         wait_ns = back_ns - now_ns;
     if (now_ns + wait_ns >= call->deadline_ns || call->only != ETCDC__NOWHERE) {
         give_up(call);
@@ -381,7 +400,8 @@ static void await(struct etcdc__call *call, int code, int state)
 static void step(struct etcdc__call *call)
 {
     struct etcdc *client = call->client;
-    if (left_ms(call) == 0) {
+    /* What is left after others did not answer would only get a sound endpoint left out. */
+    if (left_ms(call) <= (call->code == ETCDC_E_TIMEOUT ? client->call_ms / 10 : 0)) {
         give_up(call);
         return;
     }
@@ -490,8 +510,10 @@ int etcdc__call_start(struct etcdc *client, enum etcdc__kind kind, unsigned flag
     call->done = done;
     call->user = call->arg = arg;
     call->timer = timer;
-    call->deadline_ns =
-        gtm_mono_ns(client->clock) + (client->call_ms + (uint64_t)len / BYTES_PER_MS) * 1000000u;
+    call->bulk = kind == ETCDC__RANGE && (flags & ETCDC_BULK);
+    call->bulk_doubles = call->bulk ? client->bulk_doubles : 0;
+    uint64_t ms = ((uint64_t)client->call_ms << call->bulk_doubles) + len / BYTES_PER_MS;
+    call->deadline_ns = gtm_mono_ns(client->clock) + ms * 1000000u;
     call->next = client->calls;
     call->at = &client->calls;
     if (call->next)

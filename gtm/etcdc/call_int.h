@@ -29,8 +29,9 @@ struct etcdc__call {
     enum etcdc__kind kind;
     char *body;
     size_t body_len;
-    bool write, idempotent, leader_check;
-    size_t only; /* the endpoint asked for, or ETCDC__NOWHERE */
+    bool write, idempotent, leader_check, bulk;
+    unsigned bulk_doubles; /* the client's, when it began */
+    size_t only;           /* the endpoint asked for, or ETCDC__NOWHERE */
     struct etcdc__stream_ask stream;
     etcdc_done_fn *done;
     etcdc_status_fn *status_done;

@@ -129,7 +129,10 @@ struct etcdc *etcdc__clone(const struct etcdc *client, struct gtm_loop *loop, un
                               .call_ms = call_ms ? call_ms : client->call_ms,
                               .cluster_id = client->cluster_id,
                               .files_later = true}; /* it waits for them, as client does */
-    return etcdc_new(&opts, err);
+    struct etcdc *clone = etcdc_new(&opts, err);
+    if (clone && client->token) /* a password costs the server dearly; without memory it asks */
+        clone->token = gtm_strdup(client->token);
+    return clone;
 }
 
 void etcdc_free(struct etcdc *client)

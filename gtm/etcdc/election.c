@@ -15,6 +15,8 @@
 #include "gtm/etcdc/election_table.h"
 #include "gtm/etcdc/session_int.h"
 
+#include "gtm/base/backoff.h"
+
 #include <inttypes.h>
 #include <stddef.h>
 #include <string.h>
@@ -127,6 +129,11 @@ static void again(struct etcdc_election *e, uint64_t in_ms)
     gtm_timer_start(e->tick, in_ms);
 }
 
+static void retry(struct etcdc_election *e)
+{
+    again(e, gtm_jitter_ms(RETRY_MS, gtm_chance()));
+}
+
 /* --- standing --- */
 
 static void on_event(void *arg, const struct etcdc_event *event);
@@ -180,7 +187,7 @@ static void on_event(void *arg, const struct etcdc_event *event)
     struct etcdc_election *e = arg;
     if (etcdc__table_event(&e->table, event)) {
         stop_watch(e); /* a new one fills the table anew */
-        again(e, RETRY_MS);
+        retry(e);
     } else if (event->type == ETCDC_REVISION) {
         evaluate(e);
     }
@@ -201,7 +208,7 @@ static void on_looked(void *arg, const struct etcdc_answer *answer)
     if (call_ended(e) || e->phase == OVER)
         return;
     if (answer->code != ETCDC_OK) {
-        again(e, RETRY_MS);
+        retry(e);
         return;
     }
     const struct etcdc_part *part = answer->parts_count == 1 ? &answer->parts[0] : NULL;
@@ -252,7 +259,7 @@ static void on_created(void *arg, const struct etcdc_answer *answer)
     if (call_ended(e))
         return;
     if (e->phase == CREATING)
-        again(e, RETRY_MS);
+        retry(e);
     else if (e->phase == STANDING)
         again(e, e->look_ms);
     if (e->phase == STANDING)
@@ -285,7 +292,7 @@ static void create(struct etcdc_election *e)
         e->calling = etcdc_commit(e->client, txn, ETCDC_IDEMPOTENT, on_created, e) == ETCDC_OK;
     }
     if (!e->calling)
-        again(e, RETRY_MS);
+        retry(e);
 }
 
 /* --- resigning --- */
@@ -297,7 +304,7 @@ static void on_deleted(void *arg, const struct etcdc_answer *answer)
     if (answer->code == ETCDC_OK)
         election_free(e); /* deleted, or it was not there */
     else
-        again(e, RETRY_MS);
+        retry(e);
 }
 
 /* A create may have happened: what is there is to be deleted. */
@@ -307,7 +314,7 @@ static void on_found(void *arg, const struct etcdc_answer *answer)
     e->calling = false;
     const struct etcdc_part *part = answer->parts_count == 1 ? &answer->parts[0] : NULL;
     if (answer->code != ETCDC_OK) {
-        again(e, RETRY_MS);
+        retry(e);
     } else if (!part || part->kvs_count != 1) {
         election_free(e);
     } else {
@@ -339,7 +346,7 @@ static void remove_key(struct etcdc_election *e)
         }
     }
     if (!e->calling)
-        again(e, RETRY_MS);
+        retry(e);
 }
 
 void etcdc_resign(struct etcdc_election *election)
@@ -380,7 +387,7 @@ static void on_tick(void *arg)
         open_watch(e);
     look(e);
     if (!e->calling)
-        again(e, RETRY_MS);
+        retry(e);
 }
 
 static bool set_up(struct etcdc_election *e, const char *prefix, struct etcdc_buf value)

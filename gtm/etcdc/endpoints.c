@@ -7,17 +7,17 @@
  */
 #include "gtm/etcdc/call_int.h"
 
+#include "gtm/base/backoff.h"
 #include "gtm/base/log.h"
 
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
-#define STICKY_NS     60000000000ull
-#define EJECT_MS      1000u
-#define EJECT_MAX_MS  30000u
-#define EJECT_DOUBLES 5u
-#define LOWER_NS      2000000000ull /* a paused member may answer with what it had, for a moment */
+#define STICKY_NS    60000000000ull
+#define EJECT_MS     1000u
+#define EJECT_MAX_MS 30000u
+#define LOWER_NS     2000000000ull /* a paused member may answer with what it had, for a moment */
 
 const char *etcdc__url(const struct etcdc *client, size_t endpoint)
 {
@@ -96,11 +96,8 @@ void etcdc__eject(struct etcdc *client, size_t endpoint, int code, const char *t
             log_failure(e, code, (e->ejected_until_ns - now_ns) / 1000000u, true);
         return;
     }
-    unsigned doubles = e->failures < EJECT_DOUBLES ? e->failures : EJECT_DOUBLES;
-    uint64_t ms = (uint64_t)EJECT_MS << doubles;
-    ms = ms < EJECT_MAX_MS ? ms : EJECT_MAX_MS;
-    ms = ms * 4 / 5 + gtm_rand_below(&client->rand, (uint32_t)(ms * 2 / 5) + 1);
-    e->failures++;
+    uint64_t ms = gtm_backoff_ms(EJECT_MS, EJECT_MAX_MS, e->failures++,
+                                 (uint32_t)gtm_rand_next(&client->rand));
     e->ejected_until_ns = now_ns + ms * 1000000u;
     log_failure(e, code, ms, news);
 }

@@ -187,7 +187,10 @@ enum etcdc_flag {
     ETCDC_PREV = 8,        /* put, delete: also what was there */
     ETCDC_IDEMPOTENT = 16, /* a write that may be sent twice: ambiguous failures are tried again */
     ETCDC_KEEP_LEASE = 32, /* put: the key keeps the lease it has (which must exist) */
-    ETCDC_NO_LEADER_CHECK = 64 /* do not ask the server to refuse when it has no quorum */
+    ETCDC_NO_LEADER_CHECK = 64, /* do not ask the server to refuse when it has no quorum */
+    /* range: the answer may be large. After such a read has timed out the next gets twice the time,
+     * up to 16 times opts.call_ms. Pages of etcdc_list have it. */
+    ETCDC_BULK = 128
 };
 
 /* Each starts a call that ends with exactly one `done`, within the deadline (opts.call_ms, over all

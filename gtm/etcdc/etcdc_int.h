@@ -60,6 +60,7 @@ struct etcdc {
     uint64_t chosen_ns;
     struct gtm_rand rand;
     unsigned connect_ms, call_ms;
+    unsigned bulk_doubles; /* of call_ms, for reads with ETCDC_BULK */
     char *ca, *cert, *key, *user, *password_file;
     bool files_later;
     char *token;         /* NULL = none yet, "" = the servers want none */
@@ -86,7 +87,8 @@ void etcdc__leftovers_drop(struct etcdc *client);
 
 /* Another client with the same options and the same expected cluster, on another loop (a session's
  * thread): call it where client belongs, before loop runs; from then on it belongs to loop's
- * thread. It shares nothing with client. call_ms 0 = as client. NULL with err. */
+ * thread. It begins with a copy of client's token, and shares nothing. call_ms 0 = as client. NULL
+ * with err. */
 struct etcdc *etcdc__clone(const struct etcdc *client, struct gtm_loop *loop, unsigned call_ms,
                            struct gtm_error *err);
 

@@ -13,6 +13,8 @@
 #include "gtm/etcdc/call_int.h"
 #include "gtm/etcdc/watch_int.h"
 
+#include "gtm/base/backoff.h"
+
 #include <stdio.h>
 #include <string.h>
 
@@ -94,16 +96,14 @@ void etcdc__watch_failed(struct etcdc_watch *w, int code, const char *text)
     if (w->closed)
         return;
     snprintf(w->text, sizeof(w->text), "%s", text && text[0] ? text : etcdc_text(code));
-    unsigned shift = w->failures < 8 ? w->failures : 8;
-    uint64_t delay = w->failures == 0 ? 0 : (uint64_t)BACKOFF_MS << (shift - 1);
-    if (delay > BACKOFF_MAX)
-        delay = BACKOFF_MAX;
+    uint32_t chance = (uint32_t)gtm_rand_next(&w->client->rand);
+    uint64_t delay =
+        w->failures ? gtm_backoff_ms(BACKOFF_MS, BACKOFF_MAX, w->failures - 1, chance) : 0;
     w->failures++;
     bool permanent = etcdc_class(code) == ETCDC_PERMANENT && code != ETCDC_E_COMPACTED &&
                      code != ETCDC_E_LEASE_NOT_FOUND;
     if (permanent)
-        delay = FAILED_MS;
-    delay += gtm_rand_below(&w->client->rand, (uint32_t)delay / 5 + 1);
+        delay = gtm_jitter_ms(FAILED_MS, chance);
     gtm_timer_start(w->retry, delay);
     if (permanent && code != w->failed_code) {
         w->failed_code = code;

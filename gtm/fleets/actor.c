@@ -9,6 +9,8 @@
 #include "gtm/base/mem.h"
 #include "gtm/fleets/actor_int.h"
 
+#include "gtm/base/backoff.h"
+
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -36,10 +38,12 @@ static void fail(struct fleets__actor *a, struct fleets__failing *f, const char 
                 gtm_kv_str("region", a->site->name), gtm_kv_str("error", text));
     snprintf(f->text, sizeof(f->text), "%s", text);
     f->count += f->count < BREAKER_AFTER + 2;
-    uint64_t wait_ms = f->count < BREAKER_AFTER ? BACK_OFF_MS << (f->count - 1)
-                                                : BREAKER_MS << (f->count - BREAKER_AFTER);
+    uint32_t chance = (uint32_t)gtm_rand_next(&room->rand);
     f->next_ms =
-        fleets__mono_ms(room) + wait_ms / 2 + gtm_rand_below(&room->rand, (uint32_t)(wait_ms / 2));
+        fleets__mono_ms(room) +
+        (f->count < BREAKER_AFTER
+             ? gtm_backoff_ms(BACK_OFF_MS, BREAKER_MS, f->count - 1, chance)
+             : gtm_backoff_ms(BREAKER_MS, 4 * BREAKER_MS, f->count - BREAKER_AFTER, chance));
 }
 
 static void recover(struct fleets__failing *f)

@@ -6,6 +6,7 @@
  */
 #include "gtm/kv/copy.h"
 
+#include "gtm/base/backoff.h"
 #include "gtm/base/log.h"
 #include "gtm/base/mem.h"
 
@@ -13,15 +14,15 @@
 #include <stdio.h>
 #include <string.h>
 
-#define HEAD_MS       500u
-#define READ_MS       1000u
-#define BEAT_MS       1000u
-#define NEAR_TURN_MS  3000u /* without a new cursor */
-#define FAR_TURN_MS   5000u
-#define FAR_FIRST_MS  1000u /* without any */
-#define BACKOFF_MS    100u
-#define BACKOFF_TIMES 6u    /* doubled */
-#define FOLLOW_MAX    20000 /* revisions behind; more are compared */
+#define HEAD_MS        500u
+#define READ_MS        1000u
+#define BEAT_MS        1000u
+#define NEAR_TURN_MS   3000u /* without a new cursor */
+#define FAR_TURN_MS    5000u
+#define FAR_FIRST_MS   1000u /* without any */
+#define BACKOFF_MS     100u
+#define BACKOFF_MAX_MS 6400u
+#define FOLLOW_MAX     20000 /* revisions behind; more are compared */
 
 static const struct etcdc_buf alone = {NULL, 0};
 
@@ -144,9 +145,9 @@ static void step_back(struct kv_copy *copy)
 static void back_off(struct kv_copy *copy, const char *why)
 {
     struct kv_group *g = group_of(copy);
-    uint32_t ms = BACKOFF_MS << (copy->failures < BACKOFF_TIMES ? copy->failures : BACKOFF_TIMES);
-    copy->failures++;
-    copy->again_ms = kv_now_ms(g) + ms + gtm_rand_below(&g->kvs->rand, ms / 4);
+    uint32_t chance = (uint32_t)gtm_rand_next(&g->kvs->rand);
+    copy->again_ms =
+        kv_now_ms(g) + gtm_backoff_ms(BACKOFF_MS, BACKOFF_MAX_MS, copy->failures++, chance);
     snprintf(copy->error, sizeof(copy->error), "%s", why);
 }
 

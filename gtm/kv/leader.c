@@ -9,14 +9,16 @@
 #include "gtm/base/log.h"
 #include "gtm/kv/kv_int.h"
 
+#include "gtm/base/backoff.h"
+
 #include <stdio.h>
 #include <string.h>
 
-#define QUIET_MS    300u  /* for writes under way to end */
-#define HOLD_MS     1000u /* in all */
-#define AGAIN_MS    2000u
-#define AGAIN_TIMES 5u /* doubled */
-#define FORESEE_MS  100u
+#define QUIET_MS     300u  /* for writes under way to end */
+#define HOLD_MS      1000u /* in all */
+#define AGAIN_MS     2000u
+#define AGAIN_MAX_MS 64000u
+#define FORESEE_MS   100u
 
 void kv_move_foresee(struct kv_group *g)
 {
@@ -67,8 +69,8 @@ static void end_move(struct kv_group *g, bool made)
         move->failures = 0;
         move->again_ms = kv_now_ms(g);
     } else {
-        move->again_ms = kv_now_ms(g) + (AGAIN_MS << move->failures);
-        move->failures += move->failures < AGAIN_TIMES;
+        move->again_ms =
+            kv_now_ms(g) + gtm_backoff_ms(AGAIN_MS, AGAIN_MAX_MS, move->failures++, gtm_chance());
     }
     for (struct kv_call *c = g->calls; c; c = c->next)
         gtm_timer_soon(c->timer, 0);

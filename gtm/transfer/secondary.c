@@ -8,6 +8,7 @@
 #include "dns/wire/rr.h"
 #include "dns/zone/zone.h"
 #include "gtm/base/assert.h"
+#include "gtm/base/backoff.h"
 #include "gtm/base/log.h"
 #include "gtm/base/mem.h"
 #include "gtm/base/rand.h"
@@ -44,7 +45,7 @@ struct copy {
     struct dns_zone_peers *peers; /* in force when it was last looked at */
     uint32_t serial, refresh_s, retry_s, expire_s;
     struct when refreshed, next, failed; /* wall 0: never */
-    int64_t backoff_ms;
+    unsigned retries;                    /* in a row, without a copy */
     uint64_t transfers, failures;
     char *error;
     bool force;              /* the next transfer takes what there is */
@@ -163,7 +164,8 @@ static void succeeded(struct gtm_secondary *s, struct copy *c)
     c->refreshed = after(s, 0);
     /* What came first is still being loaded: only then its SOA is known. */
     c->next = after(s, sooner(s, c->loaded ? rest_ms(c) : FIRST_LOAD_MS));
-    c->failed.wall_ms = c->backoff_ms = 0;
+    c->failed.wall_ms = 0;
+    c->retries = 0;
     gtm_free(c->error);
     c->error = NULL;
 }
@@ -176,10 +178,9 @@ static void failed(struct gtm_secondary *s, struct copy *c, const char *why)
     if (c->loaded) {
         c->next = after(s, sooner(s, (int64_t)c->retry_s * 1000));
     } else { /* its SOA is not known */
-        c->backoff_ms = c->backoff_ms ? c->backoff_ms * 2 : FIRST_RETRY_MS;
-        if (c->backoff_ms > FIRST_RETRY_MAX)
-            c->backoff_ms = FIRST_RETRY_MAX;
-        c->next = after(s, sooner(s, c->backoff_ms));
+        uint32_t chance = (uint32_t)gtm_rand_next(&s->rand);
+        c->next = after(
+            s, (int64_t)gtm_backoff_ms(FIRST_RETRY_MS, FIRST_RETRY_MAX, c->retries++, chance));
     }
     gtm_free(c->error);
     c->error = gtm_strdup(why);

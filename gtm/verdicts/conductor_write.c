@@ -10,17 +10,19 @@
 #include "gtm/model/revision/manifest.h"
 #include "gtm/verdicts/conductor_int.h"
 
+#include "gtm/base/backoff.h"
+
 #include <stdio.h>
 #include <string.h>
 
-#define POOLS_MAX   100u
-#define BYTES_MAX   (1u << 20) /* of one transaction; etcd takes 1.5 MiB */
-#define NEED_MS     500u       /* what one takes at the worst */
-#define RETRY_MS    100u
-#define DOUBLES_MAX 4u    /* of that, while etcd takes nothing: the same again may be a megabyte */
-#define SHARES_MS   1000u /* between two verdicts on a pool that differ in shares only */
-#define KEY_BYTES   (GTM_NAME_MAX + 16)
-#define CHANGES_MAX (POOLS_MAX + 2)
+#define POOLS_MAX    100u
+#define BYTES_MAX    (1u << 20) /* of one transaction; etcd takes 1.5 MiB */
+#define NEED_MS      500u       /* what one takes at the worst */
+#define RETRY_MS     100u
+#define RETRY_MAX_MS 1600u /* while etcd takes nothing: the same again may be a megabyte */
+#define SHARES_MS    1000u /* between two verdicts on a pool that differ in shares only */
+#define KEY_BYTES    (GTM_NAME_MAX + 16)
+#define CHANGES_MAX  (POOLS_MAX + 2)
 
 void conductor__mark(struct gtm_conductor *c, size_t pool)
 {
@@ -230,8 +232,8 @@ static void on_written(void *arg, const struct gtm_store_result *result)
         put_back(c, flight);
         /* Whether this is still the leader's is asked before the next one; the copy has until then
          * to catch up. */
-        again(c, (uint64_t)RETRY_MS << c->refused);
-        c->refused += refused && c->refused < DOUBLES_MAX;
+        again(c, gtm_backoff_ms(RETRY_MS, RETRY_MAX_MS, c->refused, gtm_chance()));
+        c->refused += refused;
     } else {
         c->refused = 0;
         settle(c, flight, result->revision);

@@ -5,6 +5,7 @@
 #include "gtm/verdicts/observer.h"
 
 #include "gtm/base/assert.h"
+#include "gtm/base/backoff.h"
 #include "gtm/base/log.h"
 #include "gtm/base/loop.h"
 #include "gtm/base/map.h"
@@ -210,7 +211,7 @@ static void on_written(void *arg, const struct gtm_store_result *result)
     if (result->code) {
         observer->info.failures++;
         put_back(observer);
-        soon(observer, RETRY_MS);
+        soon(observer, gtm_jitter_ms(RETRY_MS, gtm_chance()));
         return;
     }
     settle(observer, result->revision);
@@ -251,7 +252,7 @@ static void on_timer(void *arg)
     if (!batch || !flight) {
         gtm_free(batch);
         gtm_free(flight);
-        soon(observer, RETRY_MS);
+        soon(observer, gtm_jitter_ms(RETRY_MS, gtm_chance()));
         return;
     }
     collect(observer, batch);
@@ -266,7 +267,7 @@ static void on_timer(void *arg)
         if (rc) {
             observer->info.failures++;
             put_back(observer);
-            soon(observer, RETRY_MS);
+            soon(observer, gtm_jitter_ms(RETRY_MS, gtm_chance()));
         }
     } else if (observer->info.waiting > 0) {
         soon(observer, 0);

@@ -33,7 +33,7 @@ struct agent__reporter {
     struct repl_report latest, sent;
     bool has_latest;
     bool in_flight, failing;
-    uint64_t sent_ms;
+    uint64_t sent_ms, retry_ms; /* retry: after sent_ms, while it is failing */
 };
 
 struct agent__password {

@@ -6,6 +6,7 @@
  */
 #include "replication/agent/agent_int.h"
 
+#include "gtm/base/backoff.h"
 #include "gtm/base/mem.h"
 #include "replication/core/documents.h"
 
@@ -91,6 +92,7 @@ static void on_written(void *arg, const struct gtm_store_result *result)
     else if (result->code == GTM_OK && r->failing)
         agent__log(m, GTM_LOG_INFO, "it reports again", gtm_kv_int("revision", result->revision));
     r->failing = result->code != GTM_OK;
+    r->retry_ms = r->failing ? gtm_jitter_ms(RETRY_MS, gtm_chance()) : 0;
     r->in_flight = false;
     gtm_timer_soon(r->timer, 0);
 }
@@ -139,7 +141,7 @@ static void on_timer(void *arg)
         repl_grant_renew(&m->mind, &group.view, me);
     if (r->in_flight)
         return;
-    uint64_t due_ms = r->sent_ms + (r->failing ? RETRY_MS : REPL_REPORT_MS);
+    uint64_t due_ms = r->sent_ms + (r->failing ? r->retry_ms : REPL_REPORT_MS);
     if (group.view.now_ms >= due_ms ||
         (!r->failing && repl_report_is_news(&group.view, me, &r->sent, &report)))
         send_report(m, group.view.boot_ms, &report);

@@ -413,6 +413,23 @@ static void a_large_request_has_more_time(void **state)
     close_world(&w);
 }
 
+/* Members that always need longer than a call may: bulk reads come through in the end, and take
+ * their time from nobody else. */
+static void bulk_reads_learn_to_wait(void **state)
+{
+    struct world w;
+    const struct fake_script slow = {.body = OK_BODY, .delay_ms = 300};
+    open_world(&w, &(struct etcdc_opts){.call_ms = 200});
+    fake_gateway_set(w.a, &slow);
+    fake_gateway_set(w.b, &slow);
+    int code = ETCDC_E_TIMEOUT;
+    for (unsigned i = 0; i < 6 && code != ETCDC_OK; i++)
+        code = etcd_client_get(&w.c, "k", ETCDC_BULK);
+    assert_int_equal(code, ETCDC_OK);
+    assert_int_equal(etcd_client_get(&w.c, "k", 0), ETCDC_E_TIMEOUT);
+    close_world(&w);
+}
+
 #define GREETS "{\"etcdserver\":\"3.4.23\"," HEADER ",\"version\":\"3.4.23\"}"
 
 /* A password takes a busy member longer than a call may: the call ends, the question does not. */
@@ -579,6 +596,7 @@ int main(void)
         cmocka_unit_test(tokens),
         cmocka_unit_test(a_wrong_password_is_no_storm),
         cmocka_unit_test(a_large_request_has_more_time),
+        cmocka_unit_test(bulk_reads_learn_to_wait),
         cmocka_unit_test(a_password_is_checked_slowly),
         cmocka_unit_test(another_cluster_with_users),
         cmocka_unit_test(split_anywhere),
