@@ -125,6 +125,7 @@ static void add(struct writing *w, const char *key, const char *text, int64_t ex
                                   .expect = expect};
 }
 
+/* lint: late — goes with the head of orders, over its revision. */
 static void add_receipt(const struct gtm_emergency *e, struct writing *w,
                         const struct policy_word *word, int64_t carried_ms)
 {
@@ -138,6 +139,7 @@ static void add_receipt(const struct gtm_emergency *e, struct writing *w,
         add(w, w->oldest_key, NULL, GTM_STORE_ANY);
 }
 
+/* lint: late — goes with the head of orders, over its revision. */
 static void add_stamps(const struct gtm_emergency *e, struct writing *w, const char *region,
                        int64_t moved_ms)
 {
@@ -182,6 +184,7 @@ static void on_committed(void *arg, const struct gtm_store_result *result)
     gtm_emergency__soon(e);
 }
 
+/* lint: late — goes with the head of orders, over its revision. */
 static int commit(struct gtm_emergency *e, const struct policy_word *word,
                   enum policy_word_step step, const struct policy_stored *stored)
 {
