@@ -102,6 +102,8 @@ def test_no_route_takes_an_empty_selection(node):
                 count += 1
                 if reply.status == 409 and "{operation}" in path:
                     continue  # this one is of a plan, which takes no such word at all
+                if reply.status == 403 and path.startswith("/peer/"):
+                    continue  # for nodes only
                 if reply.status not in ((400,) if name else (400, 404, 405)) or name not in reply.json["detail"]:
                     taken.append(f"{method} {target} {json.dumps(body)[-80:]}: {reply.status} {reply.body[:150]}")
     assert not taken, "\n".join(taken)
