@@ -84,6 +84,8 @@ struct policy_rollout_report {
     enum policy_rollout_state step;
     uint64_t served_ms; /* from the revision, in that step */
     struct policy_rollout_sample before, since;
+    /* Of a node that is compared: each kind of miss with all worse ones, in its worst stretch. */
+    unsigned worst_permille[POLICY_ROLLOUT_MISSES];
     char refusal[POLICY_ROLLOUT_WHY_BYTES]; /* "" = none */
 };
 
@@ -118,6 +120,15 @@ bool policy_rollout_step(struct policy_rollout *rollout, const struct policy_rol
 void policy_rollout_take_back(struct policy_rollout *rollout, const char *fmt, ...)
     GTM_PRINTF(2, 3);
 
+/* What a node keeps from one report to the next. Zero-initialise when it begins to count. */
+struct policy_rollout_tally {
+    struct policy_rollout_sample earlier[2], stretch_began;
+};
+/* Puts what was counted so far into the next report. Nodes begin to count, and report, at different
+ * times, and a flood that meets all of them must not look like a canary's own: so a canary tells
+ * its answers two reports late, and the others also tell their worst stretch. */
+void policy_rollout_count(struct policy_rollout_report *report, struct policy_rollout_tally *tally,
+                          const struct policy_rollout_sample *since, bool canary);
 /* Has a canary fared worse than before, by more than the others have? Then how, for people. */
 bool policy_rollout_worse(const struct policy_rollout_report *canary,
                           const struct policy_rollout_report *const *others, size_t others_count,

@@ -197,6 +197,9 @@ char *policy_rollout_report_print(const struct policy_rollout_report *report)
     gtm_json_add_i64(json, "served_ms", (int64_t)report->served_ms);
     add_sample(gtm_json_add_object(json, "before"), &report->before);
     add_sample(gtm_json_add_object(json, "since"), &report->since);
+    struct gtm_json *worst = gtm_json_add_object(json, "worst_permille");
+    for (unsigned m = 0; m < POLICY_ROLLOUT_MISSES; m++)
+        gtm_json_add_i64(worst, policy_rollout_miss_words[m], report->worst_permille[m]);
     gtm_json_add_str(json, "refusal", report->refusal);
     return finish(json);
 }
@@ -212,6 +215,9 @@ bool policy_rollout_report_parse(const char *text, size_t len, struct policy_rol
                                           .before = read_sample(gtm_json_get(json, "before")),
                                           .since = read_sample(gtm_json_get(json, "since"))};
     READ_TEXT(ret->sha256, json, "sha256");
+    for (unsigned m = 0; m < POLICY_ROLLOUT_MISSES; m++)
+        ret->worst_permille[m] = (unsigned)read_count(gtm_json_get(json, "worst_permille"),
+                                                      policy_rollout_miss_words[m], 1000);
     READ_TEXT(ret->refusal, json, "refusal");
     bool ok = gtm_json_i64(json, "v", 0) == 1 && ret->step < POLICY_ROLLOUT_STATES;
     gtm_json_free(json);

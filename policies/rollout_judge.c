@@ -12,6 +12,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#define STRETCH        50u /* answers, at least */
 #define SIGMAS         5.0
 #define RISE_SERVFAIL  0.01 /* of all answers */
 #define RISE_OTHERS    0.10 /* these come and go with who asks */
@@ -42,6 +43,25 @@ static double ratio(struct share share)
     return share.answers > 0 ? share.misses / share.answers : 0;
 }
 
+void policy_rollout_count(struct policy_rollout_report *report, struct policy_rollout_tally *tally,
+                          const struct policy_rollout_sample *since, bool canary)
+{
+    report->since = canary ? tally->earlier[1] : *since;
+    report->since.latency_us = since->latency_us;
+    report->since.bursts = since->bursts;
+    tally->earlier[1] = tally->earlier[0];
+    tally->earlier[0] = *since;
+    uint64_t answers = since->answers - tally->stretch_began.answers, misses = 0;
+    if (canary || answers < STRETCH)
+        return;
+    for (unsigned m = 0; m < POLICY_ROLLOUT_MISSES; m++) {
+        misses += since->misses[m] - tally->stretch_began.misses[m];
+        if (misses * 1000 / answers > report->worst_permille[m])
+            report->worst_permille[m] = (unsigned)(misses * 1000 / answers);
+    }
+    tally->stretch_began = *since;
+}
+
 /* Is `now` above `then` + drift by much, and beyond chance? Two proportions, pooled. */
 static bool has_risen(struct share now, struct share then, double drift, unsigned kind)
 {
@@ -62,7 +82,10 @@ static bool misses_more(const struct policy_rollout_report *canary,
     count(&now, &canary->since, kind);
     count(&then, &canary->before, kind);
     for (size_t i = 0; i < others_count; i++) {
-        count(&theirs, &others[i]->since, kind);
+        struct share one = {0};
+        count(&one, &others[i]->since, kind);
+        theirs.misses += fmax(one.misses, one.answers * others[i]->worst_permille[kind] / 1000);
+        theirs.answers += one.answers;
         count(&theirs_then, &others[i]->before, kind);
     }
     if (!is_known(now) || (!is_known(then) && !is_known(theirs)))
@@ -75,7 +98,7 @@ static bool misses_more(const struct policy_rollout_report *canary,
     if (is_known(then))
         snprintf(before, sizeof(before), "; before %.0f %%", 100 * ratio(then));
     if (is_known(theirs))
-        snprintf(beside, sizeof(beside), "; other nodes %.0f %%", 100 * ratio(theirs));
+        snprintf(beside, sizeof(beside), "; other nodes at most %.0f %%", 100 * ratio(theirs));
     snprintf(ret_why, POLICY_ROLLOUT_WHY_BYTES, "answered %.0f %% of %" PRIu64 " queries %s%s%s%s",
              100 * ratio(now), canary->since.answers, words[kind], kind ? " or worse" : "", before,
              beside);

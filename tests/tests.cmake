@@ -217,6 +217,20 @@ add_test(NAME sim/emergency/mutants COMMAND gtm_sim_emergency --mutant all)
 gtm_test_properties(sim/emergency/seeds sim 300)
 gtm_test_properties(sim/emergency/mutants sim 300)
 
+# --- sim/rollout: the machine and its commits, over a store of a few keys
+file(GLOB sim_rollout_srcs CONFIGURE_DEPENDS ${CMAKE_CURRENT_LIST_DIR}/sim/rollout/*.c)
+add_executable(gtm_sim_rollout ${sim_rollout_srcs})
+target_link_libraries(gtm_sim_rollout PRIVATE gtm_test_support gtm_config)
+set_target_properties(gtm_sim_rollout PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
+set(rollout_seeds 300)
+if(GTM_TESTS_LONG)
+  set(rollout_seeds 3000)
+endif()
+add_test(NAME sim/rollout/seeds COMMAND gtm_sim_rollout --seeds ${rollout_seeds})
+add_test(NAME sim/rollout/mutants COMMAND gtm_sim_rollout --mutant all)
+gtm_test_properties(sim/rollout/seeds sim 600)
+gtm_test_properties(sim/rollout/mutants sim 600)
+
 # --- sim/kv: the real room over timers and an etcd client of its own, which the linker finds first
 file(GLOB sim_kv_srcs CONFIGURE_DEPENDS ${CMAKE_CURRENT_LIST_DIR}/sim/kv/*.c)
 add_executable(gtm_sim_kv ${sim_kv_srcs})

@@ -131,6 +131,7 @@ static const struct title {
     {"RegionFull", "A region of @ is full"},
     {"RegionLossNotCovered", "@ would not survive the loss of a region"},
     {"RestartWouldFail", "A restart would fail"},
+    {"RevisionOnItsWay", "A new configuration is being tried"},
     {"RevisionTakenBack", "A new configuration was taken back"},
     {"RevocationsOld", "The list of revoked certificates is old"},
     {"RouteMatchesNobody", "A route matches nobody"},

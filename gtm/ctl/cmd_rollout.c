@@ -15,7 +15,8 @@
 #include <time.h>
 
 #define PATH    "/api/v1/intent/rollout"
-#define STEP_MS 100
+#define STEP_MS 100 /* between looks; nine times that once it has taken LONG_MS */
+#define LONG_MS 10000
 
 static bool is(const struct gtm_json *rollout, const char *state)
 {
@@ -106,14 +107,15 @@ static int look_again(struct ctl *ctl, struct gtm_json *change)
 
 int ctl_rollout_follow(struct ctl *ctl, struct gtm_json *change)
 {
-    const struct timespec step = {0, STEP_MS * 1000000L};
     const struct gtm_json *rollout = gtm_json_get(change, "rollout");
     uint64_t began_ms = gtm_mono_ms(gtm_clock_system());
     int64_t rev = gtm_json_i64(rollout, "rev", 0);
     if (rollout == NULL || ctl->no_wait)
         return CTL_OK;
     for (size_t told = tell_steps(rollout, 0, NULL); ctl_rollout_runs(rollout);) {
-        if (ctl->timeout_given && gtm_mono_ms(gtm_clock_system()) - began_ms >= ctl->timeout_ms) {
+        uint64_t waited_ms = gtm_mono_ms(gtm_clock_system()) - began_ms;
+        const struct timespec step = {0, (waited_ms < LONG_MS ? 1000000L : 9000000L) * STEP_MS};
+        if (ctl->timeout_given && waited_ms >= ctl->timeout_ms) {
             ctl_error("revision %" PRId64 " is still on its way: gtmctl rollout status", rev);
             return CTL_RUNNING;
         }

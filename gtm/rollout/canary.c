@@ -149,7 +149,8 @@ static uint64_t report(struct gtm_rollouts *r, uint64_t now_ms)
         return own->due_ms - now_ms;
     uint64_t served_ms = own->report.served_ms = own->serves_ms ? now_ms - own->serves_ms : 0;
     if (own->counting) {
-        own->report.since = rollout__meter_since(r);
+        struct policy_rollout_sample since = rollout__meter_since(r);
+        policy_rollout_count(&own->report, &own->tally, &since, own->preview != NULL);
         rollout__meter_probe(r);
     }
     char *text = r->reporting ? NULL : policy_rollout_report_print(&own->report);
@@ -162,20 +163,33 @@ static uint64_t report(struct gtm_rollouts *r, uint64_t now_ms)
     return every_ms;
 }
 
+/* A restored store may show a roll-out running that has ended long since. */
+static void follow_record(struct gtm_rollouts *r, bool mine, uint64_t now_ms)
+{
+    struct rollout__own *own = &r->own;
+    bool runs = policy_rollout_runs(&r->record);
+    if (strcmp(own->report.sha256, r->record.sha256) != 0) {
+        rollout__go_back(r);
+        rollout__meter_begin(r);
+        /* It got a part only by what it said of this one: another has come in between. */
+        *own = (struct rollout__own){
+            .report.started_ms = r->opts.started_ms, .heard_ms = now_ms, .over = mine};
+        memcpy(own->report.sha256, r->record.sha256, sizeof(own->report.sha256));
+    }
+    own->over = own->over || !runs;
+    if (runs && own->over && !own->report.refusal[0])
+        refuse(r, "has seen it end before", "the store was restored");
+}
+
 uint64_t rollout__take_part(struct gtm_rollouts *r)
 {
     struct rollout__own *own = &r->own;
     uint64_t now_ms = gtm_mono_ms(r->opts.clock);
-    if (strcmp(own->report.sha256, r->record.sha256) != 0) {
-        rollout__go_back(r);
-        rollout__meter_begin(r);
-        *own = (struct rollout__own){.report.started_ms = r->opts.started_ms, .heard_ms = now_ms};
-        memcpy(own->report.sha256, r->record.sha256, sizeof(own->report.sha256));
-    }
-    answer_or_not(r, now_ms);
     const struct policy_rollout_part *part =
         policy_rollout_part(&r->record, r->opts.now->node->name);
     bool mine = part && part->started_ms == r->opts.started_ms;
+    follow_record(r, mine, now_ms);
+    answer_or_not(r, now_ms);
     if (!policy_rollout_runs(&r->record) || (r->record.state != POLICY_ROLLOUT_ASKING && !mine)) {
         if (r->reported && !r->reporting)
             write_report(r, NULL);

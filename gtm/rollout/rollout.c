@@ -11,6 +11,7 @@
 #include <string.h>
 
 #define REPORTS_MS   10      /* reports that come within that are looked at together */
+#define A_NOTE_MS    10000   /* one that is over sooner needs none */
 #define A_PROBLEM_MS 3600000 /* for so long, unless another revision is applied */
 
 struct rollout__waiter {
@@ -191,9 +192,28 @@ bool gtm_rollouts_sorted_otherwise(struct gtm_rollouts *rollouts)
 
 /* --- for people --- */
 
+static void note_running(const struct policy_rollout *record, struct gtm_problem_list *list)
+{
+    size_t canaries = 0;
+    for (size_t i = 0; i < record->parts_count; i++)
+        canaries += record->parts[i].from <= record->state;
+    if (canaries == 0 || list->now_ms - record->began_ms < A_NOTE_MS)
+        return;
+    gtm_problem_add(
+        list,
+        &(struct gtm_problem){GTM_PROBLEM_NOTE, "RevisionOnItsWay", "intent",
+                              "gtmctl rollout status; gtmctl rollout abort takes it back",
+                              record->began_ms},
+        "revision %lld of %s is tried on node %s%s; %lld is in force", (long long)record->rev,
+        record->who, record->parts[0].node, canaries > 1 ? " and others of its region" : "",
+        (long long)record->base_rev);
+}
+
 void gtm_rollouts_problems(const struct gtm_rollouts *rollouts, struct gtm_problem_list *list)
 {
     const struct policy_rollout *record = rollouts && !rollouts->stopped ? &rollouts->record : NULL;
+    if (record && policy_rollout_runs(record))
+        note_running(record, list);
     if (!record || record->state != POLICY_ROLLOUT_BACK || record->ordered ||
         list->now_ms - record->moved_ms > A_PROBLEM_MS ||
         gtm_intent_cur_rev(rollouts->opts.store) != record->base_rev)

@@ -59,7 +59,7 @@ int gtm_rollouts_commit(struct gtm_rollouts *rollouts, struct policy_rollout *ro
                         int64_t expect, const char *who, const char *role, gtm_store_done_fn *done,
                         void *arg) GTM_MUST_CHECK;
 
-/* RevisionTakenBack: the same on every node. */
+/* RevisionOnItsWay, RevisionTakenBack: the same on every node. */
 void gtm_rollouts_problems(const struct gtm_rollouts *rollouts, struct gtm_problem_list *list);
 /* gtm_rollout_revision, gtm_rollout_canary, gtm_rollouts_total. */
 void gtm_rollouts_metrics(const struct gtm_rollouts *rollouts, struct gtm_metrics *m);

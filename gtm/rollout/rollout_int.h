@@ -25,7 +25,9 @@ struct rollout__meter {
 /* This node's part in the roll-out whose hash the report has. */
 struct rollout__own {
     struct policy_rollout_report report;
+    struct policy_rollout_tally tally;
     bool asked;         /* report.before is there */
+    bool over;          /* it has been seen to end */
     bool counting;      /* report.since has begun */
     uint64_t heard_ms;  /* monotonic, as the next two: the store took a report */
     uint64_t due_ms;    /* the next report */

@@ -191,6 +191,17 @@ def test_now_and_a_rollback_overtake(s):
     all_answer(s, OLD)
 
 
+def test_a_restored_store_does_not_bring_back_what_was_aborted(s):
+    rev, _ = begin(s, text(s, SLOWLY))
+    saved = {key: s.etcd.get(key) for key in (f"intent/rev/{rev:010}", "intent/next")}
+    assert s.nodes[0].ctl("rollout", "abort").code == 0
+    all_answer(s, OLD)
+    for key, value in saved.items():
+        s.etcd.ctl("put", "/gtm/v1/" + key, value)
+    wait_for(lambda: "restored" in (rollout(s.nodes[0])["why"] or ""), "it is taken back again")
+    all_answer(s, OLD)
+
+
 def test_worse_answers_take_it_back(s):
     base = in_force(s)
     with users(s.region("eu-west")):
@@ -278,6 +289,8 @@ def test_a_canary_that_cannot_load_it_says_why(c):
 @long
 def test_without_etcd_a_canary_goes_back_by_itself(c):
     _, canary = begin(c, text(c, SLOWLY))
+    note = wait_for(lambda: problem(c.nodes[0], "RevisionOnItsWay"), "one that takes long is told of", PATIENCE_S)
+    assert canary.name in note["detail"]
     c.etcd.members[0].kill()
     wait_for(lambda: canary.answers("plain.example.com") == OLD, "the canary goes back", PATIENCE_S)
     c.etcd.members[0].start()

@@ -1,0 +1,240 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * Runs seeds. Exit 0: all passed, every mutant was caught; 1 otherwise; 2 usage.
+ */
+#include "tests/sim/rollout/world.h"
+
+#include "tests/support/sim_options.h"
+
+#include <inttypes.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+#include <time.h>
+
+#define SEEDS      300u /* so many must have seen everything */
+#define BEGIN_MS   10000u
+#define HEALED_MS  100000u
+#define SETTLED_MS 160000u
+
+struct world sim;
+uint64_t sights[SIGHTS];
+
+static const char usage[] =
+    "gtm_sim_rollout [--seeds N] [--from S] [--mutant NAME|all] [--trace]\n";
+static const char *const invariant_words[INVARIANTS] = {
+    "", "contained", "forward", "one-number", "one-revision", "goes-back", "no-alarm"};
+static const char *const sight_words[SIGHTS] = {"passed",
+                                                "second steps",
+                                                "taken back",
+                                                "second ones refused",
+                                                "ended by others",
+                                                "canaries that went back alone",
+                                                "passed by another node"};
+static const struct mutant_kind {
+    const char *name;
+    enum mutant mutant;
+    enum invariant caught_by;
+} mutant_kinds[] = {
+    {"no-guard", M_NO_GUARD, FORWARD},
+    {"no-cur-guard", M_NO_CUR_GUARD, FORWARD},
+    {"no-wait", M_NO_WAIT, CONTAINED},
+    {"forgives-restarts", M_FORGIVES_RESTARTS, ONE_REVISION},
+    {"no-deadline", M_NO_DEADLINE, GOES_BACK},
+    {"no-others", M_NO_OTHERS, NO_ALARM},
+    {"no-worst", M_NO_WORST, NO_ALARM},
+    {"blind-to-users", M_BLIND_TO_USERS, CONTAINED},
+    {"numbers-again", M_NUMBERS_AGAIN, ONE_NUMBER},
+    {"only-origin", M_ONLY_ORIGIN, ONE_REVISION},
+    {"no-latency", M_NO_LATENCY, CONTAINED},
+};
+
+static struct sim_options options = {.from = 1, .seeds = SEEDS};
+
+void sim_fail(enum invariant which, const char *fmt, ...)
+{
+    va_list args;
+    if (sim.broken || (sim.only && sim.only != which))
+        return;
+    sim.broken = which;
+    va_start(args, fmt);
+    vsnprintf(sim.failure, sizeof(sim.failure), fmt, args);
+    va_end(args);
+}
+
+/* --- a world --- */
+
+/* The last node has users, and neither it nor the first is older. */
+static void make_world(uint64_t seed)
+{
+    unsigned regions = 1 + sim_below(3), steps = sim_below(4);
+    sim.calm = seed % 3 == 0;
+    sim.all_have_users = sim_below(2);
+    sim.nodes_count = 2 + sim_below(NODES_MAX - 1);
+    sim.conf = (struct gtm_rollout_conf){steps != 0, steps != 1, 2000 + 1000 * sim_below(4)};
+    sim.usual_misses = sim_below(40) / 100.0;
+    store_start();
+    for (size_t i = 0; i < sim.nodes_count; i++) {
+        struct node *node = &sim.nodes[i];
+        bool last = i + 1 == sim.nodes_count;
+        snprintf(node->name, sizeof(node->name), "n%u", (unsigned)i % NODES_MAX);
+        snprintf(node->region, sizeof(node->region), "r%u", sim_below(regions) % 3);
+        node->older = !sim.calm && i > 0 && !last && sim_below(5) == 0;
+        node->answers_per_tick = sim.all_have_users || last ? 10 + sim_below(20) : 0;
+        node->copy = sim.store;
+        node->in_force = sim.revisions;
+        node_start(node);
+    }
+}
+
+/* Errors show only where there are users, and only against a time before or against others. */
+static enum poison some_poison(void)
+{
+    enum poison poison = sim_below(2) ? FINE : (enum poison)sim_below(POISONS);
+    for (size_t i = 0; poison == SERVFAILS && i < sim.nodes_count; i++)
+        if (!sim.calm || sim.now < sim.nodes[i].dead_until + BEGIN_MS ||
+            sim.now < (uint64_t)sim.nodes[i].started_ms + BEGIN_MS)
+            return FINE;
+    return sim.calm && (poison == CRASHES || poison == HANGS) ? FINE : poison;
+}
+
+static bool is_passing(void)
+{
+    for (size_t i = 0; i < FLIGHTS_MAX; i++)
+        if (sim.flights[i].at && sim.flights[i].count == 3 &&
+            sim.flights[i].changes[1].kind == GTM_STORE_CHECK)
+            return true;
+    return false;
+}
+
+static void trouble(void)
+{
+    struct node *node = &sim.nodes[sim_below((uint32_t)sim.nodes_count)];
+    uint32_t dice = sim_below(1000);
+    if (dice < 12 && node_runs(node))
+        node_apply(node, some_poison(), false);
+    else if (dice < 13 && sim.all_have_users) /* names that do not exist, asked of all nodes */
+        sim.flood_until = sim.now + sim_below(8000);
+    if (sim.calm || dice < 13 || !node_runs(node))
+        return;
+    if (dice < 15 || (node->older && is_passing()))
+        node_apply(node, FINE, true);
+    else if (dice < 16)
+        node_abort(node);
+    else if (dice < 18)
+        node->dead_until = sim.now + 1 + sim_below(15000);
+    else if (dice < 19)
+        node->frozen_until = sim.now + sim_below(20000);
+    else if (dice < 21)
+        node->cut_until = sim.now + sim_below(25000);
+    else if (dice < 22 && sim_below(2))
+        sim.store_away_until = sim.now + sim_below(25000);
+}
+
+static void check_nodes(void)
+{
+    size_t canaries[REVISIONS_MAX] = {0};
+    for (size_t i = 0; i < sim.nodes_count; i++) {
+        const struct node *node = &sim.nodes[i];
+        if (!node->tried || !node_runs(node))
+            continue;
+        if (++canaries[node->tried - sim.revisions] > sim.nodes_count / 2)
+            sim_fail(CONTAINED, "most nodes try revision %" PRId64, node->tried->rev);
+        uint64_t since = node->heard_ms > node->frozen_until ? node->heard_ms : node->frozen_until;
+        if (policy_rollout_runs(&node->record) &&
+            sim.now > since + POLICY_ROLLOUT_SILENT_MS + 2 * (uint64_t)LOOK_MS)
+            sim_fail(GOES_BACK, "%s is not heard, and answers from %" PRId64, node->name,
+                     node->tried->rev);
+    }
+}
+
+static void check_end(void)
+{
+    struct policy_rollout record;
+    gtm_intent_next_read(&sim.store.store, &record);
+    if (policy_rollout_runs(&record))
+        sim_fail(ONE_REVISION, "revision %" PRId64 " is still on its way", record.rev);
+    for (size_t i = 0; i < sim.nodes_count; i++)
+        if (node_runs(&sim.nodes[i]) &&
+            (sim.nodes[i].tried || sim.nodes[i].in_force != store_cur(&sim.store)))
+            sim_fail(ONE_REVISION, "%s answers from another revision", sim.nodes[i].name);
+}
+
+static bool passes(uint64_t seed, const struct mutant_kind *kind, bool traced)
+{
+    memset(&sim, 0, sizeof(sim));
+    sim.now = TICK_MS;
+    sim.trace = traced;
+    sim.mutant = kind ? kind->mutant : NO_MUTANT;
+    sim.only = kind ? kind->caught_by : SOUND;
+    gtm_rand_seed(&sim.rand, seed);
+    make_world(seed);
+    for (; !sim.broken && sim.now < SETTLED_MS; sim.now += TICK_MS) {
+        if (sim.now > BEGIN_MS && sim.now < HEALED_MS)
+            trouble();
+        if (sim.now == HEALED_MS && !sim.calm)
+            sim.nodes[0].dead_until = UINT64_MAX / 2; /* the leader does not come back */
+        store_tick();
+        for (size_t i = 0; i < sim.nodes_count; i++)
+            node_tick(&sim.nodes[i]);
+        check_nodes();
+    }
+    check_end();
+    store_end();
+    return !sim.broken;
+}
+
+/* --- seeds --- */
+
+static int run_seeds(void)
+{
+    unsigned failed = 0;
+    for (uint64_t seed = options.from; seed - options.from < options.seeds; seed++) {
+        if (passes(seed, NULL, options.trace))
+            continue;
+        printf("seed %" PRIu64 ": %s: %s\n", seed, invariant_words[sim.broken], sim.failure);
+        if (!failed++)
+            printf("again: gtm_sim_rollout --from %" PRIu64 " --seeds 1 --trace\n", seed);
+    }
+    printf("%" PRIu64 " seeds in %.1f s", options.seeds, (double)clock() / CLOCKS_PER_SEC);
+    for (int i = 0; i < SIGHTS; i++) {
+        printf("%s %s %" PRIu64, i ? "," : ":", sight_words[i], sights[i]);
+        failed += !sights[i] && options.seeds >= SEEDS;
+    }
+    putchar('\n');
+    return failed > 0;
+}
+
+static bool caught(const struct mutant_kind *kind)
+{
+    const char *by = invariant_words[kind->caught_by];
+    for (uint64_t seed = options.from; seed - options.from < options.seeds; seed++) {
+        if (passes(seed, kind, options.trace))
+            continue;
+        printf("%-18s seed %" PRIu64 ": %s: %s\n", kind->name, seed, by, sim.failure);
+        return passes(seed, NULL, false); /* or it was not the mutant's doing */
+    }
+    printf("%-18s NOT CAUGHT by %s\n", kind->name, by);
+    return false;
+}
+
+static int run_mutants(const char *name)
+{
+    bool tried = false, failed = false;
+    for (size_t i = 0; i < sizeof(mutant_kinds) / sizeof(mutant_kinds[0]); i++) {
+        if (strcmp(name, "all") == 0 || strcmp(name, mutant_kinds[i].name) == 0) {
+            tried = true;
+            failed |= !caught(&mutant_kinds[i]);
+        }
+    }
+    return tried ? failed : 2;
+}
+
+int main(int argc, char **argv)
+{
+    bool understood = sim_options_read(argc, argv, &options);
+    int status = !understood ? 2 : options.mutant ? run_mutants(options.mutant) : run_seeds();
+    if (status == 2)
+        fputs(usage, stderr);
+    return status;
+}
