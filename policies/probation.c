@@ -156,13 +156,17 @@ static struct policy_version *put_in_force(struct policy_thing *thing, struct po
 
 /* --- while a process runs --- */
 
-void policy_probation_adopt(struct policy_thing *thing, const struct policy_sight *sight)
+bool policy_probation_adopt(struct policy_thing *thing, const struct policy_sight *sight)
 {
-    if (policy_version_of(thing, sight->print))
-        return;
+    const struct policy_version *v = policy_version_of(thing, sight->print);
+    if (v && (!is(v, SUSPECT) || sight->wall_ms <= v->death.at_ms))
+        return false;
+    if (v)
+        drop(thing, (unsigned)(v - thing->versions));
     clear_all(thing, WANTED);
-    put_in_force(thing, add(thing, sight))->flags |= EARNED | COPY;
+    put_in_force(thing, add(thing, sight))->flags |= EARNED;
     prune(thing);
+    return true;
 }
 
 bool policy_probation_read(struct policy_thing *thing, const struct policy_sight *sight)

@@ -106,9 +106,9 @@ uint64_t policy_probation_clock(uint64_t served_ms, uint64_t passed_ms);
 const struct policy_version *policy_version_of(const struct policy_thing *thing, uint64_t print);
 const struct policy_version *policy_version_with(const struct policy_thing *thing, unsigned flags);
 
-/* A program that kept no such record had it in force: it has earned its place, unless it is known.
- */
-void policy_probation_adopt(struct policy_thing *thing, const struct policy_sight *sight);
+/* It was put in force last, at wall_ms. If this record does not know of that, a program that keeps
+ * none did it, before an upgrade: then it has earned its place, and true is returned. */
+bool policy_probation_adopt(struct policy_thing *thing, const struct policy_sight *sight);
 /* It is about to be parsed. False: it is a suspect, and must not be. */
 bool policy_probation_read(struct policy_thing *thing, const struct policy_sight *sight);
 void policy_probation_read_ends(struct policy_thing *thing, uint64_t print, bool fine);

@@ -42,6 +42,7 @@ static const char magic[8] = "gtmrun1";
 static atomic_int file = -1;
 static atomic_int watched_pid; /* a forked child has the handler, but its death is its own */
 static struct sigaction before[SIGNALS];
+static bool found_signal;
 
 static int64_t wall_ms(void)
 {
@@ -107,12 +108,12 @@ static struct gtm_death read_death(int fd)
         memcmp(was.magic, magic, sizeof(magic)) != 0 || was.end.signal < 0 ||
         was.end.signal >= SIGNALS)
         return (struct gtm_death){.stopped = true};
-    return (struct gtm_death){.stopped = was.stopped != 0,
-                              .signal = (int)was.end.signal,
-                              .same_boot =
-                                  now.boot[0] && !memcmp(was.boot, now.boot, sizeof(now.boot)),
-                              .memory_kills = now.look.memory_kills > was.look.memory_kills,
-                              .at_ms = was.end.signal ? was.end.at_ms : was.look.at_ms};
+    return (struct gtm_death){
+        .stopped = was.stopped != 0,
+        .signal = (int)was.end.signal,
+        .same_boot = now.boot[0] && !memcmp(was.boot, now.boot, sizeof(now.boot)),
+        .memory_kills = (int64_t)(now.look.memory_kills - was.look.memory_kills) > 0,
+        .at_ms = was.end.signal ? was.end.at_ms : was.look.at_ms};
 }
 
 int gtm_death_open(const char *path, bool inherit, struct gtm_death *ret, struct gtm_error *err)
@@ -130,6 +131,7 @@ int gtm_death_open(const char *path, bool inherit, struct gtm_death *ret, struct
         return gtm_error_at(err, GTM_EEXIST, path, 0, 0, "another process has it");
     }
     *ret = read_death(fd);
+    found_signal = ret->signal != 0;
     int old = atomic_exchange(&file, fd);
     if (old >= 0)
         close(old);
@@ -145,6 +147,9 @@ int gtm_death_watch(struct gtm_error *err)
     if (pwrite(file, &record, sizeof(record), 0) != (ssize_t)sizeof(record))
         return gtm_error_set(err, gtm_err_from_errno(errno), "no death can be noted: %s",
                              strerror(errno));
+    if (found_signal) /* a power cut must not bring back a death that has been dealt with */
+        (void)fdatasync(file);
+    found_signal = false;
     return GTM_OK;
 }
 

@@ -294,6 +294,7 @@ int gtm_cluster_start(struct gtm_cluster *cluster, struct gtm_state *state,
     c->leaders = gtm_store_watch(c->store, "leader/", on_leader_key, c);
     c->orders = gtm_store_watch(c->store, "override/node/", on_node_order, c);
     c->drained = gtm_cluster_drained(c);
+    gtm_cluster__yield(c);
     if (!c->registry || !c->canaries || !c->look || !c->leaders || !c->orders ||
         gtm_cluster__make_parts(c) ||
         gtm_members_start(&c->members, c->opts.loop, c->client, c->opts.clock))

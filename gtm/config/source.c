@@ -92,30 +92,36 @@ static struct gtm_kept_version version_of_text(const char *text, size_t len)
                                      .print = known ? gtm_kept_print(hex) : 0};
 }
 
-/* Of the intent at path, without parsing it; print 0: it cannot be read. A revision goes by its
- * files alone, so that one which a rollback brings is as good as it was. */
+/* By the list of files alone: what a rollback brings is as good as it was, and a proposal, which
+ * has no number yet, is the revision that it becomes. */
+static struct gtm_kept_version version_of_manifest(const char *text, size_t len)
+{
+    struct gtm_json *files = NULL;
+    char *list = gtm_json_parse_member(text, len, "files", &files) == GTM_OK && files
+                     ? gtm_json_print(files, false)
+                     : NULL;
+    struct gtm_kept_version version = version_of_text(list, list ? strlen(list) : 0);
+    version.kind = GTM_KEPT_REVISION;
+    version.own = true;
+    gtm_free(list);
+    gtm_json_free(files);
+    return version;
+}
+
+/* Of the intent at path, without parsing it; print 0: it cannot be read. */
 static struct gtm_kept_version version_at(const struct gtm_node *node, const char *path)
 {
     char *text = NULL, *folder = node->has_etcd ? gtm_fs_dirname(path) : NULL;
     char *file = folder ? gtm_fs_join(folder, INTENT__MANIFEST) : NULL;
-    struct gtm_manifest *manifest = NULL;
     struct gtm_error err = {0};
-    struct gtm_buf files = {0};
     struct gtm_kept_version version = {0};
     size_t len = 0;
     if (!node->has_etcd && gtm_fs_read(path, GTM_YAML_MAX_BYTES, &text, &len, &err) == GTM_OK)
         version = version_of_text(text, len);
-    if (file && gtm_fs_read(file, INTENT__MANIFEST_MAX_BYTES, &text, &len, &err) == GTM_OK &&
-        gtm_manifest_parse(text, len, &manifest, &err) == GTM_OK) {
-        for (size_t i = 0; i < manifest->files_count; i++)
-            gtm_buf_addf(&files, "%s %s\n", manifest->files[i].sha256, manifest->files[i].name);
-        version = version_of_text(files.failed ? NULL : files.data, files.len);
-        version.kind = GTM_KEPT_REVISION;
+    if (file && gtm_fs_read(file, INTENT__MANIFEST_MAX_BYTES, &text, &len, &err) == GTM_OK) {
+        version = version_of_manifest(text, len);
         version.rev = gtm_intent_disk_rev(node->data_dir, path);
-        version.own = true;
     }
-    gtm_buf_fini(&files);
-    gtm_manifest_free(manifest);
     gtm_free(text);
     gtm_free(file);
     gtm_free(folder);

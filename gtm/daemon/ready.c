@@ -48,10 +48,11 @@ static void say_served(const struct gtmd *d, struct gtm_ready *ret)
         gtm_store_etcd_info(d->store, &link);
     if (intent.served_rev)
         snprintf(what, sizeof(what), " revision %lld", (long long)intent.served_rev);
-    const char *why = !gtm_reload_status(d->reload)->config_ok ? "the one in the files is wrong"
-                      : link.link == GTM_STORE_REFUSED         ? "what etcd has was refused"
-                      : link.link != GTM_STORE_FRESH           ? "etcd does not answer"
-                                                               : NULL;
+    const char *why = !gtm_reload_status(d->reload)->config_ok  ? "the one in the files is wrong"
+                      : gtm_kept_revisions(d->now.kept).shunned ? "gtmd died with a later one"
+                      : link.link == GTM_STORE_REFUSED          ? "what etcd has was refused"
+                      : link.link != GTM_STORE_FRESH            ? "etcd does not answer"
+                                                                : NULL;
     ret->to_last = why != NULL;
     if (why)
         snprintf(ret->text, sizeof(ret->text),

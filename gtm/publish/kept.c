@@ -53,13 +53,14 @@ struct kept__entry *kept__entry(struct gtm_kept *kept, enum gtm_kept_kind kind, 
 {
     char key[KEY_BYTES];
     name = kept__kinds[kind].name ? kept__kinds[kind].name : name;
-    size_t len = strlen(name);
+    size_t len = name ? strlen(name) : 0;
     if (len == 0 || len > KEPT__NAME_MAX || name[0] == '.' || strchr(name, '/'))
         return NULL;
     struct kept__entry *entry = gtm_map_get(kept->entries, key_of(kind, name, key));
     if (entry || !make || !(entry = gtm_calloc(1, sizeof(*entry) + len + 1)))
         return entry;
     entry->kind = kind;
+    entry->read = true;
     entry->thing.flows = kind != GTM_KEPT_REVISION && kind != GTM_KEPT_INTENT;
     memcpy(entry->name, name, len);
     if (gtm_map_put(kept->entries, key, entry, NULL) == GTM_OK)
@@ -126,7 +127,7 @@ static void change_all(struct gtm_kept *kept, void (*change)(struct policy_thing
 
 /* --- life --- */
 
-static void step_back(struct gtm_kept *kept, const struct kept__entry *entry,
+static void step_back(struct gtm_kept *kept, struct kept__entry *entry,
                       const struct policy_thing *was)
 {
     for (unsigned i = 0; i < entry->thing.count; i++) {
@@ -134,6 +135,7 @@ static void step_back(struct gtm_kept *kept, const struct kept__entry *entry,
         const struct policy_version *before = policy_version_of(was, v->print);
         if (!(v->flags & POLICY_VERSION_SUSPECT) || (before->flags & POLICY_VERSION_SUSPECT))
             continue;
+        entry->judged = true;
         kept__log_suspect(entry, v);
         if (entry->kind != GTM_KEPT_REVISION && v->flags & POLICY_VERSION_WANTED)
             kept__restore(kept, entry);
@@ -270,9 +272,12 @@ static void adopt(struct gtm_kept *kept, struct kept__entry *entry,
                   const struct gtm_kept_version *version)
 {
     struct policy_sight sight = sight_of(kept, version);
-    if (version->print && !policy_version_of(&entry->thing, version->print) &&
+    if (!version->print || entry->judged)
+        return;
+    sight.wall_ms = kept__written_ms(kept, entry);
+    if (policy_probation_adopt(&entry->thing, &sight) &&
         (entry->kind == GTM_KEPT_REVISION || kept__copy(kept, entry, version->print)))
-        policy_probation_adopt(&entry->thing, &sight);
+        policy_probation_mark(&entry->thing, version->print, POLICY_VERSION_COPY);
 }
 
 void gtm_kept_adopt(struct gtm_kept *kept, const struct gtm_kept_version *version)
@@ -298,7 +303,7 @@ int gtm_kept_read(struct gtm_kept *kept, const struct gtm_kept_version *version,
         return rc;
     if (!entry->met && !kept__kinds[entry->kind].name)
         adopt(kept, entry, &(struct gtm_kept_version){.print = kept__stranger(kept, entry)});
-    entry->met = true;
+    entry->met = entry->read = true;
     kept->load += !entry->thing.flows; /* an intent begins a load, also a dry one */
     kept->coming = true;
     kept->due_ms = 0;
@@ -353,6 +358,11 @@ static void serves(struct gtm_kept *kept, struct gtm_kept_version version)
     struct kept__entry *entry = kept__entry(kept, version.kind, version.name, false);
     if (!entry)
         return;
+    entry->pass = kept->pass;
+    if (entry->thing.flows && !entry->read && entry->served == version.print)
+        return; /* as most of 10,000 zones, when one has changed */
+    entry->read = false;
+    entry->served = version.print;
     struct policy_thing was = entry->thing;
     if (version.kind == GTM_KEPT_REVISION) {
         version.print = print_of_rev(&was, version.rev);
@@ -363,7 +373,6 @@ static void serves(struct gtm_kept *kept, struct gtm_kept_version version)
     struct policy_sight sight = sight_of(kept, &version);
     policy_probation_serves(&entry->thing, &sight);
     policy_probation_settle(&entry->thing);
-    entry->pass = kept->pass;
     kept__changed(kept, entry, &was);
 }
 
@@ -377,6 +386,7 @@ static void forget_unnamed(struct gtm_kept *kept)
             continue;
         struct policy_thing was = entry->thing;
         policy_probation_leaves(&entry->thing);
+        entry->read = true;
         kept__changed(kept, entry, &was);
         if (!entry->thing.count)
             gtm_free(gtm_map_remove(kept->entries, key_of(entry->kind, entry->name, key)));

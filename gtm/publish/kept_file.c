@@ -91,6 +91,15 @@ void kept__restore(const struct gtm_kept *kept, const struct kept__entry *entry)
     gtm_free(copy);
 }
 
+int64_t kept__written_ms(const struct gtm_kept *kept, const struct kept__entry *entry)
+{
+    struct stat st;
+    char *file = file_path(kept, entry);
+    bool there = file && lstat(file, &st) == 0;
+    gtm_free(file);
+    return there ? (int64_t)st.st_mtim.tv_sec * 1000 + st.st_mtim.tv_nsec / 1000000 : 0;
+}
+
 uint64_t kept__stranger(const struct gtm_kept *kept, const struct kept__entry *entry)
 {
     char *file = file_path(kept, entry), first[GTM_GOOD_SEAL_BYTES] = "";
@@ -283,7 +292,7 @@ void kept__rewrite(struct gtm_kept *kept, bool sure)
     if (rc == GTM_OK)
         rc = (sure ? gtm_fs_write_atomic : gtm_fs_write_quick)(path, all.len ? all.data : "",
                                                                all.len, 0640, &err);
-    if (rc == GTM_OK) {
+    if (rc == GTM_OK && path) {
         if (kept->fd >= 0)
             close(kept->fd);
         kept->fd = open(path, O_WRONLY | O_APPEND | O_CLOEXEC | O_NOFOLLOW);

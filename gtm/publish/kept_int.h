@@ -19,8 +19,11 @@
 struct kept__entry {
     enum gtm_kept_kind kind;
     struct policy_thing thing;
-    bool met;      /* by a load of this process */
-    uint64_t pass; /* the last of gtm_kept_serves that named it */
+    bool met;        /* by a load of this process */
+    bool judged;     /* this start has found a suspect in it */
+    uint64_t pass;   /* the last of gtm_kept_serves that named it */
+    uint64_t served; /* the print that it named */
+    bool read;       /* the thing may have changed since */
     char name[];
 };
 
@@ -73,6 +76,8 @@ void kept__fault(struct gtm_kept *kept, const struct gtm_error *err);
 bool kept__copy(const struct gtm_kept *kept, const struct kept__entry *entry, uint64_t print);
 /* Makes the entry's file the version in force; without one there is no file. */
 void kept__restore(const struct gtm_kept *kept, const struct kept__entry *entry);
+/* When the entry's file was written, Unix time; 0: it is not there. */
+int64_t kept__written_ms(const struct gtm_kept *kept, const struct kept__entry *entry);
 /* The print of the sealed text (gtm/publish/good.h) in the entry's file, if it has only that one
  * name; else 0. */
 uint64_t kept__stranger(const struct gtm_kept *kept, const struct kept__entry *entry);

@@ -25,8 +25,10 @@ void gtm__zone_file(const struct gtm_zone_conf *conf, char out[GTM__ZONE_FILE_BY
     for (const char *c = conf->name; *c && n + 8 < GTM__ZONE_FILE_BYTES; c++) {
         bool plain = (*c >= 'a' && *c <= 'z') || (*c >= '0' && *c <= '9') || *c == '-' ||
                      *c == '_' || (*c == '.' && n > 0);
-        n += (size_t)snprintf(out + n, GTM__ZONE_FILE_BYTES - n, plain ? "%c" : "%%%02x",
-                              (unsigned char)*c);
+        if (plain)
+            out[n++] = *c;
+        else
+            n += (size_t)snprintf(out + n, GTM__ZONE_FILE_BYTES - n, "%%%02x", (unsigned char)*c);
     }
     snprintf(out + n, GTM__ZONE_FILE_BYTES - n, ".zone");
 }

@@ -28,8 +28,10 @@ class Restarter:
         self.clock = node.dir / "monotonic"
         self.clock.write_bytes(struct.pack("q", 0))
         self.env = {**os.environ, "GTM_TEST_MONOTONIC": str(self.clock),
-                    "LD_PRELOAD": f"{BUILD}/tests/libpoison.so {BUILD}/tests/libclock_step.so",
-                    "ASAN_OPTIONS": os.environ.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0"}
+                    "LD_PRELOAD": f"{BUILD}/tests/libpoison.so {BUILD}/tests/libclock_step.so"}
+        for name in ("ASAN_OPTIONS", "TSAN_OPTIONS", "UBSAN_OPTIONS"):  # the faults here are sent by the tests
+            self.env[name] = os.environ.get(name, "") + ":handle_segv=0:handle_sigbus=0:handle_abort=0"
+        self.env["ASAN_OPTIONS"] += ":verify_asan_link_order=0"
 
     def __enter__(self):
         return self

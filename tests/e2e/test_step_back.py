@@ -13,7 +13,8 @@ from restarter import Restarter
 import mmdb  # harness knows where it is
 
 WWW, PLAIN = "www.example.com", "plain.example.com"
-CRASH, SOON = "# poison: crash\n", "# poison: after 700\n"
+CRASH, SOON = "# poison: crash\n", "# poison: after 1500\n"
+KILLS_AT = 56  # in data_dir/kept/run
 
 
 def intent(n, poison="", more=""):
@@ -108,6 +109,19 @@ def test_a_kill_costs_nothing(run):
     assert told(run) == []
 
 
+def test_memory_has_to_run_out_twice(run):
+    """The test exhausts no memory: it lowers the kernel's count of such kills as the dead process had noted it."""
+    run.start().serving()
+    load(run, intent(2))
+    for n in (2, 1):
+        run.stop(signal.SIGKILL)
+        with open(run.node.dir / "data" / "kept" / "run", "r+b") as file:
+            file.seek(KILLS_AT)
+            file.write(b"\xff" * 8)
+        assert run.start().serving().answer(WWW) == www(n)
+    assert "memory ran out" in stepped_back(run)["intent"]["detail"]
+
+
 def test_when_the_one_before_dies_too(run):
     run.start().serving()
     earn(run)
@@ -126,7 +140,32 @@ def test_a_file_that_was_saved_while_it_was_down(run, kept):
     run.node.write("cluster.yaml", intent(2, CRASH))
     run.start().back_s(1, WWW, www(1))
     assert sorted(states(run)) == ["probation" if kept else "good", "suspect"]
+    run.node.write("example.com.zone", ZONE.replace(".99", ".98"))
+    wait_for(lambda: run.answer(PLAIN) == www(98), "zones still change")
     assert run.codes == [-signal.SIGABRT]
+
+
+def test_a_ledger_that_a_power_cut_has_torn(run):
+    run.start().serving()
+    load(run, intent(2))
+    run.stop()
+    ledger = run.node.dir / "data" / "kept" / "ledger"
+    ledger.write_bytes(ledger.read_bytes() + b'{"kind":"intent","name":"cluster.yaml","vers\0\0\0')
+    run.start().serving()
+    assert run.answer(WWW) == www(2) and told(run) == []
+    load(run, intent(3))
+    run.kill(signal.SIGSEGV)
+    assert run.answer(WWW) == www(2)
+
+
+def test_what_is_kept_is_bounded(run):
+    run.start().serving()
+    for n in range(2, 12):
+        load(run, intent(n))
+        if n < 8:
+            earn(run)
+    assert states(run) == ["probation", "kept", "good", "good", "good"]
+    assert len(list((run.node.dir / "data" / "kept").glob("cluster.yaml.*"))) == 5
 
 
 def test_with_nothing_before_it_the_start_ends(run):
@@ -223,7 +262,7 @@ def test_a_copy_from_a_primary(run):
     def publish(serial):
         primary.write("example.org.zone", ZONE.replace("2026112001 3600 600", f"{serial} 1 1").replace(".99", f".{serial}"))
 
-    primary = Gtmd(f"regions: [{{name: us-east}}]\nzones: [{{name: example.org, file: example.org.zone, transfer: [{{networks: [127.0.0.0/8]}}]}}]\n")
+    primary = Gtmd("regions: [{name: us-east}]\nzones: [{name: example.org, file: example.org.zone, transfer: [{networks: [127.0.0.0/8]}]}]\n")
     primary.write("node.yaml", primary.node_text.replace(primary.address, address(2)))
     try:
         publish(61)

@@ -115,6 +115,30 @@ def test_a_revision_that_kills_the_start():
 
 
 @long
+def test_a_suspect_that_an_earlier_gtmd_has_served_since_is_good():
+    with world_of(1) as (world, run):
+        apply(world, run, 2)
+        run.kill(signal.SIGSEGV)
+        assert run.answer(WWW) == www(1)
+        run.stop()
+        link = run.node.dir / "data" / "intent" / "current"
+        link.unlink()
+        link.symlink_to("rev-0000000002")  # as that one does
+        assert run.start().serving().answer(WWW) == www(2) and states(run)[0] == "good"
+
+
+@long
+def test_a_death_after_a_proposal_is_blamed_on_that():
+    with world_of(2) as (world, run):
+        apply(world, run, 2)
+        (world.files / "cluster.yaml").write_text(intent(3, "# poison: after 1500\n"))
+        run.node.ctl("apply", "-f", str(world.files / "cluster.yaml"), "--dry-run")
+        run.back_s(1, WWW, www(2))
+        wait_for(lambda: run.node.mode() in ("lead", "follow"), "it has etcd")
+        assert not problem(run.node, "SteppedBack") and "died of what it only tried" in run.node.log_text()
+
+
+@long
 def test_several_are_kept():
     with world_of(1) as (world, run):
         for n in range(2, 6):
