@@ -212,37 +212,57 @@ static struct gtm_states *orders_of(const struct gtm_intent *intent,
     return out;
 }
 
-/* Where all is down already, answers fall back on what no order has taken out: that must stay. */
+enum { REAL, ORDERED, IDEAL, WORLDS };
+
+/* The second of each pair is the first with the drain. False: out of memory. */
+static bool drain_in(struct gtm_states *pair[2], struct gtm_states *before, size_t region)
+{
+    pair[0] = before;
+    pair[1] = before ? gtm_states_clone(before) : NULL;
+    if (pair[1])
+        gtm_states_set_region_admin(pair[1], region, GTM_ADMIN_DRAIN, NULL);
+    return pair[1] != NULL;
+}
+
+static bool any_serves(const struct gtm_intent *intent, const struct gtm_states *states)
+{
+    for (size_t p = 0; p < intent->pools_count; p++)
+        for (size_t e = 0; e < intent->pools[p].endpoints_count; e++)
+            if (gtm_states_serves(states, p, e, GTM_FAMILY_ANY))
+                return true;
+    return false;
+}
+
+/* Where all is down already, answers fall back on what no order has taken out: that must stay. It
+ * is asked before every publication, so the other worlds are made only when they are needed. */
 int policy_drain_takes(const struct gtm_intent *intent, const struct gtm_states *states,
                        size_t region, int *ret_policy)
 {
-    enum { REAL, ORDERED, IDEAL, WORLDS };
-    struct gtm_states *worlds[WORLDS][2] = {
-        {gtm_states_clone(states)}, {orders_of(intent, states)}, {gtm_states_new(intent)}};
-    bool has[GTM_REGIONS_MAX], in[GTM_REGIONS_MAX], others = false;
+    struct gtm_states *worlds[WORLDS][2] = {{NULL}};
     struct reach r;
-    int rc = reach_init(&r, intent, &(struct policy_order){0});
+    bool ok = reach_init(&r, intent, &(struct policy_order){0}) == GTM_OK &&
+              drain_in(worlds[REAL], gtm_states_clone(states), region);
+    bool others = ok && any_serves(intent, worlds[REAL][1]);
     *ret_policy = -1;
-    for (size_t w = 0; rc == GTM_OK && w < WORLDS; w++) {
-        worlds[w][1] = worlds[w][0] ? gtm_states_clone(worlds[w][0]) : NULL;
-        if (worlds[w][1])
-            gtm_states_set_region_admin(worlds[w][1], region, GTM_ADMIN_DRAIN, NULL);
-        else
-            rc = GTM_ENOMEM;
+    for (unsigned i = 0; ok && *ret_policy < 0 && i < intent->policies_count * (GTM_FAMILY_ANY + 1);
+         i++) {
+        unsigned p = i / (GTM_FAMILY_ANY + 1);
+        enum gtm_family f = (enum gtm_family)(i % (GTM_FAMILY_ANY + 1));
+        if (!r.named[p] || !policy_has_family(intent, p, f))
+            continue;
+        bool emptied = empties(&r, p, f, worlds[REAL]);
+        if (r.left_after > 0)
+            continue;
+        ok = worlds[IDEAL][0] || (drain_in(worlds[ORDERED], orders_of(intent, states), region) &&
+                                  drain_in(worlds[IDEAL], gtm_states_new(intent), region));
+        if (ok && (emptied || empties(&r, p, f, worlds[ORDERED])) &&
+            (!others || !empties(&r, p, f, worlds[IDEAL])))
+            *ret_policy = (int)p;
     }
-    if (rc == GTM_OK)
-        policy__regions_in(intent, &(struct policy_world){worlds[REAL][1], NULL}, has, in);
-    for (size_t i = 0; rc == GTM_OK && i < intent->regions_count; i++)
-        others |= in[i];
-    for (unsigned p = 0; rc == GTM_OK && *ret_policy < 0 && p < intent->policies_count; p++)
-        for (enum gtm_family f = 0; r.named[p] && f <= GTM_FAMILY_ANY; f++)
-            if ((empties(&r, p, f, worlds[REAL]) || empties(&r, p, f, worlds[ORDERED])) &&
-                (!others || !empties(&r, p, f, worlds[IDEAL])))
-                *ret_policy = (int)p;
     reach_fini(&r);
     for (size_t w = 0; w < WORLDS; w++) {
         gtm_states_free(worlds[w][0]);
         gtm_states_free(worlds[w][1]);
     }
-    return rc;
+    return ok ? GTM_OK : GTM_ENOMEM;
 }

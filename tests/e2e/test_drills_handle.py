@@ -160,6 +160,16 @@ def test_the_owner_hands_over(c):
 
 
 @long
+def test_it_gives_way_to_an_emergency_drain(c):
+    calm(c)
+    run = away(c, "weekly", 60)
+    ran = c.nodes[0].ctl("region", "drain", "us-east", "--emergency", "--for", "5s", "--yes", "--override-rule", "room", "--reason", "fire")
+    assert ran.code == 0 and eu_is_home(c.nodes[0]), ran.err + ran.out
+    end(c.nodes[0], run, "ABORTED", "region/us-east")
+    home(c.nodes)
+
+
+@long
 def test_undrain_on_any_node_ends_it(c):
     calm(c)
     run = away(c, "weekly", 60)

@@ -1,12 +1,15 @@
 # SPDX-License-Identifier: Apache-2.0
 """gtmctl region drain --emergency: real nodes with mutual TLS, and an etcd that is away, full, refused, and back."""
 import contextlib
+import http.server
 import json
 import os
 import shutil
 import signal
+import ssl
 import subprocess
 import tempfile
+import threading
 import time
 
 import pytest
@@ -19,9 +22,12 @@ from harness import ZONE, address, cluster, gtmd, problem_names, wait_for, webs
 from lengths import long
 from netns_harness import Wan
 from openapi import fits_openapi
+from recover_world import recover, start_empty
+from room_world import fill, intent, shares, without
 from test_cluster_bad_disk import fill as fill_disk, mounted
 from test_cluster_clock import HOUR_MS, settle, step
 from test_cluster_full import fill as fill_etcd
+from test_cluster_split import Place
 
 US, EU, AP = REGIONS
 RULES = "rules: [{name: never-empty, kind: answers_left, min: 1}, {name: two-out, kind: regions_out, max: 2}]\n"
@@ -29,7 +35,7 @@ DRAIN, UNDRAIN = "region drain --emergency", "region auto --emergency"
 
 
 @contextlib.contextmanager
-def nodes_that_know_each_other(etcd=None, rules=RULES, prepare=None, place=None):
+def nodes_that_know_each_other(etcd=None, rules=RULES, prepare=None, place=None, text=None):
     with contextlib.ExitStack() as stack:
         folder = tempfile.mkdtemp(prefix="gtm-e2e-certs-")
         stack.callback(shutil.rmtree, folder)
@@ -40,7 +46,7 @@ def nodes_that_know_each_other(etcd=None, rules=RULES, prepare=None, place=None)
         if prepare:
             prepare(world, stack)
         stack.enter_context(world)
-        world.apply(cluster(extra=rules, addresses=[world.place.web(r) for r in REGIONS]))
+        world.apply(text or cluster(extra=rules, addresses=[world.place.web(r) for r in REGIONS]))
         world.wait_healthy()
         for node in world.nodes:
             wait_for(lambda n=node: [bool(o["address"]) for o in saved(n).get("nodes", [])] == [True, True], "the others are on its disk")
@@ -286,6 +292,37 @@ def test_while_etcd_is_full_and_then_made_anew():
 
 
 @long
+def test_into_a_store_that_was_recovered():
+    with nodes_that_know_each_other() as world:
+        us, eu, ap = world.nodes
+        give(us, "drain", US)
+        all_audited(world)
+        etcd_dies(world)
+        give(eu, "drain", EU, "--reason", "no etcd")
+        eu.kill()
+        start_empty(world.etcd)
+        recover(world, ap)
+        all_audited(world)
+        first_is(world, AP)
+        assert order(world, US) and order(world, EU) and [(e["node"], e["why"][:7]) for e in entries(us)] == [(eu.name, "no etcd")]
+
+
+@long
+def test_its_users_are_split_by_room_without_a_leader():
+    place = Place()
+    _, eu, ap = addresses = [place.web(r) for r in REGIONS]
+    with nodes_that_know_each_other(place=place, text=intent(addresses)) as world:
+        fill(world.webs.values(), 65, 65, 65)
+        for node in world.nodes:
+            wait_for(lambda n=node: without(n, US) == pytest.approx(0.975, abs=0.005), f"{node.name} knows the table", every_s=0.3)
+        etcd_dies(world)
+        give(world.nodes[0], "drain", US)
+        assert shares(world.nodes[2], US) == {eu: pytest.approx(0.75, abs=0.1), ap: pytest.approx(0.25, abs=0.1)}
+        give(world.nodes[0], "undrain", US)
+        assert not any(n.get("/pools/www").item["sheds"] for n in world.nodes)
+
+
+@long
 def test_without_names_and_with_a_full_disk():
     if os.geteuid() != 0 or subprocess.run(["unshare", "-m", "true"], check=False).returncode:
         pytest.skip("needs root that may mount")
@@ -319,6 +356,33 @@ def test_without_names_and_with_a_full_disk():
         first_is(world, EU)
         (us.dir / "data" / "filler").unlink()
         wait_for(lambda: saved(us)["words"] and "EmergencyUnsaved" not in problem_names(us), "it is saved by itself", deadline_s=20)
+
+
+class Older(http.server.BaseHTTPRequestHandler):
+    """What a version without the route answers."""
+
+    def do_POST(self):
+        self.rfile.read(int(self.headers["Content-Length"]))
+        self.send_error(404)
+
+    def log_message(self, *args):
+        pass
+
+
+@long
+def test_a_node_that_is_too_old_is_named():
+    with nodes_that_know_each_other() as world:
+        us, _, ap = world.nodes
+        etcd_dies(world)
+        ap.kill()
+        tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+        tls.load_cert_chain(*world.certs.pair(ap.name))
+        with http.server.ThreadingHTTPServer((ap.address, API_PORT), Older) as server:
+            server.socket = tls.wrap_socket(server.socket, server_side=True)
+            threading.Thread(target=server.serve_forever, daemon=True).start()
+            ran = us.ctl("region", "drain", US, "--emergency", "--yes")
+            server.shutdown()
+        assert ran.code == 9 and f"too old for emergency orders: {ap.name}" in ran.err and "until the store is back" in ran.err, ran.err
 
 
 @long
