@@ -75,14 +75,17 @@ static void check_paths(struct drills__run *run)
 {
     const struct gtm_facts *facts = gtm_state_facts(run->room->opts.state);
     for (size_t p = 0, count = 0; p < facts->intent->pools_count; p++) {
-        const struct gtm_unreached *first = gtm_states_unreached(facts->states, p, &count);
+        const struct gtm_unreached *list = gtm_states_unreached(facts->states, p, &count);
         const struct gtm_pool *pool = &facts->intent->pools[p];
-        if (!first)
-            continue;
-        drills__check(run, "paths", DRILLS_NOT_OK, "%s/%s is out of reach from %s", pool->name,
-                      pool->endpoints[first->endpoint].name,
-                      facts->intent->regions[first->region].name);
-        return;
+        for (size_t i = 0; i < count; i++) {
+            if (!gtm_states_keeps_from(facts->states, p, list[i].endpoint,
+                                       (enum gtm_family)list[i].family, list[i].region))
+                continue;
+            drills__check(run, "paths", DRILLS_NOT_OK, "%s/%s is out of reach from %s", pool->name,
+                          pool->endpoints[list[i].endpoint].name,
+                          facts->intent->regions[list[i].region].name);
+            return;
+        }
     }
 }
 

@@ -10,6 +10,7 @@
 #include "dns/geo/geodb.h"
 #include "gtm/base/clock.h"
 #include "gtm/base/mem.h"
+#include "gtm/model/unreached.h"
 #include "gtm/publish/publisher.h"
 
 #include <malloc.h>
@@ -89,6 +90,7 @@ static void write_intent(const char *path, const char *zone, const struct size *
           "  - {name: us-east, location: [38.9, -77.0]}\n"
           "  - {name: eu-west, location: [53.3, -6.3]}\n"
           "  - {name: ap-south, location: [1.35, 103.8]}\n"
+          "health: {local_verdicts: true}\n"
           "monitors:\n  - {name: web, kind: http, port: 80}\npools:\n",
           f);
     for (unsigned i = 0; i < size->pools; i++)
@@ -224,6 +226,28 @@ static void run_all(struct bench *b)
     report("everything up", flip(b, start), "ms");
 }
 
+static double cut_all(struct bench *b, size_t families)
+{
+    const struct gtm_unreached own[] = {{.region = 1, .endpoint = 1, .family = GTM_FAMILY_V4},
+                                        {.region = 1, .endpoint = 1, .family = GTM_FAMILY_V6}};
+    double start = now_ms();
+    for (size_t p = 0; p < b->intent->pools_count; p++)
+        if (gtm_states_set_unreached(b->states, p, own, families, &b->touched) != GTM_OK)
+            abort();
+    return flip(b, start);
+}
+
+static void run_local(struct bench *b)
+{
+    double out[RUNS], back[RUNS];
+    for (unsigned i = 0; i < RUNS; i++) {
+        out[i] = cut_all(b, GTM_FAMILY_COUNT);
+        back[i] = cut_all(b, 0);
+    }
+    report("a third out of reach from a region, median", median(out, RUNS), "ms");
+    report("all in reach again, median", median(back, RUNS), "ms");
+}
+
 static void run_reload(struct bench *b)
 {
     struct gtm_diags diags = {0};
@@ -273,6 +297,7 @@ int main(int argc, char **argv)
     run_one(&b);
     run_region(&b);
     run_all(&b);
+    run_local(&b);
     malloc_trim(0);
     report("memory after the flips", memory_mb("VmRSS:"), "MB");
     fini(&b);

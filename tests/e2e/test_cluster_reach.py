@@ -2,10 +2,12 @@
 """Local verdicts on a path that really breaks: in the namespace of eu-west the route to the web server of us-east is taken
 away, while etcd, and everybody else, still get everywhere."""
 import contextlib
+import json
 
 import pytest
 
 from cluster_harness import REGIONS, Cluster, Etcd, OverWan
+from drill_world import drill
 from harness import cluster, problems_of, wait_for
 from lengths import long
 from netns_harness import Wan, run
@@ -20,7 +22,8 @@ BACK_S = 40.0
 
 
 def intent(world, on=True):
-    text = cluster(addresses=[world.place.web(r) for r in REGIONS], extra=f"health: {{local_verdicts: {str(on).lower()}}}\n")
+    extra = f"health: {{local_verdicts: {str(on).lower()}}}\ndrills: [{json.dumps(drill())}]\n"
+    text = cluster(addresses=[world.place.web(r) for r in REGIONS], extra=extra)
     return text.replace("interval: 200ms, timeout: 150ms", "interval: 500ms, timeout: 450ms")
 
 
@@ -85,6 +88,8 @@ def test_users_of_one_region_go_around_a_broken_path(world):
         assert node.metrics()['gtm_out_of_reach_addresses{region="eu-west"}'] == 1
         assert [(e["subject"], e["to"]) for e in node.get("/events").items if e["type"] == "ReachChanged"] == [
             ("endpoint/www/www-us-east", "local")]
+
+        assert "www/www-us-east is out of reach from eu-west" in node.ctl("drill", "run", "weekly", "--dry-run").out
 
         def moved():
             node.answers(FIRST, USERS["eu-west"])

@@ -149,13 +149,17 @@ static void forget_the_well(struct held *before)
 static void check_together(void)
 {
     const struct sim_value *view = sim.etcd.kv[KEY_VIEW].value;
-    bool together = view && sim_leader_of(sim.etcd.kv) >= 0;
+    int leader = sim_leader_of(sim.etcd.kv);
+    bool together = view && leader >= 0;
+    for (unsigned n = 0; n < sim.nodes_count; n++)
+        if (!sim.nodes[n].running && sim.now > seen.light_ms + 1000)
+            seen.light_ms = sim.now - 1000; /* it has died again */
     for (unsigned n = 0; together && n < sim.nodes_count; n++) {
         const struct sim_node *node = &sim.nodes[n];
         bool led = node->mode == POLICY_ROLE_FOLLOW || node->mode == POLICY_ROLE_LEAD;
         together = node->running && led && node->told && node->view == view->rev &&
-                   view->fence == sim.etcd.kv[KEY_LEADER + sim_leader_of(sim.etcd.kv)].create &&
-                   sim.nodes[sim_leader_of(sim.etcd.kv)].mode == POLICY_ROLE_LEAD;
+                   view->fence == sim.etcd.kv[KEY_LEADER + leader].create &&
+                   sim.nodes[leader].mode == POLICY_ROLE_LEAD;
     }
     sim.blackouts += together;
     if (together)

@@ -195,8 +195,9 @@ static void a_wrong_word_adds_nothing(void **state)
 
 static void askers_are_checked(void **state)
 {
-    static const char *const right[] = {"policy www 0 0 1,0", "policy all 5 1", "policy www 1 0 ",
-                                        "policy www 0 0 32770,1"};
+    static const char *const right[] = {"policy all 0 0 @1",  "policy www 0 0 0 @0",
+                                        "policy www 0 0 1,0", "policy all 5 1",
+                                        "policy www 1 0 ",    "policy www 0 0 32770,1"};
     static const char *const wrong[] = {"",
                                         "policy",
                                         "policy nope 0 0",
@@ -211,6 +212,9 @@ static void askers_are_checked(void **state)
                                         "policy www 0 0 33024",
                                         "policy www 0 0 0,0,0,0,0,0,0,0,0",
                                         "policy all 0 0 0",
+                                        "policy all 0 0 @2",
+                                        "policy all 0 0 @",
+                                        "policy www 0 0 0 @0 @0",
                                         "policy www 0 0 4294967296"};
     struct gtm_intent *intent = cluster_parse(intent_text);
     struct gtm__asker asker;

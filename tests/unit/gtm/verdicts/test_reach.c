@@ -192,6 +192,19 @@ static void nodes_that_merge_work_out_the_same(void **state)
     assert_non_null(strstr(cluster_get(w, "verdict/a"), "[\"r3\",\"a2\""));
 }
 
+static void a_drill_gives_way_to_it(void **state)
+{
+    struct cluster *w = *state;
+    const struct gtm_order order = {.kind = GTM_ORDER_DRILL,
+                                    .since_ms = w->clock.wall_ms,
+                                    .shift = {.steps = {100}, .count = 1, .done = 1}};
+    assert_int_equal(gtm_state_practise(w->nodes[2].state, "r2", &order), 0);
+    cut_off(w);
+    assert_false(gtm_state_practice(w->nodes[2].state)->on);
+    assert_non_null(
+        strstr(gtm_state_practice(w->nodes[2].state)->why, "a/a1 in r1: not reached from r2"));
+}
+
 static void the_wait_goes_on_over_reloads_and_in_turns(void **state)
 {
     static const char first[] =
@@ -222,6 +235,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(nodes_that_merge_work_out_the_same, setup_on, teardown),
         cmocka_unit_test_setup_teardown(the_wait_goes_on_over_reloads_and_in_turns, setup_on,
                                         teardown),
+        cmocka_unit_test_setup_teardown(a_drill_gives_way_to_it, setup_on, teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -113,6 +113,9 @@ static void test_what_the_loss_of_a_domain_leaves(void **state)
          "health: {vantages: [a, b, c]}\n"); /* a word is no other region's name */
     FINDS(FOUR "health: {vantages: [a, b, c, d]}\n", "4 vantages: an even number");
     FINDS(THREE "health: {vantages: [a, b, c], quorum: all}\n", "'quorum: all'");
+    FINE(THREE "health: {vantages: [a, b, c], local_verdicts: true}\n");
+    FINDS(THREE "health: {vantages: [a, b, c], quorum: any, local_verdicts: true}\n",
+          "'local_verdicts' changes nothing");
     /* one region serves: it has nobody to fail over to */
     FINE("regions: [{name: a}]\npools: [{name: p, monitors: [m], endpoints: [{name: e, region: a, "
          "addresses: 192.0.2.1}]}]\nmonitors: [{name: m, kind: http}]\nhealth: {vantages: [a]}\n");
