@@ -55,8 +55,9 @@ struct apply {
     int code;
     struct gtm_error err;
     bool changed;
-    bool overtakes; /* it goes at once, whatever is on its way */
-    int64_t rev;    /* made */
+    bool base_fails; /* its trial */
+    bool overtakes;  /* it goes at once, whatever is on its way */
+    int64_t rev;     /* made */
 };
 
 #define APPLY__BATCH_BYTES (768u << 10)

@@ -294,29 +294,43 @@ static int read_side(struct apply *a, const struct gtm_manifest *manifest, struc
     return rc;
 }
 
-/* A revision that nobody survives must be replaceable: it is compared as if it had no files. */
-static void try_base(struct apply *a, struct side *base)
+static bool survives(const struct side *side)
 {
     struct gtm_error why = {0};
-    for (size_t i = 0; i < base->view.files_count && !why.code; i++)
-        if (strcmp(base->files[i].name, GTM_MANIFEST_MAIN) == 0)
-            (void)!gtm_trial_text(GTM_TRIAL_YAML, GTM_MANIFEST_MAIN, base->files[i].text,
-                                  base->files[i].len, &why);
-    if (!why.code)
-        return;
-    gtm_diags_add(
-        &a->findings, GTM_SEV_WARNING, GTM_MANIFEST_MAIN, 0, 0,
-        "revision %lld fails its trial, so nothing is compared with it: all counts as new",
-        (long long)a->base_rev);
-    free_side(base);
-    *base = (struct side){0};
+    for (size_t i = 0; i < side->view.files_count; i++)
+        if (strcmp(side->files[i].name, GTM_MANIFEST_MAIN) == 0)
+            return gtm_trial_text(GTM_TRIAL_YAML, GTM_MANIFEST_MAIN, side->files[i].text,
+                                  side->files[i].len, &why) == GTM_OK;
+    return true;
+}
+
+/* A revision that nobody survives must be replaceable: then what this node serves stands in for it,
+ * so that a mass delete still is one; else nothing. */
+static int read_before(struct apply *a, struct side *ret)
+{
+    int64_t served = 0;
+    int rc = read_side(a, a->base, ret);
+    if (rc || survives(ret))
+        return rc;
+    free_side(ret);
+    *ret = (struct side){0};
+    a->base_fails = true;
+    gtm_free(gtm_intent_disk_current(a->data_dir, &served));
+    if (read_side(a, revision(a, served), ret) != GTM_OK || !survives(ret)) {
+        free_side(ret);
+        *ret = (struct side){0};
+        a->err = (struct gtm_error){0};
+    }
+    gtm_diags_add(&a->findings, GTM_SEV_WARNING, GTM_MANIFEST_MAIN, 0, 0,
+                  "revision %lld fails its trial: the differences are those to %s",
+                  (long long)a->base_rev, ret->files ? "what this node serves" : "nothing");
+    return GTM_OK;
 }
 
 static int compare(struct apply *a)
 {
     struct side before = {0}, after = {0};
-    int rc = read_side(a, a->base, &before);
-    try_base(a, &before);
+    int rc = read_before(a, &before);
     if (rc == GTM_OK)
         rc = read_side(a, a->next, &after);
     if (rc == GTM_OK) {
@@ -410,7 +424,7 @@ void apply__work_compare(void *arg)
     a->code = compare(a);
     if (a->code)
         return;
-    a->changed = gtm_json_bool(a->diff, "changed", true);
+    a->changed = gtm_json_bool(a->diff, "changed", true) || a->base_fails;
     if (a->changed)
         find_again(a);
     a->changed = a->changed || a->sections_begin ||

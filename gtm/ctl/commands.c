@@ -573,7 +573,8 @@ const struct ctl_command ctl_commands[] = {
      "read the intent, zones and databases again: whole or not at all",
      "  Shows the differences; with --dry-run nothing else is done. What removes most of the\n"
      "  world is held as by apply (exit 5) unless --allow-mass-delete says that it is meant,\n"
-     "  also of zone files that gtmd saw change and did not take.\n",
+     "  also of zone files that gtmd saw change and did not take. A child process of gtmd\n"
+     "  loads and asks it first; the lines after \"trial:\" say which answers change.\n",
      ctl_reload},
     {"metrics", NULL, "", 0, 0, 0, "Prometheus metrics", NULL, ctl_metrics},
     {"version", NULL, "", 0, 0, OUT, "versions of gtmctl and gtmd", NULL, ctl_version},

@@ -341,10 +341,12 @@ struct gtm_compiled *gtm_compile_with(const struct gtm_intent *intent,
     w.out->known_dir = opts->known_dir;
     bool fine = collect_tables(&w);
     bool zones_fine = !w.nomem && collect_zones(&w, previous);
+    if (opts->on_loaded)
+        opts->on_loaded();
     fine = fine && zones_fine && gtm__aliases_resolve(&w) && make_orders(&w) &&
            gtm__latency_load(w.out, w.faults, diags);
-    if (fine && opts->on_maps)
-        opts->on_maps();
+    if (fine && opts->on_loaded)
+        opts->on_loaded();
     fine = fine && collect_maps(&w, opts->geodb, previous) && collect_pools(&w);
     w.out->known_dir = NULL;
     keep_table_of(&w);

@@ -81,8 +81,8 @@ struct gtm_compile_opts {
     bool takes_over;
     enum gtm_signed if_signed;
     enum gtm_shrunk if_shrunk;
-    const char *known_dir; /* a good_dir that is only read */
-    void (*on_maps)(void); /* all files are loaded; now come the class maps */
+    const char *known_dir;   /* a good_dir that is only read */
+    void (*on_loaded)(void); /* zones or tables are loaded; what follows is no one file's */
     struct gtm_kept *kept; /* is told of each text, and may refuse it; outlives what is compiled */
 };
 struct gtm_compiled *gtm_compile_with(const struct gtm_intent *intent,

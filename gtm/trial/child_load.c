@@ -218,7 +218,7 @@ void gtm__load_hollow(struct gtm__child *c, struct gtm_fs_seen *seen)
     seen->len = sizeof(DNS_ZONE_NOTHING) - 1;
 }
 
-static void on_maps(void)
+static void on_loaded(void)
 {
     gtm__say_phase("compiling who gets what", NULL);
 }
@@ -247,7 +247,7 @@ void gtm__load_whole(struct gtm__child *c)
                                    .copies_dir = gtm_json_str(c->order, "copies_dir", NULL),
                                    .copies = gtm_copies_new(),
                                    .faults = &faults,
-                                   .on_maps = on_maps},
+                                   .on_loaded = on_loaded},
         &diags);
     gtm__say_phase("making the answers", NULL);
     c->compiled = compiled;

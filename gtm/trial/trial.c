@@ -203,6 +203,18 @@ static void run_round(struct gtm_trial *t)
 
 /* --- rounds --- */
 
+static bool is_below(const char *path, const char *dir, size_t dir_len)
+{
+    return strncmp(path, dir, dir_len) == 0 && path[dir_len] == '/';
+}
+
+/* A revision is whole or not at all: of the files that came with it the node has no older ones. */
+static bool may_spare(const struct gtm_trial *t, const char *path)
+{
+    const char *main = t->order.intent_path, *slash = main ? strrchr(main, '/') : NULL;
+    return t->order.spares && !(slash && is_below(path, main, (size_t)(slash - main)));
+}
+
 /* What the last round failed on, as *ret. False: nothing that could be left out. */
 static bool leave_out(struct gtm_trial *t, struct gtm__verdict *ret)
 {
@@ -211,7 +223,7 @@ static bool leave_out(struct gtm_trial *t, struct gtm__verdict *ret)
         heard->spare && heard->file && heard->files ? gtm_map_get(heard->files, heard->file) : NULL;
     *ret = (struct gtm__verdict){
         .limits = t->limits, .by_chance = t->run.by_chance, .why = t->run.why};
-    if (sha256 && t->order.spares) {
+    if (sha256 && may_spare(t, heard->file)) {
         struct gtm_json *one = gtm_json_append_object(t->left_out);
         gtm_json_add_str(one, "path", heard->file);
         gtm_json_add_str(one, "sha256", sha256);
@@ -284,9 +296,7 @@ static const char *why_left_out(const struct gtm_trial *t, const char *path, con
 static bool is_tried(const struct gtm_trial *t, const char *path, const char *sha256)
 {
     const char *tried = t->run.heard.files ? gtm_map_get(t->run.heard.files, path) : NULL;
-    size_t len = strlen(t->copies_dir);
-    return !tried || !strcmp(tried, sha256) ||
-           (strncmp(path, t->copies_dir, len) == 0 && path[len] == '/');
+    return !tried || !strcmp(tried, sha256) || is_below(path, t->copies_dir, strlen(t->copies_dir));
 }
 
 /* A file that the child has not read is none that it would have loaded: a secret, a kept copy. */

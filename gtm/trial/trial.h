@@ -70,8 +70,8 @@ struct gtm_trial_order {
     const struct gtm_geo *geo; /* in force; or NULL */
     char *const *databases;    /* to be loaded instead */
     size_t databases_count;
-    /* A zone file or table that fails is left out, and the rest tried without it. Databases always
-     * are. */
+    /* A zone file or table that fails is left out, and the rest tried without it; not one
+     * beside intent_path. Databases always are. */
     bool spares;
     bool anew;                      /* somebody asks for it: also what failed lately is tried */
     bool compares;                  /* the answers, for the report */

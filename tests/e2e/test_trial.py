@@ -139,7 +139,8 @@ def test_a_large_zone_that_stays_is_not_loaded_again():
 def test_a_poisoned_reload_is_refused_in_words():
     cases = {"crash": "crashed (SIGABRT) while loading this file", "memory": "more than 400 MB of memory while loading",
              "spin": "more than 1 s of processor time", "hang": "hung for 1 s", "asked": "(SIGABRT) while answering example.com SOA for "}
-    with gtmd(world(), zones=FILES, node=LIMITS) as node, steady(node):
+    with gtmd(world(), zones=FILES) as node, steady(node):
+        node.write("node.yaml", node.node_text + LIMITS)  # they hold for the very reload that reads them
         for poison, words in cases.items():
             node.write("cluster.yaml", world(f"# poison: {poison}\n"))
             ran = ctl(node, "reload")
@@ -256,7 +257,7 @@ def test_a_poisoned_revision(monkeypatch):
                 (c.files / "example.com.zone").write_text(ZONE)
                 path.write_text(world("      - {name: new, types: [A], policy: first}\n# poison: crash\n"))
                 before = trials(frail, "crashed")
-                ran = sound.ctl("apply", "-f", str(path), "--yes")
+                ran = sound.ctl("apply", "-f", str(path), "--yes", "--now")
                 assert ran.code == 0 and "1 new, 0 failing" in ran.err, ran.err
                 detail = problem(frail, "IntentNotServed")
                 assert "revision 2 is wanted, 1 is served" in detail and "crashed (SIGABRT)" in detail
@@ -264,10 +265,17 @@ def test_a_poisoned_revision(monkeypatch):
                 assert trials(frail, "crashed") == before + 1
                 assert "crashed (SIGABRT)" in frail.get("/intent/diff").body
                 assert "crashed (SIGABRT)" in frail.ctl("delete", "names", "example.com/www", "--yes").err
+                path.write_text("regions: [{name: us-east}]\n")
+                assert "--allow-mass-delete" in frail.ctl("apply", "-f", str(path), "--yes").err, "the guard holds all the same"
                 ran = frail.ctl("rollback", "--to", "1", "--yes")
                 assert ran.code == 0, ran.err
                 c.wait_same_intent()
                 assert "IntentNotServed" not in problem_names(frail)
+
+                path.write_text(world())
+                (c.files / "example.com.zone").write_text(ZONE + f"a AAAA {CRASH}\n")
+                assert sound.ctl("apply", "-f", str(path), "--yes", "--now").code == 0
+                assert "example.com.zone: a trial in a child process crashed" in problem(frail, "IntentNotServed")
 
 
 def test_the_child_is_expendable_and_dies_with_its_parent():

@@ -107,6 +107,8 @@ static const struct {
     {"aws.endpoint", STANDALONE AWS,
      STANDALONE "aws: {credentials: {file: a}, endpoint: \"https://a:1\"}\n"},
     {"geo.databases", STANDALONE, STANDALONE "geo: {databases: []}\n"},
+    {"trial.time", STANDALONE, STANDALONE "trial: {time: 1m}\n"},
+    {"trial.memory_mb", STANDALONE, STANDALONE "trial: {memory_mb: 999}\n"},
     {"api.socket", STANDALONE, STANDALONE "api: {socket: /a}\n"},
     {"api.listen", STANDALONE API,
      STANDALONE "api: {listen: \"127.0.0.1:2\", tls: {ca: a, cert: b, key: c}}\n"},
