@@ -358,6 +358,27 @@ def test_without_names_and_with_a_full_disk():
         wait_for(lambda: saved(us)["words"] and "EmergencyUnsaved" not in problem_names(us), "it is saved by itself", deadline_s=20)
 
 
+@long
+def test_it_outlives_a_handover_and_a_damaged_file():
+    with nodes_that_know_each_other() as world:
+        us, eu, _ = world.nodes
+        etcd_dies(world)
+        give(us, "drain", US)
+        old, us.process = us.process, us.spawn("--config", "node.yaml", "--replace")
+
+        def replaced():
+            assert us.answers(FIRST) in ([world.place.web(EU)], None)
+            return old.poll() is not None
+        wait_for(replaced, "the old process has ended")
+        assert us.answers(FIRST) == [world.place.web(EU)]
+        assert eu.stop() == 0
+        (eu.dir / "data" / "emergency.json").write_text('{"words": [')
+        start(eu)
+        first_is(world, EU)
+        assert "cannot be read" in eu.log_text()
+        wait_for(lambda: eu.get("/emergency").items and (eu.dir / "data" / "emergency.json").read_text().endswith("}"), "it is whole again")
+
+
 class Older(http.server.BaseHTTPRequestHandler):
     """What a version without the route answers."""
 
