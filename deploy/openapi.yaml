@@ -136,6 +136,7 @@ paths:
   /peer/emergency:
     post:
       summary: "For nodes only (403 without a node's certificate): exchange emergency orders. The form of the message belongs to the nodes and may change"
+      parameters: [{$ref: "#/components/parameters/dryRun"}]
       requestBody: {required: true, content: {application/json: {schema: {type: object, required: [node, words]}}}}
       responses: {"200": {$ref: "#/components/responses/EmergencyExchange"}, "400": {$ref: "#/components/responses/Problem"}, "403": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
   /peers:

@@ -36,6 +36,9 @@ void gtm_api_post_peer_emergency(struct gtm_api_req *req)
                         "them with gtmctl region drain --emergency");
         return;
     }
+    bool dry_run = false;
+    if (!gtm_api_query_dry_run(req, &dry_run))
+        return;
     if (!emergency) {
         gtm_api_problem(req, 409, "conflict", "this node is in no cluster");
         return;
@@ -49,7 +52,8 @@ void gtm_api_post_peer_emergency(struct gtm_api_req *req)
     size_t len = 0;
     const char *text = gtm_api_body(req, &len);
     struct gtm_json *message = gtm_json_parse(text ? text : "", len, &err), *answer = NULL;
-    if (!message || gtm_emergency_exchange(emergency, gtm_api_node(req), message, &answer, &err))
+    if (!message ||
+        gtm_emergency_exchange(emergency, gtm_api_node(req), message, dry_run, &answer, &err))
         gtm_api_problem(req, 400, "badrequest", "%s", err.text);
     else
         gtm_api_item(req, 200, "EmergencyExchange", answer);

@@ -59,10 +59,10 @@ bool gtm_emergency_second_person(struct gtm_emergency *emergency, const char *as
                                  char ret_first[GTM_ORDER_OWNER_BYTES]);
 
 /* Takes another node's message, and makes the answer (new). The caller has checked that `node` is
- * the name in its certificate. GTM_EPARSE with err: nothing of it was taken. */
+ * the name in its certificate. A dry run only checks it. GTM_EPARSE with err: no word was taken. */
 int gtm_emergency_exchange(struct gtm_emergency *emergency, const char *node,
-                           const struct gtm_json *message, struct gtm_json **ret_answer,
-                           struct gtm_error *err) GTM_MUST_CHECK;
+                           const struct gtm_json *message, bool dry_run,
+                           struct gtm_json **ret_answer, struct gtm_error *err) GTM_MUST_CHECK;
 
 /* In these, NULL is a standalone node: it has no words. The list is a new array, newest first. */
 struct gtm_json *gtm_emergency_list(const struct gtm_emergency *emergency);

@@ -20,8 +20,9 @@
 #include <string.h>
 
 #define TIMEOUT_MS 2000u
-#define LATE_MS    5000u /* an answer that lay so long, in a process that stood still, tells no age \
-                          */
+#define LATE_MS                                                                      \
+    5000u /* an answer that lay so long, in a process that stood still, tells no age \
+           */
 #define RETRY_MS  1500u
 #define AGAIN_MS  200u /* while somebody waits to hear who has a word */
 #define REST_MS   30000u
@@ -154,18 +155,20 @@ static int hear(struct gtm_emergency *e, struct gtm_contact *c, const struct gtm
 }
 
 int gtm_emergency_exchange(struct gtm_emergency *e, const char *node,
-                           const struct gtm_json *message, struct gtm_json **ret_answer,
-                           struct gtm_error *err)
+                           const struct gtm_json *message, bool dry_run,
+                           struct gtm_json **ret_answer, struct gtm_error *err)
 {
     const char *name = gtm_json_str(message, "node", "");
     /* The server cuts long names. */
     if (strncmp(name, node, GTM_NAME_MAX - strlen("node/")) != 0)
         return gtm_error_set(err, GTM_EPARSE, "the message is not of %s, whose certificate it has",
                              node);
-    int rc = hear(e,
-                  gtm_emergency__contact(e, name, gtm_json_str(message, "region", ""),
-                                         gtm_json_str(message, "api", "")),
-                  message, err);
+    int rc = dry_run ? gtm_words_parse(gtm_json_get(message, "words"), gtm_emergency__now(e), NULL,
+                                       NULL, err)
+                     : hear(e,
+                            gtm_emergency__contact(e, name, gtm_json_str(message, "region", ""),
+                                                   gtm_json_str(message, "api", "")),
+                            message, err);
     if (rc)
         return rc;
     gtm_emergency__apply(e);

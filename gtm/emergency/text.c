@@ -114,7 +114,7 @@ int gtm_words_parse(const struct gtm_json *list, struct policy_moment then,
                 gtm_json_str(one, "order", NULL) ? read_word(one, then, &word) : "order";
             if (wrong)
                 return gtm_error_set(err, GTM_EPARSE, "word %zu: %s is missing or wrong", i, wrong);
-            if (round == 1)
+            if (round == 1 && take)
                 take(ctx, &word);
         }
     }

@@ -15,8 +15,8 @@
 
 /* A new array, with ages as of now. */
 struct gtm_json *gtm_words_print(const struct policy_words *words, struct policy_moment now);
-/* Calls take for each word, whose age was told at `then`; for none unless all can be read.
- * GTM_EPARSE with err. */
+/* Calls take (may be NULL) for each word, whose age was told at `then`; for none unless all can be
+ * read. GTM_EPARSE with err. */
 int gtm_words_parse(const struct gtm_json *list, struct policy_moment then,
                     void (*take)(void *ctx, struct policy_word *word), void *ctx,
                     struct gtm_error *err) GTM_MUST_CHECK;

@@ -172,12 +172,13 @@ def test_with_etcd_the_last_region_and_who_may():
         # Only a node's certificate hands one over, and only in its own name.
         word = {**saved(us)["words"][0], "id": "900000000000000-000000000000", "order": "auto"}
 
-        def hand_over(pair, name, words):
-            return ask(us.address, world.certs.ca, pair, "POST", "/peer/emergency", json.dumps({"node": name, "words": words})).status
+        def hand_over(pair, name, words, query=""):
+            return ask(us.address, world.certs.ca, pair, "POST", "/peer/emergency" + query, json.dumps({"node": name, "words": words})).status
         assert hand_over(world.certs.user("breakglass", "ann"), eu.name, [word]) == 403
         assert us.post("/peer/emergency", {"node": eu.name, "words": [word]}).status == 403
         assert hand_over(world.certs.pair(ap.name), eu.name, [word]) == 400
         assert hand_over(world.certs.pair(eu.name), eu.name, [word, {**word, "lasts_ms": 25 * HOUR_MS}]) == 400
+        assert hand_over(world.certs.pair(eu.name), eu.name, [word], "?dryRun=true") == 200
         assert len(us.get("/emergency").items) == 2
         # The last one that serves dies: a drain yields.
         world.webs[AP].set("stopped")

@@ -12,7 +12,7 @@ import time
 
 import pytest
 
-from certs import API_PORT, Certs, Client, ask, connect, context, openssl
+from certs import API_PORT, Certs, Client, ask, connect, context, is_no_node, openssl
 from gtmctl import run
 from harness import ZONE, Gtmd, UnixConnection, address, cluster, wait_for
 from manager import Manager
@@ -77,7 +77,7 @@ def test_each_route_for_each_role(node, certs):
                 dry = "?dryRun=true" if route["method"] != "GET" else ""
                 reply = client.ask(route["method"], path + dry, body="" if route["method"] != "GET" else None)
                 if rank >= ROLES.index(route["role"]):
-                    assert reply.status != 403, (who, route, reply.body)
+                    assert (reply.status == 403) == is_no_node(who, route), (who, route, reply.body)
                     allowed += 1
                 else:
                     assert reply.status == 403, (who, route, reply.body)

@@ -12,7 +12,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from certs import API_PORT, Certs, Client, context
+from certs import API_PORT, Certs, Client, context, is_no_node
 from cluster_harness import Etcd, Node
 from harness import METRICS_PORT, ZONE, Gtmd, address, cluster, wait_for
 from lengths import one_in
@@ -239,8 +239,7 @@ def ask_as(who):
         for body in (None, usual_text(route)):
             reply = asked.ask(who, route, filled(route) + dry, body)
             no_person = who == "node" and body and key_of(route) == "POST /session/links"
-            no_node = who != "node" and key_of(route) == "POST /peer/emergency"
-            assert (reply.status == 403) == bool(rank < ROLES.index(route["role"]) or no_person or no_node), (who, route, reply.body)
+            assert (reply.status == 403) == bool(rank < ROLES.index(route["role"]) or no_person or is_no_node(who, route)), (who, route, reply.body)
 
     return ask
 
