@@ -4,6 +4,7 @@
  */
 #include "gtm/daemon/daemon.h"
 
+#include "gtm/emergency/emergency.h"
 #include "gtm/recover/recover.h"
 
 struct visiting {
@@ -20,6 +21,7 @@ static void visit_peer(void *arg, const struct gtm_peer *peer)
 static void each_node(void *ctx, gtm_recover_node_fn *visit, void *arg)
 {
     const struct gtmd *d = ctx;
+    gtm_emergency_nodes_each(d->emergency, visit, arg);
     gtm_peers_each(d->peers, visit_peer, &(struct visiting){visit, arg});
 }
 

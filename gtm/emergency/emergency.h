@@ -48,6 +48,11 @@ typedef void gtm_emergency_done_fn(void *arg, struct gtm_json *report);
 int gtm_emergency_give(struct gtm_emergency *emergency, const struct gtm_order_change *change,
                        gtm_emergency_done_fn *done, void *arg,
                        struct gtm_error *err) GTM_MUST_CHECK;
+/* Every other node that is known without the store, at the address where it was reached last. */
+void gtm_emergency_nodes_each(const struct gtm_emergency *emergency,
+                              void (*visit)(void *arg, const char *name, const char *region,
+                                            const char *api),
+                              void *arg);
 /* For a dry run: the same report, with only the nodes, as they answered last. New. */
 struct gtm_json *gtm_emergency_reach(const struct gtm_emergency *emergency);
 

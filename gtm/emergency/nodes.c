@@ -288,6 +288,15 @@ static bool is_gone(struct gtm_emergency *e, struct gtm_contact *c, uint64_t now
     return true;
 }
 
+void gtm_emergency_nodes_each(const struct gtm_emergency *e,
+                              void (*visit)(void *arg, const char *name, const char *region,
+                                            const char *api),
+                              void *arg)
+{
+    for (const struct gtm_contact *c = e ? e->contacts : NULL; c; c = c->next)
+        visit(arg, c->name, c->region, c->address[0] ? c->address : c->api);
+}
+
 void gtm_emergency__tell(struct gtm_emergency *e)
 {
     uint64_t now_ms = gtm_emergency__mono_ms(e);

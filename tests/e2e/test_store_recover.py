@@ -113,7 +113,7 @@ def test_a_dry_run_says_how_to_start_an_etcd_and_the_old_one_is_refused(world, t
     text = good(node.ctl("store", "recover", "--dry-run")).out
     commands = [shlex.split(line.replace("/var/lib/etcd", str(tmp_path / str(i))))
                 for i, line in enumerate(re.findall(r"^  (etcd --name .*)$", text, re.M))]
-    members = [subprocess.Popen(c, stderr=subprocess.DEVNULL) for c in commands[:2]]  # a majority is enough
+    members = [subprocess.Popen(c, stderr=subprocess.DEVNULL) for c in commands[1:]]  # a majority is enough
     try:
         wait_for(lambda: look(node)[1]["outcome"] == "write", "the new etcd answers")
         good(try_recover(node))
