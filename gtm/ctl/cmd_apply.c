@@ -130,8 +130,8 @@ static int show(struct ctl *ctl, const struct change *c, const struct gtm_json *
     ctl_tell_findings(ctl, gtm_json_get(item, "diagnostics"));
     if (!ctl->dry_run && !c->shown && gtm_json_bool(item, "changed", false))
         ctl_tell_changes(item, seen_by(ctl));
-    if (!ctl_machine(ctl) && !c->shown && gtm_json_bool(item, "changed", false))
-        ctl_tell_trial(item);
+    if (!ctl_machine(ctl) && !c->shown && c->done != NULL && gtm_json_bool(item, "changed", false))
+        ctl_tell_trial(item); /* not in a diff, which shows just that */
     int rc = ctl_rollout_follow(ctl, item);
     if (ctl_machine(ctl)) {
         int shown = ctl_show_machine(ctl, root);

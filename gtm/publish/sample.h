@@ -45,8 +45,8 @@ struct dns_view *gtm_compiled_calm_view(struct gtm_compiled *compiled, struct gt
 
 struct gtm_said {
     unsigned rcode, records; /* of the answer section */
-    uint32_t hash;           /* of both, in any order */
-    bool leads_on;           /* by a CNAME that was not asked for */
+    uint32_t hash; /* of both, in any order; without an SOA's data, which every edit changes */
+    bool leads_on; /* by a CNAME that was not asked for */
     uint64_t cpu_ns;
     char text[120]; /* "192.0.2.1, 192.0.2.2 (TTL 30)", "NXDOMAIN" */
 };

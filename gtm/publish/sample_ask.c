@@ -85,7 +85,7 @@ struct dns_view *gtm_compiled_calm_view(struct gtm_compiled *compiled, struct gt
     struct gtm_publisher *pub = gtm_publisher_new(NULL, NULL);
     int rc = states && pub ? gtm_publisher_install(pub, compiled, states, err)
                            : gtm_error_set(err, GTM_ENOMEM, "out of memory");
-    struct dns_view *view = rc == GTM_OK ? dns_view_ref(pub->view) : NULL;
+    struct dns_view *view = pub && rc == GTM_OK ? dns_view_ref(pub->view) : NULL;
     gtm_publisher_free(pub);
     gtm_states_free(states);
     return view;
@@ -100,8 +100,9 @@ static void sum_up(const struct gtm_json *answer, struct gtm_said *ret)
          r = gtm_json_next(r)) {
         const char *data = gtm_json_str(r, "data", ""), *type = gtm_json_str(r, "type", "");
         ttl_s = gtm_json_i64(r, "ttl_seconds", 0);
+        size_t len = strcmp(type, "SOA") == 0 ? 0 : strlen(data);
         uint64_t hash = gtm__hash_bytes((uint64_t)ttl_s + 1, type, strlen(type));
-        ret->hash += (uint32_t)gtm__hash_bytes(hash, data, strlen(data));
+        ret->hash += (uint32_t)gtm__hash_bytes(hash, data, len);
         gtm_buf_addf(&text, "%s%s", ret->records++ ? ", " : "", data);
     }
     if (text.data)
