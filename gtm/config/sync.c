@@ -182,7 +182,7 @@ static void run_ends(struct run *run)
         else
             note_served(sync, run);
     }
-    bool again = sync && !run->code && sync->served_rev != sync->wanted_rev;
+    bool again = sync && !run->code; /* intent/cur was not looked at meanwhile */
     run_free(run);
     if (again)
         look(sync);

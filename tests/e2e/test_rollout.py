@@ -202,6 +202,21 @@ def test_a_restored_store_does_not_bring_back_what_was_aborted(s):
     all_answer(s, OLD)
 
 
+def test_a_revision_that_comes_while_the_one_before_is_loaded_is_not_missed(s):
+    large = ZONE + "".join(f"r{i} A 192.0.2.1\n" for i in range(20000))
+    curs = []
+    for zone in (large, NEW_ZONE):
+        s.apply(text(s), zones={"example.com.zone": zone}, args=["--allow-mass-delete"])
+        curs.append(json.loads(s.etcd.get("intent/cur")))
+    for ahead, cur in enumerate(curs):  # both once more, faster than gtmctl can
+        manifest = json.dumps({**json.loads(s.etcd.get(f"intent/rev/{cur['rev']:010}")), "rev": cur["rev"] + 2})
+        curs[ahead] = {**cur, "rev": cur["rev"] + 2, "sha256": hashlib.sha256(manifest.encode()).hexdigest()}
+        s.etcd.ctl("put", f"/gtm/v1/intent/rev/{cur['rev'] + 2:010}", manifest)
+    for cur in curs:
+        s.etcd.ctl("put", "/gtm/v1/intent/cur", json.dumps(cur))
+    s.wait_same_intent()
+
+
 def test_worse_answers_take_it_back(s):
     base = in_force(s)
     with users(s.region("eu-west")):
