@@ -16,9 +16,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#define RETRY_MS 5000u
-#define AGES_MS  60000u /* what a reboot with a clock that is behind can add, but for its own time \
-                         */
+#define RETRY_MS    5000u
+#define AGES_MS     60000u /* how old the ages on the disk may be */
 #define TIME_MAX_MS INT64_C(999999999999999)
 
 /* --- reading --- */
