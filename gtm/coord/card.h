@@ -40,6 +40,7 @@ struct gtm_store_card {
     char writer[64];             /* the node that wrote store/id */
     int64_t audit, view, intent; /* the last entry, the verdicts' number, the revision in force */
     char audit_hash[GTM_SHA256_HEX_BYTES];
+    bool alone; /* of an etcd only: it has a quorum, though most endpoints are not part of it */
     /* Of a node's copy only. */
     bool follows, refuses;        /* the etcd that it hears now */
     bool was_ahead;               /* it has refused an older state of its own store */

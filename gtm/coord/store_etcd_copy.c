@@ -125,6 +125,28 @@ static void on_chunks(void *arg, const struct etcdc_kv *kvs, size_t count, bool 
             gtm_error_set(&job->err, GTM_ENOMEM, "%s", gtm_err_text(GTM_ENOMEM));
 }
 
+/* "You may not ask that" is an answer. */
+static void on_member(void *arg, const struct etcdc_status *status)
+{
+    struct etcd__snapshot *job = arg;
+    bool denied = status->code == ETCDC_E_AUTH || status->code == ETCDC_E_DENIED;
+    job->away += status->code == ETCDC_OK ? !status->leader : !denied;
+    if (--job->asking > 0)
+        return;
+    job->card.alone = 2 * job->away > job->members;
+    etcd__job_end(job);
+}
+
+static void ask_members(struct etcd__snapshot *job)
+{
+    struct etcdc_endpoint_info first;
+    job->members = etcdc_endpoints(job->store->client, &first, 1);
+    for (size_t i = 0; i < job->members; i++)
+        job->asking += etcdc_status(job->store->client, i, on_member, job) == ETCDC_OK;
+    if (!job->asking)
+        etcd__job_fail(job, ETCDC_E_NOMEM, "");
+}
+
 static void on_chunks_listed(void *arg, const struct etcdc_answer *answer)
 {
     struct etcd__snapshot *job = arg;
@@ -133,7 +155,7 @@ static void on_chunks_listed(void *arg, const struct etcdc_answer *answer)
     else if (answer->header.cluster_id != job->card.cluster_id)
         etcd__job_fail(job, ETCDC_E_CLUSTER_CHANGED, "");
     else
-        etcd__job_end(job);
+        ask_members(job);
 }
 
 static void on_card(void *arg, const struct etcdc_answer *answer)

@@ -43,6 +43,7 @@ struct etcd__snapshot {
     struct gtm_store_card card; /* etcd's */
     bool (*stays)(const char *key);
     int64_t pass; /* etcd's revision is to be beyond this before anything is written */
+    size_t members, asking, away;
     struct gtm_map *chunks;
     gtm_store_look_fn *looked;
 

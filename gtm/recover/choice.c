@@ -237,7 +237,7 @@ static bool etcd_is_ours(struct gtm_recover_world *w, struct gtm_recover_choice 
 {
     const struct gtm_store_card *etcd = &w->etcd.card, *newest = &w->copies[c->newest].card;
     bool whole = follows_etcd(w, newest) || covers(etcd, newest);
-    if (whole && !w->etcd_alone && !is_refused(w)) {
+    if (whole && !etcd->alone && !is_refused(w)) {
         w->etcd.standing = GTM_COPY_NEWEST;
         return end(c, GTM_RECOVER_NOT_LOST,
                    "etcd has its majority and all that the nodes have: there is nothing to "

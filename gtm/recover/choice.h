@@ -42,7 +42,6 @@ struct gtm_recover_world {
     struct gtm_copy *copies; /* the first is this node's */
     size_t count;            /* 1 to GTM_RECOVER_NODES_MAX */
     struct gtm_copy etcd;    /* GTM_COPY_UNREACHED: no quorum answers */
-    bool etcd_alone;         /* it has one, though most members in etcd.endpoints do not answer */
     const char *named;       /* the node whose copy the operator wants; NULL = none */
 };
 

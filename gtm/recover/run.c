@@ -246,8 +246,6 @@ static bool may_pass(const struct recover__run *run)
 
 void recover__choose(struct recover__run *run)
 {
-    size_t away, members = gtm_cluster_etcd_members(run->room->opts.cluster, &away);
-    run->world.etcd_alone = 2 * away > members;
     gtm_recover_choose(&run->world, &run->choice);
     if (may_pass(run) && ++run->rounds < PATIENT_ROUNDS) {
         recover__later(run, look, ROUND_MS);

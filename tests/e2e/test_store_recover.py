@@ -1,18 +1,24 @@
 # SPDX-License-Identifier: Apache-2.0
 """gtmctl store recover, against real members of etcd that are lost. Each test but the last leaves a cluster that works."""
+import contextlib
+import http.client
+import http.server
 import json
 import pathlib
 import re
 import shlex
 import shutil
+import ssl
 import subprocess
+import threading
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
 from bad_store import complains
-from certs import ask
+from certs import API_PORT, ask
 from cluster_harness import Cluster, Etcd
+from group_world import frozen
 from harness import ZONE, wait_for
 from lengths import long
 from recover_world import (bring_back_old, listening_cluster, look, lose, recover, restart, start, start_empty, store_of, try_recover,
@@ -240,6 +246,54 @@ def test_copies_that_have_diverged_need_a_name(world):
 
 
 @long
+def test_a_revision_on_its_way_does_not_come_into_force(world):
+    node, file = world.nodes[0], world.files / "cluster.yaml"
+    rev, before = store_of(node)["intent"], node.answers("plain.example.com")
+    file.write_text(file.read_text() + "rollout: {wait: 10m}\n")
+    (world.files / "example.com.zone").write_text(ZONE.replace("192.0.2.99", "192.0.2.90"))
+    good(node.ctl("apply", "-f", str(file), "--yes", "--no-wait", steps=True))
+    wait_for(lambda: any(n.answers("plain.example.com") == ["192.0.2.90"] for n in world.nodes), "a canary answers from it")
+    start_empty(world.etcd)
+    assert any(f"revision {rev + 1} " in m for m in recover(world, node)["missing"])
+    wait_for(lambda: all(n.answers("plain.example.com") == before for n in world.nodes), "none does any more")
+    assert apply_zone(world, 91) == rev + 1
+
+
+@long
+def test_a_node_that_is_stopped_while_it_asks_ends_well(world):
+    us, eu, _ = world.nodes
+    with ThreadPoolExecutor() as pool, frozen(eu):
+        first = pool.submit(us.post, "/store/recover", {"reason": "test"})
+        wait_for(lambda: store_of(us)["at_work"], "it waits for the other's word")
+        assert us.stop() == 0
+        with contextlib.suppress(OSError, http.client.HTTPException):
+            assert first.result().status == 503
+    restart(us)
+    wait_following(world)
+
+
+@long
+@pytest.mark.parametrize("status, standing", [(404, "gtmd too old"), (200, "damaged"), (500, "not reached")])
+def test_a_node_that_answers_otherwise_is_named(world, status, standing):
+    class Other(http.server.BaseHTTPRequestHandler):
+        def do_GET(self):
+            self.send_error(status)
+
+    us, _, ap = world.nodes
+    ap.stop()
+    tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    tls.load_cert_chain(*world.certs.pair(ap.name))
+    with http.server.ThreadingHTTPServer((ap.address, API_PORT), Other) as server:
+        server.socket = tls.wrap_socket(server.socket, server_side=True)
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        standings = look(us)[1]["standings"]
+        server.shutdown()
+    restart(ap)
+    wait_following(world)
+    assert standings[ap.name] == standing
+
+
+@long
 def test_two_at_once(world):
     epoch = store_of(world.nodes[0])["epoch"]
     start_empty(world.etcd)
@@ -308,7 +362,6 @@ def test_the_last_member_goes_on_alone(world):
     lose(world.etcd)
     last.args.append("--force-new-cluster")
     start(world.etcd, [last])
-    wait_for(lambda: look(node)[1]["possible"], "it is seen that the others are gone")
     report = recover(world, node)
     assert store_of(node)["epoch"] == before["epoch"] + 1 and world.etcd.get(f"audit/{before['audit']:012}"), report
     agreed(world, "eu-west")

@@ -35,7 +35,7 @@ static void try_word(const char *text, size_t len)
          again.card.before.count == copies[1].card.before.count);
     gtm_json_free(word);
     struct gtm_recover_choice choice;
-    gtm_recover_choose(&(struct gtm_recover_world){copies, 2, copies[1], false, NULL}, &choice);
+    gtm_recover_choose(&(struct gtm_recover_world){copies, 2, copies[1], NULL}, &choice);
     must(choice.text[0] && choice.epoch > copies[1].card.epoch);
 }
 

@@ -297,8 +297,9 @@ static enum gtm_recover_outcome survivor(int64_t audit, int64_t view, bool alone
     const struct gtm_store_card card = {
         .cluster_id = 1, .epoch = 1, .id = "a", .revision = 50, .audit = 5, .view = 5, .intent = 1};
     struct gtm_copy own = {"n0", GTM_COPY_HEARD, false, card};
-    struct gtm_recover_world w = {&own, 1, {"", GTM_COPY_HEARD, false, card}, alone, named};
+    struct gtm_recover_world w = {&own, 1, {"", GTM_COPY_HEARD, false, card}, named};
     struct gtm_recover_choice c;
+    w.etcd.card.alone = alone;
     w.etcd.card.audit = audit;
     w.etcd.card.view = view;
     w.etcd.card.revision = 60; /* leases have run out */
