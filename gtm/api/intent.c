@@ -70,8 +70,11 @@ static void add_status(struct gtm_json *item, const struct read_job *job)
 {
     gtm_json_add_i64(item, "served_rev", job->status.served_rev);
     gtm_json_add_time(item, "served_since", job->status.since_ms);
-    gtm_json_add_str(item, "problem", job->problem && job->problem[0] ? job->problem : NULL);
-    gtm_json_add_time(item, "problem_since", job->status.problem_ms);
+    /* Else it is about an earlier revision, and the current one has not been tried yet. */
+    bool tried = job->status.wanted_rev >= job->cur_rev;
+    gtm_json_add_str(item, "problem",
+                     tried && job->problem && job->problem[0] ? job->problem : NULL);
+    gtm_json_add_time(item, "problem_since", tried ? job->status.problem_ms : 0);
 }
 
 static char *build_one(void *arg)

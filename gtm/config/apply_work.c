@@ -304,26 +304,29 @@ static bool survives(const struct side *side)
     return true;
 }
 
-/* A revision that nobody survives must be replaceable: then what this node serves stands in for it,
- * so that a mass delete still is one; else nothing. */
+/* A revision that nobody survives, or that this node has died of, must be replaceable: then what
+ * this node serves stands in for it, so that a mass delete still is one; else nothing. */
 static int read_before(struct apply *a, struct side *ret)
 {
     int64_t served = 0;
+    bool shunned = a->base_rev && gtm_kept_revisions(a->opts.now->kept).shunned == a->base_rev;
     int rc = read_side(a, a->base, ret);
-    if (rc || survives(ret))
+    if (rc || (!shunned && survives(ret)))
         return rc;
     free_side(ret);
     *ret = (struct side){0};
     a->base_fails = true;
     gtm_free(gtm_intent_disk_current(a->data_dir, &served));
-    if (read_side(a, revision(a, served), ret) != GTM_OK || !survives(ret)) {
+    if (served == a->base_rev || read_side(a, revision(a, served), ret) != GTM_OK ||
+        !survives(ret)) {
         free_side(ret);
         *ret = (struct side){0};
         a->err = (struct gtm_error){0};
     }
     gtm_diags_add(&a->findings, GTM_SEV_WARNING, GTM_MANIFEST_MAIN, 0, 0,
-                  "revision %lld fails its trial: the differences are those to %s",
-                  (long long)a->base_rev, ret->files ? "what this node serves" : "nothing");
+                  "revision %lld %s: the differences are those to %s", (long long)a->base_rev,
+                  shunned ? "is a suspect here" : "fails its trial",
+                  ret->files ? "what this node serves" : "nothing");
     return GTM_OK;
 }
 

@@ -343,6 +343,11 @@ static void look(struct gtm_intent_sync *sync)
         gtm_timer_start(sync->retry, RETRY_FIRST_MS);
         return;
     }
+    if (rc == GTM_OK && rev != sync->wanted_rev && rev != sync->served_rev) {
+        sync->problem[0] =
+            0; /* it was another revision's: who waits for this one must not get it */
+        sync->problem_ms = 0;
+    }
     if (rc == GTM_OK) {
         sync->wanted_rev = rev;
         memcpy(sync->wanted_sha256, sha256, sizeof(sha256));

@@ -9,6 +9,7 @@ import pytest
 from harness import ZONE, Gtmd, address, problem_names, problems_of, wait_for
 from lengths import long
 from restarter import Restarter
+from test_resources import fixture_small_disk  # noqa: F401  pylint: disable=unused-import
 
 import mmdb  # harness knows where it is
 
@@ -201,6 +202,21 @@ def test_a_ledger_that_cannot_be_written_stops_nothing(run):
     load(run, intent(4))
     run.kill(signal.SIGSEGV)
     assert run.answer(WWW) == www(3)
+
+
+def test_on_a_full_disk(run, small_disk):
+    """The new one cannot be saved; what is needed to go back is there already."""
+    run.node.write("node.yaml", run.node.node_text.replace(f"{run.node.dir}/data", str(small_disk)))
+    try:
+        run.start().serving()
+        with pytest.raises(OSError), open(small_disk / "filler", "wb", buffering=0) as filler:
+            while True:
+                filler.write(bytes(4096))
+        load(run, intent(2))
+        run.kill(signal.SIGSEGV)
+        assert run.answer(WWW) == www(1) and stepped_back(run)
+    finally:
+        run.stop()
 
 
 # --- what changes by itself

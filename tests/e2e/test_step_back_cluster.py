@@ -65,6 +65,19 @@ def test_without_etcd_and_until_a_rollback():
 
 
 @long
+def test_a_rollback_does_not_parse_the_suspect():
+    with world_of(1) as (world, run):
+        apply(world, run, 2, "# poison: after 1500\n")
+        run.back_s(1, WWW, www(1))
+        wait_for(lambda: run.node.mode() == "lead", "it has etcd")
+        ran = run.node.ctl("rollback", "--to", "1", "--yes", "--wait")
+        assert ran.code == 0 and "revision 2 is a suspect here" in ran.out + ran.err, ran.err
+        uptime_s = run.status()["uptime_seconds"]
+        wait_for(lambda: run.status().get("uptime_seconds", 0) > uptime_s + 2 or len(run.deaths) > 1, "it would have died")
+        assert len(run.deaths) == 1 and history(run)[3] == "probation"
+
+
+@long
 def test_who_has_stepped_back_does_not_lead():
     with world_of(2) as (world, run):
         other = world.nodes[0]
