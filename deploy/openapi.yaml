@@ -340,7 +340,7 @@ paths:
       parameters: [{$ref: "#/components/parameters/dryRun"}]
       requestBody:
         required: true
-        content: {application/json: {schema: {type: object, additionalProperties: false, properties: {reason: {type: [string, "null"]}, node: {type: [string, "null"], description: "whose copy; default: the newest"}, plan: {type: [string, "null"], description: "of a dry run: 409 unless the newest copy is still that one"}}}}}
+        content: {application/json: {schema: {type: object, additionalProperties: false, properties: {reason: {type: [string, "null"]}, node: {type: [string, "null"], description: "whose copy; default: the newest"}, plan: {type: [string, "null"], description: "of a dry run: 409 if another copy than that one would be written"}}}}}
       responses: {"200": {$ref: "#/components/responses/StoreRecovery"}, "400": {$ref: "#/components/responses/Problem"}, "403": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
   /traffic:
     get: {summary: Where users are being moved away, responses: {"200": {$ref: "#/components/responses/TrafficList"}}}

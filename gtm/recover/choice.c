@@ -57,11 +57,11 @@ static bool has_marks_of(const struct gtm_store_card *a, const struct gtm_store_
            (a->audit > b->audit || strcmp(a->audit_hash, b->audit_hash) == 0);
 }
 
-/* Where b has refused an older state of its store, what has passed b since grew on that one. */
+/* Where b has refused an older state of its store, what has passed b since grew on that one. That
+ * is no matter while the audit chain is the same: verdicts are made again. */
 static bool covers(const struct gtm_store_card *a, const struct gtm_store_card *b)
 {
-    bool further = a->revision > b->revision || a->audit > b->audit || a->view > b->view;
-    bool passed = b->was_ahead && !a->was_ahead && (further || a->follows);
+    bool passed = b->was_ahead && !a->was_ahead && a->audit > b->audit;
     return descends(a, b) || (has_marks_of(a, b) && a->revision >= b->revision && !passed);
 }
 

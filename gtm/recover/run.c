@@ -194,7 +194,7 @@ static void conclude(struct recover__run *run)
         answer(run, false);
         return;
     }
-    if (run->expect && strcmp(run->expect, plan) != 0) {
+    if (!raises && run->expect && strcmp(run->expect, plan) != 0) { /* raising replaces nothing */
         recover__fail(run, GTM_ECONFLICT,
                       "nothing was written: the newest copy is another than was shown; run it "
                       "again");
@@ -239,6 +239,11 @@ static void look(struct recover__run *run);
 static bool may_pass(const struct recover__run *run)
 {
     enum gtm_recover_outcome outcome = run->choice.outcome;
+    /* A node that says it follows, and is further: by a write since the look, or it has not
+     * noticed yet that the member lacks the last ones. */
+    if (outcome == GTM_RECOVER_RAISE)
+        return run->copies[run->choice.newest].card.audit > run->world.etcd.card.audit ||
+               run->copies[run->choice.newest].card.view > run->world.etcd.card.view;
     return outcome == GTM_RECOVER_HEARD_ELSEWHERE ||
            (outcome == GTM_RECOVER_NO_ETCD &&
             (!run->dry_run || run->etcd_err.code == GTM_ESTATE || run->rounds == 0));
