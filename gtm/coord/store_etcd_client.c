@@ -20,6 +20,7 @@ struct etcdc *gtm_store_etcd_client(const struct gtm_node_etcd *etcd, struct gtm
                                           .cert = etcd->cert,
                                           .key = etcd->key,
                                           .call_ms = CALL_MS,
+                                          .patient = true,
                                           .user = etcd->user,
                                           .password_file = etcd->password_file},
                      err);

@@ -512,7 +512,9 @@ int etcdc__call_start(struct etcdc *client, enum etcdc__kind kind, unsigned flag
     call->timer = timer;
     call->bulk = kind == ETCDC__RANGE && (flags & ETCDC_BULK);
     call->bulk_doubles = call->bulk ? client->bulk_doubles : 0;
-    uint64_t ms = ((uint64_t)client->call_ms << call->bulk_doubles) + len / BYTES_PER_MS;
+    unsigned doubles = etcdc__patience(client);
+    doubles = doubles > call->bulk_doubles ? doubles : call->bulk_doubles;
+    uint64_t ms = ((uint64_t)client->call_ms << doubles) + len / BYTES_PER_MS;
     call->deadline_ns = gtm_mono_ns(client->clock) + ms * 1000000u;
     call->next = client->calls;
     call->at = &client->calls;

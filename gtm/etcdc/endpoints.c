@@ -4,6 +4,10 @@
  * and a better one is there. Better is the order given, unless a later one answers in less than
  * half the time. Who fails is left out for 1, 2, 4 … 30 s; when all are left out, all are tried
  * nevertheless.
+ *
+ * A member that is dead or cut off times out and stays away; one that is overloaded times out,
+ * answers, and times out again. Each such relapse costs it connections, greetings and watches made
+ * anew, which keeps it overloaded. So relapses, and only they, make a patient client wait longer.
  */
 #include "gtm/etcdc/call_int.h"
 
@@ -14,10 +18,14 @@
 #include <stdio.h>
 #include <string.h>
 
-#define STICKY_NS    60000000000ull
-#define EJECT_MS     1000u
-#define EJECT_MAX_MS 30000u
-#define LOWER_NS     2000000000ull /* a paused member may answer with what it had, for a moment */
+#define STICKY_NS         60000000000ull
+#define EJECT_MS          1000u
+#define EJECT_MAX_MS      30000u
+#define RELAPSE_NS        5000000000ull /* after it answered again */
+#define RELAPSES_A_DOUBLE 3u            /* an election may look like one or two */
+#define RELAPSES_MAX      8u
+#define FORGIVEN_NS       3000000000ull /* for each */
+#define LOWER_NS          2000000000ull /* a paused member may answer with what it had, for a moment */
 
 const char *etcdc__url(const struct etcdc *client, size_t endpoint)
 {
@@ -72,6 +80,27 @@ uint64_t etcdc__soonest_ns(const struct etcdc *client)
     return i == ETCDC__NOWHERE ? 0 : client->endpoints[i].ejected_until_ns;
 }
 
+static unsigned relapses(const struct etcdc *client, uint64_t now_ns)
+{
+    uint64_t forgiven = (now_ns - client->relapsed_ns) / FORGIVEN_NS;
+    return forgiven < client->relapses ? client->relapses - (unsigned)forgiven : 0;
+}
+
+unsigned etcdc__patience(const struct etcdc *client)
+{
+    return client->patient ? relapses(client, gtm_mono_ns(client->clock)) / RELAPSES_A_DOUBLE : 0;
+}
+
+static void count_relapse(struct etcdc *client, struct etcdc__endpoint *e, uint64_t now_ns)
+{
+    if (e->back_ns && now_ns - e->back_ns < RELAPSE_NS) {
+        unsigned count = relapses(client, now_ns);
+        client->relapses = count + (count < RELAPSES_MAX);
+        client->relapsed_ns = now_ns;
+    }
+    e->back_ns = 0;
+}
+
 /* Once for each cause: one that is away for days is asked now and then. */
 static void log_failure(const struct etcdc__endpoint *e, int code, uint64_t ms, bool news)
 {
@@ -89,6 +118,8 @@ void etcdc__eject(struct etcdc *client, size_t endpoint, int code, const char *t
     snprintf(e->error, sizeof(e->error), "%s: %s", etcdc_text(code), text);
     if (e->greeted == ETCDC__KNOWN)
         e->greeted = ETCDC__UNKNOWN;
+    if (code == ETCDC_E_TIMEOUT)
+        count_relapse(client, e, now_ns);
     bool news = e->failure != code;
     e->failure = code;
     if (now_ns < e->ejected_until_ns) { /* many calls fail of one cause */
@@ -109,6 +140,8 @@ void etcdc__endpoint_good(struct etcdc *client, size_t endpoint, uint64_t latenc
     struct etcdc__endpoint *e = &client->endpoints[endpoint];
     if (e->failures > 0)
         gtm_log(GTM_LOG_INFO, "etcdc", "endpoint answers again", gtm_kv_str("endpoint", e->url));
+    if (e->failure == ETCDC_E_TIMEOUT)
+        e->back_ns = gtm_mono_ns(client->clock);
     e->failures = 0;
     e->failure = ETCDC_OK;
     e->ejected_until_ns = 0;

@@ -94,8 +94,11 @@ struct etcdc_opts {
     const char *ca, *cert, *key; /* PEM files; NULL = none. Copied, read anew for new connections */
     const char *user, *password_file; /* NULL = no authentication. The file is read when needed */
     unsigned connect_ms;              /* 0 = 1,000 */
-    unsigned call_ms;    /* deadline of a call; 0 = 2,000; the server is told a little less. A
-                          * large request has a second more for each 512 KB */
+    unsigned call_ms; /* deadline of a call; 0 = 2,000; the server is told a little less. A
+                       * large request has a second more for each 512 KB */
+    /* While members time out, answer and time out again, as overloaded ones do, calls get up to
+     * four times call_ms. */
+    bool patient;
     uint64_t seed;       /* of jitter; 0 = from the operating system */
     uint64_t cluster_id; /* the cluster expected; 0 = whichever answers first */
     bool files_later; /* ca, cert and key that cannot be read yet are no error of etcdc_new: calls

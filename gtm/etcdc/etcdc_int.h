@@ -37,6 +37,7 @@ struct etcdc__endpoint {
     unsigned failures;                /* in a row */
     int failure;                      /* the code of the last */
     uint64_t ejected_until_ns;
+    uint64_t back_ns; /* when it answered again after a time-out; 0 = not since the last */
     uint64_t latency_us;
     uint64_t member_id, raft_term;
     char version[24];
@@ -62,7 +63,9 @@ struct etcdc {
     unsigned connect_ms, call_ms;
     unsigned bulk_doubles; /* of call_ms, for reads with ETCDC_BULK */
     char *ca, *cert, *key, *user, *password_file;
-    bool files_later;
+    bool files_later, patient;
+    unsigned relapses; /* of all endpoints, as of relapsed_ns; see endpoints.c */
+    uint64_t relapsed_ns;
     char *token;         /* NULL = none yet, "" = the servers want none */
     uint64_t token_made; /* rises with every token */
     struct gtm_http_request *authenticating;
@@ -122,6 +125,8 @@ size_t etcdc__stream_endpoint(const struct etcdc__call *stream);
 const char *etcdc__url(const struct etcdc *client, size_t endpoint); /* "" for ETCDC__NOWHERE */
 /* Leaves the endpoint out for 1, 2, 4 … 30 s (jittered), and has it greeted again afterwards. */
 void etcdc__eject(struct etcdc *client, size_t endpoint, int code, const char *text);
+/* How often deadlines are doubled now: 0 to 2. */
+unsigned etcdc__patience(const struct etcdc *client);
 /* It answered well: its failures are forgotten. latency_us 0 = not measured. */
 void etcdc__endpoint_good(struct etcdc *client, size_t endpoint, uint64_t latency_us);
 /* The header of an answer or event from endpoint: ETCDC_OK, ETCDC_E_CLUSTER_CHANGED or
