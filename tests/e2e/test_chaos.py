@@ -7,7 +7,7 @@ import sys
 
 import pytest
 
-from lengths import LONG
+from lengths import LONG, long
 
 HERE = pathlib.Path(__file__).resolve().parent
 sys.path.insert(0, str(HERE / "chaos"))
@@ -60,7 +60,19 @@ ALL_DOWN = [at(20, "down", what=f"web/{r}", how="stopped") for r in REGIONS]
 US_DOWN = at(20, "down", what="web/us-east", how="stopped")
 
 
+def poison(how, *dead):
+    """Revision 8, from 20 to 30; these nodes die of it at 21."""
+    return [at(20, "poison", rev=8, how=how), at(30, "healed")] + [
+        e for n in dead for e in (at(21, "died", node=n), at(21, "down", what="node/" + n, how="killed"), at(23, "up", what="node/" + n))]
+
+
+def rev(t, node, number):
+    return answer(t, node, [], q="rev.example.com", txt=str(number))
+
+
 GOOD = {
+    "a canary dies": world(poison("after 400", "us-east-1"), rev(20.8, "us-east-1", 8), answer(22, "us-east-1", [], end=None),
+                           rev(22, "eu-west-1", 7), rev(29, "us-east-1", 7)),
     "nothing happened": world(),
     "every server is dead": world(ALL_DOWN, answer(40, "us-east-1", list(AT.values())),
                                   answer(40, "us-east-1", [], q="closed.example.com", rcode=2)),
@@ -105,6 +117,11 @@ BAD = {
     "agreement: not well": world(at(98, "recovered", after_s=None)),
     "lost: a question": world(answer(5, "eu-west-1", [], end=None)),
     "lost: a cut elsewhere": world(cut(20, "us-east"), answer(40, "ap-south-1", [], end=None)),
+    "poisoned: a crash ends a node": world(poison("crash", "us-east-1")),
+    "poisoned: everywhere": world(poison("after 400"), [rev(21, f"{r}-1", 8) for r in REGIONS]),
+    "poisoned: again and again": world(poison("after 400", *["us-east-1"] * 3)),
+    "poisoned: it stays": world(poison("after 400"), rev(31, "us-east-1", 8)),
+    "poisoned: nobody answers": world(poison("after 400", "us-east-1"), answer(22, "us-east-1", [], end=None)),
     "ends: crash": world(at(100, "exit", node="eu-west-1", code=-6)),
     "ends: words": world(at(100, "said", node="eu-west-1", text="out of memory")),
     "ends: audit": world(at(100, "audit", code=1, text="broken at 7")),
@@ -133,7 +150,17 @@ def test_the_seed_draws_the_faults():
 
 
 def test_a_short_run():
-    done = subprocess.run([sys.executable, str(HERE / "chaos" / "run"), "--seed", "3", "--seconds", "45" if LONG else "25", "--slack", str(SLACK)],
+    run("--seed", "3", "--seconds", "45" if LONG else "25")
+
+
+@long
+@pytest.mark.parametrize("kind", ["blackout", "poison"])
+def test_every_episode_has(kind):
+    run("--seed", "1", "--seconds", "30", "--always", kind)
+
+
+def run(*args):
+    done = subprocess.run([sys.executable, str(HERE / "chaos" / "run"), *args, "--slack", str(SLACK)],
                           stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=170, check=False)
     if done.returncode == 77:
         pytest.skip(done.stdout.strip().splitlines()[-1])

@@ -9,6 +9,7 @@ Events: {"ev", "t", …}; t of the monotonic clock, seconds.
   status {asked, node, run, mode, view, intent, leader}   what a node says of itself; run: which start of it
   view {member, mod, rev, by, fence}                      view/rev as one etcd member has it
   lag {t, end}                                            the users' program was not run by the machine
+  poison {rev, how}, died {node}                          an intent that ends who loads it; a node that it has ended
   fault, healing, healed, agreed {after_s}, recovered {after_s}, late {what, why}
   order {node, args, code}, audit {code, text}, exit {node, code}, said {node, text}, broken {what}
 """
@@ -26,6 +27,8 @@ PUBLISH_IN_S = 6.0  # nothing comes in but what it sends goes out: until its ses
 SAVED_S = 4.0     # a killed node's files may be so old (the copy of the store is saved every two seconds)
 TIMEOUT_S = 2.0   # of a question
 LAST_S = 20.0     # a server is surely back in the verdict so long after it was mended
+ROUND_S = 0.1     # in which users ask all name servers
+DEATHS_MAX = 2    # of one node by one intent: it may load it for who applies, and then to try it
 BAD_WORDS = ("out of memory", "AddressSanitizer", "LeakSanitizer", "ThreadSanitizer", "runtime error:", "assert")
 
 
@@ -155,7 +158,8 @@ def backwards(events, slack=1.0):
             if e[field] >= value or e["run"] != run:
                 best[e["node"], field] = (e[field], e["t"], e["run"])
     told = collections.defaultdict(list)  # node: [(end, revision)]
-    for e in sorted((e for e in answers(events) if e["q"].startswith("rev.") and e["txt"].isdigit()),
+    taken_back = {str(e["rev"]) for e in events if e["ev"] == "poison"}
+    for e in sorted((e for e in answers(events) if e["q"].startswith("rev.") and e["txt"].isdigit() and e["txt"] not in taken_back),
                     key=lambda e: e["end"]):
         told[e["node"]].append(e)
     for node, seen in told.items():
@@ -278,6 +282,28 @@ def lost(events, slack=1.0):
     return found
 
 
+def poisoned(events, slack=1.0):  # pylint: disable=unused-argument
+    """A poisoned intent is never answered from everywhere, and does not stay. One that crashes at once ends no node; one that does
+    so later not all, and none again and again. Who asks another name server gets an answer."""
+    found, nodes = [], {e["node"] for e in events if e["ev"] == "node"}
+    for poison in (e for e in events if e["ev"] == "poison"):
+        start, name = poison["t"], f"revision {poison['rev']} ({poison['how']})"
+        end = min((e["t"] for e in events if e["ev"] == "healed" and e["t"] > start), default=math.inf)
+        told = [e for e in answers(events) if e["q"].startswith("rev.") and e["txt"] == str(poison["rev"])]
+        died = collections.Counter(e["node"] for e in events if e["ev"] == "died" and start <= e["t"] <= end)
+        touched = {e["node"] for e in told} | set(died)
+        if touched == nodes or (touched and poison["how"] == "crash"):
+            found.append(f"{name} reached {sorted(touched)}")
+        found += [f"{name} ended {node} {n} times" for node, n in died.items() if n > DEATHS_MAX]
+        found += [f"{e['node']} still answers from {name} at {e['t']:.2f}" for e in told if e["t"] > end][:1]
+        asked = [e for e in events if e["ev"] == "answer" and start <= e["t"] <= end]
+        lags = [(e["t"], e["end"]) for e in events if e["ev"] == "lag"]
+        for e in (e for e in asked if e["end"] is None and not any(s <= e["t"] + TIMEOUT_S and t >= e["t"] for s, t in lags)):
+            if not any(o["end"] is not None and o["from"] == e["from"] and abs(o["t"] - e["t"]) < ROUND_S for o in asked):
+                found.append(f"with {name} no name server answers {e['from']} at {e['t']:.2f}")
+    return found
+
+
 def ends(events, slack=1.0):  # pylint: disable=unused-argument
     """Nothing crashed, nothing was said that must not be, the audit chain verifies, and the run itself worked."""
     found = []
@@ -295,7 +321,7 @@ def ends(events, slack=1.0):  # pylint: disable=unused-argument
     return found
 
 
-CHECKS = (empty, backwards, minority, dead, agreement, lost, ends)
+CHECKS = (empty, backwards, minority, dead, agreement, lost, poisoned, ends)
 
 
 def check(events, slack=1.0):
@@ -309,6 +335,7 @@ def summary(events):
     sent, judged_answers = sent_to_the_dead(events)
     took = [e["after_s"] for e in events if e["ev"] == "agreed" and e["after_s"] is not None]
     return (f"{sum(e['ev'] == 'fault' for e in events)} faults in {sum(e['ev'] == 'episode' for e in events)} episodes, "
+            f"{sum(e['ev'] == 'died' for e in events)} nodes ended by poison, "
             f"{len(asked)} questions, {sum(e['end'] is None for e in asked)} unanswered, "
             f"{judged_answers} with a dead server, which got out of answers at most "
             f"{max((s for s, _ in sent), default=0):.1f} s after the last fault; "

@@ -10,7 +10,7 @@ import time
 from cluster_harness import REGIONS
 from harness import wait_for
 
-from world import BASE_DELAY_US, intent
+from world import BASE_DELAY_US, Restarter, intent
 
 DELAY_US = (40000, 50000)  # one way, of a slow link
 
@@ -164,6 +164,32 @@ def mend_region(world, done, region):
         mend_node(world, node, 0, "killed")
 
 
+def blackout(world):
+    """Every gtmd and all of etcd. The web servers have a power supply of their own."""
+    nodes = [n for n in world.nodes if n.process is not None]
+    members = [m for m in world.etcd.members if m.process is not None]
+    for node in nodes:
+        up(world, "node/" + node.name)  # if it was stopped: now it is killed
+        down(world, "node/" + node.name, "killed")
+        node.signal(signal.SIGKILL)
+    for member in members:
+        world.look_at_member(member)  # the last view is not to be taken for one that the dead wrote
+        down(world, f"etcd/{member.index}", "killed")
+    for process in members + nodes:
+        process.kill()
+    return nodes, members
+
+
+def power_returns(world, done):
+    nodes, members = done
+    for node in nodes:
+        world.start_node(node)
+    for member in members:
+        mend_member(world, member, 0, "killed")
+    for node in nodes:
+        mend_node(world, node, 0, "killed")
+
+
 # --- etcd's data
 
 def compact(world):
@@ -230,13 +256,13 @@ def step_back(world, node, who, step_ms):  # pylint: disable=unused-argument
     up(world, "clock/" + node.name)
 
 
-def order(world, through, args):
+def order(world, through, args, steps=False):
     """gtmctl through one node. It may be refused (a node that is cut off takes none)."""
     node = world.nodes[through % len(world.nodes)]
     if node.process is None:
         return None
     try:
-        ran = node.ctl(*args, "--yes")
+        ran = node.ctl(*args, "--yes", steps=steps)
     except Exception as e:  # pylint: disable=broad-except
         world.log.add("order", node=node.name, args=args, code=None, err=str(e)[:200])
         return None
@@ -256,13 +282,28 @@ def undrain(world, done, through, region):  # pylint: disable=unused-argument
     up(world, "order/" + region)
 
 
-def apply(world, through):
-    """The next intent; refused where there is no store."""
+def apply(world, through, comment=""):
+    """The next intent; refused where there is no store. With a comment it is rolled out in steps."""
     text, zone = intent(world.cluster.place, world.rev + 1)
-    (world.cluster.files / "cluster.yaml").write_text(text)
+    (world.cluster.files / "cluster.yaml").write_text(comment + text)
     (world.cluster.files / "example.com.zone").write_text(zone)
-    if order(world, through, ["apply", "-f", str(world.cluster.files / "cluster.yaml")]) is not None:
+    if order(world, through, ["apply", "-f", str(world.cluster.files / "cluster.yaml")], steps=bool(comment)) is not None:
         world.rev += 1  # also when it failed: nobody may know whether it took effect
+
+
+def poison(world, through, how):
+    """An intent that ends whoever loads it, at once or later: see tests/support/preload/poison.c."""
+    world.log.add("poison", rev=world.rev + 1, how=how)
+    restarter = Restarter(world)
+    rev = world.rev
+    apply(world, through, f"# poison: {how}\n")
+    world.rev = rev + 1  # its number is never that of a sound one
+    return restarter
+
+
+def cured(world, restarter, through, how):  # pylint: disable=unused-argument
+    """Nobody does anything: it was refused or taken back long ago."""
+    restarter.end()
 
 
 KINDS = {
@@ -270,6 +311,7 @@ KINDS = {
     "pair": (cut_pair, mend_links), "slow": (slow, mend_links), "web": (break_web, mend_web),
     "webs": (break_all_webs, mend_all_webs), "region": (break_region, mend_region), "compact": (compact, nothing),
     "full": (fill, empty), "clock": (step, step_back), "drain": (drain, undrain), "apply": (apply, nothing),
+    "blackout": (blackout, power_returns), "poison": (poison, cured),
 }
 
 
@@ -290,22 +332,29 @@ def draw(rng, kind):
         "region": {"region": region}, "compact": {}, "full": {},
         "clock": {"who": who, "step_ms": rng.choice([-3600000, -30000, 30000, 3600000])},
         "drain": {"through": rng.randrange(100), "region": region},
-        "apply": {"through": rng.randrange(100)},
+        "apply": {"through": rng.randrange(100)}, "blackout": {},
+        "poison": {"through": rng.randrange(100), "how": rng.choice(["crash", "after 400"])},
     }[kind])
 
 
 OFTEN = {"web": 8, "cut": 5, "node": 6, "member": 6, "pair": 3, "slow": 3, "region": 3, "clock": 3, "apply": 4, "drain": 2,
-         "compact": 2, "full": 1, "webs": 1}
+         "compact": 2, "full": 1, "webs": 1, "blackout": 2, "poison": 3}
+BESIDE_POISON = {"poison", "web", "member", "clock", "drain", "compact"}  # what leaves every name server within reach
 
 
-def episodes(seed):
+def episodes(seed, always=None):
     """Without end: lists of (seconds after the one before, fault), then how long they last together. Links are one thing:
-    at most one fault of them in an episode."""
+    at most one fault of them in an episode. always: a kind that each has."""
     rng = random.Random(seed)
     while True:
-        kinds, links = [], {"cut", "pair", "slow"}
+        kinds, links = [always] if always else [], {"cut", "pair", "slow"}
         for _ in range(rng.choice([1, 2, 2, 3])):
             kind = rng.choices(list(OFTEN), OFTEN.values())[0]
             if kind not in kinds and not (kind in links and links & set(kinds)):
                 kinds.append(kind)
+        if "poison" in kinds and always in (None, *BESIDE_POISON):
+            kinds = [kind for kind in kinds if kind in BESIDE_POISON]
+        elif "poison" in kinds:
+            kinds.remove("poison")
+        kinds.sort(key=lambda kind: kind == "blackout")  # after it there is nothing left to break
         yield [(rng.uniform(0, 2), draw(rng, kind)) for kind in kinds], rng.uniform(10, 14)

@@ -6,6 +6,7 @@ import contextlib
 import http.client
 import json
 import pathlib
+import signal
 import struct
 import subprocess
 import sys
@@ -20,6 +21,7 @@ HERE = pathlib.Path(__file__).resolve().parent
 NAMES = ("www.example.com", "first.example.com", "every.example.com", "closed.example.com", "rev.example.com")
 VIEW_KEY = base64.b64encode(b"/gtm/v1/view/rev").decode()
 BASE_DELAY_US = 5000
+RESTART_S = 1.0
 # The time-out of an election is at least ten round trips of the slowest link (100 ms).
 ETCD = ("--heartbeat-interval", "100", "--election-timeout", "1000", "--quota-backend-bytes", str(12 << 20))
 
@@ -66,6 +68,37 @@ class WebProcess:
 class Place(OverWan):
     def make_web(self, region):
         return WebProcess(self.web(region), self.prefix(region))
+
+
+class Restarter:
+    """As systemd would: a node that aborts is started again, until end()."""
+
+    def __init__(self, world):
+        self.world, self.ended = world, threading.Event()
+        self.threads = [threading.Thread(target=self.watch, args=(node,), daemon=True) for node in world.nodes]
+        for thread in self.threads:
+            thread.start()
+
+    def watch(self, node):
+        world, what, dead = self.world, "node/" + node.name, False
+        while not world.ended.wait(0.05) and (dead or not self.ended.is_set()):
+            code = node.process.poll()
+            if code == -signal.SIGABRT:
+                world.log.add("died", node=node.name)
+                world.log.add("down", what=what, how="killed")
+                dead = True
+                time.sleep(RESTART_S)
+                world.start_node(node)
+            elif code is not None:
+                return  # of something else: the run will say so
+            elif dead and (world.status(node) or {}).get("state") == "serving":
+                world.log.add("up", what=what)
+                dead = False
+
+    def end(self):
+        self.ended.set()
+        for thread in self.threads:
+            thread.join(30)
 
 
 def intent(place, rev):
@@ -136,10 +169,10 @@ class World:
     # --- clocks
 
     def give_clock(self, node):
-        """A file by which the calendar of the node's process is stepped."""
+        """A file by which the calendar of the node's process is stepped; and the bug that a poisoned intent sets off."""
         path = node.dir / "clock"
         path.write_bytes(struct.pack("=q", 0))
-        node.prefix += ["env", f"LD_PRELOAD={BUILD / 'tests' / 'libclock_step.so'}", f"GTM_TEST_CLOCK={path}"]
+        node.prefix += ["env", f"LD_PRELOAD={BUILD / 'tests' / 'libclock_step.so'} {BUILD / 'tests' / 'libpoison.so'}", f"GTM_TEST_CLOCK={path}"]
 
     def step_clock(self, node, step_ms):
         with open(node.dir / "clock", "r+b") as f:

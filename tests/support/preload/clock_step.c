@@ -2,8 +2,9 @@
  *
  * Steps the clocks of one process while it runs: LD_PRELOAD this with GTM_TEST_CLOCK=FILE, a file
  * of eight octets: milliseconds (signed, this machine's order) to add to the time of day, and with
- * GTM_TEST_MONOTONIC=FILE, the same for the monotonic clock (not that of boot time, which sessions
- * go by). For tests of a cluster whose nodes' clocks differ, and of what happens once an hour.
+ * GTM_TEST_MONOTONIC=FILE, the same for the monotonic clock, and GTM_TEST_BOOTTIME=FILE for that of
+ * boot time, which sessions go by. For tests of a cluster whose nodes' clocks differ, and of what
+ * happens once an hour.
  */
 #include <fcntl.h>
 #include <stdbool.h>
@@ -15,7 +16,7 @@
 #include <time.h>
 #include <unistd.h>
 
-static const volatile int64_t *step_ms, *monotonic_ms;
+static const volatile int64_t *step_ms, *monotonic_ms, *boot_ms;
 
 static const volatile int64_t *open_one(const char *name)
 {
@@ -31,6 +32,7 @@ __attribute__((constructor)) static void open_step(void)
 {
     step_ms = open_one("GTM_TEST_CLOCK");
     monotonic_ms = open_one("GTM_TEST_MONOTONIC");
+    boot_ms = open_one("GTM_TEST_BOOTTIME");
 }
 
 static void add(struct timespec *ts, int64_t ms)
@@ -49,6 +51,8 @@ int clock_gettime(clockid_t id, struct timespec *ts)
         id == CLOCK_MONOTONIC || id == CLOCK_MONOTONIC_COARSE || id == CLOCK_MONOTONIC_RAW;
     if (rc == 0 && monotonic_ms && monotonic)
         add(ts, *monotonic_ms);
+    if (rc == 0 && boot_ms && id == CLOCK_BOOTTIME)
+        add(ts, *boot_ms);
     return rc;
 }
 
