@@ -1,6 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
 """Everybody comes back at once: caches first, and etcd is asked for little. Times are measured by tests/bench/run blackout."""
-import json
 import shutil
 
 import pytest
@@ -33,7 +32,7 @@ def test_nodes_without_their_disks(world):
 
 def test_chunks_that_came_are_kept_though_one_is_missing(world):
     node, etcd = world.nodes[0], world.etcd
-    manifest = etcd.get(f"intent/rev/{json.loads(etcd.get('intent/cur'))['rev']}")
+    manifest = etcd.get(etcd.keys("intent/rev/")[-1])
     gone, *others = sorted((key[len("blob/"):] for key in etcd.keys("blob/")), key=manifest.index)
     text = etcd.ctl("get", "/gtm/v1/blob/" + gone, "--print-value-only")[:-1]
     etcd.ctl("del", "/gtm/v1/blob/" + gone)

@@ -154,9 +154,9 @@ def test_a_short_run():
 
 
 @long
-@pytest.mark.parametrize("kind", ["blackout", "poison"])
-def test_every_episode_has(kind):
-    run("--seed", "1", "--seconds", "30", "--always", kind)
+@pytest.mark.parametrize("kind, seed", [("blackout", "1"), ("poison", "1"), ("poison", "2")], ids=["blackout", "crash", "later"])
+def test_every_episode_has(kind, seed):
+    run("--seed", seed, "--seconds", "22", "--always", kind)
 
 
 def run(*args):
