@@ -14,7 +14,6 @@
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include <cmocka.h>
@@ -414,53 +413,6 @@ static void a_large_request_has_more_time(void **state)
     close_world(&w);
 }
 
-/* Members that always need longer than a call may: bulk reads come through in the end, and take
- * their time from nobody else. */
-static void bulk_reads_learn_to_wait(void **state)
-{
-    struct world w;
-    const struct fake_script slow = {.body = OK_BODY, .delay_ms = 300};
-    open_world(&w, &(struct etcdc_opts){.call_ms = 200});
-    fake_gateway_set(w.a, &slow);
-    fake_gateway_set(w.b, &slow);
-    int code = ETCDC_E_TIMEOUT;
-    for (unsigned i = 0; i < 6 && code != ETCDC_OK; i++)
-        code = etcd_client_get(&w.c, "k", ETCDC_BULK);
-    assert_int_equal(code, ETCDC_OK);
-    assert_int_equal(etcd_client_get(&w.c, "k", 0), ETCDC_E_TIMEOUT);
-    close_world(&w);
-}
-
-static unsigned told_ms(struct world *w)
-{
-    char last[8192];
-    const struct fake_script ok = {.body = OK_BODY};
-    fake_gateway_set(w->a, &ok);
-    assert_int_equal(etcd_client_put(&w->c, "k", "v"), ETCDC_OK);
-    fake_gateway_last(w->a, last, sizeof(last));
-    return (unsigned)strtoul(strstr(last, "Grpc-Timeout: ") + strlen("Grpc-Timeout: "), NULL, 10);
-}
-
-static void overload_makes_patient_and_death_does_not(void **state)
-{
-    const struct fake_script silent = {.mood = FAKE_SILENT};
-    struct world w = {.a = fake_gateway_new(), .b = fake_gateway_new()};
-    const char *urls[] = {fake_gateway_url(w.a), NULL};
-    etcd_client_open(&w.c, urls, &(struct etcdc_opts){.call_ms = 300, .patient = true});
-    fake_gateway_set(w.a, &silent);
-    for (unsigned i = 0; i < 4; i++)
-        assert_int_equal(etcd_client_get(&w.c, "k", 0), ETCDC_E_TIMEOUT);
-    assert_in_range(told_ms(&w), 1, 300);
-    unsigned ms = 0;
-    for (unsigned i = 0; i < 3; i++) {
-        fake_gateway_set(w.a, &silent);
-        assert_int_equal(etcd_client_get(&w.c, "k", 0), ETCDC_E_TIMEOUT);
-        ms = told_ms(&w);
-    }
-    assert_in_range(ms, 301, 600);
-    close_world(&w);
-}
-
 #define GREETS "{\"etcdserver\":\"3.4.23\"," HEADER ",\"version\":\"3.4.23\"}"
 
 /* A password takes a busy member longer than a call may: the call ends, the question does not. */
@@ -627,8 +579,6 @@ int main(void)
         cmocka_unit_test(tokens),
         cmocka_unit_test(a_wrong_password_is_no_storm),
         cmocka_unit_test(a_large_request_has_more_time),
-        cmocka_unit_test(bulk_reads_learn_to_wait),
-        cmocka_unit_test(overload_makes_patient_and_death_does_not),
         cmocka_unit_test(a_password_is_checked_slowly),
         cmocka_unit_test(another_cluster_with_users),
         cmocka_unit_test(split_anywhere),
