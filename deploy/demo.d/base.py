@@ -86,9 +86,11 @@ class Demo:
             self.processes[name] = subprocess.Popen(argv, stdout=log, stderr=log, stdin=subprocess.DEVNULL,
                                                     start_new_session=True, env=env)
 
-    def start_gtmd(self, name, config, *args):
+    def start_gtmd(self, name, config, *args, preload=None):
         # inside a pod gtmd would take that pod's Kubernetes for its own
         env = {key: value for key, value in os.environ.items() if not key.startswith("KUBERNETES_")}
+        if preload and preload.exists():
+            env["LD_PRELOAD"] = str(preload)
         self.start(name, [os.path.join(self.options.bin, "gtmd"), "--config", os.path.join(self.scratch, config), *args], env)
 
     def start_web(self, region):

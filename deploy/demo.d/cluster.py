@@ -17,6 +17,7 @@ from base import BOTH, HERE, NAME, REGIONS, STREAM, ZONE, Demo, Failed, main, ne
 from databases import RESOLVER, Databases
 from drill import Drill
 from room import Room
+from small import FailSmall, poison_library
 
 # Two of each region's own users; networks that have long belonged to universities and telephone companies.
 CLIENTS = [
@@ -81,7 +82,7 @@ class Cluster(Demo):
         self.peer_port = self.free_port(list(self.members.values()), STREAM)
         self.http_port = self.free_port(list(self.addresses), STREAM)
         self.make_certs("ca")
-        self.make_certs("user", "admin", "operator")
+        self.make_certs("user", "breakglass", "operator")
         for region, address in self.members.items():
             # a member looks where another one comes from, and on loopback that is 127.0.0.1
             self.make_certs("etcd", f"etcd-{region}", address, "127.0.0.1")
@@ -151,7 +152,7 @@ ui: {{actions: true}}
 
     def start_node(self, node):
         self.ready.discard(node.name)
-        self.start_gtmd(node.name, node.name + ".yaml")
+        self.start_gtmd(node.name, node.name + ".yaml", preload=poison_library(self.options.bin))
 
     def in_region(self, region):
         """Names of all processes of a region."""
@@ -467,6 +468,7 @@ ui: {{actions: true}}
         self.room.start_monitoring()
         self.database()
         self.room.run()
+        FailSmall(self).run()
         self.show("status")
         self.title("What was done, and by whom")
         self.show("audit", "list", "--limit", "8")

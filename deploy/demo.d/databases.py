@@ -195,7 +195,7 @@ agent: {{members: [{{group: orders, member: {member(region)}, data: {servers.dat
                           for r, address in servers.addresses.items())
         intent = Path(stage.scratch, "cluster.yaml")
         intent.write_text(intent.read_text().replace("\nrules:", f"\n{NAMES}{members}rules:"))
-        code, _ = stage.show("apply", "-f", str(intent), "--yes", "--reason", "a database")
+        code, _ = stage.show("apply", "-f", str(intent), "--now", "--yes", "--reason", "a database")
         stage.claim(f"{member(primary)} writes, and each write waits for one of two other regions",
                     code == 0 and self.wait("the group is founded", lambda: self.whole(primary)))
         stage.show("replication", "show", "orders")

@@ -88,7 +88,7 @@ class Drill:
             stage.say(line)
         path = Path(stage.scratch, "cluster.yaml")
         path.write_text(path.read_text() + text)
-        stage.show("apply", "-f", str(path), "--yes", "--reason", "losing a region shall be boring")
+        stage.show("apply", "-f", str(path), "--now", "--yes", "--reason", "losing a region shall be boring")
         stage.everywhere("the drill is known", lambda n: stage.cluster_of(n).get("intent") == 2, 30, record=False)
         stage.show("drill", "list")
         stage.say(f"nobody does anything for {max(0, slot - time.time()):.0f} s")

@@ -148,7 +148,7 @@ class Room:
         self.intent.write_text(self.intent.read_text() + more)
         for line in more.splitlines():
             self.stage.say("| " + line)
-        return self.stage.show("apply", "-f", str(self.intent), "--yes", "--reason", reason)[0] == 0
+        return self.stage.show("apply", "-f", str(self.intent), "--now", "--yes", "--reason", reason)[0] == 0
 
     # --- the story ---
 

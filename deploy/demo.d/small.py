@@ -1,0 +1,162 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The last act of the demo of a cluster: a configuration that kills whoever loads it, and life without etcd's majority."""
+import json
+import os
+import shutil
+import subprocess
+import threading
+import time
+from pathlib import Path
+from typing import Any, Protocol
+
+import dns.edns
+import dns.exception
+import dns.message
+import dns.query
+
+import drill
+
+NAME, DRAINED, COUNTRY = "www.example.com", "eu-west", "IE"
+EVERY_S = 0.02
+DOOR_S, RECOVERY_S = 10, 300  # what gtm promises
+
+
+class Stage(drill.Stage, Protocol):
+    addresses: dict[str, str]
+    processes: dict[str, subprocess.Popen[bytes]]
+
+    def ask(self, client: str, name: str = NAME, server: str | None = None) -> tuple[str | None, int | None]: ...
+    def item(self, node: Any, *args: str) -> Any: ...
+
+
+def poison_library(programs: str) -> Path:
+    """The bug that a comment in a YAML file sets off. It is put under the demo's nodes; gtmd has no such switch."""
+    return Path(programs).resolve().parent / "tests" / "libpoison.so"
+
+
+class Askers:
+    """Each asks one node, again and again, and never a second time: a query without an answer is lost."""
+
+    def __init__(self, servers: list[tuple[str, int]], network: str) -> None:
+        self.network = network
+        self.answered: list[str] = []  # the addresses that were given
+        self.lost: list[str] = []
+        self.over = threading.Event()
+        self.threads = [threading.Thread(target=self.ask, args=server, daemon=True) for server in servers]
+
+    def __enter__(self) -> "Askers":
+        for thread in self.threads:
+            thread.start()
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.over.set()
+        for thread in self.threads:
+            thread.join()
+
+    def ask(self, address: str, port: int) -> None:
+        while not self.over.wait(EVERY_S):
+            query = dns.message.make_query(NAME, "A", use_edns=0, options=[dns.edns.ECSOption(self.network, 24)])
+            try:
+                self.answered.append(str(dns.query.udp(query, address, port=port, timeout=5).answer[0][0]))
+            except (OSError, IndexError, dns.exception.DNSException):
+                self.lost.append(address)
+
+    def claim(self, stage: Stage) -> None:
+        stage.claim(f"meanwhile {len(self.answered)} queries were answered, and {len(self.lost)} lost",
+                    bool(self.answered) and not self.lost)
+
+
+class FailSmall:
+    def __init__(self, stage: Stage) -> None:
+        self.stage = stage
+
+    def askers(self) -> Askers:
+        return Askers([(node.address, self.stage.dns_port) for node in self.stage.nodes], self.stage.countries[COUNTRY]["client"])
+
+    def obeys(self, node: Any) -> bool:
+        return self.stage.ask(self.stage.countries[COUNTRY]["client"], server=node.address)[0] not in (DRAINED, None)
+
+    def revisions(self) -> set[object]:
+        return {self.stage.cluster_of(node).get("intent") for node in self.stage.nodes}
+
+    def apply_with(self, poison: str) -> tuple[int, str]:
+        path = Path(self.stage.scratch, "poisoned.yaml")
+        text = Path(self.stage.scratch, "cluster.yaml").read_text(encoding="utf-8")
+        path.write_text(f"# poison: {poison}\n" + text.replace("ttl: 5s", "ttl: 6s"), encoding="utf-8")
+        return self.stage.show("apply", "-f", str(path), "--yes", "--reason", "only a TTL")
+
+    def poisoned(self) -> None:
+        stage = self.stage
+        stage.last_words = stage.via
+        stage.title("A configuration crashes whoever loads it")
+        if not poison_library(stage.options.bin).exists():
+            stage.say("left out: the bug for it is not built (cmake --build build --target poison)")
+            return
+        stage.say("the demo has put such a bug under its nodes; a comment in the file sets it off")
+        before = self.revisions()
+        with self.askers() as askers:
+            code, text = self.apply_with("crash")
+            stage.claim("only a child process died of it; the apply is refused, and says why", code != 0 and "SIGABRT" in text)
+            stage.claim("all six nodes run, with the revision that they had",
+                        all(stage.processes[node.name].poll() is None for node in stage.nodes) and self.revisions() == before)
+        askers.claim(stage)
+
+    def destroy_etcd(self, regions: list[str]) -> None:
+        for region in regions:
+            self.stage.kill(f"etcd-{region}")
+            shutil.rmtree(os.path.join(self.stage.scratch, f"etcd-{region}"))
+
+    def drain(self) -> None:
+        stage = self.stage
+        stage.title(f"{DRAINED} must be emptied now, and there is no etcd")
+        code, _ = stage.show("region", "drain", DRAINED, "--reason", "smoke in the hall", "--yes")
+        stage.claim("an ordinary order cannot be given", code != 0)
+        begun = time.monotonic()
+        code, _ = stage.show("region", "drain", DRAINED, "--emergency", "--reason", "smoke in the hall", "--yes")
+        left = stage.everywhere("drained", self.obeys, DOOR_S, record=False)
+        stage.claim(f"from node to node, it is obeyed by all six {time.monotonic() - begun:.1f} s after the command began",
+                    code == 0 and left is not None)
+        code, text = stage.show("region", "drain", "us-east", "--emergency", "--reason", "why not", "--yes")
+        stage.claim("the safety rules hold at this door, too (exit 5)", code == 5 and "one-at-a-time" in text)
+
+    def recover(self, survivor: str) -> None:
+        stage = self.stage
+        stage.title("An empty etcd is started, and one command fills it from the nodes' copies")
+        before, begun = self.revisions(), time.monotonic()
+        self.destroy_etcd([survivor])
+        for region in stage.members:
+            stage.start_etcd(region)
+        stage.until("the new etcd has a leader", drill.slowly(lambda: stage.etcd_leads_in(survivor)), 60)
+        code, _ = stage.show("store", "recover", "--reason", "two of three disks are gone", "--yes")
+        back = stage.everywhere("recovered", drill.slowly(lambda node: stage.cluster_of(node).get("mode") in ("lead", "follow")),
+                                RECOVERY_S, record=False) if code == 0 else None
+        stage.claim(f"all six follow it {time.monotonic() - begun:.1f} s after etcd was started, with the revision that they had",
+                    back is not None and self.revisions() == before)
+
+    def audited(self) -> bool:
+        entries = self.stage.item(self.stage.nodes[0], "audit", "list") or ()
+        return sum("emergency" in json.dumps(entry) and "smoke in the hall" in json.dumps(entry) for entry in entries) == 1
+
+    def majority_lost(self) -> None:
+        stage = self.stage
+        survivor, *others = stage.members
+        stage.title("The majority of etcd is destroyed: two of three members, with their disks")
+        with self.askers() as askers:
+            self.destroy_etcd(others)
+            alone = stage.everywhere("alone", drill.slowly(lambda node: stage.cluster_of(node).get("mode") == "isolated"), 30, record=False)
+            stage.claim("every node knows that it is alone, and answers as before",
+                        alone is not None and all(stage.all_go(node) for node in stage.nodes))
+            self.drain()
+            drained_from = len(askers.answered) + len(stage.nodes)  # each may have had an answer on its way
+            self.recover(survivor)
+            stage.claim("the drain has entered the audit chain, once", stage.until("audited", drill.slowly(self.audited), 30) is not None)
+            regions = [stage.addresses[address] for address in askers.answered[drained_from:]]
+            stage.claim(f"all that time none of {len(regions)} answers led to {DRAINED}", bool(regions) and DRAINED not in regions)
+            stage.show("region", "undrain", DRAINED)
+            stage.home("an ordinary order ends the emergency")
+        askers.claim(stage)
+
+    def run(self) -> None:
+        self.poisoned()
+        self.majority_lost()
