@@ -5,17 +5,22 @@
  */
 #include "gtm/config/disk.h"
 
+#include "gtm/base/clock.h"
 #include "gtm/base/fs.h"
 #include "gtm/base/mem.h"
 #include "gtm/config/disk_int.h"
 
 #include <errno.h>
 #include <fcntl.h>
+#include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <time.h>
 #include <unistd.h>
+
+#define YOUNG_S 3600
 
 static int fail(struct gtm_error *err, const char *what, const char *path)
 {
@@ -30,6 +35,38 @@ static int nomem(struct gtm_error *err)
     return GTM_ENOMEM;
 }
 
+/* --- the age of chunks: what an apply under way has put, or found here, is young --- */
+
+static pthread_mutex_t ages = PTHREAD_MUTEX_INITIALIZER;
+
+/* The time of day without the steps that it has made since the first call. Under the lock. */
+static time_t steady_s(void)
+{
+    static time_t offset_s;
+    static bool known;
+    time_t mono_s = (time_t)(gtm_mono_ms(gtm_clock_system()) / 1000);
+    if (!known)
+        offset_s = time(NULL) - mono_s;
+    known = true;
+    return offset_s + mono_s;
+}
+
+/* Under the lock. */
+static bool make_young(const char *path)
+{
+    const struct timespec now = {.tv_sec = steady_s()}, times[2] = {now, now};
+    return utimensat(AT_FDCWD, path, times, 0) == 0;
+}
+
+void intent__drop_unless_young(const char *path)
+{
+    struct stat st;
+    pthread_mutex_lock(&ages);
+    if (stat(path, &st) == 0 && steady_s() - st.st_mtime >= YOUNG_S)
+        unlink(path);
+    pthread_mutex_unlock(&ages);
+}
+
 /* --- chunks --- */
 
 static char *blob_path(const char *data_dir, const struct gtm_blob_ref *blob)
@@ -41,9 +78,10 @@ bool gtm_intent_disk_has(const char *data_dir, const struct gtm_blob_ref *blob)
 {
     char *path = blob_path(data_dir, blob), *text = NULL;
     struct gtm_error err = {0};
-    /* Somebody counts on it: that it is young keeps it from a prune meanwhile. */
-    bool has = path && utimensat(AT_FDCWD, path, NULL, 0) == 0 &&
-               gtm_intent_disk_read(data_dir, blob, &text, &err) == GTM_OK;
+    pthread_mutex_lock(&ages);
+    bool has = path && make_young(path); /* somebody counts on it */
+    pthread_mutex_unlock(&ages);
+    has = has && gtm_intent_disk_read(data_dir, blob, &text, &err) == GTM_OK;
     gtm_free(text);
     gtm_free(path);
     return has;
@@ -90,10 +128,14 @@ int gtm_intent_disk_put(const char *data_dir, const struct gtm_blob_ref *blob, c
     char *dir = gtm_asprintf("%s/intent/blobs", data_dir), *path = blob_path(data_dir, blob);
     char *temp = path ? gtm_asprintf("%s.%ld.%p", path, (long)getpid(), (const void *)text) : NULL;
     int rc = dir && temp ? gtm_fs_mkdirs(dir, 0700, err) : nomem(err);
+    pthread_mutex_lock(&ages); /* a new file has the time of another clock */
     if (rc == GTM_OK)
         rc = write_plain(temp, text, blob->bytes, err);
     if (rc == GTM_OK && rename(temp, path) != 0)
         rc = fail(err, "cannot rename", temp);
+    if (rc == GTM_OK)
+        (void)make_young(path);
+    pthread_mutex_unlock(&ages);
     if (rc != GTM_OK && temp)
         unlink(temp);
     gtm_free(dir);

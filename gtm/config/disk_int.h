@@ -26,6 +26,8 @@ struct gtm_manifest *intent__manifest(const char *data_dir, int64_t rev);
 /* Does a folder hold what the manifest says? err: the file that is not so. */
 int intent__check_files(const char *folder, const struct gtm_manifest *manifest,
                         struct gtm_error *err) GTM_MUST_CHECK;
+/* Removes a chunk's file unless it was put or asked for within the last hour. */
+void intent__drop_unless_young(const char *path);
 /* Removes a folder and all in it, following no links; what cannot be removed stays. */
 void intent__remove_tree(const char *path);
 

@@ -17,11 +17,9 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <time.h>
 #include <unistd.h>
 
 #define OPEN_FOLDERS 16
-#define YOUNG_S      3600
 
 int64_t intent__rev_of(const char *name)
 {
@@ -152,7 +150,6 @@ struct keep {
     int64_t current, before; /* 0 = none */
     bool unknown;            /* the chunks of one that stays cannot be told */
     struct gtm_map *used;
-    time_t now_s;
 };
 
 static void drop_folder(void *arg, const char *dir, const char *name)
@@ -177,10 +174,8 @@ static void drop_blob(void *arg, const char *dir, const char *name)
     if (gtm_map_get(keep->used, name))
         return;
     char *path = gtm_fs_join(dir, name);
-    struct stat st;
-    /* What an apply under way has put, or found here, is young. */
-    if (path && stat(path, &st) == 0 && keep->now_s - st.st_mtime >= YOUNG_S)
-        unlink(path);
+    if (path)
+        intent__drop_unless_young(path);
     gtm_free(path);
 }
 
@@ -190,8 +185,7 @@ static void prune(const char *data_dir, int64_t rev, int64_t before, struct gtm_
                         .kept = kept,
                         .current = rev,
                         .before = before,
-                        .used = gtm_map_new(),
-                        .now_s = time(NULL)};
+                        .used = gtm_map_new()};
     each(data_dir, "", drop_folder, &keep);
     /* Without knowing all that is used, none is removed. */
     if (keep.used && !keep.unknown && note_blobs(data_dir, rev, keep.used) &&

@@ -24,6 +24,16 @@
 #include <cmocka.h>
 
 static char dir[TEST_TEMP_DIR_BYTES];
+static time_t step_s; /* of the time of day */
+
+time_t time(time_t *ret)
+{
+    struct timespec now = {0};
+    clock_gettime(CLOCK_REALTIME, &now);
+    if (ret)
+        *ret = now.tv_sec + step_s;
+    return now.tv_sec + step_s;
+}
 
 static struct gtm_blob_ref put(const char *text)
 {
@@ -86,6 +96,21 @@ static void what_is_being_applied_stays(void **state)
     age(&young);
     revision(3, "three");
     assert_false(gtm_intent_disk_has(dir, &young));
+    assert_int_equal(test_temp_dir_remove(dir), 0);
+}
+
+static void a_step_of_the_clock_makes_no_chunk_old(void **state)
+{
+    (void)state;
+    assert_int_equal(test_temp_dir_make("disk", dir), 0);
+    revision(1, "one");
+    struct gtm_blob_ref before = put("before");
+    step_s = 7200;
+    struct gtm_blob_ref after = put("after");
+    revision(2, "two");
+    step_s = 0;
+    assert_true(gtm_intent_disk_has(dir, &before));
+    assert_true(gtm_intent_disk_has(dir, &after));
     assert_int_equal(test_temp_dir_remove(dir), 0);
 }
 
@@ -220,6 +245,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(what_is_being_applied_stays),
+        cmocka_unit_test(a_step_of_the_clock_makes_no_chunk_old),
         cmocka_unit_test(a_damaged_revision_is_made_again),
         cmocka_unit_test(damaged_chunks),
         cmocka_unit_test(the_one_before_was_served),
