@@ -3,12 +3,14 @@
  * /config and /reload. See deploy/openapi.yaml.
  */
 #include "gtm/api/handlers.h"
+#include "gtm/base/loop_long.h"
 #include "gtm/base/mem.h"
 #include "gtm/model/revision/intent_diff.h"
 #include "gtm/model/revision/manifest.h"
 #include "gtm/trial/trial.h"
 #include "policies/fate.h"
 
+#include <malloc.h>
 #include <stdio.h>
 #include <string.h>
 #include <strings.h>
@@ -82,6 +84,8 @@ void gtm_api_get_config_schema(struct gtm_api_req *req)
 /* --- POST /config/validate --- */
 
 struct validate_job {
+    struct gtm_api_req *req;
+    char *reply;
     char *text, *path;
     size_t len;
     uint64_t revision;
@@ -95,7 +99,8 @@ static void validate_fini(void *arg)
     gtm_free(job);
 }
 
-static char *validate_build(void *arg)
+/* Helper thread. */
+static void validate_work(void *arg)
 {
     struct validate_job *job = arg;
     struct gtm_diags diags = {0};
@@ -114,7 +119,15 @@ static char *validate_build(void *arg)
     gtm_json_add(item, "diagnostics", gtm_api_diags(NULL, &diags, GTM_API_FILES_SENT));
     gtm_intent_unref(intent);
     gtm_diags_fini(&diags);
-    return gtm_api_print(gtm_api_item_root("Validation", job->revision, item));
+    job->reply = gtm_api_print(gtm_api_item_root("Validation", job->revision, item));
+    malloc_trim(0); /* at rest the process should be small */
+}
+
+static void validate_done(void *arg)
+{
+    struct validate_job *job = arg;
+    gtm_api_text(job->req, 200, "application/json", job->reply);
+    validate_fini(job);
 }
 
 /* JSON is YAML; what a form sends is neither. */
@@ -165,7 +178,11 @@ void gtm_api_post_config_validate(struct gtm_api_req *req)
         gtm_api_problem(req, 400, "badrequest", "the body has a NUL byte");
         return;
     }
-    gtm_api_build(req, true, validate_build, validate_fini, job);
+    job->req = req;
+    if (gtm_loop_long_sure(d->loop, validate_work, validate_done, job) != GTM_OK) {
+        validate_fini(job);
+        gtm_api_problem(req, 503, "busy", "too much work is waiting");
+    }
 }
 
 /* --- POST /reload --- */

@@ -4,7 +4,7 @@
  * deploy/openapi.yaml.
  */
 #include "gtm/api/handlers.h"
-#include "gtm/base/loop.h"
+#include "gtm/base/loop_long.h"
 #include "gtm/base/mem.h"
 #include "gtm/coord/store_etcd.h"
 
@@ -67,7 +67,7 @@ static void on_fetched(void *arg, int code, const struct gtm_error *err)
     struct diff_job *job = arg;
     if (code)
         gtm_error_set(&job->err, code, "%s", err->text);
-    else if (gtm_loop_work_sure(job->loop, compare, finish, job))
+    else if (gtm_loop_long_sure(job->loop, compare, finish, job))
         gtm_error_set(&job->err, GTM_ELIMIT, "too much work is waiting; try again");
     else
         return;

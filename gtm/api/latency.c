@@ -10,7 +10,7 @@
 #include "policies/latency.h"
 #include "gtm/api/handlers.h"
 #include "gtm/base/fs.h"
-#include "gtm/base/loop.h"
+#include "gtm/base/loop_long.h"
 #include "gtm/base/mem.h"
 #include "gtm/trial/trial.h"
 
@@ -188,7 +188,7 @@ static void push(struct gtm_api_req *req, bool with_text)
     }
     if (!job || (with_text && !job->text)) {
         gtm_api_problem(req, 500, "internal", "out of memory");
-    } else if (gtm_loop_work(gtm_api_parts(req)->loop, push_work, push_done, job)) {
+    } else if (gtm_loop_long(gtm_api_parts(req)->loop, push_work, push_done, job)) {
         gtm_api_problem(req, 503, "busy", "too much work is waiting");
     } else {
         return;

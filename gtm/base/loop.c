@@ -12,6 +12,7 @@
 #include "gtm/base/loop.h"
 
 #include "gtm/base/clock.h"
+#include "gtm/base/loop_long.h"
 #include "gtm/base/mem.h"
 #include "gtm/base/thread.h"
 
@@ -26,7 +27,7 @@
 
 #define MAX_POSTS   65536u
 #define MAX_WORK    1024u
-#define HELPERS     2u
+#define HELPERS     2u /* of each lane */
 #define MAX_SIGNALS 16u
 #define MAX_DELAY_S (10ull * 365 * 86400) /* what libevent's heap of timevals certainly holds */
 
@@ -49,6 +50,16 @@ struct signal_slot {
     void *arg;
 };
 
+enum { SHORT, LONG, LANES };
+
+struct lane {
+    struct gtm_loop *loop;
+    pthread_cond_t work_ready;
+    struct queue work;
+    pthread_t helpers[HELPERS];
+    unsigned helper_count;
+};
+
 struct gtm_loop {
     struct event_base *base;
     struct event *wake_ev;
@@ -58,11 +69,8 @@ struct gtm_loop {
     unsigned signal_count;
 
     pthread_mutex_t mutex; /* everything below */
-    pthread_cond_t work_ready;
-    struct queue posts; /* count: since it was last taken, without finished work */
-    struct queue work;
-    pthread_t helpers[HELPERS];
-    unsigned helper_count;
+    struct queue posts;    /* count: since it was last taken, without finished work */
+    struct lane lanes[LANES];
     bool closing;
 };
 
@@ -155,9 +163,12 @@ struct gtm_loop *gtm_loop_new(void)
     if (!loop)
         return NULL;
     queue_init(&loop->posts);
-    queue_init(&loop->work);
     pthread_mutex_init(&loop->mutex, NULL);
-    pthread_cond_init(&loop->work_ready, NULL);
+    for (struct lane *lane = loop->lanes; lane < loop->lanes + LANES; lane++) {
+        lane->loop = loop;
+        queue_init(&lane->work);
+        pthread_cond_init(&lane->work_ready, NULL);
+    }
     loop->wake_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     loop->base = loop->wake_fd >= 0 ? new_base() : NULL;
     if (loop->base)
@@ -186,10 +197,14 @@ void gtm_loop_free(struct gtm_loop *loop)
         return;
     pthread_mutex_lock(&loop->mutex);
     loop->closing = true;
-    pthread_cond_broadcast(&loop->work_ready);
+    for (struct lane *lane = loop->lanes; lane < loop->lanes + LANES; lane++)
+        pthread_cond_broadcast(&lane->work_ready);
     pthread_mutex_unlock(&loop->mutex);
-    for (unsigned i = 0; i < loop->helper_count; i++)
-        pthread_join(loop->helpers[i], NULL);
+    for (struct lane *lane = loop->lanes; lane < loop->lanes + LANES; lane++) {
+        for (unsigned i = 0; i < lane->helper_count; i++)
+            pthread_join(lane->helpers[i], NULL);
+        pthread_cond_destroy(&lane->work_ready);
+    }
     free_tasks(loop->posts.first);
     for (unsigned i = 0; i < loop->signal_count; i++)
         event_free(loop->signals[i].ev);
@@ -199,7 +214,6 @@ void gtm_loop_free(struct gtm_loop *loop)
         event_base_free(loop->base);
     if (loop->wake_fd >= 0)
         close(loop->wake_fd);
-    pthread_cond_destroy(&loop->work_ready);
     pthread_mutex_destroy(&loop->mutex);
     gtm_free(loop);
 }
@@ -353,18 +367,19 @@ int gtm_loop_signal(struct gtm_loop *loop, int signum, void (*cb)(void *arg, int
 
 static void *helper_main(void *ctx)
 {
-    struct gtm_loop *loop = ctx;
+    struct lane *lane = ctx;
+    struct gtm_loop *loop = lane->loop;
     pthread_mutex_lock(&loop->mutex);
     for (;;) {
-        while (!loop->work.first && !loop->closing)
-            pthread_cond_wait(&loop->work_ready, &loop->mutex);
-        struct task *t = loop->work.first;
+        while (!lane->work.first && !loop->closing)
+            pthread_cond_wait(&lane->work_ready, &loop->mutex);
+        struct task *t = lane->work.first;
         if (!t)
             break; /* closing, and the queue is done */
-        loop->work.first = t->next;
+        lane->work.first = t->next;
         if (!t->next)
-            loop->work.last = &loop->work.first;
-        loop->work.count--;
+            lane->work.last = &lane->work.first;
+        lane->work.count--;
         pthread_mutex_unlock(&loop->mutex);
         t->work(t->arg);
         pthread_mutex_lock(&loop->mutex);
@@ -379,31 +394,32 @@ static void *helper_main(void *ctx)
 
 /* Starts the helpers with all signals blocked, so that signals reach the loop's thread. One is
  * enough to go on. */
-static int start_helpers(struct gtm_loop *loop)
+static int start_helpers(struct lane *lane)
 {
-    while (loop->helper_count < HELPERS) {
-        if (gtm_thread_start(&loop->helpers[loop->helper_count], helper_main, loop) != 0)
+    while (lane->helper_count < HELPERS) {
+        if (gtm_thread_start(&lane->helpers[lane->helper_count], helper_main, lane) != 0)
             break;
-        loop->helper_count++;
+        lane->helper_count++;
     }
-    return loop->helper_count > 0 ? GTM_OK : GTM_EIO;
+    return lane->helper_count > 0 ? GTM_OK : GTM_EIO;
 }
 
-static int add_work(struct gtm_loop *loop, void (*work)(void *arg), void (*done)(void *arg),
-                    void *arg, bool sure)
+static int add_work(struct lane *lane, void (*work)(void *arg), void (*done)(void *arg), void *arg,
+                    bool sure)
 {
+    struct gtm_loop *loop = lane->loop;
     struct task *t = gtm_malloc(sizeof(*t));
     if (!t)
         return GTM_ENOMEM;
     *t = (struct task){.fn = done, .work = work, .arg = arg, .sure = sure};
     pthread_mutex_lock(&loop->mutex);
-    int rc = loop->work.count >= MAX_WORK ? GTM_ELIMIT : GTM_OK;
-    if (rc == GTM_OK && loop->helper_count < HELPERS)
-        rc = start_helpers(loop);
+    int rc = lane->work.count >= MAX_WORK ? GTM_ELIMIT : GTM_OK;
+    if (rc == GTM_OK && lane->helper_count < HELPERS)
+        rc = start_helpers(lane);
     if (rc == GTM_OK) {
-        queue_push(&loop->work, t);
-        loop->work.count++;
-        pthread_cond_signal(&loop->work_ready);
+        queue_push(&lane->work, t);
+        lane->work.count++;
+        pthread_cond_signal(&lane->work_ready);
     }
     pthread_mutex_unlock(&loop->mutex);
     if (rc != GTM_OK)
@@ -414,11 +430,23 @@ static int add_work(struct gtm_loop *loop, void (*work)(void *arg), void (*done)
 int gtm_loop_work(struct gtm_loop *loop, void (*work)(void *arg), void (*done)(void *arg),
                   void *arg)
 {
-    return add_work(loop, work, done, arg, false);
+    return add_work(&loop->lanes[SHORT], work, done, arg, false);
 }
 
 int gtm_loop_work_sure(struct gtm_loop *loop, void (*work)(void *arg), void (*done)(void *arg),
                        void *arg)
 {
-    return add_work(loop, work, done, arg, true);
+    return add_work(&loop->lanes[SHORT], work, done, arg, true);
+}
+
+int gtm_loop_long(struct gtm_loop *loop, void (*work)(void *arg), void (*done)(void *arg),
+                  void *arg)
+{
+    return add_work(&loop->lanes[LONG], work, done, arg, false);
+}
+
+int gtm_loop_long_sure(struct gtm_loop *loop, void (*work)(void *arg), void (*done)(void *arg),
+                       void *arg)
+{
+    return add_work(&loop->lanes[LONG], work, done, arg, true);
 }

@@ -7,6 +7,7 @@
 #include "gtm/base/assert.h"
 #include "gtm/base/fs.h"
 #include "gtm/base/log.h"
+#include "gtm/base/loop_long.h"
 #include "gtm/base/mem.h"
 #include "gtm/config/apply_int.h"
 #include "gtm/config/begun.h"
@@ -73,7 +74,7 @@ static void fail(struct apply *a, int code, const char *text)
 
 static void next_work(struct apply *a, void (*work)(void *arg), void (*done)(void *arg))
 {
-    if (gtm_loop_work(a->opts.loop, work, done, a))
+    if (gtm_loop_long(a->opts.loop, work, done, a))
         fail(a, GTM_ELIMIT, "too much work is waiting");
 }
 

@@ -7,6 +7,7 @@
 
 #include "gtm/base/assert.h"
 #include "gtm/base/log.h"
+#include "gtm/base/loop_long.h"
 #include "gtm/base/mem.h"
 #include "gtm/config/reload_int.h"
 
@@ -100,7 +101,7 @@ static void done(void *arg)
 static void start(struct gtm_reload *reload, struct gtm__job *job)
 {
     reload->status.running = true;
-    if (!gtm_loop_work(reload->opts.loop, gtm__job_work, done, job))
+    if (!gtm_loop_long(reload->opts.loop, gtm__job_work, done, job))
         return;
     /* Cannot be: one job at a time. Said and undone all the same. */
     reload->status.running = false;

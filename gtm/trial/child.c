@@ -135,6 +135,9 @@ static void become_expendable(void)
     if (setrlimit(RLIMIT_CORE, &one) != 0)
         (void)setrlimit(RLIMIT_CORE, &none);
     (void)prctl(PR_SET_PDEATHSIG, SIGKILL);
+    /* Meant for gtmd, by whoever signals all that have its name or are in its unit. */
+    (void)signal(SIGHUP, SIG_IGN);
+    (void)signal(SIGUSR2, SIG_IGN);
     (void)prctl(PR_SET_NAME, "gtmd-trial");
     int fd = open("/proc/self/oom_score_adj", O_WRONLY | O_CLOEXEC);
     if (fd >= 0) {

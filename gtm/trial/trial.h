@@ -11,7 +11,8 @@
  * Where no child can be started everything passes, and a problem says so.
  *
  * There is one program and one set of limits, so the state is the process's: what failed lately,
- * and counters. Any thread; whatever tries waits for the child, so never the control thread.
+ * and counters. Any thread; whatever tries waits for the child, so never the control thread, and
+ * of its helpers only those of gtm/base/loop_long.h.
  */
 #ifndef GTM_TRIAL_TRIAL_H
 #define GTM_TRIAL_TRIAL_H

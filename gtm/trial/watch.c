@@ -210,6 +210,11 @@ static enum gtm__outcome judge(struct watch *w, int status)
         snprintf(w->what, sizeof(w->what), "was killed (SIGKILL), as when the host lacks memory,");
         return GTM__MEMORY;
     }
+    if (status == -SIGTERM || status == -SIGINT) {
+        w->run->by_chance = true;
+        snprintf(w->what, sizeof(w->what), "was ended from outside (SIG%s)", name);
+        return GTM__BROKEN;
+    }
     if (status < 0)
         snprintf(how, sizeof(how), "SIG%s", name ? name : "NAL");
     else
@@ -229,6 +234,8 @@ static void blame(const struct watch *w, const char *name)
         [GTM__TIME] = "take the change back, or raise trial.time in the node file",
         [GTM__MEMORY] = "take the change back, or raise trial.memory_mb in the node file"};
     struct gtm__run *run = w->run;
+    const char *again =
+        run->outcome == GTM__BROKEN ? "try again" : "try again when the host has room";
     struct gtm_json *q = gtm_json_object();
     char phase[200];
     if (run->heard.question) {
@@ -241,7 +248,7 @@ static void blame(const struct watch *w, const char *name)
     gtm_json_free(q);
     gtm_error_at(&run->why, GTM_EPARSE, run->heard.file ? run->heard.file : name, 0, 0,
                  "a trial in a child process %s while %s, so it is not taken; %s", w->what, phase,
-                 run->by_chance ? "try again when the host has room" : next[run->outcome]);
+                 run->by_chance ? again : next[run->outcome]);
 }
 
 static void run_child(struct watch *w, const char *name)

@@ -9,6 +9,7 @@ import shutil
 import signal
 import subprocess
 import threading
+from concurrent.futures import ThreadPoolExecutor
 
 import dns.exception
 import dns.rcode
@@ -298,6 +299,43 @@ def test_the_child_is_expendable_and_dies_with_its_parent():
         wait_for(gone, "the child is gone")
     finally:
         node.close()
+
+
+def spinning(node, count):
+    """The children of so many trials, once they are past their start."""
+    def found():
+        with contextlib.suppress(OSError):
+            pids = children(node.process.pid)
+            ticks = [int(pathlib.Path(f"/proc/{pid}/stat").read_text().rsplit(")", 1)[1].split()[11]) for pid in pids]
+            return len(pids) == count and min(ticks) >= 30 and pids
+        return None
+    return wait_for(found, f"{count} trials spin")
+
+
+def test_trials_that_spin_hold_up_nothing_else():
+    """The helper threads also read the secrets of a failover, and parse etcd's news."""
+    with gtmd(world(), zones=FILES, node="trial: {time: 10m}\n") as node, ThreadPoolExecutor() as pool:
+        asked = [pool.submit(node.post, "/config/validate", world(f"# poison: spin\n# {n}\n"), timeout=60) for n in range(2)]
+        pids = spinning(node, 2)
+        try:
+            assert node.get("/config").status == 200  # it is made on a helper thread
+        finally:
+            for pid in pids:
+                os.kill(pid, signal.SIGKILL)
+        assert not any(one.result().item["valid"] for one in asked)
+
+
+def test_a_signal_from_outside_is_no_crash():
+    """As of `kill -HUP $(pidof gtmd)`, or of `systemctl kill`, which goes to all processes of the unit."""
+    with gtmd(world(), zones=FILES, node="trial: {time: 10m}\n") as node, ThreadPoolExecutor() as pool:
+        node.write("cluster.yaml", world("# poison: spin\n"))
+        asked = pool.submit(ctl, node, "reload")
+        pid, = spinning(node, 1)
+        for signum in (signal.SIGHUP, signal.SIGUSR2, signal.SIGTERM):
+            os.kill(pid, signum)
+        ran = asked.result()
+        assert ran.code != 0 and "was ended from outside (SIGTERM)" in ran.err and "bug" not in ran.err, ran.err
+        assert trials(node, "crashed") == 0
 
 
 def test_after_the_program_was_replaced(tmp_path):
