@@ -334,6 +334,17 @@ void etcdc_ask_others(struct etcdc *client, const char *endpoint, const char *wh
     fake.passed_on++;
 }
 
+/* Only a recovery asks the members one by one, and its tests have a real etcd. */
+size_t etcdc_endpoints(const struct etcdc *client, struct etcdc_endpoint_info *ret, size_t max)
+{
+    return 0;
+}
+
+int etcdc_status(struct etcdc *client, size_t endpoint, etcdc_status_fn *done, void *arg)
+{
+    return ETCDC_E_NOMEM;
+}
+
 void etcdc_cancel(struct etcdc *client, const void *arg)
 {
     for (struct fake_answer **at = &fake.answers; *at;) {
