@@ -110,8 +110,8 @@ class FailSmall:
     def drain(self) -> None:
         stage = self.stage
         stage.title(f"{DRAINED} must be emptied now, and there is no etcd")
-        code, _ = stage.show("region", "drain", DRAINED, "--reason", "smoke in the hall", "--yes")
-        stage.claim("an ordinary order cannot be given", code != 0)
+        code, text = stage.show("region", "drain", DRAINED, "--reason", "smoke in the hall", "--yes")
+        stage.claim("an ordinary order cannot be given, and says what can", code != 0 and "--emergency" in text)
         begun = time.monotonic()
         code, _ = stage.show("region", "drain", DRAINED, "--emergency", "--reason", "smoke in the hall", "--yes")
         left = stage.everywhere("drained", self.obeys, DOOR_S, record=False)

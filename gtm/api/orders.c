@@ -191,6 +191,13 @@ static void answer(struct gtm_api_order *o, const char *warning)
     gtm_free(o);
 }
 
+static const char *other_door(const struct gtm_api_order *o)
+{
+    bool open = !o->emergency && gtm_api_parts(o->req)->emergency &&
+                strncmp(o->order.key, "region/", strlen("region/")) == 0;
+    return open ? "; gtmctl region drain and undrain work without etcd with --emergency" : "";
+}
+
 static void fail(struct gtm_api_order *o, int code, const char *text)
 {
     gtm_json_free(o->item);
@@ -203,7 +210,7 @@ static void fail(struct gtm_api_order *o, int code, const char *text)
     else
         gtm_api_problem(o->req, code == GTM_ENOMEM ? 500 : 503,
                         code == GTM_ENOMEM ? "internal" : "unavailable",
-                        "the order is not in force: %s", text);
+                        "the order is not in force: %s%s", text, other_door(o));
     gtm_free(o);
 }
 
