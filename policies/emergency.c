@@ -192,13 +192,20 @@ static bool of_a_word(const struct policy_stored *stored)
     return stored->has_order && (stored->order_of[0] || stored->withdrawn);
 }
 
-/* An ordinary order does all that the word wants, and a word never shortens one. */
+/* An ordinary order lasts as long, and a word never shortens one. */
+static bool outlasted(const struct policy_word *word, const struct policy_stored *stored,
+                      struct policy_moment now)
+{
+    int64_t until_ms = now.wall_ms + word->lasts_ms - policy_word_age_ms(word, now);
+    return stored->has_order && !of_a_word(stored) &&
+           (!stored->until_ms || stored->until_ms >= until_ms);
+}
+
+/* It does all that the word wants. */
 static bool covered(const struct policy_word *word, const struct policy_stored *stored,
                     struct policy_moment now)
 {
-    int64_t until_ms = now.wall_ms + word->lasts_ms - policy_word_age_ms(word, now);
-    return stored->has_order && !of_a_word(stored) && stored->out &&
-           (!stored->until_ms || stored->until_ms >= until_ms);
+    return stored->out && outlasted(word, stored, now);
 }
 
 enum policy_lay policy_word_lay(const struct policy_word *word, const struct policy_stored *stored,
@@ -228,7 +235,8 @@ enum policy_word_step policy_word_step(const struct policy_word *word, bool coun
     if (runs && covered(word, stored, now))
         return POLICY_WORD_COVERED;
     if (runs && !held)
-        return POLICY_WORD_ORDER;
+        return stored->gradual && outlasted(word, stored, now) ? POLICY_WORD_COVERED
+                                                               : POLICY_WORD_ORDER;
     return of_a_word(stored) || (!word->drain && stored->has_order) ? POLICY_WORD_WITHDRAW
                                                                     : POLICY_WORD_AUDIT;
 }

@@ -60,6 +60,7 @@ struct policy_stored {
     bool fresh; /* the store is heard */
     bool has_order;
     bool out, down; /* it is a drain at once, or down; the latter */
+    bool gradual;   /* it is a drain in steps */
     int64_t since_ms, until_ms;
     char order_of[POLICY_WORD_ID_BYTES]; /* the word that it was made from */
     bool withdrawn;     /* by a word that no longer counts: policy_words_note_withdrawn */
@@ -127,7 +128,7 @@ enum policy_lay policy_word_lay(const struct policy_word *word, const struct pol
 enum policy_word_step {
     POLICY_WORD_REST = 0,
     POLICY_WORD_AUDIT,    /* its entry, and nothing else */
-    POLICY_WORD_COVERED,  /* … and the order that is there carries it */
+    POLICY_WORD_COVERED,  /* … and the order that is there carries it, from now on at once */
     POLICY_WORD_ORDER,    /* … and it becomes the order */
     POLICY_WORD_WITHDRAW, /* … and the order goes */
     POLICY_WORD_END       /* it has its entry, and its order's time is over */

@@ -54,7 +54,8 @@ void gtm_api_post_peer_emergency(struct gtm_api_req *req)
     struct gtm_json *message = gtm_json_parse(text ? text : "", len, &err), *answer = NULL;
     if (!message ||
         gtm_emergency_exchange(emergency, gtm_api_node(req), message, dry_run, &answer, &err))
-        gtm_api_problem(req, 400, "badrequest", "%s", err.text);
+        gtm_api_problem(req, err.code == GTM_ESTATE ? 409 : 400,
+                        err.code == GTM_ESTATE ? "conflict" : "badrequest", "%s", err.text);
     else
         gtm_api_item(req, 200, "EmergencyExchange", answer);
     gtm_json_free(message);

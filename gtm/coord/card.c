@@ -26,6 +26,14 @@ const struct gtm_store_forebear *gtm_store_forebear(const struct gtm_store_foreb
     return NULL;
 }
 
+bool gtm_store_cards_akin(const struct gtm_store_card *a, const struct gtm_store_card *b)
+{
+    bool any = gtm_store_forebear(&a->before, b->id) || gtm_store_forebear(&b->before, a->id);
+    for (unsigned i = 0; !any && i < a->before.count; i++)
+        any = gtm_store_forebear(&b->before, a->before.list[i].id) != NULL;
+    return any;
+}
+
 static void add(struct gtm_store_forebears *all, const char *id, int64_t revision)
 {
     struct coord__identity checked = {0};

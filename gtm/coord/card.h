@@ -54,6 +54,8 @@ void gtm_store_card_take(struct gtm_store_card *card, const struct gtm_store_ent
 /* NULL: it is not among them. */
 const struct gtm_store_forebear *gtm_store_forebear(const struct gtm_store_forebears *all,
                                                     const char *id);
+/* Has one store followed the other, or have both followed a third? */
+bool gtm_store_cards_akin(const struct gtm_store_card *a, const struct gtm_store_card *b);
 /* Adds the card's store, taken over up to that revision, and its forebears; none twice. */
 void gtm_store_forebears_add(struct gtm_store_forebears *all, const struct gtm_store_card *card,
                              int64_t revision);

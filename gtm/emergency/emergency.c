@@ -130,14 +130,35 @@ static void lay(struct gtm_emergency *e, const struct policy_word *word, enum po
     tell(e, word->region, word, was_drained, drain);
 }
 
+/* A node that has only the store's order has no age to measure. Where no leader can end it, the
+ * node does so by the time of day, and for good: the store that comes back still has it. */
+static bool end_overdue(struct gtm_emergency *e, const char *region)
+{
+    struct policy_word word = {.drain = true}; /* with no time left */
+    if (!gtm_emergency__overdue(e, region, word.id))
+        return false;
+    for (const struct gtm_emergency__laid *laid = e->laid; laid; laid = laid->next)
+        if (!laid->drain && strcmp(laid->id, word.id) == 0)
+            return true;
+    if (gtm_emergency__store_takes(e))
+        return false;
+    snprintf(word.region, sizeof(word.region), "%.63s", region);
+    lay(e, &word, POLICY_LAY_AUTO);
+    tell(e, region, &word, true, false);
+    return true;
+}
+
 /* What gives users back goes first, so that no drain is held for what is about to end. */
 uint64_t gtm_emergency__apply(struct gtm_emergency *e)
 {
     struct policy_moment now = gtm_emergency__now(e);
     struct policy_words *words = e->words;
     uint64_t wait_ms = UINT64_MAX;
+    const struct gtm_intent *intent = gtm_state_facts(e->opts.state)->intent;
+    for (size_t r = 0; r < intent->regions_count; r++)
+        end_overdue(e, intent->regions[r].name);
     for (struct gtm_emergency__laid **at = &e->laid; *at;)
-        if (policy_words_newest(words, (*at)->region))
+        if (policy_words_newest(words, (*at)->region) || end_overdue(e, (*at)->region))
             at = &(*at)->next;
         else
             lift(e, at, NULL);
@@ -152,7 +173,8 @@ uint64_t gtm_emergency__apply(struct gtm_emergency *e)
                 w->ended = true;
                 e->version++;
             }
-            lay(e, w, policy_word_lay(w, &stored, now));
+            if (!end_overdue(e, w->region))
+                lay(e, w, policy_word_lay(w, &stored, now));
             uint64_t left_ms = (uint64_t)(w->lasts_ms - policy_word_age_ms(w, now));
             if (round == 1 && left_ms < wait_ms)
                 wait_ms = left_ms;
@@ -252,7 +274,7 @@ struct gtm_emergency *gtm_emergency_new(const struct gtm_emergency_opts *opts)
     e->words = gtm_calloc(1, sizeof(*e->words)); /* pages that are never written cost nothing */
     e->timer = gtm_timer_new(opts->loop, look, e);
     e->watches[0] = gtm_store_watch(opts->store, GTM_NODE_KEY_PREFIX, gtm_emergency__on_node, e);
-    e->watches[1] = gtm_store_watch(opts->store, "override/region/", on_stored, e);
+    e->watches[1] = gtm_store_watch(opts->store, GTM_EMERGENCY_ORDERS, on_stored, e);
     e->watches[2] = gtm_store_watch(opts->store, GTM_ORDERS_ORDERED, on_stored, e);
     e->watches[3] = gtm_store_watch(opts->store, GTM_EMERGENCY_RECEIPTS, on_stored, e);
     bool ok =

@@ -64,7 +64,8 @@ bool gtm_emergency_second_person(struct gtm_emergency *emergency, const char *as
                                  char ret_first[GTM_ORDER_OWNER_BYTES]);
 
 /* Takes another node's message, and makes the answer (new). The caller has checked that `node` is
- * the name in its certificate. A dry run only checks it. GTM_EPARSE with err: no word was taken. */
+ * the name in its certificate. A dry run only checks it. With an error, which err explains, no word
+ * was taken: GTM_EPARSE; GTM_ESTATE, they are not of one cluster. */
 int gtm_emergency_exchange(struct gtm_emergency *emergency, const char *node,
                            const struct gtm_json *message, bool dry_run,
                            struct gtm_json **ret_answer, struct gtm_error *err) GTM_MUST_CHECK;

@@ -11,6 +11,7 @@
 #include "gtm/emergency/emergency.h"
 
 #define GTM_EMERGENCY_RECEIPTS "emergency/"
+#define GTM_EMERGENCY_ORDERS   "override/region/"
 
 /* Another node. Times are monotonic. */
 struct gtm_contact {
@@ -89,6 +90,9 @@ void gtm_emergency__order_of(const struct policy_word *word, struct policy_momen
 void gtm_emergency__stored(const struct gtm_emergency *e, const struct policy_word *word,
                            struct policy_stored *ret);
 bool gtm_emergency__audited(const struct gtm_emergency *e, const struct policy_word *word);
+/* Has the store an order whose time is over, made from a word that this node was never told? */
+bool gtm_emergency__overdue(const struct gtm_emergency *e, const char *region,
+                            char ret_id[POLICY_WORD_ID_BYTES]);
 bool gtm_emergency__store_takes(const struct gtm_emergency *e);
 /* One commit of what the store lacks, when that is due. */
 void gtm_emergency__enter(struct gtm_emergency *e);
@@ -97,7 +101,7 @@ void gtm_emergency__enter(struct gtm_emergency *e);
 struct gtm_contact *gtm_emergency__contact(struct gtm_emergency *e, const char *name,
                                            const char *region, const char *api);
 void gtm_emergency__on_node(void *e, const struct gtm_store_entry *entry);
-bool gtm_emergency__listed(const struct gtm_emergency *e, const struct gtm_contact *contact);
+bool gtm_emergency__listed(const struct gtm_emergency *e, const char *name);
 /* Begins the exchanges that are due, and forgets nodes that are gone. */
 void gtm_emergency__tell(struct gtm_emergency *e);
 void gtm_emergency__contacts_free(struct gtm_emergency *e);

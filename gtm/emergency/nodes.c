@@ -2,7 +2,9 @@
  *
  * The other nodes, and the exchange of words with them: POST /api/v1/peer/emergency.
  *
- *     {"v":1,"node","region","api","dns","words":[…],"has":…,"others":…}    and the same back
+ *     {"v":1,"node","region","api","dns","store":{"id","before"},"words":[…],"has":…,"others":…}
+ *
+ * and the same back.
  *
  * Unlike gtm/cluster/peers.h, which tells who is up, this must find a node after days without the
  * store. So a node is forgotten only when a store that is well has not listed it for an hour and it
@@ -13,6 +15,8 @@
 #include "gtm/base/http.h"
 #include "gtm/base/log.h"
 #include "gtm/base/mem.h"
+#include "gtm/coord/card.h"
+#include "gtm/coord/store_etcd.h"
 #include "gtm/emergency/emergency_int.h"
 #include "gtm/model/schema/schema_forms.h"
 
@@ -90,11 +94,11 @@ void gtm_emergency__on_node(void *arg, const struct gtm_store_entry *entry)
     c->started_ms = node.started_ms;
 }
 
-bool gtm_emergency__listed(const struct gtm_emergency *e, const struct gtm_contact *c)
+bool gtm_emergency__listed(const struct gtm_emergency *e, const char *name)
 {
     char key[sizeof(GTM_NODE_KEY_PREFIX) + GTM_NAME_MAX];
     struct gtm_store_entry entry;
-    snprintf(key, sizeof(key), GTM_NODE_KEY_PREFIX "%s", c->name);
+    snprintf(key, sizeof(key), GTM_NODE_KEY_PREFIX "%.63s", name);
     return gtm_store_get(e->opts.store, key, &entry) == GTM_OK;
 }
 
@@ -117,9 +121,39 @@ void gtm_emergency__contacts_free(struct gtm_emergency *e)
 
 /* --- messages --- */
 
+static void own_card(const struct gtm_emergency *e, struct gtm_store_card *ret)
+{
+    struct gtm_store_entry entry;
+    *ret = (struct gtm_store_card){0};
+    if (gtm_store_get(e->opts.store, GTM_STORE_ID_KEY, &entry) == GTM_OK)
+        gtm_store_card_take(ret, &entry);
+}
+
+/* Two clusters may have one CA, and a host may go from one to the other. A node that serves though
+ * it has lost its copy of the store cannot tell, and needs the others most. */
+static int check_cluster(const struct gtm_emergency *e, const char *name,
+                         const struct gtm_json *message, struct gtm_error *err)
+{
+    const struct gtm_json *store = gtm_json_get(message, "store");
+    const char *self = e->opts.now->node->name;
+    struct gtm_store_card own, other = {0};
+    own_card(e, &own);
+    snprintf(other.id, sizeof(other.id), "%s", gtm_json_str(store, "id", ""));
+    gtm_store_forebears_parse(store, &other.before);
+    if (!own.id[0] && !e->opts.now->intent->zones_count)
+        return gtm_error_set(err, GTM_ESTATE, "%s has never reached its store, and steers nobody",
+                             self);
+    if (!own.id[0] || !other.id[0] || strcmp(own.id, other.id) == 0 ||
+        gtm_store_cards_akin(&own, &other) || gtm_emergency__listed(e, name))
+        return GTM_OK;
+    return gtm_error_set(err, GTM_ESTATE, "for %s, %.63s is of another cluster", self, name);
+}
+
 static struct gtm_json *message_of(const struct gtm_emergency *e)
 {
     const struct gtm_node *node = e->opts.now->node;
+    struct gtm_store_card card;
+    own_card(e, &card);
     struct gtm_json *message = gtm_json_object();
     gtm_json_add_i64(message, "v", 1);
     gtm_json_add_str(message, "node", node->name);
@@ -127,6 +161,9 @@ static struct gtm_json *message_of(const struct gtm_emergency *e)
     gtm_json_add_str(message, "api",
                      node->api.advertise ? node->api.advertise : node->api.listen.text);
     gtm_json_add_bool(message, "dns", node->roles & GTM_ROLE_DNS);
+    struct gtm_json *store = gtm_json_add_object(message, "store");
+    gtm_json_add_str(store, "id", card.id);
+    gtm_store_forebears_print(&card.before, store);
     gtm_json_add(message, "words", gtm_words_print(e->words, gtm_emergency__now(e)));
     gtm_emergency__add_has(e, message);
     return message;
@@ -163,6 +200,8 @@ int gtm_emergency_exchange(struct gtm_emergency *e, const char *node,
     if (strncmp(name, node, GTM_NAME_MAX - strlen("node/")) != 0)
         return gtm_error_set(err, GTM_EPARSE, "the message is not of %s, whose certificate it has",
                              node);
+    if (check_cluster(e, name, message, err))
+        return GTM_ESTATE;
     int rc = dry_run ? gtm_words_parse(gtm_json_get(message, "words"), gtm_emergency__now(e), NULL,
                                        NULL, err)
                      : hear(e,
@@ -207,7 +246,7 @@ static void answered(struct gtm_contact *c, const struct gtm_http_result *result
                       gtm_json_str(root, "detail", "?"));
     else if (gtm_emergency__mono_ms(c->emergency) - c->asked_ms > LATE_MS)
         gtm_error_set(&err, GTM_ETIMEOUT, "its answer came too late");
-    else
+    else if (!check_cluster(c->emergency, c->name, gtm_json_get(root, "item"), &err))
         (void)!hear(c->emergency, c, gtm_json_get(root, "item"), &err);
     ended(c, err.text);
     gtm_json_free(root);
@@ -278,7 +317,7 @@ static bool is_due(const struct gtm_emergency *e, const struct gtm_contact *c, u
 
 static bool is_gone(struct gtm_emergency *e, struct gtm_contact *c, uint64_t now_ms)
 {
-    if (!gtm_emergency__store_takes(e) || gtm_emergency__listed(e, c))
+    if (!gtm_emergency__store_takes(e) || gtm_emergency__listed(e, c->name))
         c->known_ms = now_ms;
     if (now_ms - c->known_ms < FORGET_MS)
         return false;

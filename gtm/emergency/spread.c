@@ -100,7 +100,7 @@ static bool add_contact(const struct gtm_emergency *e, const struct gtm_contact 
         snprintf(why, sizeof(why), "%s%s", via ? "by way of " : "", via ? via : "");
         if (gtm_json_str(said, "why", NULL))
             snprintf(why, sizeof(why), "%s", gtm_json_str(said, "why", ""));
-    } else if (word && in_store(e, word) && gtm_emergency__listed(e, c)) {
+    } else if (word && in_store(e, word) && gtm_emergency__listed(e, c->name)) {
         state = "by_store";
     } else if (!word && c->told) {
         state = "reached";

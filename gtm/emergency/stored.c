@@ -65,6 +65,27 @@ bool gtm_emergency__audited(const struct gtm_emergency *e, const struct policy_w
     return gtm_store_get(e->opts.store, key, &entry) == GTM_OK;
 }
 
+static bool read_order(const struct gtm_emergency *e, const char *region, struct gtm_order *ret)
+{
+    char key[KEY_BYTES];
+    struct gtm_store_entry entry;
+    snprintf(key, sizeof(key), GTM_EMERGENCY_ORDERS "%.63s", region);
+    return !gtm_store_get(e->opts.store, key, &entry) &&
+           !gtm_order_parse(entry.value, entry.value_len, ret);
+}
+
+bool gtm_emergency__overdue(const struct gtm_emergency *e, const char *region,
+                            char ret_id[POLICY_WORD_ID_BYTES])
+{
+    const struct policy_word *newest = policy_words_newest(e->words, region);
+    struct gtm_order order;
+    if (!read_order(e, region, &order) || !policy_word_id_ok(order.emergency) ||
+        (newest && strcmp(newest->id, order.emergency) >= 0))
+        return false;
+    memcpy(ret_id, order.emergency, POLICY_WORD_ID_BYTES);
+    return order.until_ms && order.until_ms <= gtm_wall_ms(e->opts.clock);
+}
+
 void gtm_emergency__stored(const struct gtm_emergency *e, const struct policy_word *word,
                            struct policy_stored *ret)
 {
@@ -73,11 +94,10 @@ void gtm_emergency__stored(const struct gtm_emergency *e, const struct policy_wo
     struct gtm_order order;
     struct receipts receipts;
     *ret = (struct policy_stored){.fresh = gtm_store_etcd_linked_ms(e->opts.store) != 0};
-    snprintf(key, sizeof(key), "override/region/%.63s", word->region);
-    if (!gtm_store_get(e->opts.store, key, &entry) &&
-        !gtm_order_parse(entry.value, entry.value_len, &order)) {
+    if (read_order(e, word->region, &order)) {
         ret->has_order = true;
         ret->down = order.admin == GTM_ADMIN_DOWN;
+        ret->gradual = order.admin == GTM_ADMIN_DRAIN && order.over_ms;
         ret->out = ret->down || (order.admin == GTM_ADMIN_DRAIN && !order.over_ms);
         ret->since_ms = order.since_ms;
         ret->until_ms = order.until_ms;
@@ -192,12 +212,18 @@ static int commit(struct gtm_emergency *e, const struct policy_word *word,
     struct gtm_order order;
     struct gtm_store_entry before;
     bool ends = step == POLICY_WORD_END;
-    bool changes = ends || step == POLICY_WORD_ORDER || step == POLICY_WORD_WITHDRAW;
+    bool hastens = step == POLICY_WORD_COVERED && stored->gradual;
+    bool writes = hastens || step == POLICY_WORD_ORDER;
+    bool changes = ends || writes || step == POLICY_WORD_WITHDRAW;
     gtm_emergency__order_of(word, gtm_emergency__now(e), &order);
-    char *text = step == POLICY_WORD_ORDER ? gtm_order_print(&order) : NULL;
-    if (step == POLICY_WORD_ORDER && !text)
+    int64_t moved_ms = !changes ? 0 : ends ? order.until_ms : order.since_ms;
+    if (hastens && !read_order(e, word->region, &order))
         return GTM_ENOMEM;
-    snprintf(w.order_key, sizeof(w.order_key), "override/region/%.63s", word->region);
+    order.over_ms = 0;
+    char *text = writes ? gtm_order_print(&order) : NULL;
+    if (writes && !text)
+        return GTM_ENOMEM;
+    snprintf(w.order_key, sizeof(w.order_key), GTM_EMERGENCY_ORDERS "%.63s", word->region);
     if (changes)
         add(&w, w.order_key, text, GTM_STORE_ANY);
     if (!ends)
@@ -205,7 +231,7 @@ static int commit(struct gtm_emergency *e, const struct policy_word *word,
                     text                          ? order.since_ms
                     : step == POLICY_WORD_COVERED ? stored->since_ms
                                                   : 0);
-    add_stamps(e, &w, word->region, !changes ? 0 : ends ? order.until_ms : order.since_ms);
+    add_stamps(e, &w, word->region, moved_ms);
     say_why(e, word, &w);
     const char *was = gtm_store_get(e->opts.store, w.order_key, &before) ? NULL : before.value;
     const char *verb = word->drain ? "region drain --emergency" : "region auto --emergency";

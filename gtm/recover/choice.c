@@ -39,11 +39,7 @@ static bool same_store(const struct gtm_store_card *a, const struct gtm_store_ca
 
 static bool related(const struct gtm_store_card *a, const struct gtm_store_card *b)
 {
-    bool any = same_store(a, b) || gtm_store_forebear(&a->before, b->id) ||
-               gtm_store_forebear(&b->before, a->id);
-    for (unsigned i = 0; !any && i < a->before.count; i++)
-        any = gtm_store_forebear(&b->before, a->before.list[i].id) != NULL;
-    return any;
+    return same_store(a, b) || gtm_store_cards_akin(a, b);
 }
 
 static bool descends(const struct gtm_store_card *a, const struct gtm_store_card *b)
