@@ -9,7 +9,7 @@
 
 struct etcdc *gtm_store_etcd_client(const struct gtm_node_etcd *etcd, struct gtm_loop *loop,
                                     const struct gtm_clock *clock, bool files_later,
-                                    struct gtm_error *err)
+                                    unsigned patient_ms, struct gtm_error *err)
 {
     return etcdc_new(&(struct etcdc_opts){.loop = loop,
                                           .files_later = files_later,
@@ -20,7 +20,7 @@ struct etcdc *gtm_store_etcd_client(const struct gtm_node_etcd *etcd, struct gtm
                                           .cert = etcd->cert,
                                           .key = etcd->key,
                                           .call_ms = CALL_MS,
-                                          .patient = true,
+                                          .patient_ms = patient_ms,
                                           .user = etcd->user,
                                           .password_file = etcd->password_file},
                      err);

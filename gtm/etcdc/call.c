@@ -24,6 +24,7 @@
 #define PAUSE_MAX_MS 800u
 #define BACK_MIN_NS  50000000u
 #define BULK_DOUBLES 4u
+#define BULK_KEPT_NS 120000000000ull /* longer than any pause between tries */
 #define TRY_MIN_MS   250u
 #define BYTES_PER_MS 512u /* a slow disk, or a far member */
 
@@ -102,10 +103,20 @@ void etcdc_cancel(struct etcdc *client, const void *arg)
     }
 }
 
+/* Bulk reads are rare: what an outage taught must not keep one at a dead member days later. */
+static unsigned bulk_doubles(struct etcdc *client)
+{
+    if (gtm_mono_ns(client->clock) - client->bulk_ns > BULK_KEPT_NS)
+        client->bulk_doubles = 0;
+    return client->bulk_doubles;
+}
+
 static void fit_bulk_time(const struct etcdc__call *call, int code)
 {
     struct etcdc *client = call->client;
     unsigned doubles = call->bulk_doubles;
+    if (call->bulk)
+        client->bulk_ns = gtm_mono_ns(client->clock);
     if (!call->bulk || doubles != client->bulk_doubles) /* many calls end of one cause */
         return;
     if (code == ETCDC_E_TIMEOUT && doubles < BULK_DOUBLES)
@@ -511,10 +522,10 @@ int etcdc__call_start(struct etcdc *client, enum etcdc__kind kind, unsigned flag
     call->user = call->arg = arg;
     call->timer = timer;
     call->bulk = kind == ETCDC__RANGE && (flags & ETCDC_BULK);
-    call->bulk_doubles = call->bulk ? client->bulk_doubles : 0;
-    unsigned doubles = etcdc__patience(client);
-    doubles = doubles > call->bulk_doubles ? doubles : call->bulk_doubles;
-    uint64_t ms = ((uint64_t)client->call_ms << doubles) + len / BYTES_PER_MS;
+    call->bulk_doubles = call->bulk ? bulk_doubles(client) : 0;
+    uint64_t ms = etcdc__patient_ms(client, client->call_ms);
+    uint64_t bulk_ms = (uint64_t)client->call_ms << call->bulk_doubles;
+    ms = (ms > bulk_ms ? ms : bulk_ms) + len / BYTES_PER_MS;
     call->deadline_ns = gtm_mono_ns(client->clock) + ms * 1000000u;
     call->next = client->calls;
     call->at = &client->calls;

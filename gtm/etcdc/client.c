@@ -59,7 +59,7 @@ static int copy_options(struct etcdc *client, const struct etcdc_opts *opts, str
     client->call_ms = client->call_ms < CALL_MS_MAX ? client->call_ms : CALL_MS_MAX;
     client->cluster_id = opts->cluster_id;
     client->files_later = opts->files_later;
-    client->patient = opts->patient;
+    client->patient_ms = opts->patient_ms;
     if (opts->seed)
         gtm_rand_seed(&client->rand, opts->seed);
     else
@@ -129,7 +129,7 @@ struct etcdc *etcdc__clone(const struct etcdc *client, struct gtm_loop *loop, un
                               .connect_ms = client->connect_ms,
                               .call_ms = call_ms ? call_ms : client->call_ms,
                               .cluster_id = client->cluster_id,
-                              .patient = client->patient,
+                              .patient_ms = client->patient_ms,
                               .files_later = true}; /* it waits for them, as client does */
     struct etcdc *clone = etcdc_new(&opts, err);
     if (!clone)

@@ -86,9 +86,12 @@ static unsigned relapses(const struct etcdc *client, uint64_t now_ns)
     return forgiven < client->relapses ? client->relapses - (unsigned)forgiven : 0;
 }
 
-unsigned etcdc__patience(const struct etcdc *client)
+unsigned etcdc__patient_ms(const struct etcdc *client, unsigned ms)
 {
-    return client->patient ? relapses(client, gtm_mono_ns(client->clock)) / RELAPSES_A_DOUBLE : 0;
+    unsigned doubles = relapses(client, gtm_mono_ns(client->clock)) / RELAPSES_A_DOUBLE;
+    uint64_t call_ms = (uint64_t)client->call_ms << doubles;
+    call_ms = call_ms < client->patient_ms ? call_ms : client->patient_ms;
+    return call_ms > client->call_ms ? (unsigned)(ms * call_ms / client->call_ms) : ms;
 }
 
 static void count_relapse(struct etcdc *client, struct etcdc__endpoint *e, uint64_t now_ns)

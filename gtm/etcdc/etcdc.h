@@ -94,16 +94,16 @@ struct etcdc_opts {
     const char *ca, *cert, *key; /* PEM files; NULL = none. Copied, read anew for new connections */
     const char *user, *password_file; /* NULL = no authentication. The file is read when needed */
     unsigned connect_ms;              /* 0 = 1,000 */
-    unsigned call_ms; /* deadline of a call; 0 = 2,000; the server is told a little less. A
-                       * large request has a second more for each 512 KB */
-    /* While members time out, answer and time out again, as overloaded ones do, calls get up to
-     * four times call_ms. */
-    bool patient;
+    unsigned call_ms;    /* deadline of a call; 0 = 2,000; the server is told a little less. A
+                          * large request has a second more for each 512 KB */
     uint64_t seed;       /* of jitter; 0 = from the operating system */
     uint64_t cluster_id; /* the cluster expected; 0 = whichever answers first */
     bool files_later; /* ca, cert and key that cannot be read yet are no error of etcdc_new: calls
                          fail with ETCDC_E_DENIED, which says why, until they can */
     unsigned connections; /* calls under way to one endpoint, at most 256; more wait. 0 = 8 */
+    /* While members time out, answer and time out again, as overloaded ones do, calls get up to
+     * four times call_ms, and this at most. 0 = they never get more. */
+    unsigned patient_ms;
 };
 
 /* NULL with err. Connects to nobody yet. */
@@ -192,7 +192,7 @@ enum etcdc_flag {
     ETCDC_KEEP_LEASE = 32, /* put: the key keeps the lease it has (which must exist) */
     ETCDC_NO_LEADER_CHECK = 64, /* do not ask the server to refuse when it has no quorum */
     /* range: the answer may be large. After such a read has timed out the next gets twice the time,
-     * up to 16 times opts.call_ms. Pages of etcdc_list have it. */
+     * up to 16 times opts.call_ms. With opts.patient_ms, pages of listings have it. */
     ETCDC_BULK = 128
 };
 

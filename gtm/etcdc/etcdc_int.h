@@ -60,10 +60,11 @@ struct etcdc {
     size_t endpoints_count, chosen; /* chosen: ETCDC__NOWHERE before the first */
     uint64_t chosen_ns;
     struct gtm_rand rand;
-    unsigned connect_ms, call_ms;
+    unsigned connect_ms, call_ms, patient_ms;
     unsigned bulk_doubles; /* of call_ms, for reads with ETCDC_BULK */
+    uint64_t bulk_ns;      /* when the last of them ended */
     char *ca, *cert, *key, *user, *password_file;
-    bool files_later, patient;
+    bool files_later;
     unsigned relapses; /* of all endpoints, as of relapsed_ns; see endpoints.c */
     uint64_t relapsed_ns;
     char *token;         /* NULL = none yet, "" = the servers want none */
@@ -125,8 +126,8 @@ size_t etcdc__stream_endpoint(const struct etcdc__call *stream);
 const char *etcdc__url(const struct etcdc *client, size_t endpoint); /* "" for ETCDC__NOWHERE */
 /* Leaves the endpoint out for 1, 2, 4 … 30 s (jittered), and has it greeted again afterwards. */
 void etcdc__eject(struct etcdc *client, size_t endpoint, int code, const char *text);
-/* How often deadlines are doubled now: 0 to 2. */
-unsigned etcdc__patience(const struct etcdc *client);
+/* What a deadline of ms is now: as much longer as patience makes call_ms. */
+unsigned etcdc__patient_ms(const struct etcdc *client, unsigned ms);
 /* It answered well: its failures are forgotten. latency_us 0 = not measured. */
 void etcdc__endpoint_good(struct etcdc *client, size_t endpoint, uint64_t latency_us);
 /* The header of an answer or event from endpoint: ETCDC_OK, ETCDC_E_CLUSTER_CHANGED or

@@ -25,7 +25,7 @@ int etcdc__ask(struct etcdc *client, size_t endpoint, const struct etcdc__questi
     const char *headers[] = {"Content-Type: application/json", NULL, NULL};
     struct gtm_buf url = {0}, token = {0};
     unsigned ms = client->call_ms / 2 < GREETING_MS ? client->call_ms / 2 : GREETING_MS;
-    ms = question->ms ? question->ms : ms << etcdc__patience(client);
+    ms = question->ms ? question->ms : etcdc__patient_ms(client, ms);
     gtm_buf_addf(&url, "%s%s", client->endpoints[endpoint].url, question->path);
     if (question->as_user && client->token && *client->token) {
         gtm_buf_addf(&token, "Authorization: %s", client->token);

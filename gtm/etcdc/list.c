@@ -152,17 +152,18 @@ int etcdc_list(struct etcdc *client, struct etcdc_buf key, struct etcdc_buf end,
     struct list *list = gtm_calloc(1, sizeof(*list));
     if (!list)
         return ETCDC_E_NOMEM;
-    *list = (struct list){.client = client,
-                          .key = gtm_memdup(key.p, key.n),
-                          .end = end.n ? gtm_memdup(end.p, end.n) : NULL,
-                          .next = gtm_malloc(ETCDC_KEY_MAX + 1),
-                          .key_len = key.n,
-                          .end_len = end.n,
-                          .flags = (flags & ~ETCDC_COUNT_ONLY) | ETCDC_BULK,
-                          .limit = PAGE_KEYS,
-                          .page = page,
-                          .done = done,
-                          .arg = arg};
+    *list =
+        (struct list){.client = client,
+                      .key = gtm_memdup(key.p, key.n),
+                      .end = end.n ? gtm_memdup(end.p, end.n) : NULL,
+                      .next = gtm_malloc(ETCDC_KEY_MAX + 1),
+                      .key_len = key.n,
+                      .end_len = end.n,
+                      .flags = (flags & ~ETCDC_COUNT_ONLY) | (client->patient_ms ? ETCDC_BULK : 0),
+                      .limit = PAGE_KEYS,
+                      .page = page,
+                      .done = done,
+                      .arg = arg};
     if (!list->key || !list->next || (end.n && !list->end)) {
         list_free(list);
         return ETCDC_E_NOMEM;

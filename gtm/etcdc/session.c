@@ -57,6 +57,7 @@ struct etcdc_session {
     int64_t asked_ttl_s, own_lease; /* own_lease: also after the loss, to be revoked */
     struct etcdc__term term;
     uint64_t sent_ns, failed_sent_ns;
+    unsigned patient_ms; /* as the client was made with */
     bool calling, stopping;
 };
 
@@ -173,6 +174,10 @@ static void on_kept(void *arg, const struct etcdc_answer *answer)
 static void call(struct etcdc_session *s, uint64_t now)
 {
     s->sent_ns = now;
+    if (s->own_lease) { /* patience with a member that has died must leave time for the others */
+        uint64_t left_ms = (etcdc__term_valid_until(&s->term) - now) / 1000000u;
+        s->client->patient_ms = left_ms < s->patient_ms ? (unsigned)left_ms : s->patient_ms;
+    }
     int code = s->own_lease ? etcdc_lease_keep_alive(s->client, s->own_lease, on_kept, s)
                             : etcdc_lease_grant(s->client, s->asked_ttl_s, on_granted, s);
     s->calling = code == ETCDC_OK;
@@ -314,6 +319,7 @@ static bool set_up(struct etcdc_session *s, struct etcdc *client)
         event_new(gtm_loop_base(client->loop), s->wake_fd, EV_READ | EV_PERSIST, on_wake, s);
     s->tick = gtm_timer_new(s->loop, on_tick, s);
     s->give_up = gtm_timer_new(s->loop, on_give_up, s);
+    s->patient_ms = client->patient_ms;
     s->client = etcdc__clone(client, s->loop, CALL_MS, &err);
     return s->wake_ev && s->tick && s->give_up && s->client && event_add(s->wake_ev, NULL) == 0 &&
            start_thread(s);
