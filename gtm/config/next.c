@@ -5,6 +5,7 @@
 #include "gtm/config/next.h"
 
 #include "gtm/base/mem.h"
+#include "gtm/config/sync.h"
 
 #include <string.h>
 
@@ -36,6 +37,19 @@ int64_t gtm_intent_cur_rev(const struct gtm_store *store)
         gtm_intent_cur_parse(entry.value, entry.value_len, &rev, sha256, NULL))
         return 0;
     return rev;
+}
+
+bool gtm_intent_cur_guard(const struct gtm_intent_sync *sync, const struct gtm_store *store,
+                          struct gtm_store_change *ret_change)
+{
+    struct gtm_store_entry cur = {.revision = GTM_STORE_ABSENT};
+    char sha256[GTM_SHA256_HEX_BYTES];
+    int64_t rev = 0;
+    bool there = gtm_store_get(store, GTM_INTENT_CUR_KEY, &cur) == GTM_OK;
+    *ret_change = (struct gtm_store_change){
+        .kind = GTM_STORE_CHECK, .key = GTM_INTENT_CUR_KEY, .expect = cur.revision};
+    return !sync || (there && !gtm_intent_cur_parse(cur.value, cur.value_len, &rev, sha256, NULL) &&
+                     gtm_intent_sync_serves(sync, rev, sha256));
 }
 
 static int put(struct gtm_intent_next_write *write, const char *key, const char *text,

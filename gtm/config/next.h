@@ -37,4 +37,11 @@ void gtm_intent_next_write_fini(struct gtm_intent_next_write *write);
 /* The revision that intent/cur names; 0: none, or it cannot be read. */
 int64_t gtm_intent_cur_rev(const struct gtm_store *store);
 
+struct gtm_intent_sync;
+/* For who removes what the intent in force does not name. False: this node serves another revision
+ * than intent/cur names, so that it may be wrong. Else the change that makes a commit fail once
+ * that is another. sync NULL: a standalone node, whose intent is the only one. */
+bool gtm_intent_cur_guard(const struct gtm_intent_sync *sync, const struct gtm_store *store,
+                          struct gtm_store_change *ret_change) GTM_MUST_CHECK;
+
 #endif

@@ -16,6 +16,7 @@
 #include "policies/prices.h"
 
 struct gtm_costs;
+struct gtm_intent_sync;
 
 struct gtm_costs_opts {
     struct gtm_loop *loop; /* borrowed, as all here */
@@ -24,6 +25,7 @@ struct gtm_costs_opts {
     struct gtm_store *store;
     struct gtm_fleets *fleets;
     struct gtm_lead lead;
+    struct gtm_intent_sync *const *sync; /* where it is, or will be; there NULL: standalone */
 };
 struct gtm_costs *gtm_costs_new(const struct gtm_costs_opts *opts); /* NULL: no memory */
 void gtm_costs_free(struct gtm_costs *costs);      /* before gtm_fleets; NULL is fine */

@@ -8,6 +8,7 @@
 #include "gtm/base/mem.h"
 #include "gtm/base/rand.h"
 #include "gtm/base/solver.h"
+#include "gtm/config/next.h"
 #include "gtm/costs/costs_int.h"
 #include "gtm/model/intent_later.h"
 
@@ -91,13 +92,14 @@ static int forget_one(void *arg, const struct gtm_store_entry *entry)
     int fleet =
         gtm_intent_find(costs->book.intent, GTM_REF_FLEET, entry->key + strlen(COSTS_KEY_PREFIX));
     const struct policy_prices *prices = fleet >= 0 ? costs->book.fleets[fleet].prices : NULL;
-    struct gtm_store_change changes[2] = {
+    struct gtm_store_change changes[3] = {
         {.kind = GTM_STORE_DELETE, .key = entry->key, .expect = entry->revision}};
-    if (prices && policy_prices_mixed(prices))
+    if ((prices && policy_prices_mixed(prices)) ||
+        !gtm_intent_cur_guard(*costs->opts.sync, costs->opts.store, &changes[2]))
         return 0;
     /* A fleet that is back has its mix again, unchanged: the revision alone would not tell. */
     int rc = costs->opts.lead.guard(costs->opts.lead.ctx, &changes[1]);
-    return rc ? rc : gtm_store_commit(costs->opts.store, changes, 2, NULL, NULL);
+    return rc ? rc : gtm_store_commit(costs->opts.store, changes, 3, NULL, NULL);
 }
 
 /* ---- the problem of this moment ---- */

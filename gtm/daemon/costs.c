@@ -12,6 +12,7 @@ int gtmd__start_costs(struct gtmd *d)
         .now = &d->now,
         .store = d->store,
         .fleets = d->fleets,
+        .sync = &d->intent_sync,
         .lead = d->cluster ? gtm_cluster_lead(d->cluster) : gtm_lead_alone});
     return d->costs ? GTMD_OK : gtmd__say(GTMD_FAILED, "out of memory");
 }

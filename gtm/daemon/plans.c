@@ -16,6 +16,7 @@ int gtmd__start_plans(struct gtmd *d)
                                  .operations = d->operations,
                                  .groups = d->groups,
                                  .lead = d->cluster ? gtm_cluster_lead(d->cluster) : gtm_lead_alone,
+                                 .sync = &d->intent_sync,
                                  .begun = gtmd_begun,
                                  .serves = gtmd__serves,
                                  .older = gtmd__older_than_capacity,

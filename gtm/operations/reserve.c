@@ -43,22 +43,63 @@ static char *text_of(const struct gtm_reserve_write *write)
     return text;
 }
 
+/* A write on its way. */
+struct flight {
+    struct gtm_store *store;
+    char key[KEY_BYTES];
+    gtm_store_done_fn *done;
+    void *arg;
+};
+
+/* The node's copy leaves out what is no JSON, so no write could ever name its revision. If it
+ * cannot be removed now, the next try meets it again. */
+static void remove_junk(void *store, const struct gtm_store_fetched *fetched)
+{
+    if (fetched->code || fetched->count == 0)
+        return;
+    const struct gtm_store_entry *entry = fetched->entries;
+    const struct gtm_store_change change = {
+        .kind = GTM_STORE_DELETE, .key = entry->key, .expect = entry->revision};
+    struct gtm_error why = {0};
+    struct gtm_json *json = gtm_json_parse(entry->value, entry->value_len, &why);
+    if (!json && why.code != GTM_ENOMEM)
+        (void)!gtm_store_commit(store, &change, 1, NULL, NULL);
+    gtm_json_free(json);
+}
+
+static void on_written(void *arg, const struct gtm_store_result *result)
+{
+    struct flight *f = arg;
+    if (result->code == GTM_ECONFLICT)
+        (void)!gtm_store_fetch(f->store, f->key, NULL, 1, remove_junk, f->store);
+    if (f->done)
+        f->done(f->arg, result);
+    gtm_free(f);
+}
+
 int gtm_reserve_commit(struct gtm_store *store, const struct gtm_reserve_write *write,
                        gtm_store_done_fn *done, void *arg)
 {
-    char key[KEY_BYTES], *text = write->op ? text_of(write) : NULL;
-    struct gtm_store_change changes[2] = {{.kind = text ? GTM_STORE_PUT : GTM_STORE_DELETE,
-                                           .key = key,
-                                           .value = text,
-                                           .value_len = text ? strlen(text) : 0}};
-    struct gtm_store_entry seen;
-    if (write->op && !text)
+    char *text = write->op ? text_of(write) : NULL;
+    struct flight *f = text || !write->op ? gtm_malloc(sizeof(*f)) : NULL;
+    if (!f) {
+        gtm_free(text);
         return GTM_ENOMEM;
+    }
+    *f = (struct flight){.store = store, .done = done, .arg = arg};
+    snprintf(f->key, sizeof(f->key), GTM_RESERVE_PREFIX "%s", write->region);
+    struct gtm_store_entry seen;
+    struct gtm_store_change changes[2] = {
+        {.kind = text ? GTM_STORE_PUT : GTM_STORE_DELETE,
+         .key = f->key,
+         .value = text,
+         .value_len = text ? strlen(text) : 0,
+         .expect = gtm_store_get(store, f->key, &seen) ? GTM_STORE_ABSENT : seen.revision}};
     if (write->only_if)
         changes[1] = *write->only_if;
-    snprintf(key, sizeof(key), GTM_RESERVE_PREFIX "%s", write->region);
-    changes[0].expect = gtm_store_get(store, key, &seen) ? GTM_STORE_ABSENT : seen.revision;
-    int rc = gtm_store_commit(store, changes, write->only_if ? 2 : 1, done, arg);
+    int rc = gtm_store_commit(store, changes, write->only_if ? 2 : 1, on_written, f);
+    if (rc)
+        gtm_free(f);
     gtm_free(text);
     return rc;
 }

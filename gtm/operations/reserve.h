@@ -23,7 +23,8 @@ struct gtm_reserve_write {
     int64_t now_ms;
     const struct gtm_store_change *only_if; /* may be NULL */
 };
-/* Only over the reservation that this node has seen. Errors and done as in gtm_store_commit. */
+/* Only over the reservation that this node has seen. Errors and done as in gtm_store_commit. What
+ * is no JSON gives a conflict, and is removed for the next try. */
 int gtm_reserve_commit(struct gtm_store *store, const struct gtm_reserve_write *write,
                        gtm_store_done_fn *done, void *arg) GTM_MUST_CHECK;
 

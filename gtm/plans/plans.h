@@ -20,6 +20,7 @@
 
 #define GTM_PLAN_SUBJECT "plan/"
 
+struct gtm_intent_sync;
 struct gtm_plans;
 
 /* All borrowed. */
@@ -33,6 +34,7 @@ struct gtm_plans_opts {
     struct gtm_operations *operations;
     struct gtm_groups *groups; /* NULL: a standalone node */
     struct gtm_lead lead;
+    struct gtm_intent_sync *const *sync; /* where it is, or will be; there NULL: standalone */
     bool (*begun)(void *ctx);  /* gtm/config/begun.h: else nothing is evaluated by itself */
     bool (*serves)(void *ctx); /* the node has started */
     bool (*older)(void *ctx, char ret_node[GTM_OPERATION_NAME_BYTES]); /* one knows no plans */

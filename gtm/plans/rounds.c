@@ -5,6 +5,7 @@
  */
 #include "gtm/base/map.h"
 #include "gtm/base/mem.h"
+#include "gtm/config/next.h"
 #include "gtm/model/intent_later.h"
 #include "gtm/model/schema/schema_forms.h"
 #include "gtm/plans/plans_int.h"
@@ -169,6 +170,7 @@ static struct round *due_round(struct gtm_plans *room, const struct gtm_json *pl
 
 struct sweeping {
     const struct gtm_plans *room;
+    bool current; /* the intent here is the cluster's; then the first change says so */
     size_t count;
     struct gtm_store_change changes[SWEEP_MAX + 1];
 };
@@ -183,7 +185,8 @@ static int sweep_key(void *arg, const struct gtm_store_entry *entry)
     bool of_plan = strstr(entry->key, PLANS_SEEN_PREFIX) || strstr(entry->key, PLANS_TOOK_PREFIX);
     if (of_run ? gtm_store_get(s->room->opts.store, plans__key(GTM_OPERATION_PREFIX, name, key),
                                &op) == GTM_ENOTFOUND
-               : of_plan && gtm_intent_find(s->room->opts.now->intent, GTM_REF_PLAN, name) < 0)
+               : of_plan && s->current &&
+                     gtm_intent_find(s->room->opts.now->intent, GTM_REF_PLAN, name) < 0)
         s->changes[s->count++] = (struct gtm_store_change){
             .kind = GTM_STORE_DELETE, .key = entry->key, .expect = entry->revision};
     return s->count == SWEEP_MAX;
@@ -210,8 +213,10 @@ void plans__rounds_second(struct gtm_plans *room)
     if (now_ms < room->sweep_from_ms)
         return;
     struct sweeping s = {.room = room};
+    s.current = gtm_intent_cur_guard(*opts->sync, opts->store, &s.changes[0]);
+    s.count = s.current;
     room->sweep_from_ms = now_ms + SWEEP_MS;
-    if (gtm_store_list(opts->store, "plan/", sweep_key, &s) >= 0 && s.count)
+    if (gtm_store_list(opts->store, "plan/", sweep_key, &s) >= 0 && s.count > (size_t)s.current)
         write_all(room, s.changes, s.count);
 }
 
