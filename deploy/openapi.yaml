@@ -1204,7 +1204,7 @@ components:
       type: object
       required: [outcome, possible, done, text, newest, why, epoch, plan, copies, has, missing, afterwards, commands]
       properties:
-        outcome: {enum: [write, raise, no_etcd, not_lost, heard_elsewhere, busy, foreign_etcd, disputed, diverged, no_copy], description: "raise: etcd lacks nothing, and only its epoch rises"}
+        outcome: {enum: [write, raise, no_etcd, not_lost, heard_elsewhere, busy, foreign_etcd, disputed, diverged, no_copy, denied], description: "raise: etcd lacks nothing, and only its epoch rises"}
         possible: {type: boolean}
         done: {type: boolean}
         text: {type: string}

@@ -104,9 +104,11 @@ void gtm_store_card_take(struct gtm_store_card *card, const struct gtm_store_ent
         card->view = number_of(entry);
     } else if (strcmp(entry->key, GTM_INTENT_CUR_KEY) == 0) {
         card->intent = number_of(entry);
+        card->intent_damaged = !card->intent;
     } else if (strcmp(entry->key, GTM_AUDIT_HEAD) == 0 &&
                gtm_audit_head_parse(entry->value, entry->value_len, &head, NULL) == GTM_OK) {
         card->audit = head.seq;
+        card->audit_revision = entry->revision;
         memcpy(card->audit_hash, head.hash, sizeof(card->audit_hash));
     }
 }

@@ -40,6 +40,8 @@ struct gtm_store_card {
     char writer[64];             /* the node that wrote store/id */
     int64_t audit, view, intent; /* the last entry, the verdicts' number, the revision in force */
     char audit_hash[GTM_SHA256_HEX_BYTES];
+    int64_t audit_revision; /* that wrote the last entry; not in a node's word */
+    bool intent_damaged;    /* intent/cur is there, and cannot be read; the same */
     bool alone; /* of an etcd only: it has a quorum, though most endpoints are not part of it */
     /* Of a node's copy only. */
     bool follows, refuses;        /* the etcd that it hears now */

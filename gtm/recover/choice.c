@@ -15,8 +15,8 @@ const char *const gtm_copy_standing_words[GTM_COPY_STANDINGS] = {
     "not reached",     "gtmd too old", "damaged",  "heard", "empty",
     "another cluster", "older",        "diverged", "newest"};
 const char *const gtm_recover_outcome_words[GTM_RECOVER_OUTCOMES] = {
-    "write", "raise",        "no_etcd",  "not_lost", "heard_elsewhere",
-    "busy",  "foreign_etcd", "disputed", "diverged", "no_copy"};
+    "write",        "raise",    "no_etcd",  "not_lost", "heard_elsewhere", "busy",
+    "foreign_etcd", "disputed", "diverged", "no_copy",  "denied"};
 
 GTM_PRINTF(3, 4)
 static bool end(struct gtm_recover_choice *c, enum gtm_recover_outcome outcome, const char *fmt,
@@ -228,6 +228,15 @@ static bool is_refused(const struct gtm_recover_world *w)
     return false;
 }
 
+/* An etcd whose epoch a recovery has ended, and in which operators have done what it did not take.
+ */
+static bool has_more_than_taken(const struct gtm_store_card *etcd,
+                                const struct gtm_store_card *newest)
+{
+    const struct gtm_store_forebear *taken = gtm_store_forebear(&newest->before, etcd->id);
+    return taken && taken->revision && taken->revision < etcd->audit_revision;
+}
+
 /* Its revision says little: it rises whenever a lease runs out. */
 static bool etcd_is_ours(struct gtm_recover_world *w, struct gtm_recover_choice *c)
 {
@@ -246,7 +255,8 @@ static bool etcd_is_ours(struct gtm_recover_world *w, struct gtm_recover_choice 
                    ", so that nodes refuse the old members",
                    c->epoch);
     }
-    bool older = descends(newest, etcd) || has_marks_of(newest, etcd);
+    bool older = (descends(newest, etcd) && !has_more_than_taken(etcd, newest)) ||
+                 has_marks_of(newest, etcd);
     w->etcd.standing = older ? GTM_COPY_OLDER : GTM_COPY_DIVERGED;
     if (!older && !w->named)
         return end(c, GTM_RECOVER_DIVERGED,
@@ -261,6 +271,10 @@ static bool judge_etcd(struct gtm_recover_world *w, struct gtm_recover_choice *c
 {
     const struct gtm_store_card *etcd = &w->etcd.card;
     bool ours = false;
+    if (w->denied)
+        return end(c, GTM_RECOVER_DENIED,
+                   "etcd does not let this node in, and may be whole: leave it running, and mend "
+                   "the node's user, password or certificate; a new etcd needs them, too");
     if (w->etcd.standing < GTM_COPY_HEARD)
         return end(c, GTM_RECOVER_NO_ETCD,
                    "no majority of etcd answers: start an empty one, then run this again");
@@ -268,7 +282,7 @@ static bool judge_etcd(struct gtm_recover_world *w, struct gtm_recover_choice *c
         ours = ours || (is_ours(&w->copies[i]) && related(&w->copies[i].card, etcd));
     if (ours && etcd->restoring)
         w->etcd.standing = GTM_COPY_DAMAGED;
-    if (!etcd->intent || (ours && etcd->restoring))
+    if ((!etcd->intent && !etcd->intent_damaged) || (ours && etcd->restoring))
         return end(c, GTM_RECOVER_WRITE, "the copy of %s is written into %s, as epoch %" PRId64,
                    w->copies[c->newest].node,
                    etcd->restoring ? "etcd, over what was half written" : "the empty etcd",

@@ -42,6 +42,7 @@ struct gtm_recover_world {
     struct gtm_copy *copies; /* the first is this node's */
     size_t count;            /* 1 to GTM_RECOVER_NODES_MAX */
     struct gtm_copy etcd;    /* GTM_COPY_UNREACHED: no quorum answers */
+    bool denied;             /* etcd does not let this node in, so nothing is known of it */
     const char *named;       /* the node whose copy the operator wants; NULL = none */
 };
 
@@ -56,6 +57,7 @@ enum gtm_recover_outcome {
     GTM_RECOVER_DISPUTED, /* which cluster is ours */
     GTM_RECOVER_DIVERGED,
     GTM_RECOVER_NO_COPY,
+    GTM_RECOVER_DENIED,
     GTM_RECOVER_OUTCOMES
 };
 extern const char *const gtm_recover_outcome_words[GTM_RECOVER_OUTCOMES];

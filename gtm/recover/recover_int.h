@@ -80,5 +80,8 @@ void recover__fetch(struct recover__run *run);
 bool recover__report_begin(struct recover__run *run);
 void recover__report_choice(struct recover__run *run);
 void recover__plan(const struct recover__run *run, char out[RECOVER__PLAN_BYTES]);
+/* Appends the command that starts an empty member at that one of the endpoints. */
+void recover__add_start(struct gtm_buf *out, const struct gtm_node_etcd *etcd, size_t member,
+                        int64_t epoch);
 
 #endif

@@ -11,6 +11,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#define PEER_PORT ":2380" /* etcd's usual one */
+
 bool recover__report_begin(struct recover__run *run)
 {
     static const char *const lists[] = {"copies", "has", "missing", "afterwards", "commands"};
@@ -54,7 +56,7 @@ static void add_copy(struct gtm_json *list, const struct gtm_copy *copy, const c
 }
 
 static void tell_of(struct recover__run *run, bool (*is)(const struct gtm_copy *copy),
-                    const char *before, const char *after)
+                    const char *list, const char *before, const char *after)
 {
     struct gtm_buf names = {0};
     size_t count = 0;
@@ -64,14 +66,19 @@ static void tell_of(struct recover__run *run, bool (*is)(const struct gtm_copy *
     if (count > 8)
         gtm_buf_addf(&names, " and %zu more", count - 8);
     if (count)
-        gtm_recover_say(run->report, "missing", "%s %s %s", before, names.data ? names.data : "?",
+        gtm_recover_say(run->report, list, "%s %s %s", before, names.data ? names.data : "?",
                         after);
     gtm_buf_fini(&names);
 }
 
 static bool is_unheard(const struct gtm_copy *copy)
 {
-    return copy->standing < GTM_COPY_HEARD;
+    return copy->standing < GTM_COPY_HEARD && copy->standing != GTM_COPY_TOO_OLD;
+}
+
+static bool is_too_old(const struct gtm_copy *copy)
+{
+    return copy->standing == GTM_COPY_TOO_OLD;
 }
 
 static bool is_diverged(const struct gtm_copy *copy)
@@ -90,26 +97,61 @@ static void tell_missing(struct recover__run *run)
     if (run->choice.outcome != GTM_RECOVER_RAISE)
         gtm_recover_say(run->report, "missing", "what was written after %s last heard etcd (%s)",
                         newest->node, heard_ms ? gtm_time_format(heard_ms, time) : "not known");
-    tell_of(run, is_unheard, "what only",
+    tell_of(run, is_unheard, "missing", "what only",
             "may have; a node that returns with more follows, and tells it in the audit chain");
-    tell_of(run, is_diverged, "what only", "may have: not all of it is in the newest copy");
+    tell_of(run, is_too_old, "missing", "what only",
+            "may have: an older gtmd tells neither that, nor whether it still hears the old etcd");
+    tell_of(run, is_diverged, "missing", "what only",
+            "may have: not all of it is in the newest copy");
     if (run->crowded)
         gtm_recover_say(run->report, "missing", "what nodes beyond the first %d may have",
                         GTM_RECOVER_NODES_MAX);
 }
 
-/* "https://10.0.1.5:2379" → its peer URL, at etcd's usual port. */
-static void add_peer_url(struct gtm_buf *out, const char *url)
+static void tell_afterwards(struct recover__run *run)
 {
-    const char *colon = strrchr(url, ':');
-    bool has_port = colon && colon[1] >= '0' && colon[1] <= '9' && !strchr(colon, ']');
-    gtm_buf_add(out, url, has_port ? (size_t)(colon - url) : strlen(url));
-    gtm_buf_adds(out, ":2380");
+    const char *user = run->room->opts.now->node->etcd.user;
+    if (run->choice.outcome == GTM_RECOVER_RAISE)
+        return;
+    tell_of(run, is_too_old, "afterwards",
+            "a plan that is open is not held while an older gtmd leads: if there is one, stop or "
+            "upgrade",
+            "first");
+    if (user && !run->world.etcd.card.intent)
+        gtm_recover_say(
+            run->report, "afterwards",
+            "a new etcd has no users, and is open to whoever reaches it: unless that is done, "
+            "make the user %s again and turn authentication on (security.md)",
+            user);
+}
+
+/* Of "https://10.0.1.5:2379"; an IPv6 address keeps its brackets. */
+static const char *host_of(const char *url, int *ret_len)
+{
+    const char *host = strstr(url, "://") + 3;
+    size_t len = strcspn(host, host[0] == '[' ? "]" : ":/");
+    *ret_len = (int)len + (host[len] == ']');
+    return host;
+}
+
+/* port NULL: its own. etcd listens at no name, and only with certificates at every address. */
+static void add_url(struct gtm_buf *out, const char *url, const char *port, bool listens)
+{
+    int len;
+    const char *host = host_of(url, &len);
+    bool is_name = host[0] != '[' && strspn(host, "0123456789.") < (size_t)len;
+    gtm_buf_add(out, url, (size_t)(host - url));
+    if (listens && is_name)
+        gtm_buf_adds(out, strncmp(url, "https:", 6) == 0 ? "0.0.0.0" : "ITS-IP-ADDRESS");
+    else
+        gtm_buf_add(out, host, (size_t)len);
+    port = port ? port : host + len;
+    gtm_buf_add(out, port, strcspn(port, "/"));
 }
 
 /* With a token of its own, so that old members cannot join it, nor pass for it. */
-static void add_start(struct gtm_buf *out, const struct gtm_node_etcd *etcd, size_t member,
-                      int64_t epoch)
+void recover__add_start(struct gtm_buf *out, const struct gtm_node_etcd *etcd, size_t member,
+                        int64_t epoch)
 {
     const char *url = etcd->endpoints[member];
     gtm_buf_addf(out, "etcd --name etcd-%zu --data-dir /var/lib/etcd/epoch-%" PRId64, member + 1,
@@ -117,13 +159,16 @@ static void add_start(struct gtm_buf *out, const struct gtm_node_etcd *etcd, siz
     gtm_buf_addf(out, " --initial-cluster-token gtm-epoch-%" PRId64 " --initial-cluster ", epoch);
     for (size_t i = 0; i < etcd->endpoints_count; i++) {
         gtm_buf_addf(out, "%setcd-%zu=", i ? "," : "", i + 1);
-        add_peer_url(out, etcd->endpoints[i]);
+        add_url(out, etcd->endpoints[i], PEER_PORT, false);
     }
-    gtm_buf_addf(out, " --listen-client-urls %s --advertise-client-urls %s --listen-peer-urls ",
-                 url, url);
-    add_peer_url(out, url);
+    gtm_buf_adds(out, " --listen-client-urls ");
+    add_url(out, url, NULL, true);
+    gtm_buf_adds(out, " --advertise-client-urls ");
+    add_url(out, url, NULL, false);
+    gtm_buf_adds(out, " --listen-peer-urls ");
+    add_url(out, url, PEER_PORT, true);
     gtm_buf_adds(out, " --initial-advertise-peer-urls ");
-    add_peer_url(out, url);
+    add_url(out, url, PEER_PORT, false);
     gtm_buf_adds(out,
                  " --pre-vote --auto-compaction-mode=periodic --auto-compaction-retention=10m");
     if (strncmp(url, "https:", 6) == 0)
@@ -138,7 +183,7 @@ static void tell_commands(struct recover__run *run)
     for (size_t i = 0; i < etcd->endpoints_count; i++) {
         struct gtm_json *one = gtm_json_append_object(gtm_json_get(run->report, "commands"));
         struct gtm_buf command = {0};
-        add_start(&command, etcd, i, run->choice.epoch);
+        recover__add_start(&command, etcd, i, run->choice.epoch);
         gtm_json_add_str(one, "member", etcd->endpoints[i]);
         gtm_json_add_str(one, "command", command.failed ? NULL : command.data);
         gtm_buf_fini(&command);
@@ -163,8 +208,10 @@ void recover__report_choice(struct recover__run *run)
     gtm_json_add_str(report, "why", c->newest < 0 ? NULL : c->why);
     gtm_json_add_i64(report, "epoch", c->epoch);
     gtm_json_add_str(report, "plan", plan);
-    if (goes_on)
+    if (goes_on) {
         tell_missing(run);
+        tell_afterwards(run);
+    }
     if (c->outcome == GTM_RECOVER_NO_ETCD)
         tell_commands(run);
 }

@@ -223,7 +223,7 @@ void recover__fetched(struct recover__run *run)
     struct gtm_error err = {0};
     /* Keys are written in their order: where a recovery has come to intent/cur, its head is there.
      */
-    run->own_chain = etcd->intent && etcd->audit;
+    run->own_chain = (etcd->intent || etcd->intent_damaged) && etcd->audit;
     const struct gtm_content_finish how = {entry_of(run), run->own_chain ? etcd->audit : 0};
     int rc = gtm_content_finish(run->content, &how, run->report, &err);
     if (rc)
@@ -277,6 +277,7 @@ static void on_looked(void *arg, const struct gtm_error *err, const struct gtm_s
         return;
     run->etcd_err = *err;
     run->world.etcd = (struct gtm_copy){.node = "(etcd)"};
+    run->world.denied = err->code == GTM_EDENIED;
     if (!err->code) {
         run->world.etcd.standing = GTM_COPY_HEARD;
         run->world.etcd.card = *card;

@@ -23,6 +23,7 @@ from harness import ZONE, wait_for
 from lengths import long
 from recover_world import (bring_back_old, listening_cluster, look, lose, recover, restart, start, start_empty, store_of, try_recover,
                            wait_following)
+from test_cluster_bad_access import auth_on
 
 FIRST = "first.example.com"  # us-east, then eu-west, then ap-south
 
@@ -136,6 +137,34 @@ def test_a_dry_run_says_how_to_start_an_etcd_and_the_old_one_is_refused(world, t
     agreed(world, "eu-west")
     assert "older state" in recover(world, node)["text"]
     order(world, node, "undrain", "us-east")
+
+
+@long
+def test_an_old_etcd_that_has_more_than_was_recovered_needs_a_name(world):
+    us, eu, ap = world.nodes
+    us.stop()
+    order(world, eu, "drain", "us-east")
+    eu.stop(), ap.stop()
+    start_empty(world.etcd, same_token=True)
+    recover(world, restart(us))
+    bring_back_old(world.etcd)
+    complains(us, "StoreRefused")
+    refused(try_recover(us), "has gone on", "store recover NODE")
+    assert world.etcd.keys("override/")
+    recover(world, us, us.name)
+    restart(eu), restart(ap)
+    wait_following(world)
+
+
+@long
+def test_a_healthy_etcd_with_a_damaged_key_is_not_empty(world):
+    node, cur = world.nodes[0], world.etcd.get("intent/cur")
+    chain = world.etcd.keys("audit/")
+    world.etcd.ctl("put", "/gtm/v1/intent/cur", "damaged")
+    ran = try_recover(node)
+    world.etcd.ctl("put", "/gtm/v1/intent/cur", cur)
+    refused(ran, "nothing to recover")
+    assert set(chain) <= set(world.etcd.keys("audit/"))
 
 
 @long
@@ -286,11 +315,14 @@ def test_a_node_that_answers_otherwise_is_named(world, status, standing):
     with http.server.ThreadingHTTPServer((ap.address, API_PORT), Other) as server:
         server.socket = tls.wrap_socket(server.socket, server_side=True)
         threading.Thread(target=server.serve_forever, daemon=True).start()
-        standings = look(us)[1]["standings"]
+        lose(world.etcd)
+        report = look(us)[1]
+        start(world.etcd)
         server.shutdown()
     restart(ap)
     wait_following(world)
-    assert standings[ap.name] == standing
+    assert report["standings"][ap.name] == standing
+    assert any("older gtmd leads" in text for text in report["afterwards"]) == (status == 404)
 
 
 @long
@@ -351,6 +383,27 @@ def test_damage_is_made_good_by_others_or_refused(world):
     assert look(us)[1]["standings"][eu.name] == "empty"
     recover(world, us)
     apply_zone(world, 94)
+
+
+@long
+def test_an_etcd_with_users(world):
+    node = world.nodes[0]
+    text = (node.dir / "node.yaml").read_text()
+    node.stop()
+    node.write("password", "wrong\n")
+    (node.dir / "password").chmod(0o600)
+    node.write("node.yaml", text.replace("]}\ndns:", "], user: gtm, password: {file: password}}\ndns:"))
+    auth_on(world.etcd)
+    code, report = look(restart(node))
+    world.etcd.ctl("--user", "root:rootpw", "auth", "disable")
+    assert (code, report["outcome"], report["commands"]) == (5, "denied", []), report
+    start_empty(world.etcd)
+    wait_for(lambda: look(node)[1]["possible"], "it tries its password again")
+    assert any("authentication" in said for said in recover(world, node)["afterwards"])
+    node.stop()
+    node.write("node.yaml", text)
+    restart(node)
+    wait_following(world)
 
 
 @long

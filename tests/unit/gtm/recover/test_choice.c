@@ -274,7 +274,7 @@ static void test_histories(void **state)
             fail_msg("seed %llu: %s", (unsigned long long)seed, wrong);
     }
     for (int o = 0; o < GTM_RECOVER_OUTCOMES; o++)
-        if (!outcomes[o] && o != GTM_RECOVER_RAISE && o != GTM_RECOVER_NO_COPY)
+        if (!outcomes[o] && o != GTM_RECOVER_RAISE && o < GTM_RECOVER_NO_COPY)
             fail_msg("no history ends with %s", gtm_recover_outcome_words[o]);
 }
 
@@ -297,7 +297,7 @@ static enum gtm_recover_outcome survivor(int64_t audit, int64_t view, bool alone
     const struct gtm_store_card card = {
         .cluster_id = 1, .epoch = 1, .id = "a", .revision = 50, .audit = 5, .view = 5, .intent = 1};
     struct gtm_copy own = {"n0", GTM_COPY_HEARD, false, card};
-    struct gtm_recover_world w = {&own, 1, {"", GTM_COPY_HEARD, false, card}, named};
+    struct gtm_recover_world w = {&own, 1, {"", GTM_COPY_HEARD, false, card}, false, named};
     struct gtm_recover_choice c;
     w.etcd.card.alone = alone;
     w.etcd.card.audit = audit;

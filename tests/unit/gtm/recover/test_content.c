@@ -8,6 +8,7 @@
 #include "gtm/coord/snapshot.h"
 #include "gtm/model/operation.h"
 #include "gtm/recover/keys.h"
+#include "gtm/recover/recover_int.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -214,6 +215,29 @@ static void test_the_table_knows_what_nodes_copy(void **state)
     }
 }
 
+static void starts_with(const char *url, const char *flags)
+{
+    char own[64], *endpoints[] = {own};
+    struct gtm_buf out = {0};
+    snprintf(own, sizeof(own), "%s", url);
+    recover__add_start(&out, &(struct gtm_node_etcd){.endpoints = endpoints, .endpoints_count = 1},
+                       0, 2);
+    if (!strstr(out.data, flags))
+        fail_msg("%s", out.data);
+    gtm_buf_fini(&out);
+}
+
+static void test_etcd_is_not_told_to_listen_at_a_name(void **state)
+{
+    starts_with("https://etcd.example:2379/",
+                "etcd-1=https://etcd.example:2380 --listen-client-urls https://0.0.0.0:2379 "
+                "--advertise-client-urls https://etcd.example:2379 --listen-peer-urls "
+                "https://0.0.0.0:2380 ");
+    starts_with("http://1.example:2379", "--listen-client-urls http://ITS-IP-ADDRESS:2379 ");
+    starts_with("http://192.0.2.5:2379", "--listen-peer-urls http://192.0.2.5:2380 ");
+    starts_with("http://[2001:db8::5]:2379", "--listen-peer-urls http://[2001:db8::5]:2380 ");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -221,6 +245,7 @@ int main(void)
         cmocka_unit_test(test_a_chain_in_etcd_is_left_alone),
         cmocka_unit_test(test_what_is_not_whole_is_refused),
         cmocka_unit_test(test_pages_belong_together),
+        cmocka_unit_test(test_etcd_is_not_told_to_listen_at_a_name),
         cmocka_unit_test(test_the_table_knows_what_nodes_copy),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
