@@ -175,7 +175,7 @@ static uint32_t sharing(const struct gtm__spec_source *source, size_t member, co
 /* Those of the intent come first in a spec, in their order. */
 static void set_kin(const struct gtm__spec_source *source, struct repl_spec *spec)
 {
-    size_t count = gtm_fates_stated(source->intent) ? source->group->members_count : 0;
+    size_t count = gtm_fates_named(source->intent) ? source->group->members_count : 0;
     for (size_t i = 0; i < (size_t)spec->members_count; i++)
         spec->members[i].kin = i < count ? sharing(source, i, GTM_FATE_REGION) : 0;
     for (size_t i = 0; i < count; i++) {

@@ -34,14 +34,23 @@ bool gtm_fate_shared(const struct gtm_region *a, const struct gtm_region *b, con
     return ours && theirs && strcmp(ours, theirs) == 0;
 }
 
-bool gtm_fates_stated(const struct gtm_intent *intent)
+bool gtm_fates_named(const struct gtm_intent *intent)
 {
     for (size_t r = 0; r < intent->regions_count; r++) {
         const struct gtm_fate *fate = intent->regions[r].fate;
-        if (fate && (fate->has_etcd_members || (fate->count > 0 && fate->words[0].stated)))
+        if (fate && fate->count > 0 && fate->words[0].stated)
             return true;
     }
-    return intent->later && gtm_intent_section(intent, "accepted_fates");
+    return false;
+}
+
+bool gtm_fates_stated(const struct gtm_intent *intent)
+{
+    for (size_t r = 0; r < intent->regions_count; r++)
+        if (intent->regions[r].fate && intent->regions[r].fate->has_etcd_members)
+            return true;
+    return gtm_fates_named(intent) ||
+           (intent->later && gtm_intent_section(intent, "accepted_fates"));
 }
 
 bool gtm_fate_is_meant(const char *text, const char *key, const char *value)

@@ -58,6 +58,8 @@ const struct gtm_fate_word *gtm_fate_word(const struct gtm_region *region, const
 /* The value alone; for GTM_FATE_REGION the region's name. */
 const char *gtm_fate_value(const struct gtm_region *region, const char *key);
 bool gtm_fate_shared(const struct gtm_region *a, const struct gtm_region *b, const char *key);
+/* Has any region a `fate`? Only that changes what gtm does. */
+bool gtm_fates_named(const struct gtm_intent *intent);
 /* Does the file use `fate`, etcd_members or accepted_fates? Nobody else is warned. */
 bool gtm_fates_stated(const struct gtm_intent *intent);
 /* Does "country" or "country=DE" mean this fate? value NULL: the key as a whole. */

@@ -110,7 +110,7 @@ static void read_region(struct reading *r, struct gtm_region *region,
                                *cloud = gtm_yaml_get(node, "cloud"),
                                *etcd = gtm_yaml_get(node, "etcd_members");
     bool is_map = map && map->kind == GTM_YAML_MAP;
-    /* gtm_fates_stated looks at the first word. */
+    /* gtm_fates_named looks at the first word. */
     for (const struct gtm_yaml_node *m = is_map ? map->first : NULL; m; m = m->next)
         if (is_scalar(m) && take_key(r, m))
             add_word(r->p, region, m->key, m, m->len, true);

@@ -97,6 +97,9 @@ static void kin_share_a_fate_that_not_all_have(void **state)
     gtm_free(stored);
     assert_int_equal(make_new(FATES("failure_domain: x", "failure_domain: x", "")), 0);
     assert_int_equal(spec.members[0].kin, 0); /* an upgrade changes no spec */
+    assert_int_equal(make_new(FATES("failure_domain: x", "failure_domain: x", "etcd_members: 1")),
+                     0);
+    assert_int_equal(spec.members[0].kin, 0); /* nor does what is only for warnings */
 }
 
 static void pairs_hold_both_ways_and_none_is_not_all(void **state)
