@@ -170,6 +170,16 @@ static void drain_changes(void *arg)
         gtm_state__publish(state);
 }
 
+void gtm_state__change_of(const struct health_report *report, struct gtm_change *change)
+{
+    memcpy(change->key, report->key, sizeof(change->key));
+    memcpy(change->evidence, report->evidence, sizeof(change->evidence));
+    change->health = report->health;
+    change->content = health_result_class(report->last) == HEALTH_CLASS_CONTENT;
+    change->result = (uint8_t)report->last;
+    change->since_ms = report->since_wall_ms;
+}
+
 static void enqueue(struct gtm_state *state, const struct health_report *report, bool is_load)
 {
     struct gtm_change *change = gtm_calloc(1, sizeof(*change));
@@ -178,12 +188,7 @@ static void enqueue(struct gtm_state *state, const struct health_report *report,
                 gtm_kv_str("target", report->key));
         return;
     }
-    memcpy(change->key, report->key, sizeof(change->key));
-    memcpy(change->evidence, report->evidence, sizeof(change->evidence));
-    change->health = report->health;
-    change->content = health_result_class(report->last) == HEALTH_CLASS_CONTENT;
-    change->result = (uint8_t)report->last;
-    change->since_ms = report->since_wall_ms;
+    gtm_state__change_of(report, change);
     change->is_load = is_load;
     change->load = report->load;
     pthread_mutex_lock(&state->mutex);

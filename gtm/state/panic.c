@@ -100,6 +100,7 @@ static void look_at(struct gtm_state *state, struct health_engine *engine,
 void gtm_state_look_again(struct gtm_state *state, struct health_engine *engine)
 {
     const struct gtm_facts *facts = gtm_state_facts(state);
+    gtm_state__look_at_paths(state, engine);
     for (size_t p = 0; facts && p < facts->intent->pools_count; p++) {
         if (!facts->panic[p * 2] && !facts->panic[p * 2 + 1])
             continue;

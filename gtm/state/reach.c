@@ -3,11 +3,14 @@
  * Local verdicts (gtm/model/unreached.h) in both machines: the leader is told them and writes them
  * into its verdicts, who follows takes them from there. Control thread.
  */
+#include "policies/reach.h"
 #include "gtm/base/log.h"
 #include "gtm/base/mem.h"
 #include "gtm/state/state_int.h"
 
 #include <stdio.h>
+
+#define PATH_LOOKS_MAX 1000 /* in a second; each may lead to a write to the store */
 
 int gtm_state_feed_unreached(struct gtm_state *state, size_t pool, const struct gtm_unreached *list,
                              size_t count)
@@ -109,4 +112,49 @@ void gtm_state__follow_locals(struct gtm_state *state, size_t pool,
     else if (was || count == 0)
         tell_news(state, pool, was, count);
     gtm_free(was);
+}
+
+/* --- own probes --- */
+
+/* Only what the verdict does not call down can get a local one. */
+static bool fails_here(const struct gtm_state_next *now, const struct gtm_slot *slot)
+{
+    size_t at = (now->facts->base[slot->pool] + slot->endpoint) * 2 + slot->family;
+    return slot->health == GTM_HEALTH_DOWN && now->addresses[at].verdict != GTM_HEALTH_DOWN;
+}
+
+/* Heard at once: in the queue it could come behind a newer change of the engine's. */
+static bool hear_path(struct gtm_state *state, struct health_engine *engine, struct gtm_slot *slot)
+{
+    struct health_report report;
+    struct gtm_change change = {0};
+    if (health_engine_report(engine, slot->key, &report) != GTM_OK ||
+        report.health != GTM_HEALTH_DOWN)
+        return false;
+    enum health_result_class class_ = health_result_class(report.last);
+    if ((class_ != HEALTH_CLASS_TRANSPORT && class_ != HEALTH_CLASS_CONTENT) ||
+        policy_reach_lost(health_result_word(report.last)) ==
+            policy_reach_lost(health_result_word((enum health_result)slot->result)))
+        return false;
+    gtm_state__change_of(&report, &change);
+    gtm_state__hear(state, slot, &change);
+    return true;
+}
+
+void gtm_state__look_at_paths(struct gtm_state *state, struct health_engine *engine)
+{
+    struct gtm_state_next *now = state->now;
+    bool any = false;
+    if (!state->follow || !now || !now->facts->intent->local_verdicts)
+        return;
+    for (size_t n = 0, looks = 0; n < now->slots_count && looks < PATH_LOOKS_MAX; n++) {
+        state->follow->path_at = (state->follow->path_at + 1) % now->slots_count;
+        struct gtm_slot *slot = &now->slots[state->follow->path_at];
+        if (!fails_here(now, slot))
+            continue;
+        looks++;
+        any |= hear_path(state, engine, slot);
+    }
+    if (any)
+        gtm_state__publish(state);
 }

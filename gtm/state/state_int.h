@@ -224,6 +224,7 @@ struct gtm_decide {
 struct gtm_follow {
     uint8_t own_checks; /* enum gtm_own_checks */
     uint64_t alone_ms;  /* gtm_state_alone's last look; monotonic */
+    size_t path_at;     /* the slot at which gtm_state__look_at_paths goes on */
 };
 
 /* --- live.c, next.c --- */
@@ -231,6 +232,8 @@ struct gtm_follow {
 /* NULL: out of memory. The machine's own part is the caller's to set. */
 struct gtm_state *gtm_state__new(const struct gtm_state_opts *opts,
                                  const struct gtm_state_machine *machine);
+/* What a report says of health. */
+void gtm_state__change_of(const struct health_report *report, struct gtm_change *change);
 /* A target of the state in force says this now. */
 void gtm_state__hear(struct gtm_state *state, struct gtm_slot *slot,
                      const struct gtm_change *change);
@@ -289,6 +292,8 @@ int gtm_state__put_locals(struct gtm_facts *facts, size_t pool, const struct gtm
 /* … of the state in force, with events. */
 void gtm_state__follow_locals(struct gtm_state *state, size_t pool,
                               const struct gtm_verdict_doc *doc);
+/* A part of gtm_state_look_again: do own probes that fail get an answer now, or none any more? */
+void gtm_state__look_at_paths(struct gtm_state *state, struct health_engine *engine);
 
 /* --- split.c --- */
 

@@ -52,6 +52,17 @@ def broken(world):
         run("ip", "-n", world.wan.names["eu-west"], "route", "del", *route)
 
 
+@contextlib.contextmanager
+def refused(world):
+    """eu-west has the address itself, and nobody listens there."""
+    address = [world.place.web("us-east") + "/32", "dev", "lo"]
+    run("ip", "-n", world.wan.names["eu-west"], "address", "add", *address)
+    try:
+        yield
+    finally:
+        run("ip", "-n", world.wan.names["eu-west"], "address", "del", *address)
+
+
 def eu_gets(world, region, deadline_s=20.0):
     """On every node; and all others get us-east."""
     for node in world.nodes:
@@ -120,6 +131,18 @@ def test_it_outlives_a_blackout_and_ends_when_the_path_is_back(world):
     eu_gets(world, "us-east", BACK_S)
     assert scope(world.nodes[0], "eu-west") == 0
     assert "NOT_REACHED_FROM" not in world.nodes[0].ctl("health", "list").out
+
+
+@long
+def test_it_follows_how_a_check_fails_now_and_not_how_it_began_to(world):
+    eu_gets(world, "us-east", BACK_S)
+    with contextlib.ExitStack() as path:
+        with refused(world):
+            wait_for(lambda: "refused" in world.nodes[0].get("/health/votes").body, "eu-west is refused")
+            path.enter_context(broken(world))
+        eu_gets(world, "eu-west")
+        with refused(world):
+            eu_gets(world, "us-east", BACK_S)
 
 
 @long
