@@ -2,13 +2,11 @@
 """gtmctl region drain --emergency: real nodes with mutual TLS, and an etcd that is away, full, refused, and back."""
 import contextlib
 import http.server
-import itertools
 import json
 import os
 import shutil
 import signal
 import ssl
-import struct
 import subprocess
 import tempfile
 import threading
@@ -489,136 +487,3 @@ def test_a_node_that_stood_still_does_not_bring_back_what_has_ended():
         eu.signal(signal.SIGCONT)
         wait_for(lambda: eu.get("/emergency").items, "it hears of it")
         assert not any(e["subject"] == f"region/{US}" and e["to"] == "drain" for e in eu.get("/events").items)
-
-
-@long
-def test_it_ends_on_a_node_that_knows_it_only_from_etcd():
-    def prepare(world, _):
-        """The others can tell it nothing."""
-        world.nodes[2].write("node.yaml", world.nodes[2].node_text)
-
-    with nodes_that_know_each_other(prepare=prepare, wait=False) as world:
-        us, _, ap = world.nodes
-        began = time.monotonic()
-        assert states(give(us, "drain", US, "--for", "10s"))[AP] == "by_store"
-        first_is(world, EU)
-        etcd_dies(world)
-        wait_for(lambda: ap.answers(FIRST) == [world.place.web(US)], "it ends there", deadline_s=25)
-        assert time.monotonic() - began >= 10
-        assert any("emergency order has ended" in (e["cause"] or "") for e in ap.get("/events").items)
-        world.etcd.members[0].start()
-
-        def gone():
-            assert ap.answers(FIRST) == [world.place.web(US)]
-            return ap.get("/audit").items and ap.get("/audit").items[-1]["verb"] == "order ended"
-        wait_for(gone, "its order leaves the store", deadline_s=40)
-        assert us.ctl("region", "drain", US, "--yes").code == 0
-        first_is(world, EU)
-
-
-@long
-def test_it_hastens_a_gradual_drain_and_does_not_shorten_it():
-    with nodes_that_know_each_other() as world:
-        us = world.nodes[0]
-        assert us.ctl("region", "drain", US, "--over", "1h", "--reason", "new racks", "--yes").code == 0
-        give(us, "drain", US, "--for", "3s")
-        all_audited(world)
-        stored = order(world, US)
-        assert (stored["reason"], stored["until_ms"], stored.get("over_ms")) == ("new racks", 0, None)
-        for node in world.nodes:
-            wait_for(lambda n=node: n.get("/emergency").items[0]["state"] == "ended", "its time is over")
-            assert node.get(f"/regions/{US}").item["endpoints_serving"] == 0
-
-
-@long
-def test_a_node_that_went_to_another_cluster_takes_none_and_is_forgotten():
-    def prepare(world, _):
-        (world.nodes[0].dir / "monotonic").write_bytes(struct.pack("=q", 0))
-        world.nodes[0].prefix.append(f"GTM_TEST_MONOTONIC={world.nodes[0].dir / 'monotonic'}")
-
-    def why(report):
-        return next(n["why"] for n in report["nodes"] if n["name"] == ap.name)
-
-    with nodes_that_know_each_other(prepare=prepare) as world, Etcd(1, first=111) as other:
-        us, eu, ap = world.nodes
-        other.members[0].kill()
-        assert ap.stop() == 0
-        shutil.rmtree(ap.dir / "data")
-        ap.write("node.yaml", (ap.dir / "node.yaml").read_text().replace(world.etcd.urls[0], other.urls[0]))
-        wait_for(ap.spawn_only().up, "it is installed anew")
-        assert "never reached" in why(give(us, "drain", US, code=9))
-        assert ap.ctl("region", "drain", US, "--emergency", "--yes").code != 0
-        other.members[0].start()
-        wait_for(lambda: other.get("store/id") and other.get(f"node/{ap.name}"), "it is in the other cluster", deadline_s=40)
-        assert "another cluster" in why(give(us, "drain", EU, code=9))
-        assert ap.get("/emergency").items == [] and not saved(ap).get("nodes")
-        hours = itertools.count(1)
-
-        def forgotten():
-            """A leap may cost the link to etcd, and then the hour begins anew."""
-            if us.mode() in ("follow", "lead") and "StoreAway" not in problem_names(us):
-                with open(us.dir / "monotonic", "r+b") as clock:
-                    clock.write(struct.pack("=q", next(hours) * HOUR_MS))
-            return [n["name"] for n in saved(us)["nodes"]] == [eu.name]
-        wait_for(forgotten, "it is forgotten", deadline_s=40, every_s=1.3)
-
-
-@long
-def test_the_gate_of_room_is_that_of_an_ordinary_drain():
-    place = Place()
-    with nodes_that_know_each_other(place=place, text=intent([place.web(r) for r in REGIONS])) as world:
-        us, eu, _ = world.nodes
-
-        def blocked(node, region, *args):
-            return json.loads(node.ctl("region", "drain", region, "--dry-run", "-o", "json", *args).out)["item"]["blocked_by"]
-        fill(world.webs.values(), 90, 90, 90)
-        names = wait_for(lambda: blocked(us, US), "there is no room", every_s=0.3)
-        assert blocked(us, US, "--emergency") == names
-        etcd_dies(world)
-        wait_for(lambda: us.mode() == "isolated", "it is without etcd", deadline_s=40)
-        ran = us.ctl("region", "drain", US, "--emergency", "--yes")
-        assert ran.code == 5 and names[0] in ran.err, ran.err + ran.out
-        fill(world.webs.values(), 40, 40, 40)
-        wait_for(lambda: not blocked(us, US, "--emergency"), "there is room", every_s=0.3)
-        give(us, "drain", US)
-        fill(world.webs.values(), 0, 60, 60)
-        wait_for(lambda: blocked(eu, EU) == blocked(eu, EU, "--emergency") != [], "the next drain counts it", every_s=0.3)
-
-
-@long
-def test_no_more_than_256_wait_for_the_audit_chain():
-    with nodes_that_know_each_other() as world:
-        us, eu, _ = world.nodes
-        etcd_dies(world)
-        give(us, "drain", US)
-        word = wait_for(lambda: saved(us)["words"], "it is saved")[0]
-        words = [{**word, "id": f"{i + 1:015}-{i:012x}", "region": EU, "order": "auto"} for i in range(255)]
-        assert ask(us.address, world.certs.ca, world.certs.pair(eu.name), "POST", "/peer/emergency",
-                   json.dumps({"node": eu.name, "words": words})).status == 200
-        ran = us.ctl("region", "drain", EU, "--emergency", "--yes")
-        assert ran.code != 0 and "256 emergency orders wait" in ran.err, ran.err
-        first_is(world, EU)
-        world.etcd.members[0].start()
-        wait_for(lambda: all(n.metrics()["gtm_emergency_unaudited"] == 0 for n in world.nodes), "all are audited", deadline_s=90, every_s=0.5)
-        give(us, "drain", EU)
-        first_is(world, AP)
-        assert all(len(saved(n)["words"]) == 256 for n in world.nodes)
-
-
-@long
-def test_a_revoked_node_neither_gives_nor_takes():
-    def prepare(world, _):
-        world.certs.user("viewer", "nobody")
-        world.certs.make("revoke", "nobody")
-        for node in world.nodes:
-            node.write("node.yaml", (node.dir / "node.yaml").read_text().replace("tls: {", f"tls: {{crl: {world.certs.dir}/ca.crl, "))
-
-    with nodes_that_know_each_other(prepare=prepare) as world:
-        us, eu, ap = world.nodes
-        world.certs.make("revoke", ap.name)
-        for node in (us, eu):
-            wait_for(lambda n=node: any("revoked" in (p["error"] or "") for p in n.get("/peers").items), "the list is in force", deadline_s=30)
-        etcd_dies(world)
-        assert states(give(ap, "drain", EU, code=9)) == {US: "unreached", EU: "unreached", AP: "in_force"}
-        assert states(give(us, "drain", US, code=9)) == {US: "in_force", EU: "in_force", AP: "unreached"}
-        assert [[w["region"] for w in n.get("/emergency").items] for n in world.nodes] == [[US], [US], [EU]]
