@@ -2980,6 +2980,7 @@ components:
         name: {type: string}
         type: {type: string}
         revision: {type: integer, description: of the answers}
+        canary_rev: {type: integer, description: "only on a canary: it answers from this revision of the intent, but all here is by the one in force"}
         transfer:
           type: array
           description: "only where the client is sent beyond its first region, and that has a price"

@@ -210,10 +210,15 @@ static void tell(struct policy_rollout *r, const struct sum *sum)
     if (sum->latency_us)
         snprintf(latency, sizeof(latency), "latency %.2f ms (before %.2f ms)",
                  sum->latency_us / 1000.0, sum->latency_before_us / 1000.0);
+    const char *spared =
+        r->judged >= POLICY_ROLLOUT_MISSES ? ""
+        : r->judged > POLICY_ROLLOUT_REFUSED
+            ? "; it removes names, so it is not judged by NXDOMAIN or empty answers"
+            : "; it removes a zone, so of errors it is judged by SERVFAIL only";
     if (sum->users)
         snprintf(r->found[r->state], sizeof(r->found[0]),
-                 "%" PRIu64 " answers, %.1f %% errors or empty%s, %s", sum->answers,
-                 100.0 * (double)sum->misses / (double)sum->answers, before, latency);
+                 "%" PRIu64 " answers, %.1f %% errors or empty%s, %s%s", sum->answers,
+                 100.0 * (double)sum->misses / (double)sum->answers, before, latency, spared);
     else
         snprintf(r->found[r->state], sizeof(r->found[0]),
                  "%" PRIu64 " answers: without users that proved nothing but that it loads, %s",

@@ -89,7 +89,8 @@ static int zone_add(struct dns_view *view, const struct dns_view_zone *from, str
         (struct dns_view_zone){.zone = dns_zone_ref(from->zone),
                                .slots = copy,
                                .peers = from->peers ? dns_zone_peers_ref(from->peers) : NULL,
-                               .expired = from->expired};
+                               .expired = from->expired,
+                               .withheld = from->withheld};
     view->count++;
     return table_add(view, view->count - 1, err);
 }

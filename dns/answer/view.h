@@ -38,8 +38,9 @@ struct dns_view_zone {
     struct dns_zone *zone;
     struct dns_steer *const *slots; /* dns_zone_info.slot_count entries, none NULL */
     struct dns_zone_peers *peers;   /* NULL = none */
-    bool expired; /* a copy that its primaries have not confirmed for too long: SERVFAIL, extended
-                     error 24 (Invalid Data) */
+    bool expired;  /* a copy that its primaries have not confirmed for too long: SERVFAIL, extended
+                      error 24 (Invalid Data) */
+    bool withheld; /* it is transferred to nobody, whatever `peers` says */
 };
 
 struct dns_view;

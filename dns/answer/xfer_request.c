@@ -166,7 +166,7 @@ unsigned dns__xfer_judge(const struct dns_query *q, const struct dns_view *view,
         *ret_ede = EDE_NOT_AUTHORITATIVE;
         return DNS_RCODE_NOTAUTH;
     }
-    if (!allowed(zone->peers, client, key)) {
+    if (zone->withheld || !allowed(zone->peers, client, key)) {
         *ret_ede = EDE_PROHIBITED;
         return DNS_RCODE_REFUSED;
     }

@@ -5,6 +5,7 @@
 #include "gtm/api/handlers.h"
 #include "gtm/base/mem.h"
 #include "gtm/model/location.h"
+#include "gtm/rollout/rollout.h"
 
 #include <arpa/inet.h>
 #include <errno.h>
@@ -218,6 +219,8 @@ void gtm_api_get_explain(struct gtm_api_req *req)
         gtm_explain(d->publisher, gtm_state_facts(d->state)->states, &query, &err);
     gtm_api_add_transfer(d, item);
     gtm_api_add_emergency(d, item);
+    if (item && gtm_rollouts_answers(d->rollouts))
+        gtm_json_add_i64(item, "canary_rev", gtm_rollouts_tried_rev(d->rollouts));
     if (item)
         gtm_api_item(req, 200, "Explain", item);
     else if (err.code == GTM_EPARSE)

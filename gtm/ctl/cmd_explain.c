@@ -138,6 +138,11 @@ int ctl_explain(struct ctl *ctl)
         add_shares(&out, item);
         add_transfer(&out, item);
         add_answer(&out, item);
+        if (gtm_json_get(item, "canary_rev") != NULL)
+            ctl_addf(&out,
+                     "note    this is by the revision in force; this node is a canary, and answers "
+                     "from revision %" PRId64 "\n",
+                     gtm_json_i64(item, "canary_rev", 0));
         ctl_fold_lines(&out, ctl_terminal_width());
         rc = ctl_put(&out);
     }

@@ -129,18 +129,72 @@ static int follow_intent(struct gtm_preview *v, const struct gtm_intent *real)
     return rc || !v->strangers_count ? rc : find_twins(v);
 }
 
-/* New; NULL: out of memory. */
-static struct gtm_states *believe(struct gtm_preview *v, const struct gtm_states *real)
+/* --- shares, which the control plane works out for the real intent only --- */
+
+/* -1: the real intent has none of that name in that region. */
+static int counterpart(const struct gtm_pool *was, const struct gtm_endpoint *endpoint, uint32_t e,
+                       int region)
 {
+    int old = was ? gtm_pool_endpoint_near(was, endpoint->name, e) : -1;
+    return old >= 0 && (int)was->endpoints[old].region == region ? old : -1;
+}
+
+/* gtm_states_carry brings only those of addresses that are checked and unchanged. region_of: the
+ * real one of each region, or -1. */
+static void believe_shares(struct gtm_preview *v, struct gtm_states *states, uint32_t p,
+                           const struct gtm_preview_known *known, const int *region_of)
+{
+    const struct gtm_pool *pool = &v->intent->pools[p];
+    int real = gtm_intent_pool(v->real_intent, pool->name);
+    const struct gtm_pool *was = real < 0 ? NULL : &v->real_intent->pools[real];
+    for (uint32_t e = 0; e < pool->endpoints_count; e++) {
+        const struct gtm_endpoint *endpoint = &pool->endpoints[e];
+        int region = region_of[endpoint->region], old = counterpart(was, endpoint, e, region);
+        unsigned away = region < 0 ? 0 : known->away[region];
+        bool by_host = !endpoint->has_v4 && !endpoint->has_v6;
+        if (old < 0)
+            gtm_touched_add(&v->touched, p); /* no real pool tells when its share changes */
+        if (old < 0 && away > gtm_states_shed(states, p, endpoint->region))
+            gtm_states_set_shed(states, p, endpoint->region, away, NULL);
+        for (enum gtm_family f = GTM_FAMILY_V4; f <= GTM_FAMILY_ANY; f++) {
+            if (f == GTM_FAMILY_ANY ? !by_host : !gtm_endpoint_has(endpoint, f))
+                continue;
+            bool same = old >= 0 && (by_host || is_same(endpoint, &was->endpoints[old], f));
+            bool unchecked = same && (by_host || !was->monitors_count);
+            if (same && !unchecked && pool->monitors_count)
+                continue;
+            gtm_states_set_share(states, p, e, f,
+                                 unchecked
+                                     ? gtm_states_share(known->states, (size_t)real, (size_t)old, f)
+                                     : GTM_SHARE_FULL - away,
+                                 NULL);
+        }
+    }
+}
+
+/* New; NULL: out of memory. */
+static struct gtm_states *believe(struct gtm_preview *v, const struct gtm_preview_known *known)
+{
+    const struct gtm_states *real = known->states;
+    int region_of[GTM_REGIONS_MAX];
     struct gtm_states *states =
         follow_intent(v, gtm_states_intent(real)) ? NULL : gtm_states_new(v->intent);
     if (!states)
         return NULL;
     gtm_states_carry(states, real);
+    for (size_t r = 0; r < v->intent->regions_count; r++)
+        region_of[r] = gtm_intent_region(v->real_intent, v->intent->regions[r].name);
+    for (uint32_t p = 0; p < v->intent->pools_count; p++)
+        believe_shares(v, states, p, known, region_of);
     for (size_t i = 0; i < v->strangers_count; i++) {
         const struct stranger *s = &v->strangers[i];
         struct place at = s->at, twin = s->twin;
         gtm_touched_add(&v->touched, at.pool);
+        if (s->has_twin &&
+            region_of[v->intent->pools[at.pool].endpoints[at.endpoint].region] ==
+                (int)v->real_intent->pools[twin.pool].endpoints[twin.endpoint].region)
+            gtm_states_set_share(states, at.pool, at.endpoint, s->family,
+                                 gtm_states_share(real, twin.pool, twin.endpoint, s->family), NULL);
         if (s->has_twin)
             gtm_states_set_health(states, at.pool, at.endpoint, s->family,
                                   gtm_states_get(real, twin.pool, twin.endpoint, s->family).health,
@@ -169,28 +223,35 @@ void gtm_preview_touched(struct gtm_preview *preview, const struct gtm_touched *
 
 static bool same_text(const struct gtm__zone *a, const struct gtm__zone *b)
 {
-    return !a->includes && !a->placeholder &&
-           memcmp(a->text_hash, b->text_hash, sizeof(a->text_hash)) == 0;
+    return !a->includes && memcmp(a->text_hash, b->text_hash, sizeof(a->text_hash)) == 0;
 }
 
 /* Secondaries keep what they have got, and go by its serial: there is no taking that back. */
 static struct dns_view *make_view(const struct gtm_preview *v, struct gtm_error *err)
 {
     const struct gtm__serving *own = v->pub->state, *real = v->real->state;
-    size_t count = own->compiled->zones_count;
-    struct dns_view_zone *zones = gtm_calloc(count + 1, sizeof(*zones));
+    size_t count = 0;
+    struct dns_view_zone *zones = gtm_calloc(own->compiled->zones_count + 1, sizeof(*zones));
     if (!zones) {
         gtm_error_set(err, GTM_ENOMEM, "out of memory");
         return NULL;
     }
-    for (size_t z = 0; z < count; z++) {
+    for (size_t z = 0; z < own->compiled->zones_count; z++) {
+        const struct gtm__zone *mine = &own->compiled->zones[z];
         int at = gtm_intent_zone(real->compiled->intent, v->intent->zones[z].name);
-        zones[z] = own->view_zones[z];
-        if (at < 0 || !same_text(&own->compiled->zones[z], &real->compiled->zones[at]))
+        if (mine->placeholder) { /* its copy is fetched only once the revision is in force */
+            if (at >= 0)
+                zones[count++] = real->view_zones[at];
             continue;
-        zones[z].expired = real->view_zones[at].expired;
-        if (!own->compiled->zones[z].slot_count && !real->compiled->zones[at].slot_count)
-            zones[z].peers = real->view_zones[at].peers;
+        }
+        struct dns_view_zone *zone = &zones[count++];
+        *zone = own->view_zones[z];
+        if (at < 0)
+            continue;
+        bool same = same_text(mine, &real->compiled->zones[at]);
+        zone->peers = real->view_zones[at].peers; /* a primary sends its NOTIFY only once */
+        zone->expired = same && real->view_zones[at].expired;
+        zone->withheld = !same || mine->slot_count || real->compiled->zones[at].slot_count;
     }
     struct dns_view *view =
         dns_view_new(zones, count, v->real->settings ? v->real->settings->dns : NULL,
@@ -199,11 +260,11 @@ static struct dns_view *make_view(const struct gtm_preview *v, struct gtm_error 
     return view;
 }
 
-struct dns_view *gtm_preview_view(struct gtm_preview *preview, const struct gtm_states *states,
-                                  struct gtm_error *err)
+struct dns_view *gtm_preview_view(struct gtm_preview *preview,
+                                  const struct gtm_preview_known *known, struct gtm_error *err)
 {
     struct gtm__serving *own = preview->pub->state;
-    struct gtm_states *believed = believe(preview, states);
+    struct gtm_states *believed = believe(preview, known);
     for (uint32_t t = 0; preview->intent->groups_count && t < own->compiled->tables_count; t++)
         if (own->compiled->tables[t].of == GTM__TABLE_GROUP)
             gtm__table_mark(own, t);
@@ -217,7 +278,7 @@ struct dns_view *gtm_preview_view(struct gtm_preview *preview, const struct gtm_
 /* --- life --- */
 
 struct gtm_preview *gtm_preview_new(const struct gtm_publisher *real, struct gtm_compiled *compiled,
-                                    const struct gtm_states *states, struct gtm_error *err)
+                                    const struct gtm_preview_known *known, struct gtm_error *err)
 {
     struct gtm_preview *v = gtm_calloc(1, sizeof(*v));
     struct gtm_states *believed = NULL;
@@ -230,7 +291,7 @@ struct gtm_preview *gtm_preview_new(const struct gtm_publisher *real, struct gtm
         v->own_groups = v->pub->groups;
         v->pub->groups = real->groups;
         if (gtm_touched_init(&v->touched, v->intent->pools_count) == GTM_OK)
-            believed = believe(v, states);
+            believed = believe(v, known);
     }
     int rc = believed ? gtm_publisher_install(v->pub, compiled, believed, err)
                       : gtm_error_set(err, GTM_ENOMEM, "out of memory");

@@ -5,7 +5,8 @@
  * Nothing goes the other way. Control thread.
  *
  * An address that nobody checks yet is doubted: answers that have others go without it. A zone that
- * is not, record for record, the one in force is transferred to nobody.
+ * is not, record for record, the one in force is transferred to nobody. One whose copy nobody has
+ * fetched yet is answered as by the intent in force.
  */
 #ifndef GTM_PUBLISH_PREVIEW_H
 #define GTM_PUBLISH_PREVIEW_H
@@ -14,16 +15,22 @@
 
 struct gtm_preview;
 
-/* real: installed, and there as long as the preview; states: its own, now. Takes a reference on
- * compiled. NULL: err says why. */
+/* What is known now, by the real intent. */
+struct gtm_preview_known {
+    const struct gtm_states *states;
+    const unsigned *away; /* by region: of 1000 users, those that a shift or a drill moves away */
+};
+
+/* real: installed, and there as long as the preview. Takes a reference on compiled. NULL: err says
+ * why. */
 struct gtm_preview *gtm_preview_new(const struct gtm_publisher *real, struct gtm_compiled *compiled,
-                                    const struct gtm_states *states, struct gtm_error *err);
+                                    const struct gtm_preview_known *known, struct gtm_error *err);
 void gtm_preview_free(struct gtm_preview *preview); /* NULL is fine */
 
 /* These pools of the real intent have changed; NULL: any may have. */
 void gtm_preview_touched(struct gtm_preview *preview, const struct gtm_touched *touched);
-/* As of the real states now; one reference. NULL: err says why. */
-struct dns_view *gtm_preview_view(struct gtm_preview *preview, const struct gtm_states *states,
-                                  struct gtm_error *err);
+/* One reference. NULL: err says why. */
+struct dns_view *gtm_preview_view(struct gtm_preview *preview,
+                                  const struct gtm_preview_known *known, struct gtm_error *err);
 
 #endif

@@ -14,6 +14,8 @@
 
 #define REPORTS       8u /* in a step, at least */
 #define REPORT_MAX_MS 1000u
+#define BEFORE_MIN_MS 1000u /* of answers from the revision in force, where there are users */
+#define OFFER_MS      (POLICY_ROLLOUT_ASK_MS * 3 / 4) /* it waits no longer for them */
 
 /* --- answers --- */
 
@@ -43,14 +45,20 @@ static void refuse(struct gtm_rollouts *r, const char *what, const char *why)
     gtm_timer_soon(r->look, 0);
 }
 
+static struct gtm_preview_known known_now(const struct gtm_rollouts *r)
+{
+    const struct gtm_facts *facts = gtm_state_facts(r->opts.state);
+    return (struct gtm_preview_known){facts->states, facts->shifted};
+}
+
 void rollout__publish(void *arg)
 {
     struct gtm_rollouts *r = arg;
     struct gtm_error err = {0};
     if (!r->own.preview)
         return;
-    struct dns_view *view =
-        gtm_preview_view(r->own.preview, gtm_state_facts(r->opts.state)->states, &err);
+    struct gtm_preview_known known = known_now(r);
+    struct dns_view *view = gtm_preview_view(r->own.preview, &known, &err);
     if (view)
         dns_server_publish(r->opts.dns, view);
     else
@@ -63,10 +71,9 @@ void rollout__loaded(struct gtm_rollouts *r, struct gtm_compiled *compiled,
     struct rollout__own *own = &r->own;
     struct gtm_error why = err ? *err : (struct gtm_error){0};
     char text[GTM_ERROR_TEXT_BYTES + GTM_ERROR_FILE_BYTES + 32];
+    struct gtm_preview_known known = known_now(r);
     struct gtm_preview *preview =
-        compiled ? gtm_preview_new(r->opts.publisher, compiled,
-                                   gtm_state_facts(r->opts.state)->states, &why)
-                 : NULL;
+        compiled ? gtm_preview_new(r->opts.publisher, compiled, &known, &why) : NULL;
     if (!preview) {
         refuse(r, "cannot load it", gtm_error_format(&why, text, sizeof(text)));
         return;
@@ -181,6 +188,18 @@ static void follow_record(struct gtm_rollouts *r, bool mine, uint64_t now_ms)
         refuse(r, "has seen it end before", "the store was restored");
 }
 
+/* What the revision before does on purpose must be part of "before", or this one is blamed. */
+static bool too_early(const struct gtm_rollouts *r, uint64_t now_ms)
+{
+    struct gtm_intent_status status;
+    gtm_intent_sync_status(r->opts.sync, &status);
+    if (now_ms - r->step_ms >= OFFER_MS)
+        return false;
+    if (status.served_rev < r->record.base_rev)
+        return rollout__meter_before(r).answers >= POLICY_ROLLOUT_ANSWERS_MIN;
+    return r->meter.had_users && now_ms - r->meter.forgot_ms < BEFORE_MIN_MS;
+}
+
 uint64_t rollout__take_part(struct gtm_rollouts *r)
 {
     struct rollout__own *own = &r->own;
@@ -195,6 +214,8 @@ uint64_t rollout__take_part(struct gtm_rollouts *r)
             write_report(r, NULL);
         return own->preview ? REPORT_MAX_MS / REPORTS : 0;
     }
+    if (!own->asked && too_early(r, now_ms))
+        return REPORT_MAX_MS / REPORTS;
     if (!own->asked && r->meter.bursts == 0) {
         rollout__meter_probe(r);
         return 0;

@@ -56,6 +56,19 @@ void rollout__meter_second(struct gtm_rollouts *r)
     r->meter.seconds_at = (r->meter.seconds_at + 1) % ROLLOUT__BEFORE_S;
 }
 
+void rollout__meter_installed(struct gtm_rollouts *r)
+{
+    struct rollout__meter *meter = &r->meter;
+    if (meter->loaded_ms == r->opts.now->intent_loaded_ms)
+        return;
+    meter->loaded_ms = r->opts.now->intent_loaded_ms;
+    meter->forgot_ms = gtm_mono_ms(r->opts.clock);
+    meter->had_users = rollout__meter_before(r).answers >= POLICY_ROLLOUT_ANSWERS_MIN;
+    meter->seconds[0] = totals(r);
+    for (unsigned i = 1; i < ROLLOUT__BEFORE_S; i++)
+        meter->seconds[i] = meter->seconds[0];
+}
+
 void rollout__meter_begin(struct gtm_rollouts *r)
 {
     if (r->meter.burst)

@@ -163,6 +163,11 @@ bool gtm_rollouts_answers(const struct gtm_rollouts *rollouts)
     return rollouts && rollouts->own.preview;
 }
 
+int64_t gtm_rollouts_tried_rev(const struct gtm_rollouts *rollouts)
+{
+    return gtm_rollouts_answers(rollouts) ? rollouts->record.rev : 0;
+}
+
 void gtm_rollouts_flipped(struct gtm_rollouts *rollouts, const struct gtm_touched *touched)
 {
     if (!gtm_rollouts_answers(rollouts))
@@ -174,6 +179,8 @@ void gtm_rollouts_flipped(struct gtm_rollouts *rollouts, const struct gtm_touche
 
 void gtm_rollouts_installed(struct gtm_rollouts *rollouts)
 {
+    if (rollouts && !rollouts->stopped && rollouts->opts.dns)
+        rollout__meter_installed(rollouts);
     if (!gtm_rollouts_answers(rollouts))
         return;
     rollouts->own.outdated = true;

@@ -39,6 +39,7 @@ void gtm_rollouts_free(struct gtm_rollouts *rollouts); /* after it */
 void gtm_rollouts_second(struct gtm_rollouts *rollouts); /* while the node serves */
 /* The name server answers from a revision on its way: the publisher's views are not for it. */
 bool gtm_rollouts_answers(const struct gtm_rollouts *rollouts);
+int64_t gtm_rollouts_tried_rev(const struct gtm_rollouts *rollouts); /* that one; 0 = none */
 /* The publisher was told of a change: of these pools, or (NULL) of none. */
 void gtm_rollouts_flipped(struct gtm_rollouts *rollouts, const struct gtm_touched *touched);
 /* Other zones, databases or another intent are in force. */

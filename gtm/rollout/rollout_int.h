@@ -17,6 +17,9 @@ struct rollout__waiter;
 struct rollout__meter {
     struct policy_rollout_sample seconds[ROLLOUT__BEFORE_S]; /* totals, a ring */
     unsigned seconds_at;
+    int64_t loaded_ms;  /* of the intent that they are of, as in struct gtm_in_force */
+    uint64_t forgot_ms; /* monotonic: when that came, and the ring began anew */
+    bool had_users;     /* until then */
     struct policy_rollout_sample zero; /* totals at rollout__meter_begin */
     uint32_t fastest_us[ROLLOUT__BURSTS], bursts;
     struct rollout__burst *burst; /* under way */
@@ -72,8 +75,9 @@ void rollout__load_drop(struct gtm_rollouts *r); /* with its files */
 
 /* meter.c */
 void rollout__meter_second(struct gtm_rollouts *r);
-void rollout__meter_begin(struct gtm_rollouts *r); /* counts and probes from now on */
-void rollout__meter_probe(struct gtm_rollouts *r); /* a look follows the first burst */
+void rollout__meter_installed(struct gtm_rollouts *r); /* "before" is of one intent only */
+void rollout__meter_begin(struct gtm_rollouts *r);     /* counts and probes from now on */
+void rollout__meter_probe(struct gtm_rollouts *r);     /* a look follows the first burst */
 struct policy_rollout_sample rollout__meter_before(const struct gtm_rollouts *r);
 struct policy_rollout_sample rollout__meter_since(const struct gtm_rollouts *r);
 

@@ -12,7 +12,9 @@ import socket
 import threading
 
 import dns.message
+import dns.opcode
 import dns.query
+import dns.rcode
 import dns.xfr
 import pytest
 
@@ -249,6 +251,62 @@ def test_a_canary_transfers_no_zone_that_is_on_its_way(s):
     _, canary = begin(s, intent + SLOWLY)
     assert [serial(n, "example.com") for n in s.nodes] == [None if n is canary else 2026112001 for n in s.nodes]
     assert serial(canary, "example.org") == 2026112001
+
+
+def test_a_canary_heeds_notify_and_does_not_fail_for_a_copy_that_is_to_come(s):
+    def rcode(node, query):
+        return dns.query.udp(query, node.address, port=DNS_PORT, source=address(19), timeout=5).rcode()
+
+    def copied(zone):
+        return f"  - name: {zone}\n    primaries: [{{address: {address(19)}, port: {DNS_PORT}}}]\n"
+
+    steered = copied("example.net") + "    names: [{name: www, types: [A], policy: near}]\n"
+    s.apply(text(s, steered + "  - {name: example.org, file: other.zone}\n"), zones={"example.com.zone": ZONE, "other.zone": ZONE})
+    _, canary = begin(s, text(s, steered + copied("example.org") + copied("example.edu") + SLOWLY))
+    notify = dns.message.make_query("example.net", "SOA")
+    notify.set_opcode(dns.opcode.NOTIFY)
+    found = [rcode(canary, q) for q in (notify, *(dns.message.make_query(f"plain.example.{tld}", "A") for tld in ("org", "edu")))]
+    assert s.nodes[0].ctl("rollout", "abort").code == 0
+    s.apply(text(s), args=["--allow-mass-delete"])
+    assert found == [dns.rcode.NOERROR, dns.rcode.NOERROR, dns.rcode.REFUSED]
+
+
+def test_a_shift_holds_on_a_canary_for_pools_that_are_unchecked_or_new(s):
+    def with_pools(*pools, extra=""):
+        intent = text(s, extra)
+        for name, monitors in pools:
+            endpoints = ", ".join(f'{{name: {r}, region: {r}, addresses: ["{s.place.web(r)}"]}}' for r in REGIONS)
+            intent = intent.replace("policies:\n", f"  - {{name: {name}, {monitors}endpoints: [{endpoints}]}}\npolicies:\n"
+                                    f"  - {{name: {name}, pool: {name}, steer: weighted}}\n")
+            intent = intent.replace("    names:\n", f"    names:\n      - {{name: {name}, types: [A], policy: {name}}}\n")
+        return intent
+
+    def given(name):
+        return {a for _ in range(40) for a in canary.answers(f"{name}.example.com")}
+
+    s.apply(with_pools(("bare", "")))
+    _, canary = begin(s, with_pools(("bare", ""), ("fresh", ""), ("twin", "monitors: [web], "), extra=SLOWLY))
+    told = canary.ctl("explain", "fresh.example.com", "--client", "192.0.2.0/24").out
+    ran = s.nodes[0].ctl("traffic", "shift", "--from", "us-east", "--steps", "100", "--yes")
+    assert ran.code == 0, ran.err
+    wait_for(lambda: given("first") == {s.place.web("eu-west")}, "the canary has the order")
+    found = {name: given(name) for name in ("bare", "fresh", "twin")}
+    assert s.nodes[0].ctl("traffic", "undo", "us-east").code == 0
+    assert s.nodes[0].ctl("rollout", "abort").code == 0
+    s.apply(text(s), args=["--allow-mass-delete"])
+    assert found == {name: {s.place.web("eu-west")} for name in found}
+    assert "is a canary" in told, "it explains by the revision in force, and says so"
+
+
+@long
+def test_what_the_revision_before_did_on_purpose_is_not_blamed_on_the_next(s):
+    less = ZONE.replace("plain IN A 192.0.2.99\n", "")
+    with users(s.region("eu-west")[:1]):
+        wait_for(lambda: s.region("eu-west")[0].metrics()['gtm_dns_responses_total{rcode="noerror"}'] > 1500, "a long calm", PATIENCE_S)
+        first = apply(s, text(s, "rollout: {wait: 1s}\n"), zone=less)
+        second = apply(s, text(s), zone=less + "other IN A 192.0.2.7\n")
+    assert second.code == 0, second.err
+    assert first.code == 0 and "not judged by NXDOMAIN" in first.err, first.err
 
 
 def test_a_revision_that_kills_its_canary_reaches_nobody_else(c):
