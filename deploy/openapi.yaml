@@ -20,7 +20,7 @@ info:
     same while one is being made gets the next one together: many readers delay neither checks nor DNS, but wait for each other.
     Mutations take ?dryRun=true (all checks, no effect) and the header If-Match: "REVISION" (412 when it is not the present one).
     Empty never means all: a mutation with an empty text, list or object as a member or parameter is 400, but for words for
-    people (reason, text, owner, due, repeat), override_rules, with and link. Null is the same as left out.
+    people (reason, text, owner, due, repeat), override_rules, with, link and the path of adopt. Null is the same as left out.
     Browsers: what Origin or Sec-Fetch-Site shows to come from another site is 403 "denied", and so is what has one of them but
     not the header X-Gtm-Page (but for a GET of an address that was typed). With that header everything but GET and /session is 403
     "readonly" unless the node file has ui.actions. Without a certificate and a session everything but POST /session is 401 "session".

@@ -8,7 +8,7 @@
 #include "gtm/base/mem.h"
 #include "gtm/base/rand.h"
 #include "gtm/base/solver.h"
-#include "gtm/config/next.h"
+#include "gtm/config/config.h"
 #include "gtm/costs/costs_int.h"
 #include "gtm/model/intent_later.h"
 

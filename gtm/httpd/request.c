@@ -13,9 +13,9 @@
 #include <strings.h>
 
 /* Members and parameters that select nothing, so that they may be empty: words for people, and
- * lists that say "none", and a secret that is only wrong then. Any other would pass for left out,
- * which often means all. */
-#define MAY_BE_EMPTY "reason text owner due repeat override_rules with link"
+ * lists that say "none", a secret that is only wrong then, and a path, which adopt does not read.
+ * Any other would pass for left out, which often means all. */
+#define MAY_BE_EMPTY "reason text owner due repeat override_rules with link path"
 
 static void refuse_empty(struct gtm_api_req *req, const char *name)
 {

@@ -5,7 +5,7 @@
  */
 #include "gtm/base/map.h"
 #include "gtm/base/mem.h"
-#include "gtm/config/next.h"
+#include "gtm/config/config.h"
 #include "gtm/model/intent_later.h"
 #include "gtm/model/schema/schema_forms.h"
 #include "gtm/plans/plans_int.h"

@@ -110,6 +110,12 @@ def test_no_route_takes_an_empty_selection(node):
     assert count > 300
 
 
+def test_what_selects_nothing_may_be_empty(node):
+    """A client that sends one body to save, restore and adopt; one that always names the rules to override."""
+    assert node.post("/snapshots/adopt?dryRun=true", {"path": "", "reason": ""}).status == 200
+    assert node.put("/pools/www/admin?dryRun=true", {"state": "up", "reason": "", "override_rules": []}).status == 200
+
+
 def empty_lines(node, words):
     """Command lines of which one argument, one part of it, or the value of one option is empty."""
     text = node.ctl("help", *words).out
