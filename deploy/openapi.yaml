@@ -184,7 +184,7 @@ paths:
       summary: "Endpoints with the vote of each vantage region, and their last day. Any node answers; a standalone one is its own only vantage"
       parameters:
         - {name: pool, in: query, schema: {type: string}}
-        - {name: only, in: query, description: "unwell: those that are checked and not up, fail in a panic, do not serve, or are under an order", schema: {enum: [unwell]}}
+        - {name: only, in: query, description: "unwell: those that are checked and not up, fail in a panic, do not serve, are under an order, or out of reach from a region", schema: {enum: [unwell]}}
         - {name: limit, in: query, description: "with hundreds of vantages or monitors a page ends earlier", schema: {type: integer, minimum: 1, maximum: 1000, default: 200}}
         - {$ref: "#/components/parameters/after"}
       responses: {"200": {$ref: "#/components/responses/VoteList"}, "400": {$ref: "#/components/responses/Problem"}, "404": {$ref: "#/components/responses/Problem"}}
@@ -2121,6 +2121,8 @@ components:
           properties: {operation: {type: string}, group: {type: string}, ended: {$ref: "#/components/schemas/Time"}, outage_seconds: {type: [number, "null"]}, rto_seconds: {type: [number, "null"], description: "the group's target"}, lossless: {type: boolean, description: "false: acknowledged writes were, or may have been, lost"}}
         automation: {$ref: "#/components/schemas/Automation"}
         etcd: {type: [object, "null"], required: [members, up], description: "of etcd.endpoints; a member counts as up until it has missed two questions, ten seconds apart", properties: {members: {type: integer}, up: {type: integer}}}
+        rollout: {$ref: "#/components/schemas/Rollout", description: only while a revision is on its way}
+        emergency: {type: array, items: {$ref: "#/components/schemas/Emergency"}, description: "emergency drains that have not ended; only when there are any"}
         elsewhere: {type: array, maxItems: 10, description: "other nodes with api.listen, one of each region first", items: {type: object, required: [name, region, api], properties: {name: {type: string}, region: {type: string}, api: {type: string, description: "HOST:PORT"}}}}
         versions:
           type: object
@@ -3033,7 +3035,7 @@ components:
           properties:
             counted: {enum: [local, global], description: "global, though some are out of reach: nothing else would be left"}
             home: {type: [string, "null"], description: the region whose user the client is}
-            out_of_reach: {type: array, description: "from there, of what the policy leads to; at most 100", items: {type: object, required: [pool, endpoint, family, since, evidence], properties: {pool: {type: string}, endpoint: {type: string}, family: {$ref: "#/components/schemas/Family"}, since: {$ref: "#/components/schemas/Time"}, evidence: {type: string}}}}
+            out_of_reach: {type: array, description: "from there, of what the policy leads to; at most 100", items: {type: object, required: [pool, endpoint, region, family, since, evidence], properties: {pool: {type: string}, endpoint: {type: string}, region: {type: string, description: of the endpoint}, family: {$ref: "#/components/schemas/Family"}, since: {$ref: "#/components/schemas/Time"}, evidence: {type: string}}}}
         options:
           type: array
           items:

@@ -9,6 +9,7 @@
 #include "gtm/api/objects.h"
 #include "gtm/api/pace.h"
 #include "gtm/api/problem_words.h"
+#include "gtm/config/next.h"
 #include "gtm/emergency/emergency.h"
 
 #include <string.h>
@@ -170,6 +171,13 @@ static void add_cluster(struct gtm_json *item, const struct gtm_api_parts *d)
     gtm_json_add_i64(etcd, "up", (int64_t)(members - away));
 }
 
+static void add_rollout(struct gtm_json *item, const struct gtm_api_parts *d)
+{
+    struct policy_rollout rollout;
+    if (d->cluster && gtm_intent_next_read(d->store, &rollout) && policy_rollout_runs(&rollout))
+        gtm_json_add(item, "rollout", policy_rollout_json(&rollout));
+}
+
 /* --- versions --- */
 
 struct versions {
@@ -193,6 +201,7 @@ static struct versions versions_of(const struct gtm_api_parts *d)
     uint64_t loaded = gtm_api_digest(start, (uint64_t)d->now->intent_loaded_ms);
     loaded = gtm_api_digest(loaded, gtm_events_count(d->events, GTM_EVENT_CONFIG_RELOADED));
     v.intent = with_key(loaded, d, GTM_INTENT_CUR_KEY);
+    v.intent = with_key(v.intent, d, GTM_INTENT_NEXT_KEY);
     v.intent =
         gtm_api_digest(v.intent, gtm_events_count(d->events, GTM_EVENT_CONFIG_RELOAD_FAILED));
     v.groups = gtm_api_digest(loaded, said->groups);
@@ -200,6 +209,7 @@ static struct versions versions_of(const struct gtm_api_parts *d)
     states = gtm_api_digest(states, said->orders);
     states = gtm_api_digest(states, gtm_emergency_changes(d->emergency));
     states = gtm_api_digest(states, gtm_events_count(d->events, GTM_EVENT_PANIC));
+    states = gtm_api_digest(states, gtm_events_count(d->events, GTM_EVENT_REACH_CHANGED));
     v.health = gtm_api_digest(states, d->cluster ? gtm_cluster_votes_changed(d->cluster) : 0);
     v.names = gtm_api_digest(states, v.groups);
     v.names = gtm_api_digest(v.names, gtm_events_count(d->events, GTM_EVENT_GEO_LOADED));
@@ -264,6 +274,8 @@ struct gtm_json *gtm_api_overview(const struct gtm_api_parts *d)
     add_last_failover(item, d);
     gtm_json_add(item, "automation", gtm_api_automation_json(d));
     add_cluster(item, d);
+    add_rollout(item, d);
+    gtm_api_add_emergency(d, item);
     add_versions(item, d);
     return item;
 }

@@ -119,6 +119,33 @@ static const struct gtm_json *cause_by_name(const struct causes *c, const struct
     return NULL;
 }
 
+/* Has each of its nodes the other problem too? */
+static bool is_on_nodes_of(const struct gtm_json *problem, const struct gtm_json *other)
+{
+    for (const struct gtm_json *node = gtm_json_first(gtm_json_get(problem, "nodes")); node;
+         node = gtm_json_next(node)) {
+        const struct gtm_json *same = gtm_json_first(gtm_json_get(other, "nodes"));
+        while (same && strcmp(gtm_json_as_str(same), gtm_json_as_str(node)) != 0)
+            same = gtm_json_next(same);
+        if (!same)
+            return false;
+    }
+    return true;
+}
+
+/* Nodes that have stepped back refuse the suspect, and so do not serve what is wanted. */
+static const struct gtm_json *cause_by_crash(const struct causes *c, const struct gtm_json *problem)
+{
+    if (!is(problem, "name", "ConfigReloadFailed") && !is(problem, "name", "IntentNotServed"))
+        return NULL;
+    for (const struct gtm_json *one = gtm_json_first(c->problems);
+         one && is(one, "severity", "critical"); one = gtm_json_next(one))
+        if (is(one, "name", "SteppedBack") && is(one, "subject", "intent") &&
+            is_on_nodes_of(problem, one))
+            return one;
+    return NULL;
+}
+
 void gtm_api_problems_explain(struct gtm_json *problems, const struct gtm_api_whereabouts *where)
 {
     struct causes c = {.problems = problems, .where = where};
@@ -134,6 +161,7 @@ void gtm_api_problems_explain(struct gtm_json *problems, const struct gtm_api_wh
         const struct gtm_json *cause = cause_by_place(&c, one);
         cause = cause ? cause : cause_by_time(&c, one);
         cause = cause ? cause : cause_by_name(&c, one);
+        cause = cause ? cause : cause_by_crash(&c, one);
         gtm_json_add_str(one, "title",
                          gtm_api_problem_title(gtm_json_str(one, "name", ""),
                                                gtm_json_str(one, "subject", ""), title));

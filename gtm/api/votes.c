@@ -8,6 +8,7 @@
 #include "gtm/api/objects.h"
 #include "gtm/base/mem.h"
 #include "gtm/coord/store_etcd.h"
+#include "gtm/model/unreached.h"
 #include "gtm/verdicts/verdicts.h"
 
 #include <arpa/inet.h>
@@ -126,6 +127,25 @@ static void add_ballot(struct gtm_json *one, const struct gtm_ballots *ballots,
     }
 }
 
+/* NULL: no local verdict keeps users from it. */
+static const char *unreached_of(const struct gtm_facts *facts, size_t p, size_t e,
+                                char out[GTM_SHARE_TEXT_BYTES])
+{
+    const char *first = NULL;
+    size_t count = 0, regions = 0;
+    gtm_states_unreached(facts->states, p, &count);
+    for (unsigned r = 0; count > 0 && r < facts->intent->regions_count; r++)
+        if ((gtm_states_keeps_from(facts->states, p, e, GTM_FAMILY_V4, r) ||
+             gtm_states_keeps_from(facts->states, p, e, GTM_FAMILY_V6, r)) &&
+            regions++ == 0)
+            first = facts->intent->regions[r].name;
+    if (!first)
+        return NULL;
+    snprintf(out, GTM_SHARE_TEXT_BYTES, "out of reach from %.63s%s: a local verdict", first,
+             regions > 1 ? " and others" : "");
+    return out;
+}
+
 /* What votes and orders do not tell: why it gets users all the same, or fewer. NULL: nothing. */
 static const char *why_of(const struct gtm_api_parts *d, const struct gtm_facts *facts, size_t p,
                           size_t e, char out[GTM_SHARE_TEXT_BYTES])
@@ -141,7 +161,7 @@ static const char *why_of(const struct gtm_api_parts *d, const struct gtm_facts 
             gtm_facts_share_text(facts, p, e, f, d->clock, out)[0])
             return out;
     }
-    return NULL;
+    return unreached_of(facts, p, e, out);
 }
 
 static struct gtm_json *endpoint_json(const struct gtm_api_parts *d, size_t p, size_t e)

@@ -38,6 +38,8 @@ static void list_one(struct listing *l, const struct gtm_pool *pool,
     struct gtm_json *to = gtm_json_append_object(l->list);
     gtm_json_add_str(to, "pool", pool->name);
     gtm_json_add_str(to, "endpoint", name);
+    gtm_json_add_str(to, "region",
+                     l->env->intent->regions[pool->endpoints[one->endpoint].region].name);
     gtm_json_add_str(to, "family", one->family == GTM_FAMILY_V4 ? "ipv4" : "ipv6");
     gtm_json_add_time(to, "since", one->since_ms);
     gtm_json_add_str(to, "evidence", one->cause);

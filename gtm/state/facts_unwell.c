@@ -4,6 +4,8 @@
  */
 #include "gtm/state/facts.h"
 
+#include "gtm/model/unreached.h"
+
 const struct gtm_order *gtm_facts_order_over(const struct gtm_facts *facts, size_t pool,
                                              size_t endpoint)
 {
@@ -40,6 +42,17 @@ static bool checked(const struct gtm_intent *intent, const struct gtm_pool *pool
     return false;
 }
 
+static bool out_of_reach(const struct gtm_facts *facts, size_t pool, size_t endpoint)
+{
+    size_t count = 0;
+    gtm_states_unreached(facts->states, pool, &count);
+    for (unsigned r = 0; count > 0 && r < facts->intent->regions_count; r++)
+        for (unsigned f = 0; f < GTM_FAMILY_COUNT; f++)
+            if (gtm_states_keeps_from(facts->states, pool, endpoint, f, r))
+                return true;
+    return false;
+}
+
 bool gtm_facts_unwell(const struct gtm_facts *facts, size_t pool, size_t endpoint)
 {
     enum gtm_health health = gtm_facts_endpoint_health(facts, pool, endpoint);
@@ -52,5 +65,6 @@ bool gtm_facts_unwell(const struct gtm_facts *facts, size_t pool, size_t endpoin
         gtm_facts_order_over(facts, pool, endpoint))
         return true;
     const bool *held = &facts->panic_held[(facts->base[pool] + endpoint) * 2];
-    return held[0] || held[1] || !gtm_facts_gets_users(facts, pool, endpoint);
+    return held[0] || held[1] || !gtm_facts_gets_users(facts, pool, endpoint) ||
+           out_of_reach(facts, pool, endpoint);
 }

@@ -9,6 +9,7 @@ import {Loading} from './parts/states';
 import {Sym} from './parts/sym';
 import {Age, Cli, Prose, When} from './parts/text';
 import {markOfDrills} from './say/drills';
+import {markOfRevisions} from './say/revisions';
 import {markOfRoom} from './say/room';
 import type {Said} from './say/states';
 import {verdictOf} from './say/verdict';
@@ -53,7 +54,11 @@ const VIEWS: Record<View, {title: string; draw: (props: {now: Overview}) => JSX.
     },
     drills: {title: 'Drills', draw: DrillsView, mark: markOfDrills},
     capacity: {title: 'Capacity', draw: CapacityView, mark: markOfRoom},
-    audit: {title: 'Audit', draw: AuditView, mark: (now) => (brokenOf(now) ? {state: 'down', text: 'broken'} : null)},
+    audit: {
+      title: 'Audit',
+      draw: AuditView,
+      mark: (now) => (brokenOf(now) ? {state: 'down', text: 'broken'} : markOfRevisions(now)),
+    },
   };
 
 function Facts({now, session}: {now: Overview; session: Session | null}): JSX.Element {

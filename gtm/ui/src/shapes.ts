@@ -2,6 +2,7 @@
 //
 // What the page reads of the API's answers; deploy/openapi.yaml has them in full. null is unknown, never zero.
 
+import type {Emergency, Kept, KeptWord, Reach, Rollout} from './shapes_small';
 import type {Kv} from './shapes_kv';
 
 export type Time = string | null;
@@ -36,6 +37,7 @@ export interface Admin {
   reason: string | null;
   since: Time;
   until: Time;
+  emergency?: true;
 }
 export interface Counts {
   total: number;
@@ -52,6 +54,7 @@ export interface Status {
   started_at: Time;
   revision: number;
   intent: {path: string; loaded_at: Time};
+  kept?: Kept;
   endpoints: Counts & {serving: number; overridden: number};
   pools: Counts;
   groups?: Counts & {operations: number; approvals: number};
@@ -220,6 +223,8 @@ export interface Overview {
   automation: Admin;
   etcd: {members: number; up: number} | null;
   elsewhere: {name: string; region: string; api: string}[];
+  rollout?: Rollout; // while one is on its way
+  emergency?: Emergency[];
   versions: Record<Subject, number>;
 }
 
@@ -259,6 +264,8 @@ export interface Explanation {
   };
   stages: {text: string; kind: 'info' | 'passed' | 'reached'}[];
   route: Stop[];
+  verdict?: Reach;
+  emergency?: Emergency[];
   steer?: string;
   mode?: string;
 }
@@ -351,6 +358,8 @@ export interface Revision {
   who: string | null;
   reason: string | null;
   current?: boolean;
+  taken_back?: string | null;
+  here?: KeptWord | null;
 }
 export interface Node {
   name: string;

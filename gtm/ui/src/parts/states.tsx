@@ -3,6 +3,7 @@
 // The states that every view has beside its content: loading, empty, error. Stale is the frame's.
 import type {ComponentChildren, JSX} from 'preact';
 import {type Read, useLive, useNowMs} from '../live/live';
+import type {Said} from '../say/states';
 import {count, span} from '../say/words';
 import {Sym} from './sym';
 import {Cli, Prose} from './text';
@@ -35,6 +36,17 @@ export function Refused({text}: {text: string}): JSX.Element {
   return (
     <p class="refused">
       <Sym state="blocked" />
+      <span>
+        <Prose text={text} />
+      </span>
+    </p>
+  );
+}
+
+export function Remark({state, text}: Said): JSX.Element {
+  return (
+    <p class="chain">
+      <Sym state={state} />
       <span>
         <Prose text={text} />
       </span>

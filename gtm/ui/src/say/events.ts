@@ -22,9 +22,19 @@ const OPERATION: Record<string, [State, string]> = {
   ABORTED: ['aborted', 'was aborted'],
 };
 
-function order({subject, to}: Happening, ended: boolean): Said {
+const ROLLOUT: Record<string, [State, string]> = {
+  node: ['moved', 'is tried on a node'],
+  region: ['moved', 'is tried in a region'],
+  passed: ['config', 'has passed its steps'], // not green: it may have proved nothing
+  taken_back: ['degraded', 'was taken back'],
+};
+
+function order({subject, from, to}: Happening, ended: boolean): Said {
   const name = nameOf(subject);
   if (ended) return {state: 'config', text: `the order on ${name} has ended`};
+  if (subject === 'store' && to === 'recovered') return {state: 'ok', text: 'the store is recovered'};
+  if (subject.startsWith('region/') && to === 'held') return {state: 'held', text: `the emergency drain of ${name} is held`};
+  if (from === 'held' && to === 'drain') return {state: 'drain', text: `the emergency drain of ${name} is in force`};
   const drill = drillOf(to ?? '');
   if (drill) return {state: 'drain', text: `${name} is ${drill} in a drill`};
   if (to === 'drain') return {state: 'drain', text: `${name} is drained`};
@@ -60,6 +70,12 @@ function said(event: Happening): Said | null {
       };
     case 'RevisionServed':
       return {state: 'config', text: `revision ${name} is in force`};
+    case 'RolloutChanged':
+      return {state: ROLLOUT[to ?? '']?.[0] ?? 'config', text: `revision ${name} ${ROLLOUT[to ?? '']?.[1] ?? 'is on its way'}`};
+    case 'ReachChanged':
+      return to === 'local'
+        ? {state: 'degraded', text: `${name} is out of reach from a region`}
+        : {state: 'config', text: `the local verdict on ${name} has ended`};
     case 'ConfigReloaded':
       return {state: 'config', text: subject === 'config' ? 'the intent is loaded' : `${subject} is loaded`};
     case 'ConfigReloadFailed':
@@ -78,6 +94,12 @@ function said(event: Happening): Said | null {
   }
 }
 
+/** What many endpoints can be at once; null: the event stands alone. */
+function kindOf({type, to}: Happening): string | null {
+  if (type === 'ReachChanged') return to === 'local' ? 'out of reach from a region' : 'without a local verdict again';
+  return type === 'HealthChanged' ? to : null;
+}
+
 /** events: oldest first. */
 export function linesOf(events: Happening[], sinceMs: number): Line[] {
   const lines: Line[] = [];
@@ -86,8 +108,10 @@ export function linesOf(events: Happening[], sinceMs: number): Line[] {
   for (const event of events) {
     const ms = Date.parse(event.time);
     const text = said(event);
-    const kind = event.type === 'HealthChanged' ? event.to : null;
+    const kind = kindOf(event);
     if (!text || ms < sinceMs || (revisions && event.type === 'ConfigReloaded' && event.subject === 'config')) continue;
+    const last = lines.at(-1);
+    if (event.type === 'ConfigReloadFailed' && last?.text === text.text && last.why === event.cause) continue; // it is tried again and again
     const alike = kind === null ? undefined : open.get(kind);
     if (alike && ms - alike.line.ms < TOGETHER_MS && !alike.subjects.has(event.subject)) {
       alike.subjects.add(event.subject);

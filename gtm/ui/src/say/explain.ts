@@ -3,7 +3,7 @@
 // The answer of explain in one sentence, made of its route and never of its steps' words. Pure.
 import type {Explanation, Region} from '../shapes';
 import {drillOf, type Said} from './states';
-import {listed, percent} from './words';
+import {listed, percent, when} from './words';
 
 export const placeOf = ({client}: Explanation): string => client.country_name ?? client.country ?? 'an unknown place';
 
@@ -14,6 +14,40 @@ export function withDrills(x: Explanation, regions: Region[]): Explanation {
     ...x,
     route: x.route.map((stop) => (stop.why === 'shifted' && drilled.includes(stop.region) ? {...stop, why: 'in a drill'} : stop)),
   };
+}
+
+/** To the name server, what a local verdict takes out is down. */
+export function withReach(x: Explanation): Explanation {
+  const cut = x.verdict?.counted === 'local' ? x.verdict.out_of_reach.map(({region}) => region) : [];
+  return {
+    ...x,
+    route: x.route.map((stop) => (stop.why === 'down' && cut.includes(stop.region) ? {...stop, why: 'out of reach'} : stop)),
+  };
+}
+
+/** Whose verdict counted, and the emergency drains on the client's way. */
+export function remarksOf({verdict, emergency = [], route}: Explanation, nowMs: number): Said[] {
+  const cut = listed([...new Set(verdict?.out_of_reach.map(({pool, endpoint}) => `${pool}/${endpoint}`))]);
+  const home = verdict?.home ?? 'its region';
+  const whose: Said = !cut
+    ? {state: 'config', text: 'The global verdict counted.'}
+    : verdict?.counted === 'local'
+      ? {state: 'moved', text: `The local verdict of ${home} counted: it does not reach ${cut}.`}
+      : {
+          state: 'degraded',
+          text: `The global verdict counted, although ${home} does not reach ${cut}: nothing else would be left.`,
+        };
+  const drains = emergency
+    .filter(({region}) => route.some((stop) => stop.region === region))
+    .map(({region, owner, until, state, why}): Said =>
+      state === 'held'
+        ? {state: 'held', text: `The emergency drain of ${region} is held: ${why ?? 'nothing else would be left'}.`}
+        : {
+            state: 'drain',
+            text: `${region} is drained by an emergency order of ${owner}, until ${when(Date.parse(until), nowMs)}.`,
+          },
+    );
+  return [...(verdict ? [whose] : []), ...drains];
 }
 
 const LAST_RESORTS: Record<string, string> = {
@@ -46,6 +80,8 @@ export function headOf(x: Explanation, lost: boolean): Said {
     chosen.map(({region, share}) => (chosen.length > 1 && share !== null ? `${region} (${percent(share)})` : region)),
     4,
   );
+  if (x.verdict?.counted === 'global' && x.verdict.out_of_reach.some((cut) => chosen.some(({region}) => region === cut.region)))
+    return {state: 'degraded', text: `${who} goes to ${to}, and may not get through.`};
   const because = listed(skipped.map(({region, why}) => `${region} ${SKIPPED[why ?? ''] ?? `is ${why ?? 'left out'}`}`));
   const nearest = chosen.length === 1 && x.route.length > 1 && x.route[0] === chosen[0] && chosen[0]?.km != null;
   return {state: 'ok', text: `${who} goes to ${to}${because ? `, because ${because}` : nearest ? ', the nearest' : ''}.`};

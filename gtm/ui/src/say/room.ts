@@ -14,7 +14,8 @@ export const TIERS: Tier[] = ['hot', 'warm', 'burst'];
 const ON_TIME_S = 120; // stages come by the minute, so a tier's figures may be so much younger than the tier
 const ROUNDING = 0.001; // of the demand: gtmd's shares are whole thousandths
 const ROOM_DRAWN = 1.5; // times the greatest load
-const ROOM_PROBLEM = /^(UsersHaveNoRoom|RegionLossNotCovered|LoadUnknown|Capacity|Fleet|Forecast|Budget|Cost|Mix|Prices)/;
+const ROOM_PROBLEM =
+  /^(UsersHaveNoRoom|RegionLossNotCovered|LoadUnknown|Capacity|Fleet|Forecast|Budget|Cost|Mix|Prices|SharedFate|FateUnknown)/;
 
 export const isAboutRoom = (problem: string): boolean => ROOM_PROBLEM.test(problem);
 

@@ -2,6 +2,7 @@
 //
 // The states that have a shape (parts/sym.tsx), and those that regions and endpoints share. Pure.
 import type {Admin, Health} from '../shapes';
+import {when} from './words';
 
 export type State =
   | 'up'
@@ -28,7 +29,6 @@ export interface Said {
   text: string;
 }
 
-/** Down says more than drained. */
 /** What a drill does to a region whose order this is; null: it is no drill's. */
 export function drillOf(order: string): string | null {
   if (order === 'pretended loss') return 'taken for lost';
@@ -36,12 +36,17 @@ export function drillOf(order: string): string | null {
   return percent ? ((percent[1] ?? '100') === '100' ? 'emptied' : 'partly emptied') : null;
 }
 
+/** Down says more than drained. */
 export function standing(health: Health, order: string): {state: State; label: string} {
   if (health === 'down' || (order !== 'drain' && !drillOf(order))) return {state: health, label: health};
   return {state: 'drain', label: order === 'drain' ? 'drained' : 'in a drill'};
 }
 
-export function orderOf({state, owner, reason}: Admin): string {
+export function orderOf({state, owner, reason, since, until, emergency}: Admin): string {
+  if (emergency && state === 'drain') {
+    const end = until ? `, until ${when(Date.parse(until), Date.parse(since ?? until))}` : '';
+    return `emergency drain by ${owner ?? 'somebody'}${end}${reason ? `: ${reason}` : ''}`;
+  }
   const drill = drillOf(state);
   if (drill) return `${drill} by ${owner ?? 'a drill'}, for practice`;
   return `${state === 'drain' ? 'drained' : `ordered ${state}`} by ${owner ?? 'somebody'}${reason ? `: ${reason}` : ''}`;

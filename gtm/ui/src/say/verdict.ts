@@ -3,6 +3,7 @@
 // Are users served, what is out, and why: the sentence that stands on every view. It says "served" and "well" only of what is
 // known to be. Pure.
 import type {Overview, Problem, Region, Time} from '../shapes';
+import {tryOf} from './revisions';
 import {drillOf, orderOf, type Said, type State} from './states';
 import {count, is, listed, num, percent, sentence} from './words';
 
@@ -17,6 +18,19 @@ const OF_WRITES = ['AgentSilent', 'ApprovalWaits', 'GroupUnprotected', 'MemberTr
 
 const small = (title: string): string => title.replace(/^[A-Z](?=[a-z]* )/, (first) => first.toLowerCase());
 const names = (regions: Region[]): string => listed(regions.map((region) => region.name));
+
+const subjectsOf = ({problems}: Overview, name: string): string[] => [
+  ...new Set(problems.filter((problem) => problem.name === name).map((problem) => problem.subject)),
+];
+
+/** The regions whose users are sent around servers that are well for all others. */
+export const cutOf = (now: Overview): string[] => subjectsOf(now, 'OutOfReach');
+
+/** Why this node does not obey the region's emergency drain; null if there is none, or it does. */
+export function heldOf({name}: Region, {emergency = []}: Overview): string | null {
+  const held = emergency.find(({region, state}) => region === name && state === 'held');
+  return held ? (held.why ?? 'nothing else would be left') : null;
+}
 
 /** What users feel. */
 function harm(now: Overview): string[] {
@@ -35,7 +49,12 @@ function harm(now: Overview): string[] {
 /** What is out, by itself or by an order, and who has moved for it. */
 function outages(now: Overview): string[] {
   const out = now.regions.filter((region) => region.health === 'down');
-  const drained = now.regions.filter((region) => region.health !== 'down' && ['drain', 'down'].includes(region.admin.state));
+  const ordered = now.regions.filter(
+    (region) => region.health !== 'down' && ['drain', 'down'].includes(region.admin.state) && !heldOf(region, now),
+  );
+  const drained = ordered.filter(({admin}) => !admin.emergency);
+  const urgent = ordered.filter(({admin}) => admin.emergency);
+  const cut = cutOf(now);
   const {down, total} = now.status.endpoints;
   const moved = now.flows.reduce((sum, flow) => sum + flow.share, 0);
   return [
@@ -45,6 +64,8 @@ function outages(now: Overview): string[] {
         ? `${num(down)} of ${count(total, 'endpoint')} ${is(down)} down`
         : '',
     drained.length ? `${names(drained)} ${is(drained.length)} drained` : '',
+    urgent.length ? `${names(urgent)} ${is(urgent.length)} drained by an emergency order` : '',
+    cut.length ? `${listed(cut)} ${cut.length === 1 ? 'does' : 'do'} not reach some servers` : '',
     ...now.regions.flatMap(({name, admin}) =>
       drillOf(admin.state) ? [`${name} is ${drillOf(admin.state) ?? ''} in a drill`] : [],
     ),
@@ -78,7 +99,7 @@ function alarm(now: Overview, hurt: boolean, alone: boolean): string[] {
   const down = now.groups.filter((group) => group.health === 'down').map((group) => `group/${group.name}`);
   const isSaid = ({name, subject}: Problem): boolean =>
     name === 'RegionDown' ||
-    (name === 'StoreAway' && alone) ||
+    (['StoreAway', 'StoreRefused'].includes(name) && alone) ||
     (hurt && OF_NAMES.includes(name)) ||
     (OF_WRITES.includes(name) && down.some((group) => `${subject}/`.startsWith(`${group}/`)));
   const worst = now.problems.find((problem) => problem.severity === 'critical' && !problem.because_of && !isSaid(problem));
@@ -86,16 +107,18 @@ function alarm(now: Overview, hurt: boolean, alone: boolean): string[] {
 }
 
 /** What is said only when there is nothing worse, the worst first. */
-function doubts({status: {problems, endpoints, groups}}: Overview): Said[] {
+function doubts({status: {problems, endpoints, groups}, problems: listedOnes}: Overview): Said[] {
+  const back = listedOnes.find(({name}) => name === 'RevisionTakenBack');
   const all: [number | undefined, State, string, string][] = [
     [groups?.degraded, 'degraded', 'group', 'degraded'],
     [endpoints.degraded, 'degraded', 'endpoint', 'degraded'],
     [problems.warning, 'degraded', 'warning', ''],
     [endpoints.unknown, 'unknown', 'endpoint', 'not checked'],
   ];
-  return all.flatMap(([n, state, noun, how]) =>
+  const counted = all.flatMap(([n, state, noun, how]) =>
     n ? [{state, text: how ? `${count(n, noun)} ${is(n)} ${how}` : count(n, noun)}] : [],
   );
+  return back && counted[0]?.text === '1 warning' ? [{state: 'degraded', text: small(back.title)}] : counted;
 }
 
 export function verdictOf(now: Overview): Verdict {
@@ -104,13 +127,14 @@ export function verdictOf(now: Overview): Verdict {
   const out = outages(now);
   const lost = now.regions.find((region) => region.health === 'down');
   const alone = cluster?.mode === 'isolated';
+  const refuses = now.problems.some(({name, nodes}) => name === 'StoreRefused' && (!nodes.length || nodes.includes(node)));
   const alarms = alarm(now, hurt.length > 0, alone);
   const unsure = now.groups.filter((group) => group.health === 'unknown').map((group) => group.name);
   const parts = [
     ...hurt,
     ...(lost ? [...out, ...alarms] : [...alarms, ...out]),
     ...(alone
-      ? [`${node} is cut off from etcd`]
+      ? [refuses ? `${node} refuses what etcd holds` : `${node} is cut off from etcd`]
       : unsure.length
         ? [`whether ${listed(unsure, 3, groups?.unknown)} can be written is unknown`]
         : []),
@@ -122,9 +146,11 @@ export function verdictOf(now: Overview): Verdict {
     doubt?.state,
     unsure.length > 0 && 'unknown',
     out.length > 0 && 'moved',
+    now.rollout && 'run',
   ];
   const state = states.find(Boolean) || 'ok';
-  if (!parts.length && state !== 'ok') parts.push(doubt?.text ?? count(problems.critical, 'critical problem'));
+  if (!parts.length && (doubt ?? problems.critical)) parts.push(doubt?.text ?? count(problems.critical, 'critical problem'));
+  if (now.rollout && !alone) parts.push(tryOf(now.rollout)); // without etcd it is old news
   const head = hurt.length ? [] : [alone ? 'Users are served, as far as one node sees' : 'Users are served'];
   const counted = now.regions.length > 1 && now.regions.some((region) => region.users !== null);
   return (
@@ -161,9 +187,13 @@ const WHY_MOVED: Record<string, string> = {full: 'full: sends some on', recoveri
 export function whyOf(region: Region, now: Overview): string {
   const away = now.flows.find((flow) => flow.from === region.name);
   const helps = now.flows.filter((flow) => flow.to === region.name).map((flow) => flow.from);
+  const held = heldOf(region, now);
+  const cut = cutOf(now).filter((name) => name !== region.name);
+  if (held) return `its emergency drain is held: ${held}`;
   if (region.admin.state !== 'auto') return orderOf(region.admin);
   if (region.health !== 'up' && region.why) return region.why.replace(/ \(needs \d+\).*/s, ''); // the heading has it in full
   if (region.moved > 0) return `${percent(region.moved)} of its users are shifted away`;
+  if (away?.why === 'down' && cut.length && !now.status.endpoints.down) return `sends some on: out of reach from ${listed(cut)}`;
   if (away) return WHY_MOVED[away.why] ?? `sends some on: ${away.why}`;
   return helps.length ? `helps ${listed([...new Set(helps)])}` : '';
 }

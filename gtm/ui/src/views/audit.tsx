@@ -3,29 +3,23 @@
 // What is in force, everywhere? Who changed what, and why? Is the record whole?
 import type {JSX} from 'preact';
 import {useEffect} from 'preact/hooks';
-import {useRead, useVersion} from '../live/live';
+import {useLive, useRead, useVersion} from '../live/live';
 import {Act, type Deed} from '../parts/act';
 import {go, useAddress, useSteady} from '../parts/hooks';
-import {Empty, Loaded} from '../parts/states';
+import {Empty, Loaded, Remark} from '../parts/states';
 import {Sym} from '../parts/sym';
 import {Pager, Table} from '../parts/table';
 import {Cli, Linked, Prose, Section, When} from '../parts/text';
+import {KEPT, onOf} from '../say/revisions';
 import {address, addressOf, command, listed, num, query} from '../say/words';
 import type {Chain, Diff, Entry, Intent, IntentChange, Many, Node, One, Overview, Revision} from '../shapes';
+import {Keeps, RollOut} from './audit_rollout';
 
 const REVISIONS = 12;
 const ENTRIES = 30;
 const OBJECTS_SHOWN = 50;
 const SPREADS_MS = 2000;
 const NODES_MS = 60_000;
-
-function headingOf({current_rev: rev}: Intent, serving: Node[]): string {
-  const behind = serving.filter((node) => node.intent !== rev);
-  if (!serving.length) return `Revision ${rev} is wanted`;
-  if (!behind.length)
-    return `Revision ${rev} is in force on ${serving.length === 1 ? 'the one node' : `all ${serving.length} nodes`} that etcd hears`;
-  return `Revision ${rev} is in force on ${serving.length - behind.length} of ${serving.length} nodes, not on ${listed(behind.map((node) => node.name))}`;
-}
 
 function ChainLine({chain: {sound, first, last, hash, error, checked}}: {chain: Chain}): JSX.Element {
   if (!sound)
@@ -126,9 +120,32 @@ function rollbackDeed(to: number): Deed<IntentChange> {
   };
 }
 
-function Changed({revision}: {revision: Revision}): JSX.Element {
-  const diff = useRead<One<Diff>>(`/intent/diff?to=${revision.rev}`, useVersion());
-  const back = revision.current ? revision.parent : revision.rev;
+/** To compare a revision gtmd parses it. One that may have killed a node is not parsed because somebody opens a page. */
+function Changed({revision, tried = false}: {revision: Revision; tried?: boolean}): JSX.Element {
+  const {rev, taken_back: why} = revision;
+  const {overview: now} = useLive().feed;
+  const suspect = now?.status.kept?.intents.find((one) => one.rev === rev && one.state === 'suspect');
+  const shunned = Boolean(why ?? suspect ?? tried);
+  const follows = now?.status.kept?.intents.some((one) => one.rev === revision.parent && one.state === 'suspect');
+  const diff = useRead<One<Diff>>(shunned || follows ? null : `/intent/diff?to=${rev}`, useVersion());
+  const back = revision.current ? revision.parent : shunned ? null : rev;
+  if (shunned)
+    return (
+      <Section title={`Revision ${rev} ${why ? 'was taken back' : suspect ? 'is a suspect on this node' : 'is on its way'}`}>
+        <Remark
+          state={why ? 'aborted' : suspect ? 'down' : 'run'}
+          text={why ?? suspect?.death ?? 'What it changes is shown when it has passed.'}
+        />
+        {back ? <Act deed={rollbackDeed(back)} /> : null}
+      </Section>
+    );
+  if (follows)
+    return (
+      <Section title={`What ${rev} changed`}>
+        <p class="note more">Revision {revision.parent} is a suspect on this node, which does not compare with it.</p>
+        {revision.current ? null : <Act deed={rollbackDeed(rev)} />}
+      </Section>
+    );
   return (
     <Section title={`What ${revision.rev} changed`}>
       <Loaded read={diff}>
@@ -165,7 +182,7 @@ function Revisions({revisions}: {revisions: Revision[]}): JSX.Element {
     <div class="two revs">
       <Section title="Revisions">
         <ol class="rev-list" ref={box}>
-          {rows.map(({key, item: {rev, reason, who, time}}) => (
+          {rows.map(({key, item: {rev, reason, who, time, taken_back: back, here}}) => (
             <li key={key} class={rev === shown?.rev ? 'on' : ''}>
               <button
                 type="button"
@@ -175,7 +192,7 @@ function Revisions({revisions}: {revisions: Revision[]}): JSX.Element {
                 <b>{rev}</b>
                 <span class="rev-why">
                   {reason ?? 'no reason was given'}
-                  <span class="note">{who}</span>
+                  <span class="note">{[who, back ? 'taken back' : here && KEPT[here]?.text].filter(Boolean).join('; ')}</span>
                 </span>
                 <When time={time} />
               </button>
@@ -184,7 +201,11 @@ function Revisions({revisions}: {revisions: Revision[]}): JSX.Element {
         </ol>
         {revisions.length === REVISIONS ? <Cli text="gtmctl history" /> : null}
       </Section>
-      {shown ? <Changed revision={shown} /> : <Older rev={Number(chosen('rev'))} />}
+      {shown ? (
+        <Changed revision={shown} tried={shown.rev > (revisions.find(({current}) => current)?.rev ?? 0)} />
+      ) : (
+        <Older rev={Number(chosen('rev'))} />
+      )}
     </div>
   );
 }
@@ -194,12 +215,16 @@ function InForce({now}: {now: Overview}): JSX.Element {
   const version = useVersion('intent');
   const cluster = Boolean(now.status.cluster);
   const intent = useRead<One<Intent>>(cluster ? '/intent' : null, version);
-  const nodes = useRead<Many<Node>>(cluster ? '/nodes' : null, `${version} ${now.status.cluster?.nodes.total ?? 0}`, {
-    everyMs: NODES_MS,
-  });
+  const nodes = useRead<Many<Node>>(
+    cluster ? '/nodes' : null,
+    `${version} ${now.status.cluster?.nodes.total ?? 0} ${now.status.problems.critical}`,
+    {everyMs: NODES_MS},
+  );
   const {path, loaded_at: loaded} = now.status.intent;
   const refused = now.problems.some((problem) => problem.name === 'ConfigReloadFailed');
-  const spreads = nodes.data?.items.some((node) => node.intent !== intent.data?.item.current_rev);
+  const spreads = nodes.data?.items.some(
+    (node) => node.intent !== intent.data?.item.current_rev && node.state !== 'stepped_back',
+  );
   useEffect(() => {
     // This node has no event when another one takes a revision.
     const timer = spreads ? setTimeout(nodes.again, SPREADS_MS) : undefined;
@@ -209,9 +234,11 @@ function InForce({now}: {now: Overview}): JSX.Element {
     return (
       <>
         <h1 class="title">
-          {refused
-            ? "This node's file could not be loaded; the intent before it is in force"
-            : 'The intent that this node has loaded is in force'}
+          {now.problems.some(({name, subject}) => name === 'SteppedBack' && subject === 'intent')
+            ? 'This node crashed after it loaded its file; the intent before it is in force'
+            : refused
+              ? "This node's file could not be loaded; the intent before it is in force"
+              : 'The intent that this node has loaded is in force'}
         </h1>
         <p class="lead">
           {path}, loaded at <When time={loaded} />.
@@ -223,7 +250,7 @@ function InForce({now}: {now: Overview}): JSX.Element {
       {({item}) =>
         item.current_rev ? (
           <>
-            <h1 class="title">{headingOf(item, nodes.data?.items ?? [])}</h1>
+            <h1 class="title">{onOf(item.current_rev, nodes.data?.items ?? [], now.rollout)}</h1>
             {item.problem ? (
               <p class="chain">
                 <Sym state="degraded" />
@@ -279,6 +306,8 @@ export function AuditView({now}: {now: Overview}): JSX.Element {
     <>
       <InForce now={now} />
       <Loaded read={chain}>{({item}) => <ChainLine chain={item} />}</Loaded>
+      <Keeps kept={now.status.kept} />
+      {now.status.cluster ? <RollOut newest={history.data?.items[0]?.rev} /> : null}
       {now.status.cluster ? (
         <Loaded read={history}>{({items}) => (items.length ? <Revisions revisions={items} /> : null)}</Loaded>
       ) : null}

@@ -16,6 +16,7 @@ import {address, count, is, listed, query} from '../say/words';
 import type {One, Overview} from '../shapes';
 import type {Capacity, Service} from '../shapes_room';
 import {Costs, Forecasts} from './capacity_ahead';
+import {SharedFates} from './capacity_fates';
 import {Fleets} from './capacity_fleets';
 import {Losses, OneLoss, Sites} from './capacity_loss';
 import {PromiseCosts} from './capacity_promise';
@@ -69,6 +70,7 @@ function OneService({service, all, now}: {service: Service; all: Capacity; now: 
         chosen={from ? null : (lose ?? null)}
         choose={(name) => choose({lose: name, from: null})}
       />
+      <SharedFates now={now} />
       <PromiseCosts pool={pool} />
       <Sites service={service} now={now} />
       <Fleets pools={[pool, ...service.pools]} now={now} chosen={chosen('fleet')} choose={(fleet) => choose({fleet})} />
@@ -97,7 +99,10 @@ function Chosen({all, version, now}: {all: Capacity; version: string; now: Overv
       </p>
     </>
   ) : (
-    <Fleets pools={[]} now={now} chosen={chosen('fleet')} choose={(fleet) => go(address('capacity', {fleet}))} />
+    <>
+      <Fleets pools={[]} now={now} chosen={chosen('fleet')} choose={(fleet) => go(address('capacity', {fleet}))} />
+      <SharedFates now={now} />
+    </>
   );
 }
 
@@ -106,15 +111,18 @@ export function CapacityView({now}: {now: Overview}): JSX.Element {
   const read = useRead<One<Capacity>>('/capacity', version, {everyMs: FIGURES_MS});
   if (read.error?.status === 409)
     return (
-      <div class="blank">
-        <h1>Nothing watches the room yet</h1>
-        <ToAdd
-          text="Could the others carry a lost region? For the answer, add to cluster.yaml:"
-          line="capacity: {survive: any_region}"
-        />
-        <p>With it, gtmd also splits a lost region's users by room. To look first, and change nothing:</p>
-        <Cli text="gtmctl capacity --file cluster.yaml" />
-      </div>
+      <>
+        <div class="blank">
+          <h1>Nothing watches the room yet</h1>
+          <ToAdd
+            text="Could the others carry a lost region? For the answer, add to cluster.yaml:"
+            line="capacity: {survive: any_region}"
+          />
+          <p>With it, gtmd also splits a lost region's users by room. To look first, and change nothing:</p>
+          <Cli text="gtmctl capacity --file cluster.yaml" />
+        </div>
+        <SharedFates now={now} />
+      </>
     );
   return (
     <Loaded read={read} whole>

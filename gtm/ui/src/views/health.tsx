@@ -12,6 +12,7 @@ import {type Column, Pager, RowButton, Table} from '../parts/table';
 import {Age, Cli, Prose, Section} from '../parts/text';
 import {westToEast} from '../say/places';
 import {orderOf, standing, type State} from '../say/states';
+import {cutOf} from '../say/verdict';
 import {address, command, count, is, listed, num, query, span, UNKNOWN} from '../say/words';
 import type {Admin, Many, One, Overview, Pool, Vantage, Vote, Votes} from '../shapes';
 
@@ -86,7 +87,8 @@ function Seen({vote}: {vote: Vote | undefined}): JSX.Element {
 
 function Why({row}: {row: Votes}): JSX.Element | null {
   const against = row.votes.filter(({vote}) => vote === 'down' || vote === 'degraded').map(({region}) => region);
-  const by = orderOf(row.admin);
+  const held = row.admin.emergency && row.admin.state === 'drain' && row.effective_admin === 'auto';
+  const by = `${held ? 'held, and not in force: ' : ''}${orderOf(row.admin)}`;
   if (row.admin.state !== 'auto') return <Prose text={row.health === 'down' ? `down, and ${by}` : by} />;
   if (row.health !== 'up')
     return (
@@ -240,12 +242,16 @@ export function HealthView({now}: {now: Overview}): JSX.Element {
   const path = `/health/votes${query({pool: here.pool, only, after: here.after, limit: PAGE})}`;
   const matrix = useRead<Matrix>(total ? path : null, version, {everyMs: LATENCIES_MS});
   const pools = useRead<Many<Pool>>(total ? `/pools${query({after: here.pools, limit: PAGE})}` : null, version, {keep: true});
+  const cut = listed(cutOf(now));
   const at: At = (changes) => address('health', {...here, ...changes});
   if (!total)
     return <Empty title="Nothing is checked yet" text="A pool needs endpoints and a monitor." cli="gtmctl config docs intent" />;
   return (
     <>
-      <h1 class="title">{headingOf(now, matrix.data?.items ?? [])}</h1>
+      <h1 class="title">
+        {headingOf(now, matrix.data?.items ?? [])}
+        {cut ? `; not all are reached from ${cut}` : ''}
+      </h1>
       <p class="lead">
         {matrix.data?.items.length ? leadOf(matrix.data, Boolean(now.status.cluster)) : ''}
         {only ? ' Only endpoints that are not well are listed.' : here.pool ? ` This is pool ${here.pool}. ` : ''}

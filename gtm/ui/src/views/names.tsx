@@ -2,13 +2,13 @@
 //
 // Where does this client go, and why? Which names are hurt?
 import type {JSX} from 'preact';
-import {type Read, useRead, useVersion} from '../live/live';
+import {nowMs, type Read, useRead, useVersion} from '../live/live';
 import {go, useAddress, useWidth} from '../parts/hooks';
-import {Loaded} from '../parts/states';
+import {Loaded, Remark} from '../parts/states';
 import {Sym} from '../parts/sym';
 import {Pager, RowButton, Table} from '../parts/table';
 import {Cli, Prose, Section} from '../parts/text';
-import {headOf, placeOf, withDrills} from '../say/explain';
+import {headOf, placeOf, remarksOf, withDrills, withReach} from '../say/explain';
 import {address, command, count, listed, NB, num, percent, query, rate, UNKNOWN} from '../say/words';
 import type {Explanation, Many, Name, One, Overview, Region, Stop} from '../shapes';
 
@@ -193,10 +193,13 @@ function Answer({
           <h2 aria-live="polite">
             <Sym state={headOf(x, lost(x.name)).state} />
             <span>
-              <Prose text={headOf(withDrills(x, regions), lost(x.name)).text} />
+              <Prose text={headOf(withReach(withDrills(x, regions)), lost(x.name)).text} />
             </span>
           </h2>
-          {x.route.length ? <Way x={withDrills(x, regions)} /> : null}
+          {x.route.length ? <Way x={withReach(withDrills(x, regions))} /> : null}
+          {remarksOf(x, nowMs()).map((said) => (
+            <Remark key={said.text} {...said} />
+          ))}
           <ol class="steps">
             {x.stages.map(({text, kind}, i) => (
               <li key={i} class={kind}>

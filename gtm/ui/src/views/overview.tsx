@@ -19,8 +19,8 @@ import {westToEast} from '../say/places';
 import {titleOf} from '../say/plans';
 import {isAboutRoom} from '../say/room';
 import {standing, type State} from '../say/states';
-import {type Cause, causesOf, verdictOf, whyOf} from '../say/verdict';
-import {address, addressOf, capital, clock, count, nines, num, percent, rate, took, UNKNOWN} from '../say/words';
+import {type Cause, causesOf, heldOf, verdictOf, whyOf} from '../say/verdict';
+import {address, addressOf, capital, clock, command, count, nines, num, percent, rate, took, UNKNOWN} from '../say/words';
 import type {Happening, Operation, Overview, Problem, Region} from '../shapes';
 
 const LINES_FIRST = 10;
@@ -74,6 +74,7 @@ function Follows({problems}: {problems: Problem[]}): JSX.Element {
 
 function placeOf({name, subject}: Problem): string | null {
   const [kind, first] = subject.split('/');
+  if (name === 'OutOfReach' || name === 'VantagesDisagree') return address('health'); // the subject is a region's bare name
   return isAboutRoom(name) && kind !== 'fleet' ? address('capacity', {pool: kind === 'pool' ? first : null}) : addressOf(subject);
 }
 
@@ -101,7 +102,13 @@ function Problems({now, decisions = []}: {now: Overview; decisions?: Operation[]
                 <span class="age">{gone ? 'over' : problem.since ? <Age since={problem.since} short /> : null}</span>
               </h3>
               <p>
-                <Prose text={problem.nodes.length ? `${problem.detail} (on ${problem.nodes.join(', ')})` : problem.detail} />
+                <Prose
+                  text={
+                    problem.nodes.length && !problem.detail.startsWith(`on ${problem.nodes.join(', ')}:`)
+                      ? `${problem.detail} (on ${problem.nodes.join(', ')})`
+                      : problem.detail
+                  }
+                />
               </p>
               {problem.hint && problem.severity !== 'note' ? (
                 <p class="hint">
@@ -188,6 +195,23 @@ const LOAD: Column<Region> = {
   ),
 };
 
+/** An emergency order is given and ended in a shell, which says which nodes it has reached. */
+function RegionOrder({region, now}: {region: Region; now: Overview}): JSX.Element {
+  const urgent = now.emergency?.some((one) => one.region === region.name) ?? region.admin.emergency;
+  const verb = urgent || region.admin.state !== 'auto' ? 'undrain' : 'drain';
+  return (
+    <>
+      {urgent ? null : <Act deed={orderDeed([region.name], region.admin.state)} />}
+      {urgent || now.status.cluster?.mode === 'isolated' ? (
+        <>
+          <p class="note why-not">{urgent ? 'It ends by itself. To end it now:' : 'Without etcd, in the shell of any node:'}</p>
+          <Cli text={command('region', verb, region.name, '--emergency')} />
+        </>
+      ) : null}
+    </>
+  );
+}
+
 function Regions({now}: {now: Overview}): JSX.Element {
   const chosen = useAddress().chosen('region');
   const [all, setAll] = useState(false);
@@ -205,7 +229,7 @@ function Regions({now}: {now: Overview}): JSX.Element {
         items={regions}
         keyOf={(region) => region.name}
         chosen={chosen}
-        detail={(region) => <Act deed={orderDeed([region.name], region.admin.state)} />}
+        detail={(region) => <RegionOrder region={region} now={now} />}
         columns={[
           {
             title: 'Region',
@@ -215,7 +239,7 @@ function Regions({now}: {now: Overview}): JSX.Element {
                 on={region.name === chosen}
                 choose={() => go(address('overview', {region: region.name === chosen ? null : region.name}))}
               >
-                <Sym {...standing(region.health, region.admin.state)} />
+                <Sym {...standing(region.health, heldOf(region, now) ? 'auto' : region.admin.state)} />
                 {region.name}
               </RowButton>
             ),

@@ -1,0 +1,134 @@
+// SPDX-License-Identifier: Apache-2.0
+// The words for roll-outs, steps back, emergency drains and local verdicts.
+import assert from 'node:assert/strict';
+import {test} from 'node:test';
+import {linesOf} from '../../gtm/ui/src/say/events';
+import {headOf, remarksOf, withReach} from '../../gtm/ui/src/say/explain';
+import {onOf, outcomeOf, stepOf} from '../../gtm/ui/src/say/revisions';
+import {verdictOf, whyOf} from '../../gtm/ui/src/say/verdict';
+import type {Explanation, Overview} from '../../gtm/ui/src/shapes';
+import type {Reach, Rollout} from '../../gtm/ui/src/shapes_small';
+import {calm, plain, problem, region} from './world';
+
+const AT = '2026-12-15T11:00:00.000Z';
+const UNTIL = '2026-12-15T13:00:00.000Z';
+
+function rollout(state: Rollout['state'], ...found: string[]): Rollout {
+  const steps: Rollout['steps'] = [
+    {step: 'node', region: 'eu-west', nodes: ['eu-1'], found: found[0] ?? null},
+    {step: 'region', region: 'eu-west', nodes: ['eu-1', 'eu-2'], found: found[1] ?? null},
+  ];
+  return {state, rev: 8, base_rev: 7, who: 'ann', began: AT, since: AT, wait_seconds: 2, steps, proved: false, why: null};
+}
+
+function heading(more: Partial<Overview>, status: Partial<Overview['status']> = {}): string {
+  const now = calm();
+  const {state, text} = verdictOf({...now, ...more, status: {...now.status, ...status}});
+  return plain(`${state}: ${text}`);
+}
+
+const WARNS = {problems: {critical: 0, warning: 1, note: 0}};
+const ALONE = {
+  problems: {critical: 1, warning: 0, note: 0},
+  cluster: {mode: 'isolated', why: '', leader: null, nodes: {total: 3, fit: 3}},
+};
+
+test('all is not well while a revision is tried, nor after it was taken back', () => {
+  assert.equal(heading({rollout: rollout('asking')}), 'run: Users are served; revision 8 is on its way');
+  assert.equal(
+    heading({rollout: rollout('region')}, WARNS),
+    'degraded: Users are served; 1 warning; revision 8 is tried on eu-1 and eu-2',
+  );
+  const problems = [problem('RevisionTakenBack', 'intent', {title: 'A new configuration was taken back'})];
+  assert.equal(heading({problems}, WARNS), 'degraded: Users are served; a new configuration was taken back');
+});
+
+test('a node without etcd tells no old roll-out, and one that refuses etcd is not cut off', () => {
+  const said = (name: string): string =>
+    heading({rollout: rollout('node'), problems: [problem(name, 'etcd', {severity: 'critical'})]}, ALONE);
+  assert.equal(said('StoreAway'), 'down: Users are served, as far as one node sees; gtm-1 is cut off from etcd');
+  assert.equal(said('StoreRefused'), 'down: Users are served, as far as one node sees; gtm-1 refuses what etcd holds');
+});
+
+test('an emergency drain is marked, has its end, and is no drain while it is held', () => {
+  const eu = region('eu-west', -6, {
+    admin: {state: 'drain', owner: 'ann', reason: 'fire', since: AT, until: UNTIL, emergency: true},
+  });
+  const drain = {region: 'eu-west', owner: 'ann', until: UNTIL};
+  assert.equal(heading({regions: [eu]}), 'moved: Users are served; eu-west is drained by an emergency order');
+  assert.equal(whyOf(eu, calm()), 'emergency drain by ann, until 13:00:00: fire');
+  const held: Partial<Overview> = {regions: [eu], emergency: [{...drain, state: 'held', why: 'it is the last'}]};
+  assert.doesNotMatch(heading(held), /drained/);
+  assert.equal(whyOf(eu, {...calm(), ...held}), 'its emergency drain is held: it is the last');
+});
+
+test('what proved nothing is never green, and the step that failed is told from those after it', () => {
+  const states = (of: Rollout): string => of.steps.map((step) => stepOf(step, of).state).join(' ');
+  assert.equal(states(rollout('node')), 'run silent');
+  assert.equal(states(rollout('passed', '3 answers: it proved nothing', '391 answers')), 'unknown ok');
+  assert.equal(states(rollout('taken_back')), 'aborted silent');
+  assert.equal(states(rollout('taken_back', '391 answers')), 'ok aborted');
+  assert.equal(outcomeOf(rollout('passed')).state, 'unknown');
+  assert.equal(outcomeOf({...rollout('passed'), proved: true}).state, 'ok');
+});
+
+test('only nodes that have stepped back are said to', () => {
+  const nodes = [
+    {name: 'a', intent: 8, state: 'ready'},
+    {name: 'b', intent: 7, state: 'stepped_back'},
+  ];
+  assert.equal(onOf(8, nodes), 'Revision 8 is in force on 1 of 2 nodes, not on b, which stepped back');
+  assert.equal(
+    onOf(8, [...nodes, {name: 'c', intent: 7, state: 'ready'}]),
+    'Revision 8 is in force on 1 of 3 nodes, not on b and c',
+  );
+});
+
+test('explain says whose verdict counted, and is not green where users may not get through', () => {
+  const explained = (counted: Reach['counted'], ...stops: [string, string | null][]): Explanation => ({
+    name: 'www.example.com.',
+    type: 'A',
+    revision: 1,
+    client: {subnet: '', country: 'IE'},
+    answer: {rcode: 'NOERROR', records: [{name: '', type: 'A', ttl_seconds: 30, data: '192.0.2.1'}]},
+    stages: [],
+    route: stops.map(([name, why]) => ({region: name, state: why ? 'skipped' : 'chosen', why, km: null, share: null})),
+    verdict: {counted, home: 'eu-west', out_of_reach: [{pool: 'www', endpoint: 'us', region: 'us-east'}]},
+  });
+  const local = explained('local', ['us-east', 'down'], ['ap-south', 'down'], ['eu-west', null]);
+  assert.equal(
+    headOf(withReach(local), false).text,
+    'A client in IE goes to eu-west, because us-east is out of reach and ap-south is down.',
+  );
+  assert.equal(remarksOf(local, 0)[0]?.text, 'The local verdict of eu-west counted: it does not reach www/us.');
+  const last = explained('global', ['us-east', null]);
+  assert.equal(headOf(last, false).state, 'degraded');
+  assert.match(remarksOf(last, 0)[0]?.text ?? '', /^The global verdict counted, although eu-west does not reach www\/us/);
+});
+
+test('the new events are sentences, and many paths that break at once are one line', () => {
+  const events = [
+    ['RolloutChanged', 'intent/8', null, 'taken_back'],
+    ['ReachChanged', 'endpoint/www/a', 'global', 'local'],
+    ['ReachChanged', 'endpoint/www/b', 'global', 'local'],
+    ['ReachChanged', 'endpoint/www/a', 'local', 'global'],
+    ['AdminChanged', 'region/eu-west', 'drain', 'held'],
+    ['AdminChanged', 'region/eu-west', 'held', 'drain'],
+    ['AdminChanged', 'store', null, 'recovered'],
+    ['ConfigReloadFailed', 'config', null, null],
+    ['ConfigReloadFailed', 'config', null, null],
+  ] as const;
+  const lines = linesOf(
+    events.map(([type, subject, from, to], id) => ({id, time: AT, type, subject, from, to, cause: ''})),
+    0,
+  );
+  assert.deepEqual(lines.map(({text}) => text).reverse(), [
+    'revision 8 was taken back',
+    '2 endpoints are out of reach from a region',
+    'the local verdict on a has ended',
+    'the emergency drain of eu-west is held',
+    'the emergency drain of eu-west is in force',
+    'the store is recovered',
+    'config could not be loaded',
+  ]);
+});
