@@ -92,6 +92,15 @@ static const struct policy_rollout_server *enlist(struct policy_rollout *r,
     return best;
 }
 
+/* A lost region stays registered for a while. Older nodes are not asked. */
+static size_t alive(const struct policy_rollout *r, const struct policy_rollout_world *world)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < world->servers_count; i++)
+        count += !world->servers[i].able || has_spoken(r, &world->servers[i]);
+    return count;
+}
+
 /* Never more than half of the name servers: the others are what resolvers go on with. */
 static bool choose(struct policy_rollout *r, const struct policy_rollout_world *world)
 {
@@ -100,7 +109,7 @@ static bool choose(struct policy_rollout *r, const struct policy_rollout_world *
     if (!canary)
         return false;
     memcpy(r->region, canary->region, sizeof(r->region));
-    while (r->conf.region && r->parts_count < world->servers_count / 2 &&
+    while (r->conf.region && r->parts_count < alive(r, world) / 2 &&
            r->parts_count < POLICY_ROLLOUT_CANARIES_MAX)
         if (!enlist(r, world, r->region, POLICY_ROLLOUT_REGION))
             break;
@@ -112,9 +121,7 @@ static bool choose(struct policy_rollout *r, const struct policy_rollout_world *
 
 static bool ask(struct policy_rollout *r, const struct policy_rollout_world *world)
 {
-    bool all = true;
-    for (size_t i = 0; i < world->servers_count; i++)
-        all = all && (!world->servers[i].able || has_spoken(r, &world->servers[i]));
+    bool all = alive(r, world) == world->servers_count;
     if ((all || world->step_ms >= POLICY_ROLLOUT_ASK_MS) && choose(r, world))
         return true;
     if (world->step_ms < POLICY_ROLLOUT_SILENT_MS)

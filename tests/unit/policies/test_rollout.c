@@ -51,6 +51,7 @@ static void test_who_is_a_canary(void **state)
     assert_string_equal(parts_of("A- A- A- B-", true, true), "ccc1");
     assert_string_equal(parts_of("Au Au Au Au B-", true, true), "12ccc");
     assert_string_equal(parts_of("Ao A- Bs B-", true, true), "-1-c");
+    assert_string_equal(parts_of("A- A- Bs Bs", true, true), "1c--"); /* B is just lost */
     assert_string_equal(parts_of("A- A- B- B-", true, false), "1ccc");
     assert_string_equal(parts_of("A- A- B- B-", false, true), "22cc");
 }
