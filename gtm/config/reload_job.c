@@ -96,6 +96,8 @@ static void load_geo(struct gtm__job *job)
 {
     char *const *paths = job->node ? job->node->geo_databases : job->paths;
     size_t count = job->node ? job->node->geo_databases_count : job->paths_count;
+    if (job->geo_failed && !job->geo && job->first)
+        job->geo = gtm_geo_load_kept(paths, count, job->data_dir);
     /* Those that have changed since their trial are for the watch to find. */
     if (job->geo_failed ||
         (job->trial && gtm_geo_fingerprint(paths, count).hash != job->print.hash))
@@ -323,6 +325,8 @@ void gtm__job_work(void *arg)
         gtm__zones_work(job);
     gtm_trial_end(job->trial);
     job->trial = NULL;
+    if (job->first)
+        gtm_trial_started();
     gtm_geo_release_pages(job->geo);
     gtm_trial_note_load(gtm_thread_cpu_ns() - began_ns);
 }

@@ -45,8 +45,12 @@ bool gtm__job_try(struct gtm__job *job, const struct gtm_node *node, const char 
     struct gtm_trial_order order = order_of(job);
     struct gtm_error err = {0};
     job->print = gtm_geo_fingerprint(node->geo_databases, node->geo_databases_count);
-    if (job->first || !job->previous)
+    bool has_files = !node->has_etcd || node->geo_databases_count; /* that may lie there refused */
+    if (job->first ? !(gtm_trial_marked() && has_files) : !job->previous)
         return true;
+    order.first = job->intent;
+    if (job->first && node->has_etcd) /* a revision's files have no older ones */
+        order.spares = false;
     if (job->config && !path)
         path = job->tried_path = gtm_intent_source_path(node);
     order.intent_path = job->config ? path : NULL;
@@ -61,6 +65,8 @@ bool gtm__job_try(struct gtm__job *job, const struct gtm_node *node, const char 
         job->geo_failed = !gtm_trial_databases(job->trial, &job->geo_error);
         return true;
     }
+    if (job->first && !job->strict) /* no file is to blame, and nothing else is in force */
+        return true;
     job->geo_failed = order.databases_count > 0;
     job->geo_error = err;
     return refuse(job, &err);

@@ -2,16 +2,37 @@
  *
  * The intent that a start begins with: the file's, or the one that was good last. See daemon.h.
  */
+#include "gtm/base/fs.h"
 #include "gtm/base/mem.h"
 #include "gtm/daemon/daemon.h"
+#include "gtm/model/schema/yaml.h"
 #include "gtm/model/tables/intent_compare.h"
+#include "gtm/trial/trial.h"
 
 #include <stdio.h>
+
+/* After a trial has refused something. A file that cannot be read is for the load to tell. */
+static bool passes_trial(const struct gtm_node *node, struct gtm_diags *diags)
+{
+    struct gtm_error err = {0};
+    char *text = NULL;
+    size_t len = 0;
+    bool refused =
+        gtm_trial_marked() && !node->has_etcd &&
+        gtm_fs_read(node->cluster_file, GTM_YAML_MAX_BYTES, &text, &len, NULL) == GTM_OK &&
+        gtm_trial_text(GTM_TRIAL_INTENT, node->cluster_file, text, len, &err) != GTM_OK;
+    if (refused)
+        gtm_diags_add(diags, GTM_SEV_ERROR, node->cluster_file, 0, 0, "%s", err.text);
+    gtm_free(text);
+    return !refused;
+}
 
 int gtmd__load_intent(struct gtmd *d, const char *taken, char **ret_why)
 {
     struct gtm_diags diags = {0}, none = {0};
-    d->now.intent = gtm_intent_source_noted(d->now.node, NULL, taken, d->now.kept, false, &diags);
+    if (passes_trial(d->now.node, &diags))
+        d->now.intent =
+            gtm_intent_source_noted(d->now.node, NULL, taken, d->now.kept, false, &diags);
     gtmd__say_findings(&diags);
     char *why = gtm_diags_move(&diags, &none);
     gtm_diags_fini(&none);
@@ -55,6 +76,7 @@ int gtmd__find_intent(struct gtmd *d)
     char *why = NULL;
     bool last = true; /* what was in force last */
     char taken[GTM_SHA256_HEX_BYTES];
+    gtm_trial_marks_in(d->now.node->data_dir);
     gtm_intent_source_taken(d->now.node, taken);
     int rc = gtmd__load_intent(d, taken, &why);
     if (rc && d->now.node->has_etcd) {

@@ -4,9 +4,12 @@
  */
 #include "gtm/daemon/outlook.h"
 
+#include "gtm/base/fs.h"
+#include "gtm/base/loop_long.h"
 #include "gtm/base/mem.h"
 #include "gtm/base/tls.h"
 #include "gtm/daemon/daemon.h"
+#include "gtm/trial/trial.h"
 
 #include <errno.h>
 #include <openssl/err.h>
@@ -61,30 +64,70 @@ static int64_t end_of(const char *path, bool first_only)
     return last_ms;
 }
 
+struct node_job {
+    struct gtmd *d;
+    const char *path; /* d's, which outlives the loop */
+    bool survived;    /* the start has read it */
+    bool wrong;
+    char *why;
+};
+
+/* Helper thread. */
+static void read_node(void *arg)
+{
+    struct node_job *job = arg;
+    struct gtm_diags diags = {0}, none = {0};
+    struct gtm_error err = {0};
+    struct gtm_node *node = NULL;
+    char *text = NULL;
+    size_t len = 0;
+    if (gtm_fs_read(job->path, GTM_NODE_BYTES_MAX, &text, &len, &err) == GTM_OK &&
+        (job->survived || gtm_trial_text(GTM_TRIAL_NODE, job->path, text, len, &err) == GTM_OK))
+        node = gtm_node_parse(job->path, text, len, &diags);
+    else
+        gtm_diags_add(&diags, GTM_SEV_ERROR, job->path, 0, 0, "%s", err.text);
+    job->why = gtm_diags_move(&diags, &none);
+    job->wrong = !node || diags.errors || none.errors;
+    gtm_diags_fini(&diags);
+    gtm_diags_fini(&none);
+    gtm_node_free(node);
+    gtm_free(text);
+}
+
+static void node_read(void *arg)
+{
+    struct node_job *job = arg;
+    struct gtm_outlook *o = &job->d->outlook;
+    o->node_reading = false;
+    if (!job->wrong)
+        o->node_wrong_ms = 0;
+    else if (!o->node_wrong_ms)
+        o->node_wrong_ms = gtm_wall_ms(job->d->clock);
+    snprintf(o->node_why, sizeof(o->node_why), "%s", job->why ? job->why : "it cannot be read");
+    gtm_free(job->why);
+    gtm_free(job);
+}
+
 /* Only a file that has changed is read: what is in force was right. */
-static void look_at_node(struct gtm_outlook *o, const struct gtmd *d)
+static void look_at_node(struct gtm_outlook *o, struct gtmd *d)
 {
     struct stat st;
     if (stat(d->node_path, &st) != 0)
         st = (struct stat){.st_ino = ~(ino_t)errno};
     uint64_t look = ((uint64_t)st.st_ino * PRIME + (uint64_t)st.st_ctim.tv_sec) * PRIME +
                     (uint64_t)st.st_ctim.tv_nsec;
-    if (look == o->node_seen)
+    struct node_job *job =
+        look == o->node_seen || o->node_reading ? NULL : gtm_malloc(sizeof(*job));
+    if (!job)
         return;
-    struct gtm_diags diags = {0}, none = {0};
-    struct gtm_node *node = gtm_node_load(d->node_path, &diags);
-    char *why = gtm_diags_move(&diags, &none);
-    bool wrong = !node || diags.errors || none.errors;
-    o->node_seen = look;
-    if (!wrong)
-        o->node_wrong_ms = 0;
-    else if (!o->node_wrong_ms)
-        o->node_wrong_ms = gtm_wall_ms(d->clock);
-    snprintf(o->node_why, sizeof(o->node_why), "%s", why ? why : "it cannot be read");
-    gtm_free(why);
-    gtm_diags_fini(&diags);
-    gtm_diags_fini(&none);
-    gtm_node_free(node);
+    int64_t changed_ms = (int64_t)st.st_ctim.tv_sec * 1000 + st.st_ctim.tv_nsec / 1000000;
+    *job = (struct node_job){
+        .d = d, .path = d->node_path, .survived = !o->node_seen && changed_ms <= d->started_ms};
+    o->node_reading = gtm_loop_long_sure(d->loop, read_node, node_read, job) == GTM_OK;
+    if (o->node_reading)
+        o->node_seen = look;
+    else
+        gtm_free(job);
 }
 
 void gtm_outlook_second(struct gtmd *d)

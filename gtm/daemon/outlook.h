@@ -28,6 +28,7 @@ struct gtm_outlook {
     uint64_t disk_free, disk_total;           /* bytes that gtmd may use where data_dir is */
     uint64_t files_free, files_total;         /* the same of inodes; total 0 = not counted */
     uint64_t node_seen;                       /* what the node file looked like */
+    bool node_reading;                        /* on a helper thread, behind a trial */
     int64_t node_wrong_ms; /* since when the next start would refuse it; 0 = no */
     char node_why[600];
 };

@@ -9,10 +9,14 @@
 #include "gtm/base/mem.h"
 #include "gtm/trial/trial_int.h"
 
+#include <limits.h>
 #include <pthread.h>
 #include <stdatomic.h>
+#include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
+#define MARK         "refused" /* in data_dir */
 #define VERDICTS     64
 #define FAILED_MS    600000
 #define BY_CHANCE_MS 30000
@@ -33,6 +37,8 @@ static struct {
     int64_t untried_ms;
     struct entry *entries[VERDICTS]; /* a ring */
     size_t next;
+    char mark[PATH_MAX];  /* "": none is left */
+    bool marked, refused; /* before this process; by it */
 } all;
 
 static void entry_free(struct entry *e)
@@ -68,6 +74,38 @@ void gtm_trial_stop(void)
 bool gtm__stopping(void)
 {
     return stopping;
+}
+
+/* --- the mark --- */
+
+void gtm_trial_marks_in(const char *data_dir)
+{
+    snprintf(all.mark, sizeof(all.mark), "%s/" MARK, data_dir);
+    all.marked = access(all.mark, F_OK) == 0;
+}
+
+bool gtm_trial_marked(void)
+{
+    return all.marked;
+}
+
+void gtm_trial_started(void)
+{
+    pthread_mutex_lock(&lock);
+    if (all.marked && !all.refused)
+        (void)unlink(all.mark);
+    pthread_mutex_unlock(&lock);
+}
+
+static void leave_mark(void)
+{
+    struct gtm_error err = {0};
+    pthread_mutex_lock(&lock);
+    all.refused = true;
+    pthread_mutex_unlock(&lock);
+    if (all.mark[0] && access(all.mark, F_OK) != 0 &&
+        gtm_fs_write_atomic(all.mark, "", 0, 0640, &err) != GTM_OK)
+        gtm_log_error(GTM_LOG_WARN, "trial", "the next start will not be tried", &err);
 }
 
 /* --- limits --- */
@@ -225,6 +263,8 @@ void gtm__count(const struct gtm__run *run, uint64_t wall_ns)
         gtm_log_error(GTM_LOG_WARN, "trial", "taken without a trial", &run->why);
     else if (run->outcome && !stopping)
         gtm_log_error(GTM_LOG_ERROR, "trial", "refused", &run->why);
+    if (!untried && run->outcome)
+        leave_mark();
     pthread_mutex_lock(&lock);
     all.counts[run->outcome]++;
     all.wall_ns += wall_ns;

@@ -162,7 +162,8 @@ static void add_intent(struct gtm_trial *t, struct gtm_json *order, struct gtm__
  */
 static void add_large(const struct gtm_trial *t, struct gtm_json *large)
 {
-    for (size_t z = 0; !t->order.zones_count && z < t->intent->zones_count; z++) {
+    for (size_t z = 0; t->order.in_force && !t->order.zones_count && z < t->intent->zones_count;
+         z++) {
         struct dns_zone_info info;
         dns_zone_info(gtm_compiled_zone(t->order.in_force, z), &info);
         if (info.records < LARGE_RECORDS)
@@ -212,6 +213,9 @@ static bool is_below(const char *path, const char *dir, size_t dir_len)
 static bool may_spare(const struct gtm_trial *t, const char *path)
 {
     const char *main = t->order.intent_path, *slash = main ? strrchr(main, '/') : NULL;
+    /* Copies were tried when they came, and a start has nothing else of them. */
+    if (!t->order.in_force && is_below(path, t->copies_dir, strlen(t->copies_dir)))
+        return false;
     return t->order.spares && !(slash && is_below(path, main, (size_t)(slash - main)));
 }
 
@@ -323,7 +327,7 @@ static bool prepare(struct gtm_trial *t, const struct gtm_trial_order *order)
 {
     struct gtm_geo_print print = gtm_geo_fingerprint(order->databases, order->databases_count);
     t->order = *order;
-    t->intent = gtm_compiled_intent(order->in_force);
+    t->intent = order->in_force ? gtm_compiled_intent(order->in_force) : order->first;
     t->limits = gtm__limits(order->node);
     t->copies_dir = gtm_fs_join(order->data_dir ? order->data_dir : ".", "zones");
     t->left_out = gtm_json_array();

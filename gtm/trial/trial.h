@@ -34,6 +34,13 @@ void gtm_trial_setup(const char *program);
 void gtm_trial_follow(const struct gtm_node *node);
 /* A load of the process's own took so much processor time: a trial may take several times that. */
 void gtm_trial_note_load(uint64_t cpu_ns);
+/* What a trial has refused may still be on disk at the next start, so a refusal leaves a mark in
+ * data_dir from now on. Before other threads start. */
+void gtm_trial_marks_in(const char *data_dir);
+/* Was there one? Then the start is to be tried. */
+bool gtm_trial_marked(void);
+/* The start has loaded all: the mark goes, unless something was refused again. */
+void gtm_trial_started(void);
 /* The process ends: trials are refused, those under way within moments. */
 void gtm_trial_stop(void);
 /* The child's whole life; the exit code. */
@@ -59,9 +66,10 @@ int gtm_trial_text(enum gtm_trial_text kind, const char *name, const char *text,
 /* All borrowed until gtm_trial_end. */
 struct gtm_trial_order {
     struct gtm_compiled *in_force;
-    const char *data_dir;        /* NULL is fine with `zones` */
-    const struct gtm_node *node; /* its limits instead of those in force; or NULL */
-    const char *intent_path;     /* NULL: the intent in force */
+    const struct gtm_intent *first; /* instead, at a start: then no zones, and no report */
+    const char *data_dir;           /* NULL is fine with `zones` */
+    const struct gtm_node *node;    /* its limits instead of those in force; or NULL */
+    const char *intent_path;        /* NULL: the intent in force */
     /* Only these zones of the intent in force, each by itself. */
     const size_t *zones;
     size_t zones_count;

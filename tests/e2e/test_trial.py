@@ -151,6 +151,7 @@ def test_a_poisoned_reload_is_refused_in_words():
 
         node.write("cluster.yaml", world())
         node.write("node.yaml", node.node_text + "# poison: crash\n")
+        assert "crashed (SIGABRT)" in problem(node, "RestartWouldFail"), "it is looked at without a reload, too"
         node.process.send_signal(signal.SIGHUP)
         wait_for(lambda: "node.yaml: a trial" in problem(node, "ConfigReloadFailed"), "the node file is blamed")
         node.write("node.yaml", node.node_text)
@@ -299,6 +300,34 @@ def test_the_child_is_expendable_and_dies_with_its_parent():
         wait_for(gone, "the child is gone")
     finally:
         node.close()
+
+
+@pytest.mark.parametrize("what", ["zone", pytest.param("intent", marks=long), pytest.param("geography", marks=long)])
+def test_a_restart_does_not_load_what_was_refused(tmp_path, what):
+    """What never ends kills nobody, so no start would step back from it."""
+    path = tmp_path / "country.mmdb"
+    write_geo(path, "GB")
+    with gtmd(world(), zones=FILES, node=LIMITS, geo=f"[{path}]") as node:
+        want, mark = node.addresses("www.example.com", subnet=LONDON), node.dir / "data" / "refused"
+        if what == "zone":
+            node.write("example.com.zone", ZONE + f"a AAAA {SPIN}\n")
+        elif what == "intent":
+            node.write("cluster.yaml", world("# poison: spin\n"))
+        else:
+            write_geo(path, "JP", "Test-Country # poison: spin\n")
+        ctl(node, "reload", "--dry-run")
+        assert trials(node, "time") >= 1
+        for _ in range(2 if what == "intent" else 1):
+            node.stop()
+            node.start()
+            assert node.addresses("www.example.com", subnet=LONDON) == want
+            assert "processor time" in node.get("/problems").body
+        node.stop()
+        write_geo(path, "GB")
+        node.write("example.com.zone", ZONE)
+        node.write("cluster.yaml", world())
+        node.start()
+        assert not mark.exists()
 
 
 def spinning(node, count):
