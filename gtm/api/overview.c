@@ -9,7 +9,7 @@
 #include "gtm/api/objects.h"
 #include "gtm/api/pace.h"
 #include "gtm/api/problem_words.h"
-#include "gtm/config/next.h"
+#include "gtm/config/config.h"
 #include "gtm/emergency/emergency.h"
 
 #include <string.h>
