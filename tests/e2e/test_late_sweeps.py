@@ -3,6 +3,7 @@
 what it has seen can stop that commit."""
 import contextlib
 import json
+import os
 import time
 
 import pytest
@@ -23,7 +24,10 @@ class World:
         self.cluster, self.etcd, self.slow, self.node = nodes, nodes.etcd, slow, nodes.nodes[0]
         self.ahead_ms = 0
         move_clocks(nodes.files, 0)
-        self.node.write("node.yaml", self.node.node_text.replace(self.etcd.urls[0], slow.url))
+        key = nodes.files / "secret.key"
+        key.touch(0o600)
+        key.write_text(os.urandom(32).hex() + "\n")
+        self.node.write("node.yaml", self.node.node_text.replace(self.etcd.urls[0], slow.url) + f"secret_key: {{file: {key}}}\n")
         self.node.prefix = ["env", *(f"{name}={value}" for name, value in stepped(nodes.files).items())]
 
     def apply(self, extra=""):
@@ -120,7 +124,7 @@ def test_a_leader_on_an_older_intent_sweeps_nothing_of_the_newer(world, key):
     world.age(lambda: not world.etcd.get(key), "on the newest it is swept", 2)
 
 
-def test_a_late_allocation_does_not_replace_a_newer_one(world):
-    key = "capacity/allocation/www"
+@pytest.mark.parametrize("key", ["capacity/allocation/www", "secret/dns-cookie"])
+def test_what_the_leader_makes_anew_replaces_nothing_newer(world, key):
     with world.held(key, lambda: world.etcd.ctl("del", PREFIX + key), 2):
         world.put(key, {"v": 1})
