@@ -54,7 +54,7 @@ def test_every_view_on_a_calm_day(demo, page):
     assert "link" not in page.driver.current_url
     assert page.texts(".regions tbody th") == ["us-east", "eu-west", "ap-south"], "from west to east"
     page.sees(r"^(\d\d % \| ){2}\d\d %$", ".regions .change")
-    page.sees("Nodes 6 there, 6 vote etcd 3 of 3 .* You operator, admin", ".facts")
+    page.sees("Nodes 6 there, 6 vote etcd 3 of 3 .* You operator, breakglass", ".facts")
     page.sees("revision 2 is in force operator: a database", ".events")
     page.look("calm")
     for view, heading, more in (
@@ -142,7 +142,7 @@ def test_a_revision_is_seen_and_rolled_back(demo, page):
     page.sees("against revision 4: changed policies nearest-www ttl 7s → 5s", ".typed")
     page.confirm("Roll back", "too long", "3")
     page.heading("Revision 5 is in force on all 6 nodes that etcd hears")
-    page.sees("operator admin intent rollback intent/5 too long", ".audit")
+    page.sees("operator breakglass intent rollback intent/5 too long", ".audit")
 
 
 def test_a_region_dies_while_the_page_is_open(demo, page):

@@ -67,7 +67,7 @@ def test_a_node_that_stepped_back(page):
             page.sees("Follows from it: The new configuration was refused", ".problems")
             page.look("stepped-back")
             page.click("Audit", "nav a")
-            page.heading(r"Revision 2 is in force on 0 of 1 nodes, not on \S+, which stepped back", SLOW_S)
+            page.heading(r"Revision 2 is in force on 0 of 1 node, not on \S+, which stepped back", SLOW_S)
             page.sees("Revision 2 a suspect on this node: .*SIGSEGV", ".keeps")
             page.sees("Revision 1 in force; ", ".keeps")
             page.sees("gtmctl rollback --to 1", ".revs")
@@ -107,8 +107,6 @@ def test_shared_fates_and_an_emergency_drain_without_etcd(page):
         page.sees("its emergency drain is held: ", ".regions")
         assert "is drained" not in page.text("h1") and page.texts(".regions .is-drain") == []
         page.look("emergency-held")
-        page.go("#/health")
-        page.sees("held, and not in force: emergency drain by", ".health")
 
 
 @long

@@ -4,7 +4,7 @@
 import type {Node, Overview} from '../shapes';
 import type {KeptWord, Rollout, RolloutStep} from '../shapes_small';
 import type {Said} from './states';
-import {listed, span} from './words';
+import {count, listed, span} from './words';
 
 export const KEPT: Partial<Record<KeptWord, Said>> = {
   good: {state: 'ok', text: 'good on this node'},
@@ -28,7 +28,7 @@ export function onOf(rev: number, nodes: Node[], rollout?: Rollout): string {
   const where = !nodes.length
     ? 'wanted'
     : behind.length
-      ? `in force on ${nodes.length - behind.length} of ${nodes.length} nodes, ${but}`
+      ? `in force on ${nodes.length - behind.length} of ${count(nodes.length, 'node')}, ${but}`
       : `in force on ${nodes.length === 1 ? 'the one node' : `all ${nodes.length} nodes`} that etcd hears`;
   return `Revision ${rev} is ${where}${rollout ? `; ${tryOf(rollout)}` : ''}`;
 }

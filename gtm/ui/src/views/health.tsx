@@ -87,8 +87,7 @@ function Seen({vote}: {vote: Vote | undefined}): JSX.Element {
 
 function Why({row}: {row: Votes}): JSX.Element | null {
   const against = row.votes.filter(({vote}) => vote === 'down' || vote === 'degraded').map(({region}) => region);
-  const held = row.admin.emergency && row.admin.state === 'drain' && row.effective_admin === 'auto';
-  const by = `${held ? 'held, and not in force: ' : ''}${orderOf(row.admin)}`;
+  const by = orderOf(row.admin);
   if (row.admin.state !== 'auto') return <Prose text={row.health === 'down' ? `down, and ${by}` : by} />;
   if (row.health !== 'up')
     return (
