@@ -86,8 +86,10 @@ static bool read_rev(struct gtm_api_req *req, const char *name, uint64_t least, 
 void gtm_api_get_intent_diff(struct gtm_api_req *req)
 {
     const struct gtm_api_parts *d = gtm_api_parts(req);
-    struct gtm_intent_pair_opts opts = {
-        .loop = d->loop, .store = d->store, .data_dir = d->now->node->data_dir};
+    struct gtm_intent_pair_opts opts = {.loop = d->loop,
+                                        .store = d->store,
+                                        .data_dir = d->now->node->data_dir,
+                                        .suspect = gtm_kept_revisions(d->now->kept).shunned};
     if (!gtm_api_in_cluster(req) || !read_rev(req, "from", 0, &opts.from) ||
         !read_rev(req, "to", 1, &opts.to) || !gtm_api_large(req))
         return;

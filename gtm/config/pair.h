@@ -22,8 +22,10 @@ struct gtm_intent_pair_opts {
     const char *data_dir; /* copied */
     int64_t from;         /* 0 = nothing; GTM_PAIR_USUAL = the parent of `to` */
     int64_t to;           /* GTM_PAIR_USUAL = the one that is wanted now */
+    int64_t suspect;      /* the revision that this node died of, and does not parse; 0 = none */
 };
-/* GTM_ENOTFOUND, GTM_ECORRUPT, GTM_EUNSUPPORTED, GTM_ENOMEM; err says which revision. */
+/* GTM_EBLOCKED for the suspect; GTM_ENOTFOUND, GTM_ECORRUPT, GTM_EUNSUPPORTED, GTM_ENOMEM; err says
+ * which revision. */
 int gtm_intent_pair_open(const struct gtm_intent_pair_opts *opts, struct gtm_intent_pair **ret,
                          struct gtm_error *err) GTM_MUST_CHECK;
 void gtm_intent_pair_free(struct gtm_intent_pair *pair); /* not while it fetches; NULL is fine */

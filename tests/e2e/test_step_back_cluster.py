@@ -54,6 +54,8 @@ def test_without_etcd_and_until_a_rollback():
         wait_for(lambda: run.node.mode() == "lead", "somebody has to lead")
         assert run.answer(WWW) == www(1) and history(run) == {2: "suspect", 1: "probation"}
         assert "suspect" in run.node.ctl("history").out
+        shown = run.node.get("/intent/diff")
+        assert shown.status == 503 and "revision 2 is a suspect here" in str(shown.body)
         assert run.node.ctl("reload").code == 0
         wait_for(lambda: run.answer(WWW) == www(2), "an operator's word")
         run.kill(signal.SIGSEGV)
