@@ -322,7 +322,8 @@ static int add_policy(struct gtm__explain *x, uint32_t table, uint16_t type,
         gtm_json_add_str(x->root, "policy", p->name);
         gtm_json_add_str(x->root, "steer", gtm_steer_words[p->steer]);
         gtm_json_add_i64(x->root, "class", at.class_id);
-        add_lists(x, &parts, class_.lists);
+        if (class_.lists || parts.count == 0)
+            add_lists(x, &parts, class_.lists);
     }
     if (parts.count > 0 || map->placed)
         find_decider(x, at.how, trace, &by);

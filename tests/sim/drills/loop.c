@@ -4,7 +4,7 @@
  */
 #include "tests/sim/drills/world.h"
 
-#include "gtm/base/loop.h"
+#include "gtm/base/loop_long.h"
 #include "gtm/base/mem.h"
 
 #include <stdarg.h>
@@ -123,6 +123,18 @@ int gtm_loop_work_sure(struct gtm_loop *loop, void (*work)(void *arg), void (*do
     work(arg);
     once(loop, 1, done, arg)->sure = true;
     return GTM_OK;
+}
+
+int gtm_loop_long(struct gtm_loop *loop, void (*work)(void *arg), void (*done)(void *arg),
+                  void *arg)
+{
+    return gtm_loop_work(loop, work, done, arg);
+}
+
+int gtm_loop_long_sure(struct gtm_loop *loop, void (*work)(void *arg), void (*done)(void *arg),
+                       void *arg)
+{
+    return gtm_loop_work_sure(loop, work, done, arg);
 }
 
 /* What has sockets is linked, and never run. */

@@ -77,7 +77,8 @@ static void add_group(struct gtm_buf *t, unsigned g, unsigned regions)
         gtm_buf_addf(t, "sync: {acks: %u, ", 1 + below(voters - 1));
         gtm_buf_addf(t, "when_no_voter: %s}, ", below(3) ? "block" : "continue");
     }
-    unsigned first = below(regions), second = (first + 1 + below(regions - 1)) % regions;
+    unsigned first = below(regions), second = below(regions - 1);
+    second += second >= first;
     if (kind > 0 && below(2))
         gtm_buf_addf(t, "failover: {pairs: [[r%u, r%u]]}, ", first, second);
     gtm_buf_adds(t, "members: [");
