@@ -174,7 +174,7 @@ static bool find_newest(struct gtm_recover_world *w, struct gtm_recover_choice *
     if (c->newest < 0)
         return end(c, GTM_RECOVER_DIVERGED,
                    "the copies have diverged: none has all that the others have; compare them "
-                   "(gtmctl history and gtmctl traffic list on each node), and " NAME_ONE);
+                   "(gtmctl history and gtmctl override list on each node), and " NAME_ONE);
     const struct gtm_copy *newest = &w->copies[c->newest];
     for (size_t i = 0; i < w->count; i++) {
         struct gtm_copy *copy = &w->copies[i];
