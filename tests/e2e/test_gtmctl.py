@@ -125,6 +125,7 @@ def test_every_command_of_the_table_is_tried(ctl):
     folder = pathlib.Path(__file__).parent
     text = "".join(p.read_text() for p in [*folder.glob("test_gtmctl*.py"), *folder.glob("test_groups*.py"), *folder.glob("test_fleets*.py"),
                                            *(folder / f"test_{n}.py" for n in ("alerts", "capacity_table", "costs", "forecasts", "promise")),
+                                           *(folder / f"test_{n}.py" for n in ("emergency", "fate", "store_recover")),
                                            *(folder / f"test_{n}.py" for n in ("kv", "operate", "plans", "rollout", "rules", "traffic", "mtls_cluster"))])
     text = text.replace('.say("', '.ctl("fleet", "')  # of fleet_world.py
     tried = {c for c in told if re.search(rf'"{c}\b', text) or re.search('"' + '",\\s*"'.join(c.split()) + '"', text)}
@@ -498,7 +499,7 @@ ask gtmctl endpoint drain --re; ask gtmctl status --re; ask gtmctl completion z;
     done = subprocess.run(["bash", "--norc"], input=script, text=True, capture_output=True, check=False,
                           env={**ENV, "PATH": f"{BUILD}/bin:{ENV['PATH']}", "GTM_SOCKET": str(node.socket)})
     assert done.stderr == ""
-    assert done.stdout.splitlines() == ["status", "down drain", "www/www-us-east", "www", "--reason", "", "zsh", "pool"]
+    assert done.stdout.splitlines() == ["status store", "down drain", "www/www-us-east", "www", "--reason", "", "zsh", "pool"]
     assert ctl("completion", "zsh").out.startswith("#compdef gtmctl\n")
     fish = ctl("completion", "fish").out
     assert "-a drain" in fish and all(line.startswith("complete -c gtmctl ") for line in fish.splitlines())

@@ -208,7 +208,16 @@ def test_the_socket_is_as_before(node):
     assert node.post("/reload").status == 200  # root, or gtmd's own user: everything
 
 
-def test_who_was_refused_is_logged(node, certs, tmp_path):
+@pytest.fixture(name="calm")
+def fixture_calm(certs):
+    """The module's node has refused more this minute than its log names."""
+    with contextlib.closing(tls_node(certs, n=16)) as node:
+        node.start()
+        yield node
+
+
+def test_who_was_refused_is_logged(calm, certs, tmp_path):
+    node = calm
     reasons = ("no_certificate", "untrusted", "expired", "protocol", "gone")
 
     def counts():

@@ -35,7 +35,8 @@ static void try_word(const char *text, size_t len)
          again.card.before.count == copies[1].card.before.count);
     gtm_json_free(word);
     struct gtm_recover_choice choice;
-    gtm_recover_choose(&(struct gtm_recover_world){copies, 2, copies[1], NULL}, &choice);
+    gtm_recover_choose(&(struct gtm_recover_world){.copies = copies, .count = 2, .etcd = copies[1]},
+                       &choice);
     must(choice.text[0] && choice.epoch > copies[1].card.epoch);
 }
 
