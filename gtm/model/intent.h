@@ -520,7 +520,6 @@ struct gtm_intent {
     size_t signals_count;
     struct gtm_alert_route *alerts; /* alert.h */
     size_t alerts_count;
-    struct gtm_rollout_conf *rollout; /* rollout.h; NULL = the defaults */
     struct gtm_inactive *inactive;
     size_t inactive_count;
     char *path;                     /* of the file it came from */

@@ -23,7 +23,6 @@
 
 enum { STICKY = FAR + 1, ROUTED, POLICIES };
 static const char *const places[] = {"10.1.2.0/24", "10.2.2.0/24", "10.3.2.0/24", "10.9.2.0/24"};
-static unsigned monitor;
 
 /* The fixture with the key on, a sticky policy, a route to one without geography, and a CNAME. */
 static int setup(void **state)
@@ -35,10 +34,6 @@ static int setup(void **state)
     gtm_compiled_unref(f->compiled);
     gtm_states_free(f->states);
     f->in->local_verdicts = true;
-    for (unsigned p = 0; p < 2; p++) {
-        f->in->pools[p].monitors = &monitor;
-        f->in->pools[p].monitors_count = 1;
-    }
     build_policy(f->in, "sticky", GTM_STEER_STICKY, 0);
     build_policy(f->in, "routed", GTM_STEER_GEO, 1);
     struct gtm_route *route = build_route(f->in, ROUTED, 0, NULL);
@@ -55,16 +50,6 @@ static int setup(void **state)
     f->compiled = publish_compile(f, NULL);
     f->pub = gtm_publisher_new(publish_take_view, f);
     return gtm_publisher_install(f->pub, f->compiled, f->states, &err);
-}
-
-static int teardown(void **state)
-{
-    struct fixture *f = *state;
-    for (unsigned p = 0; p < 2; p++) {
-        f->in->pools[p].monitors = NULL;
-        f->in->pools[p].monitors_count = 0;
-    }
-    return publish_teardown(state);
 }
 
 /* cuts: bit region * 3 + endpoint, in the first so many families. */
@@ -307,16 +292,17 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(for_its_users_it_is_down_unless_nothing_is_left, setup,
-                                        teardown),
+                                        publish_teardown),
         cmocka_unit_test_setup_teardown(places_are_told_apart_only_while_it_matters, setup,
-                                        teardown),
+                                        publish_teardown),
         cmocka_unit_test_setup_teardown(each_family_has_its_path_and_a_host_needs_one, setup,
-                                        teardown),
-        cmocka_unit_test_setup_teardown(orders_panics_and_sheds, setup, teardown),
-        cmocka_unit_test_setup_teardown(explain_says_whose_verdict_counted, setup, teardown),
-        cmocka_unit_test_setup_teardown(notes_of_who_asks_have_the_place, setup, teardown),
+                                        publish_teardown),
+        cmocka_unit_test_setup_teardown(orders_panics_and_sheds, setup, publish_teardown),
+        cmocka_unit_test_setup_teardown(explain_says_whose_verdict_counted, setup,
+                                        publish_teardown),
+        cmocka_unit_test_setup_teardown(notes_of_who_asks_have_the_place, setup, publish_teardown),
         cmocka_unit_test_setup_teardown(they_outlive_a_clone_and_a_reload_but_not_the_key, setup,
-                                        teardown),
+                                        publish_teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
