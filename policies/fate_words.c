@@ -148,9 +148,10 @@ static void say_taken(const struct gtm_intent *intent, enum gtm_fate_kind kind,
     struct gtm_srcpos pos;
     size_t count = subjects_count(f), i = 1;
     say_first(intent, kind, f, out);
-    for (; i < count && i < POLICY_FATE_SUBJECTS; i++)
-        gtm_buf_addf(out, "%s%s", i == 1 ? " (likewise " : ", ",
-                     subject_of(intent, kind, f->subjects[i], &pos));
+    for (; i < count && i < POLICY_FATE_SUBJECTS; i++) {
+        const char *subject = subject_of(intent, kind, f->subjects[i], &pos);
+        gtm_buf_addf(out, "%s%s", i == 1 ? " (likewise " : ", ", subject ? subject : "another");
+    }
     if (count > i)
         gtm_buf_addf(out, " and %zu more", count - i);
     gtm_buf_adds(out, count > 1 ? ")" : "");
