@@ -449,7 +449,8 @@ static int start(struct file_store *file, struct gtm_loop *loop, struct gtm_erro
         return gtm_error_set(err, GTM_EIO, "cannot watch an eventfd");
     int errnum = gtm_thread_start(&file->writer, writer_main, file);
     if (errnum != 0)
-        return gtm_error_set(err, errnum == ENOMEM ? GTM_ENOMEM : GTM_EIO, "cannot start a thread: %s", strerror(errnum));
+        return gtm_error_set(err, errnum == ENOMEM ? GTM_ENOMEM : GTM_EIO,
+                             "cannot start a thread: %s", strerror(errnum));
     file->writer_started = true;
     return GTM_OK;
 }
