@@ -38,7 +38,7 @@ def test_a_server_that_dies_while_etcd_is_full():
         etcd.ctl("alarm", "disarm")
         for node in world.nodes:
             wait_for(lambda n=node: n.mode() in ("follow", "lead"), f"{node.name} is one of them again")
-            assert "StoreFull" not in problem_names(node)
+            wait_for(lambda n=node: "StoreFull" not in problem_names(n), f"{node.name} has written again")
             wait_for(lambda n=node: world.health(n)["www-us-east"] == "down", "all know it")
         world.webs["us-east"].set("ok")
         for node in world.nodes:
