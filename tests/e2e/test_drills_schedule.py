@@ -124,7 +124,8 @@ def test_two_years_of_reports_are_kept_and_a_signed_one_longer(c):
     *_, plain, signed = keep(c, "nightly", [{}] * 800)
     wait_for(lambda: len(node.get("/drills/nightly/reports").items) == 800, "all are listed")
     assert node.post(f"/drill-reports/{signed}/sign", {}).status == 200
-    run = end(node, begin(node, "nightly"), "PASS")["id"]
+    begun = wait_for(lambda: (r := node.post("/drills/nightly/run", {})).status != 409 and r, "an earlier drill has ended", 60, 0.2)
+    run = end(node, begun.item["operation"], "PASS")["id"]
     assert [e["why"] for e in removed(c, "nightly", 1)] == [f"report {plain} is removed: a drill keeps 800 reports"]
     runs = wait_for(lambda: len(now := node.get("/drills/nightly/reports").items) == 800 and now, "the list has followed")
     assert (runs[0]["id"], bool(runs[0]["verdict"]), runs[-1]["id"], runs[-1]["noted"]) == (run, True, signed, True)
