@@ -92,7 +92,11 @@ gtm_library(gtm_act gtm/act gtm_model PkgConfig::EXPAT)
 gtm_library(gtm_dns_wire dns/wire gtm_model PkgConfig::LDNS)
 gtm_library(gtm_dns_zone dns/zone gtm_dns_wire)
 gtm_library(gtm_dns_geo dns/geo gtm_dns_wire PkgConfig::MMDB ${LOC_LIBRARY})
-gtm_library(gtm_dns_answer dns/answer gtm_dns_zone gtm_dns_geo)
+gtm_library(gtm_dns_key dns/key gtm_dns_wire)
+gtm_library(gtm_dns_proof dns/proof gtm_dns_zone gtm_dns_key)
+gtm_library(gtm_dns_parent dns/parent gtm_dns_key)
+gtm_library(gtm_dns_answer dns/answer gtm_dns_proof gtm_dns_geo)
+gtm_library(gtm_dns_sign dns/sign gtm_dns_proof)
 gtm_library(gtm_dns_server dns/server gtm_dns_answer)
 gtm_library(gtm_dns_xfer dns/xfer gtm_dns_answer)
 gtm_library(gtm_health_probe health/probe gtm_model PkgConfig::CURL PkgConfig::SSL PkgConfig::LDNS)
@@ -105,10 +109,12 @@ target_link_libraries(gtm_replication_driver PUBLIC ${HIREDIS_LINK_LIBRARIES})
 gtm_library(gtm_replication_agent replication/agent gtm_replication_driver gtm_replication_store)
 
 # The rooms of gtmd: a line knows those above it.
-set(gtm_rooms gtm_dns_server gtm_dns_xfer gtm_health gtm_policies gtm_replication_agent gtm_coord gtm_act)
-foreach(line "publish state httpd" "trial"
+set(gtm_rooms gtm_dns_server gtm_dns_xfer gtm_dns_sign gtm_dns_parent gtm_health gtm_policies gtm_replication_agent gtm_coord
+              gtm_act)
+foreach(line "publish state httpd" "signer" "trial"
         "config verdicts operations heartbeat users alerts signals"
-        "cluster transfer groups capacity scouts kv" "emergency fates fleets plans recover rollout" "forecasts costs drills" "api")
+        "cluster transfer groups capacity scouts kv" "emergency fates fleets keyring plans recover rollout"
+        "forecasts costs drills" "api")
   separate_arguments(line)
   set(below ${gtm_rooms})
   foreach(room ${line})
@@ -139,7 +145,7 @@ function(gtm_program name dir)
 endfunction()
 
 gtm_program(gtmd gtm/daemon ${gtm_rooms})
-gtm_program(gtmctl gtm/ctl gtm_replication_core gtm_policies gtm_dns_zone gtm_model gtm_base PkgConfig::CURL)
+gtm_program(gtmctl gtm/ctl gtm_replication_core gtm_policies gtm_dns_zone gtm_dns_key gtm_model gtm_base PkgConfig::CURL)
 
 # The only one that links CBC, and with it C++ and LAPACK.
 gtm_program(gtm-solve gtm/solve gtm_policies PkgConfig::CBC)

@@ -34,8 +34,10 @@ struct dns_zone_peers *dns_zone_peers_new(const struct dns_peer *transfer, size_
 struct dns_zone_peers *dns_zone_peers_ref(struct dns_zone_peers *peers);
 void dns_zone_peers_unref(struct dns_zone_peers *peers); /* NULL is fine */
 
+struct dns_signed;
 struct dns_view_zone {
     struct dns_zone *zone;
+    struct dns_signed *signed_;     /* of this zone (dns/proof/signed.h); NULL = it is unsigned */
     struct dns_steer *const *slots; /* dns_zone_info.slot_count entries, none NULL */
     struct dns_zone_peers *peers;   /* NULL = none */
     bool expired;  /* a copy that its primaries have not confirmed for too long: SERVFAIL, extended

@@ -38,7 +38,8 @@ enum gtm_node_can {
     GTM_CAN_GRANTS = 2,
     GTM_CAN_CAPACITY = 4,
     GTM_CAN_DRIVERS = 8,
-    GTM_CAN_FAIL_SMALL = 16 /* roll-outs, emergency drains, recovery, fates, local verdicts */
+    GTM_CAN_FAIL_SMALL = 16, /* roll-outs, emergency drains, recovery, fates, local verdicts */
+    GTM_CAN_DNSSEC = 32
 };
 
 /* An entry, parsed; texts cut to fit. */

@@ -21,7 +21,12 @@
 struct gtm_intent_sync;
 
 /* What versions have learnt to read, in their order. */
-enum gtm_begun_level { GTM_BEGUN_CAPACITY = 0, GTM_BEGUN_FAIL_SMALL, GTM_BEGUN_LEVELS };
+enum gtm_begun_level {
+    GTM_BEGUN_CAPACITY = 0,
+    GTM_BEGUN_FAIL_SMALL,
+    GTM_BEGUN_DNSSEC,
+    GTM_BEGUN_LEVELS
+};
 
 /* Zero-initialise. */
 struct gtm_begun {

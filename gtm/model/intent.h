@@ -11,6 +11,7 @@
 #include "gtm/base/diag.h"
 #include "gtm/base/err.h"
 #include "gtm/base/json.h"
+#include "gtm/model/dnssec.h"
 
 #include <netinet/in.h>
 #include <stdbool.h>
@@ -347,6 +348,7 @@ struct gtm_zone_conf {
     size_t secondaries_count;
     struct gtm_transfer_rule *transfer;
     size_t transfer_count;
+    struct gtm_dnssec dnssec;
     struct gtm_dynamic_name *names;
     size_t names_count;
     struct gtm_srcpos pos;

@@ -8,14 +8,16 @@ LINES = [line.split() for line in (
     "gtm/model/revision",
     "gtm/model/tables",
     "gtm/coord policies gtm/act dns dns/wire health/probe replication/core",
-    "dns/zone dns/geo health replication/store",
+    "dns/zone dns/geo dns/key health replication/store",
+    "dns/proof dns/parent",
     "dns/answer replication/driver",
     "dns/server dns/xfer dns/sign replication/agent",
     "gtm/publish gtm/state gtm/httpd",
+    "gtm/signer",
     "gtm/trial",
     "gtm/config gtm/verdicts gtm/operations gtm/heartbeat gtm/users gtm/alerts gtm/signals",
     "gtm/cluster gtm/transfer gtm/groups gtm/capacity gtm/scouts gtm/kv",
-    "gtm/emergency gtm/fates gtm/fleets gtm/plans gtm/recover gtm/rollout",
+    "gtm/emergency gtm/fates gtm/fleets gtm/keyring gtm/plans gtm/recover gtm/rollout",
     "gtm/forecasts gtm/costs gtm/drills",
     "gtm/api",
     "gtm/daemon",
@@ -28,7 +30,7 @@ WINGS = {"dns": set(), "health": set(), "policies": set(), "gtm/act": set(), "gt
 # Programs of their own.
 ALLOWED = {
     "gtm/guard": set(),
-    "gtm/ctl": MODEL | {"policies", "dns", "dns/wire", "dns/zone", "replication/core"},
+    "gtm/ctl": MODEL | {"policies", "dns", "dns/wire", "dns/zone", "dns/key", "replication/core"},
     "gtm/solve": MODEL | {"policies"},
 }
 

@@ -268,6 +268,16 @@ static void add_transfer(struct gtm_json *out, const struct gtm_intent *intent,
     }
 }
 
+static void add_dnssec(struct gtm_json *zone, const struct gtm_dnssec *dnssec)
+{
+    if (!dnssec->sign)
+        return;
+    struct gtm_json *out = gtm_json_add_object(zone, "dnssec");
+    gtm_json_add_bool(out, "sign", true);
+    gtm_json_add_str(out, "mode", dnssec->mode == GTM_DNSSEC_KEEP ? "keep" : "sign");
+    gtm_json_add_str(out, "denial", dnssec->denial == GTM_DNSSEC_NSEC3 ? "nsec3" : "nsec");
+}
+
 static void add_zone(struct gtm_json *list, const struct gtm_intent *intent,
                      const struct gtm_zone_conf *zone)
 {
@@ -278,6 +288,7 @@ static void add_zone(struct gtm_json *list, const struct gtm_intent *intent,
     add_peers(out, "primaries", intent, zone->primaries, zone->primaries_count);
     add_peers(out, "secondaries", intent, zone->secondaries, zone->secondaries_count);
     add_transfer(out, intent, zone);
+    add_dnssec(out, &zone->dnssec);
     struct gtm_json *names = gtm_json_add_array(out, "names");
     for (size_t i = 0; i < zone->names_count; i++)
         add_name(names, intent, &zone->names[i]);

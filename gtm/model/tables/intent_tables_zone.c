@@ -149,6 +149,32 @@ static const struct gtm_table transfer_table = {.title = "transfer rule",
                                                 .check = gtm_check_transfer_rule};
 static const struct gtm_field transfer_item = {.type = GTM_T_OBJECT, .table = &transfer_table};
 
+/* --- DNSSEC --- */
+
+static const char *const dnssec_mode_words[] = {"sign", "keep"};
+static const char *const denial_words[] = {"nsec", "nsec3"};
+static const struct gtm_field dnssec_fields[] = {
+    {.key = "sign",
+     .doc = "answers carry signatures; the keys come from gtmctl zone sign",
+     .type = GTM_T_BOOL,
+     GTM_AT(struct gtm_dnssec, sign),
+     .def = "true"},
+    {.key = "mode",
+     .doc = "sign: all of the zone is signed here; keep: it comes signed, and only dynamic names "
+            "are signed here",
+     .type = GTM_T_ENUM,
+     GTM_AT(struct gtm_dnssec, mode),
+     GTM_WORDS(dnssec_mode_words),
+     .def = "sign"},
+    {.key = "denial",
+     .doc = "how it is proved that a name is not there; nsec lets anybody list the zone's names",
+     .type = GTM_T_ENUM,
+     GTM_AT(struct gtm_dnssec, denial),
+     GTM_WORDS(denial_words),
+     .def = "nsec"},
+};
+static const struct gtm_table dnssec_table = {.title = "dnssec", GTM_FIELDS(dnssec_fields)};
+
 /* --- zones --- */
 
 static const char *const source_keys[] = {"file", "primaries", NULL};
@@ -187,6 +213,11 @@ static const struct gtm_field zone_fields[] = {
      GTM_LIST_AT(struct gtm_zone_conf, transfer, transfer_count),
      .item = &transfer_item,
      .max = GTM_ZONE_PEERS_MAX},
+    {.key = "dnssec",
+     .doc = "how the zone is signed; default: not at all",
+     .type = GTM_T_OBJECT,
+     GTM_AT(struct gtm_zone_conf, dnssec),
+     .table = &dnssec_table},
     {.key = "names",
      .doc = "names that are answered by a policy, a group or as an alias",
      .type = GTM_T_LIST,

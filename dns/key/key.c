@@ -1,0 +1,5 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * See key.h.
+ */
+#include "dns/key/key.h"

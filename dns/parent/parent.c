@@ -1,0 +1,5 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * See parent.h.
+ */
+#include "gtm/base/err.h"

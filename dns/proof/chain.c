@@ -1,0 +1,5 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * See chain.h.
+ */
+#include "dns/proof/chain.h"

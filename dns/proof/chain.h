@@ -1,0 +1,62 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * What a signed zone has beyond its text, but for signatures: the sets at its top, and the chain
+ * that proves what is not there (RFC 4034 4, RFC 5155, RFC 9276). A type stands in a name's list
+ * when the name can ever answer it, whatever health says now. Immutable, counted, any thread;
+ * making one takes long.
+ */
+#ifndef DNS_PROOF_CHAIN_H
+#define DNS_PROOF_CHAIN_H
+
+#include "dns/key/keyset.h"
+#include "dns/proof/variants.h"
+#include "dns/zone/zone.h"
+
+enum dns_denial { DNS_DENIAL_NSEC = 0, DNS_DENIAL_NSEC3 };
+
+struct dns_chain_spec {
+    struct dns_zone *zone;
+    const struct dns_variants *variants; /* all that can be known ahead */
+    const struct dns_keyset *keys;       /* with keep it may be NULL */
+    const struct dns_rdata *other_keys;  /* DNSKEY records of other signers (RFC 8901) */
+    size_t other_keys_count;
+    enum dns_denial denial;
+    uint32_t serial_add; /* the SOA's serial is so much higher than the text's */
+    bool keep; /* the zone's own keys, chain and signatures are served; only dynamic names are ours
+                */
+};
+
+struct dns_chain;
+/* previous (may be NULL) lends what is unchanged, or is itself returned. One reference; NULL: diags
+ * says why. */
+struct dns_chain *dns_chain_new(const struct dns_chain_spec *spec, struct dns_chain *previous,
+                                struct gtm_diags *diags);
+struct dns_chain *dns_chain_ref(struct dns_chain *chain);
+void dns_chain_unref(struct dns_chain *chain); /* NULL is fine */
+
+struct dns_chain_info {
+    struct dns_zone *zone; /* borrowed */
+    size_t links;          /* what dns_chain_walk counts in */
+    size_t bytes;
+    uint32_t longest_ttl_s; /* of all that the zone can answer */
+    uint32_t serial;
+    int64_t kept_until_s; /* with keep: when the first of the zone's own signatures ends; else 0 */
+};
+const struct dns_chain_info *dns_chain_info(const struct dns_chain *chain);
+
+/* One thing to be signed. Valid during the call. */
+struct dns_to_sign {
+    const uint8_t *owner;        /* wire, lower case */
+    uint64_t owner_hash;         /* dns__hash_name of it */
+    const struct dns_rrset *set; /* NULL: a dynamic name, with the slot's variants of `type` */
+    uint32_t slot;
+    uint16_t type;
+    bool of_keys; /* DNSKEY, CDS or CDNSKEY at the top */
+};
+typedef int (*dns_to_sign_fn)(void *ctx, const struct dns_to_sign *what);
+/* All that is ours to sign in links [from, to), their NSEC or NSEC3 records too; with only_dynamic
+ * nothing else is looked at. Returns what fn returned when that is not 0, or GTM_ENOMEM. */
+int dns_chain_walk(const struct dns_chain *chain, size_t from, size_t to, bool only_dynamic,
+                   dns_to_sign_fn fn, void *ctx) GTM_MUST_CHECK;
+
+#endif

@@ -1,0 +1,49 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * A zone's chain with the signatures of all its keys: what answers with DO read beside the zone.
+ * Signatures are found by what they cover, so they outlive versions of the zone, and none is ever
+ * served for other records. Immutable, counted, any thread. dns/sign makes it.
+ */
+#ifndef DNS_PROOF_SIGNED_H
+#define DNS_PROOF_SIGNED_H
+
+#include "dns/proof/chain.h"
+
+struct dns_signed;
+struct dns_signed *dns_signed_ref(struct dns_signed *signed_);        /* NULL is fine */
+void dns_signed_unref(struct dns_signed *signed_);                    /* NULL is fine */
+struct dns_chain *dns_signed_chain(const struct dns_signed *signed_); /* borrowed */
+
+/* An RRSIG's rdata but for what the set tells (type, labels, TTL) and the zone's name. */
+struct dns_signature {
+    const uint8_t *data; /* borrowed */
+    uint32_t from_s, until_s;
+    uint16_t len, tag;
+    uint8_t algorithm;
+};
+
+/* What a set is asked for by. Of a dynamic name's, set_key is that of its records (variants.h); of
+ * any other it is the type, as only one can be there. */
+struct dns_signed_id {
+    uint64_t owner_hash, set_key;
+    bool of_keys;
+};
+/* One signature for each key that signs such sets. Returns how many; 0 also when any is missing, or
+ * has ended at now_s (Unix time). No lock, no allocation. */
+unsigned dns_signed_find(const struct dns_signed *signed_, const struct dns_signed_id *id,
+                         uint32_t now_s, struct dns_signature ret[DNS_KEYSET_MAX]);
+/* Asks the processor to fetch what dns_signed_find will read. */
+void dns_signed_aim(const struct dns_signed *signed_, const struct dns_signed_id *id);
+
+struct dns_signed_info {
+    uint64_t step;     /* of its keys */
+    size_t signatures; /* that it has */
+    size_t missing;    /* that it should have */
+    size_t bytes;
+    int64_t first_end_s; /* the first signature ends; 0 = it has none */
+    int64_t renew_s;     /* the first is due to be made anew */
+    int64_t newest_s;    /* the last one was made */
+};
+const struct dns_signed_info *dns_signed_info(const struct dns_signed *signed_);
+
+#endif

@@ -1,0 +1,50 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * The record sets that the dynamic names of one zone can answer, by slot: all names of a slot share
+ * them. Filled by one thread, then read by any; counted.
+ */
+#ifndef DNS_PROOF_VARIANTS_H
+#define DNS_PROOF_VARIANTS_H
+
+#include "gtm/base/err.h"
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+/* A record set without its owner, as it is signed (RFC 4034 6): each record once, in canonical form
+ * and order, as two octets of length and the rdata. */
+struct dns_rrset {
+    uint64_t key; /* of type, TTL and records; the same on all nodes and in all versions */
+    uint32_t ttl_s;
+    uint16_t type, count;
+    const uint8_t *records;
+    size_t bytes;
+};
+
+struct dns_rdata {
+    const uint8_t *data; /* names not compressed, in any case */
+    uint16_t len;
+};
+
+/* A set's key is the sum of its records' keys, each record once, so that order costs nothing. */
+uint64_t dns_record_key(uint16_t type, uint32_t ttl_s, const struct dns_rdata *rdata);
+
+struct dns_variants;
+struct dns_variants *dns_variants_new(size_t slots); /* one reference; NULL: out of memory */
+struct dns_variants *dns_variants_ref(struct dns_variants *variants);
+void dns_variants_unref(struct dns_variants *variants); /* NULL is fine */
+
+/* Copies, in any order; a set that the slot has already changes nothing. GTM_ENOMEM, GTM_ELIMIT. */
+int dns_variants_add(struct dns_variants *variants, uint32_t slot, uint16_t type, uint32_t ttl_s,
+                     const struct dns_rdata *records, size_t count) GTM_MUST_CHECK;
+
+/* Borrowed until the next add. */
+const struct dns_rrset *dns_variants_of(const struct dns_variants *variants, uint32_t slot,
+                                        size_t *ret_count);
+/* Can the slot's names answer the type at all? */
+bool dns_variants_have(const struct dns_variants *variants, uint32_t slot, uint16_t type);
+/* The same for two that hold the same sets. */
+uint64_t dns_variants_print(const struct dns_variants *variants);
+
+#endif

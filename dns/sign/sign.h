@@ -1,0 +1,45 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * Signing a zone: a pass over its chain that keeps each signature which still covers what is there,
+ * makes the rest, and drops what covers nothing. Nothing that it is given changes. Takes long:
+ * worker threads only.
+ */
+#ifndef DNS_SIGN_SIGN_H
+#define DNS_SIGN_SIGN_H
+
+#include "dns/proof/signed.h"
+
+#include <stdatomic.h>
+
+#define DNS_SIGN_BACK_S  (3 * 3600) /* valid from, for validators whose clocks are behind */
+#define DNS_SIGN_VALID_S (14 * 86400)
+
+struct dns_sign_spec {
+    struct dns_chain *chain;
+    const struct dns_keyset *keys;    /* that the chain was made with; with its `keep` maybe NULL */
+    const struct dns_variants *ahead; /* that the chain was made with */
+    const struct dns_variants *drawn; /* the sets that are answered now; may be NULL */
+    struct dns_signed *previous;      /* lend signatures; each may be NULL */
+    const struct dns_signed *saved;
+    int64_t now_s;
+    bool renew;       /* also what is due; else only what is missing or has ended */
+    bool no_pen;      /* the clock is doubted: nothing is made, and nothing dropped for its dates */
+    unsigned threads; /* 0 = 1 */
+    const atomic_bool *stop; /* may be NULL; then GTM_ECANCELED */
+};
+struct dns_sign_report {
+    size_t made, kept;
+    struct gtm_error lacks; /* why some are missing: a key cannot sign here, or failed to */
+};
+/* One reference, which may be on `previous`. NULL: err says why. With the chain and keys of
+ * `previous` and without `renew` it costs what the new sets in `drawn` cost. */
+struct dns_signed *dns_sign(const struct dns_sign_spec *spec, struct dns_sign_report *ret_report,
+                            struct gtm_error *err);
+
+/* Its signatures into a file, whole or not at all, and back: what is read has no chain, and is only
+ * good as `saved`. NULL: GTM_ENOTFOUND, GTM_ECORRUPT, GTM_EUNSUPPORTED (of a newer version), … */
+int dns_signed_save(const struct dns_signed *signed_, const char *path,
+                    struct gtm_error *err) GTM_MUST_CHECK;
+struct dns_signed *dns_signed_load(const char *path, struct gtm_error *err);
+
+#endif

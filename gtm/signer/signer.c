@@ -1,0 +1,5 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * See signer.h.
+ */
+#include "gtm/signer/signer.h"
