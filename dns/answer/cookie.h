@@ -30,7 +30,4 @@ void dns_cookie_make(const uint8_t key[16], const uint8_t client[DNS_COOKIE_CLIE
 bool dns_cookie_good(const uint8_t (*keys)[16], size_t keys_count, const uint8_t *option,
                      size_t len, uint8_t family, const uint8_t *addr, uint32_t now_s);
 
-/* SipHash-2-4 (Aumasson, Bernstein 2012), its 64 bits as they stand in memory. */
-void dns_siphash24(const uint8_t key[16], const uint8_t *data, size_t len, uint8_t out[8]);
-
 #endif

@@ -9,7 +9,7 @@
 #include "dns/answer/rrl.h"
 
 #include "dns/answer/answer.h"
-#include "dns/answer/cookie.h"
+#include "dns/wire/siphash.h"
 #include "gtm/base/mem.h"
 #include "gtm/base/rand.h"
 

@@ -27,7 +27,9 @@ struct dns_rdata {
     uint16_t len;
 };
 
-/* A set's key is the sum of its records' keys, each record once, so that order costs nothing. */
+/* A set's key is the sum of its records' keys, each record once, so that order costs nothing. The
+ * targets of CNAME and SRV count in lower case; all else counts as it is, which for HTTPS and SVCB
+ * is their canonical form (RFC 6840 5.1). Frozen: saved signatures and other nodes go by it. */
 uint64_t dns_record_key(uint16_t type, uint32_t ttl_s, const struct dns_rdata *rdata);
 
 struct dns_variants;
@@ -35,7 +37,8 @@ struct dns_variants *dns_variants_new(size_t slots); /* one reference; NULL: out
 struct dns_variants *dns_variants_ref(struct dns_variants *variants);
 void dns_variants_unref(struct dns_variants *variants); /* NULL is fine */
 
-/* Copies, in any order; a set that the slot has already changes nothing. GTM_ENOMEM, GTM_ELIMIT. */
+/* Copies, in any order; a set that the slot has already changes nothing. GTM_ENOMEM;
+ * GTM_ELIMIT: no such slot, or not 1 to 65535 records; GTM_ECONFLICT: another set has its key. */
 int dns_variants_add(struct dns_variants *variants, uint32_t slot, uint16_t type, uint32_t ttl_s,
                      const struct dns_rdata *records, size_t count) GTM_MUST_CHECK;
 

@@ -10,6 +10,8 @@
 /* clang-format on */
 #include "dns/answer/cookie.h"
 
+#include "dns/wire/siphash.h"
+
 #include <stdio.h>
 #include <string.h>
 
