@@ -54,7 +54,8 @@ struct dns_stream_events {
     uint64_t timed_out; /* idle, not reading, or slow to say hello */
     uint64_t proxy_refused;
     uint64_t tls_handshakes, tls_resumed, tls_failed; /* resumed: of the handshakes */
-    uint64_t transfers, transfers_refused; /* zones out; refused: also answered in one message */
+    uint64_t transfers, transfers_refused;   /* zones out; refused: also answered in one message */
+    uint64_t untracked, tracked, translated; /* by the firewall, of plain TCP from other hosts */
 };
 
 struct dns_server;

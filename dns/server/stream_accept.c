@@ -5,6 +5,7 @@
  */
 #include "dns/server/stream_int.h"
 
+#include "dns/server/tracked.h"
 #include "gtm/base/mem.h"
 #include "gtm/base/rcu.h"
 
@@ -123,6 +124,17 @@ static bool begin_hello(struct dns__client *c, int fd)
 
 /* ---- connections ---- */
 
+static void count_tracked(struct dns_stream *s, int fd)
+{
+    enum dns_tracked tracked = dns__tracked(fd);
+    if (tracked == DNS_TRACKED_NO)
+        DNS__STREAM_COUNT(s, untracked);
+    else if (tracked == DNS_TRACKED_YES)
+        DNS__STREAM_COUNT(s, tracked);
+    else if (tracked == DNS_TRACKED_TRANSLATED)
+        DNS__STREAM_COUNT(s, translated);
+}
+
 /* Takes the descriptor. */
 static void add_client(struct dns__listener *l, int fd, const struct sockaddr_storage *addr)
 {
@@ -137,6 +149,8 @@ static void add_client(struct dns__listener *l, int fd, const struct sockaddr_st
     c->stream = s;
     c->tls = l->tls;
     identify(c, addr);
+    if (!c->tls)
+        count_tracked(s, fd);
     dns__clients_add(c);
     bool began;
     if (is_proxy(c)) {

@@ -43,6 +43,7 @@ static const struct title {
     {"DemandAboveRoom", "More is expected at @ than it can carry"},
     {"DiskNearlyFull", "A disk is nearly full"},
     {"DnsNotListening", "DNS is not answered on an address"},
+    {"DnsTracked", "The firewall tracks each query"},
     {"DrillFailed", "The last run of @ did not pass"},
     {"DrillOrder", "A drill has moved users away, for practice"},
     {"DrillOverdue", "@ is overdue"},

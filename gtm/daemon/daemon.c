@@ -105,6 +105,7 @@ static void on_second(void *arg)
     gtmd_probe_again(d);
     if (d->dns)
         dns_server_counters(d->dns, &counters);
+    gtm_tracking_look(&d->tracking, d->dns, counters.n[DNS_CNT_UDP]);
     if (d->health)
         gtm_state_look_again(d->state, d->health);
     if (d->phase == GTMD_SERVING && d->cluster)

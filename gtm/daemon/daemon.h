@@ -24,6 +24,7 @@
 #include "gtm/daemon/outlook.h"
 #include "gtm/daemon/problems.h"
 #include "gtm/daemon/ready.h"
+#include "gtm/daemon/tracking.h"
 #include "gtm/heartbeat/heartbeat.h"
 #include "gtm/httpd/httpd.h"
 #include "gtm/model/intent.h"
@@ -118,6 +119,7 @@ struct gtmd {
     struct gtm_peers *peers;                  /* NULL without api.listen */
     struct gtm_certificates certificates;
     struct gtm_addresses addresses;
+    struct gtm_tracking tracking;
 
     enum gtmd_phase phase;
     bool served;  /* it has been GTMD_SERVING */

@@ -113,6 +113,7 @@ static void collect_own(struct gtm_problem_list *c, const struct gtmd *d,
     gtm_signals_problems(d->signals, c);
     gtm_forecasts_problems_own(d->forecasts, c);
     check_outlook(c, d);
+    gtm_tracking_problems(&d->tracking, c);
     gtm_secondary_problems(d->secondary, d->now.intent, c);
     check_dns(c, d);
     check_agent(c, d);

@@ -104,11 +104,11 @@ def test_addresses_that_are_not_there():
 
 
 @contextlib.contextmanager
-def namespace():
+def namespace(end="p"):
     """A network of its own: its name."""
     if os.geteuid() != 0:
         pytest.skip("needs root: network namespaces")
-    name = f"gtm{os.getpid()}-p"
+    name = f"gtm{os.getpid()}-{end}"
     try:
         run("ip", "netns", "add", name)
         run("ip", "-n", name, "link", "set", "lo", "up")
