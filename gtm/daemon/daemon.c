@@ -13,6 +13,7 @@
 #include "gtm/daemon/sdnotify.h"
 #include "gtm/operations/operations.h"
 #include "gtm/publish/publish.h"
+#include "gtm/signer/signer.h"
 #include "gtm/trial/trial.h"
 
 #include <errno.h>
@@ -424,6 +425,7 @@ void gtmd__free_parts(struct gtmd *d)
     gtm_state_free(d->state);
     gtm_history_free(d->history);
     gtm_auditor_free(d->auditor);
+    gtm_signer_free(d->signer);
     gtm_publisher_free(d->publisher);
     gtm_events_free(d->events);
     gtm_told_fini(&d->told);
@@ -472,7 +474,9 @@ static int begin(struct gtmd *d, const char *node_path, bool replace)
 
 static int start(struct gtmd *d, bool replace)
 {
-    int rc = gtmd__make_reload(d);
+    int rc = gtmd__make_signer(d);
+    if (!rc)
+        rc = gtmd__make_reload(d);
     if (!rc && replace)
         rc = begin_takeover(d);
     if (!rc)

@@ -82,6 +82,7 @@ struct gtmd {
     struct gtm_plans *plans;
     struct gtm_recover *recover;
     struct gtm_publisher *publisher;
+    struct gtm_signer *signer;
     struct gtm_users *users;
     struct gtm_signals *signals;
     struct gtm_forecasts *forecasts;
@@ -178,6 +179,8 @@ int gtmd__start_kvs(struct gtmd *d);
 /* fleets.c: makes d->fleets. GTMD_OK or an exit code. */
 int gtmd__start_fleets(struct gtmd *d);
 int gtmd__start_scouts(struct gtmd *d); /* scouts.c: the same for d->scouts */
+/* signer.c: makes d->signer, before all that loads. GTMD_OK or an exit code. */
+int gtmd__make_signer(struct gtmd *d);
 /* users.c: makes d->users. GTMD_OK or an exit code. */
 int gtmd__count_users(struct gtmd *d);
 /* rooms.c: when the store, the state, the users and the cluster are there. GTMD_OK or an exit code.
