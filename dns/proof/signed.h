@@ -9,6 +9,10 @@
 
 #include "dns/proof/chain.h"
 
+#define DNS_SIGN_BACK_S  (3 * 3600)   /* valid from, for validators whose clocks are behind */
+#define DNS_SIGN_VALID_S (14 * 86400) /* and as much longer as a TTL is, of over two days */
+#define DNS_SIGN_RENEW_S (7 * 86400)  /* or up to 43 hours later: over five days are always left */
+
 struct dns_signed;
 struct dns_signed *dns_signed_ref(struct dns_signed *signed_);        /* NULL is fine */
 void dns_signed_unref(struct dns_signed *signed_);                    /* NULL is fine */
@@ -36,12 +40,13 @@ unsigned dns_signed_find(const struct dns_signed *signed_, const struct dns_sign
 void dns_signed_aim(const struct dns_signed *signed_, const struct dns_signed_id *id);
 
 struct dns_signed_info {
-    uint64_t step;     /* of its keys */
-    size_t signatures; /* that it has */
-    size_t missing;    /* that it should have */
+    uint64_t step;        /* of its keys */
+    size_t signatures;    /* that it has */
+    size_t missing;       /* that it should have */
+    size_t missing_drawn; /* beside those, of sets of several: a single record answers for them */
     size_t bytes;
     int64_t first_end_s; /* the first signature ends; 0 = it has none */
-    int64_t renew_s;     /* the first is due to be made anew */
+    int64_t renew_s;     /* dns_sign with `renew` has work from then on; 0 = never */
     int64_t newest_s;    /* the last one was made */
 };
 const struct dns_signed_info *dns_signed_info(const struct dns_signed *signed_);

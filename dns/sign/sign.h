@@ -11,8 +11,9 @@
 
 #include <stdatomic.h>
 
-#define DNS_SIGN_BACK_S  (3 * 3600) /* valid from, for validators whose clocks are behind */
-#define DNS_SIGN_VALID_S (14 * 86400)
+#define DNS_SIGN_MAX          20000000 /* signatures of a zone, by all its keys: 1.7 GB */
+#define DNS_SIGN_RSA_SETS_MAX 100000
+#define DNS_SIGN_TTL_MAX_S    (400 * 86400)
 
 struct dns_sign_spec {
     struct dns_chain *chain;
@@ -25,14 +26,15 @@ struct dns_sign_spec {
     bool renew;       /* also what is due; else only what is missing or has ended */
     bool no_pen;      /* the clock is doubted: nothing is made, and nothing dropped for its dates */
     unsigned threads; /* 0 = 1 */
-    const atomic_bool *stop; /* may be NULL; then GTM_ECANCELED */
+    const atomic_bool *stop; /* may be NULL; once it is set, GTM_ESTATE */
 };
 struct dns_sign_report {
     size_t made, kept;
     struct gtm_error lacks; /* why some are missing: a key cannot sign here, or failed to */
 };
-/* One reference, which may be on `previous`. NULL: err says why. With the chain and keys of
- * `previous` and without `renew` it costs what the new sets in `drawn` cost. */
+/* One reference, which may be on `previous`. NULL: err says why; GTM_ELIMIT comes before anything
+ * is signed. With the chain and keys of `previous` and without `renew` it costs what the new sets
+ * in `drawn` cost. */
 struct dns_signed *dns_sign(const struct dns_sign_spec *spec, struct dns_sign_report *ret_report,
                             struct gtm_error *err);
 
