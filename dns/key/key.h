@@ -14,10 +14,12 @@
 #include <stdint.h>
 
 enum dns_algorithm { DNS_ALG_RSASHA256 = 8, DNS_ALG_ECDSAP256 = 13, DNS_ALG_ED25519 = 15 };
-#define DNS_KEY_ZSK       256 /* flags */
-#define DNS_KEY_KSK       257 /* also of a key that does both jobs */
-#define DNS_SIGNATURE_MAX 512 /* octets, of RSA with 4096 bits */
-#define DNS_DS_BYTES      36  /* rdata with SHA-256 */
+#define DNS_KEY_ZSK       256  /* flags */
+#define DNS_KEY_KSK       257  /* also of a key that does both jobs */
+#define DNS_SIGNATURE_MAX 512  /* octets, of RSA with 4096 bits */
+#define DNS_DS_BYTES      36   /* rdata with SHA-256 */
+#define DNS_KEY_RDATA_MAX 1040 /* more than RSA with 4096 bits can need */
+#define DNS_KEY_TEXT_MAX  65536
 
 struct dns_key;
 
@@ -27,11 +29,30 @@ struct dns_key *dns_key_make(const uint8_t *zone, enum dns_algorithm algorithm, 
 /* From the texts of BIND's two files, K*.key and K*.private. private_text NULL: it cannot sign. */
 struct dns_key *dns_key_parse(const uint8_t *zone, const char *public_text, size_t public_len,
                               const char *private_text, size_t private_len, struct gtm_error *err);
-/* From the files; path is that of either, or of both without the ending. Blocks. */
+/* From the files; path is that of either, or of both without the ending. A private
+ * file that everybody may read is refused. Blocks. */
 struct dns_key *dns_key_read(const uint8_t *zone, const char *path, struct gtm_error *err);
 /* From the rdata of its DNSKEY record: it cannot sign. */
 struct dns_key *dns_key_public(const uint8_t *zone, const uint8_t *rdata, size_t len,
                                struct gtm_error *err);
+
+/* The same, from its K*.key alone; path as above. Blocks. */
+struct dns_key *dns_key_read_public(const uint8_t *zone, const char *path, struct gtm_error *err);
+
+/* Every DNSKEY record in a text: lines of a zone file, a K*.key, what dig prints (also +short and
+ * +multi). Other records are passed over; algorithm and flags are not judged. What fn returns
+ * other than 0 ends it, and is returned. GTM_EPARSE with the line, GTM_EINVAL for a key of another
+ * zone, GTM_ENOTFOUND when there is none, GTM_ELIMIT. */
+typedef int dns_key_record_fn(void *ctx, const uint8_t *rdata, size_t len, struct gtm_error *err);
+int dns_key_records(const uint8_t *zone, const char *text, size_t len, dns_key_record_fn *fn,
+                    void *ctx, struct gtm_error *err) GTM_MUST_CHECK;
+/* The tag of any DNSKEY rdata (RFC 4034 B). */
+uint16_t dns_key_tag(const uint8_t *rdata, size_t len);
+/* Is ds the rdata of a DS for this DNSKEY rdata, by SHA-1, SHA-256 or SHA-384? */
+bool dns_key_has_ds(const uint8_t *zone, const uint8_t *rdata, size_t len, const uint8_t *ds,
+                    size_t ds_len);
+/* "ECDSAP256SHA256"; "unknown" for a number that has no name. */
+const char *dns_algorithm_name(unsigned algorithm);
 
 /* Signs with a secret that is kept elsewhere, as dns_key_pen_sign does. May block. */
 struct dns_key_outside {
@@ -73,5 +94,8 @@ int dns_key_pen_sign(struct dns_key_pen *pen, const uint8_t *data, size_t len, u
                      struct gtm_error *err) GTM_MUST_CHECK;
 bool dns_key_verify(const struct dns_key *key, const uint8_t *data, size_t len,
                     const uint8_t *signature, size_t signature_len);
+/* An ECDSA signature as most tools write it (DER), as DNSSEC does (RFC 6605 4). false: it is none.
+ */
+bool dns_key_ecdsa_from_der(const uint8_t *der, size_t len, uint8_t out[64]);
 
 #endif
