@@ -212,11 +212,6 @@ class Node(Gtmd):
             f"metrics: {{listen: \"{self.address}:{METRICS_PORT}\"}}\n" + node)
         self.write("node.yaml", self.node_text)
 
-    def spawn(self, *args):
-        with open(self.log, "ab") as log:
-            return subprocess.Popen([*self.prefix, str(BUILD / "bin" / "gtmd"), *args], stdin=subprocess.DEVNULL,
-                                    stdout=log, stderr=log, cwd=self.dir)
-
     def spawn_only(self):
         """Starts without waiting."""
         self.process = self.spawn("--config", "node.yaml")

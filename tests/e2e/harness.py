@@ -89,6 +89,7 @@ class Gtmd:
     def __init__(self, cluster, zones=None, node="", geo="[]"):
         self.dir = pathlib.Path(tempfile.mkdtemp(prefix="gtm-e2e-"))
         self.process = None
+        self.prefix = []  # words before its command
         self.address = address(1)
         self.socket = self.dir / "api.sock"
         self.log = self.dir / "log"
@@ -113,7 +114,7 @@ class Gtmd:
 
     def spawn(self, *args):
         with open(self.log, "ab") as log:
-            return subprocess.Popen([str(BUILD / "bin" / "gtmd"), *args], stdin=subprocess.DEVNULL,
+            return subprocess.Popen([*self.prefix, str(BUILD / "bin" / "gtmd"), *args], stdin=subprocess.DEVNULL,
                                     stdout=log, stderr=log, cwd=self.dir)
 
     def run(self, *args):
