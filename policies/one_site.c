@@ -4,6 +4,7 @@
  * answered from the next site only because the active one has no IPv6 address, they would go to the
  * standby while all is well. So AAAA is then empty, and users come by IPv4. Pure; see policy.h.
  */
+#include "policies/ever.h"
 #include "policies/policy_int.h"
 
 static bool region_has(const struct gtm_pool *pool, unsigned region, enum gtm_family family)
@@ -12,6 +13,27 @@ static bool region_has(const struct gtm_pool *pool, unsigned region, enum gtm_fa
         if (pool->endpoints[e].region == region && gtm_endpoint_has(&pool->endpoints[e], family))
             return true;
     return false;
+}
+
+bool policy_may_wait_for_ipv4(const struct gtm_intent *intent, unsigned policy, int *ret_region)
+{
+    const struct gtm_policy *p = &intent->policies[policy];
+    *ret_region = -1;
+    if (p->steer != GTM_STEER_FAILOVER || !p->has_pool ||
+        !policy_has_family(intent, policy, GTM_FAMILY_V6))
+        return false;
+    const struct gtm_pool *pool = &intent->pools[p->pool];
+    for (size_t e = 0; e < pool->endpoints_count; e++) {
+        const struct gtm_endpoint *ep = &pool->endpoints[e];
+        if (ep->has_v4 && !ep->has_v6 && !region_has(pool, ep->region, GTM_FAMILY_V6)) {
+            *ret_region = (int)ep->region;
+            return true;
+        }
+    }
+    return p->has_backup && p->all_down == GTM_ALL_DOWN_BACKUP &&
+           policy_has_family(intent, policy, GTM_FAMILY_V4) &&
+           policy__target_has(intent, &p->backup, GTM_FAMILY_V4) &&
+           !policy__target_has(intent, &p->backup, GTM_FAMILY_V6);
 }
 
 /* The region that answers, or -1. */

@@ -6,6 +6,7 @@
 #include "gtm/base/mem.h"
 #include "gtm/model/capacity.h"
 #include "gtm/model/unreached.h"
+#include "policies/ever.h"
 #include "policies/policy_int.h"
 #include "policies/sticky.h"
 
@@ -116,32 +117,49 @@ void policy_parts(const struct gtm_intent *intent, unsigned policy, struct polic
     *ret = c.parts;
 }
 
-struct pools {
+struct leaves {
     const struct gtm_intent *intent;
+    policy_leaf_fn fn;
+    void *ctx;
+};
+
+static bool leaves_one(void *ctx, unsigned policy, unsigned depth)
+{
+    const struct leaves *w = ctx;
+    const struct gtm_policy *p = &w->intent->policies[policy];
+    (void)depth;
+    if (p->has_pool)
+        w->fn(w->ctx, &(struct gtm_target){.kind = GTM_TARGET_POOL, .index = p->pool});
+    for (size_t i = 0; i < p->to_count; i++)
+        if (p->to[i].kind != GTM_TARGET_POLICY)
+            w->fn(w->ctx, &p->to[i]);
+    if (p->has_backup && p->backup.kind != GTM_TARGET_POLICY)
+        w->fn(w->ctx, &p->backup);
+    return true;
+}
+
+void policy_leaves(const struct gtm_intent *intent, unsigned policy, policy_leaf_fn fn, void *ctx)
+{
+    struct leaves w = {.intent = intent, .fn = fn, .ctx = ctx};
+    visit(intent, policy, 0, leaves_one, &w);
+}
+
+struct pools {
     void (*fn)(void *ctx, unsigned pool);
     void *ctx;
 };
 
-static bool pools_one(void *ctx, unsigned policy, unsigned depth)
+static void pools_one(void *ctx, const struct gtm_target *leaf)
 {
     const struct pools *w = ctx;
-    const struct gtm_policy *p = &w->intent->policies[policy];
-    (void)depth;
-    if (p->has_pool)
-        w->fn(w->ctx, p->pool);
-    for (size_t i = 0; i < p->to_count; i++)
-        if (p->to[i].kind != GTM_TARGET_POLICY)
-            w->fn(w->ctx, p->to[i].index);
-    if (p->has_backup && p->backup.kind != GTM_TARGET_POLICY)
-        w->fn(w->ctx, p->backup.index);
-    return true;
+    w->fn(w->ctx, leaf->index);
 }
 
 void policy_pools(const struct gtm_intent *intent, unsigned policy,
                   void (*fn)(void *ctx, unsigned pool), void *ctx)
 {
-    struct pools w = {.intent = intent, .fn = fn, .ctx = ctx};
-    visit(intent, policy, 0, pools_one, &w);
+    struct pools w = {.fn = fn, .ctx = ctx};
+    policy_leaves(intent, policy, pools_one, &w);
 }
 
 void policy_rank(const struct gtm_intent *intent, unsigned part, const struct policy_place *place,

@@ -10,12 +10,10 @@
 #include "dns/answer/leaf.h"
 #include "gtm/base/assert.h"
 
-#define ANSWERS_MAX 64 /* records of an option of which only some are wanted */
-
 /* What was chosen of an option, by number. */
 struct sample {
     uint32_t want, n;
-    uint32_t chosen[ANSWERS_MAX];
+    uint32_t chosen[DNS__ANSWERS_MAX];
 };
 
 /* Adds a record's number unless it is in there. */
@@ -84,7 +82,7 @@ static struct sample sample_of(const struct dns__option *o)
 {
     struct sample s;
 
-    s.want = o->answers < ANSWERS_MAX ? o->answers : ANSWERS_MAX;
+    s.want = o->answers < DNS__ANSWERS_MAX ? o->answers : DNS__ANSWERS_MAX;
     s.n = 0; /* the rest is not worth clearing */
     return s;
 }
@@ -131,12 +129,31 @@ static void follow_buckets(const struct dns__option *o, uint64_t hash, struct sa
              tries < 8 * s->want ? o->buckets[(hash + tries) & o->bucket_mask] : tries % o->count);
 }
 
+/* One record, as often as its weight asks; of a sticky option the client's own. */
+static uint32_t draw_one(struct dns__compose *c, const struct dns_choice *choice,
+                         const struct dns__option *o, uint64_t hash)
+{
+    if (o->buckets != NULL)
+        return o->buckets[hash & o->bucket_mask];
+    return o->weighted ? dns__alias_draw(choice->record_alias + o->first, o->count, &c->a->rand)
+                       : gtm_rand_below(&c->a->rand, o->count);
+}
+
+static void follow_ring(struct dns__compose *c, const struct dns_choice *choice,
+                        const struct dns__option *o, uint32_t first, struct sample *s)
+{
+    dns__ring_follow(choice, o, first, gtm_rand_next(&c->a->rand), s->chosen);
+    s->n = s->want;
+}
+
 static bool put_option_other(struct dns__compose *c, const struct dns_choice *choice,
                              const struct dns__option *o, uint64_t hash, unsigned owner)
 {
     if (o->answers < o->count) {
         struct sample s = sample_of(o);
-        if (o->buckets != NULL)
+        if (o->ring != DNS__RING_NONE)
+            follow_ring(c, choice, o, draw_one(c, choice, o, hash), &s);
+        else if (o->buckets != NULL)
             follow_buckets(o, hash, &s);
         else
             draw_sample(c, choice, o, &s);

@@ -188,6 +188,7 @@ struct fill {
     unsigned fixed; /* octets of each rdata; 0: record_at says where records are */
     uint32_t *record_at;
     uint16_t *buckets;
+    uint64_t *keys, *arc_ends;
     uint8_t *records;
     size_t records_len;
     struct scratch scratch;
@@ -222,14 +223,15 @@ static void fill_option(struct fill *f, const struct dns_choice_spec *spec, size
     const struct dns_option_spec *o = &spec->options[i];
     uint32_t answers = spec->type == DNS_TYPE_CNAME ? 1 : o->answers;
     bool sampled = answers < o->count;
+    bool weighted = (sampled || spec->signed_) && o->weights != NULL;
 
     fill_records(f, spec, o, first);
     f->options[i] = (struct dns__option){.first = first,
                                          .count = (uint32_t)o->count,
                                          .answers = sampled ? answers : (uint32_t)o->count,
-                                         .weighted = sampled && o->weights != NULL};
+                                         .weighted = weighted};
     f->scratch.weights[i] = o->weight;
-    if (sampled && o->weights != NULL)
+    if (weighted)
         alias_build(f->record_alias + first, o->weights, (uint32_t)o->count, f->scratch.scaled,
                     f->scratch.work);
     if (o->buckets == NULL)
@@ -246,15 +248,18 @@ static struct dns_choice *choice_place(const struct dns_choice_spec *spec, const
 {
     f->fixed = fixed_rdlen(spec->type);
     size_t offsets = f->fixed != 0 || n == 0 ? 0 : z->records + 1;
+    size_t keys = spec->signed_ ? z->records : 0;
     struct dns_choice *c =
-        gtm_calloc(1, sizeof(*c) + n * sizeof(struct dns__option) +
+        gtm_calloc(1, sizeof(*c) + n * sizeof(struct dns__option) + 2 * keys * sizeof(uint64_t) +
                           (n + z->records) * sizeof(struct dns__alias) +
                           offsets * sizeof(uint32_t) + z->buckets * sizeof(uint16_t) + z->bytes);
 
     if (c == NULL)
         return NULL;
     f->options = (struct dns__option *)(void *)(c + 1);
-    f->option_alias = (struct dns__alias *)(void *)(f->options + n);
+    f->keys = (uint64_t *)(void *)(f->options + n);
+    f->arc_ends = f->keys + keys;
+    f->option_alias = (struct dns__alias *)(void *)(f->arc_ends + keys);
     f->record_alias = f->option_alias + n;
     f->record_at = (uint32_t *)(void *)(f->record_alias + z->records);
     f->buckets = (uint16_t *)(void *)(f->record_at + offsets);
@@ -274,9 +279,25 @@ static struct dns_choice *choice_place(const struct dns_choice_spec *spec, const
         .sticky = spec->sticky || z->buckets > 0,
         .ede_code = spec->ede_code,
         .type = spec->type,
+        .unforeseen = spec->unforeseen,
+        .for_now = spec->for_now,
     };
     atomic_init(&c->refs, 1);
     return c;
+}
+
+static void fill_rings(struct fill *f, const struct dns_choice_spec *spec, struct dns_choice *c)
+{
+    for (uint32_t i = 0; i < c->options_count; i++) {
+        struct dns__option *o = &f->options[i];
+        for (uint32_t r = o->first; r < o->first + o->count; r++)
+            f->keys[r] = dns__ring_key(c, r);
+        dns__ring_measure(o, spec->options[i].weights, f->arc_ends + o->first);
+        if (o->ring != DNS__RING_NONE)
+            c->form = DNS__FORM_OTHER;
+    }
+    c->keys = f->keys;
+    c->arc_ends = f->arc_ends;
 }
 
 static struct dns_choice *choice_fill(const struct dns_choice_spec *spec, const struct sizes *z)
@@ -296,7 +317,32 @@ static struct dns_choice *choice_fill(const struct dns_choice_spec *spec, const 
     if (c != NULL && n > 1) /* one is not drawn */
         alias_build((struct dns__alias *)(uintptr_t)c->option_alias, f.scratch.weights, (uint32_t)n,
                     f.scratch.scaled, f.scratch.work);
+    if (c != NULL && spec->signed_)
+        fill_rings(&f, spec, c);
     gtm_free(f.scratch.memory);
+    return c;
+}
+
+/* z: of the options as they came, which is room enough. */
+static struct dns_choice *choice_fill_signed(const struct dns_choice_spec *spec,
+                                             const struct sizes *z)
+{
+    size_t n = spec->options_count, done = 0;
+    struct dns_option_spec *options = gtm_malloc(n * (sizeof(*options) + sizeof(void *)));
+    struct dns_choice_spec laid = *spec;
+
+    if (options == NULL)
+        return NULL;
+    void **memory = (void **)(void *)(options + n);
+    while (done < n &&
+           (memory[done] = dns__ring_lay(spec, &spec->options[done], fixed_rdlen(spec->type),
+                                         &options[done])) != NULL)
+        done++;
+    laid.options = options;
+    struct dns_choice *c = done == n ? choice_fill(&laid, z) : NULL;
+    while (done > 0)
+        gtm_free(memory[--done]);
+    gtm_free(options);
     return c;
 }
 
@@ -309,7 +355,9 @@ struct dns_choice *dns_choice_new(const struct dns_choice_spec *spec, struct gtm
         gtm_error_set(err, why.code, "%s", why.text);
         return NULL;
     }
-    struct dns_choice *c = choice_fill(spec, &sizes);
+    struct dns_choice *c = spec->signed_ && spec->outcome == DNS_OUTCOME_ANSWER
+                               ? choice_fill_signed(spec, &sizes)
+                               : choice_fill(spec, &sizes);
     if (c == NULL) {
         gtm_error_set(err, GTM_ENOMEM, "no memory for %zu records", sizes.records);
         return NULL;

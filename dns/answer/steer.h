@@ -43,14 +43,15 @@ struct dns_option_spec {
     unsigned answers;        /* ≥ 1; of CNAME always one */
     const uint8_t *rdata;    /* of all records after one another, names not compressed */
     const uint16_t *rdlens;  /* count octet counts; NULL for A (4 each) and AAAA (16 each) */
-    const uint32_t *weights; /* count; NULL = equal. Only used when answers < count */
+    const uint32_t *weights; /* count; NULL = equal. For answers < count, or signed */
     size_t count;            /* 1..DNS_STEER_RECORDS_MAX */
     /* Sticky: the records' numbers by bucket. The client's network (its address, or the one its
      * resolver sent for it, cut to /24 or /56) falls into bucket dns_network_hash() mod
      * buckets_count; its record comes first, the following buckets give the other answers. NULL =
      * not sticky. */
     const uint16_t *buckets;
-    size_t buckets_count; /* a power of two ≤ DNS_STEER_BUCKETS_MAX */
+    size_t buckets_count;   /* a power of two ≤ DNS_STEER_BUCKETS_MAX */
+    const uint32_t *places; /* in a signed choice: count; the ring's order. NULL = as they come */
 };
 
 struct dns_choice_spec {
@@ -62,7 +63,13 @@ struct dns_choice_spec {
     /* Answers have at least the scope of a sticky one, whatever the outcome. Set by itself when an
      * option has buckets; then the option, too, is chosen by the client's network. */
     bool sticky;
-    uint16_t ede_code;    /* RFC 8914 INFO-CODE for SERVFAIL */
+    /* For a signed zone, where each set needs a signature: equal records are one, and an option
+     * answers at most as many different sets as it has records (steer_ring.c). Other choices answer
+     * a query for signatures with one record. */
+    bool signed_;
+    bool unforeseen;   /* its single records may be others than those that were signed ahead */
+    bool for_now;      /* with NODATA: at other times there are records, so nothing can prove it */
+    uint16_t ede_code; /* RFC 8914 INFO-CODE for SERVFAIL */
     const char *ede_text; /* or NULL */
 };
 
@@ -107,6 +114,12 @@ struct dns_steer *dns_steer_new(struct dns_classmap *map,
 void dns_steer_tag(struct dns_steer *steer, uint32_t tag);
 struct dns_steer *dns_steer_ref(struct dns_steer *steer);
 void dns_steer_unref(struct dns_steer *steer);
+
+/* Adds the sets that the table answers now and that are not known ahead: those of several records.
+ * Any thread. Errors: those of dns_variants_add. */
+struct dns_variants;
+int dns_steer_variants(const struct dns_steer *steer, uint32_t slot,
+                       struct dns_variants *variants) GTM_MUST_CHECK;
 
 /* Which slot a client's address gets, for explain. type: of a kind that the table has. */
 struct dns_steer_lookup {

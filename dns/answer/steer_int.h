@@ -18,12 +18,22 @@ struct dns__alias {
     uint32_t threshold, other;
 };
 
+#define DNS__ANSWERS_MAX 64 /* records of an option of which only some are wanted */
+
+/* How the other records of an answer follow from its first (steer_ring.c). */
+enum dns__ring {
+    DNS__RING_NONE = 0, /* by chance, or by the next buckets */
+    DNS__RING_NEXT,     /* its successors */
+    DNS__RING_ARCS      /* those at equal distances from a point of its arc */
+};
+
 struct dns__option {
     uint32_t first, count;   /* records */
     uint32_t answers;        /* how many of them */
     uint32_t weighted;       /* nonzero: record_alias[first..] is used */
     const uint16_t *buckets; /* NULL = not sticky */
     uint32_t bucket_mask;
+    uint32_t ring; /* enum dns__ring */
 };
 
 /* How a choice is answered: all but the first take the slower way round. */
@@ -31,7 +41,7 @@ enum dns__form {
     DNS__FORM_PLAIN = 0, /* records of one size, chosen by chance */
     DNS__FORM_NODATA,
     DNS__FORM_SERVFAIL,
-    DNS__FORM_OTHER /* records of any size, sticky, or both */
+    DNS__FORM_OTHER /* records of any size, sticky, or on a ring */
 };
 
 struct dns_choice {
@@ -47,8 +57,10 @@ struct dns_choice {
     uint16_t ede_code;
     bool sticky;
     uint16_t type;
-    uint32_t signatures; /* slot: one signature set for each option */
+    bool unforeseen, for_now; /* see struct dns_choice_spec */
     atomic_int refs;
+    const uint64_t *keys;     /* by record (dns_record_key); NULL: it is not for a signed zone */
+    const uint64_t *arc_ends; /* by record, from its option's beginning; with DNS__RING_ARCS */
     char ede_text[DNS_EDE_TEXT_MAX + 1];
 };
 
@@ -84,6 +96,26 @@ struct dns_view {
     atomic_int refs;
     struct dns_view_zone zones[];
 };
+
+/* Record i of a choice, from its owner on. */
+static inline const uint8_t *dns__record_at(const struct dns_choice *choice, uint32_t i)
+{
+    return choice->records +
+           (choice->record_at != NULL ? choice->record_at[i] : (size_t)i * choice->record_bytes);
+}
+
+/* steer_ring.c */
+/* The option with its records in the ring's order, equal ones as one; fixed: octets of each, or 0.
+ * Returns the memory that *ret points into, or NULL. */
+void *dns__ring_lay(const struct dns_choice_spec *spec, const struct dns_option_spec *option,
+                    unsigned fixed, struct dns_option_spec *ret);
+/* Sets o->ring and, where it has arcs, ends[0..o->count). weights: of what was laid. */
+void dns__ring_measure(struct dns__option *o, const uint32_t *weights, uint64_t *ends);
+/* The o->answers records of the set that begins with `first`; r: 64 even bits. */
+void dns__ring_follow(const struct dns_choice *choice, const struct dns__option *o, uint32_t first,
+                      uint64_t r, uint32_t ret[DNS__ANSWERS_MAX]);
+/* dns_record_key of record i. */
+uint64_t dns__ring_key(const struct dns_choice *choice, uint32_t i);
 
 /* r: 64 even bits */
 static inline uint32_t dns__alias_at(const struct dns__alias *alias, uint32_t n, uint64_t r)

@@ -4,6 +4,7 @@
  */
 #include "dns/proof/variants.h"
 
+#include "dns/wire/kind.h"
 #include "dns/wire/name.h"
 #include "dns/wire/rr.h"
 #include "dns/wire/siphash.h"
@@ -19,6 +20,7 @@
 struct slot {
     struct dns_rrset *sets;
     uint32_t count, cap;
+    uint32_t promised; /* bit n: enum dns_kind n */
 };
 
 struct place {
@@ -237,6 +239,21 @@ int dns_variants_add(struct dns_variants *v, uint32_t slot, uint16_t type, uint3
     return GTM_OK;
 }
 
+static uint32_t bit_of(uint16_t type)
+{
+    int kind = dns_kind_of(type);
+
+    return kind < 0 ? 0 : 1u << kind;
+}
+
+void dns_variants_promise(struct dns_variants *v, uint32_t slot, uint16_t type)
+{
+    if (slot >= v->slots_count || (v->slots[slot].promised & bit_of(type)) == bit_of(type))
+        return;
+    v->slots[slot].promised |= bit_of(type);
+    v->print += mark_of(slot, type);
+}
+
 const struct dns_rrset *dns_variants_of(const struct dns_variants *v, uint32_t slot,
                                         size_t *ret_count)
 {
@@ -252,7 +269,7 @@ bool dns_variants_have(const struct dns_variants *v, uint32_t slot, uint16_t typ
     for (size_t i = 0; i < count; i++)
         if (sets[i].type == type)
             return true;
-    return false;
+    return slot < v->slots_count && (v->slots[slot].promised & bit_of(type)) != 0;
 }
 
 uint64_t dns_variants_print(const struct dns_variants *variants)

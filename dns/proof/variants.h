@@ -42,6 +42,9 @@ void dns_variants_unref(struct dns_variants *variants); /* NULL is fine */
 int dns_variants_add(struct dns_variants *variants, uint32_t slot, uint16_t type, uint32_t ttl_s,
                      const struct dns_rdata *records, size_t count) GTM_MUST_CHECK;
 
+/* The slot's names have the type (one of dns/wire/kind.h), though no set of it is known yet. */
+void dns_variants_promise(struct dns_variants *variants, uint32_t slot, uint16_t type);
+
 /* Borrowed until the next add. */
 const struct dns_rrset *dns_variants_of(const struct dns_variants *variants, uint32_t slot,
                                         size_t *ret_count);

@@ -21,13 +21,14 @@
 /* ---- tables ---- */
 
 static int fixed_table(struct gtm__work *work, struct dns_alias_walk *w, const char *why,
-                       uint32_t *ret_table)
+                       bool signed_, uint32_t *ret_table)
 {
     uint16_t type = w->alias->type;
     bool records = !why && w->found.what == DNS_ZONE_RECORDS;
     size_t count = records ? dns_zone_addresses(&w->found, NULL, 0) : 0;
     size_t bytes = gtm__fixed_bytes(type, count);
     struct gtm__table table = {.of = GTM__TABLE_FIXED,
+                               .signed_ = signed_,
                                .kinds = 1u << dns_kind_of(type),
                                .ttl_s = w->ttl_s == UINT32_MAX ? 0 : w->ttl_s};
     table.fixed = gtm_calloc(1, sizeof(*table.fixed) + bytes);
@@ -42,8 +43,8 @@ static int fixed_table(struct gtm__work *work, struct dns_alias_walk *w, const c
     return gtm__table_add(work, &table, ret_table);
 }
 
-/* That of the dynamic name, or one that differs in the TTL only. */
-static int dynamic_table(struct gtm__work *work, const struct dns_alias_walk *w,
+/* That of the dynamic name, or one that differs only in the TTL, or in being signed. */
+static int dynamic_table(struct gtm__work *work, const struct dns_alias_walk *w, bool signed_,
                          uint32_t *ret_table)
 {
     const struct gtm_compiled *c = work->out;
@@ -55,8 +56,9 @@ static int dynamic_table(struct gtm__work *work, const struct dns_alias_walk *w,
     else
         table.ttl_s = w->ttl_s < table.ttl_s ? w->ttl_s : table.ttl_s;
     *ret_table = number;
-    if (table.ttl_s == c->tables[number].ttl_s)
+    if (table.ttl_s == c->tables[number].ttl_s && table.signed_ == signed_)
         return GTM_OK;
+    table.signed_ = signed_;
     table.kinds = GTM__KINDS_ADDRESS;
     table.service = NULL;
     return gtm__table_add(work, &table, ret_table);
@@ -65,8 +67,9 @@ static int dynamic_table(struct gtm__work *work, const struct dns_alias_walk *w,
 static int fails(struct gtm__work *work, struct dns_alias_walk *w, uint32_t *ret_table)
 {
     if (w->later)
-        return fixed_table(work, w, "the alias' target has not been transferred yet", ret_table);
-    return work->faults_only ? fixed_table(work, w, "the alias leads nowhere", ret_table)
+        return fixed_table(work, w, "the alias' target has not been transferred yet", false,
+                           ret_table);
+    return work->faults_only ? fixed_table(work, w, "the alias leads nowhere", false, ret_table)
                              : GTM_EINVAL;
 }
 
@@ -76,13 +79,14 @@ static int resolve(struct gtm__work *work, struct dns_alias_walk *w,
 {
     struct gtm__zone *own = &work->out->zones[zone];
     uint32_t *table = &own->tables[slot];
+    bool signed_ = work->out->intent->zones[zone].dnssec.sign;
     if (!dns_alias_follow(w, world, &own->aliases[slot], zone))
         return fails(work, w, table);
     if (w->found.what == DNS_ZONE_DYNAMIC)
-        return dynamic_table(work, w, table);
+        return dynamic_table(work, w, signed_, table);
     if (w->alias->name->has_ttl)
         w->ttl_s = w->alias->name->ttl_s;
-    return fixed_table(work, w, NULL, table);
+    return fixed_table(work, w, NULL, signed_, table);
 }
 
 static void report(struct gtm__work *work, const struct dns_alias_walk *w, struct gtm__zone *zone,

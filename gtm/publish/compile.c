@@ -31,8 +31,8 @@ static void key_text(struct gtm_buf *key, const char *text)
 /* All that makes two names share a table, as bytes. */
 static void table_key(const struct gtm__table *t, struct gtm_buf *key)
 {
-    uint32_t head[] = {t->of,    t->index,  t->ttl_s,      t->kinds,
-                       t->alone, t->reader, t->max_lag_ms, t->service != NULL};
+    uint32_t head[] = {t->of,     t->index,      t->ttl_s,           t->kinds,  t->alone,
+                       t->reader, t->max_lag_ms, t->service != NULL, t->signed_};
     gtm_buf_clear(key);
     gtm_buf_add(key, head, sizeof(head));
     if (t->service) {
@@ -88,11 +88,13 @@ static bool is_alone(const struct gtm_intent *intent, const struct gtm_dynamic_n
            (kinds & GTM__KINDS_ADDRESS) == 1u << DNS_KIND_AAAA;
 }
 
-static int add_table(struct gtm__work *w, const struct gtm_dynamic_name *name, uint32_t *ret_table)
+static int add_table(struct gtm__work *w, const struct gtm_zone_conf *zone,
+                     const struct gtm_dynamic_name *name, uint32_t *ret_table)
 {
     struct gtm__table table = {.of = name->has_policy ? GTM__TABLE_POLICY : GTM__TABLE_GROUP,
                                .index = name->has_policy ? name->policy : name->group,
                                .reader = name->reader,
+                               .signed_ = zone->dnssec.sign,
                                .max_lag_ms = name->max_lag_ms,
                                .kinds = gtm__kinds_of(name)};
     table.alone = is_alone(w->out->intent, name, table.kinds);
@@ -126,7 +128,7 @@ static bool collect_tables(struct gtm__work *w)
         if (!w->table_of[z])
             goto nomem;
         for (size_t n = 0; n < zone->names_count; n++) {
-            int rc = add_table(w, &zone->names[n], &w->table_of[z][n]);
+            int rc = add_table(w, zone, &zone->names[n], &w->table_of[z][n]);
             if (rc == GTM_ENOMEM)
                 goto nomem;
             fine &= rc == GTM_OK;
@@ -350,7 +352,7 @@ struct gtm_compiled *gtm_compile_with(const struct gtm_intent *intent,
     fine = fine && collect_maps(&w, opts->geodb, previous) && collect_pools(&w);
     w.out->known_dir = NULL;
     keep_table_of(&w);
-    fine = fine && gtm__bunches_make(w.out, diags);
+    fine = fine && gtm__bunches_make(w.out, diags) && gtm__variants_check(w.out, diags);
     gtm_free(w.checked);
     gtm__intern_fini(&w.tables);
     gtm_buf_fini(&w.key);

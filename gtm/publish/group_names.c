@@ -78,6 +78,20 @@ int gtm_publisher_group(struct gtm_publisher *pub, const char *group,
 
 /* --- the answer --- */
 
+uint32_t gtm__moving_ttl_s(uint32_t ttl_s)
+{
+    return ttl_s < MOVING_TTL_S ? ttl_s : MOVING_TTL_S;
+}
+
+bool gtm__group_has(const struct gtm_group *group, enum dns_kind kind)
+{
+    for (size_t m = 0; m < group->members_count; m++)
+        for (size_t i = 0; i < group->members[m].addresses_count; i++)
+            if (group->members[m].addresses[i].family == (kind == DNS_KIND_A ? 4 : 6))
+                return true;
+    return false;
+}
+
 /* What came of each member of the intent's group, for who asks why. */
 struct fates {
     const char *why[REPL_MEMBERS_MAX]; /* it was passed over */
@@ -91,6 +105,7 @@ struct choosing {
     struct gtm__trace *trace; /* NULL: nobody asks why */
     struct gtm__group_answer *answer;
     struct fates *fates;
+    bool may_differ; /* from the intent's addresses: not in a family that a signed zone denies */
 };
 
 static void say(const struct choosing *c, enum policy_stage kind, const char *fmt, ...)
@@ -212,7 +227,9 @@ static void add_writer(const struct choosing *c)
         }
         say(c, POLICY_INFO, "the intent has no address of %s: the group knows it as %s",
             names->writer, names->address);
-        if (inet_pton(c->family == 4 ? AF_INET : AF_INET6, names->address, addr) == 1) {
+        if (c->may_differ &&
+            inet_pton(c->family == 4 ? AF_INET : AF_INET6, names->address, addr) == 1) {
+            c->answer->unforeseen = true;
             add_address(c, gtm_group_member(c->group, names->writer), addr);
             note(c, names->writer, NULL);
         }
@@ -227,7 +244,13 @@ void gtm__group_answer(const struct gtm__serving *s, const struct gtm__table *ta
     const struct gtm_group *group = &s->compiled->intent->groups[table->index];
     const struct gtm_group_names *names = gtm_map_get(s->groups, group->name);
     struct fates fates = {.why = {NULL}};
-    const struct choosing c = {group, names, kind == DNS_KIND_A ? 4 : 6, trace, ret, &fates};
+    const struct choosing c = {group,
+                               names,
+                               kind == DNS_KIND_A ? 4 : 6,
+                               trace,
+                               ret,
+                               &fates,
+                               !table->signed_ || gtm__group_has(group, kind)};
     *ret = (struct gtm__group_answer){.ttl_s = table->ttl_s};
     if (!names) {
         fail(&c,
@@ -243,7 +266,7 @@ void gtm__group_answer(const struct gtm__serving *s, const struct gtm__table *ta
             "group %s, epoch %" PRId64 ": the writer is %s", group->name, names->epoch,
             names->writer[0] ? names->writer : "nobody");
     if (names->moving) {
-        ret->ttl_s = ret->ttl_s < MOVING_TTL_S ? ret->ttl_s : MOVING_TTL_S;
+        ret->ttl_s = gtm__moving_ttl_s(ret->ttl_s);
         say(&c, POLICY_INFO, "an operation moves the writer: TTL %u s", ret->ttl_s);
     }
     if (table->reader)

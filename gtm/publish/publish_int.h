@@ -66,6 +66,7 @@ struct gtm__table {
     uint32_t kinds;      /* bit n: enum dns_kind n; A and AAAA always together */
     bool alone;          /* only one of these two was asked for */
     bool reader;         /* of a group */
+    bool signed_;        /* its names are in zones with `dnssec:` */
     uint32_t max_lag_ms; /* with reader; 0 = no bound */
     uint32_t map;        /* into maps */
     uint32_t home_map;   /* instead, while local verdicts count in it; mostly the same */
@@ -381,6 +382,7 @@ struct gtm__group_answer {
     uint32_t ttl_s;
     uint32_t count;   /* 0: NODATA or, with why, SERVFAIL */
     uint32_t members; /* whose addresses they are: bit n is the intent's n-th */
+    bool unforeseen;  /* the address is the group's own word, and not in the intent */
     char why[DNS_EDE_TEXT_MAX + GTM_NAME_MAX + 1];
     uint8_t rdata[REPL_MEMBERS_MAX * GTM_MEMBER_ADDRESSES_MAX * 16];
 };
@@ -388,6 +390,10 @@ struct gtm__group_answer {
 struct gtm__trace;
 void gtm__group_answer(const struct gtm__serving *s, const struct gtm__table *table,
                        enum dns_kind kind, struct gtm__trace *trace, struct gtm__group_answer *ret);
+/* The TTL of a group's name while its writer moves. */
+uint32_t gtm__moving_ttl_s(uint32_t ttl_s);
+/* Has any member an address of that kind? */
+bool gtm__group_has(const struct gtm_group *group, enum dns_kind kind);
 /* Makes group_first and group_next. False: out of memory. */
 bool gtm__groups_index(struct gtm__serving *s);
 
@@ -413,11 +419,23 @@ int gtm__spec_write(struct gtm__spec *spec) GTM_MUST_CHECK;
 enum dns_outcome gtm__choice_outcome(const struct gtm__choice *choice);
 /* Makes the choice of those bytes. */
 struct dns_choice *gtm__spec_choice(struct gtm__spec *spec, struct gtm_error *err);
-/* Appends the rdata of an endpoint's record (not A, AAAA). weight: against its neighbours. False:
- * it has none, see gtm_dynamic_name. */
-bool gtm__record_rdata(const struct policy_env *env, const struct gtm_dynamic_name *service,
-                       enum dns_kind kind, const struct policy_member *member, uint16_t weight,
+/* What an endpoint's record says beyond the endpoint and the name. */
+struct gtm__record_form {
+    uint16_t weight; /* SRV: against its neighbours */
+    bool v4, v6;     /* HTTPS, SVCB: hints of the family, if it has one */
+};
+/* The weight as configured, and all hints. */
+struct gtm__record_form gtm__record_form_of(const struct gtm_endpoint *ep);
+/* Appends the rdata of an endpoint's record (not A, AAAA). False: it has none, see
+ * gtm_dynamic_name. */
+bool gtm__record_rdata(const struct gtm_endpoint *ep, const struct gtm_dynamic_name *service,
+                       enum dns_kind kind, const struct gtm__record_form *form,
                        struct gtm_buf *out);
+
+/* variants.c */
+/* Once aliases have their tables: can all that names of signed zones answer be proven? False: see
+ * the diags. */
+bool gtm__variants_check(const struct gtm_compiled *compiled, struct gtm_diags *diags);
 
 /* table.c */
 /* Rebuilds table t; *ret_changed says whether its steering table is another one now. On failure the

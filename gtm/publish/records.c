@@ -18,10 +18,12 @@
 /* The bytes of a choice: its head, then for each option its head and lists; in words, so that all
  * is aligned for dns_option_spec to point into. */
 struct spec_head {
-    uint32_t outcome, ttl_s, options, sticky;
+    uint32_t outcome, ttl_s, options;
+    uint8_t sticky, unforeseen, for_now, unused; /* no padding: all octets are compared */
 };
 struct spec_option {
-    uint32_t weight, answers, count, weighted, buckets, rdata_bytes;
+    uint32_t weight, answers, count, buckets, rdata_bytes;
+    uint16_t weighted, placed;
 };
 #define WORDS(type)      (sizeof(type) / sizeof(uint32_t))
 #define WORDS_OF(octets) (((octets) + sizeof(uint32_t) - 1) / sizeof(uint32_t))
@@ -74,36 +76,35 @@ static void add_alpn(struct gtm_buf *out, const struct gtm_dynamic_name *service
     }
 }
 
-/* Hints of the families that serve; when none does (all down, and somebody has to answer), of all.
- */
-static void add_hints(struct gtm_buf *out, const struct policy_env *env,
-                      const struct policy_member *m, const struct gtm_endpoint *ep)
+static void add_hints(struct gtm_buf *out, const struct gtm_endpoint *ep,
+                      const struct gtm__record_form *form)
 {
-    bool v4 = gtm_states_serves(env->states, m->pool, m->endpoint, GTM_FAMILY_V4);
-    bool v6 = gtm_states_serves(env->states, m->pool, m->endpoint, GTM_FAMILY_V6);
-    bool all = !v4 && !v6;
-    if (ep->has_v4 && (v4 || all)) {
+    if (ep->has_v4 && form->v4) {
         add16(out, KEY_IPV4HINT);
         add16(out, HINT4_OCTETS);
         gtm_buf_add(out, &ep->v4, HINT4_OCTETS);
     }
-    if (ep->has_v6 && (v6 || all)) {
+    if (ep->has_v6 && form->v6) {
         add16(out, KEY_IPV6HINT);
         add16(out, HINT6_OCTETS);
         gtm_buf_add(out, &ep->v6, HINT6_OCTETS);
     }
 }
 
-bool gtm__record_rdata(const struct policy_env *env, const struct gtm_dynamic_name *service,
-                       enum dns_kind kind, const struct policy_member *member, uint16_t weight,
-                       struct gtm_buf *out)
+struct gtm__record_form gtm__record_form_of(const struct gtm_endpoint *ep)
 {
-    const struct gtm_endpoint *ep = &env->intent->pools[member->pool].endpoints[member->endpoint];
+    /* a standby counts as 1 once it is answered */
+    return (struct gtm__record_form){ep->weight > 0 ? (uint16_t)ep->weight : 1, true, true};
+}
+
+bool gtm__record_rdata(const struct gtm_endpoint *ep, const struct gtm_dynamic_name *service,
+                       enum dns_kind kind, const struct gtm__record_form *form, struct gtm_buf *out)
+{
     if (kind == DNS_KIND_CNAME)
         return ep->host && add_host(out, ep->host);
     add16(out, service->service_priority);
     if (kind == DNS_KIND_SRV) {
-        add16(out, weight);
+        add16(out, form->weight);
         add16(out, service->service_port);
         return ep->host && add_host(out, ep->host);
     }
@@ -117,7 +118,7 @@ bool gtm__record_rdata(const struct policy_env *env, const struct gtm_dynamic_na
         add16(out, 2);
         add16(out, service->service_port);
     }
-    add_hints(out, env, member, ep);
+    add_hints(out, ep, form);
     return true;
 }
 
@@ -136,6 +137,47 @@ static uint16_t srv_weight(const struct policy_member *members, size_t count, si
     if (most > SRV_WEIGHT_MAX)
         weight = weight * SRV_WEIGHT_MAX / most;
     return (uint16_t)(weight == 0 && members[i].weight > 0 ? 1 : weight);
+}
+
+/* Hints of the families that serve; when none does (all down, and somebody has to answer), of all.
+ * In a signed zone weights stay as configured: each step of a ramp would need new signatures. */
+static struct gtm__record_form form_now(const struct gtm__spec *x,
+                                        const struct policy_member *members, size_t count, size_t i)
+{
+    const struct policy_member *m = &members[i];
+    const struct gtm_endpoint *ep = &x->env->intent->pools[m->pool].endpoints[m->endpoint];
+    struct gtm__record_form form = gtm__record_form_of(ep);
+    if (x->kind == DNS_KIND_SRV && !x->table->signed_)
+        form.weight = srv_weight(members, count, i);
+    if (x->kind == DNS_KIND_SRV || x->kind == DNS_KIND_CNAME)
+        return form;
+    bool v4 = ep->has_v4 && gtm_states_serves(x->env->states, m->pool, m->endpoint, GTM_FAMILY_V4);
+    bool v6 = ep->has_v6 && gtm_states_serves(x->env->states, m->pool, m->endpoint, GTM_FAMILY_V6);
+    form.v4 = v4 || !v6;
+    form.v6 = v6 || !v4;
+    return form;
+}
+
+/* ---- the ring of a signed zone ---- */
+
+/* Where the members of an option, which are of one pool and in its order, stand on the ring: by the
+ * pool as configured, so that nobody moves when another fails. An answer is to have several
+ * regions. Made of neighbours, it has them when regions take turns; made of points at equal
+ * distances (`apart`), when each region is in one piece. */
+static void set_places(const struct gtm_intent *intent, const struct policy_member *members,
+                       size_t count, bool apart, uint32_t *ret)
+{
+    const struct gtm_pool *pool = &intent->pools[members[0].pool];
+    uint16_t all[GTM_REGIONS_MAX] = {0}, before[GTM_REGIONS_MAX] = {0};
+    for (size_t e = 0; e < pool->endpoints_count; e++)
+        all[pool->endpoints[e].region]++;
+    for (size_t e = 0, i = 0; i < count; i++) {
+        for (; e < members[i].endpoint; e++)
+            before[pool->endpoints[e].region]++;
+        uint32_t region = pool->endpoints[e].region;
+        uint32_t turn = (2u * before[region] + 1) * (UINT16_MAX / 2u) / all[region];
+        ret[i] = apart ? region << 16 | turn : turn << 16 | region;
+    }
 }
 
 /* ---- a choice as bytes ---- */
@@ -194,9 +236,8 @@ static int write_rdata(struct gtm__spec *x, const struct policy_option *o)
         const struct gtm_endpoint *ep =
             &x->env->intent->pools[members[i].pool].endpoints[members[i].endpoint];
         size_t before = s->rdata.len;
-        uint16_t weight = x->kind == DNS_KIND_SRV ? srv_weight(members, o->count, i) : 0;
-        if (!gtm__record_rdata(x->env, x->table->service, x->kind, &members[i], weight,
-                               &s->rdata)) {
+        struct gtm__record_form form = form_now(x, members, o->count, i);
+        if (!gtm__record_rdata(ep, x->table->service, x->kind, &form, &s->rdata)) {
             snprintf(x->reason, sizeof(x->reason), "endpoint %s has no host name", ep->name);
             return GTM_ESTATE;
         }
@@ -219,7 +260,8 @@ static int spec_option(struct gtm__spec *x, const struct policy_option *o)
     for (size_t i = 1; i < o->count; i++)
         weighted |= members[i].weight != members[0].weight;
     unsigned answers = x->kind == DNS_KIND_CNAME ? 1 : o->answers;
-    bool address = is_address(x->kind);
+    bool address = is_address(x->kind), signed_ = x->table->signed_;
+    bool chosen = answers < o->count || signed_; /* one stands for a set that is not signed yet */
     size_t octets = x->kind == DNS_KIND_A ? HINT4_OCTETS : HINT6_OCTETS;
     int rc = address ? GTM_OK : write_rdata(x, o);
     if (rc != GTM_OK)
@@ -227,7 +269,8 @@ static int spec_option(struct gtm__spec *x, const struct policy_option *o)
     struct spec_option head = {.weight = o->weight,
                                .answers = answers,
                                .count = (uint32_t)o->count,
-                               .weighted = weighted && answers < o->count && !o->buckets_count,
+                               .weighted = weighted && chosen && !o->buckets_count,
+                               .placed = signed_ && answers > 1 && answers < o->count,
                                .buckets = (uint32_t)o->buckets_count,
                                .rdata_bytes =
                                    (uint32_t)(address ? o->count * octets : s->rdata.len)};
@@ -239,6 +282,12 @@ static int spec_option(struct gtm__spec *x, const struct policy_option *o)
             weights[i] = members[i].weight;
         if (!weights)
             return GTM_ENOMEM;
+    }
+    if (head.placed) {
+        uint32_t *places = spec_more(s, o->count);
+        if (!places)
+            return GTM_ENOMEM;
+        set_places(x->env->intent, members, o->count, head.weighted, places);
     }
     if (head.buckets > 0 && !spec_add(s, o->buckets, o->buckets_count * sizeof(*o->buckets)))
         return GTM_ENOMEM;
@@ -264,9 +313,22 @@ enum dns_outcome gtm__choice_outcome(const struct gtm__choice *choice)
     return (enum dns_outcome)head.outcome;
 }
 
+/* Has the table records of the kind at other times? */
+static bool has_at_times(const struct gtm__spec *x)
+{
+    const struct gtm_intent *intent = x->env->intent;
+    if (x->table->of == GTM__TABLE_GROUP)
+        return gtm__group_has(&intent->groups[x->table->index], x->kind);
+    return x->table->of == GTM__TABLE_POLICY &&
+           policy_has_family(intent, x->table->index, x->env->family);
+}
+
 static int spec_silent(struct gtm__spec *x, enum dns_outcome outcome, bool sticky)
 {
-    struct spec_head head = {outcome, x->table->ttl_s, 0, sticky};
+    struct spec_head head = {.outcome = outcome,
+                             .ttl_s = x->table->ttl_s,
+                             .sticky = sticky,
+                             .for_now = outcome == DNS_OUTCOME_NODATA && has_at_times(x)};
     x->state->spec_words = 0;
     if (!spec_add(x->state, &head, sizeof(head)))
         return GTM_ENOMEM;
@@ -277,9 +339,10 @@ static int spec_silent(struct gtm__spec *x, enum dns_outcome outcome, bool stick
 
 /* The same addresses for everybody: `answers` of `count`. */
 static int spec_addresses(struct gtm__spec *x, uint32_t ttl_s, const uint8_t *rdata, uint32_t count,
-                          uint32_t answers)
+                          uint32_t answers, bool unforeseen)
 {
-    struct spec_head head = {DNS_OUTCOME_ANSWER, ttl_s, 1, false};
+    struct spec_head head = {
+        .outcome = DNS_OUTCOME_ANSWER, .ttl_s = ttl_s, .options = 1, .unforeseen = unforeseen};
     struct spec_option o = {.weight = 1,
                             .answers = answers,
                             .count = count,
@@ -299,7 +362,7 @@ static int spec_fixed(struct gtm__spec *x)
         snprintf(x->reason, sizeof(x->reason), "%s", f->why);
         return spec_silent(x, f->why[0] ? DNS_OUTCOME_SERVFAIL : DNS_OUTCOME_NODATA, false);
     }
-    return spec_addresses(x, x->table->ttl_s, f->rdata, f->count, f->count);
+    return spec_addresses(x, x->table->ttl_s, f->rdata, f->count, f->count, false);
 }
 
 static int spec_group(struct gtm__spec *x)
@@ -308,7 +371,7 @@ static int spec_group(struct gtm__spec *x)
     gtm__group_answer(x->state, x->table, x->kind, NULL, &a);
     if (a.count > 0)
         return spec_addresses(x, a.ttl_s, a.rdata, a.count,
-                              a.count < GTM_ANSWERS_MAX ? a.count : GTM_ANSWERS_MAX);
+                              a.count < GTM_ANSWERS_MAX ? a.count : GTM_ANSWERS_MAX, a.unforeseen);
     snprintf(x->reason, sizeof(x->reason), "%s", a.why);
     return spec_silent(x, a.why[0] ? DNS_OUTCOME_SERVFAIL : DNS_OUTCOME_NODATA, false);
 }
@@ -324,7 +387,11 @@ int gtm__spec_write(struct gtm__spec *x)
     enum dns_outcome outcome = outcome_of(c->mode);
     if (outcome != DNS_OUTCOME_ANSWER)
         return spec_silent(x, outcome, sticky);
-    struct spec_head head = {outcome, x->table->ttl_s, (uint32_t)c->options_count, sticky};
+    struct spec_head head = {.outcome = outcome,
+                             .ttl_s = x->table->ttl_s,
+                             .options = (uint32_t)c->options_count,
+                             .sticky = sticky,
+                             .unforeseen = x->kind == DNS_KIND_SRV && !x->table->signed_};
     x->state->spec_words = 0;
     if (!spec_add(x->state, &head, sizeof(head)))
         return GTM_ENOMEM;
@@ -348,6 +415,10 @@ static const uint32_t *read_option(const uint32_t *at, bool address, struct dns_
     *ret = (struct dns_option_spec){.weight = o.weight, .answers = o.answers, .count = o.count};
     if (o.weighted) {
         ret->weights = at;
+        at += o.count;
+    }
+    if (o.placed) {
+        ret->places = at;
         at += o.count;
     }
     if (o.buckets > 0) {
@@ -385,6 +456,9 @@ struct dns_choice *gtm__spec_choice(struct gtm__spec *x, struct gtm_error *err)
         .options = s->options,
         .options_count = head.options,
         .sticky = head.sticky != 0,
+        .signed_ = x->table->signed_,
+        .unforeseen = head.unforeseen != 0,
+        .for_now = head.for_now != 0,
         .ede_text = head.outcome == DNS_OUTCOME_SERVFAIL ? x->reason : NULL,
     };
     s->info->choices_built++;
