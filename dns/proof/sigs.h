@@ -59,9 +59,10 @@ struct dns_signed {
     atomic_int refs;
     struct dns_chain *chain; /* NULL: it was read, and only lends */
     struct dns_signed_info info;
-    int64_t walked_s;       /* when main was made */
-    int64_t recent_s;       /* when recent was begun; 0 = it is empty */
-    uint64_t made_with;     /* a hash of what main would be different for, the chain apart */
+    int64_t
+        newest_pass_s;   /* the latest time that a pass has gone by, from that which made main on */
+    uint64_t lent_print; /* of the `saved` that main was made with */
+    uint64_t made_with;  /* a hash of what main would be different for, the chain apart */
     uint64_t *drawn_prints; /* by slot: of drawn sets that have all their signatures */
     size_t slots;
 };

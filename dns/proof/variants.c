@@ -272,6 +272,16 @@ bool dns_variants_have(const struct dns_variants *v, uint32_t slot, uint16_t typ
     return slot < v->slots_count && (v->slots[slot].promised & bit_of(type)) != 0;
 }
 
+bool dns_variants_hold(const struct dns_variants *v, uint32_t slot, uint64_t set_key)
+{
+    return v->sets_count > 0 && place_of(v, slot, set_key)->set != 0;
+}
+
+size_t dns_variants_slots(const struct dns_variants *variants)
+{
+    return variants->slots_count;
+}
+
 uint64_t dns_variants_print(const struct dns_variants *variants)
 {
     return variants->print;

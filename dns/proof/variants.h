@@ -50,6 +50,8 @@ const struct dns_rrset *dns_variants_of(const struct dns_variants *variants, uin
                                         size_t *ret_count);
 /* Can the slot's names answer the type at all? */
 bool dns_variants_have(const struct dns_variants *variants, uint32_t slot, uint16_t type);
+bool dns_variants_hold(const struct dns_variants *variants, uint32_t slot, uint64_t set_key);
+size_t dns_variants_slots(const struct dns_variants *variants);
 /* The same for two that hold the same sets. */
 uint64_t dns_variants_print(const struct dns_variants *variants);
 

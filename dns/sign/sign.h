@@ -43,5 +43,8 @@ struct dns_signed *dns_sign(const struct dns_sign_spec *spec, struct dns_sign_re
 int dns_signed_save(const struct dns_signed *signed_, const char *path,
                     struct gtm_error *err) GTM_MUST_CHECK;
 struct dns_signed *dns_signed_load(const char *path, struct gtm_error *err);
+/* Saving writes all. After made_since new ones: is that cheaper than to make them again after a
+ * crash? */
+bool dns_signed_worth_saving(const struct dns_signed *signed_, size_t made_since);
 
 #endif

@@ -7,10 +7,12 @@
 #include "gtm/base/fs.h"
 
 #include "gtm/base/buf.h"
+#include "gtm/base/fs_parts.h"
 #include "gtm/base/fs_witness.h"
 #include "gtm/base/mem.h"
 #include "gtm/base/text.h"
 
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdatomic.h>
@@ -212,11 +214,12 @@ static int fsync_dir(const char *dir)
 }
 
 /* Fills the temporary file behind fd and closes it; an errno value. */
-static int fill_temporary(int fd, const void *data, size_t len, mode_t mode, bool sync)
+static int fill_temporary(int fd, const struct gtm_fs_part *parts, size_t count, mode_t mode,
+                          bool sync)
 {
     int errnum = fchmod(fd, mode) != 0 ? errno : 0;
-    if (errnum == 0)
-        errnum = write_all(fd, data, len);
+    for (size_t i = 0; errnum == 0 && i < count; i++)
+        errnum = write_all(fd, parts[i].data, parts[i].len);
     if (errnum == 0 && sync && seam_fsync(fd) != 0)
         errnum = errno;
     if (close(fd) != 0 && errnum == 0)
@@ -226,8 +229,8 @@ static int fill_temporary(int fd, const void *data, size_t len, mode_t mode, boo
 
 enum how { QUICK, ATOMIC, NEW };
 
-static int put_file(const char *path, const void *data, size_t len, mode_t mode, enum how how,
-                    struct gtm_error *err)
+static int put_file(const char *path, const struct gtm_fs_part *parts, size_t count, mode_t mode,
+                    enum how how, struct gtm_error *err)
 {
     bool sync = how != QUICK;
     char *dir = gtm_fs_dirname(path);
@@ -243,7 +246,7 @@ static int put_file(const char *path, const void *data, size_t len, mode_t mode,
         rc = fail_path(err, errno, "cannot create a temporary file beside it", path);
         goto out;
     }
-    int errnum = fill_temporary(fd, data, len, mode, sync);
+    int errnum = fill_temporary(fd, parts, count, mode, sync);
     if (errnum == 0 && (how == NEW ? seam_rename_new : seam_rename)(temp, path) != 0)
         errnum = errno;
     if (errnum != 0) {
@@ -263,19 +266,44 @@ out:
 int gtm_fs_write_atomic(const char *path, const void *data, size_t len, mode_t mode,
                         struct gtm_error *err)
 {
-    return put_file(path, data, len, mode, ATOMIC, err);
+    return put_file(path, &(struct gtm_fs_part){data, len}, 1, mode, ATOMIC, err);
 }
 
 int gtm_fs_write_quick(const char *path, const void *data, size_t len, mode_t mode,
                        struct gtm_error *err)
 {
-    return put_file(path, data, len, mode, QUICK, err);
+    return put_file(path, &(struct gtm_fs_part){data, len}, 1, mode, QUICK, err);
 }
 
 int gtm_fs_write_new(const char *path, const void *data, size_t len, mode_t mode,
                      struct gtm_error *err)
 {
-    return put_file(path, data, len, mode, NEW, err);
+    return put_file(path, &(struct gtm_fs_part){data, len}, 1, mode, NEW, err);
+}
+
+static void remove_temporaries(const char *path)
+{
+    const char *slash = strrchr(path, '/'), *name = slash ? slash + 1 : path;
+    size_t len = strlen(name);
+    char *folder = gtm_fs_dirname(path);
+    DIR *dir = folder ? opendir(folder) : NULL;
+    gtm_free(folder);
+    if (!dir)
+        return;
+    for (const struct dirent *entry; (entry = readdir(dir)) != NULL;) {
+        const char *found = entry->d_name;
+        if (found[0] == '.' && strncmp(found + 1, name, len) == 0 &&
+            strlen(found + 1 + len) == strlen(".XXXXXX") && strrchr(found, '.') == found + 1 + len)
+            (void)unlinkat(dirfd(dir), found, 0);
+    }
+    closedir(dir);
+}
+
+int gtm_fs_write_parts(const char *path, const struct gtm_fs_part *parts, size_t count, mode_t mode,
+                       struct gtm_error *err)
+{
+    remove_temporaries(path);
+    return put_file(path, parts, count, mode, ATOMIC, err);
 }
 
 /* mkdir that accepts an existing folder; an errno value. */
