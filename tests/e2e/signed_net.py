@@ -271,5 +271,6 @@ class Internet:
         node.node_text = node.node_text.replace("dns: {listen: [", "dns: {listen: [" + listen)
         node.write("node.yaml", node.node_text)
         asan = os.environ.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0"
-        node.prefix = [*node.prefix, "env", *(f"{k}={v}" for k, v in self.clock_env().items()), f"ASAN_OPTIONS={asan}"]
+        env = {**self.clock_env(), "GTM_TEST_MONOTONIC": self.dir / "clock", "ASAN_OPTIONS": asan}  # keys wait by the monotonic clock
+        node.prefix = [*node.prefix, "env", *(f"{k}={v}" for k, v in env.items())]
         return node
