@@ -257,7 +257,8 @@ static bool note_ttl(struct policy_keyroll *roll, const struct policy_keyroll_wo
         const struct policy_keyroll_server *server = &world->servers[i];
         if (server->away && away_left_ms(roll, server->node) == 0)
             continue;
-        all_told = all_told && !server->away && server->answers;
+        /* Of a zone that is not whole, secondaries keep the copy before. */
+        all_told = all_told && !server->away && server->answers && server->whole;
         ttl_s = (uint32_t)later(ttl_s, as_cached(server->longest_ttl_s));
     }
     if (ttl_s == roll->ttl_s || (ttl_s < roll->ttl_s && !all_told))
@@ -271,7 +272,12 @@ static bool note_ttl(struct policy_keyroll *roll, const struct policy_keyroll_wo
 static bool note_ds_ttl(struct policy_keyroll *roll, const struct policy_keyroll_parent *parent)
 {
     uint32_t ttl_s = parent->ds_count > 0 ? as_cached(parent->ttl_s) : 0;
-    /* Who saw the parent before it could have our DS has missed none. */
+    /* Who saw the parent before it could have our DS has missed none, until a look fails. */
+    if (roll->ds_known && roll->ds_ttl_s == 0 && parent->ds_count == 0 && !parent->answered &&
+        parent->age_ms > 0) {
+        roll->ds_known = false;
+        return true;
+    }
     bool knows =
         parent->ds_count > 0 || (parent->answered && roll->phase == POLICY_KEYROLL_SIGNING);
     if (!knows || (roll->ds_known && ttl_s <= roll->ds_ttl_s))
@@ -351,24 +357,34 @@ static bool waits_for_servers(struct policy_keyroll *roll, const struct policy_k
     return waits;
 }
 
+static const struct row *forgotten(const struct policy_keyroll *roll)
+{
+    bool only_cds = roll->phase == POLICY_KEYROLL_SWITCHING &&
+                    (policy__keyroll_changes_algorithm(roll) ||
+                     !(policy__keyroll_jobs(roll, POLICY_KEYROLL_GOES) & POLICY_KEYROLL_ZSK));
+    return &rows[only_cds ? POLICY_KEYROLL_WITHDRAWING : roll->phase];
+}
+
+/* From when on no cache has anything of the step before; 0 = that is not known yet. */
+static uint64_t forgotten_ms(const struct policy_keyroll *roll,
+                             const struct policy_keyroll_world *world)
+{
+    uint64_t end_ms = later(roll->served_ms + ms(roll->ttl_s), roll->cached_ms);
+    if (forgotten(roll)->forgets == KEY_SET && end_ms > roll->served_ms + ms(roll->key_ttl_s))
+        end_ms = roll->served_ms + ms(roll->key_ttl_s);
+    return roll->served_ms > 0 ? end_ms + ms(world->lag_s) : 0;
+}
+
 static bool waits_for_caches(const struct policy_keyroll *roll,
                              const struct policy_keyroll_world *world,
                              struct policy_keyroll_wait *wait)
 {
-    const struct row *row = &rows[roll->phase];
-    if (roll->phase == POLICY_KEYROLL_SWITCHING &&
-        (policy__keyroll_changes_algorithm(roll) ||
-         !(policy__keyroll_jobs(roll, POLICY_KEYROLL_GOES) & POLICY_KEYROLL_ZSK)))
-        row = &rows[POLICY_KEYROLL_WITHDRAWING]; /* nothing has changed but the CDS set */
-    uint64_t end_ms = later(roll->served_ms + ms(roll->ttl_s), roll->cached_ms);
-    if (row->forgets == KEY_SET && end_ms > roll->served_ms + ms(roll->key_ttl_s))
-        end_ms = roll->served_ms + ms(roll->key_ttl_s);
-    end_ms += ms(world->lag_s);
+    uint64_t end_ms = forgotten_ms(roll, world);
     if (roll->clock_ms >= end_ms)
         return false;
     return say(wait, POLICY_KEYROLL_FOR_CACHES, end_ms - roll->clock_ms,
                "waits for %s to forget %s", world->lag_s ? "secondaries and caches" : "caches",
-               row->what);
+               forgotten(roll)->what);
 }
 
 static bool say_parent_lacks(const struct policy_keyroll *roll, enum policy_keyroll_for lacks,
@@ -394,20 +410,27 @@ static bool seen_since(const struct policy_keyroll *roll,
            since_ms + parent->age_ms <= roll->clock_ms;
 }
 
-static bool waits_for_parent(struct policy_keyroll *roll,
-                             const struct policy_keyroll_parent *parent,
-                             struct policy_keyroll_wait *wait)
+/* Does the last look speak against going on? */
+static bool waits_for_ds(struct policy_keyroll *roll, const struct policy_keyroll_parent *parent,
+                         struct policy_keyroll_wait *wait)
 {
     unsigned tag = 0;
     enum policy_keyroll_for lacks = policy__keyroll_parent_lacks(roll, parent, &tag);
     bool before_the_word = roll->vouched && roll->parent_ms + parent->age_ms > roll->clock_ms;
-    if (lacks != POLICY_KEYROLL_FOR_NOTHING && !roll->forced && !before_the_word) {
-        roll->parent_ms = 0;
-        roll->vouched = false;
-        wait->asks_parent = true;
-        return say_parent_lacks(roll, lacks, tag, wait);
-    }
-    if (roll->parent_ms == 0 && seen_since(roll, parent, roll->served_ms))
+    if (lacks == POLICY_KEYROLL_FOR_NOTHING || roll->forced || before_the_word)
+        return false;
+    roll->parent_ms = 0;
+    roll->vouched = false;
+    wait->asks_parent = true;
+    return say_parent_lacks(roll, lacks, tag, wait);
+}
+
+/* A look counts once no parent can read the old CDS set any more. */
+static bool waits_for_ds_ttl(struct policy_keyroll *roll, const struct policy_keyroll_world *world,
+                             struct policy_keyroll_wait *wait)
+{
+    const struct policy_keyroll_parent *parent = &world->parent;
+    if (roll->parent_ms == 0 && seen_since(roll, parent, forgotten_ms(roll, world)))
         roll->parent_ms = roll->clock_ms;
     uint64_t end_ms =
         roll->parent_ms + ms(roll->ds_known ? roll->ds_ttl_s : POLICY_KEYROLL_DS_TTL_S);
@@ -435,9 +458,10 @@ static bool waits(struct policy_keyroll *roll, const struct policy_keyroll_world
         waits = say(wait, POLICY_KEYROLL_FOR_SIGNERS, 0,
                     "waits for the zone to have no other signer, whose DNSKEY set would lack the "
                     "new key; or cancel the roll");
-    if (policy__keyroll_needs_parent(roll))
-        waits |= waits_for_parent(roll, &world->parent, wait);
-    return waits || waits_for_caches(roll, world, wait);
+    bool parent = policy__keyroll_needs_parent(roll);
+    waits |= parent && waits_for_ds(roll, &world->parent, wait);
+    return waits || waits_for_caches(roll, world, wait) ||
+           (parent && waits_for_ds_ttl(roll, world, wait));
 }
 
 bool policy_keyroll_step(struct policy_keyroll *roll, const struct policy_keyroll_world *world,

@@ -208,6 +208,20 @@ add_test(NAME sim/probation/seeds COMMAND gtm_sim_probation --seeds 2000)
 add_test(NAME sim/probation/mutants COMMAND gtm_sim_probation --mutant all)
 gtm_test_properties(sim/probation/seeds sim 120)
 gtm_test_properties(sim/probation/mutants sim 120)
+
+# --- sim/keys: the keys of a zone, its parent, and all that caches can hold
+add_executable(gtm_sim_keys ${CMAKE_CURRENT_LIST_DIR}/sim/keys/world.c ${CMAKE_CURRENT_LIST_DIR}/sim/keys/runner.c)
+target_link_libraries(gtm_sim_keys PRIVATE gtm_test_support gtm_policies)
+set_target_properties(gtm_sim_keys PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
+set(keys_seeds 100)
+if(GTM_TESTS_LONG)
+  set(keys_seeds 2000)
+endif()
+add_test(NAME sim/keys/seeds COMMAND gtm_sim_keys --seeds ${keys_seeds})
+add_test(NAME sim/keys/mutants COMMAND gtm_sim_keys --mutant all)
+gtm_test_properties(sim/keys/seeds sim 600)
+gtm_test_properties(sim/keys/mutants sim 600)
+
 # --- sim/emergency: the words of policies/emergency.h between nodes, disks and a store
 add_executable(gtm_sim_emergency ${CMAKE_CURRENT_LIST_DIR}/sim/emergency/world.c ${CMAKE_CURRENT_LIST_DIR}/sim/emergency/runner.c)
 target_link_libraries(gtm_sim_emergency PRIVATE gtm_test_support gtm_policies)
