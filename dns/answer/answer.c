@@ -6,21 +6,12 @@
  */
 #include "dns/answer/answer_int.h"
 
+#include "dns/answer/answer_signed.h"
 #include "dns/answer/extra.h"
 #include "dns/answer/xfer_int.h"
 #include "gtm/base/assert.h"
 
-#define POINTED_MAX 0x3fffu /* offset that a compression pointer can hold */
-#define HOSTS_MAX   8       /* whose addresses are added to an answer */
-
-/* A name that is being looked up, and where it stands in the message. */
-struct cursor {
-    const uint8_t *name;
-    const uint8_t *offsets;
-    const uint64_t *hashes;
-    unsigned len, labels;
-    unsigned place; /* offset in the message */
-};
+#define HOSTS_MAX 8 /* whose addresses are added to an answer */
 
 void dns_answerer_init(struct dns_answerer *a, uint64_t seed)
 {
@@ -32,7 +23,7 @@ void dns_answerer_init(struct dns_answerer *a, uint64_t seed)
 /* ---- looking up ---- */
 
 static void put_referral(struct dns__compose *c, const struct dns_node *cut,
-                         const struct cursor *cur)
+                         const struct dns__cursor *cur)
 {
     const struct dns_set *ns = dns__node_set(cut, DNS_TYPE_NS);
     unsigned owner = 0xc000u | (cur->place + cur->len - cut->name_len);
@@ -41,7 +32,8 @@ static void put_referral(struct dns__compose *c, const struct dns_node *cut,
     if (c->counts[SEC_ANSWER] == 0)
         c->flags &= (uint16_t)~FLAG_AA;
     if (ns == NULL ||
-        !dns__put_image(c, dns__zone_image(c->zone, ns->value), SEC_AUTHORITY, owner)) {
+        !dns__put_image(c, dns__zone_image(c->zone, ns->value), SEC_AUTHORITY, owner) ||
+        (c->signed_ != NULL && !dns__prove_cut(c, cut, cur, owner))) {
         dns__truncate(c);
         return;
     }
@@ -65,10 +57,13 @@ static unsigned answer_cname(struct dns__compose *c, const struct dns_node *node
     return 0;
 }
 
-/* A node's answer for the type asked. Returns the offset in the message of a CNAME's target when a
- * chain goes on, else 0. */
-static unsigned answer_node(struct dns__compose *c, const struct dns_node *node, unsigned owner)
+/* A node's answer for the type asked; as dns__answer_signed. */
+static inline unsigned answer_node(struct dns__compose *c, const struct dns_node *node,
+                                   const struct dns__cursor *cur, unsigned encloser)
 {
+    if (__builtin_expect(c->chain != NULL, 0))
+        return dns__answer_signed(c, node, cur, encloser);
+    unsigned owner = 0xc000u | cur->place;
     uint16_t qtype = c->q->qtype;
     const struct dns_set *set = dns__node_set(node, qtype);
 
@@ -90,7 +85,7 @@ static unsigned answer_node(struct dns__compose *c, const struct dns_node *node,
 /* The longest existing suffix of a name that itself does not exist. Every ancestor of a node is a
  * node, so halving works. */
 static const struct dns_node *closest_encloser(const struct dns__compose *c,
-                                               const struct cursor *cur, unsigned *ret_label)
+                                               const struct dns__cursor *cur, unsigned *ret_label)
 {
     unsigned low = 1, high = cur->labels - c->zone->apex_labels; /* the top exists */
     const struct dns_node *best = dns__zone_node(c->zone, c->zone->apex);
@@ -101,7 +96,7 @@ static const struct dns_node *closest_encloser(const struct dns__compose *c,
         unsigned off = cur->offsets[mid];
         const struct dns_node *node =
             dns__zone_find(c->zone, cur->hashes[mid], cur->name + off, cur->len - off);
-        if (node != NULL) {
+        if (node != NULL && (node->flags & DNS_NODE_HASHED) == 0) {
             best = node;
             *ret_label = mid;
             high = mid;
@@ -110,12 +105,6 @@ static const struct dns_node *closest_encloser(const struct dns__compose *c,
         }
     }
     return best;
-}
-
-/* Where label `label` starts; labels = the root label. */
-static unsigned label_offset(const struct cursor *cur, unsigned label)
-{
-    return label == cur->labels ? cur->len - 1 : cur->offsets[label];
 }
 
 /* True when the chain has been there; from now on it has. */
@@ -131,11 +120,11 @@ static bool passed(struct dns__trail *trail, uint64_t what)
 /* DNAME at `node`, which owns the suffix that starts at label `label` (RFC 6672 3.1). Returns the
  * target's place or 0. */
 static unsigned answer_dname(struct dns__compose *c, const struct dns_node *node,
-                             const struct cursor *cur, unsigned label)
+                             const struct dns__cursor *cur, unsigned label)
 {
     const struct dns_set *set = dns__node_set(node, DNS_TYPE_DNAME);
     const struct dns_image *image = dns__zone_image(c->zone, set->value);
-    unsigned prefix = label_offset(cur, label);
+    unsigned prefix = dns__label_offset(cur, label);
     const uint8_t *target = image->data + DNS_RR_FIXED;
     unsigned target_len = dns_get16(image->data + 10);
 
@@ -143,7 +132,8 @@ static unsigned answer_dname(struct dns__compose *c, const struct dns_node *node
     unsigned room = too_long ? 0 : DNS_RR_FIXED + prefix + target_len;
 
     if ((!passed(c->trail, (uintptr_t)node) &&
-         !dns__put_image(c, image, SEC_ANSWER, 0xc000u | (cur->place + prefix))) ||
+         (!dns__put_image(c, image, SEC_ANSWER, 0xc000u | (cur->place + prefix)) ||
+          (c->signed_ != NULL && !dns__sign_dname(c, node, cur, label)))) ||
         c->len + room > c->limit) {
         dns__truncate(c);
         return 0;
@@ -168,14 +158,14 @@ static unsigned answer_dname(struct dns__compose *c, const struct dns_node *node
 
 /* The wildcard that stands for a missing name below its closest encloser, or NULL. */
 static const struct dns_node *wildcard_at(const struct dns__compose *c,
-                                          const struct dns_node *encloser, const struct cursor *cur,
-                                          unsigned label)
+                                          const struct dns_node *encloser,
+                                          const struct dns__cursor *cur, unsigned label)
 {
     uint8_t name[DNS_NAME_MAX + DNS_HASH_PAD + 2];
 
     if ((encloser->flags & DNS_NODE_WILDCARD) == 0)
         return NULL;
-    unsigned off = label_offset(cur, label);
+    unsigned off = dns__label_offset(cur, label);
     unsigned len = cur->len - off;
     memcpy(name, "\1*", 2);
     memcpy(name + 2, cur->name + off, len);
@@ -188,7 +178,7 @@ static const struct dns_node *wildcard_at(const struct dns__compose *c,
     return wild;
 }
 
-static unsigned answer_missing(struct dns__compose *c, const struct cursor *cur)
+static unsigned answer_missing(struct dns__compose *c, const struct dns__cursor *cur)
 {
     unsigned label;
     const struct dns_node *encloser = closest_encloser(c, cur, &label);
@@ -199,19 +189,21 @@ static unsigned answer_missing(struct dns__compose *c, const struct cursor *cur)
         return answer_dname(c, encloser, cur, label);
     const struct dns_node *wild = wildcard_at(c, encloser, cur, label);
     if (wild != NULL)
-        return answer_node(c, wild, 0xc000u | cur->place);
+        return answer_node(c, wild, cur, label);
     if (hidden) {
         put_referral(c, dns__zone_node(c->zone, encloser->cut), cur);
         return 0;
     }
     c->rcode = DNS_RCODE_NXDOMAIN;
     dns__put_negative(c);
+    if (c->signed_ != NULL)
+        dns__prove_missing(c, cur, label);
     return 0;
 }
 
 /* One name of the chain. Returns the place of the next one's name in the message, 0 when the answer
  * is complete. */
-static unsigned answer_name(struct dns__compose *c, const struct cursor *cur,
+static unsigned answer_name(struct dns__compose *c, const struct dns__cursor *cur,
                             const struct dns_node *guess)
 {
     const struct dns_node *node = guess;
@@ -221,13 +213,16 @@ static unsigned answer_name(struct dns__compose *c, const struct cursor *cur,
         node = dns__zone_find(c->zone, cur->hashes[0], cur->name, cur->len);
     if (node == NULL)
         return answer_missing(c, cur);
-    if (((node->flags & DNS_NODE_BELOW) != 0 ||
-         ((node->flags & DNS_NODE_CUT) != 0 && c->q->qtype != DNS_TYPE_DS)) &&
+    if ((node->flags & (DNS_NODE_CUT | DNS_NODE_BELOW | DNS_NODE_HASHED)) == 0)
+        return answer_node(c, node, cur, 0);
+    if ((node->flags & DNS_NODE_HASHED) != 0)
+        return answer_missing(c, cur);
+    if (((node->flags & DNS_NODE_BELOW) != 0 || c->q->qtype != DNS_TYPE_DS) &&
         !dns__node_steers(node, c->q->qtype)) {
         put_referral(c, dns__zone_node(c->zone, node->cut), cur);
         return 0;
     }
-    return answer_node(c, node, 0xc000u | cur->place);
+    return answer_node(c, node, cur, 0);
 }
 
 /* A name read back from the message. */
@@ -239,7 +234,7 @@ struct read_name {
 
 /* The name at `place`, in *ret, with its cursor; false when it is outside the zone. */
 static bool read_back(const struct dns__compose *c, unsigned place, struct read_name *ret,
-                      struct cursor *ret_cur)
+                      struct dns__cursor *ret_cur)
 {
     unsigned len = 0, at = place;
 
@@ -258,7 +253,7 @@ static bool read_back(const struct dns__compose *c, unsigned place, struct read_
     if (len < c->zone->apex_len || !dns_name_under(ret->name, c->zone->apex_name))
         return false;
     unsigned labels = dns__hash_name(ret->name, ret->offsets, ret->hashes);
-    *ret_cur = (struct cursor){ret->name, ret->offsets, ret->hashes, len, labels, place};
+    *ret_cur = (struct dns__cursor){ret->name, ret->offsets, ret->hashes, len, labels, place};
     return true;
 }
 
@@ -267,13 +262,13 @@ static bool read_back(const struct dns__compose *c, unsigned place, struct read_
 static __attribute__((noinline)) void follow(struct dns__compose *c, unsigned place)
 {
     struct read_name name;
-    struct cursor cur;
+    struct dns__cursor cur;
 
     passed(c->trail, c->q->hashes[0]);
     for (unsigned hop = 0; place != 0 && hop < DNS__CHAIN_MAX; hop++) {
         if (!read_back(c, place, &name, &cur))
             return;
-        if (place > POINTED_MAX)
+        if (place > DNS__POINTED_MAX)
             return; /* cannot be pointed to; the resolver asks on */
         if (passed(c->trail, name.hashes[0]))
             return; /* a loop: each of its records stands in the answer once */
@@ -284,11 +279,13 @@ static __attribute__((noinline)) void follow(struct dns__compose *c, unsigned pl
 /* ---- addresses of services ---- */
 
 /* Whose records a name has that is no link, no delegation and not outside; or NULL. */
-static const struct dns_node *host_node(const struct dns__compose *c, const struct cursor *cur)
+static const struct dns_node *host_node(const struct dns__compose *c, const struct dns__cursor *cur)
 {
     const struct dns_node *node = dns__zone_find(c->zone, cur->hashes[0], cur->name, cur->len);
     unsigned label;
 
+    if (node == NULL && c->signed_ != NULL)
+        return NULL; /* a wildcard's addresses would need a proof */
     if (node == NULL) {
         node = closest_encloser(c, cur, &label);
         if ((node->flags & (DNS_NODE_CUT | DNS_NODE_BELOW | DNS_NODE_DNAME)) != 0)
@@ -298,13 +295,17 @@ static const struct dns_node *host_node(const struct dns__compose *c, const stru
     return (node->flags & (DNS_NODE_CUT | DNS_NODE_BELOW)) == 0 ? node : NULL;
 }
 
-static void add_addresses(struct dns__compose *c, const struct dns_node *node, unsigned owner)
+static void add_addresses(struct dns__compose *c, const struct dns_node *node,
+                          const struct dns__cursor *cur)
 {
     static const uint16_t types[] = {DNS_TYPE_A, DNS_TYPE_AAAA};
+    unsigned owner = 0xc000u | cur->place;
 
     for (unsigned i = 0; i < 2; i++) {
         const struct dns_set *set = dns__node_set(node, types[i]);
-        if (set != NULL && set->dynamic != 0)
+        if (set != NULL && c->signed_ != NULL)
+            dns__add_signed(c, node, set, cur);
+        else if (set != NULL && set->dynamic != 0)
             dns__add_dynamic(c, set, owner);
         else if (set != NULL) /* what does not fit is left out */
             (void)dns__put_image(c, dns__zone_image(c->zone, set->value), SEC_ADDITIONAL, owner);
@@ -319,7 +320,7 @@ static unsigned host_place(const struct dns__compose *c, unsigned at)
 
     if (c->out[target] != 0)
         return target;
-    return dns_get16(c->out + target - 2) != 0 ? dns_get16(c->out + at) & POINTED_MAX : 0;
+    return dns_get16(c->out + target - 2) != 0 ? dns_get16(c->out + at) & DNS__POINTED_MAX : 0;
 }
 
 /* RFC 9460 4.1: the addresses of the hosts named, as far as this zone has them and they fit, so
@@ -327,14 +328,14 @@ static unsigned host_place(const struct dns__compose *c, unsigned at)
 static __attribute__((noinline)) void add_hosts(struct dns__compose *c)
 {
     struct read_name name;
-    struct cursor cur;
+    struct dns__cursor cur;
     uint64_t seen[HOSTS_MAX];
     unsigned seen_count = 0, at = 12u + c->q->qname_len + 4u;
 
     for (unsigned left = c->counts[SEC_ANSWER]; left > 0 && seen_count < HOSTS_MAX; left--) {
         unsigned place = dns_get16(c->out + at + 2) == c->q->qtype ? host_place(c, at) : 0;
         at += DNS_RR_FIXED + dns_get16(c->out + at + 10);
-        if (place == 0 || place > POINTED_MAX || !read_back(c, place, &name, &cur))
+        if (place == 0 || place > DNS__POINTED_MAX || !read_back(c, place, &name, &cur))
             continue;
         bool again = false;
         for (unsigned i = 0; i < seen_count; i++)
@@ -343,11 +344,27 @@ static __attribute__((noinline)) void add_hosts(struct dns__compose *c)
         if (node == NULL)
             continue;
         seen[seen_count++] = name.hashes[0];
-        add_addresses(c, node, 0xc000u | place);
+        add_addresses(c, node, &cur);
     }
 }
 
 /* ---- the whole ---- */
+
+static inline void answer_names(struct dns__compose *c, const struct dns__cursor *cur)
+{
+    unsigned place = answer_name(c, cur, c->q->node);
+
+    if (place != 0)
+        follow(c, place);
+}
+
+static __attribute__((noinline)) void answer_with_chain(struct dns__compose *c,
+                                                        const struct dns__cursor *cur)
+{
+    dns__signed_begin(c);
+    answer_names(c, cur);
+    dns__signed_end(c);
+}
 
 static void answer_question(struct dns__compose *c)
 {
@@ -369,10 +386,11 @@ static void answer_question(struct dns__compose *c)
     struct dns__trail trail;
     trail.count = 0; /* the rest is not worth clearing for each answer */
     c->trail = &trail;
-    struct cursor cur = {q->qname, q->offsets, q->hashes, q->qname_len, q->labels, 12};
-    unsigned place = answer_name(c, &cur, q->node);
-    if (place != 0)
-        follow(c, place);
+    struct dns__cursor cur = {q->qname, q->offsets, q->hashes, q->qname_len, q->labels, 12};
+    if (__builtin_expect(q->zone->signed_ != NULL, 0) && dns__needs_chain(q))
+        answer_with_chain(c, &cur);
+    else
+        answer_names(c, &cur);
     if (__builtin_expect(q->qtype == DNS_TYPE_HTTPS || q->qtype == DNS_TYPE_SVCB, 0))
         add_hosts(c);
     c->trail = NULL;
@@ -395,6 +413,8 @@ static __attribute__((noinline)) void answer_transfer(struct dns__compose *c,
     const struct dns_set *soa = dns__node_set(apex, DNS_TYPE_SOA);
     if (!dns__put_image(c, dns__zone_image(c->zone, soa->value), SEC_ANSWER, DNS_POINTER_QNAME))
         dns__truncate(c);
+    else if (zone->signed_ != NULL)
+        dns__set_serial(c, zone->signed_);
 }
 
 static inline void compose_init(struct dns__compose *c, struct dns_answerer *a,

@@ -2,7 +2,7 @@
  *
  * The answer: a pure function of (view, packet, client, random state). Knows no transport. No
  * allocation, no lock, no system call, no log. RFC 1034 4.3.2, 1035, 2181, 2308, 4592, 6604, 6672,
- * 6891, 7871, 8482, 8906, 8914; around it 1996, 5001, 7830, 7873, 8945, 9018.
+ * 6891, 7871, 8482, 8906, 8914, signed 4035 and 5155; around it 1996, 5001, 7830, 7873, 8945, 9018.
  *
  * For batches it comes in steps, so that the memory of a whole batch is fetched while the first is
  * answered: dns_query_prepare for each packet, dns_query_locate for each, dns_query_aim for each,
@@ -70,6 +70,8 @@ enum dns_counter {
     DNS_CNT_PROXY_REFUSED, /* datagrams of a proxy without a header that can be read; dropped too */
     DNS_CNT_RRL_DROPPED,   /* rate-limited: not answered */
     DNS_CNT_RRL_SLIPPED,   /* rate-limited: answered truncated, or BADCOOKIE */
+    DNS_CNT_SIGNED,        /* whole answers of signed zones to queries with DO */
+    DNS_CNT_UNSIGNED,      /* such answers, apart from those, that lack a signature */
     DNS_CNT_COUNT
 };
 struct dns_counters {

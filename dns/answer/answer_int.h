@@ -16,7 +16,8 @@
 #include <stdint.h>
 #include <string.h>
 
-#define DNS__CHAIN_MAX 16 /* CNAME and DNAME steps inside one answer */
+#define DNS__CHAIN_MAX   16      /* CNAME and DNAME steps inside one answer */
+#define DNS__POINTED_MAX 0x3fffu /* offset that a compression pointer can hold */
 
 enum { FLAG_QR = 0x8000, FLAG_AA = 0x0400, FLAG_TC = 0x0200, FLAG_RD = 0x0100, FLAG_CD = 0x0010 };
 enum { RCODE_YXDOMAIN = 6 };
@@ -38,7 +39,11 @@ enum {
 struct dns__trail {
     unsigned count;
     uint64_t passed[2 * DNS__CHAIN_MAX + 2];
+    unsigned links_count; /* with c->chain: the proofs that are still to be written */
+    uint32_t links[DNS__CHAIN_MAX + 4];
 };
+
+struct dns_chain;
 
 struct dns__compose {
     struct dns_answerer *a;
@@ -50,6 +55,9 @@ struct dns__compose {
     struct dns__trail *trail;
     unsigned len, limit; /* limit leaves room for OPT */
     int ede;             /* -1 = none */
+    uint64_t owner_hash; /* with signed_: of the node that answers, `*` for a wildcard */
+    uint32_t now_s;
+    uint8_t owner_labels;
     uint16_t flags;
     uint16_t rcode;
     /* From here on all is zero at first. */
@@ -60,9 +68,12 @@ struct dns__compose {
     bool no_options;       /* no room for any but ECS */
     bool synthesized;      /* the name is none of the zone's: of a wildcard, a DNAME, or missing */
     bool ours;             /* a well-formed question for one of our zones */
+    bool lacks_signature;  /* a set goes out without one, though signed_ is set */
     struct dns_tsig *tsig; /* the answer gets a signature record; NULL = none */
     const struct dns_choice *ede_from;
     uint64_t note; /* of the steered name that the answer ends at (tally.h); 0 = none */
+    const struct dns_chain *chain;    /* the zone is signed, and dns__needs_chain */
+    const struct dns_signed *signed_; /* the zone is signed, and signatures are wanted */
 };
 
 enum { SEC_ANSWER = 0, SEC_AUTHORITY, SEC_ADDITIONAL };
@@ -99,6 +110,15 @@ static inline bool dns__put_image(struct dns__compose *c, const struct dns_image
     return true;
 }
 
+/* With c->signed_ (answer_signed.c): appends the signatures of a dynamic set of the node that
+ * answers. Nothing changes unless they are PUT. */
+enum dns__signatures { DNS__SIGNATURES_PUT = 0, DNS__SIGNATURES_MISSING, DNS__SIGNATURES_NO_ROOM };
+enum dns__signatures dns__put_signatures(struct dns__compose *c, unsigned section, unsigned owner,
+                                         uint16_t type, uint32_t ttl_s, uint64_t set_key);
+/* Behind the SOA of a negative answer of a signed zone: its serial, and its signatures if wanted.
+ */
+void dns__sign_negative(struct dns__compose *c);
+
 static inline void dns__put_negative(struct dns__compose *c)
 {
     const struct dns_image *soa = dns__zone_image(c->zone, c->zone->negative_soa);
@@ -106,6 +126,8 @@ static inline void dns__put_negative(struct dns__compose *c)
     c->nodata = c->rcode == DNS_RCODE_NOERROR;
     if (!dns__put_image(c, soa, SEC_AUTHORITY, 0))
         dns__truncate(c);
+    else if (c->q->zone->signed_ != NULL)
+        dns__sign_negative(c);
 }
 
 /* The answer of a dynamic name's set (answer_dynamic.c). True when it has records. */

@@ -6,6 +6,7 @@
  * dns/answer/extra.c checks it.
  */
 #include "dns/answer/answer.h"
+#include "dns/answer/answer_signed.h"
 #include "dns/answer/cookie.h"
 #include "dns/answer/extra.h"
 #include "dns/answer/leaf.h"
@@ -352,8 +353,12 @@ void dns_query_aim(struct dns_query *q, const struct dns_client *client)
     if (q->node == NULL)
         return;
     const struct dns_set *set = dns__node_set(q->node, q->qtype);
-    if (set == NULL || !set->dynamic)
+    if (set == NULL)
         return;
-    q->aimed = q->zone->slots[set->value]->map;
-    q->leaf = dns__leaf_of(q->aimed, q, client);
+    if (set->dynamic) {
+        q->aimed = q->zone->slots[set->value]->map;
+        q->leaf = dns__leaf_of(q->aimed, q, client);
+    }
+    if (q->dnssec_ok && q->zone->signed_ != NULL)
+        dns__aim_signed(q, set);
 }

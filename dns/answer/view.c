@@ -5,6 +5,7 @@
 #include "dns/answer/view.h"
 
 #include "dns/answer/steer_int.h"
+#include "dns/proof/signed.h"
 #include "gtm/base/mem.h"
 
 static bool copy_peers(struct dns_peer **to, const struct dns_peer *from, size_t count)
@@ -79,14 +80,20 @@ static int table_add(struct dns_view *view, size_t index, struct gtm_error *err)
 static int zone_add(struct dns_view *view, const struct dns_view_zone *from, struct gtm_error *err)
 {
     size_t slots = from->zone->info.slot_count;
-    struct dns_steer **copy = gtm_malloc((slots + 1) * sizeof(struct dns_steer *));
+    char text[DNS_NAME_TEXT_MAX];
 
+    if (from->signed_ != NULL &&
+        dns_chain_info(dns_signed_chain(from->signed_))->zone != from->zone)
+        return gtm_error_set(err, GTM_EINVAL, "zone %s has the chain of another version",
+                             dns_name_text(from->zone->apex_name, text));
+    struct dns_steer **copy = gtm_malloc((slots + 1) * sizeof(struct dns_steer *));
     if (copy == NULL)
         return gtm_error_set(err, GTM_ENOMEM, "no memory for a view");
     for (size_t i = 0; i < slots; i++)
         copy[i] = dns_steer_ref(from->slots[i]);
     view->zones[view->count] =
         (struct dns_view_zone){.zone = dns_zone_ref(from->zone),
+                               .signed_ = dns_signed_ref(from->signed_),
                                .slots = copy,
                                .peers = from->peers ? dns_zone_peers_ref(from->peers) : NULL,
                                .expired = from->expired,
@@ -148,6 +155,7 @@ void dns_view_unref(struct dns_view *view)
             dns_steer_unref(view->zones[z].slots[i]);
         gtm_free((void *)(uintptr_t)view->zones[z].slots);
         dns_zone_unref(view->zones[z].zone);
+        dns_signed_unref(view->zones[z].signed_);
         dns_zone_peers_unref(view->zones[z].peers);
     }
     dns_settings_unref(view->settings);

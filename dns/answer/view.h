@@ -47,7 +47,7 @@ struct dns_view_zone {
 
 struct dns_view;
 /* Takes references of its own. settings NULL = all off. GTM_EEXIST when two zones have one name.
- * Returns one reference. */
+ * GTM_EINVAL when signed_ is of another dns_zone. Returns one reference. */
 struct dns_view *dns_view_new(const struct dns_view_zone *zones, size_t zones_count,
                               struct dns_settings *settings, uint64_t revision,
                               struct gtm_error *err);

@@ -22,13 +22,15 @@ struct dns_chain_spec {
     size_t other_keys_count;
     enum dns_denial denial;
     uint32_t serial_add; /* the SOA's serial is so much higher than the text's */
-    bool keep; /* the zone's own keys, chain and signatures are served; only dynamic names are ours
-                */
+    /* The zone's own keys, chain and signatures are served, and only dynamic names are ours;
+     * other_keys, denial and serial_add say nothing. */
+    bool keep;
+    int64_t now_s; /* with keep: its signatures must be valid then; 0 = whenever */
 };
 
 struct dns_chain;
 /* previous (may be NULL) lends what is unchanged, or is itself returned. One reference; NULL: diags
- * says why. */
+ * says why. It may get warnings in either case. */
 struct dns_chain *dns_chain_new(const struct dns_chain_spec *spec, struct dns_chain *previous,
                                 struct gtm_diags *diags);
 struct dns_chain *dns_chain_ref(struct dns_chain *chain);

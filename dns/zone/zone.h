@@ -30,6 +30,14 @@ struct dns_zone_dynamic {
     unsigned line, col;
 };
 
+enum dns_zone_signing {
+    DNS_ZONE_UNSIGNED = 0,
+    DNS_ZONE_SIGNED_HERE, /* a signer's records are left out; a file with signatures is refused */
+    DNS_ZONE_SIGNATURES_KEPT /* records that a dynamic name stands for are its placeholders */
+};
+struct gtm_dnssec;
+enum dns_zone_signing dns_zone_signing_of(const struct gtm_dnssec *dnssec);
+
 struct dns_zone_spec {
     const char *origin; /* text, with or without the final dot */
     const char *path;   /* zone file */
@@ -39,6 +47,7 @@ struct dns_zone_spec {
     bool dynamics_win; /* a copy of what is kept elsewhere: records that cannot be served, or not
                           beside a dynamic name, are left out; else they are errors. At and below
                           a delegation dynamic names answer, and the rest is referred */
+    enum dns_zone_signing signing;
 };
 
 /* The text of a zone whose records are not here yet. */
@@ -63,7 +72,7 @@ struct dns_zone_info {
     size_t names, records, dynamics, bytes;
     size_t hidden; /* of the records: those that were left out (dynamics_win), and are not here */
     uint32_t slot_count;
-    bool is_signed;     /* it has DNSSEC signatures, which are not served: see below */
+    bool is_signed;     /* it has signatures, and was loaded as DNS_ZONE_UNSIGNED: see below */
     uint32_t signed_at; /* the line of the first, 0 = in an included file */
 };
 /* What that means: resolvers that validate find no signatures where the parent promises them. */

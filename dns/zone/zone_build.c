@@ -239,6 +239,8 @@ static int on_record(void *ctx, const struct dns_record *r)
                       "%s is not inside the zone", dns_name_text(r->owner, text));
         return 0;
     }
+    if (b->signing != DNS_ZONE_UNSIGNED && !dns__signing_takes(b, r))
+        return 0;
     const char *file = intern_file(b, r->file);
     uint8_t *rdata = arena(b, r->rdlen ? r->rdlen : 1u);
     if (rdata == NULL)
@@ -342,16 +344,14 @@ static const struct dns__rec *first_of(const struct dns__build *b, const struct 
     return &b->recs[r];
 }
 
-#define TYPES_MAX 1024 /* different types at one name */
-
 static void lay_node(struct dns__build *b, uint32_t index)
 {
     struct dns__bnode *n = &b->nodes[index];
-    uint16_t types[TYPES_MAX];
+    uint16_t types[DNS_NODE_SETS_MAX];
 
-    if (n->first == DNS__NONE && n->last != DNS__NONE && n->flags == 0)
+    if (n->first == DNS__NONE && n->last != DNS__NONE && n->flags == 0 && !b->nodes[n->last].gone)
         return; /* it needs none: see dns/zone/zone_memory.h */
-    unsigned count = distinct_types(b, n, types, TYPES_MAX);
+    unsigned count = distinct_types(b, n, types, DNS_NODE_SETS_MAX);
     struct dns_node *out =
         dns__block_add(b, sizeof(*out) + count * sizeof(struct dns_set) + n->len, &n->place);
 
@@ -485,7 +485,8 @@ static void set_info(struct dns_zone *zone, const struct dns__build *b,
 static struct dns_zone *load(const struct dns_zone_spec *spec, const char *text, size_t len,
                              struct gtm_diags *diags)
 {
-    struct dns__build b = {.diags = diags, .dynamics_win = spec->dynamics_win};
+    struct dns__build b = {
+        .diags = diags, .dynamics_win = spec->dynamics_win, .signing = spec->signing};
     size_t errors_before = diags->errors;
     struct dns_zone *zone = NULL;
 

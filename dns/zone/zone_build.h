@@ -53,6 +53,8 @@ struct dns__build {
     const char *last_file; /* the interned copy of the last record's file */
     size_t dynamics, hidden;
     bool dynamics_win; /* struct dns_zone_spec */
+    enum dns_zone_signing signing;
+    bool told_signed;
     uint32_t serial;
     bool is_signed; /* and where: struct dns_zone_info */
     uint32_t signed_at;
@@ -79,6 +81,14 @@ void dns__zone_check(struct dns__build *b);
 
 /* Before the checks of a copy from elsewhere: leaves out what they would refuse (zone_copy.c). */
 void dns__zone_copy(struct dns__build *b);
+/* The part of it that placeholders need. */
+void dns__give_way(struct dns__build *b, const struct dns__bnode *node);
+
+/* Of a zone that is served signed (zone_signing.c): does the record come into it? And the checks of
+ * a node, after the others and after its parent's. */
+bool dns__signing_takes(struct dns__build *b, const struct dns_record *record);
+void dns__signing_check(struct dns__build *b, size_t index);
+
 /* Types that may stand beside a CNAME. */
 bool dns__beside_cname(uint16_t type);
 

@@ -204,7 +204,7 @@ static void check_top(struct dns__build *b)
     const struct dns__rec *soa = find_type(b, &b->nodes[0], DNS_TYPE_SOA);
     const struct dns__rec *signature = find_type(b, &b->nodes[0], DNS_TYPE_RRSIG);
 
-    b->is_signed = signature != NULL;
+    b->is_signed = signature != NULL && b->signing == DNS_ZONE_UNSIGNED;
     b->signed_at = signature != NULL && strcmp(signature->file, b->path) == 0 ? signature->line : 0;
     if (soa == NULL)
         dns__build_say(b, GTM_SEV_ERROR, NULL, "the zone has no SOA record at its top");
@@ -270,7 +270,7 @@ static void place_in_tree(struct dns__build *b, size_t index)
                 b, GTM_SEV_ERROR, r,
                 "dynamic name %s lies at or below a delegation, where it cannot be answered",
                 name_of(node, text));
-        else
+        else if (b->signing == DNS_ZONE_UNSIGNED)
             dns__build_say(
                 b, GTM_SEV_WARNING, r,
                 "dynamic name %s lies at or below a delegation of the primary: resolvers "
@@ -393,11 +393,15 @@ void dns__zone_check(struct dns__build *b)
     if (b->dynamics_win)
         dns__zone_copy(b);
     for (size_t i = 0; i < b->nodes_count && b->failed == 0; i++) {
+        if (b->signing == DNS_ZONE_SIGNATURES_KEPT)
+            dns__give_way(b, &b->nodes[i]);
         check_duplicates(b, &b->nodes[i]);
         check_ttls(b, &b->nodes[i]);
         check_alone(b, &b->nodes[i]);
         check_soas(b, i);
         place_in_tree(b, i);
+        if (b->signing != DNS_ZONE_UNSIGNED)
+            dns__signing_check(b, i);
     }
     check_top(b);
     for (size_t i = 0; i < b->nodes_count && b->failed == 0; i++) {

@@ -38,7 +38,7 @@ static void leave_out(struct dns__build *b, const struct dns__bnode *node, struc
 
 /* Dynamic names answer instead of what stands there. What could not stand beside them goes, too: a
  * CNAME, or everything beside a dynamic one. */
-static void give_way(struct dns__build *b, const struct dns__bnode *node)
+void dns__give_way(struct dns__build *b, const struct dns__bnode *node)
 {
     bool dynamic = false, cname = false;
 
@@ -106,7 +106,7 @@ void dns__zone_copy(struct dns__build *b)
             b->nodes[node->parent].steered = true;
     }
     for (size_t i = 0; i < b->nodes_count; i++) {
-        give_way(b, &b->nodes[i]);
+        dns__give_way(b, &b->nodes[i]);
         only_one(b, &b->nodes[i], i == 0);
         if (i > 0)
             below_dname(b, &b->nodes[i]);

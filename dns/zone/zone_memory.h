@@ -34,6 +34,7 @@
 
 #define DNS_POINTER_QNAME 0xc00cu
 #define DNS_RR_FIXED      12u /* owner pointer, type, class, TTL, rdlength */
+#define DNS_NODE_SETS_MAX 1024
 
 enum dns_node_flag {
     DNS_NODE_CUT = 1,      /* NS below the top: a delegation */
@@ -41,7 +42,8 @@ enum dns_node_flag {
     DNS_NODE_WILDCARD = 4, /* has a child "*" */
     DNS_NODE_DNAME = 8,
     DNS_NODE_CNAME = 16,
-    DNS_NODE_STEERED = 32 /* at or below a delegation, and has dynamic sets: those answer */
+    DNS_NODE_STEERED = 32, /* at or below a delegation, and has dynamic sets: those answer */
+    DNS_NODE_HASHED = 64   /* holds an NSEC3 record that is kept; no name (RFC 5155 7.2.8) */
 };
 
 struct dns_image {
@@ -57,7 +59,7 @@ struct dns_set {
     uint16_t dynamic; /* 0: value is the place of an image; else enum dns_kind + 1: a slot */
     uint32_t value;
     uint32_t ttl_s;
-    uint32_t signatures; /* place of the signatures' image, 0 = none */
+    uint32_t reserved;
 };
 
 struct dns_node {
@@ -161,6 +163,19 @@ static inline bool dns__node_steers(const struct dns_node *node, uint16_t type)
     if (set == NULL)
         set = dns__node_set(node, DNS_TYPE_CNAME);
     return set != NULL && set->dynamic != 0;
+}
+
+/* Sets that, at the top, the key-signing keys sign. */
+static inline bool dns__keys_type(uint16_t type)
+{
+    return type == DNS_TYPE_DNSKEY || type == DNS_TYPE_CDS || type == DNS_TYPE_CDNSKEY;
+}
+
+/* What a signer adds to a zone, or makes wrong (ZONEMD, RFC 8976). */
+static inline bool dns__signers_type(uint16_t type, bool at_top)
+{
+    return type == DNS_TYPE_RRSIG || type == DNS_TYPE_NSEC || type == DNS_TYPE_NSEC3 ||
+           (at_top && (dns__keys_type(type) || type == DNS_TYPE_NSEC3PARAM || type == 63));
 }
 
 /* The uncompressed rdata of the record whose rdata stands at rdata_at of the image; out: rdlen +

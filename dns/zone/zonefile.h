@@ -49,4 +49,8 @@ struct dns_zonefile_opts {
 int dns_zonefile_parse(const struct dns_zonefile_opts *opts, const char *text, size_t len,
                        dns_record_fn fn, void *ctx, struct gtm_diags *diags) GTM_MUST_CHECK;
 
+/* The name of a type as zone files have it. Returns out. */
+#define DNS_TYPE_TEXT_MAX 16
+const char *dns_type_text(uint16_t type, char out[DNS_TYPE_TEXT_MAX]);
+
 #endif

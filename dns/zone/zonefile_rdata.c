@@ -6,6 +6,7 @@
 #include "dns/zone/zonefile_rdata.h"
 
 #include "dns/wire/rr.h"
+#include "dns/zone/zonefile.h"
 
 #include <ldns/ldns.h>
 #include <stdarg.h>
@@ -66,6 +67,17 @@ bool dns__type_parse(const char *text, size_t len, uint16_t *ret_type)
     }
     *ret_type = (uint16_t)type;
     return in_zones(type);
+}
+
+const char *dns_type_text(uint16_t type, char out[DNS_TYPE_TEXT_MAX])
+{
+    const ldns_rr_descriptor *known = ldns_rr_descript(type);
+
+    if (known != NULL && known->_name != NULL && known->_type == type)
+        snprintf(out, DNS_TYPE_TEXT_MAX, "%s", known->_name);
+    else
+        snprintf(out, DNS_TYPE_TEXT_MAX, "TYPE%u", type);
+    return out;
 }
 
 int dns__rd_fail(struct dns__rd *rd, const struct dns__token *token, const char *fmt, ...)

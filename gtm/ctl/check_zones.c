@@ -70,7 +70,8 @@ static struct dns_zone *load_zone(const struct gtm_zone_conf *conf, const struct
                                  .dynamics = names->dynamics,
                                  .dynamics_count = names->count,
                                  .slot_count = (uint32_t)names->slots,
-                                 .dynamics_win = conf->file == NULL};
+                                 .dynamics_win = conf->file == NULL,
+                                 .signing = dns_zone_signing_of(&conf->dnssec)};
     struct dns_zone_info info;
 
     if (conf->file == NULL) /* transferred from a primary: its records are not here */

@@ -131,6 +131,7 @@ static void hash_names(struct load *l)
     for (unsigned lane = 0; lane < 2; lane++) {
         uint64_t h = gtm__hash_bytes(lane + 1, l->conf->name, strlen(l->conf->name));
         h = gtm__hash_bytes(h, l->path, strlen(l->path));
+        h = gtm__hash_word(h, dns_zone_signing_of(&l->conf->dnssec));
         for (size_t n = 0; n < l->dynamics_count; n++) {
             const struct dns_zone_dynamic *d = &l->dynamics[n];
             h = gtm__hash_bytes(h, d->name, strlen(d->name));
@@ -211,7 +212,8 @@ static struct dns_zone *load_text(const struct load *l, const char *path, struct
                                  .dynamics = l->dynamics,
                                  .dynamics_count = l->dynamics_count,
                                  .slot_count = (uint32_t)l->zone->slot_count,
-                                 .dynamics_win = !l->conf->file};
+                                 .dynamics_win = !l->conf->file,
+                                 .signing = dns_zone_signing_of(&l->conf->dnssec)};
     return dns_zone_load_text(&spec, l->text, l->text_len, diags);
 }
 

@@ -1,0 +1,426 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * A zone's names in canonical order (RFC 4034 6.1), or in that of their hashes (RFC 5155 5). Both
+ * are an order of octet strings, sorted and searched eight octets at a time: most steps then touch
+ * no name.
+ */
+/* OpenSSL 3 marks the plain SHA functions as old; they are the only ones without allocation. */
+#define OPENSSL_API_COMPAT 10100
+
+#include "dns/proof/chain_memory.h"
+#include "gtm/base/mem.h"
+
+#include <openssl/sha.h>
+
+#define FLAT_MAX   (2 * DNS_NAME_MAX + 10)
+#define RADIX_FROM 48 /* items */
+#define AHEAD      16 /* nodes that are fetched before they are read */
+
+struct item {
+    uint64_t key;
+    uint32_t place; /* as in dns__order.places */
+    uint32_t hash;  /* its number among the hashes */
+};
+
+/* The hash of the name that begins `skip` octets into a node's. */
+struct hash {
+    uint8_t octets[DNS__HASH3_BYTES + 4]; /* zeros up to a whole word */
+    uint32_t place;
+    uint8_t skip;
+};
+
+struct sorting {
+    struct dns__order *order;
+    const struct dns_zone *zone;
+    struct item *items, *spare;
+    struct hash *hashes;
+    size_t count, room;
+};
+
+static uint64_t get64(const uint8_t *p)
+{
+    return (uint64_t)dns_get32(p) << 32 | dns_get32(p + 4);
+}
+
+/* The labels below the top from right to left, each ended by 0, with 0 and 1 written as two octets
+ * that keep their order. Eight zeros follow. Returns the octets before those. */
+static unsigned flatten(const struct dns_zone *zone, const uint8_t *name, unsigned len,
+                        uint8_t out[FLAT_MAX])
+{
+    uint8_t offsets[DNS_LABELS_MAX];
+    unsigned labels = 0, n = 0;
+
+    for (unsigned at = 0; at + zone->apex_len < len; at += name[at] + 1u)
+        offsets[labels++] = (uint8_t)at;
+    while (labels-- > 0) {
+        const uint8_t *label = name + offsets[labels];
+        for (unsigned i = 1; i <= label[0]; i++) {
+            if (label[i] <= 1)
+                out[n++] = 1;
+            out[n++] = (uint8_t)(label[i] + (label[i] <= 1));
+        }
+        out[n++] = 0;
+    }
+    memset(out + n, 0, 8);
+    return n;
+}
+
+static void hash_name(const struct dns__order *order, const uint8_t *name, unsigned len,
+                      uint8_t out[DNS__HASH3_BYTES])
+{
+    SHA_CTX sha;
+
+    (void)SHA1_Init(&sha);
+    (void)SHA1_Update(&sha, name, len);
+    (void)SHA1_Update(&sha, order->salt, order->salt_len);
+    (void)SHA1_Final(out, &sha);
+}
+
+/* ---- finding ---- */
+
+/* How many links begin with less than `head`. */
+static uint32_t count_below(const struct dns__order *order, uint64_t head)
+{
+    const uint64_t *at = order->heads;
+
+    for (uint32_t n = order->count; n > 1; n -= n / 2) {
+        __builtin_prefetch(at + n / 4);
+        __builtin_prefetch(at + n / 2 + n / 4);
+        at = at[n / 2] < head ? at + n / 2 : at;
+    }
+    return (uint32_t)(at - order->heads) + (*at < head);
+}
+
+static uint32_t find_hashed(const struct dns__order *order, const uint8_t *name, unsigned len)
+{
+    uint8_t hash[DNS__HASH3_BYTES];
+
+    hash_name(order, name, len, hash);
+    uint64_t head = get64(hash);
+    uint32_t at = count_below(order, head);
+    while (at < order->count && order->heads[at] == head &&
+           memcmp(order->tails[at], hash + 8, sizeof(order->tails[at])) <= 0)
+        at++;
+    return (at > 0 ? at : order->count) - 1;
+}
+
+uint32_t dns__order_find(const struct dns__order *order, const uint8_t *name, unsigned len)
+{
+    uint8_t flat[FLAT_MAX], other[FLAT_MAX];
+
+    if (order->hashed)
+        return find_hashed(order, name, len);
+    unsigned n = flatten(order->zone, name, len, flat);
+    uint64_t head = get64(flat);
+    uint32_t low = count_below(order, head), high = order->count;
+    if (low == high || order->heads[low] != head)
+        return low - 1; /* the top is the first, and begins with 0 */
+    high = head == UINT64_MAX ? high : count_below(order, head + 1);
+    while (low < high) {
+        uint32_t mid = low + (high - low) / 2;
+        const struct dns_node *node = dns__link_node(order, mid);
+        unsigned m = flatten(order->zone, dns__node_name(node), node->name_len, other);
+        if (memcmp(other, flat, (m < n ? m : n) + 1) <= 0)
+            low = mid + 1;
+        else
+            high = mid;
+    }
+    return low - 1;
+}
+
+/* ---- sorting ---- */
+
+static void sort_few(struct item *items, size_t count)
+{
+    for (size_t i = 1; i < count; i++) {
+        struct item item = items[i];
+        size_t at = i;
+        for (; at > 0 && items[at - 1].key > item.key; at--)
+            items[at] = items[at - 1];
+        items[at] = item;
+    }
+}
+
+/* By key: by the highest octet in which they differ, then each bucket by itself. */
+/* NOLINTNEXTLINE(misc-no-recursion): eight deep at most */
+static void sort_keys(struct item *items, struct item *spare, size_t count)
+{
+    uint32_t ends[256] = {0};
+    uint64_t differ = 0;
+
+    if (count < RADIX_FROM) {
+        sort_few(items, count);
+        return;
+    }
+    for (size_t i = 1; i < count; i++)
+        differ |= items[i].key ^ items[0].key;
+    if (differ == 0)
+        return;
+    unsigned shift = (63u - (unsigned)__builtin_clzll(differ)) & ~7u;
+    for (size_t i = 0; i < count; i++)
+        ends[items[i].key >> shift & 255]++;
+    for (uint32_t b = 0, sum = 0; b < 256; b++) {
+        sum += ends[b];
+        ends[b] = sum - ends[b];
+    }
+    for (size_t i = 0; i < count; i++)
+        spare[ends[items[i].key >> shift & 255]++] = items[i];
+    memcpy(items, spare, count * sizeof(*items));
+    for (uint32_t b = 0, from = 0; b < 256; from = ends[b++])
+        if (ends[b] - from > 1)
+            sort_keys(items + from, spare, ends[b] - from);
+}
+
+static const struct dns_node *node_of(const struct sorting *s, const struct item *item)
+{
+    return dns__zone_node(s->zone, item->place & ~DNS__LINK_DYNAMIC);
+}
+
+/* The eight octets from `at` on of what the item is sorted by; 0 behind its end. */
+static uint64_t key_at(const struct sorting *s, const struct item *item, unsigned at)
+{
+    uint8_t flat[FLAT_MAX];
+
+    if (s->order->hashed)
+        return at < DNS__HASH3_BYTES ? get64(s->hashes[item->hash].octets + at) : 0;
+    const struct dns_node *node = node_of(s, item);
+    return at < flatten(s->zone, dns__node_name(node), node->name_len, flat) ? get64(flat + at) : 0;
+}
+
+/* Items whose keys are their octets from `at` on, and are so again afterwards. */
+/* NOLINTNEXTLINE(misc-no-recursion): once for eight octets of a name */
+static void sort_from(const struct sorting *s, struct item *items, size_t count, unsigned at)
+{
+    sort_keys(items, s->spare, count);
+    for (size_t from = 0, to = 0; from < count; from = to) {
+        uint64_t key = items[from].key;
+        while (to < count && items[to].key == key)
+            to++;
+        if (to - from == 1 || at + 8 >= (s->order->hashed ? DNS__HASH3_BYTES : FLAT_MAX))
+            continue;
+        for (size_t i = from; i < to; i++) {
+            if (i + AHEAD < count)
+                __builtin_prefetch(node_of(s, &items[i + AHEAD]) + 2);
+            items[i].key = key_at(s, &items[i], at + 8);
+        }
+        sort_from(s, items + from, to - from, at + 8);
+        for (size_t i = from; i < to; i++)
+            items[i].key = key;
+    }
+}
+
+/* ---- collecting ---- */
+
+static void add(struct sorting *s, uint32_t place, unsigned skip, uint32_t link)
+{
+    const struct dns_node *node = dns__zone_node(s->zone, place);
+    struct item *item = &s->items[s->count];
+
+    *item = (struct item){.place = link, .hash = (uint32_t)s->count++};
+    if (s->order->hashed) {
+        struct hash *hash = &s->hashes[item->hash];
+        *hash = (struct hash){.place = place, .skip = (uint8_t)skip};
+        hash_name(s->order, dns__node_name(node) + skip, node->name_len - skip, hash->octets);
+    }
+    item->key = key_at(s, item, 0);
+}
+
+static void add_node(struct sorting *s, uint32_t place)
+{
+    const struct dns_node *node = dns__zone_node(s->zone, place);
+    struct dns__order *order = s->order;
+    uint32_t link = place;
+
+    for (unsigned i = 0; i < node->sets_count; i++) {
+        link |= node->sets[i].dynamic != 0 ? DNS__LINK_DYNAMIC : 0;
+        if (node->sets[i].ttl_s > order->longest_ttl_s)
+            order->longest_ttl_s = node->sets[i].ttl_s;
+    }
+    if ((node->flags & (DNS_NODE_BELOW | DNS_NODE_HASHED)) != 0 ||
+        (node->sets_count == 0 && !order->hashed))
+        return;
+    if (node->name_len > dns__zone_node(s->zone, order->longest_name)->name_len)
+        order->longest_name = place;
+    add(s, place, 0, link);
+}
+
+/* The slot does not tell which end of its node's name it stands for: the one that finds it. */
+static void add_between(struct sorting *s, const struct dns_zone_slot *slot)
+{
+    uint32_t place = slot->node & ~DNS__BETWEEN;
+    const struct dns_node *node = dns__zone_node(s->zone, place);
+    const uint8_t *name = dns__node_name(node);
+    uint8_t offsets[DNS_LABELS_MAX];
+    uint64_t hashes[DNS_LABELS_MAX];
+    unsigned labels = dns__hash_name(name, offsets, hashes);
+
+    for (unsigned i = 1; i + s->zone->apex_labels < labels && s->count < s->room; i++)
+        if (dns__hash_tag(hashes[i]) == slot->tag &&
+            dns__zone_find(s->zone, hashes[i], name + offsets[i], node->name_len - offsets[i]) ==
+                &dns__between)
+            add(s, place, offsets[i], 0);
+}
+
+static void collect(struct sorting *s)
+{
+    const struct dns_zone *zone = s->zone;
+
+    for (uint64_t i = 0; i <= zone->mask && s->count < s->room; i++) {
+        const struct dns_node *later =
+            dns__zone_node(zone, zone->slots[(i + 2 * AHEAD) & zone->mask].node & ~DNS__BETWEEN);
+        __builtin_prefetch(later);
+        __builtin_prefetch((const uint8_t *)later + 63);
+        if ((zone->slots[i].node & DNS__BETWEEN) == 0 && zone->slots[i].node != 0)
+            add_node(s, zone->slots[i].node);
+        else if (zone->slots[i].node != 0 && s->order->hashed)
+            add_between(s, &zone->slots[i]);
+    }
+}
+
+static const uint8_t *hashed_name(const struct sorting *s, const struct item *item)
+{
+    const struct hash *hash = &s->hashes[item->hash];
+
+    return dns__node_name(dns__zone_node(s->zone, hash->place)) + hash->skip;
+}
+
+static bool refuse_twins(const struct sorting *s, const uint8_t *a, const uint8_t *b,
+                         struct gtm_diags *diags)
+{
+    char one[DNS_NAME_TEXT_MAX], other[DNS_NAME_TEXT_MAX];
+
+    return dns__chain_refuse(s->zone, diags,
+                             "%s and %s have the same hash, so that one would get the other's "
+                             "proof: rename one of them",
+                             dns_name_text(a, one), dns_name_text(b, other));
+}
+
+/* Moves the sorted items into the order. */
+static bool lay_out(struct sorting *s, struct gtm_diags *diags)
+{
+    struct dns__order *order = s->order;
+
+    for (size_t i = 0; i < s->count; i++) {
+        const struct item *item = &s->items[i];
+        const uint8_t *hash = order->hashed ? s->hashes[item->hash].octets : NULL;
+        if (hash != NULL && i > 0 && item->key == item[-1].key &&
+            memcmp(hash, s->hashes[item[-1].hash].octets, DNS__HASH3_BYTES) == 0) {
+            if (dns_name_equal(hashed_name(s, item), hashed_name(s, item - 1)))
+                continue; /* two ends of a name with one tag */
+            return refuse_twins(s, hashed_name(s, item - 1), hashed_name(s, item), diags);
+        }
+        if (hash != NULL)
+            memcpy(order->tails[order->count], hash + 8, sizeof(order->tails[0]));
+        order->heads[order->count] = item->key;
+        order->places[order->count++] = item->place;
+    }
+    return true;
+}
+
+static void owner_of(const struct dns__order *order, uint32_t link, bool of_denial,
+                     struct dns__owner *ret)
+{
+    if (of_denial) {
+        dns__link_owner(order, link, ret);
+        return;
+    }
+    ret->name = dns__node_name(dns__link_node(order, link));
+    ret->len = dns__link_node(order, link)->name_len;
+    dns__owner_finish(ret);
+}
+
+/* Signatures are found by the hash of their owner: of the names, or of their NSEC3 records. */
+static bool owners_differ(struct sorting *s, bool of_denial, struct gtm_diags *diags)
+{
+    const struct dns__order *order = s->order;
+    struct dns__owner owner, other;
+    size_t count = 0;
+
+    for (uint32_t link = 0; link < order->count; link++) {
+        if (!of_denial && link + AHEAD < order->count)
+            __builtin_prefetch(dns__link_node(order, link + AHEAD) + 2);
+        if (!of_denial && order->places[link] == 0)
+            continue;
+        owner_of(order, link, of_denial, &owner);
+        s->items[count++] = (struct item){.key = owner.hash, .place = link};
+    }
+    sort_keys(s->items, s->spare, count);
+    for (size_t i = 1; i < count; i++) {
+        if (s->items[i].key != s->items[i - 1].key)
+            continue;
+        owner_of(order, s->items[i - 1].place, of_denial, &owner);
+        owner_of(order, s->items[i].place, of_denial, &other);
+        return refuse_twins(s, owner.name, other.name, diags);
+    }
+    return true;
+}
+
+static void find_top(struct dns__order *order)
+{
+    const struct dns_zone *zone = order->zone;
+    uint8_t star[DNS_NAME_MAX + 2] = {1, '*'};
+
+    memcpy(star + 2, zone->apex_name, zone->apex_len);
+    order->top = dns__order_find(order, zone->apex_name, zone->apex_len);
+    order->top_wildcard = dns__order_find(order, star, zone->apex_len + 2u);
+}
+
+static bool fill(struct sorting *s, struct gtm_diags *diags)
+{
+    struct dns__order *order = s->order;
+
+    if (s->items == NULL || s->spare == NULL || (order->hashed && s->hashes == NULL))
+        return dns__chain_refuse(s->zone, diags, "out of memory");
+    collect(s);
+    sort_from(s, s->items, s->count, 0);
+    order->heads = gtm_calloc(s->count, sizeof(*order->heads));
+    order->places = gtm_calloc(s->count, sizeof(*order->places));
+    order->tails = order->hashed ? gtm_calloc(s->count, sizeof(*order->tails)) : NULL;
+    if (order->heads == NULL || order->places == NULL || (order->hashed && order->tails == NULL))
+        return dns__chain_refuse(s->zone, diags, "out of memory");
+    if (!lay_out(s, diags) || !owners_differ(s, false, diags) ||
+        (order->hashed && !owners_differ(s, true, diags)))
+        return false;
+    find_top(order);
+    return true;
+}
+
+struct dns__order *dns__order_new(const struct dns__order *what, struct gtm_diags *diags)
+{
+    struct dns__order *order = gtm_calloc(1, sizeof(*order));
+
+    if (order == NULL) {
+        dns__chain_refuse(what->zone, diags, "out of memory");
+        return NULL;
+    }
+    atomic_init(&order->refs, 1);
+    order->zone = dns_zone_ref(what->zone);
+    order->hashed = what->hashed;
+    order->salt_len = what->salt_len;
+    memcpy(order->salt, what->salt, what->salt_len);
+    order->longest_name = what->zone->apex;
+    /* Room for every slot, so that names found twice fit; what is not used is never touched. */
+    struct sorting s = {.order = order, .zone = what->zone, .room = what->zone->mask + 1};
+    s.items = gtm_malloc(s.room * sizeof(*s.items));
+    s.spare = gtm_malloc(s.room * sizeof(*s.spare));
+    s.hashes = order->hashed ? gtm_malloc(s.room * sizeof(*s.hashes)) : NULL;
+    bool fine = fill(&s, diags);
+    gtm_free(s.items);
+    gtm_free(s.spare);
+    gtm_free(s.hashes);
+    if (fine)
+        return order;
+    dns__order_unref(order);
+    return NULL;
+}
+
+void dns__order_unref(struct dns__order *order)
+{
+    if (order == NULL || atomic_fetch_sub_explicit(&order->refs, 1, memory_order_acq_rel) != 1)
+        return;
+    dns_zone_unref(order->zone);
+    gtm_free(order->heads);
+    gtm_free(order->places);
+    gtm_free(order->tails);
+    gtm_free(order);
+}
