@@ -89,6 +89,7 @@ struct gtmd {
     struct gtm_capacity *capacity;
     struct gtm_fates *fates;
     struct gtm_scouts *scouts;
+    struct gtm_parents *parents;
     struct gtm_kvs *kvs;
     struct gtm_fleets *fleets;
     struct gtm_costs *costs;
@@ -174,6 +175,8 @@ int gtmd__start_drills(struct gtmd *d);
 int gtmd__start_rollouts(struct gtmd *d);
 /* emergency.c: makes d->emergency, in a cluster. GTMD_OK or an exit code. */
 int gtmd__start_emergency(struct gtmd *d);
+/* parents.c: makes d->parents. GTMD_OK or an exit code. */
+int gtmd__start_parents(struct gtmd *d);
 /* kv.c: makes d->kvs. GTMD_OK or an exit code. */
 int gtmd__start_kvs(struct gtmd *d);
 /* fleets.c: makes d->fleets. GTMD_OK or an exit code. */

@@ -9,6 +9,7 @@
 #include "gtm/daemon/daemon.h"
 #include "gtm/emergency/emergency.h"
 #include "gtm/fates/fates.h"
+#include "gtm/parents/parents.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -115,6 +116,7 @@ static void collect_own(struct gtm_problem_list *c, const struct gtmd *d,
     check_outlook(c, d);
     gtm_tracking_problems(&d->tracking, c);
     gtm_secondary_problems(d->secondary, d->now.intent, c);
+    gtm_parents_problems(d->parents, c);
     check_dns(c, d);
     check_agent(c, d);
     gtm_plans_problems_own(d->plans, c);

@@ -7,6 +7,7 @@
 #include "gtm/daemon/daemon.h"
 #include "gtm/emergency/emergency.h"
 #include "gtm/fates/fates.h"
+#include "gtm/parents/parents.h"
 #include "gtm/recover/recover.h"
 #include "gtm/scouts/scouts.h"
 
@@ -43,6 +44,7 @@ int gtmd__start_rooms(struct gtmd *d)
     int rc = d->capacity && d->fates ? GTMD_OK : gtmd__say(GTMD_FAILED, "out of memory");
     rc = rc ? rc : gtmd__start_emergency(d);
     rc = rc ? rc : gtmd__start_scouts(d);
+    rc = rc ? rc : gtmd__start_parents(d);
     rc = rc ? rc : gtmd__start_kvs(d);
     rc = rc ? rc : gtmd__start_fleets(d);
     rc = rc ? rc : gtmd__start_plans(d);
@@ -62,6 +64,7 @@ void gtmd__rooms_second(struct gtmd *d)
     gtm_fates_second(d->fates,
                      &(struct gtm_fates_parts){&d->now, d->cluster, d->groups, d->capacity});
     gtm_scouts_second(d->scouts);
+    gtm_parents_second(d->parents);
     gtm_kvs_look(d->kvs);
     gtm_signals_second(d->signals);
     gtm_forecasts_second(d->forecasts);
@@ -78,6 +81,7 @@ void gtmd__rooms_second(struct gtmd *d)
 void gtmd__rooms_installed(struct gtmd *d)
 {
     gtm_kvs_look(d->kvs);
+    gtm_parents_installed(d->parents);
     gtm_fleets_installed(d->fleets);
     gtm_costs_installed(d->costs);
     if (d->alerts)
@@ -98,6 +102,8 @@ void gtmd__stop_rooms(struct gtmd *d)
     d->recover = NULL;
     gtm_fleets_free(d->fleets);
     d->fleets = NULL;
+    gtm_parents_free(d->parents);
+    d->parents = NULL;
     gtm_scouts_free(d->scouts);
     d->scouts = NULL;
     gtm_kvs_free(d->kvs);

@@ -57,7 +57,8 @@ struct gtm_node_dns {
     unsigned tcp_clients, tcp_per_client; /* TCP and TLS connections: in all (default 1,000), of
                                              one address or IPv6 /56 (default 100) */
     unsigned tcp_idle_ms;                 /* default 10 s */
-    int when_isolated;                    /* enum gtm_when_isolated */
+    char *parent_check; /* a resolver, ADDRESS[:PORT]; NULL = parents are not asked */
+    int when_isolated;  /* enum gtm_when_isolated */
 };
 
 /* Where endpoints send heartbeats (monitors of kind push). */

@@ -40,6 +40,7 @@ static const struct {
     {"dns.tls.key", GTM_NODE_KEY_TAKEN},
     {"dns.threads", GTM_NODE_KEY_RESTART},
     {"dns.when_isolated", GTM_NODE_KEY_TAKEN},
+    {"dns.parent_check", GTM_NODE_KEY_TAKEN},
     {"dns.proxy", GTM_NODE_KEY_TAKEN},
     {"dns.nsid", GTM_NODE_KEY_TAKEN},
     {"dns.cookies.enabled", GTM_NODE_KEY_TAKEN},

@@ -118,6 +118,10 @@ static const struct gtm_field dns_fields[] = {
      GTM_AT(struct gtm_node, dns.when_isolated),
      GTM_WORDS(isolated_words),
      .def = "local"},
+    NODE_TEXT(
+        "parent_check", 0, dns.parent_check, gtm_form_resolver, NULL,
+        "a resolver that names the servers of each zone's parent, which are then asked for its DS; "
+        "without it nobody is asked"),
     NODE_NETWORKS("proxy", proxy, proxy_count,
                   "load balancers: from these a PROXY protocol v2 header (at most 1,460 octets) is "
                   "required, from others refused"),

@@ -1,0 +1,21 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * Connects gtm/parents.
+ */
+#include "gtm/parents/parents.h"
+
+#include "gtm/daemon/daemon.h"
+
+static bool keys_of(void *ctx, const struct gtm_zone_conf *zone, const struct dns_keyset **ret)
+{
+    (void)ctx;
+    *ret = NULL;
+    return !zone->dnssec.sign;
+}
+
+int gtmd__start_parents(struct gtmd *d)
+{
+    d->parents = gtm_parents_new(&(struct gtm_parents_opts){
+        .loop = d->loop, .clock = d->clock, .now = &d->now, .keys_of = keys_of, .ctx = d});
+    return d->parents ? GTMD_OK : gtmd__say(GTMD_FAILED, "out of memory");
+}

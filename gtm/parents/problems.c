@@ -1,0 +1,164 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * What is wrong by what the parents say. See parents.h.
+ */
+#include "gtm/base/mem.h"
+#include "gtm/parents/parents_int.h"
+
+#include <stdio.h>
+
+#define SETTLE_MS 3600000 /* a change takes a while to reach all servers of a registry */
+
+static bool wants_ds(const struct dns_keyset *keys)
+{
+    for (size_t i = 0; keys && !keys->wants_no_ds && i < keys->count; i++)
+        if (keys->keys[i].wants_ds)
+            return true;
+    return false;
+}
+
+void parents__judge(const struct gtm_parents *p, const struct gtm_zone_conf *conf,
+                    struct parents__zone *zone)
+{
+    const struct dns_keyset *keys = NULL;
+    struct gtm_buf why = {0};
+    bool known = p->opts.keys_of(p->opts.ctx, conf, &keys);
+    uint64_t step = keys ? keys->step : 0, now_ms = gtm_mono_ms(p->opts.clock);
+
+    /* The step may follow a DS that another node has seen, and this one has not yet. Until then an
+     * old finding can clear a zone, but not accuse it. */
+    if (known && zone->keys_seen && step != zone->step) {
+        zone->judge_from = zone->looks + 1;
+        zone->due_ms = zone->due_ms < now_ms ? zone->due_ms : now_ms;
+    }
+    if (known) {
+        zone->keys_seen = true;
+        zone->step = step;
+    }
+    bool fresh = zone->found_by >= zone->judge_from;
+    bool breaks = known && zone->finding && (fresh || zone->breaks_since_ms) &&
+                  dns_parent_breaks(zone->finding, keys, &why);
+
+    gtm_free(zone->breaks);
+    zone->breaks = breaks ? gtm_buf_take(&why) : NULL;
+    if (!breaks || !zone->breaks_since_ms)
+        zone->breaks_since_ms = breaks ? gtm_wall_ms(p->opts.clock) : 0;
+    zone->lacks_ds = zone->finding && fresh && zone->finding->all_answered &&
+                     zone->finding->ds.count == 0 && wants_ds(keys);
+    gtm_buf_fini(&why);
+    dns_keyset_unref(keys);
+}
+
+bool parents__troubled(const struct parents__zone *zone)
+{
+    return zone->breaks_since_ms || zone->differ_since_ms || zone->failure;
+}
+
+/* Some servers that have a record, and lack it, when not all have the same. */
+static uint32_t first_split(const struct dns_parent_set *set, uint32_t answered)
+{
+    for (size_t i = 0; i < set->count; i++)
+        if (set->records[i].servers != answered)
+            return set->records[i].servers;
+    return 0;
+}
+
+static void add_disagreement(struct gtm_problem_list *list, const struct parents__zone *zone,
+                             const char *subject)
+{
+    const struct dns_parent_finding *f = zone->finding;
+    const struct gtm_problem problem = {
+        list->now_ms - zone->differ_since_ms < SETTLE_MS ? GTM_PROBLEM_NOTE : GTM_PROBLEM_WARNING,
+        "ParentsDisagree", subject,
+        "after a change this passes by itself; if it lasts, tell the registrar or who runs the "
+        "parent",
+        zone->differ_since_ms};
+    uint32_t have = first_split(&f->ds, f->answered);
+    struct gtm_buf text = {0};
+
+    have = have ? have : first_split(&f->ns, f->answered);
+    for (int i = 0; have && i < 2 && gtm_problems_room(list, problem.severity); i++) {
+        size_t server = (size_t)__builtin_ctz(i ? f->answered & ~have : have);
+
+        gtm_buf_addf(&text, "%s%s has ", i ? "; " : ": ", f->servers[server].name);
+        dns_parent_said(f, server, &text);
+    }
+    gtm_problem_add(list, &problem, "the servers of %s differ%s", f->parent,
+                    text.data ? text.data : "");
+    gtm_buf_fini(&text);
+}
+
+static void add_zone(struct gtm_problem_list *list, const struct parents__zone *zone)
+{
+    char subject[DNS_NAME_TEXT_MAX + 8];
+
+    snprintf(subject, sizeof subject, "zone/%s", zone->name);
+    if (zone->breaks_since_ms)
+        gtm_problem_add(
+            list,
+            &(struct gtm_problem){GTM_PROBLEM_CRITICAL, "DomainWouldBreak", subject,
+                                  "sign the zone with the key that the DS names (gtmctl zone sign "
+                                  "ZONE --key FILE), or change the DS at the registrar; "
+                                  "do not delegate to gtm before that",
+                                  zone->breaks_since_ms},
+            "%s: resolvers that validate refuse all that gtm answers for it",
+            zone->breaks ? zone->breaks : "its DS does not fit");
+    if (zone->differ_since_ms)
+        add_disagreement(list, zone, subject);
+    if (zone->lacks_ds)
+        gtm_problem_add(
+            list,
+            &(struct gtm_problem){GTM_PROBLEM_NOTE, "ParentHasNoDs", subject,
+                                  "give the registrar what gtmctl zone ds prints", 0},
+            "the zone is signed, but the parent %s has no DS for it: nobody validates it",
+            zone->finding->parent);
+}
+
+/* One for all zones, since the cause is mostly one. */
+static void add_silence(struct gtm_problem_list *list, const struct parents__zone *zone,
+                        size_t count)
+{
+    const struct dns_parent_finding *f = zone->failure ? NULL : zone->finding;
+    const struct gtm_problem problem = {
+        f ? GTM_PROBLEM_NOTE : GTM_PROBLEM_WARNING, "ParentSilent", "dns.parent_check",
+        "this node must reach the resolver, and port 53 of the parent's servers over UDP and TCP; "
+        "until then, steps of keys that depend on the DS wait",
+        zone->silent_since_ms};
+    char others[48] = "";
+
+    if (count > 1)
+        snprintf(others, sizeof others, " (and of %zu more)", count - 1);
+    if (zone->failure)
+        gtm_problem_add(list, &problem, "the DS of %s%s is not known: %s", zone->name, others,
+                        zone->failure);
+    for (size_t i = 0; f && i < f->servers_count; i++)
+        if (f->servers[i].silent) {
+            gtm_problem_add(list, &problem, "not all servers tell the DS of %s%s; %s: %s",
+                            zone->name, others, f->servers[i].name, f->servers[i].silent);
+            return;
+        }
+}
+
+void gtm_parents_problems(const struct gtm_parents *p, struct gtm_problem_list *list)
+{
+    const struct parents__zone *silent[2] = {NULL, NULL}; /* in part, and wholly */
+    size_t counts[2] = {0, 0};
+    const char *name = NULL;
+    void *value = NULL;
+
+    for (size_t it = 0; p && gtm_map_next(p->zones, &it, &name, &value);) {
+        const struct parents__zone *zone = value;
+        size_t wholly = zone->failure != NULL;
+
+        if (!zone->configured)
+            continue;
+        if (zone->breaks_since_ms || zone->differ_since_ms || zone->lacks_ds)
+            add_zone(list, zone);
+        if (zone->silent_since_ms && counts[wholly]++ == 0)
+            silent[wholly] = zone;
+    }
+    size_t worst = counts[1] > 0;
+
+    if (silent[worst])
+        add_silence(list, silent[worst], counts[worst]);
+}
