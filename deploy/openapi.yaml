@@ -2133,7 +2133,7 @@ components:
       type: string
       description: "x-extensible-enum has those of this version, which problems.md explains; later versions may have others, and other nodes may tell them"
       x-extensible-enum: [
-        AddressMissing, AgentOff, AgentSilent, AlertNotDelivered, AlertRouteWrong, AliasWrong, ApiNotListening, ApprovalWaits, ArchiveHole, ArchiverFails,
+        AddressMissing, AgentOff, AgentSilent, AlertNotDelivered, AlertRouteWrong, AliasWrong, AnswersUnsigned, ApiNotListening, ApprovalWaits, ArchiveHole, ArchiverFails,
         AuditBroken, AutoNeedsApproval, AutomationPaused, BudgetExceeded, CannotStepBack, CapacityDiffers, CapacityRunsOut, CapacityUnknown, CertificateExpiresSoon, CertificateWrong, CheckNotMade, ClockOff, ConfigReloadFailed,
         CopiesNotKept, CostAbovePlan, CostInefficient, DemandAboveRoom, DiskNearlyFull, DnsNotListening, DnsTracked, DomainWouldBreak, DrillFailed, DrillOrder, DrillOverdue, DrillReportsFull, DrillRuns, DrillUndoFails, EmergencyHeld, EmergencyOrder, EmergencyUnheard, EmergencyUnsaved, EndpointHeld, EndpointsNotChecked, ExecutorNotRunning,
         FateUnknown, FleetCeiling, FleetDemandUnknown, FleetEventShort, FleetFloorPutBack, FleetLate, FleetNotKept, FleetProviderFailing, FleetUnreached, FleetWrong,
@@ -2146,11 +2146,11 @@ components:
         MetricsNotListening, MixImpossible, NoLeader, NoVerdict, NoZones, NodeDrained, NodeFileWrong, NodeNameTaken, NothingApplied,
         NothingServed, ObservationsDamaged, OperationParked, OutOfReach, OverrideActive, PanicHeld, ParentHasNoDs, ParentSilent, ParentsDisagree, PlanNotGreen, PlanStepSlow, PlanWaitsForApproval, PoolDegraded, PoolDown, PoolNotChecked,
         PoolerTrouble, PricesUnusable, PrimaryLeaving, PrimaryLost, PushNotListening, PushTokenMissing, RateLimiting, RegionDown, RegionFull,
-        RegionLossNotCovered, RestartWouldFail, RevisionOnItsWay, RevisionTakenBack, RevocationsOld, RouteMatchesNobody, RuleOverridden, SecondPrimary, SecretNotUsed, SecretWrong,
-        SharedFate, ShiftHeld, SignalUnknown, SlotIdle, SolverFailed, StateDamaged, StateLost, StateNotSaved, SteppedBack, StoreAlienObjects, StoreAway, StoreFull, StoreLarge,
+        RegionLossNotCovered, RestartWouldFail, RevisionOnItsWay, RevisionTakenBack, RevocationsOld, RouteMatchesNobody, RuleOverridden, SavedSignaturesLost, SecondPrimary, SecretNotUsed, SecretWrong,
+        SharedFate, ShiftHeld, SignalUnknown, SignaturesEnd, SignaturesMissing, SignaturesNotSaved, SigningFails, SigningStopped, SlotIdle, SolverFailed, StateDamaged, StateLost, StateNotSaved, SteppedBack, StoreAlienObjects, StoreAway, StoreFull, StoreLarge,
         StoreMemberAway, StoreNotWritable, StoreRefused, TailKept, TrialNotPossible, UpgradeFailed, UsersHaveNoRoom, VantageMissing, VantageQuorumLost, VantageUnfit, VantagesDisagree,
-        VerdictsDamaged, WaitsToBegin, WritesLost, WritesWait, ZoneBehind, ZoneExpired, ZoneFileWrong, ZoneNotSaved, ZoneNotTransferred,
-        ZoneRefreshFailed, ZoneSerial, ZoneSerialWentBack, ZoneShrunk, ZoneSigned]
+        VerdictsDamaged, WaitsToBegin, WritesLost, WritesWait, ZoneBehind, ZoneExpired, ZoneFileWrong, ZoneHasNoKeys, ZoneNotSaved, ZoneNotTransferred,
+        ZoneRefreshFailed, ZoneSerial, ZoneSerialWentBack, ZoneShrunk, ZoneSigned, ZoneStaysSigned]
     Problem:
       type: object
       required: [name, title, because_of, severity, subject, since, detail, hint, nodes]
@@ -2170,7 +2170,7 @@ components:
       properties:
         id: {type: integer}
         time: {$ref: "#/components/schemas/Time"}
-        type: {enum: [Started, HealthChanged, Panic, Recovery, Spillover, AdminChanged, OverrideExpired, ConfigReloaded, ConfigReloadFailed, GeoLoaded, GeoFailed, ModeChanged, RegionChanged, GroupChanged, OperationChanged, LeaderChanged, RevisionServed, RolloutChanged, ReachChanged]}
+        type: {enum: [Started, HealthChanged, Panic, Recovery, Spillover, AdminChanged, OverrideExpired, ConfigReloaded, ConfigReloadFailed, GeoLoaded, GeoFailed, ModeChanged, RegionChanged, GroupChanged, OperationChanged, LeaderChanged, RevisionServed, RolloutChanged, ReachChanged, SigningChanged]}
         severity: {enum: [info, warning, error]}
         subject: {type: string}
         from: {type: [string, "null"]}
@@ -2892,6 +2892,9 @@ components:
         records: {type: integer}
         dynamics: {type: integer}
         bytes: {type: integer}
+        dnssec: {enum: [signed, incomplete, unsigned], description: "on this node; only of a zone that has dnssec or is signed, as the next two. incomplete = signatures are missing or have ended; unsigned = it has no keys here"}
+        signatures: {type: integer}
+        signatures_end: {$ref: "#/components/schemas/Time"}
         dynamic_names:
           type: array
           items:
@@ -3001,6 +3004,13 @@ components:
             records: {type: array, items: {type: object, required: [name, type, ttl_seconds, data], properties: {name: {type: string}, type: {type: string}, ttl_seconds: {type: integer}, data: {type: string}}}}
             scope: {type: integer, description: of the client subnet in the answer}
             extended_error: {type: object, required: [code, text], properties: {code: {type: integer}, text: {type: string}}}
+        dnssec:
+          type: object
+          description: "of the answer and its proofs, for a resolver that validates; only in a signed zone"
+          required: [signatures, missing]
+          properties:
+            signatures: {type: array, items: {type: object, required: [name, type, zone, key_tag, algorithm, from, until], properties: {name: {type: string}, type: {type: string}, zone: {type: string}, key_tag: {type: integer}, algorithm: {type: integer}, from: {$ref: "#/components/schemas/Time"}, until: {$ref: "#/components/schemas/Time"}}}}
+            missing: {type: array, description: sets that go out without one, items: {type: object, required: [name, type], properties: {name: {type: string}, type: {type: string}}}}
         zone: {type: [string, "null"]}
         steps: {type: array, items: {type: string}}
         stages:

@@ -98,6 +98,7 @@ struct gtm_api_parts {
     struct gtm_groups *groups;
     struct gtm_kvs *kvs;
     struct gtm_publisher *publisher;
+    const struct gtm_signer *signer;
     struct gtm_users *users;
     struct gtm_signals *signals;
     struct gtm_forecasts *forecasts;

@@ -11,6 +11,7 @@
 #include "gtm/base/map.h"
 #include "gtm/base/mem.h"
 #include "gtm/model/schema/schema_zone.h"
+#include "gtm/signer/signer.h"
 
 #include <ldns/ldns.h>
 #include <stdio.h>
@@ -51,11 +52,13 @@ static void add_name(struct gtm_json *list, const struct gtm_intent *intent,
         gtm_json_add_null(one, "ttl_seconds");
 }
 
-/* What is known of a zone's copy when it was asked for; error is the job's. */
+/* What is known of a zone's copy and signatures when it was asked for; error is the job's. */
 struct copy {
     bool secondary;
     struct gtm_secondary_status status;
     char *error;
+    bool is_signed;
+    struct gtm_signer_serves serves;
 };
 
 static void add_copy(struct gtm_json *one, const struct copy *copy, bool nothing)
@@ -79,6 +82,19 @@ static void add_copy(struct gtm_json *one, const struct copy *copy, bool nothing
     gtm_json_add_str(one, "last_error", copy->error);
 }
 
+static void add_dnssec(struct gtm_json *one, const struct gtm_zone_conf *conf,
+                       const struct copy *copy)
+{
+    if (!copy->is_signed && !conf->dnssec.sign)
+        return;
+    gtm_json_add_str(one, "dnssec",
+                     !copy->is_signed     ? "unsigned"
+                     : copy->serves.whole ? "signed"
+                                          : "incomplete");
+    gtm_json_add_i64(one, "signatures", (int64_t)copy->serves.signatures);
+    gtm_json_add_time(one, "signatures_end", copy->serves.first_end_s * 1000);
+}
+
 static struct gtm_json *zone_json(const struct gtm_intent *intent,
                                   const struct gtm_compiled *compiled, size_t index,
                                   const struct copy *copy, bool with_names)
@@ -97,6 +113,7 @@ static struct gtm_json *zone_json(const struct gtm_intent *intent,
     gtm_json_add_i64(one, "dynamics", (int64_t)info.dynamics);
     gtm_json_add_i64(one, "bytes", (int64_t)info.bytes);
     add_copy(one, copy, compiled && gtm_compiled_placeholder(compiled, index));
+    add_dnssec(one, conf, copy);
     if (with_names) {
         struct gtm_json *names = gtm_json_add_array(one, "dynamic_names");
         for (size_t n = 0; n < conf->names_count; n++)
@@ -149,6 +166,8 @@ static struct zones_job *zones_job(struct gtm_api_req *req, int zone)
         copy->secondary = gtm_secondary_status(d->secondary, z, &copy->status);
         const char *error = copy->status.error ? copy->status.error : copy->status.lag;
         copy->error = copy->secondary && error ? gtm_strdup(error) : NULL;
+        copy->is_signed = gtm_publisher_signed_of(d->publisher, z) &&
+                          gtm_signer_serves(d->signer, job->intent->zones[z].name, &copy->serves);
     }
     if (!job->copies) {
         zones_fini(job);

@@ -237,6 +237,21 @@ static bool gains(const struct gtm_json *base, const struct gtm_json *next, item
     return gained;
 }
 
+/* Zones are no section that is kept as JSON. */
+static bool gains_dnssec(const struct gtm_intent *base, const struct gtm_intent *next)
+{
+    for (size_t z = 0; z < next->zones_count; z++) {
+        const struct gtm_dnssec *now = &next->zones[z].dnssec;
+        int at = now->sign ? gtm_intent_zone(base, next->zones[z].name) : -1;
+        const struct gtm_dnssec *was = at < 0 ? NULL : &base->zones[at].dnssec;
+        if (now->sign &&
+            (!was || !was->sign || was->mode != now->mode || was->denial != now->denial ||
+             was->other_signers_count != now->other_signers_count))
+            return true;
+    }
+    return false;
+}
+
 const char *gtm_begun_beyond_older(const struct gtm_intent *base, const struct gtm_intent *next,
                                    enum gtm_begun_level level)
 {
@@ -267,5 +282,5 @@ const char *gtm_begun_beyond_older(const struct gtm_intent *base, const struct g
             gains(gtm_intent_section(base, beyond[i].section),
                   gtm_intent_section(next, beyond[i].section), beyond[i].text_of))
             return beyond[i].words;
-    return NULL;
+    return level == GTM_BEGUN_DNSSEC && gains_dnssec(base, next) ? "the dnssec of a zone" : NULL;
 }

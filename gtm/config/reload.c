@@ -38,6 +38,7 @@ static void answer_waiters(struct gtm__job *job, int code, bool changed)
                                        .sha256 = job->intent ? job->intent->sha256 : "",
                                        .intent = job->intent,
                                        .compiled = job->compiled,
+                                       .signing = job->canary ? job->signing : NULL,
                                        .diff = job->diff,
                                        .mass = job->mass,
                                        .trial = job->report};
@@ -50,9 +51,8 @@ static void answer_waiters(struct gtm__job *job, int code, bool changed)
     }
 }
 
-static void done(void *arg)
+static void finish(struct gtm__job *job)
 {
-    struct gtm__job *job = arg;
     struct gtm_reload *reload = job->reload;
     struct gtm_in_force *now = reload->now;
     gtm_invariant(reload->status.running, "a job of reloading ends once, and one runs at a time");
@@ -66,6 +66,7 @@ static void done(void *arg)
     }
     if (job->node)
         gtm__job_check_node(job, now->node);
+    (void)gtm__job_signed(job);
     bool geo_only = !job->config && !job->first && !job->again;
     bool changed =
         job->intent && now->intent && strcmp(now->intent->sha256, job->intent->sha256) != 0;
@@ -94,6 +95,18 @@ static void done(void *arg)
     malloc_trim(0);
     reload->opts.calls->told(reload->opts.ctx);
     gtm__reload_next(reload);
+}
+
+static void done(void *arg)
+{
+    struct gtm__job *job = arg;
+    if (gtm__job_sign_due(job)) {
+        if (!gtm_loop_long(job->reload->opts.loop, gtm__job_sign, done, job))
+            return;
+        gtm_signing_free(job->signing); /* which is a finding */
+        job->signing = NULL;
+    }
+    finish(job);
 }
 
 /* --- requests --- */
@@ -136,13 +149,15 @@ static void take_waiters(struct gtm_reload *reload, struct gtm__job *job)
     bool again = reload->waiting->again;
     job->intent_path = reload->waiting->path;
     job->dry = reload->waiting->dry;
+    job->canary = reload->waiting->canary;
     job->allow = reload->waiting->allow;
     job->most = reload->waiting->most;
     struct gtm__waiter **at = &reload->waiting, **last = &job->waiters;
     while (*at) {
         struct gtm__waiter *waiter = *at;
-        if (waiter->dry != job->dry || waiter->again != again || waiter->allow != job->allow ||
-            waiter->most != job->most || !same_path(waiter->path, job->intent_path)) {
+        if (waiter->dry != job->dry || waiter->canary != job->canary || waiter->again != again ||
+            waiter->allow != job->allow || waiter->most != job->most ||
+            !same_path(waiter->path, job->intent_path)) {
             at = &waiter->next;
             continue;
         }
@@ -223,17 +238,25 @@ int gtm_reload_order(struct gtm_reload *reload, const struct gtm_reload_order *o
             .dry = order->dry, .allow = order->allow, .most = order->most, .done = fn, .arg = arg});
 }
 
+static int wait_with(struct gtm_reload *reload, const char *path, struct gtm__waiter what)
+{
+    what.path = gtm_strdup(path);
+    int rc = what.path ? wait_for(reload, &what) : GTM_ENOMEM;
+    if (rc)
+        gtm_free(what.path);
+    return rc;
+}
+
 int gtm_reload_intent(struct gtm_reload *reload, const char *path, bool dry, gtm_reload_done_fn fn,
                       void *arg)
 {
-    char *copy = gtm_strdup(path);
-    int rc = copy
-                 ? wait_for(reload,
-                            &(struct gtm__waiter){.dry = dry, .path = copy, .done = fn, .arg = arg})
-                 : GTM_ENOMEM;
-    if (rc)
-        gtm_free(copy);
-    return rc;
+    return wait_with(reload, path, (struct gtm__waiter){.dry = dry, .done = fn, .arg = arg});
+}
+
+int gtm_reload_canary(struct gtm_reload *reload, const char *path, gtm_reload_done_fn fn, void *arg)
+{
+    return wait_with(reload, path,
+                     (struct gtm__waiter){.dry = true, .canary = true, .done = fn, .arg = arg});
 }
 
 void gtm_reload_resume(struct gtm_reload *reload)
@@ -253,6 +276,8 @@ bool gtm_reload_prepare(struct gtm_reload *reload, struct gtm_diags *ret_why)
     if (job) {
         job->strict = true; /* the process that runs has all that is right */
         gtm__job_work(job);
+        while (gtm__job_sign_due(job))
+            gtm__job_sign(job);
     }
     if (!job || job->diags.errors || !job->compiled) {
         if (job) {

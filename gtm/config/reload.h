@@ -31,6 +31,8 @@
 
 struct gtm_reload;
 struct gtm_json;
+struct gtm_signer;
+struct gtm_signing;
 
 /* --- what it needs --- */
 
@@ -85,6 +87,7 @@ struct gtm_reload_opts {
      * is there, the intent before the first job. */
     struct gtm_in_force *now;
     const struct gtm_cookie_secrets *cookies; /* what the nodes share now; the loop's thread */
+    struct gtm_signer *signer;                /* NULL: nothing is signed */
     const char *node_path;
     const struct gtm_reload_calls *calls;
     void *ctx;
@@ -108,6 +111,7 @@ struct gtm_reload_result {
     const char *sha256;              /* of the intent read; "" when it could not be */
     const struct gtm_intent *intent; /* that one, borrowed; or NULL */
     struct gtm_compiled *compiled;   /* of it, the same */
+    struct gtm_signing *signing;     /* of that, for a canary; the same */
     /* Of an operator's reload: what differs (gtm_intent_compare, with what zones and tables lost),
      * and of that what needs `allow`: then the code is GTM_EBLOCKED unless it is dry. Borrowed. */
     const struct gtm_json *diff, *mass;
@@ -174,6 +178,9 @@ int gtm_reload_request(struct gtm_reload *reload, bool dry, gtm_reload_done_fn d
  * from the cluster, or a proposal (dry). */
 int gtm_reload_intent(struct gtm_reload *reload, const char *path, bool dry,
                       gtm_reload_done_fn done, void *arg) GTM_MUST_CHECK;
+/* In dry, but with its zones signed: a canary is to answer from it. */
+int gtm_reload_canary(struct gtm_reload *reload, const char *path, gtm_reload_done_fn done,
+                      void *arg) GTM_MUST_CHECK;
 /* Serving again after a hand-over that failed: begins what came meanwhile. */
 void gtm_reload_resume(struct gtm_reload *reload);
 /* Compiles what is in force again: for what the compile reads besides the configuration, the pushed

@@ -61,7 +61,8 @@ void gtm__faults_tell(struct gtm_reload *reload)
         if (gtm_compiled_signed(now->compiled, z))
             tell(faults, SIGNED, "zone/", now->intent->zones[z].name, DNS_ZONE_SIGNED_WHY,
                  "it is answered without signatures",
-                 "remove the DS record at the parent, wait until it is out of all caches, then "
+                 "let gtm sign it: gtmctl zone sign ZONE, and dnssec: {sign: true} for the zone; "
+                 "or remove the DS record at the parent, wait until it is out of all caches, then "
                  "give gtm the unsigned zone");
     gtm_faults_end(faults, SIGNED);
     if (!now->settings)

@@ -6,11 +6,12 @@
 #define GTM_CONFIG_RELOAD_INT_H
 
 #include "gtm/config/reload.h"
+#include "gtm/signer/signer.h"
 #include "gtm/trial/trial.h"
 
 struct gtm__waiter {
     struct gtm__waiter *next;
-    bool dry, again;
+    bool dry, canary, again;
     bool allow; /* a mass delete */
     size_t most;
     char *path; /* of the intent; NULL: the usual one */
@@ -31,7 +32,7 @@ enum gtm__job_kind {
  * job replaces: one runs at a time. */
 struct gtm__job {
     struct gtm_reload *reload;
-    bool first, config, again, dry, allow;
+    bool first, config, again, dry, canary, allow;
     size_t most;                  /* of them */
     struct gtm_json *diff, *mass; /* see struct gtm_reload_result */
     bool blocked;                 /* too much would go */
@@ -52,6 +53,7 @@ struct gtm__job {
     struct gtm_geo_print print; /* of the files that this job saw */
     struct gtm_geo_print faults_print;
     struct gtm_compiled *previous, *compiled;
+    struct gtm_signing *signing;    /* of compiled, or NULL */
     struct gtm_state_next *outline; /* of the state, for the same intent */
     size_t *zones;                  /* GTM__JOB_ZONES: indexes of the intent's zones, ascending */
     bool *zones_loaded;
@@ -113,6 +115,13 @@ bool gtm__job_load_node(struct gtm__job *job);
 /* Also sets `print`, and geo_failed when the databases are not to be loaded. */
 bool gtm__job_try(struct gtm__job *job, const struct gtm_node *node, const char *path);
 bool gtm__job_try_zones(struct gtm__job *job);
+
+/* reload_sign.c */
+bool gtm__job_sign_due(struct gtm__job *job); /* after the work, and after each round of: */
+void gtm__job_sign(void *job);                /* helper thread */
+/* When no more is due. False: it is not to come into force, and diags says why. */
+bool gtm__job_signed(struct gtm__job *job);
+void gtm__job_offer(const struct gtm__job *job); /* right before the publisher gets it */
 
 /* reload_losses.c */
 /* Helper thread: compares with what is in force, and blocks what removes too much. */

@@ -40,6 +40,7 @@ void gtm__job_free(struct gtm__job *job)
     gtm_geo_unref(job->geo);
     gtm_compiled_unref(job->previous);
     gtm_compiled_unref(job->compiled);
+    gtm_signing_free(job->signing);
     gtm_state_next_free(job->outline);
     gtm_settings_unref(job->settings);
     gtm_settings_unref(job->settings_now);
@@ -462,6 +463,8 @@ int gtm__job_install(struct gtm__job *job)
     struct gtm_state_next *next = gtm_state_fill(parts->state, job->outline);
     job->outline = NULL;
     gtm_publisher_settings(parts->publisher, job->settings);
+    if (next)
+        gtm__job_offer(job);
     int rc = next ? gtm_publisher_install(parts->publisher, job->compiled,
                                           gtm_state_next_states(next), &err)
                   : gtm_error_set(&err, GTM_ENOMEM, "out of memory");
@@ -471,6 +474,8 @@ int gtm__job_install(struct gtm__job *job)
         gtm_diags_add(&job->diags, GTM_SEV_ERROR, job->intent->path, 0, 0, "%s", err.text);
         return rc;
     }
+    if (job->signing)
+        gtm_signing_in_force(job->signing);
     const struct gtm_intent *was = reload->now->intent;
     bool other = !was || strcmp(was->sha256, job->intent->sha256) != 0;
     bool node_read = job->node != NULL;

@@ -232,10 +232,34 @@ static bool outdated(const struct gtm__job *job)
 static int put_in_force(struct gtm__job *job, struct gtm_error *err)
 {
     const struct gtm_reload_parts *parts = &job->reload->parts;
-    if (!gtm_compiled_linked(job->previous))
-        return gtm_publisher_zones(parts->publisher, job->compiled, err);
-    const struct gtm_facts *facts = gtm_state_facts(parts->state);
-    return gtm_publisher_install(parts->publisher, job->compiled, facts->states, err);
+    gtm__job_offer(job);
+    int rc = gtm_compiled_linked(job->previous)
+                 ? gtm_publisher_install(parts->publisher, job->compiled,
+                                         gtm_state_facts(parts->state)->states, err)
+                 : gtm_publisher_zones(parts->publisher, job->compiled, err);
+    if (rc == GTM_OK && job->signing)
+        gtm_signing_in_force(job->signing);
+    return rc;
+}
+
+/* Nothing of the job comes into force. Zones that are not to blame are loaded again, without those
+ * that are; where aliases link them there is no such thing. */
+static void not_signed(struct gtm__job *job)
+{
+    struct gtm_reload *reload = job->reload;
+    bool apart = false;
+    for (size_t i = 0; job->signing && i < job->zones_count; i++)
+        apart |= gtm_signing_refuses(job->signing, job->zones[i]);
+    apart = apart && !gtm_compiled_linked(job->previous);
+    for (size_t i = 0; i < job->zones_count; i++) {
+        size_t z = job->zones[i];
+        if (!apart || !job->zones_loaded[i] || gtm_signing_refuses(job->signing, z)) {
+            note_failure(reload, job, z);
+        } else if (!reload->zones[z].due) {
+            reload->zones[z].due = true;
+            reload->zones_due++;
+        }
+    }
 }
 
 /* --- what is watched --- */
@@ -304,6 +328,10 @@ void gtm__zones_done(struct gtm__job *job)
         for (size_t i = 0; i < job->zones_count; i++)
             if (job->zones[i] < reload->zones_count)
                 gtm_reload_zone(reload, job->zones[i]);
+        return;
+    }
+    if (!gtm__job_signed(job)) {
+        not_signed(job);
         return;
     }
     for (size_t i = 0; i < job->zones_count; i++)

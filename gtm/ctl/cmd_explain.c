@@ -110,6 +110,24 @@ static void add_answer(struct gtm_buf *out, const struct gtm_json *item)
                  gtm_json_str(error, "text", ""));
 }
 
+static void add_dnssec(struct gtm_buf *out, const struct gtm_json *item)
+{
+    const struct gtm_json *dnssec = gtm_json_get(item, "dnssec");
+
+    for (const struct gtm_json *s = gtm_json_first(gtm_json_get(dnssec, "signatures")); s != NULL;
+         s = gtm_json_next(s))
+        ctl_addf(out, "signed  %s %s by key %" PRId64 " of %s until %.16s UTC\n",
+                 gtm_json_str(s, "name", "?"), gtm_json_str(s, "type", "?"),
+                 gtm_json_i64(s, "key_tag", 0), gtm_json_str(s, "zone", "?"),
+                 gtm_json_str(s, "until", "?"));
+    for (const struct gtm_json *m = gtm_json_first(gtm_json_get(dnssec, "missing")); m != NULL;
+         m = gtm_json_next(m))
+        ctl_addf(out,
+                 "MISSING %s %s has no signature, and resolvers that validate refuse it; see: "
+                 "gtmctl problems\n",
+                 gtm_json_str(m, "name", "?"), gtm_json_str(m, "type", "?"));
+}
+
 int ctl_explain(struct ctl *ctl)
 {
     struct gtm_json *root = NULL;
@@ -138,6 +156,7 @@ int ctl_explain(struct ctl *ctl)
         add_shares(&out, item);
         add_transfer(&out, item);
         add_answer(&out, item);
+        add_dnssec(&out, item);
         if (gtm_json_get(item, "canary_rev") != NULL)
             ctl_addf(&out,
                      "note    this is by the revision in force; this node is a canary, and answers "

@@ -21,6 +21,7 @@ static const struct ctl_column zone_columns[] = {
     {"ZONE", "name", CTL_COL_TEXT, false, false},
     {"ROLE", "role", CTL_COL_TEXT, false, false},
     {"STATE", "state", CTL_COL_WORD, false, false},
+    {"DNSSEC", "dnssec", CTL_COL_RARE, false, false},
     {"SERIAL", "serial", CTL_COL_TEXT, false, true},
     {"NAMES", "names", CTL_COL_TEXT, false, true},
     {"RECORDS", "records", CTL_COL_TEXT, false, true},

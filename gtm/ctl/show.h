@@ -74,6 +74,7 @@ enum ctl_column_kind {
     CTL_COL_SEEN,    /* "5 of 5" from the lists seen_by, unseen_by and unheard, else who does not */
     CTL_COL_COUNTS,  /* "1 critical, 2 warning" from {critical, warning} */
     CTL_COL_REGIONS, /* "eu-west,ap-south" from a list of {region}; left out when no row has any */
+    CTL_COL_RARE,    /* text; left out when no row has it */
     /* Sentences, the first to go below their row when it does not fit: as they are, or behind the
      * heading. */
     CTL_COL_LINE,

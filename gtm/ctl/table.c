@@ -122,10 +122,11 @@ static void add_regions(struct gtm_buf *out, const struct gtm_json *list)
 
 static bool has_something(const struct ctl_column *col, const struct gtm_json *items)
 {
-    bool any = col->kind != CTL_COL_REGIONS;
+    bool any = col->kind != CTL_COL_REGIONS && col->kind != CTL_COL_RARE;
 
     for (const struct gtm_json *i = gtm_json_first(items); i != NULL && !any; i = gtm_json_next(i))
-        any = gtm_json_first(gtm_json_get(i, col->key)) != NULL;
+        any = col->kind == CTL_COL_RARE ? gtm_json_get(i, col->key) != NULL
+                                        : gtm_json_first(gtm_json_get(i, col->key)) != NULL;
     return any;
 }
 

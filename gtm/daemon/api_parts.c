@@ -49,6 +49,7 @@ static void renew(struct gtm_api_parts *parts)
         .groups = d->groups,
         .kvs = d->kvs,
         .publisher = d->publisher,
+        .signer = d->signer,
         .users = d->users,
         .signals = d->signals,
         .forecasts = d->forecasts,

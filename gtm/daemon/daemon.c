@@ -33,6 +33,7 @@ static void on_view(void *ctx, struct dns_view *view)
     else
         dns_view_unref(view);
     gtm_rollouts_flipped(d->rollouts, NULL);
+    gtm_signer_flipped(d->signer);
 }
 
 static int on_flip(void *ctx, const struct gtm_states *states, const struct gtm_touched *touched)
@@ -121,6 +122,7 @@ static void on_second(void *arg)
         gtm_auditor_second(d->auditor);
         gtmd__rooms_second(d);
     }
+    gtm_signer_second(d->signer);
     gtm_history_look(d->history, gtm_state_facts(d->state));
     gtm_outlook_second(d);
     gtm_users_second(d->users, d->dns);
@@ -163,6 +165,7 @@ int gtmd_freeze(struct gtmd *d)
 {
     gtm_forecasts_save(d->forecasts);
     d->phase = GTMD_FROZEN;
+    d->frozen = true;
     gtm_kept_pause(d->now.kept, true);
     gtmd__pause_cluster(d, true);
     gtm_secondary_pause(d->secondary, true);
@@ -178,6 +181,7 @@ void gtmd_thaw(struct gtmd *d)
     if (d->phase != GTMD_FROZEN)
         return;
     d->phase = GTMD_SERVING;
+    d->frozen = false;
     gtm_kept_pause(d->now.kept, false);
     gtmd__pause_cluster(d, false);
     resume_store(d);
@@ -382,6 +386,7 @@ static void stop_parts(struct gtmd *d)
     gtm_trial_stop();
     gtm_handover_free(d->handover);
     dns_server_stop(d->dns);
+    bool signs = !gtm_signer_stop(d->signer);
     gtm_secondary_free(d->secondary);
     gtm_notifier_free(d->notifier);
     gtmd__stop_rooms(d);
@@ -398,14 +403,14 @@ static void stop_parts(struct gtmd *d)
     d->store = NULL;
     gtm_cluster_free(d->cluster);
     d->cluster = NULL;
-    bool busy = d->reload && gtm_reload_running(d->reload);
+    bool busy = signs || (d->reload && gtm_reload_running(d->reload));
     gtm_api_free(d->api);
     d->api = NULL;
     dns_server_free(d->dns);
     /* Last: while the connection stands, the old process waits. */
     gtm_takeover_free(d->takeover);
     if (busy) {
-        /* A compile of seconds is on a helper thread; nobody needs its result any more. */
+        /* Work of seconds is on a helper thread; nobody needs its result any more. */
         gtm_log0(GTM_LOG_INFO, "daemon", "stopped");
         _exit(d->exit_code);
     }

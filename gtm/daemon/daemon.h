@@ -125,6 +125,7 @@ struct gtmd {
 
     enum gtmd_phase phase;
     bool served;  /* it has been GTMD_SERVING */
+    bool frozen;  /* it is GTMD_FROZEN, or was when it was stopped */
     bool looking; /* gtm_death_look is on a helper thread */
     struct gtm_ready_told ready_told;
     int exit_code;

@@ -12,6 +12,7 @@
 #include "gtm/coord/store_file.h"
 #include "gtm/model/tables/intent_compare.h"
 #include "gtm/publish/publish.h"
+#include "gtm/signer/signer.h"
 #include "policies/fate.h"
 
 #include <stdio.h>
@@ -104,6 +105,8 @@ int gtmd_check(const char *node_path)
         gtm_free(good);
         if (d.now.compiled)
             gtm_compiled_warn_routes(d.now.compiled, "of this node", &diags);
+        if (d.now.compiled)
+            gtm_signing_check(d.now.compiled, &diags);
         check_keys(d.now.node, &diags);
         rc = d.now.compiled && d.now.settings && !diags.errors ? GTMD_OK : GTMD_USAGE;
         gtm_diags_print(&diags, stderr);

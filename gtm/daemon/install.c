@@ -10,6 +10,7 @@
 #include "gtm/daemon/daemon.h"
 
 #include "gtm/base/mem.h"
+#include "gtm/signer/signer.h"
 
 #include <stdio.h>
 
@@ -136,6 +137,7 @@ int gtmd__make_reload(struct gtmd *d)
                                                          .faults = d->faults,
                                                          .now = &d->now,
                                                          .cookies = &d->shared_cookies,
+                                                         .signer = d->signer,
                                                          .node_path = d->node_path,
                                                          .calls = &calls,
                                                          .ctx = d});
@@ -154,6 +156,7 @@ bool gtmd__prepare_reload(struct gtmd *d)
 
 void gtmd__first_reload(struct gtmd *d)
 {
+    gtm_signer_start(d->signer, d->publisher, d->events);
     gtm_reload_first(d->reload, &(struct gtm_reload_parts){.state = d->state,
                                                            .publisher = d->publisher,
                                                            .events = d->events,

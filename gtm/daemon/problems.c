@@ -10,6 +10,7 @@
 #include "gtm/emergency/emergency.h"
 #include "gtm/fates/fates.h"
 #include "gtm/parents/parents.h"
+#include "gtm/signer/signer.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -99,6 +100,7 @@ static void collect_own(struct gtm_problem_list *c, const struct gtmd *d,
     c->node = d->now.node->name;
     gtm_reload_problems(d->reload, &d->now, c);
     gtm_faults_problems(d->faults, c);
+    gtm_signer_problems(d->signer, c);
     gtm_kept_problems(d->now.kept, d->cluster && gtm_cluster_all_shun(d->cluster), c);
     gtm_cluster_problems_own(d->cluster, c);
     gtm_groups_problems_own(d->groups, c);

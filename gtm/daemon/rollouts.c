@@ -17,6 +17,7 @@ int gtmd__start_rollouts(struct gtmd *d)
                                                                .sync = d->intent_sync,
                                                                .state = d->state,
                                                                .publisher = d->publisher,
+                                                               .signer = d->signer,
                                                                .dns = d->dns,
                                                                .started_ms = d->started_ms});
     return d->rollouts ? GTMD_OK : gtmd__say(GTMD_FAILED, "out of memory");

@@ -478,6 +478,7 @@ struct gtm_json *gtm_explain(const struct gtm_publisher *pub, const struct gtm_s
     x.root = gtm_json_object();
     if (x.reply) {
         memcpy(x.asked, x.qname, sizeof(x.asked));
+        gtm__explain_signatures(&x, len);
         gtm__explain_ask(&x, len);
         gtm_json_add_str(x.root, "name", dns_name_text(x.qname, text));
         gtm_json_add_str(x.root, "type", gtm__explain_type(query->type, type));

@@ -17,7 +17,8 @@
 #define OPTION_EDE    15 /* RFC 8914 */
 #define RR_HEAD_BYTES 10 /* type, class, TTL, rdlength */
 
-static size_t write_query(const struct gtm__explain *x, size_t qname_len, uint8_t out[QUERY_BYTES])
+static size_t write_query(const struct gtm__explain *x, size_t qname_len, bool dnssec_ok,
+                          uint8_t out[QUERY_BYTES])
 {
     unsigned octets = (x->query->prefix_len + 7) / 8;
     memset(out, 0, QUERY_BYTES);
@@ -31,6 +32,7 @@ static size_t write_query(const struct gtm__explain *x, size_t qname_len, uint8_
     *p++ = 0; /* root: OPT's owner */
     dns_put16(p, DNS_TYPE_OPT);
     dns_put16(p + 2, DNS_UDP_PAYLOAD_MAX);
+    p[6] = dnssec_ok ? 0x80 : 0;
     dns_put16(p + 8, (uint16_t)(8 + octets));
     p += 10;
     dns_put16(p, OPTION_ECS);
@@ -41,10 +43,10 @@ static size_t write_query(const struct gtm__explain *x, size_t qname_len, uint8_
     return (size_t)(p + 8 + octets - out);
 }
 
-void gtm__explain_ask(struct gtm__explain *x, size_t qname_len)
+static struct dns_counters ask(struct gtm__explain *x, size_t qname_len, bool dnssec_ok)
 {
     uint8_t packet[QUERY_BYTES];
-    size_t len = write_query(x, qname_len, packet);
+    size_t len = write_query(x, qname_len, dnssec_ok, packet);
     struct dns_client client = {.family = x->from_family, .proto = DNS_PROTO_TCP};
     struct dns_answerer answerer = {.rand = {{0}}};
     memcpy(client.addr, x->from, sizeof(client.addr));
@@ -52,6 +54,12 @@ void gtm__explain_ask(struct gtm__explain *x, size_t qname_len)
     dns_answerer_init(&answerer, x->pub->info.revision);
     x->reply_len =
         dns_answer(&answerer, x->pub->view, &client, packet, len, x->reply, DNS_MESSAGE_MAX);
+    return answerer.counters;
+}
+
+void gtm__explain_ask(struct gtm__explain *x, size_t qname_len)
+{
+    (void)ask(x, qname_len, false);
 }
 
 /* ---- reading the reply: it is our own, but bounds are checked all the same ---- */
@@ -112,11 +120,12 @@ const char *gtm__explain_type(uint16_t type, char out[16])
     static const struct {
         uint16_t type;
         const char *text;
-    } known[] = {{DNS_TYPE_A, "A"},         {DNS_TYPE_AAAA, "AAAA"}, {DNS_TYPE_CNAME, "CNAME"},
-                 {DNS_TYPE_NS, "NS"},       {DNS_TYPE_SOA, "SOA"},   {DNS_TYPE_PTR, "PTR"},
-                 {DNS_TYPE_MX, "MX"},       {DNS_TYPE_TXT, "TXT"},   {DNS_TYPE_SRV, "SRV"},
-                 {DNS_TYPE_DNAME, "DNAME"}, {DNS_TYPE_SVCB, "SVCB"}, {DNS_TYPE_HTTPS, "HTTPS"},
-                 {DNS_TYPE_ANY, "ANY"}};
+    } known[] = {{DNS_TYPE_A, "A"},         {DNS_TYPE_AAAA, "AAAA"},     {DNS_TYPE_CNAME, "CNAME"},
+                 {DNS_TYPE_NS, "NS"},       {DNS_TYPE_SOA, "SOA"},       {DNS_TYPE_PTR, "PTR"},
+                 {DNS_TYPE_MX, "MX"},       {DNS_TYPE_TXT, "TXT"},       {DNS_TYPE_SRV, "SRV"},
+                 {DNS_TYPE_DNAME, "DNAME"}, {DNS_TYPE_SVCB, "SVCB"},     {DNS_TYPE_HTTPS, "HTTPS"},
+                 {DNS_TYPE_DS, "DS"},       {DNS_TYPE_DNSKEY, "DNSKEY"}, {DNS_TYPE_NSEC, "NSEC"},
+                 {DNS_TYPE_NSEC3, "NSEC3"}, {DNS_TYPE_ANY, "ANY"}};
     for (size_t i = 0; i < sizeof(known) / sizeof(known[0]); i++)
         if (known[i].type == type)
             return known[i].text;
@@ -247,4 +256,65 @@ bool gtm__explain_cname(const struct gtm__explain *x, uint8_t name[DNS_NAME_MAX]
             return read_name(x, &target, name);
     }
     return false;
+}
+
+/* ---- signatures ---- */
+
+#define RRSIG_HEAD_BYTES 18 /* RFC 4034 3.1, up to the signer's name */
+
+static struct gtm_json *add_set(struct gtm_json *list, const uint8_t *owner, uint16_t type)
+{
+    char name[DNS_NAME_TEXT_MAX], word[16];
+    struct gtm_json *one = gtm_json_append_object(list);
+    gtm_json_add_str(one, "name", dns_name_text(owner, name));
+    gtm_json_add_str(one, "type", gtm__explain_type(type, word));
+    return one;
+}
+
+static void add_signature(const struct gtm__explain *x, const struct record *r,
+                          struct gtm_json *list)
+{
+    const uint8_t *p = x->reply + r->rdata;
+    uint8_t signer[DNS_NAME_MAX];
+    char name[DNS_NAME_TEXT_MAX];
+    size_t at = r->rdata + RRSIG_HEAD_BYTES;
+    if (r->rdlen < RRSIG_HEAD_BYTES || !read_name(x, &at, signer))
+        return;
+    struct gtm_json *one = add_set(list, r->owner, dns_get16(p));
+    gtm_json_add_str(one, "zone", dns_name_text(signer, name));
+    gtm_json_add_i64(one, "key_tag", dns_get16(p + 16));
+    gtm_json_add_i64(one, "algorithm", p[2]);
+    gtm_json_add_time(one, "from", (int64_t)dns_get32(p + 12) * 1000);
+    gtm_json_add_time(one, "until", (int64_t)dns_get32(p + 8) * 1000);
+}
+
+/* The signatures of a set follow it. Neither NS at a cut nor the CNAME of a DNAME has any. */
+void gtm__explain_signatures(struct gtm__explain *x, size_t qname_len)
+{
+    struct dns_counters counters = ask(x, qname_len, true);
+    bool lacks = counters.n[DNS_CNT_UNSIGNED] > 0, after_dname = false;
+    struct record r, set = {.type = 0};
+    size_t at = 12;
+    if ((!lacks && !counters.n[DNS_CNT_SIGNED]) || x->reply_len < 12 || !read_name(x, &at, r.owner))
+        return;
+    at += 4;
+    struct gtm_json *out = gtm_json_add_object(x->root, "dnssec");
+    struct gtm_json *signatures = gtm_json_add_array(out, "signatures");
+    struct gtm_json *missing = gtm_json_add_array(out, "missing");
+    unsigned answers = dns_get16(x->reply + 6), count = answers + dns_get16(x->reply + 8);
+    for (unsigned i = 0; i < count && read_record(x, &at, &r); i++) {
+        if (r.type == DNS_TYPE_RRSIG) {
+            add_signature(x, &r, signatures);
+            set.type = 0;
+        } else if (r.type != set.type || !dns_name_equal(r.owner, set.owner)) {
+            if (lacks && set.type)
+                add_set(missing, set.owner, set.type);
+            set = r;
+            if (r.type == DNS_TYPE_CNAME ? after_dname : r.type == DNS_TYPE_NS && i >= answers)
+                set.type = 0;
+            after_dname = r.type == DNS_TYPE_DNAME;
+        }
+    }
+    if (lacks && set.type)
+        add_set(missing, set.owner, set.type);
 }

@@ -251,7 +251,8 @@ static struct dns_view *make_view(const struct gtm_preview *v, struct gtm_error 
         bool same = same_text(mine, &real->compiled->zones[at]);
         zone->peers = real->view_zones[at].peers; /* a primary sends its NOTIFY only once */
         zone->expired = same && real->view_zones[at].expired;
-        zone->withheld = !same || mine->slot_count || real->compiled->zones[at].slot_count;
+        zone->withheld = !same || zone->signed_ || real->view_zones[at].signed_ ||
+                         mine->slot_count || real->compiled->zones[at].slot_count;
     }
     struct dns_view *view =
         dns_view_new(zones, count, v->real->settings ? v->real->settings->dns : NULL,
@@ -278,6 +279,7 @@ struct dns_view *gtm_preview_view(struct gtm_preview *preview,
 /* --- life --- */
 
 struct gtm_preview *gtm_preview_new(const struct gtm_publisher *real, struct gtm_compiled *compiled,
+                                    struct dns_signed *const *signed_,
                                     const struct gtm_preview_known *known, struct gtm_error *err)
 {
     struct gtm_preview *v = gtm_calloc(1, sizeof(*v));
@@ -290,6 +292,7 @@ struct gtm_preview *gtm_preview_new(const struct gtm_publisher *real, struct gtm
     if (v && v->pub) {
         v->own_groups = v->pub->groups;
         v->pub->groups = real->groups;
+        gtm_publisher_signed(v->pub, signed_);
         if (gtm_touched_init(&v->touched, v->intent->pools_count) == GTM_OK)
             believed = believe(v, known);
     }
@@ -302,6 +305,11 @@ struct gtm_preview *gtm_preview_new(const struct gtm_publisher *real, struct gtm
     }
     gtm_touched_clear(&v->touched);
     return v;
+}
+
+struct gtm_publisher *gtm_preview_publisher(const struct gtm_preview *preview)
+{
+    return preview->pub;
 }
 
 void gtm_preview_free(struct gtm_preview *preview)

@@ -21,11 +21,14 @@ struct gtm_preview_known {
     const unsigned *away; /* by region: of 1000 users, those that a shift or a drill moves away */
 };
 
-/* real: installed, and there as long as the preview. Takes a reference on compiled. NULL: err says
- * why. */
+/* real: installed, and there as long as the preview. Takes a reference on compiled. signed_: as
+ * of gtm_publisher_signed, or NULL. NULL: err says why. */
 struct gtm_preview *gtm_preview_new(const struct gtm_publisher *real, struct gtm_compiled *compiled,
+                                    struct dns_signed *const *signed_,
                                     const struct gtm_preview_known *known, struct gtm_error *err);
 void gtm_preview_free(struct gtm_preview *preview); /* NULL is fine */
+/* Has its tables and signatures, and publishes to nobody. Borrowed. */
+struct gtm_publisher *gtm_preview_publisher(const struct gtm_preview *preview);
 
 /* These pools of the real intent have changed; NULL: any may have. */
 void gtm_preview_touched(struct gtm_preview *preview, const struct gtm_touched *touched);

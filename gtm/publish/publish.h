@@ -26,6 +26,8 @@
 #include "gtm/publish/publisher.h"
 #include "gtm/publish/sample.h"
 #include "gtm/publish/settings.h"
+#include "gtm/publish/signed.h"
 #include "gtm/publish/tables.h"
+#include "gtm/publish/variants.h"
 
 #endif

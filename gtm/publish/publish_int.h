@@ -13,6 +13,7 @@
 #include "gtm/publish/group_names.h"
 #include "gtm/publish/intern.h"
 #include "gtm/publish/publisher.h"
+#include "gtm/publish/signed.h"
 #include "gtm/publish/tables.h"
 #include "policies/policy.h"
 #include "policies/sticky.h"
@@ -316,9 +317,9 @@ struct gtm__serving {
     uint8_t *dirty;       /* by table: to be rebuilt */
     uint32_t *dirty_list; /* the same as a list */
     size_t dirty_count;
-    struct dns_view_zone *view_zones;
-    struct dns_steer **slots; /* all zones' slots after one another */
-    uint32_t *slot_tables;    /* their tables */
+    struct dns_view_zone *view_zones; /* with a reference on each signed_ */
+    struct dns_steer **slots;         /* all zones' slots after one another */
+    uint32_t *slot_tables;            /* their tables */
     size_t slots_count;
     const struct gtm_map *groups;       /* the publisher's */
     uint32_t *group_first, *group_next; /* a group's tables, each + 1: by group, then by table */
@@ -343,16 +344,25 @@ struct gtm_publisher {
     struct gtm__serving *state;
     struct gtm_settings *settings, *next_settings; /* in force, with the next install; or NULL */
     struct gtm_map *groups;                        /* name → struct gtm_group_names */
+    struct dns_signed *const *next_signed;         /* with the next install; or NULL */
     struct dns_view *view;
-    bool view_stale; /* tables are newer than the view: building it failed */
+    bool view_stale; /* tables or signatures are newer than the view */
     struct gtm_publisher_info info;
 };
 
-/* publish.c */
+/* signed.c */
+struct dns_signed *const *gtm__signed_take(struct gtm_publisher *pub); /* it is for one try */
+void gtm__view_zones_free(struct dns_view_zone *zones, size_t count);
+
+/* publisher.c */
+/* With no table built yet. signed_ (by zone) may be NULL. NULL: out of memory. */
+struct gtm__serving *gtm__serving_new(struct gtm_publisher *pub, struct gtm_compiled *compiled,
+                                      struct dns_signed *const *signed_);
+void gtm__serving_free(struct gtm__serving *state); /* NULL is fine */
 /* Where each zone's slots stand, with its peers; old (may be NULL) lends which copies are expired.
  */
 void gtm__publisher_lay_out(struct gtm__serving *state, const struct gtm_settings *settings,
-                            const struct dns_view_zone *old);
+                            const struct dns_view_zone *old, struct dns_signed *const *signed_);
 /* The next flip rebuilds it. */
 void gtm__table_mark(struct gtm__serving *s, uint32_t table);
 /* Builds and publishes a view of what is there. */

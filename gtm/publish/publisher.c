@@ -29,7 +29,7 @@ struct gtm_publisher *gtm_publisher_new(gtm_publish_fn publish, void *ctx)
     return NULL;
 }
 
-static void state_free(struct gtm__serving *s)
+void gtm__serving_free(struct gtm__serving *s)
 {
     if (!s)
         return;
@@ -39,7 +39,7 @@ static void state_free(struct gtm__serving *s)
     gtm_free(s->tables);
     gtm_free(s->dirty);
     gtm_free(s->dirty_list);
-    gtm_free(s->view_zones);
+    gtm__view_zones_free(s->view_zones, s->compiled->zones_count);
     gtm_free(s->slots);
     gtm_free(s->slot_tables);
     gtm_free(s->group_first);
@@ -60,7 +60,7 @@ void gtm_publisher_free(struct gtm_publisher *pub)
 {
     if (!pub)
         return;
-    state_free(pub->state);
+    gtm__serving_free(pub->state);
     gtm_map_free(pub->groups, gtm_free);
     dns_view_unref(pub->view);
     gtm_settings_unref(pub->settings);
@@ -69,7 +69,7 @@ void gtm_publisher_free(struct gtm_publisher *pub)
 }
 
 void gtm__publisher_lay_out(struct gtm__serving *s, const struct gtm_settings *settings,
-                            const struct dns_view_zone *old)
+                            const struct dns_view_zone *old, struct dns_signed *const *signed_)
 {
     const struct gtm_compiled *c = s->compiled;
     size_t at = 0;
@@ -78,6 +78,7 @@ void gtm__publisher_lay_out(struct gtm__serving *s, const struct gtm_settings *s
         bool same = old && old[z].zone == c->zones[z].zone;
         s->view_zones[z] = (struct dns_view_zone){
             .zone = c->zones[z].zone,
+            .signed_ = signed_ ? dns_signed_ref(signed_[z]) : NULL,
             .slots = &s->slots[at],
             .peers = settings && z < settings->zones_count ? settings->peers[z] : NULL,
             .expired = c->zones[z].placeholder || (same && old[z].expired),
@@ -99,7 +100,8 @@ static void keep_expired(struct gtm__serving *s, const struct gtm__serving *old)
     }
 }
 
-static struct gtm__serving *state_new(struct gtm_publisher *pub, struct gtm_compiled *compiled)
+struct gtm__serving *gtm__serving_new(struct gtm_publisher *pub, struct gtm_compiled *compiled,
+                                      struct dns_signed *const *signed_)
 {
     struct gtm__serving *s = gtm_calloc(1, sizeof(*s));
     if (!s)
@@ -117,10 +119,11 @@ static struct gtm__serving *state_new(struct gtm_publisher *pub, struct gtm_comp
     s->slot_tables = gtm_calloc(s->slots_count, sizeof(*s->slot_tables));
     if (!s->tables || !s->dirty || !s->dirty_list || !s->view_zones || !s->slots ||
         !s->slot_tables || !gtm__groups_index(s)) {
-        state_free(s);
+        gtm__serving_free(s);
         return NULL;
     }
-    gtm__publisher_lay_out(s, pub->next_settings ? pub->next_settings : pub->settings, NULL);
+    gtm__publisher_lay_out(s, pub->next_settings ? pub->next_settings : pub->settings, NULL,
+                           signed_);
     if (pub->state)
         keep_expired(s, pub->state);
     return s;
@@ -215,10 +218,11 @@ int gtm_publisher_install(struct gtm_publisher *pub, struct gtm_compiled *compil
 {
     struct gtm_error why = {0};
     bool changed = false;
+    struct dns_signed *const *signed_ = gtm__signed_take(pub);
     if (gtm_states_intent(states) != compiled->intent)
         return gtm_error_set(err, GTM_EINVAL, "the states belong to another intent");
     struct gtm_publisher_info was = pub->info;
-    struct gtm__serving *s = state_new(pub, compiled);
+    struct gtm__serving *s = gtm__serving_new(pub, compiled, signed_);
     if (!s) {
         settle_settings(pub, false);
         return gtm_error_set(err, GTM_ENOMEM, "no memory for steering tables");
@@ -231,12 +235,12 @@ int gtm_publisher_install(struct gtm_publisher *pub, struct gtm_compiled *compil
     struct dns_view *view =
         rc == GTM_OK ? view_new(s, settings, pub->info.revision + 1, &why) : NULL;
     if (!view) {
-        state_free(s);
+        gtm__serving_free(s);
         settle_settings(pub, false);
         pub->info = was;
         return gtm_error_set(err, why.code ? why.code : GTM_ENOMEM, "%s", why.text);
     }
-    state_free(pub->state);
+    gtm__serving_free(pub->state);
     pub->state = s;
     settle_settings(pub, true);
     take_view(pub, view);

@@ -249,6 +249,7 @@ int gtm_publisher_zones(struct gtm_publisher *pub, struct gtm_compiled *compiled
                         struct gtm_error *err)
 {
     struct gtm__serving *s = pub->state;
+    struct dns_signed *const *signed_ = gtm__signed_take(pub);
     if (!s || s->compiled->intent != compiled->intent ||
         s->compiled->tables_count != compiled->tables_count ||
         s->compiled->zones_count != compiled->zones_count ||
@@ -266,7 +267,7 @@ int gtm_publisher_zones(struct gtm_publisher *pub, struct gtm_compiled *compiled
     s->compiled = compiled;
     int rc = GTM_ENOMEM;
     if (s->slots && s->slot_tables && s->view_zones) {
-        gtm__publisher_lay_out(s, pub->settings, was.view_zones);
+        gtm__publisher_lay_out(s, pub->settings, was.view_zones, signed_);
         rc = gtm__publisher_view(pub, err);
     } else {
         gtm_error_set(err, GTM_ENOMEM, "no memory for the zones");
@@ -274,7 +275,7 @@ int gtm_publisher_zones(struct gtm_publisher *pub, struct gtm_compiled *compiled
     struct gtm__serving *gone = rc == GTM_OK ? &was : s;
     gtm_free(gone->slots);
     gtm_free(gone->slot_tables);
-    gtm_free(gone->view_zones);
+    gtm__view_zones_free(gone->view_zones, compiled->zones_count);
     if (rc == GTM_OK) {
         gtm_compiled_ref(compiled);
         gtm_compiled_unref(was.compiled);

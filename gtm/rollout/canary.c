@@ -8,6 +8,7 @@
 #include "gtm/base/log.h"
 #include "gtm/base/mem.h"
 #include "gtm/rollout/rollout_int.h"
+#include "gtm/signer/signer.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -25,6 +26,7 @@ void rollout__go_back(struct gtm_rollouts *r)
     rollout__load_drop(r);
     if (!own->preview)
         return;
+    gtm_signer_untried(r->opts.signer);
     gtm_preview_free(own->preview);
     own->preview = NULL;
     own->serves_ms = 0;
@@ -59,26 +61,39 @@ void rollout__publish(void *arg)
         return;
     struct gtm_preview_known known = known_now(r);
     struct dns_view *view = gtm_preview_view(r->own.preview, &known, &err);
+    gtm_signer_flipped(r->opts.signer);
     if (view)
         dns_server_publish(r->opts.dns, view);
     else
         refuse(r, "cannot answer from it", err.text);
 }
 
-void rollout__loaded(struct gtm_rollouts *r, struct gtm_compiled *compiled,
+static void on_signed(void *arg)
+{
+    const struct gtm_rollouts *r = arg;
+    gtm_timer_soon(r->publish, 0);
+}
+
+void rollout__loaded(struct gtm_rollouts *r, const struct gtm_reload_result *result,
                      const struct gtm_error *err)
 {
     struct rollout__own *own = &r->own;
     struct gtm_error why = err ? *err : (struct gtm_error){0};
     char text[GTM_ERROR_TEXT_BYTES + GTM_ERROR_FILE_BYTES + 32];
     struct gtm_preview_known known = known_now(r);
+    struct gtm_compiled *compiled = result ? result->compiled : NULL;
+    struct gtm_signing *signing = result ? result->signing : NULL;
     struct gtm_preview *preview =
-        compiled ? gtm_preview_new(r->opts.publisher, compiled, &known, &why) : NULL;
+        compiled ? gtm_preview_new(r->opts.publisher, compiled,
+                                   signing ? gtm_signing_offer(signing) : NULL, &known, &why)
+                 : NULL;
     if (!preview) {
         refuse(r, "cannot load it", gtm_error_format(&why, text, sizeof(text)));
         return;
     }
     bool first = !own->preview;
+    if (signing)
+        gtm_signing_tried(signing, preview, on_signed, r);
     gtm_preview_free(own->preview);
     own->preview = preview;
     own->sorts_otherwise =

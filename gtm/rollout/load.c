@@ -2,7 +2,7 @@
  *
  * The revision on its way, from the store to a compiled intent:
  *
- *     manifest → chunks → a proposal's folder, which no start ever reads → a reload in dry
+ *     manifest → chunks → a proposal's folder, which no start ever reads → a reload in dry, signed
  */
 #include "gtm/base/fs.h"
 #include "gtm/base/mem.h"
@@ -69,7 +69,7 @@ static void on_compiled(void *arg, const struct gtm_reload_result *result)
     if (!load->r) {
         load_ends(load);
     } else if (!result->code && result->compiled) {
-        rollout__loaded(load->r, result->compiled, NULL);
+        rollout__loaded(load->r, result, NULL);
     } else if (result->diags->errors) {
         gtm_diags_first(result->diags, &err);
         rollout__loaded(load->r, NULL, &err);
@@ -82,8 +82,7 @@ static void compile(struct rollout__load *load)
 {
     char *path = gtm_fs_join(load->folder, GTM_MANIFEST_MAIN);
     load->busy = true;
-    int rc =
-        path ? gtm_reload_intent(load->r->opts.reload, path, true, on_compiled, load) : GTM_ENOMEM;
+    int rc = path ? gtm_reload_canary(load->r->opts.reload, path, on_compiled, load) : GTM_ENOMEM;
     gtm_free(path);
     if (!rc)
         return;

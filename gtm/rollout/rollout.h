@@ -28,6 +28,7 @@ struct gtm_rollouts_opts {
     struct gtm_intent_sync *sync;
     const struct gtm_state *state;
     const struct gtm_publisher *publisher;
+    struct gtm_signer *signer;
     struct dns_server *dns; /* NULL without the role */
     int64_t started_ms;     /* as in this node's entry */
 };

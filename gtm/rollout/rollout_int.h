@@ -65,8 +65,8 @@ struct gtm_rollouts {
 uint64_t rollout__take_part(struct gtm_rollouts *r);
 void rollout__publish(void *r);
 void rollout__go_back(struct gtm_rollouts *r);
-/* The load has ended: compiled is borrowed; NULL: err says why. */
-void rollout__loaded(struct gtm_rollouts *r, struct gtm_compiled *compiled,
+/* The load has ended: result NULL: err says why. */
+void rollout__loaded(struct gtm_rollouts *r, const struct gtm_reload_result *result,
                      const struct gtm_error *err);
 
 /* load.c. Begins with the record's revision, or compiles it once more; false: that is under way. */

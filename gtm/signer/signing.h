@@ -11,9 +11,6 @@
 
 #include "gtm/publish/publish.h"
 
-#define GTM_SIGNING_SETS_MAX     20000000u /* of one zone */
-#define GTM_SIGNING_RSA_SETS_MAX 100000u
-
 struct gtm_signer;
 struct gtm_signing;
 
@@ -50,5 +47,8 @@ void gtm_signer_untried(struct gtm_signer *signer); /* NULL is fine */
 
 /* The findings of a dry run where there are no keys and no signer. Any thread; takes long. */
 void gtm_signing_check(struct gtm_compiled *compiled, struct gtm_diags *diags);
+/* The same for a zone by itself, whose dynamic names count as answering nothing. */
+void gtm_signing_check_zone(struct dns_zone *zone, const struct gtm_dnssec *conf,
+                            struct gtm_diags *diags);
 
 #endif

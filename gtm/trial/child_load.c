@@ -7,6 +7,7 @@
 #include "gtm/base/fs.h"
 #include "gtm/base/mem.h"
 #include "gtm/model/revision/intent_diff.h"
+#include "gtm/signer/signer.h"
 #include "gtm/trial/trial_int.h"
 
 #include <stdio.h>
@@ -69,7 +70,12 @@ static bool add_dynamics(const struct gtm_json *names, struct dns_zone_spec *spe
 
 static void load_zone(struct gtm__child *c, const struct gtm_json *order, struct dns_steer *steer)
 {
+    const struct gtm_dnssec dnssec = {
+        .sign = gtm_json_bool(order, "sign", false),
+        .mode = gtm_json_bool(order, "keep", false) ? GTM_DNSSEC_KEEP : GTM_DNSSEC_SIGN,
+        .denial = gtm_json_bool(order, "nsec3", false) ? GTM_DNSSEC_NSEC3 : GTM_DNSSEC_NSEC};
     struct dns_zone_spec spec = {.origin = gtm_json_str(order, "origin", ""),
+                                 .signing = dns_zone_signing_of(&dnssec),
                                  .path = gtm_json_str(order, "path", ""),
                                  .dynamics_win = gtm_json_bool(order, "copy", false)};
     struct gtm_diags diags = {0};
@@ -84,6 +90,8 @@ static void load_zone(struct gtm__child *c, const struct gtm_json *order, struct
         gtm_fs_read(spec.path, DNS_ZONEFILE_MAX_BYTES, &text, &len, &err) == GTM_OK)
         one.zone = dns_zone_load_text(&spec, text, len, &diags);
     gtm_free(text);
+    if (one.zone && dnssec.sign)
+        gtm_signing_check_zone(one.zone, &dnssec, &diags);
     c->view = one.zone ? dns_view_new(&one, 1, NULL, 1, &err) : NULL;
     if (c->view)
         gtm_zone_sample(one.zone, GTM_SAMPLE_STATIC, gtm__ask, c);
@@ -250,6 +258,8 @@ void gtm__load_whole(struct gtm__child *c)
                                    .on_loaded = on_loaded},
         &diags);
     gtm__say_phase("making the answers", NULL);
+    if (compiled)
+        gtm_signing_check(compiled, &diags);
     c->compiled = compiled;
     c->view = compiled ? gtm_compiled_calm_view(compiled, &err) : NULL;
     if (!c->view)

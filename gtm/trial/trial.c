@@ -85,6 +85,9 @@ static void add_zone(const struct gtm_trial *t, size_t z, struct gtm_json *zone)
     gtm_json_add_str(zone, "origin", conf->name);
     gtm_json_add_str(zone, "path", path);
     gtm_json_add_bool(zone, "copy", !conf->file);
+    gtm_json_add_bool(zone, "sign", conf->dnssec.sign);
+    gtm_json_add_bool(zone, "keep", conf->dnssec.mode == GTM_DNSSEC_KEEP);
+    gtm_json_add_bool(zone, "nsec3", conf->dnssec.denial == GTM_DNSSEC_NSEC3);
     gtm_free(path);
     struct gtm_json *names = gtm_json_add_array(zone, "names");
     for (size_t n = 0; n < conf->names_count; n++) { /* each name, then its types */

@@ -1,0 +1,200 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * What the units of this room share and nobody else includes.
+ */
+#ifndef GTM_SIGNER_SIGNER_INT_H
+#define GTM_SIGNER_SIGNER_INT_H
+
+#include "gtm/signer/signer.h"
+
+#include <pthread.h>
+#include <stdatomic.h>
+
+#define SIGNER__FILE_BYTES 128
+
+/* What a chain is made by, beside the zone, its variants and its keys. */
+struct signer__recipe {
+    bool keep;
+    enum dns_denial denial;
+};
+
+/* A zone as it is signed. References; each may be NULL. */
+struct signer__made {
+    const struct dns_keyset *keys;
+    struct dns_variants *ahead;
+    struct dns_signed *signed_;
+    struct dns_steer **slots; /* the tables whose sets were drawn */
+    size_t slots_count;
+    uint64_t drawn_print;
+    uint32_t longest_ttl_s;
+};
+
+/* One that is wrong, since when (Unix time). */
+struct signer__fault {
+    char *text;
+    int64_t since_ms;
+};
+
+/* A helper thread each, so that nothing short waits for what is long. */
+enum signer__lane_kind {
+    SIGNER__DRAW = 0,  /* new sets after a flip */
+    SIGNER__DRAW_WIDE, /* the same of zones with very many dynamic names */
+    SIGNER__WHOLE,     /* other keys, renewal, what is missing */
+    SIGNER__DISK,
+    SIGNER__LANES
+};
+
+/* A zone that has `dnssec` or keys. Counted; control thread. It outlives a reload that leaves it as
+ * it is, and so does the work on it. */
+struct signer__zone {
+    unsigned refs;
+    struct signer__stage *stage; /* NULL: not in force, or no longer */
+    size_t index;                /* in the stage's intent */
+    struct signer__recipe recipe;
+    struct signer__made made;
+    struct dns_signed *lender; /* has sets that may be drawn again soon; or NULL */
+    uint64_t lender_until_ms;  /* monotonic, as the other times without "Unix" */
+    bool steps;                /* to other keys: */
+    const struct dns_keyset *wanted;
+    unsigned turn;     /* rises when what is wanted changes: work from before is no good */
+    bool keys_missing; /* it has some, which cannot be had here */
+    bool busy[SIGNER__LANES];
+    int64_t renewed_s; /* Unix time */
+    struct signer__fault fault, not_saved, not_loaded;
+    unsigned failures, save_failures;
+    uint64_t retry_ms, save_ms, not_loaded_until_ms;
+    bool unsaved;
+};
+
+/* The zones that one publisher answers. */
+struct signer__stage {
+    struct gtm_compiled *compiled; /* a reference; NULL: nothing */
+    struct gtm_publisher *publisher;
+    struct signer__zone **zones; /* by the intent's; NULL where there is none */
+    size_t count, used;
+    void (*changed)(void *ctx); /* may be NULL */
+    void *ctx;
+};
+
+/* The work on one zone. Filled and read on the control thread; a helper thread has it between. */
+struct signer__task {
+    struct gtm_compiled *compiled; /* a reference */
+    size_t index;
+    struct signer__recipe recipe;
+    struct signer__made from; /* as it is */
+    struct signer__made to;   /* comes with keys and slots, and with `ahead` if that is known */
+    struct dns_signed *lender;
+    bool dry;         /* only the chain's findings */
+    bool same_zone;   /* as that of `from`, by the same recipe: with its variants it is `same` */
+    bool same_chain;  /* that of `from` will do */
+    bool only_drawn;  /* nothing else can be missing */
+    bool renew, load; /* what is due; what was saved */
+    /* what came of it */
+    bool same, failed, loaded;
+    enum gtm_trust_verdict verdict;
+    size_t made;
+    struct gtm_diags diags;
+    struct gtm_error *lacks, *not_loaded, *not_saved; /* NULL: nothing to say */
+    /* the control thread's */
+    struct signer__zone *zone; /* a reference, or NULL */
+    unsigned turn;
+};
+
+/* What tasks share. */
+struct signer__bench {
+    const char *folder;
+    struct gtm_trust trust;
+    const atomic_bool *stop; /* may be NULL */
+    unsigned threads;
+};
+
+struct signer__lane {
+    struct gtm_signer *signer;
+    enum signer__lane_kind kind;
+    bool runs;
+    atomic_bool over;
+    pthread_t thread;
+    struct signer__bench bench;
+    struct signer__task *tasks;
+    size_t count, cap, weight;
+    size_t next;           /* the zone that is looked at first, so that each has its turn */
+    struct gtm_map *spare; /* SIGNER__DISK: all other files are removed; or NULL */
+};
+
+struct gtm_signer {
+    struct gtm_signer_opts opts;
+    struct gtm_signer_keys keys;
+    struct gtm_events *events;
+    char *folder;
+    struct gtm_timer *look;
+    struct signer__stage now, tried;
+    struct signer__lane lanes[SIGNER__LANES];
+    struct gtm_trust trust;
+    atomic_bool stop;
+    unsigned cores;
+    bool keys_due, prune_due;
+    enum gtm_trust_verdict doubt; /* the worst of all zones */
+    int64_t doubt_ms, newest_s;   /* Unix time: since when; the signature that it is behind */
+    uint64_t made_total;
+    int64_t renewed_s; /* Unix time */
+    uint64_t unsigned_total, unsigned_before, unsigned_until_ms;
+    int64_t unsigned_since_ms;
+};
+
+/* zone.c */
+struct signer__made signer__made_copy(const struct signer__made *made); /* without the slots */
+void signer__made_fini(struct signer__made *made);
+void signer__slots_drop(struct signer__made *made);
+struct signer__zone *signer__zone_new(struct signer__recipe recipe);       /* NULL: out of memory */
+void signer__zone_unref(struct signer__zone *zone);                        /* NULL is fine */
+const struct gtm_zone_conf *signer__conf(const struct signer__zone *zone); /* of one in force */
+/* was (may be NULL): how it is signed now, which holds without `dnssec`. */
+struct signer__recipe signer__recipe_of(const struct gtm_dnssec *conf,
+                                        const struct signer__zone *was);
+struct signer__zone *signer__find(const struct signer__stage *stage, const char *name);
+void signer__stage_clear(struct signer__stage *stage);
+bool signer__keys_same(const struct dns_keyset *a, const struct dns_keyset *b);
+/* A reference, or NULL. Those of `was` (may be NULL) when they cannot be had: *ret_missing. */
+const struct dns_keyset *signer__keys_of(const struct gtm_signer *signer,
+                                         const struct gtm_zone_conf *conf,
+                                         const struct signer__zone *was, bool *ret_missing);
+bool signer__is_whole(const struct dns_signed *signed_, int64_t now_s); /* NULL is not */
+/* text NULL: it is over. Is that news? */
+bool signer__fault_set(struct signer__fault *fault, const char *text, int64_t now_ms);
+/* The zone is as the task has made it. */
+void signer__take(struct gtm_signer *signer, struct signer__zone *zone, struct signer__task *task);
+/* Notes why it is not, or not all of it; it is tried again later. */
+void signer__note(struct gtm_signer *signer, struct signer__zone *zone, const char *name,
+                  const struct signer__task *task);
+
+/* task.c: any thread. */
+void signer__task_work(struct signer__task *task, const struct signer__bench *bench);
+void signer__task_fini(struct signer__task *task);
+void signer__keep_error(struct gtm_error **kept, const struct gtm_error *err);
+
+/* saved.c: any thread. */
+void signer__file(const char *zone, char out[SIGNER__FILE_BYTES]);
+struct dns_signed *signer__load(const char *folder, const char *zone, struct gtm_error *err);
+int signer__save(const char *folder, const char *zone, const struct dns_signed *signed_,
+                 struct gtm_error *err) GTM_MUST_CHECK;
+void signer__prune(const char *folder, const struct gtm_map *spare);
+
+/* lanes.c */
+void signer__lanes_fill(struct gtm_signer *signer);    /* begins what is due where a lane is free */
+void signer__lanes_collect(struct gtm_signer *signer); /* takes what has ended */
+bool signer__lanes_stop(struct gtm_signer *signer);    /* as gtm_signer_stop */
+void signer__lanes_fini(struct gtm_signer *signer);
+
+/* signer.c */
+struct signer__bench signer__bench(struct gtm_signer *signer); /* looks at the clock */
+void signer__publish(struct signer__stage *stage);
+void signer__serves_other(const struct gtm_signer *signer);
+/* An event, if `zone` is answered by another step of its keys than `was` (may be NULL). */
+void signer__tell_step(const struct gtm_signer *signer, const char *zone,
+                       const struct dns_signed *was, const struct dns_signed *now);
+
+/* problems.c */
+void signer__doubt_text(const struct gtm_trust *trust, enum gtm_trust_verdict verdict,
+                        int64_t newest_s, char *out, size_t out_bytes);
+
+#endif
