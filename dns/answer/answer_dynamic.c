@@ -3,12 +3,16 @@
  * The answer of a dynamic name: the client's class, its choice, and the records of one of the
  * choice's options. What every address answer needs is inline and short; records of other types and
  * sticky ones go a way of their own. An option that does not fit is truncated; a choice without an
- * answer says so as NODATA, or as SERVFAIL with its extended error.
+ * answer says so as NODATA, or as SERVFAIL with its extended error. Queries for signatures in a
+ * signed zone go a third way, and get the same sets.
  */
 #include "dns/answer/answer_int.h"
 
 #include "dns/answer/leaf.h"
+#include "dns/proof/signed.h"
 #include "gtm/base/assert.h"
+
+#define AIMED_MAX 4 /* records of a choice whose signatures are fetched ahead */
 
 /* What was chosen of an option, by number. */
 struct sample {
@@ -180,7 +184,9 @@ static void raise_sticky_scope(struct dns__compose *c)
         raise_scope(c, c->q->ecs_family == 4 ? DNS_STICKY_BITS4 : DNS_STICKY_BITS6);
 }
 
-static bool put_other(struct dns__compose *c, const struct dns_choice *choice, unsigned owner)
+/* *ret_hash: of the client, for a sticky choice. */
+static inline __attribute__((always_inline)) const struct dns__option *
+draw_option(struct dns__compose *c, const struct dns_choice *choice, uint64_t *ret_hash)
 {
     const struct dns__option *o = choice->options;
     uint64_t hash = 0, r;
@@ -197,9 +203,30 @@ static bool put_other(struct dns__compose *c, const struct dns_choice *choice, u
                            : gtm_rand_next(&c->a->rand);
         o += dns__alias_at(choice->option_alias, choice->options_count, r);
     }
+    *ret_hash = hash;
+    return o;
+}
+
+static bool put_other(struct dns__compose *c, const struct dns_choice *choice, unsigned owner)
+{
+    uint64_t hash;
+    const struct dns__option *o = draw_option(c, choice, &hash);
+
     if (put_option_other(c, choice, o, hash, owner))
         return true;
     dns__truncate(c);
+    return false;
+}
+
+static bool put_failure(struct dns__compose *c, const struct dns_choice *choice)
+{
+    if (choice->sticky)
+        raise_sticky_scope(c);
+    dns__truncate(c);
+    c->flags &= (uint16_t) ~(FLAG_TC | FLAG_AA);
+    c->rcode = DNS_RCODE_SERVFAIL;
+    c->ede = choice->ede_code;
+    c->ede_from = choice;
     return false;
 }
 
@@ -214,16 +241,7 @@ put_unusual(struct dns__compose *c, const struct dns_choice *choice, uint32_t le
     }
     if (c->q->ecs && c->q->ecs_source > 0)
         raise_scope(c, DNS_LEAF_SCOPE(leaf));
-    if (choice->form == DNS__FORM_OTHER)
-        return put_other(c, choice, owner);
-    if (choice->sticky)
-        raise_sticky_scope(c);
-    dns__truncate(c);
-    c->flags &= (uint16_t) ~(FLAG_TC | FLAG_AA);
-    c->rcode = DNS_RCODE_SERVFAIL;
-    c->ede = choice->ede_code;
-    c->ede_from = choice;
-    return false;
+    return choice->form == DNS__FORM_OTHER ? put_other(c, choice, owner) : put_failure(c, choice);
 }
 
 static __attribute__((noinline)) uint32_t leaf_rare(const struct dns__compose *c,
@@ -236,7 +254,7 @@ static __attribute__((noinline)) uint32_t leaf_rare(const struct dns__compose *c
                                   &how);
 }
 
-static uint32_t find_leaf(const struct dns__compose *c, const struct dns_steer *steer)
+static inline uint32_t find_leaf(const struct dns__compose *c, const struct dns_steer *steer)
 {
     /* a guessed node may be another's, and a chain may lead on: the map decides */
     uint32_t leaf =
@@ -276,16 +294,115 @@ static inline __attribute__((always_inline)) bool put_set(struct dns__compose *c
     return false;
 }
 
+/* ---- with signatures ---- */
+
+static bool put_drawn(struct dns__compose *c, const struct dns__drawn *d, unsigned owner)
+{
+    for (uint32_t i = 0; i < d->count; i++)
+        if (!put_any(c, d->choice, dns__drawn_at(d, i), 1, owner))
+            return false;
+    return true;
+}
+
+/* The set and its signatures, or nothing. */
+static enum dns__signatures put_proven(struct dns__compose *c, const struct dns__drawn *d,
+                                       unsigned owner)
+{
+    unsigned len = c->len, count = c->counts[SEC_ANSWER];
+    enum dns__signatures how = DNS__SIGNATURES_NO_ROOM;
+
+    if (put_drawn(c, d, owner))
+        how = dns__put_signatures(c, SEC_ANSWER, owner, d->choice->type,
+                                  dns_get32(d->choice->records + 6), d->key);
+    if (how != DNS__SIGNATURES_PUT) {
+        c->len = len;
+        c->counts[SEC_ANSWER] = count;
+    }
+    return how;
+}
+
+/* Health never waits for a signature: until a new set has one, its first record stands for it. */
+static bool put_choice_signed(struct dns__compose *c, const struct dns_choice *choice,
+                              unsigned owner)
+{
+    struct dns__drawn set, one;
+    uint64_t hash;
+    const struct dns__option *o = draw_option(c, choice, &hash);
+    uint32_t first = o->count > 1 ? draw_one(c, choice, o, hash) : 0;
+    uint64_t r = o->ring == DNS__RING_ARCS ? gtm_rand_next(&c->a->rand) : 0;
+
+    dns__ring_draw(choice, o, first, r, false, &set);
+    enum dns__signatures how = put_proven(c, &set, owner);
+    if (how == DNS__SIGNATURES_MISSING && set.count > 1) {
+        dns__ring_draw(choice, o, first, r, true, &one);
+        how = put_proven(c, &one, owner);
+    }
+    if (how == DNS__SIGNATURES_PUT)
+        return true;
+    if (how == DNS__SIGNATURES_MISSING && put_drawn(c, &set, owner)) {
+        c->lacks_signature = true;
+        return true;
+    }
+    dns__truncate(c);
+    return false;
+}
+
+static bool put_set_signed(struct dns__compose *c, const struct dns_set *set, unsigned owner)
+{
+    const struct dns_steer *steer = c->q->zone->slots[set->value];
+    const struct dns__steer_kind *k = &steer->kind[set->dynamic - 1];
+
+    if (k->slots == NULL)
+        return put_unusual(c, NULL, 0, owner);
+    uint32_t leaf = find_leaf(c, steer);
+    const struct dns_choice *choice = k->choices[k->slots[DNS_LEAF_CLASS(leaf)]];
+    c->note = k->note | DNS_LEAF_CLASS(leaf);
+    if (choice->options_count == 0 && !choice->for_now)
+        return put_unusual(c, choice, leaf, owner);
+    if (c->q->ecs && c->q->ecs_source > 0)
+        raise_scope(c, DNS_LEAF_SCOPE(leaf));
+    /* The chain lists the type, so its proof would be bogus. */
+    return choice->for_now ? put_failure(c, choice) : put_choice_signed(c, choice, owner);
+}
+
+void dns__aim_dynamic(const struct dns_query *q, const struct dns_set *set, uint64_t owner_hash)
+{
+    const struct dns_steer *steer = q->zone->slots[set->value];
+    const struct dns__steer_kind *k = &steer->kind[set->dynamic - 1];
+
+    if (k->slots == NULL || q->aimed != steer->map || q->leaf >= DNS__LEAF_RARE)
+        return;
+    const struct dns_choice *choice = k->choices[k->slots[DNS_LEAF_CLASS(q->leaf)]];
+    const struct dns__option *o = choice->options;
+    if (choice->keys == NULL || choice->options_count != 1 || o->count > AIMED_MAX ||
+        o->ring != DNS__RING_NONE)
+        return;
+    struct dns_signed_id id = {.owner_hash = owner_hash};
+    for (uint32_t i = 0; i < o->count; i++) { /* each alone, or all as one */
+        id.set_key = choice->keys[i] + (o->answers > 1 ? id.set_key : 0);
+        if (o->answers == 1 || i + 1 == o->count)
+            dns_signed_aim(q->zone->signed_, &id);
+    }
+}
+
 bool dns__put_dynamic(struct dns__compose *c, const struct dns_set *set, unsigned owner)
 {
     DNS__COUNT(c->a, DNS_CNT_DYNAMIC, 1);
     return put_set(c, set, owner);
 }
 
+bool dns__put_dynamic_signed(struct dns__compose *c, const struct dns_set *set, unsigned owner)
+{
+    DNS__COUNT(c->a, DNS_CNT_DYNAMIC, 1);
+    return put_set_signed(c, set, owner);
+}
+
 void dns__add_dynamic(struct dns__compose *c, const struct dns_set *set, unsigned owner)
 {
     struct dns__compose before = *c;
-    bool there = put_set(c, set, owner);
+    c->lacks_signature = false;
+    bool there = c->signed_ != NULL ? put_set_signed(c, set, owner) && !c->lacks_signature
+                                    : put_set(c, set, owner);
     unsigned len = c->len, count = c->counts[SEC_ANSWER] - before.counts[SEC_ANSWER];
     uint8_t scope = c->scope; /* what is left out depends on the client, too */
 

@@ -132,8 +132,13 @@ static inline void dns__put_negative(struct dns__compose *c)
 
 /* The answer of a dynamic name's set (answer_dynamic.c). True when it has records. */
 bool dns__put_dynamic(struct dns__compose *c, const struct dns_set *set, unsigned owner);
-/* The same records as additional data: left out when there are none or they do not fit. */
+/* The same with c->signed_: its signatures follow, or c->lacks_signature is set. */
+bool dns__put_dynamic_signed(struct dns__compose *c, const struct dns_set *set, unsigned owner);
+/* The same records as additional data: left out when there are none, they do not fit, or lack a
+ * signature that is wanted. */
 void dns__add_dynamic(struct dns__compose *c, const struct dns_set *set, unsigned owner);
+/* Fetches its signatures ahead where the client's class tells which they are. */
+void dns__aim_dynamic(const struct dns_query *q, const struct dns_set *set, uint64_t owner_hash);
 
 /* Octets to leave free for OPT and its options, those that may be left out not among them. */
 static inline unsigned dns__opt_bytes(const struct dns_query *q)

@@ -363,7 +363,7 @@ static bool put_type(struct dns__compose *c, const struct dns_node *node, uint16
         node->name_len == c->zone->apex_len ? dns__chain_top(c->chain, type) : NULL;
 
     if (set != NULL && set->dynamic != 0) {
-        dns__put_dynamic(c, set, owner);
+        (c->signed_ != NULL ? dns__put_dynamic_signed : dns__put_dynamic)(c, set, owner);
     } else if (top != NULL) {
         struct wanted w = wanted_for(c, node, SEC_ANSWER, owner, type, top->ttl_s);
         put_set(c, node, top->image, &w);
@@ -470,6 +470,8 @@ void dns__signed_end(struct dns__compose *c)
 
 void dns__aim_signed(const struct dns_query *q, const struct dns_set *set)
 {
-    if (set->dynamic == 0)
+    if (set->dynamic != 0)
+        dns__aim_dynamic(q, set, q->hashes[0]);
+    else
         dns_signed_aim(q->zone->signed_, &(struct dns_signed_id){q->hashes[0], set->type, false});
 }

@@ -13,6 +13,8 @@
 
 #include <string.h>
 
+#define FOR_NOW_TEXT "no such record for now, which a signed zone cannot prove"
+
 uint64_t dns_network_hash(int family, const uint8_t *addr)
 {
     return dns__network_hash(family, addr);
@@ -290,9 +292,15 @@ static void fill_rings(struct fill *f, const struct dns_choice_spec *spec, struc
 {
     for (uint32_t i = 0; i < c->options_count; i++) {
         struct dns__option *o = &f->options[i];
-        for (uint32_t r = o->first; r < o->first + o->count; r++)
-            f->keys[r] = dns__ring_key(c, r);
-        dns__ring_measure(o, spec->options[i].weights, f->arc_ends + o->first);
+        const uint32_t *weights = spec->options[i].weights;
+        for (uint32_t r = 0; r < o->count; r++) {
+            f->keys[o->first + r] = dns__ring_key(c, o->first + r);
+            if (weights != NULL && weights[r] > weights[o->heaviest])
+                o->heaviest = (uint16_t)r;
+        }
+        if (spec->options[i].weight > spec->options[c->heaviest].weight)
+            c->heaviest = (uint16_t)i;
+        dns__ring_measure(o, weights, f->arc_ends + o->first);
         if (o->ring != DNS__RING_NONE)
             c->form = DNS__FORM_OTHER;
     }
@@ -362,10 +370,13 @@ struct dns_choice *dns_choice_new(const struct dns_choice_spec *spec, struct gtm
         gtm_error_set(err, GTM_ENOMEM, "no memory for %zu records", sizes.records);
         return NULL;
     }
-    if (spec->outcome == DNS_OUTCOME_SERVFAIL && spec->ede_text != NULL) {
-        size_t n = strlen(spec->ede_text);
+    const char *text = spec->for_now                           ? FOR_NOW_TEXT
+                       : spec->outcome == DNS_OUTCOME_SERVFAIL ? spec->ede_text
+                                                               : NULL;
+    if (text != NULL) {
+        size_t n = strlen(text);
         c->ede_len = (uint8_t)(n > DNS_EDE_TEXT_MAX ? DNS_EDE_TEXT_MAX : n);
-        memcpy(c->ede_text, spec->ede_text, c->ede_len);
+        memcpy(c->ede_text, text, c->ede_len);
     }
     return c;
 }

@@ -33,7 +33,8 @@ struct dns__option {
     uint32_t weighted;       /* nonzero: record_alias[first..] is used */
     const uint16_t *buckets; /* NULL = not sticky */
     uint32_t bucket_mask;
-    uint32_t ring; /* enum dns__ring */
+    uint16_t ring;     /* enum dns__ring */
+    uint16_t heaviest; /* of its records; in a signed choice */
 };
 
 /* How a choice is answered: all but the first take the slower way round. */
@@ -58,6 +59,7 @@ struct dns_choice {
     bool sticky;
     uint16_t type;
     bool unforeseen, for_now; /* see struct dns_choice_spec */
+    uint16_t heaviest;        /* of its options; in a signed choice */
     atomic_int refs;
     const uint64_t *keys;     /* by record (dns_record_key); NULL: it is not for a signed zone */
     const uint64_t *arc_ends; /* by record, from its option's beginning; with DNS__RING_ARCS */
@@ -116,6 +118,29 @@ void dns__ring_follow(const struct dns_choice *choice, const struct dns__option 
                       uint64_t r, uint32_t ret[DNS__ANSWERS_MAX]);
 /* dns_record_key of record i. */
 uint64_t dns__ring_key(const struct dns_choice *choice, uint32_t i);
+
+/* A set that may have a signature. */
+struct dns__drawn {
+    const struct dns_choice *choice;
+    const struct dns__option *option;
+    uint64_t key;
+    uint32_t count;
+    uint32_t chosen[DNS__ANSWERS_MAX]; /* in the option; without a ring only the first */
+};
+/* The set that begins with the option's record `first`; with `alone`, only that. */
+void dns__ring_draw(const struct dns_choice *choice, const struct dns__option *o, uint32_t first,
+                    uint64_t r, bool alone, struct dns__drawn *ret);
+/* Its i-th record, as a number in the choice. */
+static inline uint32_t dns__drawn_at(const struct dns__drawn *d, uint32_t i)
+{
+    const struct dns__option *o = d->option;
+
+    return o->first + (o->ring != DNS__RING_NONE ? d->chosen[i] : (d->chosen[0] + i) % o->count);
+}
+/* For transfers: a set of a choice with records that the owner has signatures of, under ret->key:
+ * that of its heaviest record, or that record alone. False: neither has any, *ret is the former. */
+bool dns__ring_frozen(const struct dns_choice *choice, const struct dns_signed *signed_,
+                      uint64_t owner_hash, uint32_t now_s, struct dns__drawn *ret);
 
 /* r: 64 even bits */
 static inline uint32_t dns__alias_at(const struct dns__alias *alias, uint32_t n, uint64_t r)

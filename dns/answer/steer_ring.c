@@ -10,7 +10,7 @@
  * number of steps from a point of the first one's arc.
  */
 #include "dns/answer/steer_int.h"
-#include "dns/proof/variants.h"
+#include "dns/proof/signed.h"
 #include "gtm/base/mem.h"
 
 #include <stdlib.h>
@@ -206,6 +206,38 @@ void dns__ring_follow(const struct dns_choice *choice, const struct dns__option 
     }
 }
 
+/* ---- sets with their keys ---- */
+
+void dns__ring_draw(const struct dns_choice *choice, const struct dns__option *o, uint32_t first,
+                    uint64_t r, bool alone, struct dns__drawn *ret)
+{
+    ret->choice = choice;
+    ret->option = o;
+    ret->count = alone || choice->keys == NULL ? 1 : o->answers;
+    ret->chosen[0] = first;
+    ret->key = dns__ring_key(choice, o->first + first);
+    if (ret->count > 1 && o->ring != DNS__RING_NONE)
+        dns__ring_follow(choice, o, first, r, ret->chosen);
+    for (uint32_t i = 1; i < ret->count; i++)
+        ret->key += dns__ring_key(choice, dns__drawn_at(ret, i));
+}
+
+bool dns__ring_frozen(const struct dns_choice *choice, const struct dns_signed *signed_,
+                      uint64_t owner_hash, uint32_t now_s, struct dns__drawn *ret)
+{
+    const struct dns__option *o = &choice->options[choice->heaviest];
+    struct dns_signature found[DNS_KEYSET_MAX];
+
+    for (unsigned alone = 0; alone < 2; alone++) {
+        dns__ring_draw(choice, o, o->heaviest, 0, alone != 0, ret);
+        const struct dns_signed_id id = {.owner_hash = owner_hash, .set_key = ret->key};
+        if (dns_signed_find(signed_, &id, now_s, found) > 0)
+            return true;
+    }
+    dns__ring_draw(choice, o, o->heaviest, 0, false, ret);
+    return false;
+}
+
 /* ---- all its sets ---- */
 
 struct listing {
@@ -214,36 +246,30 @@ struct listing {
     struct dns_rdata records[DNS_STEER_RECORDS_MAX];
 };
 
-static int add_set(struct listing *l, const struct dns_choice *choice, size_t count)
+static int add_set(struct listing *l, const struct dns_choice *choice, const struct dns__option *o,
+                   uint32_t first, bool alone)
 {
+    struct dns__drawn d;
+
+    dns__ring_draw(choice, o, first, 0, alone, &d);
+    for (uint32_t i = 0; i < d.count; i++)
+        l->records[i] = rdata_at(choice, dns__drawn_at(&d, i));
     return dns_variants_add(l->variants, l->slot, choice->type, dns_get32(choice->records + 6),
-                            l->records, count);
+                            l->records, d.count);
 }
 
 /* A set changes only where one of its points enters an arc: beginnings of arcs give them all. */
 static int add_option(struct listing *l, const struct dns_choice *choice,
                       const struct dns__option *o)
 {
-    uint32_t chosen[DNS__ANSWERS_MAX];
+    bool several = choice->keys != NULL && o->answers > 1;
+    uint32_t sets = !several ? 0 : o->ring != DNS__RING_NONE ? o->count : 1;
     int rc = GTM_OK;
 
-    for (uint32_t r = 0; rc == GTM_OK && choice->unforeseen && r < o->count; r++) {
-        l->records[0] = rdata_at(choice, o->first + r);
-        rc = add_set(l, choice, 1);
-    }
-    if (rc != GTM_OK || choice->keys == NULL || o->answers == 1)
-        return rc;
-    if (o->ring == DNS__RING_NONE) {
-        for (uint32_t r = 0; r < o->count; r++)
-            l->records[r] = rdata_at(choice, o->first + r);
-        return add_set(l, choice, o->count);
-    }
-    for (uint32_t r = 0; rc == GTM_OK && r < o->count; r++) {
-        dns__ring_follow(choice, o, r, 0, chosen);
-        for (uint32_t i = 0; i < o->answers; i++)
-            l->records[i] = rdata_at(choice, o->first + chosen[i]);
-        rc = add_set(l, choice, o->answers);
-    }
+    for (uint32_t r = 0; rc == GTM_OK && choice->unforeseen && r < o->count; r++)
+        rc = add_set(l, choice, o, r, true);
+    for (uint32_t r = 0; rc == GTM_OK && r < sets; r++)
+        rc = add_set(l, choice, o, r, false);
     return rc;
 }
 

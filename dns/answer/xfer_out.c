@@ -127,19 +127,13 @@ static uint32_t records_of(const struct dns_choice *choice)
     return choice->type == DNS_TYPE_CNAME && n > 1 ? 1 : n;
 }
 
-static const uint8_t *record_at(const struct dns_choice *choice, uint32_t i)
-{
-    return choice->records +
-           (choice->record_at != NULL ? choice->record_at[i] : i * choice->record_bytes);
-}
-
 static bool said_before(const struct dns_choice *choice, uint32_t i)
 {
-    const uint8_t *rr = record_at(choice, i);
+    const uint8_t *rr = dns__record_at(choice, i);
     size_t octets = 2u + dns_get16(rr + 10); /* rdlength and rdata */
 
     for (uint32_t k = 0; k < i; k++)
-        if (memcmp(record_at(choice, k) + 10, rr + 10, octets) == 0)
+        if (memcmp(dns__record_at(choice, k) + 10, rr + 10, octets) == 0)
             return true;
     return false;
 }
@@ -152,7 +146,7 @@ static bool next_dynamic(struct dns_xfer_out *x, struct dns_zone_rr *ret)
         uint32_t i = x->choice_record++;
         if (said_before(x->choice, i))
             continue;
-        const uint8_t *rr = record_at(x->choice, i);
+        const uint8_t *rr = dns__record_at(x->choice, i);
         x->choice_given++;
         *ret = x->dynamic;
         ret->ttl_s = dns_get32(rr + 6);

@@ -151,8 +151,8 @@ static struct gtm__record_form form_now(const struct gtm__spec *x,
         form.weight = srv_weight(members, count, i);
     if (x->kind == DNS_KIND_SRV || x->kind == DNS_KIND_CNAME)
         return form;
-    bool v4 = ep->has_v4 && gtm_states_serves(x->env->states, m->pool, m->endpoint, GTM_FAMILY_V4);
-    bool v6 = ep->has_v6 && gtm_states_serves(x->env->states, m->pool, m->endpoint, GTM_FAMILY_V6);
+    bool v4 = gtm_states_serves(x->env->states, m->pool, m->endpoint, GTM_FAMILY_V4);
+    bool v6 = gtm_states_serves(x->env->states, m->pool, m->endpoint, GTM_FAMILY_V6);
     form.v4 = v4 || !v6;
     form.v6 = v6 || !v4;
     return form;
