@@ -10,6 +10,7 @@
 #include "gtm/ctl/offline.h"
 #include "gtm/ctl/say.h"
 #include "gtm/model/intent.h"
+#include "policies/ever.h"
 #include "policies/fate.h"
 
 #include <stdio.h>
@@ -43,6 +44,7 @@ static int validate(struct ctl *ctl, const char *path, struct gtm_intent *intent
     gtm_json_add_str(facts, "file", path);
     if (intent != NULL) {
         ok = ctl_check_zones(intent, ctl->allow_signed, diags);
+        ok = policy_types_stay(intent, diags) && ok;
         ok = ctl_check_tables(intent, diags) && ok;
         ok = ctl_check_prices(intent, false, diags) && ok;
         policy_fates_warn(intent, diags);

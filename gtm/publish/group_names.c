@@ -8,6 +8,7 @@
 #include "gtm/base/mem.h"
 #include "gtm/publish/explain_trace.h"
 #include "gtm/publish/publish_int.h"
+#include "policies/ever.h"
 
 #include <arpa/inet.h>
 #include <inttypes.h>
@@ -81,15 +82,6 @@ int gtm_publisher_group(struct gtm_publisher *pub, const char *group,
 uint32_t gtm__moving_ttl_s(uint32_t ttl_s)
 {
     return ttl_s < MOVING_TTL_S ? ttl_s : MOVING_TTL_S;
-}
-
-bool gtm__group_has(const struct gtm_group *group, enum dns_kind kind)
-{
-    for (size_t m = 0; m < group->members_count; m++)
-        for (size_t i = 0; i < group->members[m].addresses_count; i++)
-            if (group->members[m].addresses[i].family == (kind == DNS_KIND_A ? 4 : 6))
-                return true;
-    return false;
 }
 
 /* What came of each member of the intent's group, for who asks why. */
@@ -250,7 +242,8 @@ void gtm__group_answer(const struct gtm__serving *s, const struct gtm__table *ta
                                trace,
                                ret,
                                &fates,
-                               !table->signed_ || gtm__group_has(group, kind)};
+                               !table->signed_ ||
+                                   policy_group_has(group, gtm__family_of((int)kind))};
     *ret = (struct gtm__group_answer){.ttl_s = table->ttl_s};
     if (!names) {
         fail(&c,

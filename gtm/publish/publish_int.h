@@ -402,8 +402,6 @@ void gtm__group_answer(const struct gtm__serving *s, const struct gtm__table *ta
                        enum dns_kind kind, struct gtm__trace *trace, struct gtm__group_answer *ret);
 /* The TTL of a group's name while its writer moves. */
 uint32_t gtm__moving_ttl_s(uint32_t ttl_s);
-/* Has any member an address of that kind? */
-bool gtm__group_has(const struct gtm_group *group, enum dns_kind kind);
 /* Makes group_first and group_next. False: out of memory. */
 bool gtm__groups_index(struct gtm__serving *s);
 

@@ -11,6 +11,7 @@
 #include "dns/wire/rr.h"
 #include "gtm/base/mem.h"
 #include "gtm/publish/publish_int.h"
+#include "policies/ever.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -318,7 +319,7 @@ static bool has_at_times(const struct gtm__spec *x)
 {
     const struct gtm_intent *intent = x->env->intent;
     if (x->table->of == GTM__TABLE_GROUP)
-        return gtm__group_has(&intent->groups[x->table->index], x->kind);
+        return policy_group_has(&intent->groups[x->table->index], x->env->family);
     return x->table->of == GTM__TABLE_POLICY &&
            policy_has_family(intent, x->table->index, x->env->family);
 }

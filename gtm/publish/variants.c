@@ -4,18 +4,14 @@
  * that of the answers.
  *
  * A signed zone lists the types of a name once for all states. So a configuration by which a type
- * comes and goes is refused here; where it cannot be, a query for signatures gets SERVFAIL while
- * the type is gone (dns_choice_spec.for_now).
+ * comes and goes is refused (policies/ever.h); where it cannot be, a query for signatures gets
+ * SERVFAIL while the type is gone (dns_choice_spec.for_now).
  */
 #include "gtm/publish/variants.h"
 
 #include "gtm/base/mem.h"
 #include "gtm/publish/publish_int.h"
 #include "policies/ever.h"
-
-#include <stdio.h>
-
-#define WHY_BYTES 400
 
 struct walk {
     const struct gtm_compiled *compiled;
@@ -267,74 +263,27 @@ int gtm_compiled_variants_count(const struct gtm_compiled *compiled, size_t zone
 
 /* ---- types that would come and go ---- */
 
-static bool policy_wavers(const struct gtm_intent *intent, const struct gtm__table *table,
-                          char why[WHY_BYTES])
+/* Where an alias leads may change with a transfer, which nobody could refuse. */
+static void warn_of_alias(const struct gtm_compiled *c, size_t zone, size_t n,
+                          struct gtm_diags *diags)
 {
-    int region;
-    if (table->alone || !policy_may_wait_for_ipv4(intent, table->index, &region))
-        return false;
-    snprintf(why, WHY_BYTES,
-             "%s%s of policy %s has no IPv6 address, so AAAA is empty while it answers; give it "
-             "one, or give the name 'types: [A]'",
-             region < 0 ? "the backup" : "region ", region < 0 ? "" : intent->regions[region].name,
-             intent->policies[table->index].name);
-    return true;
-}
-
-static bool group_wavers(const struct gtm_group *group, enum dns_kind kind, char why[WHY_BYTES])
-{
-    struct dns_rdata records[GTM_MEMBER_ADDRESSES_MAX];
-    bool any = gtm__group_has(group, kind), four = kind == DNS_KIND_A;
-    for (size_t m = 0; m < group->members_count; m++) {
-        const struct gtm_member *member = &group->members[m];
-        if (member->addresses_count == 0)
-            snprintf(why, WHY_BYTES,
-                     "the address of member %s of group %s is not known ahead; give it 'addresses'",
-                     member->name, group->name);
-        else if (any && addresses_of(member, kind, records) == 0)
-            snprintf(why, WHY_BYTES,
-                     "member %s of group %s has no IPv%d address, so %s is empty while it is the "
-                     "writer; give it one, or give the name 'types: [%s]'",
-                     member->name, group->name, four ? 4 : 6, four ? "A" : "AAAA",
-                     four ? "AAAA" : "A");
-        else
-            continue;
-        return true;
+    const struct gtm_zone_conf *conf = &c->intent->zones[zone];
+    const struct gtm_bunch *bunch = conf->names[n].alias ? bunch_led_by(c, zone, n) : NULL;
+    for (unsigned k = DNS_KIND_A; bunch && k <= DNS_KIND_AAAA; k++) {
+        const struct gtm__table *t = &c->tables[k == DNS_KIND_A ? bunch->table : bunch->table_aaaa];
+        const struct policy_source source = {t->of == GTM__TABLE_GROUP, t->alone, t->index,
+                                             gtm__family_of((int)k)};
+        if ((bunch->kinds >> k & 1) != 0 && t->of != GTM__TABLE_FIXED &&
+            !policy_type_stays(c->intent, conf, &conf->names[n], &source, diags))
+            return;
     }
-    return false;
-}
-
-static bool wavers(const struct gtm_compiled *c, const struct gtm_bunch *bunch, enum dns_kind kind,
-                   char why[WHY_BYTES])
-{
-    const struct gtm__table *t = &c->tables[kind == DNS_KIND_A ? bunch->table : bunch->table_aaaa];
-    if ((bunch->kinds >> kind & 1) == 0)
-        return false;
-    if (t->of == GTM__TABLE_GROUP)
-        return group_wavers(&c->intent->groups[t->index], kind, why);
-    return t->of == GTM__TABLE_POLICY && kind == DNS_KIND_AAAA && policy_wavers(c->intent, t, why);
 }
 
 bool gtm__variants_check(const struct gtm_compiled *c, struct gtm_diags *diags)
 {
-    char why[WHY_BYTES];
-    bool fine = true;
-    for (size_t z = 0; z < c->zones_count; z++) {
-        const struct gtm_zone_conf *conf = &c->intent->zones[z];
-        for (size_t n = 0; conf->dnssec.sign && n < conf->names_count; n++) {
-            const struct gtm_dynamic_name *name = &conf->names[n];
-            const struct gtm_bunch *bunch = bunch_led_by(c, z, n);
-            if (!bunch ||
-                !(wavers(c, bunch, DNS_KIND_A, why) || wavers(c, bunch, DNS_KIND_AAAA, why)))
-                continue;
-            /* Where an alias leads may change with a transfer, which nobody could refuse. */
-            fine &= name->alias != NULL;
-            gtm_diags_add(diags, name->alias ? GTM_SEV_WARNING : GTM_SEV_ERROR, c->intent->path,
-                          name->pos.line, name->pos.col,
-                          "'%s' in the signed zone %s must have the same types at all times, or "
-                          "resolvers that validate get SERVFAIL: %s",
-                          name->name, conf->name, why);
-        }
-    }
-    return fine;
+    for (size_t z = 0; z < c->zones_count; z++)
+        for (size_t n = 0; c->intent->zones[z].dnssec.sign && n < c->intent->zones[z].names_count;
+             n++)
+            warn_of_alias(c, z, n, diags);
+    return policy_types_stay(c->intent, diags);
 }
