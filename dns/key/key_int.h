@@ -45,7 +45,7 @@ int dns__key_load_public(struct dns_key *key, struct gtm_error *err) GTM_MUST_CH
 /* A new secret, and its public part as it stands in the rdata. NULL: OpenSSL failed. */
 EVP_PKEY *dns__key_generate(enum dns_algorithm algorithm, uint8_t *out, size_t *ret_len);
 
-/* Base64 with blanks anywhere. false: it is none, or more than cap octets. */
+/* Base64 with blanks and line ends anywhere. false: it is none, or more than cap octets. */
 bool dns__key_base64(const char *text, size_t len, uint8_t *out, size_t cap, size_t *ret_len);
 /* The number of an algorithm's name, -1: none. */
 int dns__algorithm_by_name(const char *name, size_t len);

@@ -35,7 +35,7 @@ bool dns__key_base64(const char *text, size_t len, uint8_t *out, size_t cap, siz
         int value = gtm_base64_value(text[i]);
 
         pads += text[i] == '=';
-        if (is_blank(text[i]) || text[i] == '=')
+        if (is_blank(text[i]) || text[i] == '\n' || text[i] == '\r' || text[i] == '=')
             continue;
         if (value < 0 || pads)
             return false;

@@ -28,7 +28,8 @@ static const uint8_t edns[] = {0, 0, DNS_TYPE_OPT, 1232 >> 8, 1232 & 0xff, 0, 0,
 
 struct flight {
     struct dns__question *q;
-    int fd; /* -1: it has ended */
+    const struct gtm_listen *to; /* in this try */
+    int fd;                      /* -1: it has ended */
     bool tcp, sent;
     unsigned tries, try_ms;
     uint64_t until_ms;
@@ -41,11 +42,6 @@ struct flight {
 static uint64_t now_ms(void)
 {
     return gtm_mono_ms(gtm_clock_system());
-}
-
-static const struct gtm_listen *target(const struct flight *f)
-{
-    return &f->q->to[(f->tries - 1) % f->q->to_count];
 }
 
 static void hang_up(struct flight *f)
@@ -75,7 +71,7 @@ static void write_query(struct flight *f)
 /* false: errno says why not. */
 static bool dial(struct flight *f, bool tcp)
 {
-    const struct gtm_listen *to = target(f);
+    const struct gtm_listen *to = f->to;
 
     hang_up(f);
     f->tcp = tcp;
@@ -92,14 +88,15 @@ static bool dial(struct flight *f, bool tcp)
 
 static void note(struct flight *f, const char *why)
 {
-    snprintf(f->q->why, sizeof f->q->why, "%s%s: %s", target(f)->text, f->tcp ? " over TCP" : "",
-             why);
+    snprintf(f->q->why, sizeof f->q->why, "%s%s: %s", f->to->text, f->tcp ? " over TCP" : "", why);
 }
 
 static void try_next(struct flight *f)
 {
-    while (f->tries < TRIES || f->tries < f->q->to_count) {
-        f->tries++;
+    size_t count = f->q->to_count;
+
+    while (count && (f->tries < TRIES || f->tries < count)) {
+        f->to = &f->q->to[f->tries++ % count];
         if (dial(f, false))
             return;
         /* That a host has no IPv6 says less than what happened over IPv4. */
@@ -232,10 +229,12 @@ int dns__exchange(const struct dns_parent_ask *ask, struct dns__question *questi
                              .in = gtm_malloc(REPLY_BYTES)};
         write_query(f);
         if (!f->in)
-            rc = gtm_error_set(err, GTM_ENOMEM, "no memory for a question");
-        else if (f->q->to_count)
+            rc = GTM_ENOMEM;
+        else
             try_next(f);
     }
+    if (rc != 0)
+        gtm_error_set(err, rc, "no memory for a question");
     while (rc == 0 && fly(flights, count))
         if (ask->stop && atomic_load(ask->stop))
             rc = gtm_error_set(err, GTM_ESTATE, "the look was stopped");

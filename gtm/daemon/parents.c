@@ -5,12 +5,19 @@
 #include "gtm/parents/parents.h"
 
 #include "gtm/daemon/daemon.h"
+#include "gtm/signer/signer.h"
 
 static bool keys_of(void *ctx, const struct gtm_zone_conf *zone, const struct dns_keyset **ret)
 {
-    (void)ctx;
-    *ret = NULL;
-    return !zone->dnssec.sign;
+    const struct gtmd *d = ctx;
+    struct gtm_signer_serves serves;
+
+    /* With keep, the DS is for a key of the primary. */
+    if ((zone->dnssec.sign && zone->dnssec.mode == GTM_DNSSEC_KEEP) ||
+        !gtm_signer_serves(d->signer, zone->name, &serves))
+        return false;
+    *ret = dns_keyset_ref(serves.keys);
+    return true;
 }
 
 int gtmd__start_parents(struct gtmd *d)

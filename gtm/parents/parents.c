@@ -73,12 +73,10 @@ static void since(const struct gtm_parents *p, int64_t *since_ms, bool is_so)
 static void judge_by_name(const struct gtm_parents *p, struct parents__zone *zone)
 {
     const struct gtm_intent *intent = p->opts.now->intent;
+    int at = gtm_intent_zone(intent, zone->name);
 
-    for (size_t i = 0; i < intent->zones_count; i++)
-        if (strcmp(intent->zones[i].name, zone->name) == 0) {
-            parents__judge(p, &intent->zones[i], zone);
-            return;
-        }
+    if (at >= 0)
+        parents__judge(p, &intent->zones[at], zone);
 }
 
 static void take_result(struct gtm_parents *p, struct parents__look *look)
@@ -217,8 +215,8 @@ static void list_zones(struct gtm_parents *p)
         if (!zone)
             continue;
         zone->configured = true;
-        if ((parents__troubled(zone) || zone->lacks_ds) && zone->due_ms > now_ms(p))
-            zone->due_ms = now_ms(p);
+        if (parents__troubled(zone))
+            zone->due_ms = 0;
     }
     for (size_t it = 0; gtm_map_next(p->zones, &it, &name, &value);) {
         const struct parents__zone *zone = value;

@@ -17,7 +17,7 @@
 struct parents__zone {
     const char *name; /* behind the struct */
     bool configured, looking, asked;
-    uint64_t due_ms, began_ms; /* of the next look, and the last one */
+    uint64_t due_ms, began_ms; /* of the next look (0: before all that are due), and the last one */
     uint64_t asked_ms;
     unsigned looks, troubles; /* in all; in a row that found something wrong, or nothing */
     struct dns_parent_finding *finding;

@@ -23,13 +23,13 @@ void parents__judge(const struct gtm_parents *p, const struct gtm_zone_conf *con
     const struct dns_keyset *keys = NULL;
     struct gtm_buf why = {0};
     bool known = p->opts.keys_of(p->opts.ctx, conf, &keys);
-    uint64_t step = keys ? keys->step : 0, now_ms = gtm_mono_ms(p->opts.clock);
+    uint64_t step = keys ? keys->step : 0;
 
     /* The step may follow a DS that another node has seen, and this one has not yet. Until then an
      * old finding can clear a zone, but not accuse it. */
     if (known && zone->keys_seen && step != zone->step) {
         zone->judge_from = zone->looks + 1;
-        zone->due_ms = zone->due_ms < now_ms ? zone->due_ms : now_ms;
+        zone->due_ms = 0;
     }
     if (known) {
         zone->keys_seen = true;
@@ -51,7 +51,7 @@ void parents__judge(const struct gtm_parents *p, const struct gtm_zone_conf *con
 
 bool parents__troubled(const struct parents__zone *zone)
 {
-    return zone->breaks_since_ms || zone->differ_since_ms || zone->failure;
+    return zone->breaks_since_ms || zone->differ_since_ms || zone->lacks_ds || zone->failure;
 }
 
 /* Some servers that have a record, and lack it, when not all have the same. */

@@ -252,6 +252,7 @@ static struct gtm_signer_serves serves_of(const struct signer__zone *zone, int64
         return ret;
     const struct dns_signed_info *info = dns_signed_info(zone->made.signed_);
     ret.step = info->step;
+    ret.keys = zone->made.keys;
     ret.whole = signer__is_whole(zone->made.signed_, now_s);
     ret.first_end_s = info->first_end_s;
     ret.signatures = info->signatures;

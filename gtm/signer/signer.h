@@ -68,6 +68,7 @@ struct gtm_signer_serves {
     uint32_t longest_ttl_s; /* also of a zone that is answered unsigned, if it has `dnssec` */
     int64_t first_end_s;
     size_t signatures, missing;
+    const struct dns_keyset *keys; /* or NULL; borrowed until the loop goes on */
 };
 /* False: the zone is not in force here, or has no text yet. */
 bool gtm_signer_serves(const struct gtm_signer *signer, const char *zone,
