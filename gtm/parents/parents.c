@@ -14,6 +14,7 @@
 #define TROUBLE_FIRST_MS 2000
 #define TROUBLE_MOST_MS  300000
 #define ASKED_LEAST_MS   1000
+#define ASKED_A_SECOND   5 /* all zones may roll at once, and a look is dozens of questions */
 #define ROUTINE_MAX      4 /* of the looks at one time; the others are for who asks */
 #define COLLECT_MS       50
 #define JUDGED_A_SECOND  200
@@ -73,7 +74,7 @@ static void since(const struct gtm_parents *p, int64_t *since_ms, bool is_so)
 static void judge_by_name(const struct gtm_parents *p, struct parents__zone *zone)
 {
     const struct gtm_intent *intent = p->opts.now->intent;
-    int at = gtm_intent_zone(intent, zone->name);
+    int at = zone->configured ? gtm_intent_zone(intent, zone->name) : -1;
 
     if (at >= 0)
         parents__judge(p, &intent->zones[at], zone);
@@ -150,12 +151,14 @@ static void begin_next(struct gtm_parents *p, bool asked)
     for (size_t i = 0; i < (asked ? PARENTS_LOOKS_MAX : ROUTINE_MAX); i++) {
         if (p->looks[i].zone)
             continue;
-        struct parents__zone *zone = next_zone(p, asked);
+        struct parents__zone *zone =
+            asked && p->asked_begun >= ASKED_A_SECOND ? NULL : next_zone(p, asked);
 
         if (zone)
             begin(p, &p->looks[i], zone);
         if (!zone || !asked)
             return;
+        p->asked_begun++;
     }
 }
 
@@ -259,7 +262,9 @@ void gtm_parents_second(struct gtm_parents *p)
         if (zone)
             parents__judge(p, conf, zone);
     }
+    p->asked_begun = 0;
     begin_next(p, false);
+    begin_next(p, true);
 }
 
 struct gtm_parents *gtm_parents_new(const struct gtm_parents_opts *opts)

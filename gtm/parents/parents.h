@@ -47,7 +47,8 @@ struct gtm_parents_seen {
 /* zone: as in the intent, lower case without the final dot. */
 struct gtm_parents_seen gtm_parents_seen(const struct gtm_parents *parents, const char *zone);
 /* Looks before all others, unless a look began within max_age_ms (a second at least), so it may be
- * called as often as one likes. The zone need not be configured. */
+ * called as often as one likes. Five such looks begin in a second. The zone need not be configured.
+ */
 void gtm_parents_look(struct gtm_parents *parents, const char *zone, uint64_t max_age_ms);
 
 #endif

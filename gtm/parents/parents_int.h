@@ -49,6 +49,7 @@ struct gtm_parents {
     struct gtm_map *zones;      /* struct parents__zone */
     bool listed;                /* they are those of the intent in force */
     size_t next_judged;         /* index into the intent's zones */
+    unsigned asked_begun;       /* in this second */
     struct parents__look looks[PARENTS_LOOKS_MAX];
     struct gtm_timer *timer;
 };
