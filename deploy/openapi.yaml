@@ -133,6 +133,16 @@ paths:
     get:
       summary: "A chunk of the intent as it lies in data_dir, for a node that recovers the store; for nodes and the role breakglass"
       responses: {"200": {description: not checked against its hash, content: {application/octet-stream: {schema: {type: string}}}}, "403": {$ref: "#/components/responses/Problem"}, "404": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}}
+  /peer/signed:
+    get:
+      summary: "The zones that this node signs, for a node without keys; for nodes and the role breakglass"
+      parameters: [{name: since, in: query, description: "the print of an earlier answer: while it is the same, zones is left out", schema: {type: string}}]
+      responses: {"200": {$ref: "#/components/responses/PeerSigned"}, "403": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}}
+  /peer/signatures:
+    get:
+      summary: "The index of a zone's signatures, or pieces that it names; for nodes and the role breakglass. The form belongs to the nodes and has a version"
+      parameters: [{name: zone, in: query, required: true, schema: {type: string}}, {name: pieces, in: query, description: "up to 32 prints, with commas between; 4 MB in all", schema: {type: string}}]
+      responses: {"200": {description: the index or the pieces, content: {application/octet-stream: {schema: {type: string}}}}, "400": {$ref: "#/components/responses/Problem"}, "403": {$ref: "#/components/responses/Problem"}, "404": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}}
   /peer/emergency:
     post:
       summary: "For nodes only (403 without a node's certificate): exchange emergency orders. The form of the message belongs to the nodes and may change"
@@ -1002,6 +1012,7 @@ components:
     Link: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: Link}, item: {$ref: "#/components/schemas/Link"}}}]}}}}
     SessionsEnd: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: SessionsEnd}, item: {$ref: "#/components/schemas/SessionsEnd"}}}]}}}}
     Peer: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: Peer}, item: {$ref: "#/components/schemas/PeerSelf"}}}]}}}}
+    PeerSigned: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: PeerSigned}, item: {type: object, required: [print], properties: {print: {type: string}, zones: {type: array, items: {type: object, required: [zone, print], properties: {zone: {type: string}, print: {type: string}}}}}}}}]}}}}
     PeerList: {description: list, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ListEnvelope"}, {properties: {kind: {const: PeerList}, items: {items: {$ref: "#/components/schemas/Peer"}}}}]}}}}
     PoolList: {description: list, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ListEnvelope"}, {properties: {kind: {const: PoolList}, items: {items: {$ref: "#/components/schemas/Pool"}}}}]}}}}
     Pool: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: Pool}, item: {allOf: [{$ref: "#/components/schemas/Pool"}, {required: [endpoints]}]}}}]}}}}
@@ -2147,7 +2158,7 @@ components:
         NothingServed, ObservationsDamaged, OperationParked, OutOfReach, OverrideActive, PanicHeld, ParentHasNoDs, ParentSilent, ParentsDisagree, PlanNotGreen, PlanStepSlow, PlanWaitsForApproval, PoolDegraded, PoolDown, PoolNotChecked,
         PoolerTrouble, PricesUnusable, PrimaryLeaving, PrimaryLost, PushNotListening, PushTokenMissing, RateLimiting, RegionDown, RegionFull,
         RegionLossNotCovered, RestartWouldFail, RevisionOnItsWay, RevisionTakenBack, RevocationsOld, RouteMatchesNobody, RuleOverridden, SavedSignaturesLost, SecondPrimary, SecretNotUsed, SecretWrong,
-        SharedFate, ShiftHeld, SignalUnknown, SignaturesEnd, SignaturesMissing, SignaturesNotSaved, SigningFails, SigningStopped, SlotIdle, SolverFailed, StateDamaged, StateLost, StateNotSaved, SteppedBack, StoreAlienObjects, StoreAway, StoreFull, StoreLarge,
+        SharedFate, ShiftHeld, SignalUnknown, SignaturesEnd, SignaturesMissing, SignaturesNotFetched, SignaturesNotSaved, SigningFails, SigningStopped, SlotIdle, SolverFailed, StateDamaged, StateLost, StateNotSaved, SteppedBack, StoreAlienObjects, StoreAway, StoreFull, StoreLarge,
         StoreMemberAway, StoreNotWritable, StoreRefused, TailKept, TrialNotPossible, UpgradeFailed, UsersHaveNoRoom, VantageMissing, VantageQuorumLost, VantageUnfit, VantagesDisagree,
         VerdictsDamaged, WaitsToBegin, WritesLost, WritesWait, ZoneBehind, ZoneExpired, ZoneFileWrong, ZoneHasNoKeys, ZoneNotSaved, ZoneNotTransferred,
         ZoneRefreshFailed, ZoneSerial, ZoneSerialWentBack, ZoneShrunk, ZoneSigned, ZoneStaysSigned]
@@ -2220,6 +2231,7 @@ components:
         serving: {type: boolean, description: whether it answers DNS}
         now: {type: integer, description: its time of day in milliseconds since 1970}
         sees: {type: array, items: {type: string}, description: names of the nodes that answered it}
+        signatures: {type: object, description: "only of a node that signs: its zones that lack no signature, the sum of their keys' steps, whole days until the first signature ends (at most 5)", properties: {zones: {type: integer}, steps: {type: integer}, days: {type: integer}}}
         alerts: {type: object, description: "who has been told what; only while this node or another lacks the store"}
         users:
           type: object

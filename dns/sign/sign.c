@@ -274,7 +274,7 @@ static void say_why(const struct dns__pass *pass, struct gtm_error *lacks)
         if (task->failed) {
             *lacks = task->why;
             gtm_error_wrap(lacks, "key %u has failed to sign", task->own->tag);
-        } else if (missing && !lacks->code && !dns_key_info(task->key)->can_sign) {
+        } else if (pass->out->info.missing && !lacks->code && !dns_key_info(task->key)->can_sign) {
             gtm_error_set(lacks, GTM_ESTATE, "key %u cannot sign on this node", task->own->tag);
         }
     }
@@ -342,6 +342,7 @@ static int run(struct dns__pass *pass, struct dns_sign_report *report, struct dn
     sum_up(pass);
     say_why(pass, &report->lacks);
     report->made = pass->tally.made;
+    report->taken = pass->quick ? 0 : pass->tally.unverified;
     *ret = dns_signed_ref(pass->out);
     return GTM_OK;
 }

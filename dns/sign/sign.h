@@ -30,6 +30,8 @@ struct dns_sign_spec {
 };
 struct dns_sign_report {
     size_t made, kept;
+    size_t taken; /* of `kept`: from `saved`, by keys that cannot sign here; not for newly drawn
+                     sets */
     struct gtm_error lacks; /* why some are missing: a key cannot sign here, or failed to */
 };
 /* One reference, which may be on `previous`. NULL: err says why; GTM_ELIMIT comes before anything

@@ -43,6 +43,7 @@ struct dns_server;
 struct gtm_alerts;
 struct gtm_recover;
 struct gtm_emergency;
+struct gtm_keyless;
 
 /* For gtm_httpd_opts. */
 extern const struct gtm_api_route gtm_api_routes[];
@@ -99,6 +100,7 @@ struct gtm_api_parts {
     struct gtm_kvs *kvs;
     struct gtm_publisher *publisher;
     const struct gtm_signer *signer;
+    const struct gtm_keyless *keyless;
     struct gtm_users *users;
     struct gtm_signals *signals;
     struct gtm_forecasts *forecasts;

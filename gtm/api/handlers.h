@@ -51,6 +51,10 @@ void gtm_api_get_peer_keys(struct gtm_api_req *req);
 void gtm_api_get_peer_chunk(struct gtm_api_req *req);
 void gtm_api_post_store_recover(struct gtm_api_req *req);
 
+/* keyless.c */
+void gtm_api_get_peer_signed(struct gtm_api_req *req);
+void gtm_api_get_peer_signatures(struct gtm_api_req *req);
+
 /* peers.c */
 void gtm_api_get_peer(struct gtm_api_req *req);
 void gtm_api_get_peers(struct gtm_api_req *req);

@@ -6,6 +6,7 @@
 #include "gtm/alerts/alerts.h"
 #include "gtm/api/handlers.h"
 #include "gtm/cluster/cluster.h"
+#include "gtm/keyless/keyless.h"
 
 static void add_seen(void *arg, const struct gtm_peer *peer)
 {
@@ -35,6 +36,11 @@ void gtm_api_get_peer(struct gtm_api_req *req)
     struct gtm_json *alerts = gtm_alerts_word(d->alerts);
     if (alerts)
         gtm_json_add(item, "alerts", alerts);
+    struct gtm_json *signatures = d->now->node->dnssec_keys
+                                      ? gtm_keyless_word(d->signer, gtm_wall_ms(d->clock) / 1000)
+                                      : NULL;
+    if (signatures)
+        gtm_json_add(item, "signatures", signatures);
     gtm_api_item(req, 200, "Peer", item);
 }
 

@@ -151,6 +151,7 @@ static const struct title {
     {"SignalUnknown", "A signal gives no number"},
     {"SignaturesEnd", "Signatures of @ are near their end"},
     {"SignaturesMissing", "@ lacks signatures"},
+    {"SignaturesNotFetched", "A node without keys gets no signatures"},
     {"SignaturesNotSaved", "The signatures of @ cannot be saved"},
     {"SigningFails", "@ cannot be signed"},
     {"SigningStopped", "A node signs nothing: its clock is doubted"},

@@ -100,6 +100,7 @@ int gtm_node_entry_parse(const struct gtm_store_entry *entry, struct gtm_node_en
         ret->controller = ret->controller || (word && !strcmp(word, "controller"));
         ret->witness = ret->witness || (word && !strcmp(word, "witness"));
     }
+    ret->keyless = gtm_json_bool(json, "keyless", false);
     ret->can = parse_can(gtm_json_get(json, "can"));
     ret->started_ms = gtm_json_i64(json, "started", 0);
     ret->view = gtm_json_i64(json, "view", 0);
@@ -184,6 +185,8 @@ static char *make_text(const struct gtm_registry *registry)
     gtm_json_add_str(json, "node", node->name);
     gtm_json_add_str(json, "region", node->region);
     add_roles(json, node->roles);
+    if (!node->dnssec_keys)
+        gtm_json_add_bool(json, "keyless", true);
     gtm_json_add_str(json, "build", GTM_VERSION);
     gtm_json_add_str(json, "process", registry->self);
     if (node->api.has_listen)

@@ -46,6 +46,7 @@ enum gtm_node_can {
 struct gtm_node_entry {
     char name[64], region[64], api[128], build[32], mode[16], state[16], why[160], started_by[40];
     bool dns, health, controller, witness;
+    bool keyless; /* "keyless":true; it has only the signatures of what others serve */
     bool fit;     /* as a vantage */
     unsigned can; /* bits of enum gtm_node_can */
     int64_t started_ms, view, intent;

@@ -50,6 +50,7 @@ static void renew(struct gtm_api_parts *parts)
         .kvs = d->kvs,
         .publisher = d->publisher,
         .signer = d->signer,
+        .keyless = d->keyless,
         .users = d->users,
         .signals = d->signals,
         .forecasts = d->forecasts,

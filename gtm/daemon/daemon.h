@@ -83,6 +83,7 @@ struct gtmd {
     struct gtm_recover *recover;
     struct gtm_publisher *publisher;
     struct gtm_signer *signer;
+    struct gtm_keyless *keyless; /* NULL: it holds keys */
     struct gtm_users *users;
     struct gtm_signals *signals;
     struct gtm_forecasts *forecasts;
@@ -183,7 +184,7 @@ int gtmd__start_kvs(struct gtmd *d);
 /* fleets.c: makes d->fleets. GTMD_OK or an exit code. */
 int gtmd__start_fleets(struct gtmd *d);
 int gtmd__start_scouts(struct gtmd *d); /* scouts.c: the same for d->scouts */
-/* signer.c: makes d->signer, before all that loads. GTMD_OK or an exit code. */
+/* signer.c: makes d->signer and d->keyless, before all that loads. GTMD_OK or an exit code. */
 int gtmd__make_signer(struct gtmd *d);
 /* users.c: makes d->users. GTMD_OK or an exit code. */
 int gtmd__count_users(struct gtmd *d);

@@ -9,6 +9,7 @@
 #include "gtm/daemon/daemon.h"
 #include "gtm/emergency/emergency.h"
 #include "gtm/fates/fates.h"
+#include "gtm/keyless/keyless.h"
 #include "gtm/parents/parents.h"
 #include "gtm/signer/signer.h"
 
@@ -101,6 +102,7 @@ static void collect_own(struct gtm_problem_list *c, const struct gtmd *d,
     gtm_reload_problems(d->reload, &d->now, c);
     gtm_faults_problems(d->faults, c);
     gtm_signer_problems(d->signer, c);
+    gtm_keyless_problems(d->keyless, c);
     gtm_kept_problems(d->now.kept, d->cluster && gtm_cluster_all_shun(d->cluster), c);
     gtm_cluster_problems_own(d->cluster, c);
     gtm_groups_problems_own(d->groups, c);

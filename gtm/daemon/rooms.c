@@ -7,6 +7,7 @@
 #include "gtm/daemon/daemon.h"
 #include "gtm/emergency/emergency.h"
 #include "gtm/fates/fates.h"
+#include "gtm/keyless/keyless.h"
 #include "gtm/parents/parents.h"
 #include "gtm/recover/recover.h"
 #include "gtm/scouts/scouts.h"
@@ -108,6 +109,8 @@ void gtmd__stop_rooms(struct gtmd *d)
     d->scouts = NULL;
     gtm_kvs_free(d->kvs);
     d->kvs = NULL;
+    gtm_keyless_free(d->keyless);
+    d->keyless = NULL;
     gtm_emergency_free(d->emergency);
     d->emergency = NULL;
     gtm_fates_free(d->fates);

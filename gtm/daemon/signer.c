@@ -6,6 +6,7 @@
 
 #include "dns/server/server.h"
 #include "gtm/daemon/daemon.h"
+#include "gtm/keyless/keyless.h"
 
 #include <stdlib.h>
 
@@ -65,10 +66,20 @@ int gtmd__make_signer(struct gtmd *d)
     d->signer = gtm_signer_new(&(struct gtm_signer_opts){.loop = d->loop,
                                                          .clock = d->clock,
                                                          .data_dir = d->now.node->data_dir,
+                                                         .keyless = !d->now.node->dnssec_keys,
                                                          .may_write = may_write,
                                                          .others = others,
                                                          .unsigned_answers = unsigned_answers,
                                                          .signs_again = signs_again,
                                                          .ctx = d});
-    return d->signer ? GTMD_OK : gtmd__say(GTMD_FAILED, "out of memory");
+    if (!d->signer)
+        return gtmd__say(GTMD_FAILED, "out of memory");
+    if (d->now.node->dnssec_keys)
+        return GTMD_OK;
+    d->keyless = gtm_keyless_new(&(struct gtm_keyless_opts){.loop = d->loop,
+                                                            .clock = d->clock,
+                                                            .now = &d->now,
+                                                            .signer = d->signer,
+                                                            .peers = &d->peers});
+    return d->keyless ? GTMD_OK : gtmd__say(GTMD_FAILED, "out of memory");
 }

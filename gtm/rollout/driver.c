@@ -26,6 +26,12 @@ struct gathering {
     int code;
 };
 
+/* Nobody would have signed what a node without keys were to try. */
+static bool can_be_canary(const struct gtm_node_entry *node)
+{
+    return (node->can & GTM_CAN_FAIL_SMALL) && !node->keyless;
+}
+
 static void gather(void *arg, const struct gtm_node_entry *node)
 {
     struct gathering *g = arg;
@@ -43,7 +49,7 @@ static void gather(void *arg, const struct gtm_node_entry *node)
     struct policy_rollout_server *server = &g->servers[g->count++];
     *server = (struct policy_rollout_server){
         .started_ms = node->started_ms,
-        .able = (node->can & GTM_CAN_FAIL_SMALL) != 0,
+        .able = can_be_canary(node),
         .leads = strcmp(g->leader.node, node->name) == 0,
         .silent_ms = part ? g->now_ms - r->heard_ms[part - r->record.parts] : 0};
     snprintf(server->name, sizeof(server->name), "%s", node->name);
@@ -57,7 +63,7 @@ static void count_server(void *arg, const struct gtm_node_entry *node)
 {
     struct gathering *g = arg;
     g->count += node->dns;
-    g->able += node->dns && (node->can & GTM_CAN_FAIL_SMALL);
+    g->able += node->dns && can_be_canary(node);
 }
 
 bool gtm_rollouts_possible(const struct gtm_rollouts *rollouts)

@@ -54,9 +54,11 @@ static bool is_due(const struct gtm_signer *signer, const struct signer__zone *z
     if (gtm_trust_doubts(verdict))
         return false;
     if (kind == SIGNER__WHOLE)
-        return mono_ms >= zone->retry_ms && (zone->steps || zone->fault.text ||
-                                             (info && (info->missing || verdict == GTM_TRUST_ANEW ||
-                                                       renewal_due(signer, zone))));
+        return mono_ms >= zone->retry_ms &&
+               (zone->steps || zone->fault.text ||
+                (info && signer__lent_print(signer, zone) != zone->lent_print) ||
+                (info &&
+                 (info->missing || verdict == GTM_TRUST_ANEW || renewal_due(signer, zone))));
     bool wide = signer__conf(zone)->names_count >= WIDE_NAMES;
     return info && zone->made.keys && verdict == GTM_TRUST_FINE &&
            wide == (kind == SIGNER__DRAW_WIDE) && tables_differ(zone);
@@ -101,6 +103,8 @@ static void add(struct signer__lane *lane, struct signer__zone *zone)
         return;
     }
     zone->unsaved &= lane->kind != SIGNER__DISK;
+    if (whole)
+        zone->lent_print = signer__lent_print(lane->signer, zone);
     zone->busy[lane->kind] = true;
     dns_zone_info(gtm_compiled_zone(task->compiled, task->index), &info);
     lane->weight += whole || lane->kind == SIGNER__DISK ? info.names : info.dynamics;

@@ -147,6 +147,9 @@ struct signer__bench signer__bench(struct gtm_signer *signer)
     return (struct signer__bench){.folder = signer->folder,
                                   .trust = signer->trust,
                                   .stop = &signer->stop,
+                                  .lent = signer->lent,
+                                  .began_ms = gtm_mono_ms(signer->opts.clock),
+                                  .lends = signer->lends,
                                   .threads = (signer->cores + 1) / 2};
 }
 
@@ -236,6 +239,10 @@ void gtm_signer_second(struct gtm_signer *signer)
     uint64_t mono_ms = gtm_mono_ms(signer->opts.clock);
     (void)signer__bench(signer);
     judge_clock(signer);
+    if (signer->refused_at && signer->lends >= signer->refused_at && signer->opts.signs_again) {
+        signer->refused_at = 0;
+        signer->opts.signs_again(signer->opts.ctx);
+    }
     count_unsigned(signer, mono_ms);
     forget(&signer->now, mono_ms);
     forget(&signer->tried, mono_ms);
@@ -286,6 +293,23 @@ bool gtm_signer_serves(const struct gtm_signer *signer, const char *zone,
     return true;
 }
 
+const struct dns_signed *gtm_signer_signed(const struct gtm_signer *signer, const char *zone)
+{
+    const struct signer__zone *found = signer ? signer__find(&signer->now, zone) : NULL;
+    return found ? found->made.signed_ : NULL;
+}
+
+void gtm_signer_each(const struct gtm_signer *signer,
+                     void (*visit)(void *arg, const char *zone, const struct dns_signed *signed_),
+                     void *arg)
+{
+    for (size_t z = 0; signer && signer->now.used && z < signer->now.count; z++) {
+        const struct signer__zone *zone = signer->now.zones[z];
+        if (zone && zone->made.signed_ && zone->made.keys)
+            visit(arg, signer__conf(zone)->name, zone->made.signed_);
+    }
+}
+
 /* --- life --- */
 
 struct gtm_signer *gtm_signer_new(const struct gtm_signer_opts *opts)
@@ -303,7 +327,8 @@ struct gtm_signer *gtm_signer_new(const struct gtm_signer_opts *opts)
         signer->lanes[kind].signer = signer;
         signer->lanes[kind].kind = (enum signer__lane_kind)kind;
     }
-    if (!signer->folder || !signer->look) {
+    signer->lent = opts->keyless ? signer__lent_new(opts->clock) : NULL;
+    if (!signer->folder || !signer->look || (opts->keyless && !signer->lent)) {
         gtm_signer_free(signer);
         return NULL;
     }
@@ -342,6 +367,7 @@ void gtm_signer_free(struct gtm_signer *signer)
     signer__lanes_fini(signer);
     signer__stage_clear(&signer->now);
     signer__stage_clear(&signer->tried);
+    signer__lent_free(signer->lent);
     gtm_timer_free(signer->look);
     gtm_free(signer->folder);
     gtm_free(signer);

@@ -27,10 +27,11 @@ struct gtm_signer_opts {
     struct gtm_loop *loop;
     const struct gtm_clock *clock; /* this node's own */
     const char *data_dir;          /* copied */
+    bool keyless;                  /* its keys cannot sign: it is lent signatures */
     bool (*may_write)(void *ctx);  /* into data_dir */
     void (*others)(void *ctx, struct gtm_others_time *ret);
     uint64_t (*unsigned_answers)(void *ctx); /* since the start */
-    void (*signs_again)(void *ctx);          /* what was refused for the clock can be tried again */
+    void (*signs_again)(void *ctx); /* what was refused for want of signatures can be tried again */
     void *ctx;
 };
 struct gtm_signer *gtm_signer_new(const struct gtm_signer_opts *opts); /* NULL: out of memory */
@@ -73,6 +74,19 @@ struct gtm_signer_serves {
 /* False: the zone is not in force here, or has no text yet. */
 bool gtm_signer_serves(const struct gtm_signer *signer, const char *zone,
                        struct gtm_signer_serves *ret);
+
+/* The signatures that are in force, borrowed until the loop goes on. NULL is fine; NULL: none. */
+const struct dns_signed *gtm_signer_signed(const struct gtm_signer *signer, const char *zone);
+void gtm_signer_each(const struct gtm_signer *signer,
+                     void (*visit)(void *arg, const char *zone, const struct dns_signed *signed_),
+                     void *arg);
+
+/* With `keyless`: another node's signatures for a zone, which need not be in force, in place of the
+ * last ones; NULL: none. Takes a reference. GTM_ENOMEM. */
+int gtm_signer_lend(struct gtm_signer *signer, const char *zone,
+                    struct dns_signed *signed_) GTM_MUST_CHECK;
+void gtm_signer_lend_soon(struct gtm_signer *signer); /* some are on their way: work waits on */
+const struct dns_signed *gtm_signer_lent(const struct gtm_signer *signer, const char *zone);
 
 /* This node's own. NULL is fine. */
 void gtm_signer_problems(const struct gtm_signer *signer, struct gtm_problem_list *list);

@@ -64,6 +64,7 @@ struct signer__zone {
     unsigned failures, save_failures;
     uint64_t retry_ms, save_ms, not_loaded_until_ms;
     bool unsaved;
+    uint64_t lent_print; /* of the last lent ones that work has begun with */
 };
 
 /* The zones that one publisher answers. */
@@ -92,7 +93,7 @@ struct signer__task {
     /* what came of it */
     bool same, failed, loaded;
     enum gtm_trust_verdict verdict;
-    size_t made;
+    size_t made, borrowed;
     struct gtm_diags diags;
     struct gtm_error *lacks, *not_loaded, *not_saved; /* NULL: nothing to say */
     /* the control thread's */
@@ -106,6 +107,8 @@ struct signer__bench {
     struct gtm_trust trust;
     const atomic_bool *stop; /* may be NULL */
     unsigned threads;
+    struct signer__lent *lent; /* NULL: this node has keys */
+    uint64_t began_ms, lends;
 };
 
 struct signer__lane {
@@ -131,6 +134,8 @@ struct gtm_signer {
     struct signer__lane lanes[SIGNER__LANES];
     struct gtm_trust trust;
     atomic_bool stop;
+    struct signer__lent *lent;  /* the same */
+    uint64_t lends, refused_at; /* so far; 1 + as many as a change was refused with, or 0 */
     unsigned cores;
     bool keys_due, prune_due;
     enum gtm_trust_verdict doubt; /* the worst of all zones */
@@ -171,6 +176,19 @@ void signer__note(struct gtm_signer *signer, struct signer__zone *zone, const ch
 void signer__task_work(struct signer__task *task, const struct signer__bench *bench);
 void signer__task_fini(struct signer__task *task);
 void signer__keep_error(struct gtm_error **kept, const struct gtm_error *err);
+
+/* lent.c */
+struct dns_sign_spec;
+struct dns_sign_report;
+struct signer__lent *signer__lent_new(const struct gtm_clock *clock); /* NULL: out of memory */
+void signer__lent_free(struct signer__lent *lent);                    /* NULL is fine */
+/* The zone's own lent_print when nothing newer is lent. */
+uint64_t signer__lent_print(const struct gtm_signer *signer, const struct signer__zone *zone);
+/* Helper thread: adds what is lent to task->to.signed_, which spec has made. For a new chain it
+ * waits a while for all of it. False: err says why. */
+bool signer__borrow(struct signer__task *task, const struct signer__bench *bench,
+                    struct dns_sign_spec spec, struct dns_sign_report *report,
+                    struct gtm_error *err);
 
 /* saved.c: any thread. */
 void signer__file(const char *zone, char out[SIGNER__FILE_BYTES]);

@@ -206,10 +206,17 @@ static bool refusal(const struct gtm_signing *s, size_t z, const struct item *it
                              "`dnssec`: first gtmctl zone unsign %s, and take the key out of the "
                              "file when that has ended",
                              name, name);
-    if (!task->to.signed_ || !gtm_trust_doubts(task->verdict) ||
+    if (!task->to.signed_ || !(gtm_trust_doubts(task->verdict) || s->bench.lent) ||
         !dns_signed_info(task->to.signed_)->missing ||
         (was && was->made.signed_ && !signer__is_whole(was->made.signed_, s->bench.trust.now_s)))
         return false;
+    if (s->bench.lent) {
+        s->signer->refused_at = s->bench.lends + 1;
+        return gtm_error_set(err, GTM_EBLOCKED,
+                             "zone %s needs %zu new signatures; this node holds no keys, and no "
+                             "other has given it them: it is tried again by itself",
+                             name, dns_signed_info(task->to.signed_)->missing);
+    }
     signer__doubt_text(&s->bench.trust, task->verdict, dns_signed_info(task->to.signed_)->newest_s,
                        why, sizeof(why));
     return gtm_error_set(err, GTM_EBLOCKED,

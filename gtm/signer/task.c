@@ -189,6 +189,8 @@ static bool sign(struct signer__task *task, struct dns_chain *chain,
     task->made = report.made;
     if (task->loaded)
         after_load(task, &report, spec.now_s);
+    if (bench->lent && !signer__borrow(task, bench, spec, &report, &err))
+        return fail(task, &err);
     if (!doubted) {
         signer__keep_error(&task->lacks, &report.lacks);
         return true;

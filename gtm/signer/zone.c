@@ -161,7 +161,7 @@ void signer__take(struct gtm_signer *signer, struct signer__zone *zone, struct s
     signer__made_fini(&zone->made);
     zone->made = task->to;
     task->to = (struct signer__made){0};
-    zone->unsaved |= task->made > 0;
+    zone->unsaved |= task->made + task->borrowed > 0;
     signer->made_total += task->made;
 }
 

@@ -93,6 +93,15 @@ static const struct gtm_field ui_fields[] = {
 };
 static const struct gtm_table ui_table = {.title = "ui", GTM_FIELDS(ui_fields)};
 
+static const struct gtm_field dnssec_fields[] = {
+    {.key = "keys",
+     .doc = "false: it holds no secret key of a zone, and fetches signatures from a node that does",
+     .type = GTM_T_BOOL,
+     GTM_AT(struct gtm_node, dnssec_keys),
+     .def = "true"},
+};
+static const struct gtm_table dnssec_table = {.title = "dnssec", GTM_FIELDS(dnssec_fields)};
+
 static const struct gtm_field log_fields[] = {
     {.key = "level",
      .doc = "what is logged",
@@ -126,6 +135,7 @@ static const struct gtm_field node_fields[] = {
      .type = GTM_T_SECRET,
      GTM_AT(struct gtm_node, secret_key)},
     SECTION("dns", GTM_F_DEFAULTS, gtm_node_dns_table, "where and how DNS is answered"),
+    SECTION("dnssec", GTM_F_DEFAULTS, dnssec_table, "its part in signed zones"),
     SECTION("push", 0, push_table, "where heartbeats of push monitors come in"),
     SECTION("kubernetes", 0, gtm_node_kubernetes_table,
             "how fleets reach the cluster of its region; not needed inside a pod"),
@@ -280,6 +290,11 @@ static void check_node(struct gtm_parse *p, const struct gtm_yaml_node *root, st
         gtm_parse_error_at(p, gtm_node_place(root, "api", "socket"),
                            "the path of a unix socket has at most %zu bytes; this one has %zu",
                            sizeof(un.sun_path) - 1, strlen(node->api_socket));
+    if (!node->dnssec_keys && gtm_yaml_get(root, "dnssec") &&
+        (!node->has_etcd || !node->api.has_listen))
+        gtm_parse_error_at(p, gtm_node_place(root, "dnssec", "keys"),
+                           "a node without keys fetches its signatures from the other nodes: it "
+                           "needs 'etcd' and 'api.listen'");
     gtm_node_check_agent(p, root, node);
     check_listen(p, root, node);
     gtm_node_check_cluster(p, root, node);

@@ -162,6 +162,7 @@ struct gtm_node {
     size_t geo_databases_count;
     char *api_socket; /* default /run/gtm/gtmd.sock */
     bool ui_actions;  /* browsers may change things */
+    bool dnssec_keys; /* false: it holds no secret of a zone, and fetches signatures */
     bool has_metrics;
     struct gtm_listen metrics_listen;
     unsigned trial_time_ms, trial_memory_mb; /* 0 = by the size of what is tried */

@@ -53,6 +53,7 @@ static const struct {
     {"dns.tcp.clients", GTM_NODE_KEY_RESTART},
     {"dns.tcp.per_client", GTM_NODE_KEY_RESTART},
     {"dns.tcp.idle", GTM_NODE_KEY_RESTART},
+    {"dnssec.keys", GTM_NODE_KEY_RESTART},
     {"push.listen", GTM_NODE_KEY_RESTART},
     {"push.tls.cert", GTM_NODE_KEY_SWAPPED},
     {"push.tls.key", GTM_NODE_KEY_SWAPPED},

@@ -61,6 +61,7 @@ static const struct {
     {"etcd.session_ttl", CLUSTER "etcd: {endpoints: [\"https://a:1\"]}\n",
      CLUSTER "etcd: {endpoints: [\"https://a:1\"], session_ttl: 9s}\n"},
     {"secret_key", STANDALONE, STANDALONE "secret_key: {file: s}\n"},
+    {"dnssec.keys", CLUSTER ETCD API, CLUSTER ETCD API "dnssec: {keys: false}\n"},
     {"dns.listen", STANDALONE, STANDALONE "dns: {listen: \"127.0.0.1:53\"}\n"},
     {"dns.tls.listen", STANDALONE, STANDALONE DOT},
     {"dns.tls.cert", STANDALONE DOT,
