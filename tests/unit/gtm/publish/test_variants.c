@@ -36,7 +36,10 @@ static const char common[] =
     "two.example.com},\n"
     "  {name: o3, region: us, addresses: 10.1.0.3, weight: 40, host: c.example.net},\n"
     "  {name: o4, region: eu, addresses: 10.1.1.4, weight: 20, host: d.example.net}]}\n"
+    "- {name: dual, endpoints: [{name: d, region: ap, addresses: [10.2.2.1, '2001:db8::3']}]}\n"
     "policies:\n"
+    "- {name: backed, pool: dual, steer: failover, order: [ap], all_down: backup, backup: {pool: "
+    "even}}\n"
     "- {name: two, pool: even, steer: multivalue, answers: 2}\n"
     "- {name: heavy, pool: odd, steer: multivalue, answers: 2}\n"
     "- {name: all, pool: odd, steer: multivalue}\n"
@@ -287,6 +290,8 @@ static void types_that_come_and_go_are_refused(void **state)
                         "or resolvers that validate get SERVFAIL: region us of policy site has no "
                         "IPv6 address, so AAAA is empty while it answers; give it one, or give the "
                         "name 'types: [A]'");
+    HAS(said(SIGNED, "{name: x, policy: backed}", false),
+        "the backup of policy backed has no IPv6");
     HAS(said(SIGNED, "{name: x, group: mixed, role: reader}", false),
         "member b of group mixed has no IPv6 address, so AAAA is empty while it is the writer; "
         "give it one, or give the name 'types: [A]'");
