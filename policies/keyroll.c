@@ -252,13 +252,13 @@ static bool note_away(struct policy_keyroll *roll, const struct policy_keyroll_w
 static bool note_ttl(struct policy_keyroll *roll, const struct policy_keyroll_world *world)
 {
     uint32_t ttl_s = 0;
-    bool all_told = world->servers_count > 0;
+    /* Until a step is whole, secondaries get no copy, and keep the TTLs of the one before. */
+    bool all_told = world->servers_count > 0 && (world->lag_s == 0 || rests(roll));
     for (size_t i = 0; i < world->servers_count; i++) {
         const struct policy_keyroll_server *server = &world->servers[i];
         if (server->away && away_left_ms(roll, server->node) == 0)
             continue;
-        /* Of a zone that is not whole, secondaries keep the copy before. */
-        all_told = all_told && !server->away && server->answers && server->whole;
+        all_told = all_told && !server->away && server->answers;
         ttl_s = (uint32_t)later(ttl_s, as_cached(server->longest_ttl_s));
     }
     if (ttl_s == roll->ttl_s || (ttl_s < roll->ttl_s && !all_told))

@@ -8,6 +8,7 @@
 
 #include "dns/answer/steer_int.h"
 #include "dns/answer/xfer_out.h"
+#include "dns/proof/signed.h"
 #include "dns/wire/rr.h"
 #include "dns/wire/tsig.h"
 #include "dns/zone/zone_cursor.h"
@@ -39,6 +40,13 @@ struct dns_xfer_out {
     const struct dns_choice *choice; /* what is given for it, NULL = none */
     uint32_t choice_record, choice_records, choice_given;
 
+    /* of a zone that is signed here */
+    uint32_t now_s;       /* when it began: signatures are judged by that */
+    size_t link;          /* the next one of its chain */
+    struct gtm_buf ready; /* records of the link before, */
+    size_t ready_at;      /* and the next of them */
+    int error;
+
     unsigned names_count;
     struct dns__xfer_name names[DNS__XFER_NAMES];
     uint8_t rdata[DNS_ZONE_CURSOR_RDATA];
@@ -50,6 +58,20 @@ struct dns_xfer_out {
 unsigned dns__xfer_judge(const struct dns_query *q, const struct dns_view *view,
                          const struct dns_client *client, const struct dns_tsig_key *key,
                          const struct dns_view_zone **ret_zone, bool *ret_only_soa, int *ret_ede);
+/* The SOA's rdata as it is answered: with the serial of the signed zone. Returns its octets. */
+size_t dns__xfer_soa(const struct dns_view_zone *zone, uint8_t out[DNS_SOA_RDATA_MAX],
+                     uint32_t *ret_ttl_s);
+/* What a client of unknown place gets for a dynamic set: its choice, or NULL. */
+const struct dns_choice *dns__xfer_choice(const struct dns_steer *steer, uint16_t type);
+
+/* ---- zones that are signed here (xfer_signed.c) ---- */
+
+bool dns__xfer_signs(const struct dns_view_zone *zone);
+/* Why a copy would not validate, or NULL. Of any zone. */
+const char *dns__xfer_lacks(const struct dns_view_zone *zone, uint64_t now_s);
+/* The next record but the SOA. False at the end, or x->error says why not. */
+bool dns__xfer_signed_next(struct dns_xfer_out *x, struct dns_zone_rr *ret);
+
 /* A transfer of zone (one of the view's); NULL: out of memory. */
 struct dns_xfer_out *dns__xfer_new(const struct dns_query *q, const struct dns_view *view,
                                    const struct dns_view_zone *zone, const struct dns_tsig *tsig);
@@ -57,7 +79,7 @@ struct dns_xfer_out *dns__xfer_new(const struct dns_query *q, const struct dns_v
 void dns__xfer_head(uint8_t *out, const uint8_t head[4], unsigned rcode, bool aa);
 /* Puts the question behind the header; returns where it ends. */
 size_t dns__xfer_question(uint8_t *out, const uint8_t *question, size_t len);
-/* Appends OPT, with an extended error when ede ≥ 0; returns where it ends. */
-size_t dns__xfer_opt(uint8_t *out, size_t len, int ede, unsigned rcode);
+/* Appends OPT, with an extended error when ede ≥ 0, and its text; returns where it ends. */
+size_t dns__xfer_opt(uint8_t *out, size_t len, int ede, const char *text);
 
 #endif

@@ -96,12 +96,11 @@ static bool soa(struct dns_xfer_out *x, struct dns_zone_rr *ret)
                                 .type = DNS_TYPE_SOA,
                                 .dynamic = -1,
                                 .rdata = x->rdata};
-    ret->rdlen = dns_zone_soa(zone, x->rdata, &ret->ttl_s);
+    ret->rdlen = dns__xfer_soa(x->zone, x->rdata, &ret->ttl_s);
     return true;
 }
 
-/* What a client of unknown place gets for a dynamic set: its choice, or NULL. */
-static const struct dns_choice *choice_of(const struct dns_steer *steer, uint16_t type)
+const struct dns_choice *dns__xfer_choice(const struct dns_steer *steer, uint16_t type)
 {
     static const uint8_t nowhere[16];
     struct dns_steer_lookup found;
@@ -167,7 +166,7 @@ static bool next_body(struct dns_xfer_out *x, struct dns_zone_rr *ret)
             return false;
         if (ret->dynamic >= 0) {
             x->dynamic = *ret;
-            x->choice = choice_of(x->zone->slots[ret->dynamic], ret->type);
+            x->choice = dns__xfer_choice(x->zone->slots[ret->dynamic], ret->type);
             x->choice_record = x->choice_given = 0;
             x->choice_records = x->choice != NULL ? records_of(x->choice) : 0;
         } else if (ret->type != DNS_TYPE_SOA) { /* only the top has one, and it frames the rest */
@@ -185,7 +184,7 @@ static bool next_record(struct dns_xfer_out *x, struct dns_zone_rr *ret)
         x->phase = DNS__XFER_BODY;
         return soa(x, ret);
     case DNS__XFER_BODY:
-        if (next_body(x, ret))
+        if (dns__xfer_signs(x->zone) ? dns__xfer_signed_next(x, ret) : next_body(x, ret))
             return true;
         x->phase = DNS__XFER_DONE;
         return soa(x, ret);
@@ -238,13 +237,13 @@ size_t dns_xfer_out_next(struct dns_xfer_out *x, uint8_t *out, size_t room, uint
         len = end;
         records++;
     }
-    if (records == 0) {
-        *ret_error = GTM_ELIMIT;
+    if (records == 0 || x->error != 0) { /* without the last SOA, no secondary takes it */
+        *ret_error = x->error != 0 ? x->error : GTM_ELIMIT;
         return 0;
     }
     dns_put16(out + 6, (uint16_t)records);
     if (first && x->edns)
-        len = dns__xfer_opt(out, len, -1, 0);
+        len = dns__xfer_opt(out, len, -1, "");
     len = dns_tsig_sign_answer(&x->tsig, out, len, room, now_s);
     if (len == 0)
         *ret_error = GTM_ELIMIT;
@@ -256,6 +255,7 @@ void dns_xfer_out_free(struct dns_xfer_out *x)
     if (x == NULL)
         return;
     dns_tsig_fini(&x->tsig);
+    gtm_buf_fini(&x->ready);
     dns_view_unref(x->view);
     gtm_free(x);
 }

@@ -9,7 +9,7 @@
 enum { FLAG_QR = 0x8000, FLAG_AA = 0x0400, FLAG_OPCODE = 0x7800, FLAG_RD = 0x0100 };
 enum { EDNS_OPTION_EDE = 15 };
 enum { EDE_NONE = -1, EDE_OTHER = 0, EDE_PROHIBITED = 18, EDE_NOT_AUTHORITATIVE = 20 };
-enum { EDE_INVALID_DATA = 24 };
+enum { EDE_NOT_READY = 14, EDE_INVALID_DATA = 24 };
 
 /* ---- parts of messages ---- */
 
@@ -29,22 +29,38 @@ size_t dns__xfer_question(uint8_t *out, const uint8_t *question, size_t len)
     return 12 + len;
 }
 
-size_t dns__xfer_opt(uint8_t *out, size_t len, int ede, unsigned rcode)
+size_t dns__xfer_opt(uint8_t *out, size_t len, int ede, const char *text)
 {
     uint8_t *opt = out + len;
+    size_t text_len = strlen(text);
 
     memset(opt, 0, DNS__XFER_OPT);
     dns_put16(opt + 1, DNS_TYPE_OPT);
     dns_put16(opt + 3, DNS_UDP_PAYLOAD_MAX);
-    opt[5] = (uint8_t)(rcode >> 4);
     dns_put16(out + 10, (uint16_t)(dns_get16(out + 10) + 1));
     if (ede < 0)
         return len + DNS__XFER_OPT;
-    dns_put16(opt + 9, 6);
+    dns_put16(opt + 9, (uint16_t)(6 + text_len));
     dns_put16(opt + 11, EDNS_OPTION_EDE);
-    dns_put16(opt + 13, 2);
+    dns_put16(opt + 13, (uint16_t)(2 + text_len));
     dns_put16(opt + 15, (uint16_t)ede);
-    return len + DNS__XFER_OPT + 6;
+    memcpy(opt + 17, text, text_len); /* NOLINT(bugprone-not-null-terminated-result) */
+    return len + DNS__XFER_OPT + 6 + text_len;
+}
+
+static uint32_t serial_of(const struct dns_view_zone *zone)
+{
+    return zone->signed_ != NULL ? dns_chain_info(dns_signed_chain(zone->signed_))->serial
+                                 : zone->zone->info.serial;
+}
+
+size_t dns__xfer_soa(const struct dns_view_zone *zone, uint8_t out[DNS_SOA_RDATA_MAX],
+                     uint32_t *ret_ttl_s)
+{
+    size_t len = dns_zone_soa(zone->zone, out, ret_ttl_s);
+
+    dns_put32(out + len - 20, serial_of(zone));
+    return len;
 }
 
 /* ---- answers of one message ---- */
@@ -55,12 +71,15 @@ struct request {
     uint64_t now_s;
     uint8_t *out;
     size_t room;
+    const char *why; /* the text of an extended error */
 };
 
 static size_t finish(struct request *r, size_t len, int ede)
 {
+    if (len + DNS__XFER_OPT + 6 + strlen(r->why) + dns_tsig_room(&r->tsig) > r->room)
+        r->why = "";
     if (r->q->edns)
-        len = dns__xfer_opt(r->out, len, ede, 0);
+        len = dns__xfer_opt(r->out, len, ede, r->why);
     len = dns_tsig_sign_answer(&r->tsig, r->out, len, r->room, r->now_s);
     dns_tsig_fini(&r->tsig);
     return len;
@@ -73,11 +92,11 @@ static size_t refuse(struct request *r, unsigned rcode, int ede)
 }
 
 /* RFC 1995 2 and 4: up to date, or come back by TCP. */
-static size_t only_soa(struct request *r, const struct dns_zone *zone)
+static size_t only_soa(struct request *r, const struct dns_view_zone *zone)
 {
     uint8_t rdata[DNS_SOA_RDATA_MAX];
     uint32_t ttl_s;
-    size_t n = dns_zone_soa(zone, rdata, &ttl_s);
+    size_t n = dns__xfer_soa(zone, rdata, &ttl_s);
 
     dns__xfer_head(r->out, r->q->packet, DNS_RCODE_NOERROR, true);
     size_t len = dns__xfer_question(r->out, r->q->packet + 12, r->q->qname_len + 4u);
@@ -176,7 +195,7 @@ unsigned dns__xfer_judge(const struct dns_query *q, const struct dns_view *view,
     }
     *ret_zone = zone;
     /* RFC 1982: not older than ours */
-    *ret_only_soa = ixfr && (udp || (int32_t)(serial - zone->zone->info.serial) >= 0);
+    *ret_only_soa = ixfr && (udp || (int32_t)(serial - serial_of(zone)) >= 0);
     return DNS_RCODE_NOERROR;
 }
 
@@ -184,7 +203,7 @@ size_t dns_xfer_out_begin(const struct dns_query *q, const struct dns_view *view
                           const struct dns_client *client, bool may_run, uint64_t now_s,
                           uint8_t *out, size_t room, struct dns_xfer_out **ret_xfer)
 {
-    struct request r = {.q = q, .now_s = now_s, .out = out, .room = room};
+    struct request r = {.q = q, .now_s = now_s, .out = out, .room = room, .why = ""};
     const struct dns_view_zone *zone = NULL;
     bool soa = false;
     size_t len;
@@ -205,9 +224,17 @@ size_t dns_xfer_out_begin(const struct dns_query *q, const struct dns_view *view
     if (rcode != DNS_RCODE_NOERROR)
         return refuse(&r, rcode, ede);
     if (soa)
-        return only_soa(&r, zone->zone);
+        return only_soa(&r, zone);
+    const char *lacks = dns__xfer_lacks(zone, now_s);
+    if (lacks != NULL) {
+        r.why = lacks;
+        return refuse(&r, DNS_RCODE_SERVFAIL, EDE_NOT_READY);
+    }
     if (!may_run)
         return refuse(&r, DNS_RCODE_SERVFAIL, EDE_OTHER);
     *ret_xfer = dns__xfer_new(q, view, zone, &r.tsig);
-    return *ret_xfer == NULL ? refuse(&r, DNS_RCODE_SERVFAIL, EDE_NONE) : 0;
+    if (*ret_xfer == NULL)
+        return refuse(&r, DNS_RCODE_SERVFAIL, EDE_NONE);
+    (*ret_xfer)->now_s = (uint32_t)now_s;
+    return 0;
 }

@@ -279,6 +279,7 @@ static void compose(struct message *m, const struct dns_zone *zone)
     dns_put16(p + 4, DNS_CLASS_IN);
     dns_put32(p + 6, ttl_s);
     dns_put16(p + 10, (uint16_t)rdlen);
+    dns_put32(p + 12 + rdlen - 20, m->serial);
     m->len = (size_t)(p - m->data) + 12 + rdlen;
 }
 
@@ -305,7 +306,7 @@ static int send_one(struct dns_notify *n, const struct dns_zone *zone,
         m->target.key = &m->key;
     }
     m->zone_len = dns_name_lower(info.apex, m->zone);
-    m->serial = info.serial;
+    m->serial = info.serial + target->serial_add;
     m->timer = gtm_timer_new(n->opts.loop, try_again, m);
     if (m->timer == NULL || gtm_rand_secure(&m->id, sizeof(m->id)) != GTM_OK) {
         message_free(m);

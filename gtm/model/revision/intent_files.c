@@ -72,23 +72,34 @@ static int add(struct gtm_file_names *names, const char *dir, int dir_len, const
     return rc == GTM_ENOMEM ? gtm_error_set(err, rc, "out of memory") : rc;
 }
 
-/* The text of a member, or of a member of a member. */
+static int add_scalar(struct gtm_file_names *names, const struct gtm_yaml_node *node, bool zone,
+                      struct gtm_error *err)
+{
+    if (!node || node->kind != GTM_YAML_SCALAR || node->len == 0 || node->len > 4096)
+        return GTM_OK;
+    return add(names, "", 0, node->text, (int)node->len, zone, err);
+}
+
+/* The text or texts of a member, or of a member of a member. */
 static int add_member(struct gtm_file_names *names, const struct gtm_yaml_node *object,
                       const char *key, const char *sub, struct gtm_error *err)
 {
     const struct gtm_yaml_node *node = gtm_yaml_get(object, key);
     if (node && sub)
         node = gtm_yaml_get(node, sub);
-    if (!node || node->kind != GTM_YAML_SCALAR || node->len == 0 || node->len > 4096)
-        return GTM_OK;
-    return add(names, "", 0, node->text, (int)node->len, strcmp(key, "file") == 0, err);
+    if (!node || node->kind != GTM_YAML_LIST)
+        return add_scalar(names, node, strcmp(key, "file") == 0, err);
+    int rc = GTM_OK;
+    for (node = node->first; node && rc == GTM_OK; node = node->next)
+        rc = add_scalar(names, node, false, err);
+    return rc;
 }
 
 int gtm_file_names_main(struct gtm_file_names *names, const char *text, size_t len,
                         struct gtm_error *err)
 {
     static const char *const where[][3] = {
-        {"zones", "file", NULL}, {"policies", "latency", "table"}, {"fleets", "prices", "file"}};
+        {"zones", "file", NULL}, {"zones", "dnssec", "other_signers"}, {"policies", "latency", "table"}, {"fleets", "prices", "file"}};
     struct gtm_diags ignored = {0};
     const struct gtm_yaml_node *root = NULL;
     struct gtm_yaml *yaml = gtm_yaml_parse(GTM_MANIFEST_MAIN, text, len, &ignored, &root);

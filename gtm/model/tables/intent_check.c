@@ -286,8 +286,12 @@ void gtm_intent_resolve_paths(struct gtm_parse *p, struct gtm_intent *intent)
     }
     for (size_t i = 0; i < intent->policies_count && !p->nomem; i++)
         gtm_config_resolve(p, dir, &intent->policies[i].latency_file);
-    for (size_t i = 0; i < intent->zones_count && !p->nomem; i++)
-        gtm_config_resolve(p, dir, &intent->zones[i].file);
+    for (size_t i = 0; i < intent->zones_count && !p->nomem; i++) {
+        struct gtm_zone_conf *zone = &intent->zones[i];
+        gtm_config_resolve(p, dir, &zone->file);
+        for (size_t k = 0; k < zone->dnssec.other_signers_count; k++)
+            gtm_config_resolve(p, dir, &zone->dnssec.other_signers[k]);
+    }
     gtm_free(dir);
 }
 

@@ -139,6 +139,11 @@ void gtm_check_zone(struct gtm_parse *p, const struct gtm_yaml_node *node, void 
 {
     (void)node;
     const struct gtm_zone_conf *zone = obj;
+    if (zone && zone->dnssec.mode == GTM_DNSSEC_KEEP && zone->dnssec.other_signers_count)
+        gtm_parse_error_at(p, zone->pos,
+                           "zone '%s' keeps the DNSKEY set that it comes with: add the keys of "
+                           "other_signers where it is signed",
+                           zone->name);
     for (size_t i = 0; zone && i < zone->secondaries_count; i++) {
         for (size_t k = 0; k < i; k++) {
             const struct gtm_zone_peer *a = &zone->secondaries[i], *b = &zone->secondaries[k];

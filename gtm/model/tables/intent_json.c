@@ -276,6 +276,10 @@ static void add_dnssec(struct gtm_json *zone, const struct gtm_dnssec *dnssec)
     gtm_json_add_bool(out, "sign", true);
     gtm_json_add_str(out, "mode", dnssec->mode == GTM_DNSSEC_KEEP ? "keep" : "sign");
     gtm_json_add_str(out, "denial", dnssec->denial == GTM_DNSSEC_NSEC3 ? "nsec3" : "nsec");
+    struct gtm_json *files =
+        dnssec->other_signers_count ? gtm_json_add_array(out, "other_signers") : NULL;
+    for (size_t i = 0; i < dnssec->other_signers_count; i++)
+        gtm_json_append_str(files, dnssec->other_signers[i]);
 }
 
 static void add_zone(struct gtm_json *list, const struct gtm_intent *intent,

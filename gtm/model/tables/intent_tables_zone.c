@@ -153,6 +153,8 @@ static const struct gtm_field transfer_item = {.type = GTM_T_OBJECT, .table = &t
 
 static const char *const dnssec_mode_words[] = {"sign", "keep"};
 static const char *const denial_words[] = {"nsec", "nsec3"};
+static const struct gtm_field signer_item = {
+    .type = GTM_T_FORM, .size = sizeof(char *), .form = &gtm_form_path};
 static const struct gtm_field dnssec_fields[] = {
     {.key = "sign",
      .doc = "answers carry signatures; the keys come from gtmctl zone sign",
@@ -172,6 +174,14 @@ static const struct gtm_field dnssec_fields[] = {
      GTM_AT(struct gtm_dnssec, denial),
      GTM_WORDS(denial_words),
      .def = "nsec"},
+    {.key = "other_signers",
+     .doc = "files with the DNSKEY records of other providers that serve the zone, from the folder "
+            "of this file",
+     .type = GTM_T_LIST,
+     .flags = GTM_F_SINGLE,
+     GTM_LIST_AT(struct gtm_dnssec, other_signers, other_signers_count),
+     .item = &signer_item,
+     .max = 4},
 };
 static const struct gtm_table dnssec_table = {.title = "dnssec", GTM_FIELDS(dnssec_fields)};
 
