@@ -242,6 +242,14 @@ paths:
         - {name: limit, in: query, description: default 100, schema: {type: integer, minimum: 1, maximum: 10000}}
         - {name: after, in: query, description: the `next` of the page before, schema: {type: integer, minimum: 0}}
       responses: {"200": {$ref: "#/components/responses/RecordList"}, "404": {$ref: "#/components/responses/Problem"}}
+  /zones/{zone}/move:
+    parameters: [{$ref: "#/components/parameters/zone"}]
+    get:
+      summary: "Where the move of a zone from or to another provider stands; asks the parent and the name servers of both (operator)"
+      parameters:
+        - {name: from, in: query, description: "the other provider's servers, NAME[@ADDRESS] with commas between; without from and to: as in the last request, or those that only the parent names", schema: {type: string}}
+        - {name: to, in: query, description: the same for a move away from gtm, schema: {type: string}}
+      responses: {"200": {$ref: "#/components/responses/ZoneMove"}, "400": {$ref: "#/components/responses/Problem"}, "404": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
   /zones/{zone}/refresh:
     parameters: [{$ref: "#/components/parameters/zone"}]
     post:
@@ -1030,6 +1038,7 @@ components:
     SignalList: {description: list, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ListEnvelope"}, {properties: {kind: {const: SignalList}, items: {items: {$ref: "#/components/schemas/Signal"}}}}]}}}}
     Signal: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: Signal}, item: {$ref: "#/components/schemas/SignalPushed"}}}]}}}}
     Heartbeat: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: Heartbeat}, item: {$ref: "#/components/schemas/Heartbeat"}}}]}}}}
+    ZoneMove: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: ZoneMove}, item: {$ref: "#/components/schemas/ZoneMove"}}}]}}}}
     ZoneRefresh: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: ZoneRefresh}, item: {$ref: "#/components/schemas/ZoneAsked"}}}]}}}}
     ZoneNotify: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: ZoneNotify}, item: {$ref: "#/components/schemas/ZoneAsked"}}}]}}}}
     LatencyTable: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: LatencyTable}, item: {$ref: "#/components/schemas/LatencyTable"}}}]}}}}
@@ -2876,6 +2885,22 @@ components:
       type: object
       required: [pool, endpoint, status, told]
       properties: {pool: {type: string}, endpoint: {type: string}, status: {enum: [up, down]}, told: {type: integer, description: "checks that heard it"}}
+    ZoneMove:
+      type: object
+      required: [zone, direction, stage, at_risk, next, until, left_seconds, checks, dnskey, needs_dnskey, servers, parent]
+      properties:
+        zone: {type: string}
+        direction: {enum: [in, away]}
+        stage: {enum: [preparing, settling, ready, leaving, cleaning, done]}
+        at_risk: {type: boolean, description: "resolvers may ask both providers, and a key or a DS is missing"}
+        next: {type: string}
+        until: {type: [string, "null"], format: date-time, description: the end of settling or leaving}
+        left_seconds: {type: integer}
+        checks: {type: array, items: {type: object, required: [name, text, done], properties: {name: {type: string}, text: {type: string}, done: {type: boolean}}}}
+        dnskey: {type: array, items: {type: string}, description: "gtm's records, for the other provider"}
+        needs_dnskey: {type: boolean, description: that is the next step}
+        servers: {type: array, items: {type: object, required: [name, of, keys, error], properties: {name: {type: string}, of: {enum: [gtm, other]}, keys: {type: array, items: {type: integer}, description: tags}, error: {type: [string, "null"]}}}}
+        parent: {type: array, items: {type: object, required: [name, says], properties: {name: {type: string}, says: {type: string}}}}
     ZoneAsked:
       type: object
       required: [zone, asked]

@@ -113,6 +113,7 @@ struct gtm_api_parts {
     struct gtm_reload *reload;
     struct gtm_secondary *secondary;
     struct gtm_notifier *notifier;
+    struct gtm_moves *moves;
     struct dns_server *dns;
     struct health_engine *health;
     struct gtm_push *push;

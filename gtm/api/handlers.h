@@ -195,6 +195,7 @@ void gtm_api_get_zone(struct gtm_api_req *req);
 void gtm_api_get_records(struct gtm_api_req *req);
 void gtm_api_post_zone_refresh(struct gtm_api_req *req);
 void gtm_api_post_zone_notify(struct gtm_api_req *req);
+void gtm_api_get_zone_move(struct gtm_api_req *req);
 /* policies.c */
 void gtm_api_get_policies(struct gtm_api_req *req);
 void gtm_api_get_policy(struct gtm_api_req *req);

@@ -259,6 +259,8 @@ const struct gtm_api_route gtm_api_routes[] = {
      "One zone with its dynamic names", 0},
     {GTM_API_GET, V1 "/zones/{zone}/records", gtm_api_get_records, GTM_API_VIEWER,
      "name limit after", "Records and dynamic names of a zone, paged", 0},
+    {GTM_API_GET, V1 "/zones/{zone}/move", gtm_api_get_zone_move, GTM_API_OPERATOR, "from to",
+     "Where the move of a zone from or to another provider stands", 0},
     {GTM_API_POST, V1 "/zones/{zone}/refresh", gtm_api_post_zone_refresh, GTM_API_OPERATOR, "force",
      "Ask the primaries of a secondary zone now", 0},
     {GTM_API_POST, V1 "/zones/{zone}/notify", gtm_api_post_zone_notify, GTM_API_OPERATOR, NULL,

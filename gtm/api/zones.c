@@ -11,6 +11,7 @@
 #include "gtm/base/map.h"
 #include "gtm/base/mem.h"
 #include "gtm/model/schema/schema_zone.h"
+#include "gtm/moves/moves.h"
 #include "gtm/signer/signer.h"
 
 #include <ldns/ldns.h>
@@ -289,6 +290,38 @@ void gtm_api_post_zone_notify(struct gtm_api_req *req)
         gtm_api_problem(req, 503, "busy", "its secondaries cannot be told just now");
     else
         answer_asked(req, (size_t)zone, "ZoneNotify", (int64_t)conf->secondaries_count);
+}
+
+/* --- moves --- */
+
+static void answer_move(void *ctx, struct gtm_json *move, const struct gtm_error *err)
+{
+    struct gtm_api_req *req = ctx;
+    if (move)
+        gtm_api_item(req, 200, "ZoneMove", move);
+    else if (err->code == GTM_EINVAL)
+        gtm_api_problem(req, 400, "badrequest", "%s", err->text);
+    else if (err->code == GTM_ELIMIT || err->code == GTM_ENOMEM)
+        gtm_api_problem(req, 503, "busy", "%s", err->text);
+    else
+        gtm_api_problem(req, 409, "conflict", "%s", err->text);
+}
+
+void gtm_api_get_zone_move(struct gtm_api_req *req)
+{
+    struct gtm_moves *moves = gtm_api_parts(req)->moves;
+    const char *from = gtm_api_query(req, "from"), *to = gtm_api_query(req, "to");
+    struct gtm_error err = {0};
+    int zone = find_zone(req);
+    if (zone < 0)
+        return;
+    if (from && to)
+        gtm_api_problem(req, 400, "badrequest", "a zone moves either from servers, or to them");
+    else if (!moves)
+        gtm_api_problem(req, 503, "busy", "gtmd starts or stops");
+    else if (gtm_moves_look(moves, (size_t)zone, to != NULL, to ? to : from, answer_move, req,
+                            &err))
+        answer_move(req, NULL, &err);
 }
 
 /* --- records --- */

@@ -476,6 +476,11 @@ const struct ctl_command ctl_commands[] = {
     {"zone", "show", "ZONE", 1, 1, OUT, "one zone and its dynamic names", NULL, ctl_zone_show},
     {"zone", "records", "ZONE", 1, 1, OUT | CTL_OPT_NAME | CTL_OPT_LIMIT, "records of a zone",
      "  At most 1000 unless --limit says otherwise.\n", ctl_zone_records},
+    {"zone", "move", "ZONE [from|to SERVER…]", 1, CTL_ARGS_MAX, OUT,
+     "the next safe step of a move between providers",
+     "  Changes nothing. Name all of the other provider's servers, as NAME or NAME@ADDRESS.\n"
+     "  Exit 7: not yet; 9: validating resolvers can lose the zone.\n",
+     ctl_zone_move},
     {"zone", "refresh", "ZONE", 1, 1, OUT | CTL_OPT_DRY_RUN | CTL_OPT_FORCE,
      "ask the primaries of a secondary zone now",
      "  A zone with an older serial than the copy's is not taken. With --force it is: what the\n"

@@ -214,6 +214,7 @@ int ctl_zone_records(struct ctl *ctl);
 int ctl_zone_check(struct ctl *ctl);
 int ctl_zone_refresh(struct ctl *ctl);
 int ctl_zone_notify(struct ctl *ctl);
+int ctl_zone_move(struct ctl *ctl);
 int ctl_signal_list(struct ctl *ctl);
 int ctl_signal_push(struct ctl *ctl);
 int ctl_fleet_mix(struct ctl *ctl);

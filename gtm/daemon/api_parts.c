@@ -64,6 +64,7 @@ static void renew(struct gtm_api_parts *parts)
         .reload = d->reload,
         .secondary = d->secondary,
         .notifier = d->notifier,
+        .moves = d->moves,
         .dns = d->dns,
         .health = d->health,
         .push = d->push,

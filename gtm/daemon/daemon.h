@@ -91,6 +91,7 @@ struct gtmd {
     struct gtm_fates *fates;
     struct gtm_scouts *scouts;
     struct gtm_parents *parents;
+    struct gtm_moves *moves;
     struct gtm_kvs *kvs;
     struct gtm_fleets *fleets;
     struct gtm_costs *costs;

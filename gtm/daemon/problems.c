@@ -121,6 +121,7 @@ static void collect_own(struct gtm_problem_list *c, const struct gtmd *d,
     gtm_tracking_problems(&d->tracking, c);
     gtm_secondary_problems(d->secondary, d->now.intent, c);
     gtm_parents_problems(d->parents, c);
+    gtm_notifier_problems(d->notifier, c);
     check_dns(c, d);
     check_agent(c, d);
     gtm_plans_problems_own(d->plans, c);

@@ -8,6 +8,7 @@
 #include "gtm/emergency/emergency.h"
 #include "gtm/fates/fates.h"
 #include "gtm/keyless/keyless.h"
+#include "gtm/moves/moves.h"
 #include "gtm/parents/parents.h"
 #include "gtm/recover/recover.h"
 #include "gtm/scouts/scouts.h"
@@ -42,7 +43,9 @@ int gtmd__start_rooms(struct gtmd *d)
                                                                .begun = gtmd_begun,
                                                                .ctx = d});
     d->fates = gtm_fates_new(d->loop, d->clock);
-    int rc = d->capacity && d->fates ? GTMD_OK : gtmd__say(GTMD_FAILED, "out of memory");
+    d->moves = gtm_moves_new(&(struct gtm_moves_opts){d->loop, d->clock, &d->now, d->signer});
+    int rc =
+        d->capacity && d->fates && d->moves ? GTMD_OK : gtmd__say(GTMD_FAILED, "out of memory");
     rc = rc ? rc : gtmd__start_emergency(d);
     rc = rc ? rc : gtmd__start_scouts(d);
     rc = rc ? rc : gtmd__start_parents(d);
@@ -66,6 +69,7 @@ void gtmd__rooms_second(struct gtmd *d)
                      &(struct gtm_fates_parts){&d->now, d->cluster, d->groups, d->capacity});
     gtm_scouts_second(d->scouts);
     gtm_parents_second(d->parents);
+    gtm_notifier_zones(d->notifier); /* serials of signed zones rise by themselves */
     gtm_kvs_look(d->kvs);
     gtm_signals_second(d->signals);
     gtm_forecasts_second(d->forecasts);
@@ -103,6 +107,8 @@ void gtmd__stop_rooms(struct gtmd *d)
     d->recover = NULL;
     gtm_fleets_free(d->fleets);
     d->fleets = NULL;
+    gtm_moves_free(d->moves);
+    d->moves = NULL;
     gtm_parents_free(d->parents);
     d->parents = NULL;
     gtm_scouts_free(d->scouts);

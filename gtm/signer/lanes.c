@@ -43,6 +43,16 @@ static bool renewal_due(const struct gtm_signer *signer, const struct signer__zo
            gtm_trust_renews(&signer->trust, info->first_end_s);
 }
 
+/* Has it another serial by now, or may it get the keys of other signers at last? */
+static bool chain_due(const struct gtm_signer *signer, const struct signer__zone *zone)
+{
+    const struct gtm_zone_conf *conf = signer__conf(zone);
+    return zone->made.keys && zone->made.signed_ &&
+           ((conf->dnssec.other_signers_count && !zone->made.others) ||
+            zone->made.serial_add !=
+                signer__serial_add(conf, zone->made.keys, signer->trust.now_s));
+}
+
 static bool is_due(const struct gtm_signer *signer, const struct signer__zone *zone,
                    enum signer__lane_kind kind, uint64_t mono_ms)
 {
@@ -55,7 +65,7 @@ static bool is_due(const struct gtm_signer *signer, const struct signer__zone *z
         return false;
     if (kind == SIGNER__WHOLE)
         return mono_ms >= zone->retry_ms &&
-               (zone->steps || zone->fault.text ||
+               (zone->steps || zone->fault.text || chain_due(signer, zone) ||
                 (info && signer__lent_print(signer, zone) != zone->lent_print) ||
                 (info &&
                  (info->missing || verdict == GTM_TRUST_ANEW || renewal_due(signer, zone))));
@@ -92,7 +102,9 @@ static void add(struct signer__lane *lane, struct signer__zone *zone)
         .to.keys = dns_keyset_ref(steps ? zone->wanted : zone->made.keys),
         .to.ahead = zone->made.ahead ? dns_variants_ref(zone->made.ahead) : NULL,
         .lender = dns_signed_ref(zone->lender),
-        .same_chain = !steps && zone->made.signed_,
+        .to.others = signer__others_ref(zone->made.others),
+        .spared = true,
+        .same_chain = !steps && zone->made.signed_ && !(whole && chain_due(lane->signer, zone)),
         .only_drawn = !whole,
         .renew = whole && zone->made.signed_ && renewal_due(lane->signer, zone),
         .load = !zone->made.signed_,

@@ -88,6 +88,11 @@ int gtm_signer_lend(struct gtm_signer *signer, const char *zone,
 void gtm_signer_lend_soon(struct gtm_signer *signer); /* some are on their way: work waits on */
 const struct dns_signed *gtm_signer_lent(const struct gtm_signer *signer, const char *zone);
 
+/* The keys that the zone is answered with here: one reference, or NULL. */
+const struct dns_keyset *gtm_signer_keys_served(const struct gtm_signer *signer, const char *zone);
+/* By how much its serial is higher than its text's. NULL is fine. */
+uint32_t gtm_signer_serial_add(const struct gtm_signer *signer, const char *zone);
+
 /* This node's own. NULL is fine. */
 void gtm_signer_problems(const struct gtm_signer *signer, struct gtm_problem_list *list);
 void gtm_signer_metrics(const struct gtm_signer *signer, struct gtm_metrics *m);

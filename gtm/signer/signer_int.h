@@ -18,10 +18,21 @@ struct signer__recipe {
     enum dns_denial denial;
 };
 
+/* The DNSKEY records of dnssec.other_signers. Immutable, counted, any thread. */
+#define SIGNER__OTHERS_MAX 16
+struct signer__others {
+    atomic_int refs;
+    struct dns_rdata keys[SIGNER__OTHERS_MAX];
+    size_t count, used;
+    uint8_t bytes[8192];
+};
+
 /* A zone as it is signed. References; each may be NULL. */
 struct signer__made {
     const struct dns_keyset *keys;
     struct dns_variants *ahead;
+    struct signer__others *others;
+    uint32_t serial_add;
     struct dns_signed *signed_;
     struct dns_steer **slots; /* the tables whose sets were drawn */
     size_t slots_count;
@@ -88,6 +99,7 @@ struct signer__task {
     bool dry;         /* only the chain's findings */
     bool same_zone;   /* as that of `from`, by the same recipe: with its variants it is `same` */
     bool same_chain;  /* that of `from` will do */
+    bool spared;      /* without the keys of other signers it is signed all the same */
     bool only_drawn;  /* nothing else can be missing */
     bool renew, load; /* what is due; what was saved */
     /* what came of it */
@@ -189,6 +201,17 @@ uint64_t signer__lent_print(const struct gtm_signer *signer, const struct signer
 bool signer__borrow(struct signer__task *task, const struct signer__bench *bench,
                     struct dns_sign_spec spec, struct dns_sign_report *report,
                     struct gtm_error *err);
+
+/* others.c: any thread. keys: ours, or NULL. NULL is fine for all but the first's result. */
+struct signer__others *signer__others_read(const struct gtm_dnssec *conf,
+                                           const struct dns_zone *zone,
+                                           const struct dns_keyset *keys, struct gtm_error *err);
+struct signer__others *signer__others_ref(struct signer__others *others);
+void signer__others_unref(struct signer__others *others);
+bool signer__others_same(const struct signer__others *a, const struct signer__others *b);
+/* For dns_chain_spec.serial_add; keys may be NULL. */
+uint32_t signer__serial_add(const struct gtm_zone_conf *conf, const struct dns_keyset *keys,
+                            int64_t now_s);
 
 /* saved.c: any thread. */
 void signer__file(const char *zone, char out[SIGNER__FILE_BYTES]);

@@ -118,14 +118,17 @@ static void fill(struct gtm_signing *s, struct signer__task *task, size_t z,
                                 : tried                           ? tried->made.signed_
                                 : was                             ? was->lender
                                                                   : NULL;
-    *task = (struct signer__task){.compiled = gtm_compiled_ref(s->compiled),
-                                  .index = z,
-                                  .recipe = signer__recipe_of(&conf_of(s, z)->dnssec, was),
-                                  .to.keys = keys,
-                                  .lender = dns_signed_ref(lender),
-                                  .dry = s->purpose == GTM_SIGNING_DRY,
-                                  .load = !was || !was->made.signed_,
-                                  .zone = was};
+    *task = (struct signer__task){
+        .compiled = gtm_compiled_ref(s->compiled),
+        .index = z,
+        .recipe = signer__recipe_of(&conf_of(s, z)->dnssec, was),
+        .to.keys = keys,
+        .lender = dns_signed_ref(lender),
+        .dry = s->purpose == GTM_SIGNING_DRY,
+        .to.others = s->same_tables && was ? signer__others_ref(was->made.others) : NULL,
+        .spared = s->purpose == GTM_SIGNING_START || s->same_tables,
+        .load = !was || !was->made.signed_,
+        .zone = was};
     if (!was)
         return;
     was->refs++;

@@ -105,6 +105,9 @@ static struct dns_chain *make_chain(struct signer__task *task, const struct sign
         .zone = gtm_compiled_zone(task->compiled, task->index),
         .variants = task->to.ahead,
         .keys = task->to.keys,
+        .other_keys = task->to.others ? task->to.others->keys : NULL,
+        .other_keys_count = task->to.others ? task->to.others->count : 0,
+        .serial_add = task->to.serial_add,
         .denial = task->recipe.denial,
         .keep = task->recipe.keep,
         .now_s = gtm_trust_doubts(gtm_trust_judge(&bench->trust, 0)) ? 0 : bench->trust.now_s};
@@ -216,9 +219,25 @@ static bool draw_and_sign(struct signer__task *task, struct dns_chain *chain,
     return fine;
 }
 
+/* *ret_lacks: why a zone that is spared goes without the keys of other signers. */
+static bool take_outside(struct signer__task *task, const struct signer__bench *bench,
+                         struct gtm_error *ret_lacks)
+{
+    const struct gtm_zone_conf *conf = conf_of(task);
+    bool doubted = gtm_trust_doubts(gtm_trust_judge(&bench->trust, 0));
+    task->to.serial_add = task->same_chain || (doubted && task->from.signed_)
+                              ? task->from.serial_add
+                              : signer__serial_add(conf, task->to.keys, bench->trust.now_s);
+    if (task->same_chain || task->to.others || !conf->dnssec.other_signers_count)
+        return true;
+    task->to.others = signer__others_read(
+        &conf->dnssec, gtm_compiled_zone(task->compiled, task->index), task->to.keys, ret_lacks);
+    return task->to.others || task->spared || fail(task, ret_lacks);
+}
+
 static bool work(struct signer__task *task, const struct signer__bench *bench)
 {
-    struct gtm_error err = {0};
+    struct gtm_error err = {0}, lacks = {0};
     if (bench->stop && atomic_load(bench->stop)) {
         gtm_error_set(&err, GTM_ESTATE, "gtmd stops");
         return fail(task, &err);
@@ -229,7 +248,11 @@ static bool work(struct signer__task *task, const struct signer__bench *bench)
         task->to.ahead = gtm_compiled_variants(task->compiled, task->index, &err);
     if (!task->to.ahead)
         return fail(task, &err);
+    if (!take_outside(task, bench, &lacks))
+        return false;
     task->same = task->same_zone && task->from.ahead &&
+                 signer__others_same(task->from.others, task->to.others) &&
+                 task->from.serial_add == task->to.serial_add &&
                  dns_variants_print(task->from.ahead) == dns_variants_print(task->to.ahead);
     if (task->same)
         return true;
@@ -240,6 +263,8 @@ static bool work(struct signer__task *task, const struct signer__bench *bench)
     bool fine =
         task->dry || (!task->to.keys && !task->recipe.keep) || draw_and_sign(task, chain, bench);
     dns_chain_unref(chain);
+    if (lacks.code)
+        signer__keep_error(&task->lacks, &lacks);
     return fine;
 }
 

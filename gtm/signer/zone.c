@@ -18,6 +18,8 @@ struct signer__made signer__made_copy(const struct signer__made *made)
 {
     return (struct signer__made){.keys = dns_keyset_ref(made->keys),
                                  .ahead = made->ahead ? dns_variants_ref(made->ahead) : NULL,
+                                 .others = signer__others_ref(made->others),
+                                 .serial_add = made->serial_add,
                                  .signed_ = dns_signed_ref(made->signed_),
                                  .drawn_print = made->drawn_print,
                                  .longest_ttl_s = made->longest_ttl_s};
@@ -37,6 +39,7 @@ void signer__made_fini(struct signer__made *made)
     signer__slots_drop(made);
     dns_keyset_unref(made->keys);
     dns_variants_unref(made->ahead);
+    signer__others_unref(made->others);
     dns_signed_unref(made->signed_);
     *made = (struct signer__made){0};
 }

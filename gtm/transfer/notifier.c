@@ -9,14 +9,19 @@
 #include "gtm/base/log.h"
 #include "gtm/base/map.h"
 #include "gtm/base/mem.h"
+#include "gtm/signer/signer.h"
 
 #include <arpa/inet.h>
+#include <stdio.h>
 #include <string.h>
 
 /* Which serial of a zone was told of. */
 struct told {
     uint32_t serial;
-    unsigned peers; /* to how many; other peers are told again */
+    unsigned peers;  /* to how many; other peers are told again */
+    bool raised;     /* by the signer */
+    uint32_t theirs; /* what secondaries have, while */
+    int64_t fell_ms; /* it is below that (Unix time; 0 = it is not) */
 };
 
 struct gtm_notifier {
@@ -119,6 +124,7 @@ static bool tell(struct gtm_notifier *n, const struct gtm_zone_conf *conf,
         const struct gtm_zone_peer *peer = &conf->secondaries[i];
         targets[i] =
             target(peer, peer->has_key ? gtm_settings_key(n->opts.now->settings, peer->key) : NULL);
+        targets[i].serial_add = gtm_signer_serial_add(n->opts.signer, conf->name);
     }
     if (dns_notify_send(n->notify, zone, targets, count) == GTM_OK)
         return true;
@@ -136,26 +142,67 @@ bool gtm_notifier_tell(struct gtm_notifier *n, size_t z)
            tell(n, conf, gtm_compiled_zone(now->compiled, z));
 }
 
+static void note(const struct gtm_notifier *n, struct told *told, uint32_t serial, bool raised)
+{
+    if (told->raised && !raised && (int32_t)(serial - told->serial) <= 0) {
+        told->theirs = told->serial;
+        told->fell_ms = gtm_wall_ms(n->opts.clock);
+    }
+    if ((int32_t)(serial - told->theirs) > 0) /* RFC 1982 */
+        told->fell_ms = 0;
+    told->serial = serial;
+    told->raised = raised;
+}
+
 void gtm_notifier_zones(struct gtm_notifier *n)
 {
     const struct gtm_in_force *now = n->opts.now;
-    for (size_t z = 0; z < now->intent->zones_count; z++) {
+    for (size_t z = 0; now->compiled && z < now->intent->zones_count; z++) {
         const struct gtm_zone_conf *conf = &now->intent->zones[z];
-        if (conf->secondaries_count == 0 || gtm_compiled_placeholder(now->compiled, z) || !ready(n))
+        if ((conf->secondaries_count == 0 && conf->transfer_count == 0) ||
+            gtm_compiled_placeholder(now->compiled, z))
             continue;
         struct dns_zone *zone = gtm_compiled_zone(now->compiled, z);
         struct told *told = gtm_map_get(n->told, conf->name);
+        uint32_t add = gtm_signer_serial_add(n->opts.signer, conf->name);
         struct dns_zone_info info;
         dns_zone_info(zone, &info);
-        if (told && told->serial == info.serial && told->peers == conf->secondaries_count)
+        if (told && told->serial == info.serial + add && told->raised == (add != 0) &&
+            told->peers == conf->secondaries_count)
             continue;
+        if (conf->secondaries_count > 0 && !ready(n))
+            return;
         if (!told && (told = gtm_calloc(1, sizeof(*told))) != NULL &&
             gtm_map_put(n->told, conf->name, told, NULL) != GTM_OK) {
             gtm_free(told);
             told = NULL;
         }
-        if (told)
-            *told = (struct told){info.serial, (unsigned)conf->secondaries_count};
-        (void)tell(n, conf, zone);
+        if (told) {
+            note(n, told, info.serial + add, add != 0);
+            told->peers = (unsigned)conf->secondaries_count;
+        }
+        if (conf->secondaries_count > 0)
+            (void)tell(n, conf, zone);
+    }
+}
+
+void gtm_notifier_problems(const struct gtm_notifier *n, struct gtm_problem_list *list)
+{
+    for (size_t z = 0; n && gtm_map_count(n->told) && z < n->opts.now->intent->zones_count; z++) {
+        const struct gtm_zone_conf *conf = &n->opts.now->intent->zones[z];
+        if (conf->secondaries_count == 0 && conf->transfer_count == 0)
+            continue;
+        const struct told *told = gtm_map_get(n->told, conf->name);
+        char subject[300], advice[80];
+        if (!told || !told->fell_ms)
+            continue;
+        snprintf(subject, sizeof(subject), "zone/%s", conf->name);
+        snprintf(advice, sizeof(advice), "raise the serial in the zone above %u", told->theirs);
+        gtm_problem_add(list,
+                        &(struct gtm_problem){GTM_PROBLEM_WARNING, "ZoneSerialWentBack", subject,
+                                              advice, told->fell_ms},
+                        "it is signed no more and has serial %u again, so secondaries keep the "
+                        "signed copy with serial %u",
+                        told->serial, told->theirs);
     }
 }

@@ -1,0 +1,91 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * gtmctl zone move: where the move of a zone from or to another provider stands.
+ */
+#include "gtm/ctl/client.h"
+#include "gtm/ctl/commands.h"
+#include "gtm/ctl/say.h"
+#include "gtm/ctl/show.h"
+
+#include <string.h>
+
+static void add_seen(struct gtm_buf *out, const struct gtm_json *move)
+{
+    for (const struct gtm_json *one = gtm_json_first(gtm_json_get(move, "parent")); one;
+         one = gtm_json_next(one))
+        ctl_addf(out, "  parent  %s  %s\n", gtm_json_str(one, "name", ""),
+                 gtm_json_str(one, "says", ""));
+    for (const struct gtm_json *one = gtm_json_first(gtm_json_get(move, "servers")); one;
+         one = gtm_json_next(one)) {
+        const struct gtm_json *tag = gtm_json_first(gtm_json_get(one, "keys"));
+        ctl_addf(out, "  %-6s  %s  %s", gtm_json_str(one, "of", ""), gtm_json_str(one, "name", ""),
+                 gtm_json_str(one, "error", tag ? "DNSKEY" : "unsigned"));
+        for (; tag; tag = gtm_json_next(tag))
+            ctl_addf(out, " %u", (unsigned)gtm_json_as_i64(tag, 0));
+        gtm_buf_addc(out, '\n');
+    }
+}
+
+static int show(const struct gtm_json *move)
+{
+    struct gtm_buf out = {0};
+    char span[CTL_AGE_BYTES];
+    bool away = strcmp(gtm_json_str(move, "direction", ""), "away") == 0;
+    ctl_addf(&out, "%s moves %s gtm: %s\n\n", gtm_json_str(move, "zone", ""),
+             away ? "away from" : "to", gtm_json_str(move, "stage", ""));
+    add_seen(&out, move);
+    gtm_buf_addc(&out, '\n');
+    for (const struct gtm_json *one = gtm_json_first(gtm_json_get(move, "checks")); one;
+         one = gtm_json_next(one))
+        ctl_addf(&out, "  [%c] %s\n", gtm_json_bool(one, "done", false) ? 'x' : ' ',
+                 gtm_json_str(one, "text", ""));
+    gtm_buf_addc(&out, '\n');
+    if (gtm_json_bool(move, "at_risk", false))
+        gtm_buf_adds(&out, "AT RISK: resolvers may ask both providers, and those that validate "
+                           "can lose the zone.\n");
+    ctl_addf(&out, "Next: %s\n", gtm_json_str(move, "next", ""));
+    if (gtm_json_str(move, "until", NULL))
+        ctl_addf(&out, "Until: %s (%s)\n", gtm_json_str(move, "until", ""),
+                 ctl_span(gtm_json_i64(move, "left_seconds", 0), span));
+    for (const struct gtm_json *key = gtm_json_first(gtm_json_get(move, "dnskey"));
+         key && gtm_json_as_str(key) && gtm_json_bool(move, "needs_dnskey", false);
+         key = gtm_json_next(key))
+        ctl_addf(&out, "\n%s\n", gtm_json_as_str(key));
+    return ctl_put(&out);
+}
+
+/* NULL: out of memory. */
+static char *path_of(const struct ctl *ctl)
+{
+    struct gtm_buf servers = {0};
+    if (ctl->argc == 1)
+        return ctl_path("/api/v1/zones/%s/move", ctl->argv[0]);
+    for (int i = 2; i < ctl->argc; i++)
+        gtm_buf_addf(&servers, "%s%s", i > 2 ? "," : "", ctl->argv[i]);
+    char *path = servers.failed ? NULL
+                                : ctl_path("/api/v1/zones/%s/move?%s=%s", ctl->argv[0],
+                                           ctl->argv[1], servers.data ? servers.data : "");
+    gtm_buf_fini(&servers);
+    return path;
+}
+
+int ctl_zone_move(struct ctl *ctl)
+{
+    struct gtm_json *root = NULL;
+    if (ctl->argc == 2 ||
+        (ctl->argc > 2 && strcmp(ctl->argv[1], "from") != 0 && strcmp(ctl->argv[1], "to") != 0)) {
+        ctl_error("after the zone come `from` or `to`, and the other provider's name servers");
+        return CTL_USAGE;
+    }
+    int rc = ctl_get(ctl, path_of(ctl), &root);
+    const struct gtm_json *move = gtm_json_get(root, "item");
+    if (rc == CTL_OK)
+        rc = ctl_machine(ctl) ? ctl_show_machine(ctl, root) : show(move);
+    const char *stage = gtm_json_str(move, "stage", "");
+    if (rc == CTL_OK && gtm_json_bool(move, "at_risk", false))
+        rc = CTL_DEGRADED;
+    else if (rc == CTL_OK && (strcmp(stage, "preparing") == 0 || gtm_json_str(move, "until", NULL)))
+        rc = CTL_RUNNING;
+    gtm_json_free(root);
+    return rc;
+}
