@@ -151,8 +151,9 @@ void policy_zone_move_judge(const struct policy_zone_move_facts *f,
     bool prepared = check_prepared(f, ret);
     marks->prepared_ms = marks->signed_ == f->any_ds ? marks->prepared_ms : 0;
     marks->signed_ = f->any_ds;
+    marks->ds_ttl_s = (uint32_t)longer(marks->ds_ttl_s, f->ds_ttl_s);
     uint32_t settle_s = left_s(&marks->prepared_ms, prepared, now_ms,
-                               longer(f->ds_ttl_s, f->any_ds ? f->keys_ttl_s : 0));
+                               longer(marks->ds_ttl_s, f->any_ds ? f->keys_ttl_s : 0));
     bool begun = f->new_ns != POLICY_ZONE_MOVE_NOWHERE, settled = prepared && settle_s == 0;
     ret->at_risk = begun && f->any_ds && f->parent_whole && !prepared;
     (void)check(ret, settled || (prepared && begun), "settled",

@@ -60,6 +60,7 @@ struct policy_zone_move_facts {
 /* Since when a state has been seen at each look; monotonic, 0 = it is not so. Zero-initialise. */
 struct policy_zone_move_marks {
     uint64_t prepared_ms, switched_ms;
+    uint32_t ds_ttl_s; /* the longest seen: a DS that has gone tells its TTL no more */
     bool signed_; /* prepared with a DS; else by there being none */
 };
 

@@ -1,0 +1,438 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Signed zones among other servers: secondaries of gtm, BIND as its hidden primary, and as the provider before and after it."""
+import contextlib
+import itertools
+import json
+import os
+import signal
+import threading
+import time
+
+import dns.edns
+import dns.message
+import dns.query
+import dns.rcode
+import dns.rrset
+import pytest
+
+import dnssec_world as world
+import gtmctl
+import validators
+from dnssec_check import ds_of, keys_at
+from harness import NO_RULES, problem_names, problems_of, wait_for
+from lengths import long
+from signed_net import DAY_S, Authority, Internet, Key, Server, ask, place, tool, try_ask
+
+ZONE = "example.com"
+ANYBODY = "transfer: [{from: 0.0.0.0/0}]"
+SMALL = NO_RULES + """\
+regions: [{name: us-east, location: [38.9, -77.0]}]
+pools: [{name: www, endpoints: [{name: a, region: us-east, addresses: [192.0.2.10]}]}]
+policies: [{name: www, pool: www, steer: nearest, ttl: 5s}]
+zones:
+  - name: example.com
+    names: [{name: www, types: [A], policy: www}]
+"""
+
+
+@pytest.fixture
+def net():
+    with Internet() as internet:
+        yield internet
+
+
+def small(*lines):
+    return SMALL + "".join(f"    {line}\n" for line in lines)
+
+
+def small_zone(servers, serial=1, more="", known=(1, 2, 3, 4)):
+    return (f"$TTL 600\n@ SOA ns{servers[0]} hostmaster {serial} 14400 3600 1209600 300\nplain A 192.0.2.99\n*.wild TXT any\n{more}\n"
+            + "".join(f"@ NS ns{n}\n" for n in servers) + "".join(f"ns{n} A {place(n)[0]}\n" for n in known))
+
+
+def serial_at(where):
+    reply = try_ask(where, ZONE, "SOA")
+    return reply.answer[0][0].serial if reply and reply.answer else None
+
+
+class Bind(Server):
+    """Authoritative only."""
+
+    def __init__(self, net, places, zone_options=""):
+        super().__init__(net.dir / "provider")
+        self.addresses, self.zone_options, self.serial = [place(n)[0] for n in places], zone_options, 0
+        net.keep(self)
+
+    def load(self, text_of):
+        """text_of(serial) is served from now on."""
+        self.serial += 10
+        (self.dir / "zone").write_text(text_of(self.serial))
+        os.utime(self.dir / "zone", (0, time.time() + self.serial))  # BIND reads what is newer
+        if self.process:
+            self.process.send_signal(signal.SIGHUP)
+        else:
+            (self.dir / "named.conf").write_text(f"""\
+options {{ directory "{self.dir}"; pid-file none; session-keyfile none; recursion no; dnssec-validation no; notify no;
+  listen-on {{ {"; ".join(self.addresses)}; }}; listen-on-v6 {{ none; }}; allow-transfer {{ any; }}; }};
+controls {{ }};
+zone "{ZONE}" {{ type primary; file "zone"; {self.zone_options} }};
+""")
+            self.spawn("named", "-g", "-n", "1", "-c", self.dir / "named.conf")
+        self.wait(lambda: (serial_at(self.addresses[0]) or 0) >= self.serial, "BIND serves the zone")
+
+
+def judge_transfer(net, where):
+    """All judges accept what a transfer gives; its records by name and type."""
+    text = tool("dig", f"@{where}", ZONE, "AXFR", "+noall", "+answer", "+onesoa").stdout
+    path = net.dir / "transferred"
+    path.write_text(text)
+    tool("dnssec-verify", "-z", "-o", ZONE, path)
+    tool("ldns-verify-zone", path)
+    tool("kzonecheck", "-d", "on", "-o", ZONE, path)
+    records = [line.split(None, 4) for line in text.splitlines()]
+    if not any(r[3] in ("HTTPS", "SVCB") for r in records):  # validns does not know them
+        tool("validns", "-z", ZONE, path)
+    return {key: [r[4] for r in group] for key, group in itertools.groupby(sorted(records, key=lambda r: (r[0], r[3])), lambda r: (r[0], r[3]))}
+
+
+def transfer_refusal(where):
+    reply = dns.query.tcp(dns.message.make_query(ZONE, "AXFR", use_edns=0), where, timeout=5)
+    assert reply.rcode() == dns.rcode.SERVFAIL, reply
+    return next(o.text for o in reply.options if o.otype == dns.edns.EDE)
+
+
+def ixfr_records(where, serial):
+    query = dns.message.make_query(ZONE, "IXFR")
+    query.authority.append(dns.rrset.from_text(f"{ZONE}.", 0, "IN", "SOA", f". . {serial} 0 0 0 0"))
+    return sum(len(s) for s in dns.query.tcp(query, where, timeout=5).answer)
+
+
+def test_a_transfer_has_keys_chain_and_signatures(net):
+    cut = "sub NS ns.sub\nns.sub A 192.0.2.53\n"
+    with world.running(net, small("file: z", "dnssec: {}", ANYBODY), {"z": small_zone((1, 2), 100, cut)}) as node:
+        at = node.place[0]
+        world.sign(net, [node])
+        got = judge_transfer(net, at)
+        assert got["www.example.com.", "A"] == ["192.0.2.10"] and got["ns.sub.example.com.", "A"] and got["sub.example.com.", "NS"]
+        assert ("ns.sub.example.com.", "RRSIG") not in got
+        serial = serial_at(at)
+        assert serial > 100 and int(got["example.com.", "SOA"][0].split()[2]) == serial
+        assert ixfr_records(at, serial) == 1 and ixfr_records(at, 100) > 1
+
+
+@long
+@pytest.mark.parametrize("denial", ["nsec", "nsec3"])
+def test_every_shape_is_transferred(net, denial):
+    with world.standalone(net, denial, sign_with=["--split"] * (denial == "nsec3"), zone=ANYBODY) as node:
+        got = judge_transfer(net, node.place[0])
+        assert len(got["all.example.com.", "A"]) == 3 and len(got["weighted.example.com.", "A"]) == 1
+
+
+class Secondary(Authority):
+    """NSD, which has the zone only by transfer."""
+
+    def __init__(self, net, address, primary):
+        super().__init__(net.dir / "secondary", [address], {})
+        (self.dir / "nsd.conf").write_text(f"""\
+server:
+  ip-address: {address}
+  username: ""
+  zonesdir: {self.dir}
+  database: ""
+  zonelistfile: zone.list
+  pidfile: ""
+  xfrdfile: ""
+  xfrdir: {self.dir}
+  xfrd-reload-timeout: 0
+  rrl-ratelimit: 0
+remote-control:
+  control-enable: no
+zone:
+  name: {ZONE}
+  allow-notify: 0.0.0.0/0 NOKEY
+  request-xfr: {primary} NOKEY
+  outgoing-interface: {address}
+""")
+        net.keep(self).spawn("nsd", "-d", "-c", self.dir / "nsd.conf")
+
+
+@long
+def test_a_secondary_stays_valid_for_weeks(net):
+    """Nobody raises the serial; NSD hears of each renewal and each step by NOTIFY."""
+    theirs = place(3)[0]
+    zone = small_zone((3,), 100)
+    with world.running(net, small("file: z", "dnssec: {}", f"secondaries: [{{address: {theirs}}}]"), {"z": zone}) as node:
+        at = node.place[0]
+        Secondary(net, theirs, at)
+        net.delegate(servers=(3,))
+        world.sign(net, [node])
+        unbound, = validators.start(net, [validators.Unbound])
+        serial = 100
+        for _ in range(8):
+            serial = wait_for(lambda old=serial: (serial_at(at) or 0) > old and serial_at(at), "the serial rises")
+            wait_for(lambda: serial_at(theirs) == serial_at(at), "NSD follows")
+            for name in ("www", "plain", "x.wild", "nothing"):
+                assert validators.secure(unbound.ask(f"{name}.{ZONE}")), name
+            serial = serial_at(at)
+            net.pass_time(2.5 * DAY_S)
+        before = wait_for(lambda: serial_at(at) > serial and serial_at(at), "the serial rises")
+        node.stop()
+        node.start()
+        assert serial_at(at) >= before
+
+
+@long
+def test_the_way_back_says_which_serial_secondaries_have(net):
+    resolver, = validators.start(net, [validators.Unbound])
+    net.delegate(servers=(1, 2))
+    with checking(net, resolver, small("file: z", "dnssec: {}", ANYBODY), {"z": small_zone((1, 2), 100)}) as node:
+        world.ctl(node, "zone", "sign", ZONE)
+        wait_for(lambda: keys_at(node.place[0]), "it is signed")
+        world.ctl(node, "zone", "unsign", ZONE, "--yes")
+
+        def unsigned():
+            net.pass_time(3 * 3600)
+            return not keys_at(node.place[0])
+        wait_for(unsigned, "it is unsigned", deadline_s=120, every_s=0.5)
+        wait_for(lambda: "ZoneSerialWentBack" in problem_names(node), "the serial is a problem")
+        assert "has serial 100 again" in str(problems_of(node))
+        node.write("z", small_zone((1, 2), 200))
+        world.ctl(node, "reload")
+        wait_for(lambda: "ZoneSerialWentBack" not in problem_names(node), "it is over")
+
+
+# --- a hidden primary
+
+PRIMARY = f"primaries: [{{address: {place(5)[0]}}}]"
+
+
+def secure_through_unbound(net):
+    unbound, = validators.start(net, [validators.Unbound])
+    for name, rtype in (("www", "TXT"), ("www", "A"), ("plain", "A"), ("x.wild", "TXT"), ("nothing", "A")):
+        reply = unbound.ask(f"{name}.{ZONE}", rtype)
+        assert validators.secure(reply), reply
+    assert unbound.ask(f"www.{ZONE}").answer[0][0].address == "192.0.2.10"
+    return unbound
+
+
+@long
+@pytest.mark.parametrize("options", ["", "dnssec-policy default; inline-signing yes;"], ids=["unsigned", "signed"])
+def test_a_hidden_primarys_zone_is_signed_here(net, options):
+    primary = Bind(net, [5], options)
+    primary.load(lambda serial: small_zone((1, 2), serial))
+    if options:
+        primary.wait(lambda: keys_at(primary.addresses[0]), "BIND has signed")
+    with world.running(net, small(PRIMARY, "dnssec: {}", ANYBODY), {}) as node:
+        wait_for(lambda: serial_at(node.place[0]), "the copy has come")
+        world.sign(net, [node])
+        assert not set(keys_at(node.place[0])) & set(keys_at(primary.addresses[0]) or ())
+        unbound = secure_through_unbound(net)
+        primary.load(lambda serial: small_zone((1, 2), serial, "fresh A 192.0.2.7"))
+        world.ctl(node, "zone", "refresh", ZONE)
+        wait_for(lambda: ask(node.place[0], f"fresh.{ZONE}").answer, "the change has come")
+        net.pass_time(700)
+        assert validators.secure(unbound.ask(f"fresh.{ZONE}")) and unbound.ask(f"fresh.{ZONE}").answer
+        net.pass_time(-700)
+        judge_transfer(net, node.place[0])
+
+
+@long
+def test_a_kept_zone_has_the_primarys_signatures_and_ours(net):
+    theirs, ours = Key(net.dir, f"{ZONE}."), Key(net.dir, f"{ZONE}.")
+    primary = Bind(net, [5])
+    primary.load(lambda serial: theirs.sign(small_zone((1, 2), serial, f"www A 192.0.2.1\n{ours.dnskey}")))
+    net.delegate(ds=[theirs.ds])
+    with world.running(net, small(PRIMARY, "dnssec: {mode: keep}", ANYBODY), {}) as node:
+        world.ctl(node, "zone", "sign", ZONE, "--key", f"{ours.path}.key")
+        wait_for(lambda: len(ask(node.place[0], f"www.{ZONE}").answer) == 2, "the dynamic name is signed")
+        secure_through_unbound(net)
+        signers = [ask(node.place[0], f"{name}.{ZONE}").answer[1][0].key_tag for name in ("plain", "www")]
+        assert signers == [int(key.ds.split()[0]) for key in (theirs, ours)]
+        assert transfer_refusal(node.place[0]) == "a kept zone with dynamic names: transfer it from its signer"
+
+
+# --- other providers
+
+@contextlib.contextmanager
+def checking(net, resolver, intent, zones):
+    """A node with dns.parent_check."""
+    with world.running(net, intent, zones) as node:
+        node.write("node.yaml", node.node_text.replace("dns: {listen:", f"dns: {{parent_check: {resolver.address}, listen:"))
+        world.ctl(node, "reload")
+        yield node
+
+
+def run(node, *args):
+    return gtmctl.run("--socket", str(node.socket), *args)
+
+
+@long
+def test_files_of_other_signers_are_checked(net):
+    other = Key(net.dir, f"{ZONE}.")
+    with world.running(net, small("file: z", "dnssec: {other_signers: [other.key]}"), {"z": small_zone((1, 2)), "other.key": other.dnskey}) as node:
+        at = node.place[0]
+        world.sign(net, [node])
+        assert other.ds.lower() in ds_of(keys_at(at)) and len(keys_at(at)) == 2
+        for text, words in ((Key(net.dir, f"{ZONE}.", "ED25519").dnskey, "both signers need the same"), ("", "no DNSKEY"),
+                            (Key(net.dir, "example.org.").dnskey, "example.org"), (other.dnskey.replace(" 257 ", " 385 "), "flags 256 or 257")):
+            node.write("other.key", text)
+            ran = run(node, "reload")
+            assert ran.code != 0 and words in ran.err and "other.key" in ran.err, ran.err
+        assert other.ds.lower() in ds_of(keys_at(at))
+        (node.dir / "other.key").unlink()
+        node.stop()
+        node.start()
+        assert len(keys_at(at)) == 1 and "other.key" in str(problems_of(node)), "signed all the same"
+        newer = Key(net.dir, f"{ZONE}.")
+        node.write("other.key", newer.dnskey)
+        wait_for(lambda: newer.ds.lower() in ds_of(keys_at(at)), "the file is found by itself")
+        node.write("other.key", other.dnskey)
+        world.ctl(node, "reload")
+        assert other.ds.lower() in ds_of(keys_at(at))
+        ran = run(node, "zone", "move", ZONE)
+        assert ran.code != 0 and "dns.parent_check" in ran.err
+        ran = run(node, "zone", "move", ZONE, "to", "192.0.2.1")
+        assert ran.code != 0 and "'192.0.2.1' is no name server" in ran.err
+
+
+@long
+def test_files_of_other_signers_travel(net):
+    other = Key(net.dir, f"{ZONE}.")
+    with world.cluster(net, "nsec, other_signers: [other.key]", zones={"other.key": other.dnskey}) as c:
+        assert all(other.ds.lower() in ds_of(keys_at(node.place[0])) for node in c.nodes)
+        world.ctl(c.nodes[1], "export", "--dir", net.dir / "exported")
+        assert (net.dir / "exported" / "other.key").read_text() == other.dnskey
+
+
+class Users(threading.Thread):
+    """Ask a resolver all the time, for what it has cached and for what it has not."""
+
+    def __init__(self, net, resolver):
+        super().__init__(daemon=True)
+        self.net, self.resolver, self.lock, self.over = net, resolver, threading.Lock(), threading.Event()
+        self.asked, self.wrong, self.addresses = 0, [], []
+
+    def run(self):
+        while not self.over.wait(0.005):
+            for name, rtype in (("www", "A"), ("plain", "A"), (f"n{self.asked}.wild", "TXT"), (f"n{self.asked}", "A")):
+                with self.lock:
+                    reply = try_ask(self.resolver.address, f"{name}.{ZONE}", rtype, timeout=20)
+                if not validators.secure(reply):
+                    self.wrong.append(f"{self.net.ahead_s} s: {reply}")
+                elif name == "www" and self.addresses[-1:] != [reply.answer[0][0].address]:
+                    self.addresses.append(reply.answer[0][0].address)
+            self.asked += 1
+
+    def pass_time(self, seconds):
+        """In steps, with questions between; none is on its way when the clock jumps."""
+        for _ in range(10):
+            asked = self.asked
+            with self.lock:
+                self.net.pass_time(seconds / 10)
+            wait_for(lambda before=asked: self.asked > before + 1, "users ask")
+
+
+@long
+def test_a_move_from_bind_and_back(net):
+    """Does what gtmctl zone move says, and no more, as deploy/docs/dnssec.md has it."""
+    key, bind = Key(net.dir, f"{ZONE}."), Bind(net, [3, 4])
+
+    def provide(servers, more=""):
+        bind.load(lambda serial: key.sign(small_zone(servers, serial, f"www 5 A 192.0.2.1\n{more}")))
+
+    provide((3, 4))
+    net.delegate(servers=(3, 4), ds=[key.ds])
+    unbound, = validators.start(net, [validators.Unbound])
+    users = Users(net, unbound)
+    users.start()
+    try:
+        with checking(net, unbound, small("file: z"), {"z": small_zone((1, 2))}) as node:
+            def look(*args):
+                return json.loads(run(node, "zone", "move", ZONE, *args, "-o", "json").out)["item"]
+
+            def expect(stage, words, *args):
+                move = look(*args)
+                assert (move["stage"], move["at_risk"]) == (stage, False) and words in move["next"], move
+                return move
+
+            def configure(dnssec, servers=(1, 2)):
+                node.write("cluster.yaml", small("file: z", f"dnssec: {dnssec}"))
+                node.write("z", small_zone(servers, int(net.ahead_s) + 2))
+                world.ctl(node, "reload")
+
+            def exchange_keys(*args):
+                expect("preparing", "dnssec.other_signers", *args)
+                node.write("other.key", tool("dig", f"@{place(3)[0]}", ZONE, "DNSKEY").stdout)
+                configure("{other_signers: [other.key]}")
+                ours = expect("preparing", "publish the DNSKEY below")["dnskey"][0]
+                ran = run(node, "zone", "move", ZONE)
+                assert ran.code == 7 and ours in ran.out and "[x] gtm signs the zone" in ran.out, ran.out
+                return ours
+
+            def wait_out(stage, words):
+                users.pass_time(expect(stage, words)["left_seconds"] + 1)
+
+            expect("preparing", "gtmctl zone sign")
+            world.ctl(node, "zone", "sign", ZONE)
+            configure("{}")
+            ours = exchange_keys()
+            provide((3, 4), ours)
+            wait_for(lambda: users.pass_time(1200) or run(node, "zone", "ds", ZONE).code == 0, "the DS is shown", deadline_s=120)
+            wait_for(lambda: "give the registrar" in look()["next"], "the DS is due")
+            assert not ask(node.place[0], ZONE, "CDS").answer, "ours alone would have the parent drop the other's DS"
+            our_ds = world.ctl(node, "zone", "ds", ZONE).splitlines()[0].split("DS", 1)[1].strip()
+            net.delegate(ds=[key.ds, our_ds])
+            wait_out("settling", "do not change the name servers yet")
+            expect("ready", "change the name servers at the registrar")
+            net.delegate(servers=(1, 2))
+            provide((1, 2), ours)
+            wait_out("leaving", "both providers must go on answering")
+            expect("cleaning", "remove the other provider's DS")
+            net.delegate(ds=[our_ds])
+            expect("cleaning", "remove dnssec.other_signers")
+            configure("{}")
+            expect("done", "nothing")
+            key = Key(net.dir, f"{ZONE}.")
+            provide((3, 4))
+            users.pass_time(7200)
+            assert users.addresses[-1] == "192.0.2.10"
+
+            ours = exchange_keys("to", f"ns3.{ZONE}", f"ns4.{ZONE}@{place(4)[0]}")
+            provide((3, 4), ours)
+            expect("preparing", "give the registrar the other provider's DS")
+            net.delegate(ds=[our_ds, key.ds])
+            wait_out("settling", "do not change the name servers yet")
+            expect("ready", "change the NS set of the zone in gtm")
+            configure("{other_signers: [other.key]}", (3, 4))
+            expect("ready", "change the name servers at the registrar")
+            net.delegate(servers=(3, 4))
+            wait_out("leaving", "both providers must go on answering")
+            expect("cleaning", "remove gtm's DS")
+            net.delegate(ds=[key.ds])
+            expect("cleaning", "remove gtm's DNSKEY")
+            provide((3, 4))
+            expect("done", "take the zone out")
+        users.pass_time(7200)
+    finally:
+        users.over.set()
+        users.join()
+    assert not users.wrong, users.wrong[:3]
+    assert users.addresses[0] == users.addresses[-1] == "192.0.2.1"
+
+
+@long
+def test_a_move_without_preparing_is_at_risk_and_bogus(net):
+    """The check of the test above can fail."""
+    key, bind = Key(net.dir, f"{ZONE}."), Bind(net, [3, 4])
+    bind.load(lambda serial: key.sign(small_zone((3, 4), serial)))
+    net.delegate(servers=(1, 2), ds=[key.ds])
+    unbound, = validators.start(net, [validators.Unbound])
+    with checking(net, unbound, small("file: z", "dnssec: {}"), {"z": small_zone((1, 2))}) as node:
+        world.ctl(node, "zone", "sign", ZONE)
+        wait_for(lambda: keys_at(node.place[0]), "it is signed")
+        assert "name the other provider's" in run(node, "zone", "move", ZONE).err
+        ran = run(node, "zone", "move", ZONE, "from", f"ns3.{ZONE}", f"ns4.{ZONE}")
+        assert ran.code == 9 and "AT RISK" in ran.out, ran.out
+        assert validators.bogus(unbound.ask(f"www.{ZONE}"))
+        bind.stop()
+        assert "does not answer for the zone" in run(node, "zone", "move", ZONE).out

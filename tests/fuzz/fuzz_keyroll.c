@@ -1,0 +1,50 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * The record of a zone's keys. What is read has a key for each job, can be driven to its end, and
+ * is read again after each step.
+ */
+#include "policies/keyroll.h"
+
+#include <stdlib.h>
+
+static void must(bool good)
+{
+    if (!good)
+        abort();
+}
+
+static void check(const struct policy_keyroll *roll)
+{
+    struct policy_keyroll again;
+    bool signs_zone = false, signs_keys = false;
+    for (size_t i = 0; i < roll->keys_count; i++) {
+        struct policy_keyroll_duty duty = policy_keyroll_duty(roll, i);
+        signs_zone |= duty.published && duty.signs_zone;
+        signs_keys |= duty.published && duty.signs_keys;
+    }
+    must(policy_keyroll_signs(roll) == (signs_zone && signs_keys));
+    struct gtm_json *json = policy_keyroll_json(roll);
+    must(policy_keyroll_read(json, &again, NULL) == 0 && again.phase == roll->phase);
+    gtm_json_free(json);
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+    struct gtm_error err = {0};
+    struct policy_keyroll roll;
+    struct gtm_json *json = gtm_json_parse(size ? (const char *)data : "", size, &err);
+    int rc = policy_keyroll_read(json, &roll, &err);
+    gtm_json_free(json);
+    /* At the reader's bounds, which no life reaches, a step leads beyond them. */
+    if (rc != 0 || (roll.step | roll.clock_ms) >> 50)
+        return 0;
+    for (unsigned i = 0; i < 12; i++) {
+        const struct policy_keyroll_server server = {"a", false, true, true, roll.step, 60};
+        const struct policy_keyroll_world world = {
+            .age_ms = 1000000000, .servers = &server, .servers_count = 1};
+        check(&roll);
+        if (policy_keyroll_vouch(&roll, &world, 0, false, NULL) != 0 || i % 2)
+            (void)policy_keyroll_step(&roll, &world, NULL);
+    }
+    return 0;
+}
