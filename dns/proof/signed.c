@@ -100,7 +100,7 @@ static int64_t near_to(int64_t now_s, uint32_t serial_s)
 
 static void sum_table(struct dns_signed_info *info, struct dns__sigs *table, int64_t now_s)
 {
-    table->count = 0;
+    dns__sigs_close(table);
     for (size_t i = 0; table->shards && i < (size_t)1 << table->bits; i++) {
         const struct dns__shard *shard = table->shards[i];
         size_t count = dns__shard_count(shard);
@@ -113,7 +113,6 @@ static void sum_table(struct dns_signed_info *info, struct dns__sigs *table, int
             info->renew_s = near_to(now_s, shard->renew_s);
         if (first || near_to(now_s, shard->newest_s) > info->newest_s)
             info->newest_s = near_to(now_s, shard->newest_s);
-        table->count += count;
         info->signatures += count;
         info->bytes += sizeof(*shard) + count * (table->sig_bytes + 2);
     }

@@ -34,8 +34,8 @@ static inline const struct dns__shard *bucket(const struct dns__sigs *table, uin
 {
     if (table->count == 0)
         return NULL;
-    const struct dns__shard *shard = table->shards[dns__shard_of(table->bits, id)];
-    size_t count = dns__shard_count(shard);
+    size_t place = dns__shard_of(table->bits, id), count = table->counts[place];
+    const struct dns__shard *shard = table->shards[place];
     if (count == 0)
         return NULL;
     memcpy(ret, shard->sigs + count * table->sig_bytes + 2 * bucket_of(table->bits, id, count), 4);
@@ -74,8 +74,18 @@ void dns__sigs_aim(const struct dns__sigs *table, uint64_t id)
 int dns__sigs_init(struct dns__sigs *table, uint32_t sig_bytes, unsigned bits)
 {
     *table = (struct dns__sigs){.sig_bytes = sig_bytes, .bits = bits};
-    table->shards = gtm_calloc((size_t)1 << bits, sizeof(struct dns__shard *));
-    return table->shards ? GTM_OK : GTM_ENOMEM;
+    table->shards = gtm_calloc((size_t)1 << bits, sizeof(struct dns__shard *) + sizeof(uint16_t));
+    if (!table->shards)
+        return GTM_ENOMEM;
+    table->counts = (uint16_t *)(void *)(table->shards + ((size_t)1 << bits));
+    return GTM_OK;
+}
+
+void dns__sigs_close(struct dns__sigs *table)
+{
+    table->count = 0;
+    for (size_t i = 0; table->shards && i < (size_t)1 << table->bits; i++)
+        table->count += table->counts[i] = (uint16_t)dns__shard_count(table->shards[i]);
 }
 
 int dns__sigs_share(struct dns__sigs *table, const struct dns__sigs *from)
@@ -86,7 +96,7 @@ int dns__sigs_share(struct dns__sigs *table, const struct dns__sigs *from)
         return rc;
     for (size_t i = 0; i < (size_t)1 << from->bits; i++)
         table->shards[i] = dns__shard_ref(from->shards[i]);
-    table->count = from->count;
+    dns__sigs_close(table);
     return GTM_OK;
 }
 
@@ -207,7 +217,7 @@ static void order_of(const struct dns__sigs *table, const struct dns__shard *sha
 
 int dns__shard_sort(const struct dns__sigs *table, struct dns__shard *shard, size_t *clashes)
 {
-    size_t count = dns__shard_count(shard), kept = 0, place = 0;
+    size_t count = atomic_load(&shard->count), kept = 0, place = 0;
     uint32_t *order = gtm_calloc(2 * count + 1, sizeof(*order));
     uint8_t *sorted = gtm_malloc(count * table->sig_bytes + 1);
 

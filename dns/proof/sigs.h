@@ -41,7 +41,8 @@ struct dns__shard {
 struct dns__sigs {
     uint32_t sig_bytes; /* of a whole dns__sig */
     unsigned bits;
-    size_t count;
+    size_t count;     /* 0 until dns__sigs_close */
+    uint16_t *counts; /* those of the shards, side by side: a look-up reads no shard's head */
     struct dns__shard **shards; /* 1 << bits, each NULL when empty; NULL: no table */
 };
 
@@ -107,6 +108,8 @@ void dns__sigs_aim(const struct dns__sigs *table, uint64_t id);
 /* A table of empty shards. GTM_ENOMEM. */
 int dns__sigs_init(struct dns__sigs *table, uint32_t sig_bytes, unsigned bits) GTM_MUST_CHECK;
 int dns__sigs_share(struct dns__sigs *table, const struct dns__sigs *from) GTM_MUST_CHECK;
+/* When all its shards are sealed; before that nothing is found. */
+void dns__sigs_close(struct dns__sigs *table);
 void dns__sigs_fini(struct dns__sigs *table);
 uint64_t dns__sigs_print(const struct dns__sigs *table);
 

@@ -11,6 +11,7 @@
 
 #define RECENT_S    3600   /* sets that are no longer drawn stay so long: health may flap */
 #define RECENT_SIGS 200000 /* may always stay; more only if main has as many */
+#define URGENT_SIGS 50000  /* a second of work */
 #define COUNTS      256
 
 static const struct dns__sigs no_sigs;
@@ -226,13 +227,20 @@ static bool anything_drawn_anew(const struct dns__pass *pass)
     return false;
 }
 
+static size_t lacking(const struct dns__task *task)
+{
+    size_t count = 0;
+
+    for (size_t i = 0; i < DNS__SHARDS_MAX; i++)
+        count += task->lacks[i];
+    return count;
+}
+
 static bool recent_overflows(const struct dns__pass *pass)
 {
     for (size_t i = 0; i < pass->tasks_count; i++) {
         const struct dns__task *task = &pass->tasks[i];
-        size_t count = task->was->recent.count, in_main = task->was->main.count;
-        for (size_t j = 0; j < DNS__SHARDS_MAX; j++)
-            count += task->lacks[j];
+        size_t count = task->was->recent.count + lacking(task), in_main = task->was->main.count;
         if (count > task->was->recent.count &&
             ((count > RECENT_SIGS && count > in_main) || check_sets(pass, in_main + count, NULL)))
             return true;
@@ -291,23 +299,23 @@ static void work_is_due(struct dns_signed_info *info, int64_t at_s)
 static void sum_up(struct dns__pass *pass)
 {
     const struct dns_sign_spec *spec = &pass->spec;
-    const struct dns_signed *was = spec->previous, *lender = was ? was : spec->saved;
+    const struct dns_signed *lender = spec->previous ? spec->previous : spec->saved;
+    const struct dns_signed *was = pass->quick ? spec->previous : NULL; /* whose main it shares */
     struct dns_signed *out = pass->out;
 
     /* A doubted clock may be decades off, and serial numbers are read near to a time. */
     dns__signed_sum(out, spec->no_pen && lender && lender->info.newest_s ? lender->info.newest_s
                                                                          : spec->now_s);
     out->info.step = spec->keys ? spec->keys->step : 0;
-    out->info.missing = pass->quick ? was->info.missing : pass->tally.missing + pass->tally.clashes;
+    out->info.missing = was ? was->info.missing : pass->tally.missing + pass->tally.clashes;
     out->info.missing_drawn = pass->tally.missing_drawn;
     out->made_with = made_with(spec);
-    out->lent_print = pass->quick ? was->lent_print : main_print(spec->saved);
-    out->newest_pass_s =
-        pass->quick && was->newest_pass_s > spec->now_s ? was->newest_pass_s : spec->now_s;
+    out->lent_print = was ? was->lent_print : main_print(spec->saved);
+    out->newest_pass_s = was && was->newest_pass_s > spec->now_s ? was->newest_pass_s : spec->now_s;
     for (uint32_t slot = 0; out->info.missing_drawn && slot < out->slots; slot++)
         if (dns__slot_is_drawn_anew(pass, slot))
             out->drawn_prints[slot] = 0;
-    if (pass->quick && was->info.renew_s)
+    if (was && was->info.renew_s)
         work_is_due(&out->info, was->info.renew_s);
     for (size_t i = 0; i < pass->tasks_count; i++) {
         if (pass->tasks[i].failed)
@@ -331,8 +339,10 @@ static int run(struct dns__pass *pass, struct dns_sign_report *report, struct dn
     rc = survey_within_limits(pass, &report->lacks);
     if (rc == GTM_OK && pass->quick && recent_overflows(pass))
         return GTM_ERANGE;
-    for (size_t i = 0; rc == GTM_OK && i < pass->tasks_count; i++)
+    for (size_t i = 0; rc == GTM_OK && i < pass->tasks_count; i++) {
+        pass->urgent &= lacking(&pass->tasks[i]) <= URGENT_SIGS;
         rc = dns__task_lay_out(&pass->tasks[i], &pass->err);
+    }
     if (rc == GTM_OK)
         rc = dns__fill(pass);
     if (rc == GTM_OK)
@@ -356,7 +366,7 @@ static int one_pass(const struct dns_sign_spec *spec, bool quick, struct dns_sig
     if (!pass)
         return gtm_error_set(err, GTM_ENOMEM, "signing: %s", gtm_err_text(GTM_ENOMEM));
     pass->spec = *spec;
-    pass->quick = quick;
+    pass->quick = pass->urgent = quick;
     int rc = run(pass, report, ret);
     if (rc && pass->err.code == rc)
         *err = pass->err;

@@ -43,8 +43,11 @@ static void work_on(struct worker *worker)
 
 static void *work_behind(void *arg)
 {
-    (void)setpriority(PRIO_PROCESS, (id_t)gettid(), NICE); /* refused when it is lower already */
-    work_on(arg);
+    struct worker *worker = arg;
+
+    if (!worker->hand.pass->urgent) /* refused when it is lower already */
+        (void)setpriority(PRIO_PROCESS, (id_t)gettid(), NICE);
+    work_on(worker);
     return NULL;
 }
 

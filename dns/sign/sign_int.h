@@ -45,6 +45,7 @@ struct dns__pass {
     struct dns_sign_spec spec;
     struct dns_signed *out;
     bool quick;      /* only drawn sets are looked at, and go to `recent` */
+    bool urgent;     /* it is quick and small: shares wait for it, so it keeps its priority */
     bool with_drawn; /* there are some, and not too many */
     size_t links, blocks;
     bool *block_lacks;

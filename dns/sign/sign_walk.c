@@ -11,11 +11,12 @@
 
 #include <string.h>
 
-#define DAY_S       86400u
-#define PLAIN_TTL_S (2 * DAY_S) /* fits well into what is left of a signature when it is renewed \
-                                 */
-#define WAITING_MAX  32         /* sets whose signatures the processor fetches meanwhile */
-#define VERIFIED_MAX 10000      /* in a pass: a second of work */
+#define DAY_S 86400u
+#define PLAIN_TTL_S                                                                         \
+    (2 * DAY_S)            /* fits well into what is left of a signature when it is renewed \
+                            */
+#define WAITING_MAX  32    /* sets whose signatures the processor fetches meanwhile */
+#define VERIFIED_MAX 10000 /* in a pass: a second of work */
 
 struct item {
     uint64_t id, covers;
@@ -207,7 +208,7 @@ static void survey_item(struct walk *walk, struct dns__task *task, const struct 
     if (!choice.stays)
         atomic_fetch_add_explicit(&task->lacks[dns__shard_of(DNS__SHARD_BITS_MAX, item->id)], 1,
                                   memory_order_relaxed);
-    else if (task->stays)
+    else if (task->stays && choice.sig)
         mark(task, choice.sig);
     walk->hand->tally.unverified += choice.verify;
     if (!choice.stays || choice.verify)

@@ -12,7 +12,8 @@ from harness import DEADLINE_S, ROOT, Reply
 MAKE_CERTS = str(ROOT / "deploy" / "make-certs")
 API_PORT = 8443
 # Routes of the role viewer that are for nodes, and the only other parties that they let in.
-FOR_NODES = {"/api/v1/peer/emergency": (), "/api/v1/peer/keys": ("breakglass",), "/api/v1/peer/chunks/{sha256}": ("breakglass",)}
+FOR_NODES = {"/api/v1/peer/emergency": (), "/api/v1/peer/keys": ("breakglass",), "/api/v1/peer/chunks/{sha256}": ("breakglass",),
+             "/api/v1/peer/signed": ("breakglass",), "/api/v1/peer/signatures": ("breakglass",)}
 
 
 def is_no_node(who, route):

@@ -468,7 +468,7 @@ static void two_with_one_id_are_both_left_out(void **state)
     for (size_t i = 0; i < 5; i++)
         assert_int_equal(dns__sigs_put(&table, &sigs[i % 4]), i < 4);
     assert_int_equal(dns__shard_sort(&table, table.shards[0], &clashes), 0);
-    table.count = dns__shard_count(table.shards[0]);
+    dns__sigs_close(&table);
     assert_int_equal(table.count, 1);
     assert_int_equal(clashes, 2);
     assert_null(dns__sigs_find(&table, 5));
