@@ -53,6 +53,7 @@ struct gtm__job {
     struct gtm_geo_print print; /* of the files that this job saw */
     struct gtm_geo_print faults_print;
     struct gtm_compiled *previous, *compiled;
+    struct gtm_map *signed_zones;   /* see struct gtm_compile_opts */
     struct gtm_signing *signing;    /* of compiled, or NULL */
     struct gtm_state_next *outline; /* of the state, for the same intent */
     size_t *zones;                  /* GTM__JOB_ZONES: indexes of the intent's zones, ascending */

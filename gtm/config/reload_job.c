@@ -8,6 +8,7 @@
 #include "gtm/base/assert.h"
 #include "gtm/base/fs.h"
 #include "gtm/base/log.h"
+#include "gtm/base/map.h"
 #include "gtm/base/mem.h"
 #include "gtm/config/disk.h"
 #include "gtm/config/source.h"
@@ -41,6 +42,7 @@ void gtm__job_free(struct gtm__job *job)
     gtm_compiled_unref(job->previous);
     gtm_compiled_unref(job->compiled);
     gtm_signing_free(job->signing);
+    gtm_map_free(job->signed_zones, NULL);
     gtm_state_next_free(job->outline);
     gtm_settings_unref(job->settings);
     gtm_settings_unref(job->settings_now);
@@ -88,6 +90,7 @@ struct gtm__job *gtm__job_new(struct gtm_reload *reload, enum gtm__job_kind kind
     if (job->config && reload->opts.calls->askers)
         job->askers_count =
             reload->opts.calls->askers(reload->opts.ctx, job->askers, GTM_TRIAL_ASKERS);
+    job->signed_zones = gtm_signer_in_use(reload->opts.signer, now->intent, job->config);
     job->cookies = *reload->opts.cookies;
     job->settings_now = now->settings ? gtm_settings_ref(now->settings) : NULL;
     return job;
@@ -141,6 +144,7 @@ static void compile(struct gtm__job *job)
         .if_shrunk = job->allow                   ? GTM_SHRUNK_TAKEN
                      : job->strict && !job->first ? GTM_SHRUNK_COUNTED
                                                   : GTM_SHRUNK_HELD,
+        .signed_zones = job->signed_zones,
         .known_dir = good};
     if (copies && good)
         job->compiled = gtm_compile_with(job->intent, &opts, &job->diags);

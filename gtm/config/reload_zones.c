@@ -111,6 +111,7 @@ void gtm__zones_work(struct gtm__job *job)
                                           .good_dir = good,
                                           .kept = job->reload->now->kept,
                                           .faults = &job->diags,
+                                          .signed_zones = job->signed_zones,
                                           .if_signed = GTM_SIGNED_NEW_REFUSED,
                                           .if_shrunk = GTM_SHRUNK_HELD};
     if (copies && good)

@@ -27,9 +27,19 @@ static void let_health_go(void *ctx)
     gtmd_let_health_go(ctx);
 }
 
-static void renew(struct gtm_api_parts *parts)
+static void add_life(struct gtm_api_parts *parts, const struct gtmd *d)
 {
     static const char *const phases[] = {"starting", "serving", "stopping", "handing over"};
+    parts->phase = phases[d->phase];
+    parts->serving = d->phase == GTMD_SERVING;
+    parts->started_ms = d->started_ms;
+    parts->started_mono_ms = d->started_mono_ms;
+    parts->queries_per_s = gtmd_qps(d);
+    parts->rate_limited_per_s = gtmd_limited_per_s(d);
+}
+
+static void renew(struct gtm_api_parts *parts)
+{
     struct gtmd *d = parts->ctx;
     *parts = (struct gtm_api_parts){
         .clock = d->clock,
@@ -77,18 +87,13 @@ static void renew(struct gtm_api_parts *parts)
         .collector = d->collector,
         .chronicle = d->chronicle,
         .feed = d->feed,
-        .phase = phases[d->phase],
-        .serving = d->phase == GTMD_SERVING,
-        .started_ms = d->started_ms,
-        .started_mono_ms = d->started_mono_ms,
-        .queries_per_s = gtmd_qps(d),
-        .rate_limited_per_s = gtmd_limited_per_s(d),
         .health_elsewhere = {hold_health, let_health_go, d},
         .ready = ready,
         .problems = problems,
         .ctx = d,
         .renew = renew,
     };
+    add_life(parts, d);
 }
 
 static uint64_t revision(void *ctx)

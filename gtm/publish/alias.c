@@ -79,7 +79,7 @@ static int resolve(struct gtm__work *work, struct dns_alias_walk *w,
 {
     struct gtm__zone *own = &work->out->zones[zone];
     uint32_t *table = &own->tables[slot];
-    bool signed_ = work->out->intent->zones[zone].dnssec.sign;
+    bool signed_ = gtm__is_signed(work, &work->out->intent->zones[zone]);
     if (!dns_alias_follow(w, world, &own->aliases[slot], zone))
         return fails(work, w, table);
     if (w->found.what == DNS_ZONE_DYNAMIC)

@@ -3,6 +3,7 @@
  * Compiling: what of an intent does not depend on health. Steering tables to be kept, class maps,
  * zones, and which table hangs on which pool. Worker thread; the result is immutable.
  */
+#include "gtm/base/map.h"
 #include "gtm/base/mem.h"
 #include "gtm/publish/publish_int.h"
 
@@ -88,13 +89,18 @@ static bool is_alone(const struct gtm_intent *intent, const struct gtm_dynamic_n
            (kinds & GTM__KINDS_ADDRESS) == 1u << DNS_KIND_AAAA;
 }
 
+bool gtm__is_signed(const struct gtm__work *w, const struct gtm_zone_conf *zone)
+{
+    return zone->dnssec.sign || (w->signed_zones && gtm_map_get(w->signed_zones, zone->name));
+}
+
 static int add_table(struct gtm__work *w, const struct gtm_zone_conf *zone,
                      const struct gtm_dynamic_name *name, uint32_t *ret_table)
 {
     struct gtm__table table = {.of = name->has_policy ? GTM__TABLE_POLICY : GTM__TABLE_GROUP,
                                .index = name->has_policy ? name->policy : name->group,
                                .reader = name->reader,
-                               .signed_ = zone->dnssec.sign,
+                               .signed_ = gtm__is_signed(w, zone),
                                .max_lag_ms = name->max_lag_ms,
                                .kinds = gtm__kinds_of(name)};
     table.alone = is_alone(w->out->intent, name, table.kinds);
@@ -325,6 +331,7 @@ struct gtm_compiled *gtm_compile_with(const struct gtm_intent *intent,
     struct gtm__work w = {.out = compiled_new(intent, opts->geodb),
                           .diags = diags,
                           .faults = opts->faults,
+                          .signed_zones = opts->signed_zones,
                           .faults_only = opts->faults && !previous};
     if (w.out && (!copy_text(&w.out->copies_dir, opts->copies_dir) ||
                   !copy_text(&w.out->good_dir, opts->good_dir))) {

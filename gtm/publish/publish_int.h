@@ -220,14 +220,16 @@ void gtm__atlases_free(struct gtm__atlases *atlases); /* NULL is fine */
 /* compile.c */
 struct gtm__work {
     struct gtm_compiled *out;
-    struct gtm_diags *diags, *faults; /* faults: see struct gtm_compile_opts */
-    struct gtm__intern tables;        /* number = table */
-    struct gtm_buf key;               /* scratch */
-    uint32_t **table_of;              /* [zone][name]; GTM__TABLE_LATER for aliases */
-    uint8_t *checked;                 /* by policy: 1 = fine, 2 = refused */
+    struct gtm_diags *diags, *faults;   /* faults: see struct gtm_compile_opts */
+    const struct gtm_map *signed_zones; /* the same */
+    struct gtm__intern tables;          /* number = table */
+    struct gtm_buf key;                 /* scratch */
+    uint32_t **table_of;                /* [zone][name]; GTM__TABLE_LATER for aliases */
+    uint8_t *checked;                   /* by policy: 1 = fine, 2 = refused */
     bool nomem;
     bool faults_only; /* nothing is in force yet: also aliases that lead nowhere stop nothing */
 };
+bool gtm__is_signed(const struct gtm__work *w, const struct gtm_zone_conf *zone);
 /* The number of the table, which is added unless one like it is there. Takes table->fixed over in
  * either case. GTM_ENOMEM. */
 int gtm__table_add(struct gtm__work *w, struct gtm__table *table,

@@ -62,6 +62,7 @@ enum gtm_shrunk {
 /* All may be NULL. */
 struct gtm_copies;
 struct gtm_kept;
+struct gtm_map;
 struct gtm_compile_opts {
     const struct dns_geodb *geodb;
     const struct gtm_compiled *previous;
@@ -81,6 +82,9 @@ struct gtm_compile_opts {
     bool takes_over;
     enum gtm_signed if_signed;
     enum gtm_shrunk if_shrunk;
+    /* By name: zones that are signed even without `dnssec`, so that their names answer only what
+     * can be. */
+    const struct gtm_map *signed_zones;
     const char *known_dir;   /* a good_dir that is only read */
     void (*on_loaded)(void); /* zones or tables are loaded; what follows is no one file's */
     struct gtm_kept *kept; /* is told of each text, and may refuse it; outlives what is compiled */

@@ -13,15 +13,15 @@
 #include <stdlib.h>
 #include <time.h>
 
-#define BATCH_ZONES       256
-#define BATCH_WEIGHT      20000 /* names: about a second */
-#define WIDE_NAMES        5000
-#define RENEW_EVERY_S     3600 /* in a large zone some signature is always due */
-#define SAVE_PAUSE_MS     1000
-#define SAVE_BYTES_PER_MS 1000 /* what a zone may write, in the long run */
-#define SAVE_MOST_MS      60000
-#define STOP_MS           300
-#define STOP_SAVE_BYTES   (16u << 20)
+#define BATCH_ZONES     256
+#define BATCH_WEIGHT    20000 /* names: about a second */
+#define WIDE_NAMES      5000
+#define RENEW_EVERY_S   3600 /* in a large zone some signature is always due */
+#define SAVE_FIRST_MS   1000
+#define SAVE_DRAWN_MS   600000 /* they are few, and soon others */
+#define SAVE_MOST_MS    60000
+#define STOP_MS         300
+#define STOP_SAVE_BYTES (16u << 20)
 
 /* --- what is due --- */
 
@@ -241,11 +241,10 @@ static void saved(struct gtm_signer *signer, struct signer__task *task)
         gtm_log(GTM_LOG_WARN, "dnssec", "signatures cannot be saved; trying again",
                 gtm_kv_str("zone", name_of(task)), gtm_kv_str("error", text));
     zone->unsaved |= task->failed;
-    zone->save_ms =
-        gtm_mono_ms(signer->opts.clock) +
-        (task->failed
-             ? gtm_backoff_ms(SAVE_PAUSE_MS, SAVE_MOST_MS, zone->save_failures, gtm_chance())
-             : SAVE_PAUSE_MS + dns_signed_info(task->from.signed_)->bytes / SAVE_BYTES_PER_MS);
+    if (task->failed)
+        zone->save_ms =
+            gtm_mono_ms(signer->opts.clock) +
+            gtm_backoff_ms(SAVE_FIRST_MS, SAVE_MOST_MS, zone->save_failures, gtm_chance());
     zone->save_failures = task->failed ? zone->save_failures + 1 : 0;
 }
 
@@ -265,10 +264,13 @@ static void ended(struct gtm_signer *signer, struct signer__task *task)
     if (will_do(signer, task)) {
         if (zone->stage == &signer->now)
             signer__tell_step(signer, name_of(task), zone->made.signed_, task->to.signed_);
+        if (!task->only_drawn)
+            zone->save_ms = 0;
+        else if (!zone->unsaved)
+            zone->save_ms = gtm_mono_ms(signer->opts.clock) + SAVE_DRAWN_MS;
         signer__take(signer, zone, task);
         gtm_publisher_resign(zone->stage->publisher, zone->index, zone->made.signed_);
         zone->steps &= task->same_chain;
-        zone->save_ms = task->only_drawn ? zone->save_ms : 0;
         if (task->renew && !task->lacks)
             zone->renewed_s = signer->renewed_s = signer->trust.now_s;
     } else if (task->only_drawn) { /* not at once again: the whole zone is tried, later */

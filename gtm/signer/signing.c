@@ -3,6 +3,7 @@
  * See signing.h. A zone that stays as it is stays the same object, with whatever was signed of it
  * while this was worked on; another one is made from the keys that are wanted when the work ends.
  */
+#include "gtm/base/map.h"
 #include "gtm/base/mem.h"
 #include "gtm/signer/signer_int.h"
 
@@ -29,6 +30,24 @@ struct gtm_signing {
 static const struct gtm_zone_conf *conf_of(const struct gtm_signing *s, size_t z)
 {
     return &gtm_compiled_intent(s->compiled)->zones[z];
+}
+
+struct gtm_map *gtm_signer_in_use(const struct gtm_signer *signer, const struct gtm_intent *intent,
+                                  bool all)
+{
+    struct gtm_map *names = NULL;
+    for (size_t z = 0; signer && intent && z < intent->zones_count; z++) {
+        struct gtm_zone_conf conf = intent->zones[z];
+        bool missing = false;
+        if (conf.dnssec.sign && !all)
+            continue;
+        conf.dnssec.sign = false;
+        const struct dns_keyset *keys = signer__keys_of(signer, &conf, NULL, &missing);
+        if ((keys || missing) && (names || (names = gtm_map_new()) != NULL))
+            (void)!gtm_map_put(names, conf.name, names, NULL);
+        dns_keyset_unref(keys);
+    }
+    return names;
 }
 
 struct gtm_signing *gtm_signing_new(struct gtm_signer *signer, struct gtm_compiled *compiled,

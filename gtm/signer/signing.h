@@ -22,6 +22,12 @@ enum gtm_signing_for {
     GTM_SIGNING_CANARY     /* as a change, for gtm_signing_tried */
 };
 
+/* For gtm_compile_opts.signed_zones: those of the intent whose keys are in use; without `all`, only
+ * if they lack `dnssec`. A new map, whose values are nothing; NULL: there are none, or no memory.
+ */
+struct gtm_map *gtm_signer_in_use(const struct gtm_signer *signer, const struct gtm_intent *intent,
+                                  bool all);
+
 /* Takes a reference on compiled. One at a time. NULL: out of memory. */
 struct gtm_signing *gtm_signing_new(struct gtm_signer *signer, struct gtm_compiled *compiled,
                                     enum gtm_signing_for purpose);
