@@ -11,7 +11,7 @@
 #include "gtm/base/mem.h"
 #include "gtm/keyless/keyless_int.h"
 #include "gtm/model/tables/node.h"
-#include "gtm/publish/in_force.h"
+#include "gtm/publish/publish.h"
 
 #include <string.h>
 

@@ -10,7 +10,7 @@
 #ifndef GTM_KEYLESS_KEYLESS_H
 #define GTM_KEYLESS_KEYLESS_H
 
-#include "gtm/cluster/peers.h"
+#include "gtm/cluster/cluster.h"
 #include "gtm/signer/signer.h"
 
 #define GTM_KEYLESS_PIECES_MAX 32         /* in one answer */

@@ -6,7 +6,7 @@
 #include "gtm/base/map.h"
 #include "gtm/keyless/keyless_int.h"
 #include "gtm/model/tables/node.h"
-#include "gtm/publish/in_force.h"
+#include "gtm/publish/publish.h"
 
 #include <string.h>
 

@@ -114,7 +114,10 @@ static void add(struct signer__lane *lane, struct signer__zone *zone)
         signer__task_fini(task);
         return;
     }
-    zone->unsaved &= lane->kind != SIGNER__DISK;
+    if (lane->kind == SIGNER__DISK) {
+        zone->unsaved = false;
+        zone->made_since = 0;
+    }
     if (whole)
         zone->lent_print = signer__lent_print(lane->signer, zone);
     zone->busy[lane->kind] = true;
@@ -321,7 +324,7 @@ static void save_last(const struct gtm_signer *signer, uint64_t until_ms)
     for (size_t z = 0; z < signer->now.count && gtm_mono_ms(signer->opts.clock) < until_ms; z++) {
         const struct signer__zone *zone = signer->now.zones[z];
         struct gtm_error err = {0};
-        if (zone && zone->unsaved && zone->made.signed_ &&
+        if (zone && (zone->unsaved || zone->made_since) && zone->made.signed_ &&
             dns_signed_info(zone->made.signed_)->bytes <= STOP_SAVE_BYTES &&
             signer__save(signer->folder, signer__conf(zone)->name, zone->made.signed_, &err))
             gtm_log_error(GTM_LOG_WARN, "dnssec", "signatures cannot be saved", &err);

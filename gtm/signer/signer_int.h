@@ -75,6 +75,7 @@ struct signer__zone {
     unsigned failures, save_failures;
     uint64_t retry_ms, save_ms, not_loaded_until_ms;
     bool unsaved;
+    size_t made_since;   /* the last save: a few do not make a large zone `unsaved` */
     uint64_t lent_print; /* of the last lent ones that work has begun with */
 };
 

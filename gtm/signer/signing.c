@@ -260,6 +260,7 @@ static bool make_zone(struct gtm_signing *s, size_t z, struct item *item)
     if (!zone)
         return false;
     zone->keys_missing = item->keys_missing;
+    zone->made_since = task->zone ? task->zone->made_since : 0;
     zone->unsaved = task->zone && (task->zone->unsaved || task->zone->busy[SIGNER__DISK] ||
                                    (task->lender && !task->loaded));
     if (task->same)

@@ -2,6 +2,7 @@
  *
  * A signed zone as the control thread keeps it. See signer_int.h.
  */
+#include "dns/sign/sign.h"
 #include "gtm/base/backoff.h"
 #include "gtm/base/log.h"
 #include "gtm/base/mem.h"
@@ -164,7 +165,12 @@ void signer__take(struct gtm_signer *signer, struct signer__zone *zone, struct s
     signer__made_fini(&zone->made);
     zone->made = task->to;
     task->to = (struct signer__made){0};
-    zone->unsaved |= task->made + task->borrowed > 0;
+    zone->made_since += task->made;
+    /* A start could not have back what was borrowed, nor maybe what other keys have signed. */
+    zone->unsaved |=
+        task->borrowed > 0 ||
+        (task->made > 0 && !signer__keys_same(zone->made.keys, task->from.keys)) ||
+        (zone->made.signed_ && dns_signed_worth_saving(zone->made.signed_, zone->made_since));
     signer->made_total += task->made;
 }
 
