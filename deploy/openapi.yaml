@@ -2190,7 +2190,7 @@ components:
       properties:
         id: {type: integer}
         time: {$ref: "#/components/schemas/Time"}
-        type: {enum: [Started, HealthChanged, Panic, Recovery, Spillover, AdminChanged, OverrideExpired, ConfigReloaded, ConfigReloadFailed, GeoLoaded, GeoFailed, ModeChanged, RegionChanged, GroupChanged, OperationChanged, LeaderChanged, RevisionServed, RolloutChanged, ReachChanged, SigningChanged]}
+        type: {enum: [Started, HealthChanged, Panic, Recovery, Spillover, AdminChanged, OverrideExpired, ConfigReloaded, ConfigReloadFailed, GeoLoaded, GeoFailed, ModeChanged, RegionChanged, GroupChanged, OperationChanged, LeaderChanged, RevisionServed, RolloutChanged, ReachChanged, SigningChanged, KeysChanged]}
         severity: {enum: [info, warning, error]}
         subject: {type: string}
         from: {type: [string, "null"]}

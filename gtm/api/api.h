@@ -101,6 +101,7 @@ struct gtm_api_parts {
     struct gtm_publisher *publisher;
     const struct gtm_signer *signer;
     const struct gtm_keyless *keyless;
+    struct gtm_keyring *keyring;
     struct gtm_users *users;
     struct gtm_signals *signals;
     struct gtm_forecasts *forecasts;

@@ -13,6 +13,7 @@
 #include "gtm/config/config.h"
 #include "gtm/emergency/emergency.h"
 #include "gtm/keyless/keyless.h"
+#include "gtm/keyring/keyring.h"
 #include "gtm/rollout/rollout.h"
 #include "gtm/signer/signer.h"
 #include "gtm/trial/trial.h"
@@ -491,6 +492,7 @@ void gtm_api_get_metrics(struct gtm_api_req *req)
     gtm_rollouts_metrics(d->rollouts, &job->m);
     gtm_signer_metrics(d->signer, &job->m);
     gtm_keyless_metrics(d->keyless, &job->m);
+    gtm_keyring_metrics(d->keyring, &job->m);
     gtm_groups_metrics(d->groups, &job->m);
     gtm_kvs_metrics(d->kvs, &job->m);
     gtm_regions_metrics(d->store, d->now->intent, &job->m);

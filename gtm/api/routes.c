@@ -5,6 +5,7 @@
  */
 #include "gtm/api/drills.h"
 #include "gtm/api/handlers.h"
+#include "gtm/api/keys.h"
 #include "gtm/api/rollout.h"
 #include "gtm/emergency/emergency.h"
 
@@ -96,6 +97,8 @@ const struct gtm_api_route gtm_api_routes[] = {
     {GTM_API_GET, V1 "/nodes", gtm_api_get_nodes, GTM_API_VIEWER, NULL, "Who is there", 0},
     {GTM_API_PUT, V1 "/nodes/{node}/admin", gtm_api_put_node_admin, GTM_API_OPERATOR, NULL,
      "Drain a node: it answers, but has no vote, does not lead and is not ready", 0},
+    {GTM_API_POST, V1 "/nodes/{node}/forget", gtm_api_post_node_forget, GTM_API_ADMIN, NULL,
+     "Keys wait no more for a name server that is gone", 0},
     {GTM_API_GET, V1 "/leader", gtm_api_get_leader, GTM_API_VIEWER, NULL, "Who leads", 0},
     {GTM_API_POST, V1 "/leader/resign", gtm_api_post_leader_resign, GTM_API_OPERATOR, NULL,
      "Give leadership up, so that another node leads", 0},
@@ -265,6 +268,22 @@ const struct gtm_api_route gtm_api_routes[] = {
      "Ask the primaries of a secondary zone now", 0},
     {GTM_API_POST, V1 "/zones/{zone}/notify", gtm_api_post_zone_notify, GTM_API_OPERATOR, NULL,
      "Tell the secondaries of a zone now", 0},
+    {GTM_API_GET, V1 "/dnssec", gtm_api_get_dnssec, GTM_API_VIEWER, "limit after",
+     "Zones that have or had keys", 0},
+    {GTM_API_GET, V1 "/zones/{zone}/keys", gtm_api_get_zone_keys, GTM_API_VIEWER, NULL,
+     "The keys of a zone, its DS, and what they wait for", 0},
+    {GTM_API_POST, V1 "/zones/{zone}/sign", gtm_api_post_zone_sign, GTM_API_ADMIN, NULL,
+     "Give a zone its DNSSEC keys", 0},
+    {GTM_API_POST, V1 "/zones/{zone}/roll", gtm_api_post_zone_roll, GTM_API_ADMIN, NULL,
+     "Replace a key of a zone", 0},
+    {GTM_API_POST, V1 "/zones/{zone}/unsign", gtm_api_post_zone_unsign, GTM_API_ADMIN, NULL,
+     "Begin the way back to unsigned answers", 0},
+    {GTM_API_POST, V1 "/zones/{zone}/cancel", gtm_api_post_zone_cancel, GTM_API_ADMIN, NULL,
+     "End a roll that has not switched, or the way back", 0},
+    {GTM_API_POST, V1 "/zones/{zone}/vouch", gtm_api_post_zone_vouch, GTM_API_ADMIN, NULL,
+     "Say that a parent has done what is waited for", 0},
+    {GTM_API_POST, V1 "/zones/{zone}/backup", gtm_api_post_zone_backup, GTM_API_ADMIN, NULL,
+     "Write the private keys into data_dir; over the socket only", 0},
     {GTM_API_GET, V1 "/names", gtm_api_get_names, GTM_API_VIEWER, "limit after search",
      "Dynamic names, those that are hurt first", 0},
     {GTM_API_GET, V1 "/policies", gtm_api_get_policies, GTM_API_VIEWER, "limit after", "Policies",

@@ -68,6 +68,8 @@ static const struct {
     {"POOL", "$(_gtmctl_names pool '{print $1}')"},
     {"[POOL]", "$(_gtmctl_names pool '{print $1}')"},
     {"ZONE", "$(_gtmctl_names zone '{print $1}')"},
+    {"[ZONE]", "$(_gtmctl_names zone '{print $1}')"},
+    {"ZONE [zsk|ksk]", "$(_gtmctl_names zone '{print $1}') zsk ksk"},
     {"POLICY", "$(_gtmctl_names policy '{print $1}')"},
     {"REGION", "$(_gtmctl_names region '{print $1}')"},
     {"GROUP", "$(_gtmctl_names replication '/^[^ ]/ {print $1}')"},

@@ -5,6 +5,7 @@
 #include "gtm/ctl/commands.h"
 
 #include "gtm/ctl/cmd_drill.h"
+#include "gtm/ctl/cmd_keys.h"
 #include "gtm/ctl/cmd_rollout.h"
 
 #include <stdio.h>
@@ -490,6 +491,7 @@ const struct ctl_command ctl_commands[] = {
      ctl_zone_refresh},
     {"zone", "notify", "ZONE", 1, 1, OUT | CTL_OPT_DRY_RUN,
      "tell the secondaries of a zone now that it may have changed", NULL, ctl_zone_notify},
+    CTL_ZONE_KEY_COMMANDS,
     {"zone", "check", "FILE", 1, 1, OUT | CTL_OPT_ORIGIN, "check a zone file, without gtmd",
      "  Without --origin the zone's name is taken from the file's: example.com.zone.\n"
      "  Names that cluster.yaml answers dynamically are not known here, so it may warn that they\n"
@@ -528,6 +530,7 @@ const struct ctl_command ctl_commands[] = {
      ctl_node_drain},
     {"node", "undrain", "NODE…", 1, CTL_ARGS_MAX, GIVE, "nodes take part again", NULL,
      ctl_node_undrain},
+    CTL_NODE_FORGET_COMMAND,
     {"leader", "show", "", 0, 0, WATCH, "who leads", NULL, ctl_leader_show},
     {"leader", "resign", "", 0, 0, OUT | CTL_OPT_DRY_RUN | CTL_OPT_YES,
      "the leader gives leadership up, whichever node is asked",

@@ -83,6 +83,13 @@ struct ctl {
         const char *member, *min_revision, *if_revision, *id, *acks, *after;
         bool local;
     } kv;
+    struct {
+        const char *files[CTL_ARGS_MAX], *algorithm; /* each --key that is a zone's */
+        size_t files_count;
+        const char *ksk, *hook;
+        bool split, anyway;
+        uint64_t ds_ttl_ms;
+    } sign;
     const char *whose; /* sessions are ended */
     uint64_t port;     /* 0 = any */
     uint64_t pause_ms, batch;

@@ -61,6 +61,7 @@ static void renew(struct gtm_api_parts *parts)
         .publisher = d->publisher,
         .signer = d->signer,
         .keyless = d->keyless,
+        .keyring = d->keyring,
         .users = d->users,
         .signals = d->signals,
         .forecasts = d->forecasts,

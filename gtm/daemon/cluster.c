@@ -7,6 +7,7 @@
 #include "gtm/base/log.h"
 #include "gtm/config/config.h"
 #include "gtm/daemon/daemon.h"
+#include "gtm/keyring/keyring.h"
 
 /* --- what they ask --- */
 
@@ -163,12 +164,17 @@ int gtmd__make_regions(struct gtmd *d)
 #define CATCH_UP_MS      2000
 #define CATCH_UP_LOOK_MS 20
 
+static bool caught_up(const struct gtmd *d)
+{
+    return gtm_cluster_caught_up(d->cluster) && gtm_keyring_caught_up(d->keyring);
+}
+
 static void on_catch_up(void *arg)
 {
     struct gtmd *d = arg;
     if (d->phase != GTMD_STARTING)
         return;
-    if (!gtm_cluster_caught_up(d->cluster) && gtm_mono_ms(d->clock) < d->catch_up_until_ms) {
+    if (!caught_up(d) && gtm_mono_ms(d->clock) < d->catch_up_until_ms) {
         gtm_timer_start(d->catch_up, CATCH_UP_LOOK_MS);
         return;
     }
@@ -177,10 +183,11 @@ static void on_catch_up(void *arg)
 }
 
 /* A server may have died while this node was away, unseen by the others: its first answers would
- * send users there. Whoever takes over from another process has known all along. */
+ * send users there; and a zone may have got keys. Whoever takes over from another process has known
+ * all along. */
 void gtmd__serve_soon(struct gtmd *d)
 {
-    bool wait = d->cluster && !d->takeover && !gtm_cluster_caught_up(d->cluster);
+    bool wait = d->cluster && !d->takeover && !caught_up(d);
     d->catch_up = wait ? gtm_timer_new(d->loop, on_catch_up, d) : NULL;
     if (!d->catch_up) {
         gtmd_serve(d);

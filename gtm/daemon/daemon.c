@@ -11,6 +11,7 @@
 #include "gtm/config/config.h"
 #include "gtm/coord/store_file.h"
 #include "gtm/daemon/sdnotify.h"
+#include "gtm/keyring/keyring.h"
 #include "gtm/operations/operations.h"
 #include "gtm/publish/publish.h"
 #include "gtm/signer/signer.h"
@@ -440,6 +441,7 @@ void gtmd__free_parts(struct gtmd *d)
     gtm_timer_free(d->watchdog);
     gtm_timer_free(d->catch_up);
     gtm_loop_free(d->loop);
+    gtm_keyring_free(d->keyring);
     gtm_compiled_unref(d->now.compiled);
     gtm_copies_free(d->copies);
     gtm_kept_free(d->now.kept);
@@ -480,6 +482,8 @@ static int begin(struct gtmd *d, const char *node_path, bool replace)
 static int start(struct gtmd *d, bool replace)
 {
     int rc = gtmd__make_signer(d);
+    if (!rc)
+        rc = gtmd__make_keyring(d);
     if (!rc)
         rc = gtmd__make_reload(d);
     if (!rc && replace)

@@ -84,6 +84,7 @@ struct gtmd {
     struct gtm_publisher *publisher;
     struct gtm_signer *signer;
     struct gtm_keyless *keyless; /* NULL: it holds keys */
+    struct gtm_keyring *keyring;
     struct gtm_users *users;
     struct gtm_signals *signals;
     struct gtm_forecasts *forecasts;
@@ -187,6 +188,9 @@ int gtmd__start_fleets(struct gtmd *d);
 int gtmd__start_scouts(struct gtmd *d); /* scouts.c: the same for d->scouts */
 /* signer.c: makes d->signer and d->keyless, before all that loads. GTMD_OK or an exit code. */
 int gtmd__make_signer(struct gtmd *d);
+/* keyring.c: makes d->keyring right after that, and gives it the store. The same results. */
+int gtmd__make_keyring(struct gtmd *d);
+int gtmd__start_keyring(struct gtmd *d);
 /* users.c: makes d->users. GTMD_OK or an exit code. */
 int gtmd__count_users(struct gtmd *d);
 /* rooms.c: when the store, the state, the users and the cluster are there. GTMD_OK or an exit code.

@@ -10,6 +10,7 @@
 #include "gtm/emergency/emergency.h"
 #include "gtm/fates/fates.h"
 #include "gtm/keyless/keyless.h"
+#include "gtm/keyring/keyring.h"
 #include "gtm/parents/parents.h"
 #include "gtm/signer/signer.h"
 
@@ -103,6 +104,7 @@ static void collect_own(struct gtm_problem_list *c, const struct gtmd *d,
     gtm_faults_problems(d->faults, c);
     gtm_signer_problems(d->signer, c);
     gtm_keyless_problems(d->keyless, c);
+    gtm_keyring_problems_own(d->keyring, c);
     gtm_kept_problems(d->now.kept, d->cluster && gtm_cluster_all_shun(d->cluster), c);
     gtm_cluster_problems_own(d->cluster, c);
     gtm_groups_problems_own(d->groups, c);
@@ -152,6 +154,7 @@ static struct gtm_json *collect(const struct gtmd *d, struct gtm_problem_counts 
         gtm_plans_problems(d->plans, &c);
         gtm_in_force_problems(&d->now, &c);
         check_zones(&c, d);
+        gtm_keyring_problems(d->keyring, &c);
         struct gtm_begun begun = d->begun;
         gtm_begun_problems(&begun, d->intent_sync, &d->now, &c);
         gtm_rollouts_problems(d->rollouts, &c);

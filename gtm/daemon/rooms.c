@@ -9,6 +9,7 @@
 #include "gtm/fates/fates.h"
 #include "gtm/keyless/keyless.h"
 #include "gtm/moves/moves.h"
+#include "gtm/keyring/keyring.h"
 #include "gtm/parents/parents.h"
 #include "gtm/recover/recover.h"
 #include "gtm/scouts/scouts.h"
@@ -49,6 +50,7 @@ int gtmd__start_rooms(struct gtmd *d)
     rc = rc ? rc : gtmd__start_emergency(d);
     rc = rc ? rc : gtmd__start_scouts(d);
     rc = rc ? rc : gtmd__start_parents(d);
+    rc = rc ? rc : gtmd__start_keyring(d);
     rc = rc ? rc : gtmd__start_kvs(d);
     rc = rc ? rc : gtmd__start_fleets(d);
     rc = rc ? rc : gtmd__start_plans(d);
@@ -70,6 +72,7 @@ void gtmd__rooms_second(struct gtmd *d)
     gtm_scouts_second(d->scouts);
     gtm_parents_second(d->parents);
     gtm_notifier_zones(d->notifier); /* serials of signed zones rise by themselves */
+    gtm_keyring_second(d->keyring);
     gtm_kvs_look(d->kvs);
     gtm_signals_second(d->signals);
     gtm_forecasts_second(d->forecasts);
@@ -109,6 +112,7 @@ void gtmd__stop_rooms(struct gtmd *d)
     d->fleets = NULL;
     gtm_moves_free(d->moves);
     d->moves = NULL;
+    gtm_keyring_stop(d->keyring);
     gtm_parents_free(d->parents);
     d->parents = NULL;
     gtm_scouts_free(d->scouts);

@@ -56,9 +56,11 @@ const struct gtm_key_kind gtm_key_kinds[] = {
     {"scout/", GTM_KEY_PASSING, NULL},
     {"secret/", GTM_KEY_KEPT, "sealed secrets"},
     {"signal/", GTM_KEY_PASSING, NULL},
+    {"signed/", GTM_KEY_KEPT, NULL}, /* also the list of name servers that keys wait for */
     {"store/", GTM_KEY_KEPT, NULL},
     {"verdict/", GTM_KEY_KEPT, "verdicts"},
     {"view/", GTM_KEY_KEPT, NULL},
+    {"zone/", GTM_KEY_KEPT, "keys of zones"},
 };
 const size_t gtm_key_kinds_count = sizeof(gtm_key_kinds) / sizeof(gtm_key_kinds[0]);
 

@@ -42,7 +42,7 @@ const char *gtm_event_type_word(enum gtm_event_type type)
         "GeoLoaded",       "GeoFailed",      "ModeChanged",
         "RegionChanged",   "GroupChanged",   "OperationChanged",
         "LeaderChanged",   "RevisionServed", "RolloutChanged",
-        "ReachChanged",    "SigningChanged"};
+        "ReachChanged",    "SigningChanged", "KeysChanged"};
     return (unsigned)type < GTM_EVENT_TYPE_COUNT ? words[type] : "?";
 }
 

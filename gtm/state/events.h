@@ -41,6 +41,7 @@ enum gtm_event_type {
     GTM_EVENT_ROLLOUT_CHANGED,
     GTM_EVENT_REACH_CHANGED,
     GTM_EVENT_SIGNING_CHANGED,
+    GTM_EVENT_KEYS_CHANGED,
     GTM_EVENT_TYPE_COUNT
 };
 /* "HealthChanged", … Never NULL. */

@@ -1,0 +1,48 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * What gtm/keyring needs of the daemon.
+ */
+#include "gtm/keyring/keyring.h"
+
+#include "gtm/daemon/daemon.h"
+
+static bool serves(void *ctx, const char *zone, struct gtm_signer_serves *ret)
+{
+    const struct gtmd *d = ctx;
+    return gtm_signer_serves(d->signer, zone, ret);
+}
+
+static void changed(void *ctx)
+{
+    const struct gtmd *d = ctx;
+    gtm_signer_keys_changed(d->signer);
+}
+
+int gtmd__make_keyring(struct gtmd *d)
+{
+    d->keyring = gtm_keyring_new(&(struct gtm_keyring_opts){.loop = d->loop,
+                                                            .clock = &d->common,
+                                                            .now = &d->now,
+                                                            .acts = gtmd__serves,
+                                                            .serves = serves,
+                                                            .changed = changed,
+                                                            .ctx = d});
+    if (!d->keyring)
+        return gtmd__say(GTMD_FAILED, "out of memory");
+    const struct gtm_signer_keys keys = gtm_keyring_keys(d->keyring);
+    gtm_signer_set_keys(d->signer, &keys);
+    return GTMD_OK;
+}
+
+int gtmd__start_keyring(struct gtmd *d)
+{
+    const struct gtm_keyring_parts parts = {.store = d->store,
+                                            .events = d->events,
+                                            .parents = d->parents,
+                                            .lead = d->cluster ? gtm_cluster_lead(d->cluster)
+                                                               : gtm_lead_alone,
+                                            .in_cluster = d->cluster != NULL};
+    return gtm_keyring_start(d->keyring, &parts) == GTM_OK
+               ? GTMD_OK
+               : gtmd__say(GTMD_FAILED, "out of memory");
+}

@@ -1,0 +1,416 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The keys of zones: gtmctl zone sign, ds, keys, roll and unsign on a standalone node and in a cluster. All TTLs are one second."""
+import contextlib
+import json
+import os
+import re
+import stat
+import subprocess
+
+import dns.dnssec
+import dns.message
+import dns.name
+import dns.query
+import pytest
+
+import gtmctl
+from cluster_harness import REGIONS, Cluster, Etcd
+from harness import DNS_PORT, gtmd, problems_of, wait_for
+from lengths import long
+
+NAME = "example.com"
+APEX = dns.name.from_text(NAME)
+ZONE = "$TTL 1\n@ SOA ns1 hostmaster 1 3600 600 86400 1\n@ NS ns1\nns1 A 127.0.0.1\nplain A 192.0.2.99\n"
+FILES = {"example.com.zone": ZONE}
+UNSIGNED = ("regions:\n" + "".join(f"  - {{name: {r}, location: [{10 * i}, 0]}}\n" for i, r in enumerate(REGIONS)) +
+            "zones:\n  - name: example.com\n    file: example.com.zone\n")
+SIGNED = UNSIGNED + "    dnssec: {sign: true}\n"
+RECORD, SECRET = "zone/example.com/keys", "secret/dnssec-example.com"
+
+
+def ctl(node, *args, code=0):
+    ran = gtmctl.run("--socket", str(node.socket), *map(str, args))
+    assert ran.code == code, ran.out + ran.err
+    return ran.out + ran.err
+
+
+def keys(node):
+    return node.get(f"/zones/{NAME}/keys").item
+
+
+def tags(node):
+    return sorted(k["tag"] for k in keys(node)["keys"])
+
+
+def wait_state(node, state, wait=None):
+    def there():
+        item = keys(node)
+        return item if item["state"] == state and wait in (None, item["wait"]) else None
+    return wait_for(there, f"the keys are {state}, and wait for {wait}", every_s=0.1)
+
+
+def signers(node):
+    """The tags of the keys that sign plain.example.com, each checked against the DNSKEY set; None: the set has changed meanwhile."""
+    def ask(name, rtype):
+        return dns.query.udp(dns.message.make_query(name, rtype, want_dnssec=True), node.address, timeout=5, port=DNS_PORT).answer
+    answer, published = ask("plain." + NAME, "A"), ask(NAME, "DNSKEY")
+    assert answer
+    if len(answer) == 1:
+        return []
+    try:
+        dns.dnssec.validate(answer[0], answer[1], {APEX: published[0]})
+    except (dns.dnssec.ValidationFailure, IndexError):
+        return None
+    return sorted(s.key_tag for s in answer[1])
+
+
+def problem(node, name):
+    return next((p for p in problems_of(node) if p["name"] == name), None)
+
+
+def key_file(node):
+    return node.dir / "data" / "keys" / "example.com.json"
+
+
+def keygen(folder, *args, zone=NAME):
+    done = subprocess.run(["dnssec-keygen", "-q", "-K", str(folder), *(args if "-a" in args else ("-a", "13", *args)), zone],
+                          capture_output=True, text=True, check=True)
+    return folder / (done.stdout.strip() + ".key")
+
+
+def tag_of(path):
+    return int(path.stem[-5:])
+
+
+def secret_of(path):
+    return re.search(r"PrivateKey: (\S+)", path.with_suffix(".private").read_text())[1]
+
+
+@contextlib.contextmanager
+def signed_node(*args):
+    with gtmd(SIGNED, zones=FILES) as node:
+        ctl(node, "zone", "sign", NAME, *args)
+        wait_for(lambda: signers(node), "signed answers")
+        yield node
+
+
+# ---- a standalone node ----
+
+def test_sign_then_the_ds_and_a_restart():
+    with gtmd(UNSIGNED, zones=FILES) as node:
+        assert "gtmctl zone sign" in ctl(node, "zone", "ds", NAME, code=4)
+        assert "dry run" in ctl(node, "zone", "sign", NAME, "--dry-run") and not key_file(node).exists()
+        assert "dnssec: {sign: true}" in ctl(node, "zone", "sign", "Example.COM.")
+        first = tags(node)
+        assert "already" in ctl(node, "zone", "sign", NAME) and tags(node) == first
+        assert stat.S_IMODE(key_file(node).stat().st_mode) == 0o600
+        assert "dnssec: in its configuration" in ctl(node, "zone", "ds", NAME, code=7) and keys(node)["ds"] == []
+        assert signers(node) == []
+        node.write("cluster.yaml", SIGNED)
+        ctl(node, "reload")
+        assert signers(node) == first
+        text = ctl(node, "zone", "ds", NAME, "--wait")
+        published = node.ask(NAME, "DNSKEY").answer[0][0]
+        assert f"example.com. IN DS {dns.dnssec.make_ds(APEX, published, 'SHA256').to_text().upper()}\n" in text
+        assert re.search(rf"{first[0]} +csk .* signs the zone and its keys", ctl(node, "zone", "keys", NAME))
+        assert re.search(r"example.com +signed", ctl(node, "zone", "keys"))
+        assert [e["to"] for e in node.get("/events").items if e["type"] == "KeysChanged"] == ["signing", "signed"]
+        node.stop()
+        node.write("cluster.yaml", UNSIGNED)
+        node.start()
+        assert signers(node) == first
+
+
+@long
+def test_rolls_and_the_way_back():
+    with signed_node("--split", "--algorithm", "ed25519") as node:
+        before = {k["role"]: k["tag"] for k in wait_state(node, "signed")["keys"]}
+        assert "zsk or ksk" in ctl(node, "zone", "roll", NAME, "csk", code=2)
+        assert "nothing waits" in ctl(node, "zone", "vouch", NAME, "--yes", code=5)
+        ctl(node, "zone", "roll", NAME)
+        after = {k["role"]: k["tag"] for k in wait_state(node, "signed")["keys"]}
+        assert after["ksk"] == before["ksk"] and after["zsk"] != before["zsk"]
+        wait_for(lambda: signers(node) == [after["zsk"]], "the new zsk signs")
+        assert key_file(node).read_text().count("PrivateKey") == 2
+
+        ctl(node, "zone", "roll", NAME, "ksk")
+        assert "under way" in ctl(node, "zone", "roll", NAME, "ksk", code=5)
+        new = next(k["tag"] for k in keys(node)["keys"] if k["phase"] == "coming")
+        assert f" IN DS {new} 15 2 " in ctl(node, "zone", "ds", NAME, "--wait")
+        assert "gtmctl zone vouch" in wait_for(lambda: problem(node, "ZoneKeysWait"), "a note")["hint"]
+        assert "--yes" in ctl(node, "zone", "vouch", NAME, code=2)
+        ctl(node, "zone", "vouch", NAME, "--ds-ttl", "1s", "--yes")
+        wait_state(node, "signed")
+        assert tags(node) == sorted([new, after["zsk"]])
+
+        ctl(node, "zone", "unsign", NAME, "--yes")
+        assert "should have no DS" in ctl(node, "zone", "ds", NAME, code=5)
+        ctl(node, "zone", "cancel", NAME)
+        ctl(node, "zone", "unsign", NAME, "--yes")
+        wait_state(node, "withdrawing", "look")
+        assert signers(node)
+        ctl(node, "zone", "vouch", NAME, "--ds-ttl", "1s", "--yes")
+        wait_state(node, "unsigned")
+        wait_for(lambda: signers(node) == [], "unsigned answers")
+        assert "PrivateKey" not in key_file(node).read_text()
+        assert {"zone sign", "zone roll", "zone vouch", "zone keys step"} <= {e["verb"] for e in node.get("/audit").items}
+        ctl(node, "zone", "sign", NAME)
+        wait_for(lambda: signers(node), "signed again")
+
+
+@long
+def test_keys_of_bind(tmp_path):
+    ksk, zsk, other_zsk = keygen(tmp_path, "-f", "KSK"), keygen(tmp_path), keygen(tmp_path)
+    with gtmd(SIGNED, zones=FILES) as node:
+        def sign(*paths, code):
+            return ctl(node, "zone", "sign", NAME, *(word for p in paths for word in ("--key", p)), code=code)
+        assert "nothing.key" in sign(tmp_path / "nothing.key", code=2)
+        assert "example.org" in sign(keygen(tmp_path, zone="example.org"), code=2)
+        assert "KSK" in sign(zsk, code=2)
+        assert "middle of a roll" in sign(ksk, zsk, other_zsk, code=2)
+        assert "different algorithms" in sign(ksk, keygen(tmp_path, "-a", "15"), code=2)
+        assert node.post(f"/zones/{NAME}/sign", {"keys": [{"public": ksk.read_text()}]}).status == 400
+        assert node.get("/dnssec").items == []
+        said = sign(ksk, zsk.with_suffix(".private"), code=0)
+        wait_for(lambda: signers(node) == [tag_of(zsk)], "the zsk signs")
+        assert "already" in sign(zsk, ksk, code=0)
+        assert "other keys" in sign(ksk, other_zsk, code=5)
+        assert "--algorithm" in ctl(node, "zone", "sign", NAME, "--algorithm", "rsasha256", code=5)
+        wait_state(node, "signed")
+        ctl(node, "zone", "roll", NAME, "--key", other_zsk)
+        wait_for(lambda: signers(node) == [tag_of(other_zsk)], "the other zsk signs")
+        said += node.log_text() + (node.dir / "data" / "state.jsonl").read_text()
+        said += "".join(node.get(path).body.decode() for path in ("/events", "/audit", "/problems", f"/zones/{NAME}/keys", "/metrics"))
+        assert not any(secret_of(key) in said for key in (ksk, zsk, other_zsk))
+
+
+@long
+def test_keys_that_were_never_used_go_at_once():
+    with gtmd(UNSIGNED, zones=FILES) as node:
+        for zone in ("typo.example", "0/25.2.0.192.in-addr.arpa"):
+            assert "to be configured" in ctl(node, "zone", "sign", zone)
+        assert "no name of a zone" in ctl(node, "zone", "sign", "a..b", code=2)
+        ctl(node, "zone", "unsign", "typo.example", "--yes")
+        node.stop()
+        (node.dir / "data" / "state.jsonl").unlink()
+        node.start()
+        assert [z["state"] for z in node.get("/dnssec").items] == ["signing", "unsigned"]
+
+
+@long
+@pytest.mark.parametrize("harm", ["gone", "cut", "changed"])
+def test_a_file_that_is_lost_and_a_backup(harm):
+    with signed_node() as node:
+        first = tags(node)
+        wait_state(node, "signed")
+        folder = json.loads(ctl(node, "zone", "backup", NAME, "-o", "json"))["item"]["folder"]
+        key_file(node).unlink()
+        wait_for(key_file(node).exists, "the file is written again")
+        assert "was gone" in problem(node, "ZoneKeysMended")["detail"]
+        node.stop()
+        text = key_file(node).read_text()
+        key_file(node).unlink()
+        if harm != "gone":
+            key_file(node).write_text(text[:200] if harm == "cut" else re.sub("PrivateKey: ....", "PrivateKey: AAAA", text))
+        node.start()
+        assert signers(node) == first  # by saved signatures
+        assert problem(node, "ZoneKeysUnusable")["severity"] == "critical"
+        ctl(node, "zone", "sign", NAME)
+        assert tags(node) == first
+        assert "private keys again" in ctl(node, "zone", "sign", NAME, "--key", f"{folder}/Kexample.com.+013+{first[0]:05}.private")
+        node.write("example.com.zone", ZONE.replace(".99", ".98").replace("hostmaster 1", "hostmaster 2"))
+        ctl(node, "reload")
+        wait_for(lambda: signers(node) == first and not problem(node, "ZoneKeysUnusable"), "it signs again")
+        assert node.addresses("plain." + NAME) == ["192.0.2.98"]
+
+
+@long
+def test_keys_that_cannot_be_saved_are_not_used_and_a_mode_is_mended():
+    with gtmd(SIGNED, zones=FILES) as node:
+        key_file(node).parent.write_text("in the way")
+        assert "nothing was changed" in ctl(node, "zone", "sign", NAME, code=1)
+        assert signers(node) == [] and node.get("/dnssec").items == []
+        key_file(node).parent.unlink()
+        ctl(node, "zone", "sign", NAME)
+        wait_state(node, "signed")
+        key_file(node).chmod(0o644)
+        assert "roll the keys" in wait_for(lambda: problem(node, "ZoneKeysMended"), "it is told")["detail"]
+        wait_for(lambda: stat.S_IMODE(key_file(node).stat().st_mode) == 0o600, "0600")
+
+
+# ---- a cluster ----
+
+def give_secret_key(node, digit="a"):
+    node.write("secret.key", digit * 64)
+    os.chmod(node.dir / "secret.key", 0o600)
+    node.write("node.yaml", node.node_text + "secret_key: {file: secret.key}\n")
+
+
+def start(node):
+    node.spawn_only()
+    wait_for(lambda: node.up() and node.status()["state"] == "serving", f"{node.name} serves")
+
+
+@contextlib.contextmanager
+def cluster_of(regions=REGIONS, digits="aaa"):
+    with Etcd(1) as etcd:
+        c = Cluster(nodes=1, etcd=etcd, regions=regions)
+        for node, digit in zip(c.nodes, digits):
+            if digit != "-":
+                give_secret_key(node, digit)
+        with c:
+            wait_for(lambda: len(etcd.keys("signed/")) == len(regions), "all name servers are known")
+            yield c
+
+
+def sign_all(c, *args):
+    ctl(c.nodes[0], "zone", "sign", NAME, *args)
+    c.apply(SIGNED, FILES)
+    for node in c.nodes:
+        assert signers(node)  # from the first answer on
+    for node in c.nodes:
+        wait_state(node, "signed")
+    return tags(c.nodes[0])
+
+
+def put(c, key, value):
+    c.etcd.ctl("put", "/gtm/v1/" + key, value)
+
+
+def test_a_cluster_signs_with_one_key_and_starts_without_etcd():
+    with cluster_of(REGIONS[:2]) as c:
+        first = sign_all(c)
+        node = c.nodes[1]
+        assert signers(node) == first and sorted((n["node"], n["step"] > 0) for n in keys(node)["nodes"]) == [("eu-west-1", True), ("us-east-1", True)]
+        wait_for(key_file(node).exists, "a copy")
+        assert "PrivateKey" not in key_file(node).read_text() + c.etcd.ctl("get", "/gtm/", "--prefix")
+        node.stop()
+        c.etcd.members[0].kill()
+        for saved in (node.dir / "data" / "signatures").glob("*"):
+            saved.unlink()
+        start(node)
+        assert signers(node) == first
+        assert "does not hear etcd" in ctl(node, "zone", "roll", NAME, code=1)
+
+
+@long
+def test_secret_keys_that_are_missing_or_differ():
+    with cluster_of(digits="ab-") as c:
+        a, b, none = c.nodes
+        assert "openssl rand -hex 32" in ctl(none, "zone", "sign", NAME, code=5)
+        assert re.search("eu-west-1 has another secret_key|ap-south-1 has no secret_key", ctl(a, "zone", "sign", NAME, code=5))
+        for node in (b, none):
+            node.stop()
+        ctl(a, "zone", "sign", NAME)
+        c.apply(SIGNED, FILES)
+        assert "gtmctl node forget" in ctl(a, "zone", "ds", NAME, code=7)
+        assert "it is there" in ctl(a, "node", "forget", a.name, "--yes", code=5)
+        ctl(a, "node", "forget", "nobody", "--yes", code=4)
+        wait_for(lambda: sum(n["away"] for n in keys(a)["nodes"]) == 2, "both are away")
+        ctl(a, "node", "forget", none.name, "--yes")
+        start(b)
+        assert "another key" in wait_for(lambda: problem(b, "ZoneKeysUnusable"), "it says so")["detail"]
+        assert wait_state(a, "signing", "server")["waits_for"].startswith("node eu-west-1")
+        give_secret_key(b)
+        wait_state(a, "signed")
+        c.wait_same_intent()
+        assert signers(b) == tags(a) and not problem(b, "ZoneKeysUnusable")
+
+
+@long
+def test_a_node_of_an_older_version_refuses_it():
+    with cluster_of(REGIONS[:1]) as c:
+        entry = json.loads(c.etcd.get("node/us-east-1"))
+        put(c, "node/old-1", json.dumps({**entry, "node": "old-1", "can": ["groups"]}))
+        wait_for(lambda: len(c.nodes[0].get("/nodes").items) == 2, "it is seen")
+        assert "old-1 runs a version that cannot sign" in ctl(c.nodes[0], "zone", "sign", NAME, code=5)
+
+
+@long
+def test_a_roll_waits_for_a_node_and_outlives_its_leader():
+    with cluster_of() as c:
+        first = sign_all(c, "--split")
+        away = next(n for n in c.nodes if n is not c.wait_leader())
+        away.stop()
+        ctl(c.running()[0], "zone", "roll", NAME, "zsk")
+        wait_state(c.running()[0], "publishing", "away")
+        leader = c.wait_leader()
+        leader.kill()
+        start(away)
+        last = next(n for n in c.nodes if n not in (away, leader))
+        wait_state(last, "switching", "away")
+        start(leader)
+        for node in c.nodes:
+            assert wait_state(node, "signed")["step"] == 5
+            wait_for(lambda n=node: signers(n) and signers(n)[0] not in first, "the new key signs")
+
+
+@long
+def test_what_the_store_loses_is_put_back():
+    with cluster_of(REGIONS[:2]) as c:
+        sign_all(c, "--split")
+        old = {key: c.etcd.get(key) for key in (RECORD, SECRET)}
+        ctl(c.nodes[0], "zone", "roll", NAME)
+        wait_for(lambda: all(keys(n)["step"] == 5 and keys(n)["nodes"][0]["step"] == 5 for n in c.nodes), "the roll's end")
+        now, signer = {key: c.etcd.get(key) for key in (RECORD, SECRET)}, signers(c.nodes[0])
+        harms = [(RECORD, None), (SECRET, None), (RECORD, old[RECORD]), (SECRET, old[SECRET]), (RECORD, "junk"), (SECRET, "junk"),
+                 (RECORD, now[RECORD].replace('"signed"', '"unsigned"').replace('"step":5', '"step":9'))]
+        for key, value in harms:
+            assert value != now[key]
+            if value:
+                put(c, key, value)
+            else:
+                c.etcd.ctl("del", "/gtm/v1/" + key)
+            wait_for(lambda k=key: c.etcd.get(k) == now[k], f"{key} is back after {value}", every_s=0.1)
+            assert all(signers(n) == signer and keys(n)["step"] == 5 for n in c.nodes)
+        assert any(problem(n, "ZoneKeysMended") for n in c.nodes)
+
+        node = c.nodes[1]
+        node.stop()
+        key_file(node).write_text(key_file(node).read_text().replace("signed", "signing"))
+        start(node)
+        assert signers(node) == signer
+        assert "checksum" in wait_for(lambda: problem(node, "ZoneKeysMended"), "the copy is mended")["detail"]
+
+
+@long
+def test_a_snapshot_from_before_the_keys_unsigns_nothing(tmp_path):
+    with cluster_of(REGIONS[:2]) as c:
+        c.apply(UNSIGNED, FILES)
+        ctl(c.nodes[0], "snapshot", "save", tmp_path / "before")
+        first = sign_all(c)
+        ctl(c.nodes[0], "snapshot", "restore", tmp_path / "before", "--yes", "--reason", "test")
+        wait_for(lambda: any(problem(n, "ZoneKeysMended") for n in c.nodes) and c.etcd.get(RECORD) and c.etcd.get(SECRET), "they are back")
+        assert all(signers(n) == first for n in c.nodes)
+
+
+@long
+def test_a_standalone_node_brings_its_keys_and_others_replace_nothing():
+    copies = []
+    for _ in range(2):
+        with signed_node() as alone:
+            wait_state(alone, "signed")
+            copies.append((tags(alone), key_file(alone).read_text()))
+
+    def bring(node, text):
+        node.stop()
+        key_file(node).parent.mkdir(exist_ok=True)
+        key_file(node).write_text(text)
+        key_file(node).chmod(0o600)
+        start(node)
+
+    with cluster_of(REGIONS[:2]) as c:
+        a, b = c.nodes
+        bring(a, copies[0][1])
+        c.apply(SIGNED, FILES)
+        wait_for(lambda: signers(a) == signers(b) == copies[0][0], "both sign with that key")
+        wait_for(lambda: "PrivateKey" not in key_file(a).read_text(), "its copy is sealed")
+        bring(b, copies[1][1])
+        assert wait_for(lambda: problem(b, "ZoneKeysDiffer"), "it is told")["severity"] == "critical"
+        assert signers(a) == copies[0][0] and signers(b) == copies[1][0]
+        assert "other keys than the store" in ctl(b, "zone", "roll", NAME, code=5)
+        wait_for(lambda: not keys(a)["ds_ready"], "no DS is offered")
+        b.stop()
+        key_file(b).unlink()
+        start(b)
+        assert signers(b) == copies[0][0]
