@@ -264,6 +264,53 @@ paths:
       summary: Tell the secondaries of a zone now
       parameters: [{$ref: "#/components/parameters/dryRun"}]
       responses: {"202": {$ref: "#/components/responses/ZoneNotify"}, "404": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}}
+  /dnssec:
+    get: {summary: "Zones that have or had keys, by name", parameters: [{$ref: "#/components/parameters/limit"}, {$ref: "#/components/parameters/after"}], responses: {"200": {$ref: "#/components/responses/ZoneKeysList"}}}
+  /zones/{zone}/keys:
+    parameters: [{$ref: "#/components/parameters/zone"}]
+    get: {summary: "The keys of a zone, its DS, and what they wait for", responses: {"200": {$ref: "#/components/responses/ZoneKeys"}, "404": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}}
+  /zones/{zone}/sign:
+    parameters: [{$ref: "#/components/parameters/zone"}]
+    post:
+      summary: "Give a zone its keys, also before it is configured; one that has them keeps them"
+      parameters: [{$ref: "#/components/parameters/dryRun"}]
+      requestBody: {required: true, content: {application/json: {schema: {type: object, additionalProperties: false, properties: {reason: {type: string, maxLength: 1000}, algorithm: {type: string, description: "ecdsap256, ed25519 or rsasha256"}, split: {type: boolean, description: a ksk and a zsk}, keys: {$ref: "#/components/schemas/GivenKeys"}}}}}}
+      responses: {"200": {$ref: "#/components/responses/ZoneKeys"}, "400": {$ref: "#/components/responses/Problem"}, "404": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
+  /zones/{zone}/roll:
+    parameters: [{$ref: "#/components/parameters/zone"}]
+    post:
+      summary: "Replace a key: the zsk, or else the only one; with another algorithm all"
+      parameters: [{$ref: "#/components/parameters/dryRun"}]
+      requestBody: {required: true, content: {application/json: {schema: {type: object, additionalProperties: false, properties: {reason: {type: string, maxLength: 1000}, key: {enum: [zsk, ksk]}, algorithm: {type: string, description: "ecdsap256, ed25519 or rsasha256"}, split: {type: boolean, description: a ksk and a zsk}, keys: {$ref: "#/components/schemas/GivenKeys"}}}}}}
+      responses: {"200": {$ref: "#/components/responses/ZoneKeys"}, "400": {$ref: "#/components/responses/Problem"}, "404": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
+  /zones/{zone}/unsign:
+    parameters: [{$ref: "#/components/parameters/zone"}]
+    post:
+      summary: "Begin the way back to unsigned answers; refused while a DS is seen"
+      parameters: [{$ref: "#/components/parameters/dryRun"}]
+      requestBody: {required: true, content: {application/json: {schema: {type: object, additionalProperties: false, properties: {reason: {type: string, maxLength: 1000}, cds: {type: boolean, description: "begin in spite of a DS, and ask the parent by CDS to remove it"}}}}}}
+      responses: {"200": {$ref: "#/components/responses/ZoneKeys"}, "400": {$ref: "#/components/responses/Problem"}, "404": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
+  /zones/{zone}/cancel:
+    parameters: [{$ref: "#/components/parameters/zone"}]
+    post:
+      summary: "End a roll that has not switched, or the way back"
+      parameters: [{$ref: "#/components/parameters/dryRun"}]
+      requestBody: {required: true, content: {application/json: {schema: {type: object, additionalProperties: false, properties: {reason: {type: string, maxLength: 1000}}}}}}
+      responses: {"200": {$ref: "#/components/responses/ZoneKeys"}, "400": {$ref: "#/components/responses/Problem"}, "404": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
+  /zones/{zone}/vouch:
+    parameters: [{$ref: "#/components/parameters/zone"}]
+    post:
+      summary: "Say that the parent has done what is waited for"
+      parameters: [{$ref: "#/components/parameters/dryRun"}]
+      requestBody: {required: true, content: {application/json: {schema: {type: object, additionalProperties: false, properties: {reason: {type: string, maxLength: 1000}, ds_ttl_seconds: {type: integer, minimum: 1, maximum: 604800}, anyway: {type: boolean, description: although the opposite is seen}}}}}}
+      responses: {"200": {$ref: "#/components/responses/ZoneKeys"}, "400": {$ref: "#/components/responses/Problem"}, "404": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
+  /zones/{zone}/backup:
+    parameters: [{$ref: "#/components/parameters/zone"}]
+    post:
+      summary: "Write the private keys as BIND's files into the node's data_dir; 403 but over its socket"
+      parameters: [{$ref: "#/components/parameters/dryRun"}]
+      requestBody: {required: true, content: {application/json: {schema: {type: object, additionalProperties: false, properties: {reason: {type: string, maxLength: 1000}}}}}}
+      responses: {"200": {$ref: "#/components/responses/ZoneKeysBackup"}, "400": {$ref: "#/components/responses/Problem"}, "404": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
   /names:
     get:
       summary: "Dynamic names of all zones: the unserved, the degraded, the rest; each in the order of the intent"
@@ -318,6 +365,13 @@ paths:
       parameters: [{$ref: "#/components/parameters/dryRun"}]
       requestBody: {$ref: "#/components/requestBodies/Admin"}
       responses: {"200": {$ref: "#/components/responses/AdminChange"}, "404": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}}
+  /nodes/{node}/forget:
+    parameters: [{name: node, in: path, required: true, schema: {type: string}}]
+    post:
+      summary: "Keys wait no more for a name server that is gone"
+      parameters: [{$ref: "#/components/parameters/dryRun"}]
+      requestBody: {required: true, content: {application/json: {schema: {type: object, additionalProperties: false, properties: {reason: {type: string, maxLength: 1000}}}}}}
+      responses: {"200": {$ref: "#/components/responses/NodeForgotten"}, "400": {$ref: "#/components/responses/Problem"}, "404": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
   /leader:
     get: {summary: Who leads, responses: {"200": {$ref: "#/components/responses/Leader"}, "409": {$ref: "#/components/responses/Problem"}}}
   /leader/resign:
@@ -1040,6 +1094,10 @@ components:
     Heartbeat: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: Heartbeat}, item: {$ref: "#/components/schemas/Heartbeat"}}}]}}}}
     ZoneMove: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: ZoneMove}, item: {$ref: "#/components/schemas/ZoneMove"}}}]}}}}
     ZoneRefresh: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: ZoneRefresh}, item: {$ref: "#/components/schemas/ZoneAsked"}}}]}}}}
+    ZoneKeysList: {description: list, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ListEnvelope"}, {properties: {kind: {const: ZoneKeysList}, items: {items: {$ref: "#/components/schemas/ZoneKeys"}}}}]}}}}
+    ZoneKeys: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: ZoneKeys}, item: {allOf: [{$ref: "#/components/schemas/ZoneKeys"}, {required: [keys, ds, parent, nodes]}]}}}]}}}}
+    ZoneKeysBackup: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: ZoneKeysBackup}, item: {$ref: "#/components/schemas/ZoneKeysBackup"}}}]}}}}
+    NodeForgotten: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: NodeForgotten}, item: {$ref: "#/components/schemas/NodeForgotten"}}}]}}}}
     ZoneNotify: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: ZoneNotify}, item: {$ref: "#/components/schemas/ZoneAsked"}}}]}}}}
     LatencyTable: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: LatencyTable}, item: {$ref: "#/components/schemas/LatencyTable"}}}]}}}}
     RecordList: {description: list, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ListEnvelope"}, {required: [next], properties: {kind: {const: RecordList}, next: {type: [integer, "null"], description: give it as `after` for the next page; null = that was all}, items: {items: {$ref: "#/components/schemas/Record"}}}}]}}}}
@@ -2169,7 +2227,8 @@ components:
         RegionLossNotCovered, RestartWouldFail, RevisionOnItsWay, RevisionTakenBack, RevocationsOld, RouteMatchesNobody, RuleOverridden, SavedSignaturesLost, SecondPrimary, SecretNotUsed, SecretWrong,
         SharedFate, ShiftHeld, SignalUnknown, SignaturesEnd, SignaturesMissing, SignaturesNotFetched, SignaturesNotSaved, SigningFails, SigningStopped, SlotIdle, SolverFailed, StateDamaged, StateLost, StateNotSaved, SteppedBack, StoreAlienObjects, StoreAway, StoreFull, StoreLarge,
         StoreMemberAway, StoreNotWritable, StoreRefused, TailKept, TrialNotPossible, UpgradeFailed, UsersHaveNoRoom, VantageMissing, VantageQuorumLost, VantageUnfit, VantagesDisagree,
-        VerdictsDamaged, WaitsToBegin, WritesLost, WritesWait, ZoneBehind, ZoneExpired, ZoneFileWrong, ZoneHasNoKeys, ZoneNotSaved, ZoneNotTransferred,
+        VerdictsDamaged, WaitsToBegin, WritesLost, WritesWait, ZoneBehind, ZoneExpired, ZoneFileWrong, ZoneHasNoKeys,
+        ZoneKeysDiffer, ZoneKeysMended, ZoneKeysNotSaved, ZoneKeysUnusable, ZoneKeysWait, ZoneNotSaved, ZoneNotTransferred,
         ZoneRefreshFailed, ZoneSerial, ZoneSerialWentBack, ZoneShrunk, ZoneSigned, ZoneStaysSigned]
     Problem:
       type: object
@@ -2901,6 +2960,78 @@ components:
         needs_dnskey: {type: boolean, description: that is the next step}
         servers: {type: array, items: {type: object, required: [name, of, keys, error], properties: {name: {type: string}, of: {enum: [gtm, other]}, keys: {type: array, items: {type: integer}, description: tags}, error: {type: [string, "null"]}}}}
         parent: {type: array, items: {type: object, required: [name, says], properties: {name: {type: string}, says: {type: string}}}}
+    GivenKeys:
+      type: array
+      minItems: 1
+      maxItems: 8
+      items:
+        type: object
+        required: [public]
+        properties:
+          public: {type: string, description: "the text of BIND's K*.key"}
+          private: {type: string, description: "that of its K*.private; no answer ever has it"}
+          hook: {type: string, description: "instead of private: the program of exec_dir that signs with this ksk"}
+    ZoneKeys:
+      type: object
+      required: [zone, state, step, since, configured, wait, waits_for, until, next, wants_ds, ds_ready]
+      properties:
+        zone: {type: string}
+        state: {enum: [unsigned, signing, signed, preparing, publishing, switching, retiring, withdrawing]}
+        step: {type: integer, description: rises whenever name servers are to serve something else}
+        since: {$ref: "#/components/schemas/Time"}
+        configured: {type: boolean, description: "the zone has dnssec:"}
+        wait: {enum: [nothing, server, away, signers, caches, look, new_ds, old_ds, ds_ttl]}
+        waits_for: {type: [string, "null"], description: the same for people}
+        until: {$ref: "#/components/schemas/Time"}
+        next: {type: [string, "null"], description: what a person does next}
+        wants_ds: {type: boolean, description: false on the way back and after it}
+        ds_ready: {type: boolean, description: ds is safe to give to the parent}
+        changed: {type: boolean, description: "of an order: it changed something, or would"}
+        done: {type: string, description: "of an order: what it did"}
+        keys:
+          type: array
+          items:
+            type: object
+            required: [tag, algorithm, role, phase, job, made, hook, published, signs_keys, signs_zone, wants_ds, at_parent, dnskey]
+            properties:
+              tag: {type: integer}
+              algorithm: {type: string}
+              role: {enum: [csk, ksk, zsk]}
+              phase: {enum: [in use, coming, going]}
+              job: {type: string}
+              made: {$ref: "#/components/schemas/Time"}
+              hook: {type: [string, "null"]}
+              published: {type: boolean}
+              signs_keys: {type: boolean}
+              signs_zone: {type: boolean}
+              wants_ds: {type: boolean}
+              at_parent: {enum: ["yes", "no", partly, unknown, null], description: null of a zsk}
+              dnskey: {type: string, description: its record}
+        ds:
+          type: array
+          description: empty unless ds_ready
+          items:
+            type: object
+            required: [record, tag, algorithm, algorithm_name, digest_type, digest, flags, public_key]
+            properties: {record: {type: string}, tag: {type: integer}, algorithm: {type: integer}, algorithm_name: {type: string}, digest_type: {type: integer}, digest: {type: string}, flags: {type: integer}, public_key: {type: string}}
+        parent:
+          type: object
+          required: [tags, watched, answered, text]
+          properties: {tags: {type: array, items: {type: integer}, description: of its DS records}, watched: {type: boolean}, answered: {type: boolean, description: by all of its servers}, text: {type: string}}
+        nodes:
+          type: array
+          items:
+            type: object
+            required: [node, away, step, whole, first_end, serves]
+            properties: {node: {type: string}, away: {type: boolean}, step: {type: integer, description: 0 = unsigned}, whole: {type: boolean}, first_end: {$ref: "#/components/schemas/Time"}, serves: {type: string}}
+    ZoneKeysBackup:
+      type: object
+      required: [zone, folder, changed, done]
+      properties: {zone: {type: string}, folder: {type: string}, changed: {type: boolean}, done: {type: string}}
+    NodeForgotten:
+      type: object
+      required: [node, changed, done]
+      properties: {node: {type: string}, changed: {type: boolean}, done: {type: string}}
     ZoneAsked:
       type: object
       required: [zone, asked]

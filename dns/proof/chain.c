@@ -85,11 +85,14 @@ static int make_top(struct dns_chain *chain, const struct dns_chain_spec *spec)
     static const uint8_t plain_sha1[] = {1, 0, 0, 0, 0}; /* RFC 9276 3.1 */
     const struct dns_keyset *keys = spec->keys;
     struct dns__top_set *top = chain->top;
+    /* So that keys make no wait longer than the zone's own records do. */
+    uint32_t ttl_s =
+        keys->ttl_s < chain->info.longest_ttl_s ? keys->ttl_s : chain->info.longest_ttl_s;
     int rc = 0;
 
-    top[DNS__TOP_DNSKEY] = (struct dns__top_set){.type = DNS_TYPE_DNSKEY, .ttl_s = keys->ttl_s};
-    top[DNS__TOP_CDS] = (struct dns__top_set){.type = DNS_TYPE_CDS, .ttl_s = keys->ttl_s};
-    top[DNS__TOP_CDNSKEY] = (struct dns__top_set){.type = DNS_TYPE_CDNSKEY, .ttl_s = keys->ttl_s};
+    top[DNS__TOP_DNSKEY] = (struct dns__top_set){.type = DNS_TYPE_DNSKEY, .ttl_s = ttl_s};
+    top[DNS__TOP_CDS] = (struct dns__top_set){.type = DNS_TYPE_CDS, .ttl_s = ttl_s};
+    top[DNS__TOP_CDNSKEY] = (struct dns__top_set){.type = DNS_TYPE_CDNSKEY, .ttl_s = ttl_s};
     top[DNS__TOP_NSEC3PARAM] =
         (struct dns__top_set){.type = DNS_TYPE_NSEC3PARAM, .ttl_s = chain->denial_ttl_s};
     for (size_t i = 0; rc == 0 && i < keys->count; i++) {
@@ -248,17 +251,16 @@ static bool fill(struct dns_chain *chain, const struct dns_chain_spec *spec,
         return false;
     take_zone(chain, spec);
     chain->kinds = gtm_calloc(spec->zone->info.slot_count + 1u, 1);
+    if (chain->kinds != NULL && spec->variants != NULL)
+        take_variants(chain, spec->variants);
     int rc = chain->kinds == NULL ? GTM_ENOMEM : spec->keep ? 0 : make_top(chain, spec);
     if (rc != 0)
         return dns__chain_refuse(spec->zone, diags, "%s",
                                  rc == GTM_ELIMIT ? "its DNSKEY set is larger than 32768 octets: "
                                                     "name fewer keys in other_signers"
                                                   : "out of memory");
-    if (spec->variants != NULL)
-        take_variants(chain, spec->variants);
     if (spec->keep)
         return true;
-    raise_ttl(chain, spec->keys->ttl_s);
     warn_of_sizes(chain, spec->keys, diags);
     return true;
 }

@@ -20,13 +20,15 @@ static void changed(void *ctx)
 
 int gtmd__make_keyring(struct gtmd *d)
 {
-    d->keyring = gtm_keyring_new(&(struct gtm_keyring_opts){.loop = d->loop,
-                                                            .clock = &d->common,
-                                                            .now = &d->now,
-                                                            .acts = gtmd__serves,
-                                                            .serves = serves,
-                                                            .changed = changed,
-                                                            .ctx = d});
+    d->keyring =
+        gtm_keyring_new(&(struct gtm_keyring_opts){.loop = d->loop,
+                                                   .clock = &d->common,
+                                                   .now = &d->now,
+                                                   .public_only = !d->now.node->dnssec_keys,
+                                                   .acts = gtmd__serves,
+                                                   .serves = serves,
+                                                   .changed = changed,
+                                                   .ctx = d});
     if (!d->keyring)
         return gtmd__say(GTMD_FAILED, "out of memory");
     const struct gtm_signer_keys keys = gtm_keyring_keys(d->keyring);

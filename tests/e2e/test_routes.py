@@ -56,6 +56,10 @@ USUAL = {
     **{f"POST {path}": {"reason": "INC-1"} for path in ("/groups/{group}/failback", "/regions/{region}/failover", "/regions/{region}/failback")},
     "POST /session": {"link": "0" * 64}, "POST /session/links": {"address": "gtm1.example.com:8443"},
     "POST /signals/{signal}": {"value": 1200, "region": "us-east"},
+    "POST /zones/{zone}/sign": {"algorithm": "ed25519", "split": True, "reason": "INC-1"},  # more in test_keyring.py
+    "POST /zones/{zone}/roll": {"key": "zsk", "algorithm": "ed25519", "split": True, "reason": "yearly"},
+    "POST /zones/{zone}/unsign": {"cds": True}, "POST /zones/{zone}/vouch": {"ds_ttl_seconds": 60, "anyway": True},
+    **{f"POST {path}": {"reason": "INC-1"} for path in ("/zones/{zone}/cancel", "/zones/{zone}/backup", "/nodes/{node}/forget")},
     "POST /health/check": {"pool": "www", "endpoint": "www-us-east"},
     "POST /health/push": {"pool": "www", "endpoint": "www-us-east", "status": "up", "text": "fine", "load": 0.5, "connections": 3},
     "PUT /policies/{policy}/latency": "network,us-east,eu-west\n192.0.2.0/24,10,20\n",
