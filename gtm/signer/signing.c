@@ -251,7 +251,7 @@ static bool refusal(const struct gtm_signing *s, size_t z, const struct item *it
 static bool make_zone(struct gtm_signing *s, size_t z, struct item *item)
 {
     struct signer__task *task = &item->task;
-    if (task->same && s->purpose != GTM_SIGNING_CANARY) {
+    if (task->same && task->zone && s->purpose != GTM_SIGNING_CANARY) {
         s->zones[z] = task->zone;
         task->zone->refs++;
         return true;

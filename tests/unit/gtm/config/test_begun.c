@@ -88,10 +88,33 @@ static void older_nodes_refuse_the_key_of_local_verdicts(void **state)
     gtm_intent_unref(base);
 }
 
+static void dnssec_that_an_older_node_cannot_read(void **state)
+{
+    static const char *const keys[] = {"", ", dnssec: {}", ", dnssec: {denial: nsec3}"};
+    struct gtm_intent *all[3];
+    struct gtm_diags diags = {0};
+    char text[160];
+    (void)state;
+    for (size_t i = 0; i < 3; i++) {
+        snprintf(text, sizeof(text), "regions: [{name: eu}]\nzones: [{name: a.test, file: a%s}]",
+                 keys[i]);
+        all[i] = gtm_intent_parse("cluster.yaml", text, strlen(text), &diags);
+        assert_non_null(all[i]);
+    }
+    for (size_t from = 0; from < 3; from++)
+        for (size_t to = 0; to < 3; to++)
+            assert_int_equal(gtm_begun_beyond_older(all[from], all[to], GTM_BEGUN_DNSSEC) != NULL,
+                             to > 0 && to != from);
+    for (size_t i = 0; i < 3; i++)
+        gtm_intent_unref(all[i]);
+    gtm_diags_fini(&diags);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(fates_that_an_older_node_cannot_read),
+        cmocka_unit_test(dnssec_that_an_older_node_cannot_read),
         cmocka_unit_test(older_nodes_refuse_the_key_of_local_verdicts),
         cmocka_unit_test(rules_that_an_older_node_cannot_read)};
     return cmocka_run_group_tests(tests, NULL, NULL);
