@@ -14,10 +14,12 @@ import pytest
 from cryptography.hazmat.primitives import serialization
 from cryptography.hazmat.primitives.asymmetric import ec, ed25519, rsa
 
-from harness import BUILD, ROOT
+import harness
+from dnssec_world import ctl
+from harness import BUILD, DNS_PORT, ROOT, cluster, gtmd, problems_of, wait_for
 from key_driver import drive, refused, tag_of
 from lengths import long
-from signed_net import Key, tool
+from signed_net import Key, ask, tool
 
 ZONE = "example.com."
 NAME = dns.name.from_text(ZONE)
@@ -219,3 +221,17 @@ def test_hooks_that_fail(tmp_path):
         "'../own' is no hook: give the name of a program in exec_dir, without a folder")
     (tmp_path / "hooks" / "own").chmod(0o777)
     assert refused("sign", ZONE, path, tmp_path / "hooks", "own", 0) == failed + "own: group or others can write to it"
+
+
+@long
+def test_a_zone_whose_ksk_is_behind_a_hook(tmp_path):
+    path = hooked(tmp_path, 13)
+    hook(tmp_path, "echo 'token is locked' >&2; exit 3")
+    intent = cluster().replace("    file: example.com.zone\n", "    file: example.com.zone\n    dnssec: {sign: true}\n")
+    with gtmd(intent, zones={"example.com.zone": harness.ZONE}, node=f"exec_dir: {tmp_path}/hooks\n") as node:
+        ctl(node, "zone", "sign", "example.com", "--ksk", f"{path}.key", "--hook", "own")
+        wait_for(lambda: any("token is locked" in p["detail"] for p in problems_of(node)), "the failure is said")
+        hook(tmp_path, f"exec {tmp_path}/hooks/openssl-hook sign")
+        reply = wait_for(lambda: len((r := ask(node.address, ZONE, "DNSKEY", port=DNS_PORT)).answer) == 2 and r, "it is tried again", deadline_s=90)
+        assert len(reply.answer[0]) == 2
+        dns.dnssec.validate(*reply.answer, {NAME: dns.rrset.from_rdata(NAME, 60, dnskey_of(path))})

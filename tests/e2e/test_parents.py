@@ -195,6 +195,7 @@ def test_through_a_real_resolver():
 @long
 def test_a_signed_zone_against_its_ds(key):
     intent = cluster().replace("    file: example.com.zone\n", "    file: example.com.zone\n    dnssec: {sign: true}\n")
+    intent = intent.replace("ttl: 30s", "ttl: 1s").replace("ttl: 5s", "ttl: 1s")  # the DS is wanted after the longest one
     other = Key(key.path.parent, "example.com.")
     with watching(intent, zones={"example.com.zone": QUICK}) as node:
         with nsd(A, com(key.ds)), nsd(B, com(key.ds)):
