@@ -157,7 +157,7 @@ static bool next_signed(struct dns_xfer_out *x, struct dns_zone_rr *ret)
 
 static bool is_hidden(const struct dns_zone *zone, const struct dns_zone_rr *rr)
 {
-    struct dns__owner owner = {.name = rr->owner};
+    struct dns__owner owner = {.name = rr->owner, .len = rr->owner_len};
 
     dns__owner_finish(&owner);
     unsigned flags = dns__zone_find(zone, owner.hash, owner.name, owner.len)->flags;
