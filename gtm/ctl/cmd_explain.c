@@ -116,7 +116,7 @@ static void add_dnssec(struct gtm_buf *out, const struct gtm_json *item)
 
     for (const struct gtm_json *s = gtm_json_first(gtm_json_get(dnssec, "signatures")); s != NULL;
          s = gtm_json_next(s))
-        ctl_addf(out, "signed  %s %s by key %" PRId64 " of %s until %.16s UTC\n",
+        ctl_addf(out, "signed  %s %s by key %" PRId64 " of %s until %s\n",
                  gtm_json_str(s, "name", "?"), gtm_json_str(s, "type", "?"),
                  gtm_json_i64(s, "key_tag", 0), gtm_json_str(s, "zone", "?"),
                  gtm_json_str(s, "until", "?"));
