@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * The tables that an intent names, read as gtmd would, without gtmd. One thread; reads files.
+ * The tables and the keys of other signers that an intent names, read as gtmd would, without gtmd.
+ * One thread; reads files.
  */
 #ifndef GTM_CTL_CHECK_TABLES_H
 #define GTM_CTL_CHECK_TABLES_H

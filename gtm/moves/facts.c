@@ -10,11 +10,6 @@
 #define FLAG_SEP     0x0001
 #define FLAG_REVOKED 0x0080
 
-static size_t keys_count(const struct moves__look *look)
-{
-    return look->keys ? look->keys->count : 0;
-}
-
 static bool set_has(const struct dns_parent_set *set, const uint8_t *rdata, size_t len)
 {
     for (size_t i = 0; i < set->count; i++)
@@ -25,7 +20,7 @@ static bool set_has(const struct dns_parent_set *set, const uint8_t *rdata, size
 
 static bool is_ours(const struct moves__look *look, const struct dns_parent_record *key)
 {
-    for (size_t k = 0; k < keys_count(look); k++) {
+    for (size_t k = 0; look->keys && k < look->keys->count; k++) {
         const struct dns_key_info *ours = dns_key_info(look->keys->keys[k].key);
         if (ours->rdata_len == key->len && memcmp(ours->rdata, key->rdata, key->len) == 0)
             return true;
@@ -40,7 +35,7 @@ static bool is_theirs(const struct moves__look *look, const struct dns_parent_re
 
 static bool we_sign_by(const struct moves__look *look, unsigned algorithm)
 {
-    for (size_t k = 0; k < keys_count(look); k++)
+    for (size_t k = 0; look->keys && k < look->keys->count; k++)
         if (look->keys->keys[k].signs_zone &&
             dns_key_info(look->keys->keys[k].key)->algorithm == algorithm)
             return true;
@@ -111,7 +106,7 @@ static uint32_t take_theirs(const struct moves__look *look, const struct moves__
         f->same_ksk &= !(dns_get16(key->rdata) & FLAG_SEP);
         with_ds |= at_parent(look, key->rdata, key->len);
     }
-    for (size_t k = 0; k < keys_count(look); k++) {
+    for (size_t k = 0; look->keys && k < look->keys->count; k++) {
         const struct dns_key_info *key = dns_key_info(look->keys->keys[k].key);
         bool has = set_has(&said->keys, key->rdata, key->rdata_len);
         if (look->keys->keys[k].signs_zone && has)
@@ -127,7 +122,7 @@ static void take_ds(const struct moves__look *look, struct policy_zone_move_fact
 {
     const struct dns_parent_set *ds = &look->parent->ds;
     uint32_t with_ours = 0;
-    for (size_t k = 0; k < keys_count(look); k++) {
+    for (size_t k = 0; look->keys && k < look->keys->count; k++) {
         const struct dns_key_info *key = dns_key_info(look->keys->keys[k].key);
         f->our_ds_shown |= look->keys->keys[k].wants_ds;
         if (look->keys->keys[k].signs_keys)
@@ -136,7 +131,7 @@ static void take_ds(const struct moves__look *look, struct policy_zone_move_fact
     f->our_ds = spread(look, with_ours);
     for (size_t i = 0; i < ds->count; i++) {
         bool ours = false;
-        for (size_t k = 0; k < keys_count(look); k++) {
+        for (size_t k = 0; look->keys && k < look->keys->count; k++) {
             const struct dns_key_info *key = dns_key_info(look->keys->keys[k].key);
             ours |= dns_key_has_ds(key->zone, key->rdata, key->rdata_len, ds->records[i].rdata,
                                    ds->records[i].len);
@@ -244,7 +239,7 @@ struct gtm_json *moves__json(const struct moves__look *look, const struct policy
         gtm_json_add_bool(one, "done", move->checks[i].done);
     }
     struct gtm_json *keys = gtm_json_add_array(item, "dnskey");
-    for (size_t k = 0; k < keys_count(look); k++) {
+    for (size_t k = 0; look->keys && k < look->keys->count; k++) {
         struct gtm_buf text = {0};
         if (look->keys->keys[k].signs_zone)
             dns_key_public_text(look->keys->keys[k].key, &text);

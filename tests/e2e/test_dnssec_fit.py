@@ -280,6 +280,8 @@ def test_files_of_other_signers_are_checked(net):
             assert ran.code != 0 and words in ran.err and "other.key" in ran.err, ran.err
         assert other.ds.lower() in ds_of(keys_at(at))
         (node.dir / "other.key").unlink()
+        ran = gtmctl.run("validate", "-f", str(node.dir / "cluster.yaml"))
+        assert ran.code != 0 and "other_signers" in ran.err, ran.err
         node.stop()
         node.start()
         assert len(keys_at(at)) == 1 and "other.key" in str(problems_of(node)), "signed all the same"
