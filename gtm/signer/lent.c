@@ -12,6 +12,7 @@
 #include <time.h>
 
 #define WAIT_MS      10000  /* the other node has to make them first */
+#define MADE_IN_A_MS 5      /* and for that, when it is busy, so much longer */
 #define WAIT_MOST_MS 300000 /* while they keep coming */
 #define LOOK_NS      20000000
 
@@ -99,13 +100,13 @@ static struct dns_signed *take(struct signer__lent *lent, const char *zone)
 }
 
 /* All tasks of a bench share its time, or many zones would wait for long. */
-static bool waited(const struct signer__bench *bench)
+static bool waited(const struct signer__bench *bench, size_t missing)
 {
     uint64_t now_ms = gtm_mono_ms(bench->lent->clock), since_ms = bench->lent->coming_ms;
     if (since_ms < bench->began_ms)
         since_ms = bench->began_ms;
-    if (now_ms >= since_ms + WAIT_MS || now_ms >= bench->began_ms + WAIT_MOST_MS ||
-        atomic_load(bench->stop))
+    if (now_ms >= since_ms + WAIT_MS + missing / MADE_IN_A_MS ||
+        now_ms >= bench->began_ms + WAIT_MOST_MS || atomic_load(bench->stop))
         return false;
     nanosleep(&(struct timespec){.tv_nsec = LOOK_NS}, NULL);
     return true;
@@ -129,6 +130,6 @@ bool signer__borrow(struct signer__task *task, const struct signer__bench *bench
         }
         dns_signed_unref(lent);
     } while (task->to.signed_ && dns_signed_info(task->to.signed_)->missing && !task->same_chain &&
-             waited(bench));
+             waited(bench, dns_signed_info(task->to.signed_)->missing));
     return task->to.signed_ != NULL;
 }

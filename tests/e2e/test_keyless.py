@@ -1,0 +1,178 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A name server without keys beside those that have them. dnspython validates what it answers."""
+import contextlib
+import json
+import secrets
+import shutil
+import signal
+
+import dns.rcode
+
+import certs
+from cluster_harness import REGIONS, Cluster, Etcd
+from dnssec_check import Checker, keys_at
+from harness import DNS_PORT, ZONE, Gtmd, cluster, problem_names, problems_of, wait_for
+from lengths import long
+from signed_net import ask, try_ask
+
+FETCHED = "gtm_dnssec_fetched_bytes_total"
+SHORT = ("regions:\n" + "".join(f"  - {{name: {r}, location: [{10 * i}, 0]}}\n" for i, r in enumerate(REGIONS)) +
+         "zones:\n  - {name: example.com, file: example.com.zone, dnssec: {sign: true}}\n")
+SHORT_FILES = {"example.com.zone": "$TTL 1\n@ SOA ns1 hostmaster 1 3600 600 86400 1\n@ NS ns1\nns1 A 127.0.0.1\n"}
+
+
+def intent(c):
+    text = cluster(addresses=[c.place.web(r) for r in c.regions], regions=c.regions)
+    text = text.replace("zones:", "  - {name: all, pool: www, steer: multivalue, answers: 8}\nzones:")
+    return text.replace("    names:", "    dnssec: {sign: true}\n    names:\n      - {name: all, types: [A], policy: all}")
+
+
+def zone(more=""):
+    return {"example.com.zone": ZONE + more}
+
+
+def many(count):
+    return "".join(f"s{i} IN A 192.0.2.1\n" for i in range(count))
+
+
+@contextlib.contextmanager
+def world(folder, regions=REGIONS[:2], more="", short=False):
+    """A node in each region. The last has no keys, and no secret_key. short: TTLs of a second, KSK and ZSK."""
+    (folder / "secret.key").write_text(secrets.token_hex(32) + "\n")
+    (folder / "secret.key").chmod(0o600)
+    ca = certs.Certs(folder)
+    with Etcd(1) as etcd:
+        c = Cluster(nodes=1, regions=regions, etcd=etcd)
+        c.ca, c.keyless = ca, c.nodes[-1]
+        for node in c.nodes:
+            node.pair = ca.node(node.region, node.name)
+            api = f'listen: "{node.address}:{certs.API_PORT}", tls: {{ca: {ca.ca}, cert: {node.pair[0]}, key: {node.pair[1]}}}'
+            own = "dnssec: {keys: false}" if node is c.keyless else f"secret_key: {{file: {folder}/secret.key}}"
+            node.write("node.yaml", node.node_text.replace("api: {", f"api: {{{api}, ") + own + "\n")
+        with c:
+            c.apply(*((SHORT, SHORT_FILES) if short else (intent(c), zone(more))))
+            c.wait_leader()
+            order(c.nodes[0], "sign", *(["--split"] if short else []))
+            c.judge = Checker(wait_for(lambda: keys_at(c.nodes[0].address, port=DNS_PORT), "the zone is signed"))
+            wait_for(lambda: state(c.keyless) == "signed", "the node without keys has all signatures", deadline_s=60)
+            if not short:
+                c.wait_healthy()
+            yield c
+            assert c.keyless.stop() in (None, 0), "a clean end (sanitizers report leaks there)"
+
+
+def order(node, word, *args):
+    ran = node.ctl("zone", word, "example.com", *args)
+    assert ran.code == 0, ran.err + ran.out
+
+
+def state(node):
+    return node.get("/zones/example.com").item.get("dnssec")
+
+
+def valid(c, name, rtype="A"):
+    return c.judge.check(ask(c.keyless.address, name + ".example.com", rtype, port=DNS_PORT))
+
+
+def texts(c, name, rtype="A"):
+    return sorted(r.to_text() for s in valid(c, name, rtype).answer[:1] for r in s)
+
+
+def metric(node, name):
+    return node.metrics()[name]
+
+
+def applied(c, more, *args):
+    """Without waiting for the node that has no keys."""
+    (c.files / "example.com.zone").write_text(ZONE + more)
+    ran = c.keyless.ctl("apply", "-f", str(c.files / "cluster.yaml"), "--yes", "--no-wait", *args)
+    assert ran.code == 0, ran.err + ran.out
+
+
+def test_it_answers_signed_through_a_flip_an_edit_and_a_restart_alone(tmp_path):
+    with world(tmp_path, more=many(5000) + "x IN TXT one\n") as c:
+        signer, keyless = c.nodes
+        assert texts(c, "s4999") and texts(c, "www") and not texts(c, "www", "TXT")
+        assert valid(c, "nobody").rcode() == dns.rcode.NXDOMAIN
+        wait_for(lambda: len(texts(c, "all")) == 2, "the set of both")
+        assert metric(keyless, "gtm_dnssec_signatures_made_total") == 0
+        first = metric(keyless, FETCHED)
+        assert first > 10000 * 84
+
+        c.webs["us-east"].set("stopped")
+        wait_for(lambda: texts(c, "all") == texts(c, "first") == [c.place.web("eu-west")], "the dead one is gone")
+        applied(c, many(5000) + "x IN TXT two\n")
+        wait_for(lambda: texts(c, "x", "TXT") == ['"two"'], "the edit is answered, and never without its signature")
+        assert metric(keyless, FETCHED) - first < first / 2
+        assert metric(keyless, "gtm_dnssec_unsigned_answers_total") == 0
+        assert not [name for name in problem_names(keyless) if "Sign" in name or "Key" in name]
+        assert not [f for f in (keyless.dir / "data").rglob("*") if f.is_file() and b"PrivateKey" in f.read_bytes()]
+
+        def asked(node, path):
+            return certs.ask(node.address, c.ca.ca, keyless.pair, path=path).status
+        pieces = "/peer/signatures?zone=example.com&pieces="
+        assert [asked(signer, p) for p in (pieces + "0" * 16, pieces + "x", "/peer/signatures?zone=no")] == [404, 400, 404]
+        assert asked(keyless, "/peer/signed") == 409
+
+        signer.kill()
+        assert keyless.stop() == 0
+        keyless.start()
+        assert texts(c, "x", "TXT") == ['"two"'] and texts(c, "www")
+
+
+@long
+def test_it_follows_sets_and_another_node_and_says_when_it_is_cut_off(tmp_path):
+    with world(tmp_path, REGIONS, many(30000)) as c:
+        keyless = c.keyless
+        wait_for(lambda: len(texts(c, "all")) == 3, "the set of three")
+        c.webs["ap-south"].set("stopped")
+        wait_for(lambda: texts(c, "all") == sorted(c.place.web(r) for r in REGIONS[:2]), "the new set of two")
+
+        assert keyless.stop() == 0
+        shutil.rmtree(keyless.dir / "data")
+        keyless.spawn_only()
+        first = wait_for(lambda: (r := try_ask(keyless.address, "s1.example.com", port=DNS_PORT)) and r.answer and r, "its first answer",
+                         deadline_s=60)
+        c.judge.check(first)
+
+        said = [json.loads(line) for line in keyless.log_text().splitlines() if "signatures come from" in line]
+        source = c[said[-1]["peer"]]
+        source.kill()
+        applied(c, many(30000) + "x IN TXT one\n", "--now")
+        wait_for(lambda: texts(c, "x", "TXT"), "the other node gives them", deadline_s=60)
+        other = next(n for n in c.running() if n is not keyless)
+
+        other.signal(signal.SIGSTOP)
+        alone = wait_for(lambda: next((p for p in problems_of(keyless) if p["name"] == "SignaturesNotFetched"), None), "an alert", deadline_s=60)
+        assert alone["severity"] == "warning" and alone["detail"].endswith("the first of its signatures ends in 14.0 days")
+        applied(c, many(30000) + "x IN TXT two\n", "--now")
+        wait_for(lambda: "this node holds no keys, and no other has given it them" in keyless.log_text(), "it refuses", deadline_s=60)
+        assert texts(c, "x", "TXT") == ['"one"']
+        other.signal(signal.SIGCONT)
+        wait_for(lambda: texts(c, "x", "TXT") == ['"two"'], "it catches up", deadline_s=90)
+        wait_for(lambda: "SignaturesNotFetched" not in problem_names(keyless), "the alert ends")
+        assert metric(keyless, "gtm_dnssec_unsigned_answers_total") == 0
+
+
+@long
+def test_it_takes_each_step_of_a_roll_with_its_signatures(tmp_path):
+    with world(tmp_path, short=True) as c:
+        def keys():
+            return c.keyless.get("/zones/example.com/keys").item
+
+        def signer_tag():
+            before = keys_at(c.keyless.address, port=DNS_PORT)
+            reply = ask(c.keyless.address, "ns1.example.com", port=DNS_PORT)
+            return Checker(before.union(keys_at(c.keyless.address, port=DNS_PORT))).check(reply).answer[1][0].key_tag
+        first = signer_tag()
+        wait_for(lambda: keys()["state"] == "signed", "the first signing has ended", deadline_s=60)
+        order(c.nodes[0], "roll", "zsk")
+        wait_for(lambda: signer_tag() != first and keys()["state"] == "signed", "the new key signs", deadline_s=90)
+        assert metric(c.keyless, "gtm_dnssec_unsigned_answers_total") == 0
+
+
+def test_a_node_alone_cannot_be_without_keys():
+    node = Gtmd(cluster(), zones=zone(), node="dnssec: {keys: false}\n")
+    with contextlib.closing(node):
+        code, said = node.run("--check", "--config", "node.yaml")
+        assert code != 0 and "it needs 'etcd' and 'api.listen'" in said
