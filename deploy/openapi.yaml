@@ -288,7 +288,7 @@ paths:
     post:
       summary: "Begin the way back to unsigned answers; refused while a DS is seen"
       parameters: [{$ref: "#/components/parameters/dryRun"}]
-      requestBody: {required: true, content: {application/json: {schema: {type: object, additionalProperties: false, properties: {reason: {type: string, maxLength: 1000}, cds: {type: boolean, description: "begin in spite of a DS, and ask the parent by CDS to remove it"}}}}}}
+      requestBody: {required: true, content: {application/json: {schema: {type: object, additionalProperties: false, properties: {reason: {type: string, maxLength: 1000}, cds: {type: boolean, description: "begin in spite of a DS, and ask the parent by CDS to remove it"}, anyway: {type: boolean, description: "at once; only when all name servers have lost the private keys"}}}}}}
       responses: {"200": {$ref: "#/components/responses/ZoneKeys"}, "400": {$ref: "#/components/responses/Problem"}, "404": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
   /zones/{zone}/cancel:
     parameters: [{$ref: "#/components/parameters/zone"}]
@@ -307,7 +307,7 @@ paths:
   /zones/{zone}/backup:
     parameters: [{$ref: "#/components/parameters/zone"}]
     post:
-      summary: "Write the private keys as BIND's files into the node's data_dir; 403 but over its socket"
+      summary: "Write the private keys as BIND's files into the node's data_dir; refused but over its socket"
       parameters: [{$ref: "#/components/parameters/dryRun"}]
       requestBody: {required: true, content: {application/json: {schema: {type: object, additionalProperties: false, properties: {reason: {type: string, maxLength: 1000}}}}}}
       responses: {"200": {$ref: "#/components/responses/ZoneKeysBackup"}, "400": {$ref: "#/components/responses/Problem"}, "404": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}

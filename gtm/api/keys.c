@@ -163,7 +163,8 @@ static bool read_order(struct gtm_api_req *req, const struct gtm_json *body,
         gtm_json_get(body, "ds_ttl_seconds") ? gtm_json_i64(body, "ds_ttl_seconds", -1) : 1;
     order->reason = gtm_json_str(body, "reason", NULL);
     order->split = gtm_json_bool(body, "split", false);
-    order->anyway = gtm_json_bool(body, "anyway", false) || gtm_json_bool(body, "cds", false);
+    order->cds = gtm_json_bool(body, "cds", false);
+    order->anyway = gtm_json_bool(body, "anyway", false);
     order->job = !key                      ? 0
                  : strcmp(key, "zsk") == 0 ? POLICY_KEYROLL_ZSK
                  : strcmp(key, "ksk") == 0 ? POLICY_KEYROLL_KSK
@@ -220,7 +221,7 @@ void gtm_api_post_zone_roll(struct gtm_api_req *req)
 
 void gtm_api_post_zone_unsign(struct gtm_api_req *req)
 {
-    give(req, GTM_KEYRING_UNSIGN, "ZoneKeys", "reason cds");
+    give(req, GTM_KEYRING_UNSIGN, "ZoneKeys", "reason cds anyway");
 }
 
 void gtm_api_post_zone_cancel(struct gtm_api_req *req)
@@ -236,7 +237,7 @@ void gtm_api_post_zone_vouch(struct gtm_api_req *req)
 void gtm_api_post_zone_backup(struct gtm_api_req *req)
 {
     if (gtm_api_is_remote(req))
-        gtm_api_problem(req, 403, "denied",
+        gtm_api_problem(req, 409, "blocked",
                         "private keys are written out only for who asks over the node's socket");
     else
         give(req, GTM_KEYRING_BACKUP, "ZoneKeysBackup", "reason");

@@ -300,7 +300,8 @@ int ctl_zone_unsign(struct ctl *ctl)
 {
     struct gtm_json *body = gtm_json_object();
 
-    gtm_json_add_bool(body, "cds", ctl->sign.anyway);
+    gtm_json_add_bool(body, "cds", ctl->sign.cds);
+    gtm_json_add_bool(body, "anyway", ctl->sign.anyway);
     return order(ctl, "/api/v1/zones/%s/unsign?dryRun=%s", body,
                  "the zone will be answered without signatures, and its keys destroyed");
 }

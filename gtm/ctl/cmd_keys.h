@@ -11,6 +11,7 @@
 #define CTL_OPT_SIGN   (UINT64_C(1) << 41)
 #define CTL_OPT_VOUCH  (UINT64_C(1) << 42)
 #define CTL_OPT_CDS    (UINT64_C(1) << 43)
+#define CTL_OPT_ANYWAY (UINT64_C(1) << 45)
 #define CTL_KEYS_ORDER (CTL_OPT_OUTPUT | CTL_OPT_DRY_RUN | CTL_OPT_REASON)
 
 int ctl_zone_sign(struct ctl *ctl);
@@ -47,17 +48,17 @@ int ctl_node_forget(struct ctl *ctl);
      "  roll of the ksk, or of the only key, waits until the parent has the new DS instead of\n"   \
      "  the old: zone ds shows it. Another --algorithm replaces all keys; --key as with sign.\n",  \
      ctl_zone_roll},                                                                               \
-    {"zone", "unsign", "ZONE", 1, 1, CTL_KEYS_ORDER | CTL_OPT_YES | CTL_OPT_CDS,                   \
+    {"zone", "unsign", "ZONE", 1, 1, CTL_KEYS_ORDER | CTL_OPT_YES | CTL_OPT_CDS | CTL_OPT_ANYWAY,  \
      "go back to unsigned answers",                                                                \
      "  Refused while the parent is seen to have a DS. The zone stays signed until no cache can\n" \
-     "  have one. Then its keys are destroyed.\n",                                                 \
+     "  have one. Then its keys are destroyed. Keys that all nodes have lost take --anyway.\n",    \
      ctl_zone_unsign},                                                                             \
     {"zone", "cancel", "ZONE", 1, 1, CTL_KEYS_ORDER,                                               \
      "end a roll that has not switched, or the way back to unsigned", NULL, ctl_zone_cancel},      \
-    {"zone", "vouch", "ZONE", 1, 1, CTL_KEYS_ORDER | CTL_OPT_YES | CTL_OPT_VOUCH,                  \
+    {"zone", "vouch", "ZONE", 1, 1, CTL_KEYS_ORDER | CTL_OPT_YES | CTL_OPT_VOUCH | CTL_OPT_ANYWAY, \
      "say that a parent which cannot be asked has done what is waited for",                        \
      "  The TTL of the DS is still waited for. If the word is wrong, validating resolvers lose\n"  \
-     "  the zone.\n",                                                                              \
+     "  the zone. When the opposite is seen it takes --anyway.\n",                                 \
      ctl_zone_vouch},                                                                              \
     {"zone", "backup", "ZONE", 1, 1, CTL_KEYS_ORDER,                                               \
      "have gtmd write a zone's private keys as BIND's files",                                      \

@@ -87,7 +87,7 @@ struct ctl {
         const char *files[CTL_ARGS_MAX], *algorithm; /* each --key that is a zone's */
         size_t files_count;
         const char *ksk, *hook;
-        bool split, anyway;
+        bool split, cds, anyway;
         uint64_t ds_ttl_ms;
     } sign;
     const char *whose; /* sessions are ended */

@@ -65,7 +65,7 @@ static void take_file(struct gtm_keyring *k, struct keyring__zone *z,
                       struct keyring__record *record, const char *path)
 {
     struct stat st;
-    bool fits = keyring__secret_fits(record, record->secret);
+    bool fits = record->fits;
     if (z->record && (!fits || strcmp(record->origin, z->record->origin) != 0)) {
         keyring__record_free(record);
         return;
@@ -74,14 +74,14 @@ static void take_file(struct gtm_keyring *k, struct keyring__zone *z,
     if (!earlier) {
         keyring__adopt(k, z, record);
     } else { /* a backup: its keys may do for the later record */
-        if (!keyring__secret_fits(z->record, z->record->secret) &&
+        if (!z->record->fits &&
             keyring__record_set_secret(z->record, record->secret, record->plain))
             z->opened = false;
         keyring__record_free(record);
     }
     keyring__set_text(&z->damage, NULL);
     z->keep_file = z->followed = false;
-    z->unsaved = earlier && keyring__secret_fits(z->record, z->record->secret);
+    z->unsaved = earlier && z->record->fits;
     if (!fits)
         note_damage(z, path, "its private keys are not those that were written");
     if (stat(path, &st) == 0) {
@@ -155,7 +155,7 @@ void keyring__check_a_file(struct gtm_keyring *k)
     struct stat st;
     struct keyring__zone *z = k->zones_count ? k->zones[k->check_at++ % k->zones_count] : NULL;
     if (!z || !z->record || z->unsaved || z->writing || z->file_bytes == 0 || k->saving ||
-        !keyring__secret_fits(z->record, z->record->secret) || z->unusable)
+        !z->record->fits || z->unusable)
         return;
     char *path = keyring__file_path(k, z->name);
     int failure = !path ? ENOMEM : stat(path, &st) == 0 ? 0 : errno;
@@ -245,8 +245,7 @@ static void on_written(void *arg)
 static bool wants_saving(const struct gtm_keyring *k, const struct keyring__zone *z)
 {
     return z->record && (z->unsaved || z->damage) && keyring__now_ms(k) >= k->save_after_ms &&
-           (keyring__secret_fits(z->record, z->record->secret) ||
-            (z->record->secret && !z->damage));
+           (z->record->fits || (z->record->secret && !z->damage));
 }
 
 static void add_file(struct batch *batch, struct keyring__zone *z, bool ordered)

@@ -239,7 +239,7 @@ static void retry(struct gtm_keyring *k)
         if ((!z->unusable && !z->damage) || tried++ >= RETRY_MAX)
             continue;
         bool was_unusable = z->unusable != NULL;
-        if (!z->record || !keyring__secret_fits(z->record, z->record->secret))
+        if (!z->record || !z->record->fits)
             keyring__read_again(k, z);
         z->opened &= !was_unusable;
         keyring__open(k, z);

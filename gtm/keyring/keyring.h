@@ -103,7 +103,8 @@ struct gtm_keyring_order {
     unsigned algorithm; /* 0 = the present one, or the default */
     unsigned job;       /* enum policy_keyroll_job; 0 = the usual one */
     bool split;
-    bool anyway;       /* unsign, vouch: against what is seen at the parent */
+    bool cds;          /* unsign: although a DS is seen */
+    bool anyway;       /* vouch: against what is seen; unsign: at once, for the keys are lost */
     uint32_t ds_ttl_s; /* vouch */
 };
 /* item (new: the subject as it is afterwards, with "changed" and "done"), or NULL and err:

@@ -34,6 +34,7 @@ struct keyring__word {
     uint64_t step;
     uint32_t longest_ttl_s;
     int64_t first_end_s;
+    bool keyless; /* it cannot sign */
 };
 
 /* Lives as long as the keyring. Texts are owned; NULL = none. */
@@ -102,7 +103,7 @@ struct gtm_keyring {
 
     struct gtm_map *roster; /* of struct keyring__server */
     bool roster_stale, report_stale, reporting;
-    unsigned report_failures;
+    unsigned reports_in_a_row;
     uint64_t report_after_ms, ends_told_ms;
     struct policy_keyroll_server *servers; /* room for one world */
     size_t servers_cap;
@@ -132,6 +133,8 @@ void keyring__load_secret_key(struct gtm_keyring *k);
 /* Makes z->keys and z->keyset, or z->unusable; nothing when that is done. */
 void keyring__open(struct gtm_keyring *k, struct keyring__zone *z);
 void keyring__close(struct keyring__zone *z);
+/* The record's secret is not the one for this node to keep, and its keys can make that one. */
+bool keyring__needs_secret(struct gtm_keyring *k, struct keyring__zone *z);
 struct keyring__fresh {
     struct dns_key *key;
     const char *hook;

@@ -167,6 +167,7 @@ void keyring__open(struct gtm_keyring *k, struct keyring__zone *z)
     keyring__close(z);
     memcpy(z->keys, keys, sizeof(keys));
     z->keyset = kept ? kept : make_keyset(z, &o.err);
+    k->report_stale = true;
     z->could_sign |= !o.err.code;
     keyring__set_text(&z->unusable, o.err.code ? o.err.text : NULL);
     if (news && keyring__is_name_server(k))
@@ -175,6 +176,14 @@ void keyring__open(struct gtm_keyring *k, struct keyring__zone *z)
 }
 
 /* --- the next record --- */
+
+bool keyring__needs_secret(struct gtm_keyring *k, struct keyring__zone *z)
+{
+    if (!keyring__signs(z) || k->opts.public_only || z->record->fits)
+        return false;
+    keyring__open(k, z);
+    return !z->unusable;
+}
 
 static const struct keyring__fresh *fresh_of(const struct keyring__change *change,
                                              const uint8_t *ds)
@@ -251,6 +260,7 @@ static int new_secret(struct gtm_keyring *k, struct keyring__zone *z,
         return err->code;
     next->secret = secret;
     next->plain = !k->parts.in_cluster;
+    next->fits = true;
     return gtm_sha256_hex(secret, strlen(secret), next->secret_sum)
                ? GTM_OK
                : gtm_error_set(err, GTM_ENOMEM, "out of memory");
@@ -262,11 +272,13 @@ static int give_secret(struct gtm_keyring *k, struct keyring__zone *z,
                        struct gtm_error *err)
 {
     const struct keyring__record *was = z->record;
-    if (next->roll.keys_count == 0)
+    if (next->roll.keys_count == 0) {
+        next->fits = true;
         return GTM_OK;
+    }
     if (!was || change->fresh_count > 0 || (was->plain && k->parts.in_cluster))
         return new_secret(k, z, change, next, err);
-    if (next->roll.keys_count < was->roll.keys_count && !k->opts.public_only &&
+    if ((next->roll.keys_count < was->roll.keys_count || !was->fits) && !k->opts.public_only &&
         new_secret(k, z, change, next, &(struct gtm_error){0}) == GTM_OK)
         return GTM_OK;
     memcpy(next->secret_sum, was->secret_sum, sizeof(next->secret_sum));

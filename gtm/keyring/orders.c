@@ -38,14 +38,19 @@ void keyring__finish(struct keyring__job *job, struct gtm_json *item, bool chang
 #define REFUSE(job, code, ...) gtm_error_set(&(job)->err, (code), __VA_ARGS__)
 #define SAY(job, ...)          snprintf((job)->said, sizeof((job)->said), __VA_ARGS__)
 
+static void stop(struct keyring__job *job, int code, const char *text)
+{
+    REFUSE(job, code, "%s", text);
+    keyring__finish(job, NULL, false);
+}
+
 /* --- waiting --- */
 
 static void again(struct keyring__job *job)
 {
     struct gtm_keyring *k = job->keyring;
     if (++job->tries > TRIES || !k->parts.store) {
-        REFUSE(job, GTM_ECONFLICT, "other changes came first, again and again; repeat it");
-        keyring__finish(job, NULL, false);
+        stop(job, GTM_ECONFLICT, "other changes came first, again and again; repeat it");
         return;
     }
     job->again_ms = keyring__now_ms(k) + AGAIN_MS;
@@ -100,8 +105,10 @@ static void on_written(void *arg, const struct gtm_error *err)
         again(job);
     else if (err->code)
         fail_to_write(job, err);
+    else if (k->parts.store && z && z->record)
+        keyring__finish(job, keyring__show(k, z), true);
     else
-        keyring__finish(job, k->parts.store && z && z->record ? keyring__show(k, z) : NULL, true);
+        stop(job, GTM_EUNREACHABLE, "it is done, and gtmd stops");
 }
 
 /* --- deciding: each sets change, or job->err; false: nothing is to be written --- */
@@ -144,8 +151,7 @@ static bool sign_again(struct keyring__job *job, struct keyring__zone *z)
             job, GTM_EBLOCKED,
             "it has one key for both jobs already; gtmctl zone roll --split changes that");
     keyring__open(job->keyring, z);
-    bool mends = order->given_count > 0 &&
-                 (z->unusable || !keyring__secret_fits(z->record, z->record->secret));
+    bool mends = order->given_count > 0 && (z->unusable || !z->record->fits);
     SAY(job, "%s", mends ? "has its private keys again" : "has its keys already");
     return mends && keyring__may_seal(job) == GTM_OK;
 }
@@ -176,6 +182,28 @@ static bool answered_anywhere(const struct policy_keyroll_world *world, bool sig
     return false;
 }
 
+static bool lost_everywhere(struct gtm_keyring *k, const struct keyring__zone *z)
+{
+    const char *name;
+    void *value;
+    for (size_t it = 0; gtm_map_next(k->roster, &it, &name, &value);)
+        if (!keyring__word_of(k, value, z).keyless)
+            return false;
+    return gtm_map_count(k->roster) > 0;
+}
+
+/* No name server would ever serve the steps of the way back. */
+static bool drop_keys(struct keyring__job *job, struct policy_keyroll *roll, int64_t now_s,
+                      const char *why)
+{
+    *roll = (struct policy_keyroll){.step = roll->step + 1,
+                                    .since_s = roll->since_s,
+                                    .moved_s = now_s,
+                                    .key_ttl_s = roll->key_ttl_s};
+    SAY(job, "has no keys any more; %s", why);
+    return true;
+}
+
 static bool unsign(struct keyring__job *job, const struct keyring__zone *z,
                    const struct policy_keyroll_world *world, struct keyring__change *change)
 {
@@ -188,19 +216,24 @@ static bool unsign(struct keyring__job *job, const struct keyring__zone *z,
     for (size_t i = 0; i < parent->ds_count; i++)
         ours |= has_key(roll, parent->ds[i].rdata);
     keyring__ask_parent(job->keyring, z);
-    if (keyring__signs(z) && unused && !(ours && change->begun)) {
-        /* No name server would ever serve the steps of the way back. */
-        *roll = (struct policy_keyroll){.step = roll->step + 1,
-                                        .since_s = roll->since_s,
-                                        .moved_s = world->now_s,
-                                        .key_ttl_s = roll->key_ttl_s};
-        SAY(job, "has no keys any more; no node answered with them");
-        return true;
-    }
+    if (keyring__signs(z) && unused && !(ours && change->begun))
+        return drop_keys(job, roll, world->now_s, "no node answered with them");
+    bool lost = keyring__signs(z) && lost_everywhere(job->keyring, z);
+    if (lost && !ours && job->order.anyway)
+        return drop_keys(job, roll, world->now_s, "no node could use them");
+    if (lost)
+        return !REFUSE(job, GTM_EBLOCKED,
+                       "no name server has its private keys, so the way back cannot be signed%s. "
+                       "Give them to gtmctl zone sign --key; or have the DS removed, wait for its "
+                       "TTL, and add --anyway",
+                       ours ? ", and its parent has the DS" : "");
+    if (job->order.anyway)
+        return !REFUSE(job, GTM_EBLOCKED,
+                       "--anyway is only for keys that all name servers have lost");
     if (policy_keyroll_unsign(roll, world, &job->err) != GTM_OK)
         return false;
     SAY(job, "is on its way back to unsigned, and stays signed until then");
-    return parent->ds_count == 0 || (job->order.anyway && !unused) ||
+    return parent->ds_count == 0 || (job->order.cds && !unused) ||
            !REFUSE(job, GTM_EBLOCKED,
                    "its parent had a DS, of key %u, %u s ago; have the registrar remove it, then "
                    "repeat this%s",

@@ -143,6 +143,7 @@ static int read_record(const char *zone, struct gtm_json *root, struct keyring__
         return damaged(err, "a member is wrong");
     snprintf(record->origin, sizeof(record->origin), "%s", origin);
     snprintf(record->secret_sum, sizeof(record->secret_sum), "%s", sum);
+    record->fits = !sum[0];
     rc = policy_keyroll_read(gtm_json_get(root, "roll"), &record->roll, err);
     return rc ? rc : read_publics(gtm_json_get(root, "keys"), record, err);
 }
@@ -185,6 +186,7 @@ bool keyring__record_set_secret(struct keyring__record *record, const char *secr
     keyring__wipe(record->secret);
     record->secret = copy;
     record->plain = secret && plain;
+    record->fits = keyring__secret_fits(record, secret);
     return true;
 }
 

@@ -26,12 +26,12 @@ struct keyring__record {
     } publics[POLICY_KEYROLL_KEYS_MAX];    /* of roll.keys */
     char secret_sum[GTM_SHA256_HEX_BYTES]; /* of the secret that was written with it; "" = none */
     char *text;
-    /* May hold keys that have gone; and be an earlier one, when that of secret_sum is lost. */
-    char *secret;
+    char *secret; /* may hold keys that have gone */
     bool plain;
+    bool fits; /* secret_sum; else it is an earlier one, or none, for that one is lost */
 };
 
-/* The text of all but text, secret and plain; new. NULL: out of memory. */
+/* The text of all up to secret_sum; new. NULL: out of memory. */
 char *keyring__record_print(const char *zone, const struct keyring__record *record);
 /* Without a secret. NULL: GTM_ECORRUPT, GTM_EUNSUPPORTED (of a later version), GTM_ENOMEM. */
 struct keyring__record *keyring__record_parse(const char *zone, const char *text, size_t len,

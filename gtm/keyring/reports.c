@@ -4,7 +4,7 @@
  * are also the list of who must be waited for. See keyring_int.h.
  *
  *   signed/<node>         {"v":1,"secret_key":ID,"public_only":bool}
- *   signed/<node>/<page>  {"v":1,"zones":{NAME:[step,whole,longest TTL,first end],…}}
+ *   signed/<node>/<page>  {"v":1,"zones":{NAME:[step,whole,longest TTL,first end,keyless],…}}
  */
 #include "gtm/base/backoff.h"
 #include "gtm/base/log.h"
@@ -15,10 +15,11 @@
 #include <stdio.h>
 #include <string.h>
 
-#define KEY_BYTES  96
-#define KEYS       (KEYRING__PAGES + 1) /* the last is the node's own */
-#define ENDS_MS    3600000 /* signatures are renewed all the time; so often that is worth a word */
-#define COMMIT_MAX (512u << 10)
+#define KEY_BYTES    96
+#define KEYS         (KEYRING__PAGES + 1) /* the last is the node's own */
+#define ENDS_MS      3600000 /* signatures are renewed all the time; so often that is worth a word */
+#define PAUSE_MAX_MS 10000
+#define COMMIT_MAX   (512u << 10)
 
 static unsigned page_of(const char *zone)
 {
@@ -48,15 +49,16 @@ static struct keyring__word own_word(const struct gtm_keyring *k, const struct k
     if (!k->opts.serves(k->opts.ctx, z->name, &serves))
         return (struct keyring__word){0};
     /* The steps of other keys say nothing of the store's. */
-    return (struct keyring__word){true, serves.whole && z->stored != KEYRING__FOREIGN, serves.step,
-                                  serves.longest_ttl_s, serves.first_end_s};
+    return (struct keyring__word){true,
+                                  serves.whole && z->stored != KEYRING__FOREIGN,
+                                  serves.step,
+                                  serves.longest_ttl_s,
+                                  serves.first_end_s,
+                                  z->unusable || k->opts.public_only};
 }
 
-static void print_pages(struct gtm_keyring *k, struct gtm_buf texts[KEYS])
+static void print_pages(struct gtm_keyring *k, bool ends, struct gtm_buf texts[KEYS])
 {
-    bool ends = keyring__now_ms(k) >= k->ends_told_ms + ENDS_MS;
-    if (ends)
-        k->ends_told_ms = keyring__now_ms(k);
     for (size_t i = 0; i < k->zones_count; i++) {
         struct keyring__zone *z = k->zones[i];
         struct keyring__word word = keyring__signs(z) ? own_word(k, z) : (struct keyring__word){0};
@@ -68,8 +70,8 @@ static void print_pages(struct gtm_keyring *k, struct gtm_buf texts[KEYS])
         struct gtm_buf *text = &texts[page_of(z->name)];
         gtm_buf_adds(text, text->len ? "," : "{\"v\":1,\"zones\":{");
         gtm_json_quote(text, z->name, strlen(z->name));
-        gtm_buf_addf(text, ":[%llu,%d,%u,%lld]", (unsigned long long)word.step, word.whole,
-                     word.longest_ttl_s, (long long)z->told.first_end_s);
+        gtm_buf_addf(text, ":[%llu,%d,%u,%lld,%d]", (unsigned long long)word.step, word.whole,
+                     word.longest_ttl_s, (long long)z->told.first_end_s, word.keyless);
     }
     for (size_t page = 0; page < KEYRING__PAGES; page++)
         if (texts[page].len)
@@ -83,11 +85,12 @@ static void on_reported(void *arg, const struct gtm_store_result *result)
     struct gtm_keyring *k = arg;
     k->reporting = false;
     k->report_stale = true;
-    k->report_after_ms =
-        keyring__now_ms(k) + (result->code
-                                  ? gtm_backoff_ms(500, 30000, k->report_failures, gtm_chance())
-                                  : k->zones_count / 2); /* more zones, larger words, fewer */
-    k->report_failures = result->code ? k->report_failures + 1 : 0;
+    /* Also after success: a second process with this node's name would write back for good. */
+    k->report_after_ms = keyring__now_ms(k) + k->zones_count / 2 +
+                         gtm_backoff_ms(20, PAUSE_MAX_MS, k->reports_in_a_row++, gtm_chance());
+    if ((result->code == GTM_EINVAL || result->code == GTM_ELIMIT) && k->reports_in_a_row == 1)
+        gtm_log(GTM_LOG_ERROR, "keyring", "what this node serves is not reported; keys wait for it",
+                gtm_kv_str("error", gtm_err_text(result->code)));
     keyring__soon(k);
 }
 
@@ -98,12 +101,19 @@ void keyring__report(struct gtm_keyring *k)
     char keys[KEYS][KEY_BYTES];
     size_t count = 0, bytes = 0;
     uint64_t now_ms = keyring__now_ms(k);
-    if (!k->parts.in_cluster || k->reporting || now_ms < k->report_after_ms ||
+    if (!k->parts.in_cluster || k->reporting ||
         (!k->report_stale && now_ms < k->ends_told_ms + ENDS_MS))
         return;
+    if (now_ms < k->report_after_ms) {
+        gtm_timer_soon(k->soon, k->report_after_ms - now_ms);
+        return;
+    }
     k->report_stale = false;
+    bool ends = now_ms >= k->ends_told_ms + ENDS_MS;
+    if (ends)
+        k->ends_told_ms = now_ms;
     if (keyring__is_name_server(k))
-        print_pages(k, texts);
+        print_pages(k, ends, texts);
     for (unsigned page = KEYS; page-- > 0 && bytes < COMMIT_MAX;) {
         const struct gtm_buf *text = &texts[page];
         struct gtm_store_entry entry = stored(k, k->opts.now->node->name, page, keys[page]);
@@ -120,6 +130,8 @@ void keyring__report(struct gtm_keyring *k)
         bytes += text->len;
     }
     k->reporting = count > 0;
+    if (count == 0)
+        k->reports_in_a_row = 0;
     int rc = count ? gtm_store_commit(k->parts.store, changes, count, on_reported, k) : GTM_OK;
     if (rc)
         on_reported(k, &(struct gtm_store_result){.code = rc});
@@ -220,13 +232,16 @@ static struct gtm_map *parse_page(const struct gtm_store_entry *entry)
     struct gtm_json *root = gtm_json_parse(entry->value, entry->value_len, &(struct gtm_error){0});
     const struct gtm_json *zone = gtm_json_first(gtm_json_get(root, "zones"));
     for (; words && zone && gtm_json_key(zone); zone = gtm_json_next(zone)) {
-        int64_t n[4] = {0};
+        int64_t n[5] = {0};
         const struct gtm_json *item = gtm_json_first(zone);
-        for (size_t i = 0; i < 4 && item; i++, item = gtm_json_next(item))
+        for (size_t i = 0; i < 5 && item; i++, item = gtm_json_next(item))
             n[i] = gtm_json_as_i64(item, 0) > 0 ? gtm_json_as_i64(item, 0) : 0;
-        struct keyring__word word = {true, n[1] != 0, (uint64_t)n[0],
+        struct keyring__word word = {true,
+                                     n[1] != 0,
+                                     (uint64_t)n[0],
                                      n[2] < UINT32_MAX ? (uint32_t)n[2] : UINT32_MAX,
-                                     n[3] < INT64_MAX / 1000 ? n[3] : 0};
+                                     n[3] < INT64_MAX / 1000 ? n[3] : 0,
+                                     n[4] != 0};
         void *copy = gtm_memdup(&word, sizeof(word));
         if (copy && gtm_map_put(words, gtm_json_key(zone), copy, NULL) != GTM_OK)
             gtm_free(copy);

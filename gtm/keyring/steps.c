@@ -121,13 +121,14 @@ static bool may_write(const struct gtm_keyring *k, const struct keyring__zone *z
 }
 
 /* A standalone node writes its file first, and must not lose what that may still have. */
-static bool may_step(const struct gtm_keyring *k, const struct keyring__zone *z)
+static bool may_step(struct gtm_keyring *k, struct keyring__zone *z)
 {
     struct gtm_store_status status;
     if (k->parts.in_cluster)
         return z->stored == KEYRING__SAME && k->parts.lead.valid(k->parts.lead.ctx, 0);
     gtm_store_status(k->parts.store, &status);
-    return status.locked && z->stored != KEYRING__LATER && !z->damage && !z->unusable;
+    return status.locked && z->stored != KEYRING__LATER &&
+           (z->record->fits || keyring__needs_secret(k, z));
 }
 
 static void step(struct gtm_keyring *k, struct keyring__zone *z)
@@ -138,6 +139,7 @@ static void step(struct gtm_keyring *k, struct keyring__zone *z)
         return;
     struct keyring__change change = {.roll = z->record->roll, .begun = has_begun(z, &w.world)};
     bool changed = policy_keyroll_step(&change.roll, &w.world, &wait);
+    changed = changed || (!k->parts.in_cluster && keyring__needs_secret(k, z));
     if (wait.what != z->waits_for)
         z->waits_since_ms = keyring__now_ms(k);
     z->waits_for = wait.what;

@@ -69,7 +69,7 @@ static void take(struct gtm_keyring *k, struct keyring__zone *z, struct keyring_
         return;
     }
     keyring__adopt(k, z, theirs);
-    if (!k->parts.in_cluster && !keyring__secret_fits(z->record, z->record->secret))
+    if (!k->parts.in_cluster && !z->record->fits)
         keyring__read_again(k, z); /* the process before this one may have written it */
 }
 
@@ -88,7 +88,7 @@ static void compare(struct gtm_keyring *k, struct keyring__zone *z, struct keyri
         judge(z, k->parts.in_cluster ? KEYRING__FOREIGN : KEYRING__BEHIND, "had other keys");
     } else if (order < 0) {
         judge(z, KEYRING__BEHIND, "had an earlier record of its keys");
-    } else if (!same || (has_secret && !keyring__secret_fits(ours, ours->secret))) {
+    } else if (!same || (has_secret && !ours->fits)) {
         z->keep_file |= order == 0 && !same;
         take(k, z, theirs, secret);
         theirs = NULL;
@@ -235,7 +235,7 @@ static int commit(const struct keyring__write *w, const struct keyring__record *
     bool there = gtm_store_get(k->parts.store, names.secret, &stored) == GTM_OK;
     if (!next->secret_sum[0]) {
         changes[1].kind = GTM_STORE_DELETE;
-    } else if (k->parts.in_cluster && !next->plain && keyring__secret_fits(next, next->secret) &&
+    } else if (k->parts.in_cluster && !next->plain && next->fits &&
                (!there || strcmp(stored.value, next->secret) != 0)) {
         changes[1].kind = GTM_STORE_PUT;
         changes[1].value = next->secret;
@@ -353,9 +353,10 @@ void keyring__put_back(struct gtm_keyring *k, struct keyring__zone *z)
     struct keyring__write write = {.keyring = k, .zone = z, .done = on_put_back, .arg = k};
     struct gtm_error err = {0};
     char text[160];
-    if (!z->record || !has_room(k, z) || !keyring__secret_fits(z->record, z->record->secret))
+    if (!z->record || !has_room(k, z) || (!z->record->fits && !keyring__needs_secret(k, z)))
         return;
-    if (k->parts.in_cluster && z->record->plain) { /* it was a standalone node */
+    /* It was a standalone node; or no copy of the secret is left, but the keys are. */
+    if (k->parts.in_cluster && (z->record->plain || !z->record->fits)) {
         write.record = keyring__compose(
             k, z, &(struct keyring__change){.roll = z->record->roll, .begun = z->record->begun},
             &err);

@@ -14,9 +14,12 @@ import dns.query
 import pytest
 
 import gtmctl
+import recover_world
+from certs import API_PORT
 from cluster_harness import REGIONS, Cluster, Etcd
 from harness import DNS_PORT, gtmd, problems_of, wait_for
 from lengths import long
+from openapi import fits_openapi
 
 NAME = "example.com"
 APEX = dns.name.from_text(NAME)
@@ -113,6 +116,10 @@ def test_sign_then_the_ds_and_a_restart():
         published = node.ask(NAME, "DNSKEY").answer[0][0]
         assert f"example.com. IN DS {dns.dnssec.make_ds(APEX, published, 'SHA256').to_text().upper()}\n" in text
         assert re.search(rf"{first[0]} +csk .* signs the zone and its keys", ctl(node, "zone", "keys", NAME))
+        for reply in (node.get("/dnssec"), node.get(f"/zones/{NAME}/keys"), node.post(f"/zones/{NAME}/roll?dryRun=true", {}),
+                      node.post(f"/zones/{NAME}/backup?dryRun=true", {})):
+            assert reply.status == 200
+            fits_openapi(reply)
         assert re.search(r"example.com +signed", ctl(node, "zone", "keys"))
         assert [e["to"] for e in node.get("/events").items if e["type"] == "KeysChanged"] == ["signing", "signed"]
         node.stop()
@@ -180,7 +187,7 @@ def test_keys_of_bind(tmp_path):
         ctl(node, "zone", "roll", NAME, "--key", other_zsk)
         wait_for(lambda: signers(node) == [tag_of(other_zsk)], "the other zsk signs")
         said += node.log_text() + (node.dir / "data" / "state.jsonl").read_text()
-        said += "".join(node.get(path).body.decode() for path in ("/events", "/audit", "/problems", f"/zones/{NAME}/keys", "/metrics"))
+        said += "".join(node.get(path).body for path in ("/events", "/audit", "/problems", f"/zones/{NAME}/keys", "/metrics"))
         assert not any(secret_of(key) in said for key in (ksk, zsk, other_zsk))
 
 
@@ -236,6 +243,41 @@ def test_keys_that_cannot_be_saved_are_not_used_and_a_mode_is_mended():
         key_file(node).chmod(0o644)
         assert "roll the keys" in wait_for(lambda: problem(node, "ZoneKeysMended"), "it is told")["detail"]
         wait_for(lambda: stat.S_IMODE(key_file(node).stat().st_mode) == 0o600, "0600")
+
+
+@long
+def test_keys_that_are_lost_for_good():
+    with signed_node() as node:
+        first = tags(node)
+        assert "only for keys that all" in ctl(node, "zone", "unsign", NAME, "--anyway", "--yes", code=5)
+        wait_state(node, "signed")
+        node.stop()
+        key_file(node).unlink()
+        node.start()
+        assert "cannot be opened" in ctl(node, "zone", "roll", NAME, code=5)
+        assert "add --anyway" in ctl(node, "zone", "unsign", NAME, "--yes", code=5)
+        ctl(node, "zone", "unsign", NAME, "--anyway", "--yes")
+        wait_for(lambda: signers(node) == [] and not problem(node, "ZoneKeysUnusable"), "unsigned answers")
+        ctl(node, "zone", "sign", NAME)
+        wait_for(lambda: signers(node) not in (None, [], first), "a new key signs")
+
+
+@long
+def test_an_old_file_brings_no_old_step_back():
+    with signed_node("--split") as node:
+        wait_state(node, "signed")
+        ctl(node, "zone", "roll", NAME, "ksk")
+        old = key_file(node).read_text()
+        wait_state(node, "switching")
+        ctl(node, "zone", "vouch", NAME, "--ds-ttl", "1s", "--yes")
+        step = wait_state(node, "signed")["step"]
+        node.stop()
+        key_file(node).write_text(old)
+        node.start()
+        assert keys(node)["step"] == step and signers(node) and not problem(node, "ZoneKeysUnusable")
+        wait_for(lambda: key_file(node).read_text().count("PrivateKey") == 2, "the file is as it should be")
+        ctl(node, "zone", "roll", NAME)
+        assert wait_state(node, "signed")["step"] == step + 3
 
 
 # ---- a cluster ----
@@ -309,7 +351,7 @@ def test_secret_keys_that_are_missing_or_differ():
         wait_for(lambda: sum(n["away"] for n in keys(a)["nodes"]) == 2, "both are away")
         ctl(a, "node", "forget", none.name, "--yes")
         start(b)
-        assert "another key" in wait_for(lambda: problem(b, "ZoneKeysUnusable"), "it says so")["detail"]
+        assert "was sealed with key" in wait_for(lambda: problem(b, "ZoneKeysUnusable"), "it says so")["detail"]
         assert wait_state(a, "signing", "server")["waits_for"].startswith("node eu-west-1")
         give_secret_key(b)
         wait_state(a, "signed")
@@ -414,3 +456,31 @@ def test_a_standalone_node_brings_its_keys_and_others_replace_nothing():
         key_file(b).unlink()
         start(b)
         assert signers(b) == copies[0][0]
+
+
+@long
+def test_keys_come_over_tls_and_outlive_etcd(tmp_path):
+    key = keygen(tmp_path, "-f", "KSK")
+    (tmp_path / "secret.key").write_text("a" * 64)
+    (tmp_path / "secret.key").chmod(0o600)
+    with Etcd(1) as etcd, recover_world.listening_cluster(etcd=etcd, node=f"secret_key: {{file: {tmp_path}/secret.key}}\n") as c:
+        def remote(role, *args):
+            cert, tls_key = c.certs.user(role, role)
+            return gtmctl.run("--server", f"{c.nodes[0].address}:{API_PORT}", "--ca", c.certs.ca, "--cert", cert, "--key", tls_key, *map(str, args))
+        assert remote("operator", "zone", "sign", NAME, "--key", key).code == 10
+        assert remote("admin", "zone", "sign", NAME, "--key", key).code == 0
+        assert remote("viewer", "zone", "keys", NAME).code == 0
+        ran = remote("breakglass", "zone", "backup", NAME)
+        assert ran.code == 5 and "socket" in ran.err
+        assert sign_all(c) == [tag_of(key)]
+        assert secret_of(key) not in ctl(c.nodes[0], "audit", "export") + ctl(c.nodes[0], "export") + etcd.ctl("get", "/gtm/", "--prefix")
+
+        recover_world.start_empty(etcd)
+        wait_for(lambda: all(problem(n, "StoreRefused") for n in c.nodes), "nobody follows the empty one")
+        ran = recover_world.try_recover(c.nodes[0])
+        assert ran.code == 0, ran.out + ran.err
+        recover_world.wait_following(c)
+        assert etcd.get(RECORD) and etcd.get(SECRET) and not any(problem(n, "ZoneKeysMended") for n in c.nodes)
+        assert all(signers(n) == [tag_of(key)] for n in c.nodes)
+        ctl(c.nodes[1], "zone", "roll", NAME)
+        wait_state(c.nodes[2], "switching")
