@@ -17,7 +17,8 @@ import gtmctl
 import recover_world
 from certs import API_PORT
 from cluster_harness import REGIONS, Cluster, Etcd
-from harness import DNS_PORT, gtmd, problems_of, wait_for
+from dns_peers import Nsd
+from harness import DNS_PORT, address, gtmd, problems_of, wait_for
 from lengths import long
 from openapi import fits_openapi
 
@@ -163,6 +164,43 @@ def test_rolls_and_the_way_back():
         assert {"zone sign", "zone roll", "zone vouch", "zone keys step"} <= {e["verb"] for e in node.get("/audit").items}
         ctl(node, "zone", "sign", NAME)
         wait_for(lambda: signers(node), "signed again")
+
+
+@contextlib.contextmanager
+def parent_with(*ds):
+    """com, which also stands in for the resolver."""
+    text = (f"$TTL 1\n@ SOA a.nic x.nic 1 60 60 60 1\n@ NS a.nic\na.nic A {address(41)}\nexample NS ns1.example.net.\n" +
+            "".join(d["record"] + "\n" for d in ds))
+    server = Nsd(address(41), 5354, {"com.": text})
+    try:
+        yield server.start()
+    finally:
+        server.stop()
+
+
+@long
+def test_a_parent_that_is_asked():
+    with signed_node() as node:
+        node.stop()
+        node.write("node.yaml", node.node_text.replace("dns: {", f'dns: {{parent_check: "{address(41)}:5354", '))
+        old = wait_state(node.start(), "signed")["ds"][0]
+        with parent_with(old):
+            wait_for(lambda: keys(node)["keys"][0]["at_parent"] == "yes", "the DS is seen")
+            assert keys(node)["next"] is None
+            assert f"had a DS, of key {old['tag']}" in ctl(node, "zone", "unsign", NAME, "--yes", code=5)
+            ctl(node, "zone", "roll", NAME)
+            new = wait_state(node, "switching", "new_ds")["ds"][0]
+            assert "not at all of the parent's servers" in ctl(node, "zone", "vouch", NAME, "--yes", code=5)
+        with parent_with(old, new):
+            wait_state(node, "switching", "old_ds")
+        with parent_with(new):
+            wait_state(node, "signed")
+            assert tags(node) == [new["tag"]]
+            ctl(node, "zone", "unsign", NAME, "--cds", "--yes")
+            wait_state(node, "withdrawing", "old_ds")
+            wait_for(lambda: [r.algorithm for r in node.ask(NAME, "CDS").answer[0]] == [0], "CDS asks for no DS")
+        with parent_with():
+            wait_state(node, "unsigned")
 
 
 @long

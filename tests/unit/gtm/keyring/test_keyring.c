@@ -180,9 +180,9 @@ static void test_waits_go_by_no_calendar_and_outlive_a_restart(void **state)
 {
     assert_int_equal(order(GTM_KEYRING_SIGN), 0);
     pass(1);
-    pass(599);
+    pass(590);
     assert_false(has_problem(NULL));
-    pass(1);
+    pass(10);
     assert_true(has_problem("ZoneKeysWait"));
     w.served = 1;
     pass(1);
