@@ -17,16 +17,18 @@ foreach(src ${bench_srcs})
 endforeach()
 target_link_libraries(bench_mix PRIVATE gtm-solve_lib)
 
-# Preloaded into peers that have no setting for their receive queues; see the file.
-add_library(bench_preload MODULE EXCLUDE_FROM_ALL ${CMAKE_CURRENT_LIST_DIR}/preload_queue.c)
-target_link_libraries(bench_preload PRIVATE ${CMAKE_DL_LIBS})
-set_target_properties(bench_preload PROPERTIES LIBRARY_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bench PREFIX ""
-                      OUTPUT_NAME preload_queue)
-add_dependencies(bench bench_preload)
+# Preloaded into servers; see the files.
+foreach(x queue by_cpu)
+  add_library(bench_preload_${x} MODULE EXCLUDE_FROM_ALL ${CMAKE_CURRENT_LIST_DIR}/preload_${x}.c)
+  target_link_libraries(bench_preload_${x} PRIVATE ${CMAKE_DL_LIBS})
+  set_target_properties(bench_preload_${x} PROPERTIES LIBRARY_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bench PREFIX ""
+                        OUTPUT_NAME preload_${x})
+  add_dependencies(bench bench_preload_${x})
+endforeach()
 
 # What bench-check/instructions counts; built by default, because ctest runs that.
 add_executable(answer_loop ${CMAKE_CURRENT_LIST_DIR}/answer_loop.c)
-target_link_libraries(answer_loop PRIVATE gtm_dns_server gtm_policies m)
+target_link_libraries(answer_loop PRIVATE gtm_dns_server gtm_dns_sign gtm_policies m)
 set_target_properties(answer_loop PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bench)
 if(TEST bench-check/instructions)
   set_tests_properties(bench-check/instructions PROPERTIES SKIP_RETURN_CODE 77)

@@ -17,6 +17,8 @@ import tempfile
 BOUNDS = {"static": 960, "nxdomain": 985, "geo": 1115, "geo-ecs": 1400}
 SKIPPED = 77
 FEW, MANY = 200, 1200
+# With DO in a signed zone: 1,808, 2,298, 2,985 and 4,407 when they were set. OpenSSL picks its SHA-1 by the processor.
+SIGNED = {"static nsec": 1950, "geo-ecs nsec": 2480, "nxdomain nsec": 3220, "nxdomain nsec3": 5200}
 
 BUILD = pathlib.Path(os.environ.get("GTM_BUILD", pathlib.Path(__file__).resolve().parents[2] / "build"))
 
@@ -38,8 +40,9 @@ def check_build():
 
 def count(kind, times, folder):
     """Instructions of `times` answers and what surrounds them."""
+    question, *denial = kind.split()
     run = subprocess.run(["valgrind", "--tool=callgrind", "--toggle-collect=answer_loop",
-                          f"--callgrind-out-file={folder}/out", str(BUILD / "bench" / "answer_loop"), kind, str(times)],
+                          f"--callgrind-out-file={folder}/out", str(BUILD / "bench" / "answer_loop"), question, str(times), *denial],
                          capture_output=True, text=True, timeout=120, check=False)
     found = re.search(r"Collected : (\d+)", run.stderr)
     if run.returncode != 0 or not found:
@@ -55,12 +58,12 @@ def main():
     check_build()
     bad = False
     with tempfile.TemporaryDirectory(prefix="gtm-instructions-") as folder:
-        for kind, bound in BOUNDS.items():
+        for kind, bound in (BOUNDS | SIGNED).items():
             # the difference of two runs leaves out the first answer's cold symbols and the loop's ends
             each = (count(kind, MANY, folder) - count(kind, FEW, folder)) / (MANY - FEW)
             over = each > bound or each < 50  # fewer than 50 would mean that nothing was counted
             bad |= over
-            print(f"{kind:9} {each:7.1f} instructions per answer, at most {bound}" + ("  <-- FAILED" if over else ""))
+            print(f"{kind:14} {each:7.1f} instructions per answer, at most {bound}" + ("  <-- FAILED" if over else ""))
     sys.exit(1 if bad else 0)
 
 

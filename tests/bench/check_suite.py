@@ -15,8 +15,10 @@ import threading
 import time
 
 import dns.edns
+import dns.flags
 import dns.message
 import dns.rrset
+import dns.zone
 import pytest
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent / "suite"))
@@ -25,10 +27,13 @@ import capacity  # noqa: E402
 import cluster  # noqa: E402
 import common  # noqa: E402
 import dnsbench  # noqa: E402
+import dnssec_answers  # noqa: E402
+import dnssec_scale  # noqa: E402
 import drills  # noqa: E402
 import flip  # noqa: E402
 import geography  # noqa: E402
 import handover  # noqa: E402
+import signed_servers  # noqa: E402
 import storm  # noqa: E402
 import streams  # noqa: E402
 import vantages  # noqa: E402
@@ -51,6 +56,40 @@ def test_queries_are_what_a_resolver_sends():
     subnet, = with_subnet.options
     assert (subnet.address, subnet.srclen, subnet.scopelen) == ("198.51.100.0", 24, 0)
     assert with_subnet.payload == 1232
+
+
+def test_queries_with_and_without_do_differ_in_that_alone():
+    for subnet in (None, 0xC6336400):
+        plain, signed = (geography.query("www.geo.example", subnet, edns=flags) for flags in (0, geography.DO))
+        assert [dns.message.from_wire(wire).ednsflags for wire in (plain, signed)] == [0, dns.flags.DO]
+        assert len(plain) == len(signed) and sum(a != b for a, b in zip(plain, signed)) == 1
+
+
+def test_rounds_turn():
+    calls = []
+    found = common.interleaved({name: lambda name=name: calls.append(name) or len(calls) for name in "ab"}, 3, "x")
+    assert "".join(calls) == "abbaab" and found == {"a": [1, 4, 5], "b": [2, 3, 6]}
+
+
+def test_a_wrong_signature_gives_no_figure(tmp_path, monkeypatch):
+    (tmp_path / "plain").write_text(signed_servers.records(3), encoding="ascii")
+    signed_servers.bind_key(tmp_path, geography.GEO)
+    common.run_lines(signed_servers.signzone(tmp_path, geography.GEO, tmp_path / "plain", tmp_path / "signed"), 60)
+    zone = dns.zone.from_file(str(tmp_path / "signed"), geography.GEO, relativize=False)
+    assert dnssec_scale.signatures_in(tmp_path / "signed") == len(list(zone.iterate_rdatas("RRSIG", "A"))) + 5 + 3  # NSEC; SOA, NS, DNSKEY
+
+    def ask(_, wire):
+        reply = dns.message.make_response(dns.message.from_wire(wire))
+        asked = reply.question[0]
+        reply.answer = [zone.find_rrset(asked.name, asked.rdtype), zone.find_rrset(asked.name, "RRSIG", asked.rdtype)]
+        return reply
+
+    monkeypatch.setattr(signed_servers, "ask", ask)
+    check = signed_servers.checker(signed_servers.Gtmd, geography.GEO)
+    reply = check(ask(None, signed_servers.question("s1.geo.example")))
+    reply.answer[0] = dns.rrset.from_text("s1.geo.example.", 60, "IN", "A", "192.0.2.9")
+    with pytest.raises(common.Unable, match="s1.geo.example. A"):
+        check(reply)
 
 
 def test_questions_of_any_type():
@@ -171,6 +210,24 @@ def test_verdict_on_dns(ratios, met):
         bench.report = report
         bench.judge("geo-one", "one name", ratios)
     assert bars(judge) == met
+
+
+@pytest.mark.parametrize("ratio,signatures,met", [(1.2, 0, True), (1.21, 0, False), (1.0, 1, False)])
+def test_verdict_on_signed_answers(ratio, signatures, met):
+    assert bars(lambda report: dnssec_answers.judge(report, "x", ratio, 1.2, signatures)) == [met]
+
+
+@pytest.mark.parametrize("offered,kept,met", [(3, 0.9, True), (3, 0.8, False), (2, 1, False)])
+def test_verdict_on_overload(offered, kept, met):
+    assert bars(lambda report: dnssec_answers.judge_overload(report, offered, kept)) == [met]
+
+
+@pytest.mark.parametrize("spoilt,met", [({}, [True, True]), ({"ready_s": 5.1}, [False, True]), ({"made": 1}, [False, True]),
+                                        ({"edit_peak_mb": 901}, [True, False])])
+def test_verdict_on_a_large_signed_zone(spoilt, met):
+    first = {"signatures": 1, "seconds": 1, "peak_mb": 900, "saved_mb": 1}
+    rounds = {"gtmd": [{"ready_s": 5, "made": 0, "rest_mb": 500, "edit_peak_mb": 900, **spoilt}]}
+    assert bars(lambda report: dnssec_scale.show_size(report, "x", first, rounds)) == met
 
 
 @pytest.mark.parametrize("seconds,met", [([0.1, 0.3, 0.8], True), ([0.1, 0.5, 0.6], False), ([0.1, 0.2, 0.9], False)])

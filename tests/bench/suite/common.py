@@ -114,6 +114,18 @@ def spread(values):
     return {"median": statistics.median(values), "min": min(values), "max": max(values)}
 
 
+def interleaved(ways, rounds, what):
+    """{name: [what its function returned in each round]}; the order turns from round to round."""
+    names = list(ways)
+    found = {name: [] for name in names}
+    for r in range(rounds):
+        turn = r % len(names)
+        for name in names[turn:] + names[:turn]:
+            found[name].append(ways[name]())
+        say(f"  {what}: round {r + 1} of {rounds}")
+    return found
+
+
 def run_lines(argv, timeout_s, core=None):
     """Runs a program of ours to its end; its output."""
     argv = pinned(core, argv) if core is not None else list(map(str, argv))

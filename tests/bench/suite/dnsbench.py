@@ -123,8 +123,8 @@ class Bench:
 
     # --- measuring ---
 
-    def slice(self, server, name, seconds):
-        """(processor microseconds per answer, answers per second, other than NOERROR or lost)"""
+    def slice(self, server, name, seconds, codes="NOERROR"):
+        """(processor microseconds per answer, answers per second, lost or with other codes)"""
         pids = server.pids()
         argv = ["dnsperf", "-s", server.address, "-p", server.port, "-a", self.source, "-B", "-d",
                 self.data / (name + ".queries"), "-q", IN_FLIGHT, "-c", 1, "-T", 1, "-l", seconds, "-t", 2,
@@ -134,11 +134,11 @@ class Bench:
         used = common.cpu_ns(pids) - before
         done = int(re.search(r"Queries completed:\s+(\d+)", text).group(1))
         run_s = float(re.search(r"Run time \(s\):\s+([\d.]+)", text).group(1))
-        good = re.search(r"Response codes:.*?NOERROR (\d+)", text)
+        good = sum(map(int, re.findall(rf"(?:{codes}) (\d+) \(", text)))
         lost = int(re.search(r"Queries lost:\s+(\d+)", text).group(1))
         if done == 0:
             raise common.Unable(f"{server.label} answered nothing in {name}")
-        return used / 1000 / done, done / run_s, done - (int(good.group(1)) if good else 0) + lost
+        return used / 1000 / done, done / run_s, done - good + lost
 
     def scenario(self, name, kind, title):
         taking = [s for s in self.servers if kind in s.kinds]
@@ -153,12 +153,7 @@ class Bench:
                 correct[s] = self.right(s, name, SAMPLE if name.endswith("ecs") else 1)
             self.slice(s, name, min(0.3, self.options.seconds))  # warms caches; not counted
         total = SAMPLE if name.endswith("ecs") else 1
-        rounds = {s: [] for s in taking}
-        for r in range(self.options.pairs):
-            turn = r % len(taking)
-            for s in taking[turn:] + taking[:turn]:
-                rounds[s].append(self.slice(s, name, self.options.seconds))
-            common.say(f"  {name}: round {r + 1} of {self.options.pairs}")
+        rounds = common.interleaved({s: lambda s=s: self.slice(s, name, self.options.seconds) for s in taking}, self.options.pairs, name)
         self.show(name, title, taking, floor, rounds, correct, total)
 
     def show(self, name, title, taking, floor, rounds, correct, total):
@@ -230,5 +225,3 @@ def run(options, report, scratch, net):
         bench.stop()
     print("\nfloor: one recvmmsg/sendmmsg of 64 and nothing else; it returns the query with QR set and as many octets "
           "as gtmd's answer has.\n" + servers.Nsd.notes)
-
-

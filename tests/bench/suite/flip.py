@@ -80,11 +80,13 @@ def geo_names(count):
     return servers.geo_names()[:count]
 
 
+def subnet_near(region):
+    return next(net for net, nearest in geography.draw_clients(geography.folder()) if nearest == region)
+
+
 def query_for(region):
     """A query whose client subnet is near a region."""
-    data = geography.folder()
-    subnet = next(net for net, nearest in geography.draw_clients(data) if nearest == region)
-    return geography.query(f"www.{geography.GEO}", subnet)
+    return geography.query(f"www.{geography.GEO}", subnet_near(region))
 
 
 def api_flips(options, report, scratch, net):

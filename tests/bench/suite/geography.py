@@ -17,6 +17,7 @@ NETWORKS = 20_000  # client networks, each a /24 inside a random network of the 
 SEED = 20_261_120
 STATIC, GEO = "static.example", "geo.example"
 TYPE_A, CLASS_IN, TYPE_OPT, OPTION_ECS = 1, 1, 41, 8
+DO = 0x8000
 
 
 def folder():
@@ -76,26 +77,30 @@ def wire_name(name):
     return b"".join(bytes([len(label)]) + label.encode() for label in name.split(".")) + b"\0"
 
 
-def query(name, subnet=None, ident=0):
-    """A query for A in wire format; subnet is the integer of a /24."""
-    question = wire_name(name) + struct.pack(">HH", TYPE_A, CLASS_IN)
-    if subnet is None:
+def query(name, subnet=None, ident=0, edns=None, rtype=TYPE_A):
+    """A query in wire format; subnet is the integer of a /24; edns: its flags, 0 or DO, to have EDNS without a subnet, too."""
+    question = wire_name(name) + struct.pack(">HH", rtype, CLASS_IN)
+    if subnet is None and edns is None:
         return struct.pack(">HHHHHH", ident, 0, 1, 0, 0, 0) + question
-    ecs = struct.pack(">HHHBB", OPTION_ECS, 7, 1, 24, 0) + struct.pack(">I", subnet)[:3]
-    opt = b"\0" + struct.pack(">HHIH", TYPE_OPT, 1232, 0, len(ecs)) + ecs
+    ecs = b"" if subnet is None else struct.pack(">HHHBB", OPTION_ECS, 7, 1, 24, 0) + struct.pack(">I", subnet)[:3]
+    opt = b"\0" + struct.pack(">HHIH", TYPE_OPT, 1232, edns or 0, len(ecs)) + ecs
     return struct.pack(">HHHHHH", ident, 0, 1, 0, 0, 1) + question + opt
 
 
+def write_file(path, name, queries):
+    """In dnsperf's binary form: two octets of length before each."""
+    with open(path / (name + ".queries"), "wb") as f:
+        for q in queries:
+            f.write(struct.pack(">H", len(q)) + q)
+
+
 def write_queries(path):
-    """One file for each scenario, in dnsperf's binary form (two octets of length before each), and what the first
-    answers must be."""
+    """One file for each scenario, and what the first answers must be."""
     draw = random.Random(SEED + 1)
     clients = draw_clients(path)
 
     def write(name, queries):
-        with open(path / (name + ".queries"), "wb") as f:
-            for q in queries:
-                f.write(struct.pack(">H", len(q)) + q)
+        write_file(path, name, queries)
 
     write("static-one", [query(f"s0.{STATIC}")])
     write("static-many", [query(f"s{draw.randrange(NAMES)}.{STATIC}") for _ in range(QUERIES)])

@@ -35,6 +35,7 @@ class Server:
     modules = ()  # (file that must exist, its package)
     notes = ""
     preload = False
+    core = common.SERVER_CORE  # None: all
 
     def __init__(self, scratch, data, address, port):
         self.dir = scratch / self.name
@@ -74,7 +75,7 @@ class Server:
     def start(self):
         self.configure()
         env = {"LD_PRELOAD": str(common.BENCH / "preload_queue.so")} if self.preload else None
-        self.process = common.Process(self.name, self.argv(), self.dir, core=common.SERVER_CORE, env=env)
+        self.process = common.Process(self.name, self.argv(), self.dir, core=self.core, env=env)
 
     def ready(self):
         """The server has said all it had to do is done; asking it is the caller's."""
@@ -293,6 +294,7 @@ edns-subnet-processing=yes
 log-dns-queries=no
 loglevel=3
 zone-cache-refresh-interval=300
+security-poll-suffix=
 {off}{self.backend_lines()}""")
 
     def backend_lines(self):
