@@ -66,15 +66,25 @@ static uint64_t hash_of(const uint8_t *name)
     return hashes[0];
 }
 
+/* The bits of an entry that its node's number leaves free: most other names are then passed without
+ * a look at their nodes, which lie anywhere in memory. */
+static uint32_t tag_of(uint64_t hash, uint64_t mask)
+{
+    return (uint32_t)(hash >> 32 & ~mask);
+}
+
 static uint32_t find_hashed(const struct dns__build *b, uint64_t hash, const uint8_t *name,
                             unsigned len)
 {
     for (uint64_t i = hash & b->table_mask;; i = (i + 1) & b->table_mask) {
         if (b->table[i] == 0)
             return DNS__NONE;
-        const struct dns__bnode *n = &b->nodes[b->table[i] - 1];
+        uint32_t value = b->table[i] ^ tag_of(hash, b->table_mask);
+        if (value > b->table_mask)
+            continue;
+        const struct dns__bnode *n = &b->nodes[value - 1];
         if (n->hash == hash && n->len == len && memcmp(n->name, name, len) == 0)
-            return b->table[i] - 1;
+            return value - 1;
     }
 }
 
@@ -105,7 +115,7 @@ static void table_put(uint32_t *table, uint64_t mask, uint64_t hash, uint32_t va
 
     while (table[i] != 0)
         i = (i + 1) & mask;
-    table[i] = value;
+    table[i] = tag_of(hash, mask) | value;
 }
 
 static int table_room(struct dns__build *b)

@@ -45,7 +45,7 @@ struct dns__build {
 
     struct dns__bnode *nodes; /* [0] = the top; parents come before children */
     size_t nodes_count, nodes_cap;
-    uint32_t *table; /* node + 1, 0 = free */
+    uint32_t *table; /* node + 1 within table_mask, a tag above it; 0 = free */
     uint64_t table_mask;
     struct dns__rec *recs;
     size_t recs_count, recs_cap;

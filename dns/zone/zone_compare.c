@@ -4,6 +4,21 @@
  */
 #include "dns/zone/zone_memory.h"
 
+#define AHEAD UINT64_C(8) /* slots */
+
+/* Asks the processor for what the slots behind the i-th lead to: first nodes, then their records. */
+static void fetch_ahead(const struct dns_zone *zone, uint64_t i)
+{
+    uint32_t far = zone->slots[(i + 3 * AHEAD) & zone->mask].node & ~DNS__BETWEEN;
+    uint32_t near = zone->slots[(i + AHEAD) & zone->mask].node & ~DNS__BETWEEN;
+    const struct dns_node *node = dns__zone_node(zone, near);
+
+    __builtin_prefetch(dns__zone_node(zone, far));
+    __builtin_prefetch((const uint8_t *)dns__zone_node(zone, far) + 63);
+    if (near != 0 && node->sets_count > 0 && !node->sets[0].dynamic)
+        __builtin_prefetch(dns__zone_image(zone, node->sets[0].value));
+}
+
 static const struct dns_node *same_name(const struct dns_zone *zone, const struct dns_node *node)
 {
     uint8_t padded[DNS_NAME_MAX + DNS_HASH_PAD] = {0}, offsets[DNS_LABELS_MAX];
@@ -28,6 +43,8 @@ void dns_zone_compare(const struct dns_zone *before, const struct dns_zone *now,
     *ret = (struct dns_zone_loss){0};
     for (uint64_t i = 0; i <= before->mask; i++) {
         uint32_t place = before->slots[i].node;
+        fetch_ahead(before, i);
+        fetch_ahead(now, i); /* in tables of one size a name has about the same slot */
         if (place == 0 || (place & DNS__BETWEEN) != 0)
             continue;
         const struct dns_node *node = dns__zone_node(before, place);
