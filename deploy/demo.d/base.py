@@ -49,6 +49,7 @@ class Demo:
     env = None      # of gtmctl
     server = None   # who is asked unless another is named
     last_words = "gtmd"
+    signatures = None  # what checks them, once the zone is signed
 
     def __init__(self, options):
         self.options = options
@@ -192,15 +193,15 @@ pools:
     def ask(self, client, name=NAME, server=None):
         """The region a client of this network is sent to, and the scope of the answer; (None, None) for silence."""
         subnet = dns.edns.ECSOption(client, 24)
-        query = dns.message.make_query(name, "A", use_edns=0, options=[subnet])
+        query = dns.message.make_query(name, "A", use_edns=0, want_dnssec=bool(self.signatures), options=[subnet])
         self.questions += 1
         try:
             reply = dns.query.udp(query, server or self.server, port=self.dns_port, timeout=2)
         except (OSError, dns.exception.Timeout):
             self.unanswered += 1
             return None, None
-        if reply.rcode() != dns.rcode.NOERROR or len(reply.answer) != 1:
-            raise Failed(f"unexpected answer for {client}: {reply}")
+        if reply.rcode() != dns.rcode.NOERROR or not (self.signatures.check(reply) if self.signatures else len(reply.answer) == 1):
+            raise Failed(f"unexpected or bogus answer for {client}: {reply}")
         scope = next((o.scopelen for o in reply.options if isinstance(o, dns.edns.ECSOption)), None)
         return self.addresses[reply.answer[0][0].address], scope
 

@@ -17,6 +17,7 @@ from base import BOTH, HERE, NAME, REGIONS, STREAM, ZONE, Demo, Failed, main, ne
 from databases import RESOLVER, Databases
 from drill import Drill
 from room import Room
+from signed import VALIDATOR, Signatures
 from small import FailSmall, poison_library
 
 # Two of each region's own users; networks that have long belonged to universities and telephone companies.
@@ -32,6 +33,7 @@ policies:
 zones:
   - name: example.com
     file: example.com.zone
+    dnssec: {sign: true}
     names:
       - {name: www, types: [A], policy: nearest-www}
 rules:
@@ -76,7 +78,7 @@ class Cluster(Demo):
 
     def configure(self):
         nodes = [n.address for n in self.nodes]
-        self.dns_port = self.free_port(nodes, BOTH)
+        self.dns_port = self.free_port([*nodes, VALIDATOR], BOTH)
         self.api_port = self.free_port(nodes, STREAM)
         self.etcd_port = self.free_port(list(self.members.values()), STREAM)
         self.peer_port = self.free_port(list(self.members.values()), STREAM)
@@ -248,6 +250,24 @@ ui: {{actions: true}}
                                   ["up"] * len(REGIONS), 20, record=False)
         self.claim("all three web servers are up in the eyes of every node", healthy is not None)
 
+    def sign(self):
+        self.title("example.com is signed (DNSSEC), with all that its dynamic names can answer")
+        self.signatures = Signatures(self)
+        self.signatures.sign()
+
+    def through_unbound(self, *without):
+        """It asks whichever node it likes, also those that are lost."""
+        def agrees():
+            return all(self.addresses.get(self.signatures.validated(NAME, place["client"])) == nearest(place, without)[1]
+                       for place in self.countries.values())
+        self.claim("through unbound, which validates, all users get the same, with `ad`", self.until("unbound", agrees, 20) is not None)
+
+    def validator(self):
+        self.signatures.start_validator()
+        self.until("unbound listens", lambda: "start of service" in self.log("validator"), 10)
+        self.through_unbound()
+        self.claim("and that another name does not exist is proved", self.signatures.validated("nothing.example.com") == "NXDOMAIN")
+
     def world(self):
         self.title("Where users go, by every node (EDNS client subnet, whole-internet country database)")
         self.until("geography is loaded", lambda: all((self.item(n, "geo", "status") or {}).get("loaded")
@@ -280,6 +300,7 @@ ui: {{actions: true}}
         self.kill(region)
         left = self.everywhere(f"{region}: web server killed", lambda n: self.all_go(n, (region,)), 15)
         self.claim(f"its users go to the next nearest region, on every node: {left}", left is not None)
+        self.through_unbound(region)
         self.show("problems")
         self.show("explain", NAME, "A", "--client",
                   next(p["client"] for p in self.countries.values() if nearest(p)[1] == region) + "/24")
@@ -307,6 +328,7 @@ ui: {{actions: true}}
         leader = self.leader()
         self.claim(f"{leader.name if leader else 'nobody'} leads {time.monotonic() - begun:.1f} s later; nobody waited for it",
                    new is not None)
+        self.through_unbound(region)
         self.show("node", "list")
         self.show("problems")
         self.say("all of it is started again")
@@ -328,6 +350,7 @@ ui: {{actions: true}}
         self.away(region, lambda name: self.send(name, signal.SIGSTOP))
         left = self.everywhere(f"{region} is cut off", lambda n: self.all_go(n, (region,)), 20)
         self.claim(f"its users are elsewhere, on each of the four nodes that are left: {left}", left is not None)
+        self.through_unbound(region)
         self.title(f"{region} is healed (SIGCONT)")
         for name in self.in_region(region):
             self.send(name, signal.SIGCONT)
@@ -350,6 +373,7 @@ ui: {{actions: true}}
         self.kill(region)
         left = self.everywhere(f"{region}: web server killed without etcd", lambda n: self.all_go(n, (region,)), 15)
         self.claim(f"each takes out what it sees dead by itself: {left}", left is not None)
+        self.through_unbound(region)
         self.show("problems")
         for name in self.members:
             self.send(f"etcd-{name}", signal.SIGCONT)
@@ -374,6 +398,7 @@ ui: {{actions: true}}
         new = self.leader()
         self.claim(f"{new.name if new else 'nobody'} leads, {took:.1f} s after the old one was killed",
                    found is not None and new is not None)
+        self.through_unbound(region)
         self.table.append(("leader killed → next one leads", [took]))
         self.start_web(region)
         self.start_node(leader)
@@ -449,6 +474,7 @@ ui: {{actions: true}}
             self.room.start_kubes()
         self.boot()
         self.apply()
+        self.sign()
         self.world()
         if self.options.drill:
             Drill(self).run()
@@ -456,6 +482,7 @@ ui: {{actions: true}}
             self.losses()
 
     def losses(self):
+        self.validator()
         self.questions = self.unanswered = 0
         self.servers("eu-west")
         self.region_dies()
@@ -465,6 +492,7 @@ ui: {{actions: true}}
         self.drain("eu-west", "us-east")
         self.shift("us-east")
         self.mistake()
+        self.stop("validator")
         self.room.start_monitoring()
         self.database()
         self.room.run()
@@ -480,6 +508,7 @@ ui: {{actions: true}}
             low, middle, high = (f"{t:.2f} s" for t in (min(times), statistics.median(times), max(times)))
             print(f"  {step:<48} {low:>8} {middle:>8} {high:>8}")
         self.claim(f"each of {self.questions} questions to a node that was there was answered", self.unanswered == 0)
+        self.claim(f"each of {self.signatures.checked} answers had a signature, and it was right", self.signatures.wrong == 0)
         self.databases.sum_up()
 
     def how_to_stop(self):
@@ -505,7 +534,7 @@ ui: {{actions: true}}
         print(f"""\
   the page: {link}      # for one browser; another link: gtmctl ui
   to watch it lose {node.region}: kill -STOP {region}      # and back: kill -CONT with the same
-  dig @{node.address} -p {self.dns_port} {NAME} A +subnet=134.226.0.0/24
+  dig @{node.address} -p {self.dns_port} {NAME} A +subnet=134.226.0.0/24 +dnssec
   export XDG_CONFIG_HOME={self.env['XDG_CONFIG_HOME']}
   {self.options.bin}/gtmctl --context {node.name} status      # or another: {', '.join(n.name for n in self.nodes)}
 {examples}  {self.options.bin}/gtmctl apply -f {self.scratch}/cluster.yaml

@@ -7,6 +7,7 @@ from pathlib import Path
 from typing import Any, Callable, Protocol
 
 from postgres import WRITER, Servers, Writer
+from signed import Signatures
 
 RESOLVER = "127.20.0.53"
 ROWS = 50  # of each writer, until a server counts as taking writes
@@ -20,29 +21,6 @@ groups:
     failover: {mode: auto, cooldown: 0s}
     members:
 """
-# It can ask nobody but the demo's nodes: other names are refused, and even its root is theirs.
-UNBOUND = """\
-server:
-  directory: "{folder}"
-  chroot: ""
-  username: ""
-  pidfile: ""
-  use-syslog: no
-  interface: {address}@{port}
-  outgoing-interface: {address}
-  do-ip6: no
-  do-not-query-localhost: no
-  do-not-query-address: 127.0.0.1
-  module-config: "iterator"
-  local-zone: "." refuse
-  local-zone: "example.com." transparent
-remote-control:
-  control-enable: no
-stub-zone:
-  name: "example.com"
-{stubs}stub-zone:
-  name: "."
-{stubs}"""
 
 
 class Stage(Protocol):
@@ -52,6 +30,7 @@ class Stage(Protocol):
     dns_port: int
     options: Any
     nodes: list[Any]
+    signatures: Signatures
 
     def title(self, text: str) -> None: ...
     def say(self, text: str) -> None: ...
@@ -111,12 +90,6 @@ agent: {{members: [{{group: orders, member: {member(region)}, data: {servers.dat
     def start_agent(self, region: str) -> None:
         folder = self.servers.folder
         self.stage.start(f"db-{region}", [*self.servers.as_owner, f"{folder}/gtmd", "--config", f"{folder}/db-{region}.yaml"])
-
-    def start_unbound(self) -> None:
-        config = Path(self.stage.scratch, "unbound.conf")
-        stubs = "".join(f"  stub-addr: {n.address}@{self.stage.dns_port}\n" for n in self.stage.nodes)
-        config.write_text(UNBOUND.format(folder=config.parent, address=RESOLVER, port=self.servers.port, stubs=stubs))
-        self.stage.start("unbound", ["/usr/sbin/unbound", "-d", "-c", str(config)])
 
     def how_to_stop(self) -> str:
         """Servers outlive their agents, and have other pids after every failover."""
@@ -189,7 +162,7 @@ agent: {{members: [{{group: orders, member: {member(region)}, data: {servers.dat
         self.configure_agents()
         for region in self.regions:
             self.start_agent(region)
-        self.start_unbound()
+        stage.signatures.start_unbound("unbound", RESOLVER, servers.port)
         stage.last_words = f"db-{primary}"
         members = "".join(f"      - {{name: {member(r)}, region: {r}, addresses: [{address}], dsn: \"port={servers.port}\"}}\n"
                           for r, address in servers.addresses.items())
@@ -203,6 +176,8 @@ agent: {{members: [{{group: orders, member: {member(region)}, data: {servers.dat
             writer.start()
         stage.claim(f"two clients find it as {WRITER}, directly and through unbound, and number their rows",
                     self.wait("rows are written", lambda: self.written_to() == primary))
+        stage.claim("that name is signed, too: unbound says `ad`, and would give its client nothing that is bogus",
+                    stage.signatures.validated(WRITER, resolver=(RESOLVER, servers.port)) == servers.addresses[primary])
 
     def region_dies(self, region: str) -> str:
         """Returns the new primary's."""

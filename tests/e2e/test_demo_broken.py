@@ -24,6 +24,7 @@ BROKEN = {
         ("with_leader = self.away(region, self.kill)",
          "with_leader = self.away(region, lambda name: name == region or self.kill(name))")],
         "its users are elsewhere, on each of the four nodes that are left: None"),
+    "a resolver that trusts another key": ([("example.com. DS {ds}", "example.com. DS 1 13 2 " + "00" * 32)], "through unbound, which validates"),
     "a rule that lets two regions out": ([
         (LONG, ""),
         ("kind: regions_out, max: 1}", "kind: regions_out, max: 2}")], "the second is refused by a safety rule"),
