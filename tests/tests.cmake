@@ -311,6 +311,10 @@ foreach(src ${e2e_srcs})
   endif()
 endforeach()
 
+# --- conformance: other people's programs judge gtmd. Not under sanitizers, which e2e/dnssec serves: most of its time is theirs.
+add_test(NAME conformance/all COMMAND ${GTM_PYTHON} -m pytest -q -p no:cacheprovider ${CMAKE_CURRENT_LIST_DIR}/conformance)
+gtm_test_properties(conformance/all e2e ${e2e_timeout_s})
+
 # The order, by COST. Clusters come first, two jobs each; they mostly wait, so the odd job that they leave goes to
 # these, which only compute. Then the long ones, so that none of them is left to run alone at the end.
 foreach(name sim/groups/schedules sim/groups/mutants sim/mutants lint/layers lint/sizes lint/banned lint/headers lint/docs

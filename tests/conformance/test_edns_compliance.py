@@ -35,7 +35,8 @@ def wire_of(q):
 
 def fault(q, wire, tcp, signed):
     """The first thing that is wrong with a reply, or None."""
-    reply = dns.message.from_wire(wire)
+    reply = dns.message.from_wire(wire[:2] + bytes([wire[2] & ~0x78]) + wire[3:])  # dnspython knows no such opcode
+    reply.flags |= (wire[2] & 0x78) << 8
     rcode = NOTIMP if q.flags >> 11 else BADVERS if q.version > 0 else NOERROR
     cut = q.type == "TXT" and not tcp
     data = rcode == NOERROR and q.type != "TYPE1000" and not cut and (signed or q.type != "DNSKEY")

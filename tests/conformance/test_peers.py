@@ -6,6 +6,8 @@ import os
 import random
 
 import dns.message
+import dns.name
+import dns.rdata
 import pytest
 
 import dnssec_world as world
@@ -54,6 +56,16 @@ def bare(reply):
     return reply
 
 
+def added_by_signing(signed):
+    """In the form of RFC 3597: Knot does not read all that BIND writes."""
+    lines = []
+    for owner, ttl, _, rtype, rdata in (line.split(None, 4) for line in signed.splitlines() if not line.startswith(";")):
+        if rtype in ("RRSIG", "NSEC", "NSEC3", "NSEC3PARAM", "DNSKEY"):
+            record = dns.rdata.from_text("IN", rtype, rdata)
+            lines.append(f"{zone_maker.text(dns.name.from_text(owner).labels[:-1])} {ttl} IN {rtype} {record.to_generic()}\n")
+    return "".join(lines)
+
+
 class Parser(plain.Parser):
     def parse(self, wire):
         return wire and Reply(wire)
@@ -80,7 +92,8 @@ class Run(plain.Run):
             self.checkers[keys.name.canonicalize().to_wire()] = Checker(keys)
             key.dnskey = keys.to_text()
             published = [s.to_text() for rtype in ("CDS", "CDNSKEY") for s in ask(node.address, origin, rtype, port=DNS_PORT, do=False).answer]
-            signed = key.sign("\n".join([text, *published]), self.nsec3)
+            text = "\n".join([text, *published, ""])
+            signed = text + added_by_signing(key.sign(text, self.nsec3))
             for peer in self.peers:
                 (peer.dir / f"{i}.zone").write_text(signed)
 
@@ -125,6 +138,8 @@ def fixture_own():
 
 def compare(net, seed, denial, queries, spoil=None):
     result, made = plain.Difference(), zone_maker.World(seed)
+    for zone in made.zones:  # no signature lives as long as the longest TTLs
+        zone.sets = {key: (name, min(ttl, 86400), rdatas) for key, (name, ttl, rdatas) in zone.sets.items()}
     asker = dns_questions.Asker(made, random.Random(seed))
     with Run(net, made, denial, result, spoil) as run:
         while result.questions < queries:

@@ -84,14 +84,16 @@ def intent(dnssec="{denial: nsec}", names=(), zone="", more=""):
     """cluster.yaml. names: more dynamic names; zone: more lines of the zone; more: other sections."""
     lines = [NO_RULES.rstrip(), "regions:", *(f"  - {{name: {r}, location: {at}}}" for r, at in REGIONS.items()),
              f"monitors: [{{name: web, kind: http, port: {WEB_PORT}, path: /healthz, interval: 500ms, timeout: 450ms, fall: 2, rise: 2}}]",
-             "pools:", "  - {name: sorry, endpoints: [{name: sorry, region: us-east, addresses: [192.0.2.80, '2001:db8::80'], host: sorry.example.net}]}",
+             "pools:", "  - name: sorry",
+             "    endpoints: [{name: sorry, region: us-east, addresses: [192.0.2.80, '2001:db8::80'], host: sorry.example.net}]",
              "  - name: www", "    monitors: [web]", "    flap: {half_life: 0s}", "    endpoints:",
              *(f"      - {{name: www-{r}, region: {r}, addresses: [{a}, '{b}'], host: {r}.example.net}}"
                for r, a, b in zip(REGIONS, ENDPOINTS4, ENDPOINTS6)),
              "policies:", *(f"  - {{name: {name}, {text}, ttl: 5s}}" for name, text in POLICIES.items()),
              "zones:", "  - name: example.com", "    file: example.com.zone", *([f"    dnssec: {dnssec}"] if dnssec else []),
              *(f"    {line}" for line in zone.splitlines()), "    names:", *(f"      - {one}" for one in (*OTHERS, *names)),
-             *(f"      - {{name: {before}{policy}, types: [{types}], policy: {policy}{rest}}}" for policy in POLICIES for before, types, rest in FORMS)]
+             *(f"      - {{name: {before}{policy}, types: [{types}], policy: {policy}{rest}}}"
+               for policy in POLICIES for before, types, rest in FORMS)]
     return "\n".join(lines) + "\n" + more
 
 

@@ -9,7 +9,7 @@ import gtmctl
 from cluster_harness import REGIONS, Cluster, Etcd
 from dnssec_check import Checker, ds_of, keys_at
 from harness import Gtmd, health_of, wait_for, webs
-from signed_net import ENDPOINTS6
+from signed_net import ENDPOINTS6, ask
 
 
 def ctl(node, *args):
@@ -66,7 +66,7 @@ def standalone(net, denial="nsec", sign_with=(), node_text="", **intent):
 
 
 @contextlib.contextmanager
-def cluster(net, denial="nsec", sign_with=(), members=1, node_text="", **intent):
+def cluster(net, denial="nsec", sign_with=(), members=1, node_text="", zones=None, parent_check=None, **intent):
     """A node in each region, at the places 1 to 3; signed, with its DS at the parent. members: of etcd. c.webs6: {region: server}."""
     secret = net.dir / "secret.key"
     secret.write_text(secrets.token_hex(32) + "\n")
@@ -74,12 +74,24 @@ def cluster(net, denial="nsec", sign_with=(), members=1, node_text="", **intent)
     with Etcd(members) as etcd, webs(*ENDPOINTS6) as servers:
         c = Cluster(nodes=1, etcd=etcd, node=f"secret_key: {{file: {secret}}}\n{node_text}")
         for n, node in enumerate(c.nodes, 1):
-            net.attach(node, n)
+            net.attach(node, n, parent_check=parent_check)
         with c:
             c.webs6 = dict(zip(REGIONS, servers))
-            c.apply(shapes.intent(f"{{denial: {denial}}}", **intent), {"example.com.zone": shapes.zone_text(net, (1, 2, 3))})
+            c.apply(shapes.intent(f"{{denial: {denial}}}", **intent), {"example.com.zone": shapes.zone_text(net, (1, 2, 3)), **(zones or {})})
             net.delegate(servers=(1, 2, 3), ds=())
             c.wait_leader()
             sign(net, c.nodes, *sign_with)
             wait_health(c.nodes)
             yield c
+
+
+def keys_of(node):
+    return node.get("/zones/example.com/keys").item
+
+
+def follow_cds(net, nodes):
+    """What a parent does that reads CDS (RFC 7344): it takes the set on which all name servers agree."""
+    sets = {frozenset(str(rd) for s in ask(node.place[0], shapes.ORIGIN, "CDS", do=False).answer for rd in s) for node in nodes}
+    ds = sets.pop()
+    if not sets and ds and ds != set(net.delegations[shapes.ORIGIN][1]):
+        net.delegate(ds=ds)
