@@ -6,10 +6,10 @@
  */
 #include "dns/proof/chain_memory.h"
 #include "dns/zone/zonefile.h"
+#include "gtm/base/clock.h"
 
 #include <stdarg.h>
 #include <stdio.h>
-#include <time.h>
 
 #define TOLD_MAX 10 /* findings: what is wrong with one name is mostly wrong with all */
 
@@ -123,16 +123,6 @@ static GTM_PRINTF(4, 5) void found(struct check *c, const uint8_t *name, uint16_
 
 /* ---- signatures ---- */
 
-static const char *date(int64_t when_s, char out[32])
-{
-    time_t when = (time_t)when_s;
-    struct tm tm;
-
-    if (gmtime_r(&when, &tm) == NULL || strftime(out, 32, "%Y-%m-%dT%H:%M:%SZ", &tm) == 0)
-        out[0] = 0;
-    return out;
-}
-
 /* RFC 4034 3.1.5: the time with these 32 bits that is nearest to now. */
 static int64_t near_now(const struct check *c, const uint8_t *field)
 {
@@ -148,7 +138,7 @@ static void check_signed(struct check *c, const struct dns_node *node, uint16_t 
     const uint8_t *name = dns__node_name(node);
     int64_t good_s = 0, ended_s = 0, begins_s = 0;
     struct dns_rdata sig;
-    char text[32];
+    char text[GTM_TIME_TEXT_BYTES];
     int unknown = -1;
 
     for (unsigned at = 0; next_rdata(signatures, &at, &sig);) {
@@ -170,11 +160,11 @@ static void check_signed(struct check *c, const struct dns_node *node, uint16_t 
         *first_s = *first_s == 0 || good_s < *first_s ? good_s : *first_s;
     else if (ended_s != 0)
         found(c, name, type, "its signature expired at %s: sign the zone again",
-              date(ended_s, text));
+              gtm_time_format(ended_s * 1000, text));
     else if (begins_s != 0)
         found(c, name, type,
               "its signature is not valid before %s: check the clocks here and at its signer",
-              date(begins_s, text));
+              gtm_time_format(begins_s * 1000, text));
     else if (unknown >= 0)
         found(c, name, type,
               "it is signed by key %d, which is not in the DNSKEY set: sign the zone again",
