@@ -14,6 +14,7 @@
 #define DATAGRAM_BYTES 1232u  /* the most that is sent by UDP */
 #define TOP_SET_BYTES  32768u /* leaves room in a message for all signatures */
 #define OPT_BYTES      11u
+#define BITMAP_BYTES 11u /* of the usual types */
 
 bool dns__chain_refuse(const struct dns_zone *zone, struct gtm_diags *diags, const char *fmt, ...)
 {
@@ -121,17 +122,15 @@ static unsigned signatures_bytes(const struct dns_chain *chain, const struct dns
     return bytes;
 }
 
-/* Octets of the answer that denies a name right below the longest. */
+/* Octets of the answer that denies a name right below the longest, among others as long. */
 static unsigned denial_bytes(const struct dns_chain *chain, const struct dns_keyset *keys)
 {
     const struct dns__order *order = chain->order;
     const struct dns_node *node = dns__zone_node(chain->zone, order->longest_name);
-    uint32_t link = dns__order_find(order, dns__node_name(node), node->name_len);
-    uint8_t rdata[DNS__LINK_RDATA_MAX];
     unsigned signatures = signatures_bytes(chain, keys, false);
-    unsigned owner =
-        order->hashed ? DNS__HASH3_LABEL : (unsigned)node->name_len - chain->zone->apex_len;
-    unsigned record = owner + DNS_RR_FIXED + dns__link_rdata(chain, link, rdata, sizeof(rdata));
+    unsigned record = DNS_RR_FIXED + BITMAP_BYTES +
+                      (order->hashed ? DNS__HASH3_LABEL + 6u + DNS__HASH3_BYTES
+                                     : 2u * node->name_len - chain->zone->apex_len);
     unsigned records = order->hashed ? 3 : 2;
 
     return 12u + 2u + node->name_len + 4u + OPT_BYTES +
@@ -157,7 +156,7 @@ static void warn_of_sizes(const struct dns_chain *chain, const struct dns_keyset
     bytes = denial_bytes(chain, keys);
     if (bytes > DATAGRAM_BYTES)
         gtm_diags_add(diags, GTM_SEV_WARNING, NULL, 0, 0,
-                      "zone %s: a proof near %s takes up to %u octets, more than the %u of UDP: "
+                      "zone %s: a proof near %s can take %u octets, more than the %u of UDP: "
                       "resolvers must ask again by TCP; use shorter names, NSEC, or ECDSA",
                       zone, dns_name_text(dns__node_name(longest), name), bytes, DATAGRAM_BYTES);
 }
@@ -243,23 +242,25 @@ static struct dns__order *order_for(const struct dns_chain_spec *spec,
 static bool fill(struct dns_chain *chain, const struct dns_chain_spec *spec,
                  const struct dns_chain *previous, struct gtm_diags *diags)
 {
+    atomic_init(&chain->refs, 1);
     chain->zone = spec->zone;
     chain->keep = spec->keep;
     chain->step = spec->keys != NULL ? spec->keys->step : 0;
-    chain->order = keys_fit(spec, diags) ? order_for(spec, previous, diags) : NULL;
+    chain->order = order_for(spec, previous, diags);
     if (chain->order == NULL)
         return false;
     take_zone(chain, spec);
     chain->kinds = gtm_calloc(spec->zone->info.slot_count + 1u, 1);
     if (chain->kinds != NULL && spec->variants != NULL)
         take_variants(chain, spec->variants);
-    int rc = chain->kinds == NULL ? GTM_ENOMEM : spec->keep ? 0 : make_top(chain, spec);
+    bool own_top = !spec->keep && spec->keys != NULL;
+    int rc = chain->kinds == NULL ? GTM_ENOMEM : own_top ? make_top(chain, spec) : 0;
     if (rc != 0)
         return dns__chain_refuse(spec->zone, diags, "%s",
                                  rc == GTM_ELIMIT ? "its DNSKEY set is larger than 32768 octets: "
                                                     "name fewer keys in other_signers"
                                                   : "out of memory");
-    if (spec->keep)
+    if (!own_top)
         return true;
     warn_of_sizes(chain, spec->keys, diags);
     return true;
@@ -278,21 +279,35 @@ static bool same(const struct dns_chain *a, const struct dns_chain *b)
            memcmp(a->kinds, b->kinds, a->zone->info.slot_count) == 0;
 }
 
-struct dns_chain *dns_chain_new(const struct dns_chain_spec *spec, struct dns_chain *previous,
-                                struct gtm_diags *diags)
+static struct dns_chain *make(const struct dns_chain_spec *spec, const struct dns_chain *previous,
+                              struct gtm_diags *diags)
 {
     struct dns_chain *chain = gtm_calloc(1, sizeof(*chain));
 
-    if (chain == NULL) {
+    if (chain == NULL)
         dns__chain_refuse(spec->zone, diags, "out of memory");
-        return NULL;
-    }
-    atomic_init(&chain->refs, 1);
-    bool fine = fill(chain, spec, previous, diags);
-    if (fine && spec->keep)
-        fine = dns__kept_keys(chain, spec->keys, diags);
+    else if (fill(chain, spec, previous, diags))
+        return chain;
+    dns_chain_unref(chain);
+    return NULL;
+}
+
+bool dns_chain_check(const struct dns_chain_spec *spec, struct gtm_diags *diags)
+{
+    struct dns_chain *chain = make(spec, NULL, diags);
+    bool fine = chain != NULL && (!spec->keep || dns__kept_check(chain, spec, diags));
+
+    dns_chain_unref(chain);
+    return fine;
+}
+
+struct dns_chain *dns_chain_new(const struct dns_chain_spec *spec, struct dns_chain *previous,
+                                struct gtm_diags *diags)
+{
+    struct dns_chain *chain = keys_fit(spec, diags) ? make(spec, previous, diags) : NULL;
+    bool fine = chain != NULL && (!spec->keep || dns__kept_keys(chain, spec->keys, diags));
     bool unchanged = fine && previous != NULL && same(chain, previous);
-    if (fine && !unchanged && (!spec->keep || dns__kept_check(chain, spec->now_s, diags)))
+    if (fine && !unchanged && (!spec->keep || dns__kept_check(chain, spec, diags)))
         return chain;
     dns_chain_unref(chain);
     return unchanged ? dns_chain_ref(previous) : NULL;

@@ -33,6 +33,8 @@ struct dns_chain;
  * says why. It may get warnings in either case. */
 struct dns_chain *dns_chain_new(const struct dns_chain_spec *spec, struct dns_chain *previous,
                                 struct gtm_diags *diags);
+/* What can be told ahead, with keys and variants NULL: would it be refused whatever they are? */
+bool dns_chain_check(const struct dns_chain_spec *spec, struct gtm_diags *diags);
 struct dns_chain *dns_chain_ref(struct dns_chain *chain);
 void dns_chain_unref(struct dns_chain *chain); /* NULL is fine */
 

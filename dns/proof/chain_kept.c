@@ -18,6 +18,7 @@ struct check {
     const struct dns_zone *zone;
     struct gtm_diags *diags;
     int64_t now_s;
+    bool policies_known; /* else a dynamic name may answer any of its types, or not */
     unsigned found;
     uint8_t tags[65536 / 8]; /* a bit for each key in the DNSKEY set */
 };
@@ -195,14 +196,22 @@ static bool bitmap_has(const struct dns_rdata *map, unsigned type)
     return false;
 }
 
-/* A type that `a` lists and `b` does not, or 0. Signers differ in where they list their own. */
-static uint16_t only_in(const struct dns_rdata *a, const struct dns_rdata *b)
+/* Signers differ in where they list their own types. */
+static bool is_judged(const struct check *c, const struct dns_node *node, uint16_t type)
+{
+    const struct dns_set *set = dns__node_set(node, type);
+
+    return type != 0 && !dns__signers_type(type, false) &&
+           (c->policies_known || set == NULL || set->dynamic == 0);
+}
+
+/* A type of the node that `a` lists and `b` does not, or 0. */
+static uint16_t only_in(const struct check *c, const struct dns_node *node, const struct dns_rdata *a, const struct dns_rdata *b)
 {
     for (unsigned at = 0; at + 2 <= a->len; at += 2u + a->data[at + 1])
         for (unsigned bit = 0; bit < 8u * a->data[at + 1] && bit < 256; bit++) {
             uint16_t type = (uint16_t)((unsigned)a->data[at] << 8 | bit);
-            if (type != 0 && !dns__signers_type(type, false) && bitmap_has(a, type) &&
-                !bitmap_has(b, type))
+            if (bitmap_has(a, type) && !bitmap_has(b, type) && is_judged(c, node, type))
                 return type;
         }
     return 0;
@@ -213,14 +222,14 @@ static void check_types(struct check *c, const struct dns_node *node, const uint
 {
     if (ours->len == theirs->len && memcmp(ours->data, theirs->data, ours->len) == 0)
         return;
-    uint16_t type = only_in(ours, theirs);
+    uint16_t type = only_in(c, node, ours, theirs);
     if (type != 0 && dns__node_set(node, type)->dynamic != 0)
         found(c, name, type,
               "the zone's chain denies this dynamic type: add a placeholder record of it at its "
               "primary");
     else if (type != 0)
         found(c, name, type, "the zone's chain denies this type: sign the zone again");
-    else if ((type = only_in(theirs, ours)) != 0)
+    else if ((type = only_in(c, node, theirs, ours)) != 0)
         found(c, name, type,
               "the zone's chain lists this type, which is not answered: remove it at its primary, "
               "or let the name's policy answer it");
@@ -282,9 +291,9 @@ static void check_sets(struct check *c, const struct dns_node *node)
     }
 }
 
-bool dns__kept_check(struct dns_chain *chain, int64_t now_s, struct gtm_diags *diags)
+bool dns__kept_check(struct dns_chain *chain, const struct dns_chain_spec *spec, struct gtm_diags *diags)
 {
-    struct check c = {.chain = chain, .zone = chain->zone, .diags = diags, .now_s = now_s};
+    struct check c = {.chain = chain, .zone = chain->zone, .diags = diags, .now_s = spec->now_s, .policies_known = spec->variants != NULL};
     const struct dns__order *order = chain->order;
 
     note_keys(&c);

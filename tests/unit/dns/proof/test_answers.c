@@ -48,8 +48,10 @@ static const char *outline(struct dns_bytes answer)
 
     for (at += strcspn(at, "|"); *at != 0 && strncmp(at, "| opt", 5) != 0; at += 1 + strcspn(at + 1, ";|")) {
         char owner[256], type[16];
+        if (at[1] == '{') /* a comment of ldns */
+            continue;
         n += (size_t)snprintf(out + n, sizeof(out) - n, "%s", *at == '|' ? " |" : ",");
-        if (at[1] == 0 || at[2] == '|' || sscanf(at + 1, "%255s %*s %15s", owner, type) != 2)
+        if (at[1] == 0 ||  at[2] == '|' || sscanf(at + 1, "%255s %*s %15s", owner, type) != 2)
             continue;
         size_t len = strlen(owner) - strlen("example.com.");
         n += (size_t)snprintf(out + n, sizeof(out) - n, " %.*s %s", len == 0 || len == 33 ? 1 : (int)len - 1,

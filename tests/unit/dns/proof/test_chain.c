@@ -279,6 +279,10 @@ static void of_a_kept_zone_only_dynamic_names_are_ours(void **state)
     assert_int_equal(dns_chain_info(chain)->kept_until_s, FIXTURE_NOW_S + 3600);
     dns_chain_unref(chain);
     spec.keys = NULL;
+    spec.variants = NULL;
+    assert_true(dns_chain_check(&spec, &fixture.diags));
+    spec.now_s += 3600;
+    assert_false(dns_chain_check(&spec, &fixture.diags));
     assert_made(&spec, false,
                 CANNOT "its dynamic names need a key of ours: run gtmctl zone sign, and add that "
                        "key to the DNSKEY set at its primary\n");
