@@ -145,7 +145,7 @@ function(gtm_program name dir)
 endfunction()
 
 gtm_program(gtmd gtm/daemon ${gtm_rooms})
-gtm_program(gtmctl gtm/ctl gtm_replication_core gtm_policies gtm_dns_zone gtm_dns_key gtm_model gtm_base PkgConfig::CURL)
+gtm_program(gtmctl gtm/ctl gtm_replication_core gtm_policies gtm_dns_proof gtm_model gtm_base PkgConfig::CURL)
 
 # The only one that links CBC, and with it C++ and LAPACK.
 gtm_program(gtm-solve gtm/solve gtm_policies PkgConfig::CBC)

@@ -101,7 +101,7 @@ foreach(src ${unit_srcs})
     set(libs gtm_health)
   elseif("${libs}" IN_LIST gtm_rooms AND dir MATCHES "^gtm/") # they show rooms at work, with those beside them
     set(libs gtm_api)
-  elseif(dir STREQUAL "dns/proof") # proofs are signed, and judged in answers
+  elseif(dir MATCHES "^dns/(proof|answer)$") # proofs are signed, and judged in answers
     set(libs gtm_dns_answer gtm_dns_sign)
   elseif(dir STREQUAL "gtm/solve")
     set(libs gtm-solve_lib)

@@ -4,8 +4,10 @@
  */
 #include "gtm/ctl/check_zones.h"
 
+#include "dns/proof/chain.h"
 #include "dns/zone/alias.h"
 #include "dns/zone/zone.h"
+#include "gtm/base/clock.h"
 #include "gtm/base/mem.h"
 
 #include <string.h>
@@ -62,6 +64,18 @@ static bool collect_names(const struct gtm_intent *intent, const struct gtm_zone
     return true;
 }
 
+static void check_chain(const struct gtm_dnssec *dnssec, struct dns_zone *zone,
+                        struct gtm_diags *diags)
+{
+    struct dns_chain_spec spec = {
+        .zone = zone,
+        .denial = dnssec->denial == GTM_DNSSEC_NSEC3 ? DNS_DENIAL_NSEC3 : DNS_DENIAL_NSEC,
+        .keep = dnssec->mode == GTM_DNSSEC_KEEP,
+        .now_s = gtm_wall_ms(gtm_clock_system()) / 1000};
+
+    (void)dns_chain_check(&spec, diags); /* an error in diags is the verdict */
+}
+
 static struct dns_zone *load_zone(const struct gtm_zone_conf *conf, const struct names *names,
                                   bool allow_signed, struct gtm_diags *diags)
 {
@@ -79,13 +93,15 @@ static struct dns_zone *load_zone(const struct gtm_zone_conf *conf, const struct
     struct dns_zone *zone = dns_zone_load(&spec, diags);
     if (zone == NULL)
         return NULL;
+    if (conf->dnssec.sign)
+        check_chain(&conf->dnssec, zone, diags);
     dns_zone_info(zone, &info);
     if (info.is_signed)
         gtm_diags_add(diags, allow_signed ? GTM_SEV_WARNING : GTM_SEV_ERROR, conf->file,
                       info.signed_at, 0, "zone %s: " DNS_ZONE_SIGNED_WHY "%s", conf->name,
                       allow_signed ? ""
-                                   : "; name the unsigned zone file (--allow-signed takes one that "
-                                     "is in force already)");
+                                   : "; name the unsigned zone file, or keep its signatures by dnssec: "
+"{sign: true, mode: keep} (--allow-signed takes one that is in force already)");
     return zone;
 }
 

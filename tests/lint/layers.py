@@ -30,7 +30,7 @@ WINGS = {"dns": set(), "health": set(), "policies": set(), "gtm/act": set(), "gt
 # Programs of their own.
 ALLOWED = {
     "gtm/guard": set(),
-    "gtm/ctl": MODEL | {"policies", "dns", "dns/wire", "dns/zone", "dns/key", "replication/core"},
+    "gtm/ctl": MODEL | {"policies", "dns", "dns/wire", "dns/zone", "dns/key", "dns/proof", "replication/core"},
     "gtm/solve": MODEL | {"policies"},
 }
 

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "tests/support/dns_world.h"
 
+#include "tests/support/signed_zone.h"
+
 #include "dns/answer/steer.h"
 #include "dns/wire/rr.h"
 
@@ -18,6 +20,28 @@ static const char zone_text[] =
     "bbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbb."
     "cccccccccccccccccccccccccccccccccccccccccccccccccccccccccccc\n"
     "_s._tcp SRV 1 2 3 www\ntxt TXT \"a\" \"b\"\ncaa CAA 0 issue \"ca\"\n";
+
+static const char placeholders[] = "www A 0.0.0.0\nwww AAAA ::\n*.dyn A 0.0.0.0\n*.dyn AAAA ::\n"
+                                   "mail A 0.0.0.0\ncn CNAME .\n*.cw CNAME .\nst A 0.0.0.0\n"
+                                   "st SRV 0 0 0 .\nst HTTPS 1 .\nst SVCB 1 .\nnone TXT x\n";
+
+/* While a signed world is made: its single records. */
+static struct dns_variants *singles;
+
+static void note_singles(uint32_t slot, const struct dns_choice_spec *spec)
+{
+    const struct dns_option_spec *option = &spec->options[0];
+    const uint8_t *at = option->rdata;
+
+    for (size_t i = 0; singles != NULL && i + 1 < option->count; i++) { /* all but the last */
+        struct dns_rdata one = {at, option->rdlens != NULL       ? option->rdlens[i]
+                                    : spec->type == DNS_TYPE_A ? 4
+                                                               : 16};
+        if (dns_variants_add(singles, slot, spec->type, spec->ttl_s, &one, 1) != 0)
+            abort();
+        at += one.len;
+    }
+}
 
 static uint32_t classify(void *ctx, const struct gtm_location *loc, const uint32_t *labels,
                          size_t count)
@@ -68,6 +92,8 @@ static struct dns_choice *world_choice(uint16_t type, int kind)
                                    .ede_text = "all endpoints are down"};
     if (kind == 2 && type == DNS_TYPE_AAAA)
         spec.outcome = DNS_OUTCOME_NODATA;
+    spec.signed_ = singles != NULL;
+    note_singles(0, &spec);
     struct dns_choice *c = dns_choice_new(&spec, &err);
     need(c, "choice");
     return c;
@@ -123,7 +149,9 @@ static struct dns_choice *odd_choice(enum dns_kind kind, int form)
                                    .outcome = form == 3 ? DNS_OUTCOME_SERVFAIL : DNS_OUTCOME_ANSWER,
                                    .options = options,
                                    .options_count = 2,
-                                   .sticky = form == 3};
+                                   .sticky = form == 3,
+.signed_ = singles != NULL};
+    note_singles(1, &spec);
     struct dns_choice *c = dns_choice_new(&spec, &err);
     need(c, err.text);
     return c;
@@ -155,7 +183,7 @@ static struct dns_steer *odd_steer(void)
     return steer;
 }
 
-struct dns_view *dns_world(void)
+static struct dns_zone *world_zone(const char *text, enum dns_zone_signing signing)
 {
     static const uint16_t types[] = {DNS_TYPE_A, DNS_TYPE_AAAA}, cname[] = {DNS_TYPE_CNAME};
     static const uint16_t others[] = {DNS_TYPE_A, DNS_TYPE_SRV, DNS_TYPE_HTTPS, DNS_TYPE_SVCB};
@@ -168,13 +196,49 @@ struct dns_view *dns_world(void)
                                  .path = "world.zone",
                                  .dynamics = names,
                                  .dynamics_count = sizeof(names) / sizeof(names[0]),
-                                 .slot_count = 2};
+                                 .slot_count = 2,
+.signing = signing};
     struct gtm_diags diags = {0};
-    struct gtm_error err = {0};
-    struct dns_zone *zone = dns_zone_load_text(&spec, zone_text, strlen(zone_text), &diags);
-    gtm_diags_print(&diags, stderr);
+    struct dns_zone *zone = dns_zone_load_text(&spec, text, strlen(text), &diags);
+    if (zone == NULL)
+        gtm_diags_print(&diags, stderr);
     gtm_diags_fini(&diags);
     need(zone, "zone");
+    return zone;
+}
+
+struct dns_view *dns_world_signed(bool nsec3, bool keep, int64_t now_s)
+{
+    const struct dns_keyset *keys = signed_keys("example.com", DNS_ALG_ECDSAP256);
+    struct signed_by how = {keys->keys[0].key, NULL, now_s, now_s + 3600, nsec3, .salt = "salt"};
+    char whole[sizeof(zone_text) + sizeof(placeholders)];
+
+    snprintf(whole, sizeof(whole), "%s%s", zone_text, placeholders);
+    char *text = keep ? signed_by_ldns("example.com", whole, &how) : strdup(zone_text);
+    singles = dns_variants_new(2);
+    struct dns_steer *steers[2] = {world_steer(), odd_steer()};
+    struct dns_chain_spec spec = {
+        .zone = world_zone(text, keep ? DNS_ZONE_SIGNATURES_KEPT : DNS_ZONE_SIGNED_HERE),
+        .variants = singles,
+        .keys = keys,
+        .denial = nsec3 ? DNS_DENIAL_NSEC3 : DNS_DENIAL_NSEC,
+        .keep = keep,
+        .now_s = now_s};
+    struct dns_view *view = signed_view(&spec, steers);
+    dns_zone_unref(spec.zone);
+    dns_steer_unref(steers[0]);
+    dns_steer_unref(steers[1]);
+    dns_keyset_unref(keys);
+    dns_variants_unref(singles);
+    singles = NULL;
+    free(text);
+    return view;
+}
+
+struct dns_view *dns_world(void)
+{
+    struct gtm_error err = {0};
+    struct dns_zone *zone = world_zone(zone_text, DNS_ZONE_UNSIGNED);
     struct dns_steer *steers[2] = {world_steer(), odd_steer()};
     struct dns_view_zone vz = {.zone = zone, .slots = steers};
     struct dns_view *view = dns_view_new(&vz, 1, NULL, 1, &err);

@@ -33,7 +33,7 @@ const struct dns_keyset *signed_keys(const char *origin, enum dns_algorithm algo
     return keys;
 }
 
-struct dns_view *signed_view(const struct dns_chain_spec *spec, const struct dns_variants *ahead,
+struct dns_view *signed_view(const struct dns_chain_spec *spec,
                              struct dns_steer *const *slots)
 {
     struct gtm_diags diags = {0};
@@ -47,7 +47,7 @@ struct dns_view *signed_view(const struct dns_chain_spec *spec, const struct dns
     need(chain != NULL, "no chain");
     struct dns_sign_spec sign = {.chain = chain,
                                  .keys = spec->keys,
-                                 .ahead = ahead != NULL ? ahead : spec->variants,
+                                 .ahead = spec->variants,
                                  .now_s = spec->now_s};
     struct dns_view_zone zone = {
         .zone = spec->zone, .slots = slots, .signed_ = dns_sign(&sign, &report, &err)};

@@ -12,9 +12,8 @@
 /* One new key that does everything. */
 const struct dns_keyset *signed_keys(const char *origin, enum dns_algorithm algorithm);
 
-/* A view of spec->zone, signed at spec->now_s. Those of spec->variants are signed, or else only
- * those of `ahead`, if that is given. */
-struct dns_view *signed_view(const struct dns_chain_spec *spec, const struct dns_variants *ahead,
+/* A view of spec->zone, signed at spec->now_s. */
+struct dns_view *signed_view(const struct dns_chain_spec *spec,
                              struct dns_steer *const *slots);
 
 struct signed_by {
