@@ -211,11 +211,9 @@ static unsigned answer_name(struct dns__compose *c, const struct dns__cursor *cu
     if (node == NULL || node->name_len != cur->len ||
         memcmp(dns__node_name(node), cur->name, cur->len) != 0)
         node = dns__zone_find(c->zone, cur->hashes[0], cur->name, cur->len);
-    if (node == NULL)
-        return answer_missing(c, cur);
-    if ((node->flags & (DNS_NODE_CUT | DNS_NODE_BELOW | DNS_NODE_HASHED)) == 0)
+    if (node != NULL && (node->flags & (DNS_NODE_CUT | DNS_NODE_BELOW | DNS_NODE_HASHED)) == 0)
         return answer_node(c, node, cur, 0);
-    if ((node->flags & DNS_NODE_HASHED) != 0)
+    if (node == NULL || (node->flags & DNS_NODE_HASHED) != 0)
         return answer_missing(c, cur);
     if (((node->flags & DNS_NODE_BELOW) != 0 || c->q->qtype != DNS_TYPE_DS) &&
         !dns__node_steers(node, c->q->qtype)) {
@@ -387,7 +385,7 @@ static void answer_question(struct dns__compose *c)
     trail.count = 0; /* the rest is not worth clearing for each answer */
     c->trail = &trail;
     struct dns__cursor cur = {q->qname, q->offsets, q->hashes, q->qname_len, q->labels, 12};
-    if (__builtin_expect(q->zone->signed_ != NULL, 0) && dns__needs_chain(q))
+    if (__builtin_expect(q->for_chain, 0) && q->zone->signed_ != NULL)
         answer_with_chain(c, &cur);
     else
         answer_names(c, &cur);
@@ -413,8 +411,8 @@ static __attribute__((noinline)) void answer_transfer(struct dns__compose *c,
     const struct dns_set *soa = dns__node_set(apex, DNS_TYPE_SOA);
     if (!dns__put_image(c, dns__zone_image(c->zone, soa->value), SEC_ANSWER, DNS_POINTER_QNAME))
         dns__truncate(c);
-    else if (zone->signed_ != NULL)
-        dns__set_serial(c, zone->signed_);
+    else
+        dns__raise_serial(c, zone->serial_add);
 }
 
 static inline void compose_init(struct dns__compose *c, struct dns_answerer *a,

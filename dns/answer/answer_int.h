@@ -72,7 +72,7 @@ struct dns__compose {
     struct dns_tsig *tsig; /* the answer gets a signature record; NULL = none */
     const struct dns_choice *ede_from;
     uint64_t note; /* of the steered name that the answer ends at (tally.h); 0 = none */
-    const struct dns_chain *chain;    /* the zone is signed, and dns__needs_chain */
+    const struct dns_chain *chain;    /* the zone is signed, and the query for_chain */
     const struct dns_signed *signed_; /* the zone is signed, and signatures are wanted */
 };
 
@@ -115,18 +115,28 @@ static inline bool dns__put_image(struct dns__compose *c, const struct dns_image
 enum dns__signatures { DNS__SIGNATURES_PUT = 0, DNS__SIGNATURES_MISSING, DNS__SIGNATURES_NO_ROOM };
 enum dns__signatures dns__put_signatures(struct dns__compose *c, unsigned section, unsigned owner,
                                          uint16_t type, uint32_t ttl_s, uint64_t set_key);
-/* Behind the SOA of a negative answer of a signed zone: its serial, and its signatures if wanted.
+/* With c->signed_: those of the SOA of a negative answer.
  */
 void dns__sign_negative(struct dns__compose *c);
+
+/* Of the SOA record that was written last. */
+static inline void dns__raise_serial(struct dns__compose *c, uint32_t by)
+{
+    if (by != 0)
+        dns_put32(c->out + c->len - 20, dns_get32(c->out + c->len - 20) + by);
+}
 
 static inline void dns__put_negative(struct dns__compose *c)
 {
     const struct dns_image *soa = dns__zone_image(c->zone, c->zone->negative_soa);
 
     c->nodata = c->rcode == DNS_RCODE_NOERROR;
-    if (!dns__put_image(c, soa, SEC_AUTHORITY, 0))
+    if (!dns__put_image(c, soa, SEC_AUTHORITY, 0)) {
         dns__truncate(c);
-    else if (c->q->zone->signed_ != NULL)
+        return;
+    }
+    dns__raise_serial(c, c->q->zone->serial_add);
+    if (c->signed_ != NULL)
         dns__sign_negative(c);
 }
 

@@ -171,16 +171,8 @@ bool dns__sign_dname(struct dns__compose *c, const struct dns_node *node,
     return sign(c, &w);
 }
 
-void dns__set_serial(struct dns__compose *c, const struct dns_signed *signed_)
-{
-    dns_put32(c->out + c->len - 20, dns_signed_chain(signed_)->info.serial);
-}
-
 void dns__sign_negative(struct dns__compose *c)
 {
-    dns__set_serial(c, c->q->zone->signed_);
-    if (c->signed_ == NULL)
-        return;
     struct wanted w = {
         .node = dns__zone_node(c->zone, c->zone->apex),
         .id = {c->chain->top_hash, DNS_TYPE_SOA, false},
@@ -349,7 +341,7 @@ static void put_set(struct dns__compose *c, const struct dns_node *node,
     bool fits = dns__put_image(c, image, SEC_ANSWER, w->owner.pointer);
 
     if (fits && w->type == DNS_TYPE_SOA && node->name_len == c->zone->apex_len)
-        dns__set_serial(c, c->q->zone->signed_);
+        dns__raise_serial(c, c->chain->serial_add);
     if (!fits || !sign(c, w))
         dns__truncate(c);
 }

@@ -25,13 +25,7 @@ static inline unsigned dns__label_offset(const struct dns__cursor *cur, unsigned
     return label == cur->labels ? cur->len - 1 : cur->offsets[label];
 }
 
-/* Can the answer of a signed zone be other than that of its text, a negative SOA apart? */
-static inline bool dns__needs_chain(const struct dns_query *q)
-{
-    return q->dnssec_ok || q->qtype == DNS_TYPE_SOA || q->qtype >= DNS_TYPE_RRSIG;
-}
-
-/* Around such an answer, additional addresses apart. The end writes proofs, and counts. */
+/* Around the answer of a signed zone to a query with for_chain, additional addresses apart. The end writes proofs, and counts. */
 void dns__signed_begin(struct dns__compose *c);
 void dns__signed_end(struct dns__compose *c);
 
@@ -50,8 +44,6 @@ void dns__prove_missing(struct dns__compose *c, const struct dns__cursor *cur, u
 void dns__add_signed(struct dns__compose *c, const struct dns_node *node, const struct dns_set *set,
                      const struct dns__cursor *cur);
 
-/* Gives the SOA record that was written last the serial of the signed zone. */
-void dns__set_serial(struct dns__compose *c, const struct dns_signed *signed_);
 /* Fetches ahead the signatures of the set that a question with DO seems to be for. */
 void dns__aim_signed(const struct dns_query *q, const struct dns_set *set);
 

@@ -81,9 +81,9 @@ static int zone_add(struct dns_view *view, const struct dns_view_zone *from, str
 {
     size_t slots = from->zone->info.slot_count;
     char text[DNS_NAME_TEXT_MAX];
+    const struct dns_chain_info *chain = from->signed_ != NULL ? dns_chain_info(dns_signed_chain(from->signed_)) : NULL;
 
-    if (from->signed_ != NULL &&
-        dns_chain_info(dns_signed_chain(from->signed_))->zone != from->zone)
+    if (chain != NULL && chain->zone != from->zone)
         return gtm_error_set(err, GTM_EINVAL, "zone %s has the chain of another version",
                              dns_name_text(from->zone->apex_name, text));
     struct dns_steer **copy = gtm_malloc((slots + 1) * sizeof(struct dns_steer *));
@@ -94,7 +94,8 @@ static int zone_add(struct dns_view *view, const struct dns_view_zone *from, str
     view->zones[view->count] =
         (struct dns_view_zone){.zone = dns_zone_ref(from->zone),
                                .signed_ = dns_signed_ref(from->signed_),
-                               .slots = copy,
+                               .serial_add = chain != NULL ? chain->serial - from->zone->info.serial : 0,
+.slots = copy,
                                .peers = from->peers ? dns_zone_peers_ref(from->peers) : NULL,
                                .expired = from->expired,
                                .withheld = from->withheld};

@@ -70,15 +70,22 @@ const struct dns__top_set *dns__chain_top(const struct dns_chain *chain, uint16_
     return NULL;
 }
 
+/* Nearly all are in the first window, and need no sorting. */
 struct types {
-    unsigned count;
-    uint16_t sorted[DNS_NODE_SETS_MAX + DNS__TOP_SETS + 2];
+    uint8_t first[32];
+    unsigned first_octets, count;
+    uint16_t sorted[DNS_NODE_SETS_MAX];
 };
 
-static void add_type(struct types *types, uint16_t type)
+static inline void add_type(struct types *types, uint16_t type)
 {
+    if (type < 256) {
+        types->first[type / 8] |= (uint8_t)(0x80 >> (type & 7));
+        if (type / 8u >= types->first_octets)
+            types->first_octets = type / 8u + 1;
+        return;
+    }
     unsigned at = types->count++;
-
     for (; at > 0 && types->sorted[at - 1] > type; at--)
         types->sorted[at] = types->sorted[at - 1];
     types->sorted[at] = type;
@@ -89,7 +96,8 @@ static void list_types(const struct dns_chain *chain, const struct dns_node *nod
 {
     bool has_signatures = !chain->order->hashed;
 
-    ret->count = 0;
+    memset(ret->first, 0, sizeof(ret->first));
+    ret->first_octets = ret->count = 0;
     for (unsigned i = 0; i < node->sets_count; i++) {
         if (!dns__chain_lists(chain, node, &node->sets[i]))
             continue;
@@ -110,6 +118,13 @@ static unsigned put_bitmap(const struct types *types, uint8_t *out, unsigned n, 
 {
     uint8_t *window = NULL;
 
+    if (types->first_octets != 0) {
+        if (n + 2 + types->first_octets > room)
+            return 0;
+        dns_put16(out + n, (uint16_t)types->first_octets);
+        memcpy(out + n + 2, types->first, types->first_octets);
+        n += 2 + types->first_octets;
+    }
     for (unsigned i = 0; i < types->count; i++) {
         unsigned type = types->sorted[i], octets = (type & 255) / 8 + 1;
         if (window == NULL || window[0] != type >> 8) {
