@@ -385,7 +385,7 @@ static void answer_question(struct dns__compose *c)
     trail.count = 0; /* the rest is not worth clearing for each answer */
     c->trail = &trail;
     struct dns__cursor cur = {q->qname, q->offsets, q->hashes, q->qname_len, q->labels, 12};
-    if (__builtin_expect(q->for_chain, 0) && q->zone->signed_ != NULL)
+    if (__builtin_expect(q->dnssec_ok || q->signers_type, 0) && q->zone->signed_ != NULL)
         answer_with_chain(c, &cur);
     else
         answer_names(c, &cur);

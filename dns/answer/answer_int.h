@@ -72,7 +72,7 @@ struct dns__compose {
     struct dns_tsig *tsig; /* the answer gets a signature record; NULL = none */
     const struct dns_choice *ede_from;
     uint64_t note; /* of the steered name that the answer ends at (tally.h); 0 = none */
-    const struct dns_chain *chain;    /* the zone is signed, and the query for_chain */
+    const struct dns_chain *chain;    /* the zone is signed, and the query has DO or signers_type */
     const struct dns_signed *signed_; /* the zone is signed, and signatures are wanted */
 };
 

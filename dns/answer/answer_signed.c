@@ -460,8 +460,12 @@ void dns__signed_end(struct dns__compose *c)
         DNS__COUNT(c->a, c->lacks_signature ? DNS_CNT_UNSIGNED : DNS_CNT_SIGNED, 1);
 }
 
-void dns__aim_signed(const struct dns_query *q, const struct dns_set *set)
+void dns__aim_signed(const struct dns_query *q)
 {
+    const struct dns_set *set = q->zone->signed_ != NULL ? dns__node_set(q->node, q->qtype) : NULL;
+
+    if (set == NULL)
+        return;
     if (set->dynamic != 0)
         dns__aim_dynamic(q, set, q->hashes[0]);
     else

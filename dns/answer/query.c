@@ -149,7 +149,7 @@ static int read_opt(struct dns_query *q, const uint8_t *packet, unsigned at, uns
         return DNS_RCODE_FORMERR; /* more than one: RFC 6891 6.1.1 */
     q->edns = true;
     q->payload = dns_get16(opt + 2);
-    q->for_chain = q->dnssec_ok = (opt[6] & 0x80) != 0;
+    q->dnssec_ok = (opt[6] & 0x80) != 0;
     if (opt[5] != 0)
         return DNS_RCODE_BADVERS;
     for (unsigned o = 10; o < end;) {
@@ -228,7 +228,7 @@ static inline int judge_question(struct dns_query *q)
 {
     if (q->qtype - 1u < DNS_TYPE_OPT - 1u && q->qtype != DNS_TYPE_SOA && q->qclass == DNS_CLASS_IN)
         return DNS_RCODE_NOERROR; /* nearly always */
-    q->for_chain |= q->qtype == DNS_TYPE_SOA || q->qtype == DNS_TYPE_ANY || dns__signers_type(q->qtype, true);
+    q->signers_type = q->qtype == DNS_TYPE_SOA || q->qtype == DNS_TYPE_ANY || dns__signers_type(q->qtype, true);
     switch (q->qtype) {
     case DNS_TYPE_OPT:
     case DNS_TYPE_TSIG:
@@ -314,7 +314,7 @@ void dns_query_prepare(struct dns_query *q, const struct dns_view *view, const u
     q->packet_len = len > UINT16_MAX ? UINT16_MAX : (uint16_t)len;
     q->qname_len = 0;
     q->qtype = 0;
-    q->edns = q->dnssec_ok = q->ecs = q->for_chain = false;
+    q->edns = q->dnssec_ok = q->ecs = q->signers_type = false;
     q->extra = 0;
     q->payload = 512;
     q->zone = NULL;
@@ -349,29 +349,15 @@ void dns_query_locate(struct dns_query *q)
     }
 }
 
-static inline __attribute__((always_inline)) void aim_leaf(struct dns_query *q, const struct dns_set *set, const struct dns_client *client)
-{
-    if (!set->dynamic)
-        return;
-    q->aimed = q->zone->slots[set->value]->map;
-    q->leaf = dns__leaf_of(q->aimed, q, client);
-}
-
-/* Apart, so that other queries need not keep the set. */
-static __attribute__((noinline)) void aim_with_do(struct dns_query *q, const struct dns_client *client, const struct dns_set *set)
-{
-    aim_leaf(q, set, client);
-    if (q->zone->signed_ != NULL)
-        dns__aim_signed(q, set);
-}
-
-__attribute__((flatten)) void dns_query_aim(struct dns_query *q, const struct dns_client *client)
+void dns_query_aim(struct dns_query *q, const struct dns_client *client)
 {
     if (q->node == NULL)
         return;
     const struct dns_set *set = dns__node_set(q->node, q->qtype);
-    if (set != NULL && q->dnssec_ok)
-        aim_with_do(q, client, set);
-    else if (set != NULL)
-        aim_leaf(q, set, client);
+    if (set != NULL && set->dynamic) {
+        q->aimed = q->zone->slots[set->value]->map;
+        q->leaf = dns__leaf_of(q->aimed, q, client);
+    }
+    if (q->dnssec_ok)
+        dns__aim_signed(q);
 }

@@ -1,0 +1,81 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A zone file that BIND's dnssec-signzone has signed: served as it is with `mode: keep`, refused without."""
+import subprocess
+
+import dns.dnssec
+import dns.message
+import dns.name
+import dns.query
+import dns.rdatatype
+import pytest
+
+from gtmctl import run
+from harness import DNS_PORT, Gtmd, problem_names, wait_for
+
+FILE = "example.com.zone"
+TOP = dns.name.from_text("example.com")
+TEXT = """$TTL 300
+@ SOA ns1 admin 1 3600 600 86400 60
+@ NS ns1
+ns1 A 192.0.2.53
+MiXed.Case 90 TXT "x"
+*.wild CNAME ns1
+old DNAME example.net.
+sub NS ns.sub
+sub A 192.0.2.7
+ns.sub A 192.0.2.8
+"""
+
+
+def intent(mode):
+    return ("regions: [{name: us-east, location: [38.9, -77.0]}]\n"
+            f"zones: [{{name: example.com, file: {FILE}, dnssec: {{sign: true, mode: {mode}}}}}]\n")
+
+
+def signed(folder, *options):
+    (folder / "plain").write_text(TEXT)
+    if not list(folder.glob("K*.key")):
+        for flags in ([], ["-f", "KSK"]):
+            subprocess.run(["dnssec-keygen", "-q", "-a", "13", *flags, "example.com"], cwd=folder, check=True, capture_output=True)
+    subprocess.run(["dnssec-signzone", "-S", "-P", "-o", "example.com", "-f", "signed", *options, "plain"], cwd=folder, check=True,
+                   capture_output=True)
+    return (folder / "signed").read_text()
+
+
+def ask(node, name, rtype):
+    return dns.query.udp(dns.message.make_query(name, rtype, want_dnssec=True), node.address, port=DNS_PORT, timeout=5)
+
+
+@pytest.mark.parametrize("options,denial", [([], "NSEC"), (["-3", "abcd", "-H", "0"], "NSEC3")])
+def test_it_is_served_without_a_key_of_ours(tmp_path, options, denial):
+    node = Gtmd(intent("keep"), zones={"example.com.zone": signed(tmp_path, *options)})
+    try:
+        node.start()
+        keys = {TOP: ask(node, TOP, "DNSKEY").answer[0]}
+        for name, rtype, proof in (("mixed.case", "TXT", False), ("case", "A", True), ("a.wild", "A", True), ("nothing", "A", True)):
+            reply = ask(node, f"{name}.example.com", rtype)
+            for section in (reply.answer, reply.authority):
+                for rrset in (s for s in section if s.rdtype != dns.rdatatype.RRSIG):
+                    signatures = reply.find_rrset(section, rrset.name, rrset.rdclass, dns.rdatatype.RRSIG, rrset.rdtype)
+                    dns.dnssec.validate(rrset, signatures, keys)
+            assert any(s.rdtype == dns.rdatatype.from_text(denial) for s in reply.authority) == proof, reply
+        assert "ZoneSigned" not in problem_names(node)
+        node.write(FILE, signed(tmp_path, *options, "-s", "20200101000000", "-e", "20200201000000"))
+        wait_for(lambda: "its signature expired at 2020-02-01" in node.get("/problems").body, "the expired version is refused")
+        reply = ask(node, "ns1.example.com", "A")
+        dns.dnssec.validate(reply.answer[0], reply.answer[1], keys)
+        assert node.stop() == 0
+    finally:
+        node.close()
+
+
+@pytest.mark.parametrize("mode,options,said", [
+    ("sign", [], "the zone is signed by someone else, and dnssec says to sign it here: name the unsigned zone file"),
+    ("keep", ["-3", "-", "-H", "3"], "its NSEC3 chain has 3 iterations"),
+    ("keep", ["-3", "-", "-H", "0", "-A"], "opt-out is not served"),
+    ("keep", ["-s", "+86400"], "its signature is not valid before")])
+def test_validate_says_why_not(tmp_path, mode, options, said):
+    (tmp_path / "cluster.yaml").write_text(intent(mode))
+    (tmp_path / FILE).write_text(signed(tmp_path, *options))
+    done = run("validate", str(tmp_path / "cluster.yaml"))
+    assert done.code == 1 and said in done.err, done.err
