@@ -203,19 +203,14 @@ static unsigned answer_missing(struct dns__compose *c, const struct dns__cursor 
 
 /* One name of the chain. Returns the place of the next one's name in the message, 0 when the answer
  * is complete. */
-static unsigned answer_name(struct dns__compose *c, const struct dns__cursor *cur,
-                            const struct dns_node *guess)
+static unsigned answer_name(struct dns__compose *c, const struct dns__cursor *cur)
 {
-    const struct dns_node *node = guess;
+    const struct dns_node *node = dns__zone_find(c->zone, cur->hashes[0], cur->name, cur->len);
 
-    if (node == NULL || node->name_len != cur->len ||
-        memcmp(dns__node_name(node), cur->name, cur->len) != 0)
-        node = dns__zone_find(c->zone, cur->hashes[0], cur->name, cur->len);
-    if (node != NULL && (node->flags & (DNS_NODE_CUT | DNS_NODE_BELOW | DNS_NODE_HASHED)) == 0)
-        return answer_node(c, node, cur, 0);
     if (node == NULL || (node->flags & DNS_NODE_HASHED) != 0)
         return answer_missing(c, cur);
-    if (((node->flags & DNS_NODE_BELOW) != 0 || c->q->qtype != DNS_TYPE_DS) &&
+    if (((node->flags & DNS_NODE_BELOW) != 0 ||
+         ((node->flags & DNS_NODE_CUT) != 0 && c->q->qtype != DNS_TYPE_DS)) &&
         !dns__node_steers(node, c->q->qtype)) {
         put_referral(c, dns__zone_node(c->zone, node->cut), cur);
         return 0;
@@ -270,7 +265,7 @@ static __attribute__((noinline)) void follow(struct dns__compose *c, unsigned pl
             return; /* cannot be pointed to; the resolver asks on */
         if (passed(c->trail, name.hashes[0]))
             return; /* a loop: each of its records stands in the answer once */
-        place = answer_name(c, &cur, NULL);
+        place = answer_name(c, &cur);
     }
 }
 
@@ -350,7 +345,11 @@ static __attribute__((noinline)) void add_hosts(struct dns__compose *c)
 
 static inline void answer_names(struct dns__compose *c, const struct dns__cursor *cur)
 {
-    unsigned place = answer_name(c, cur, c->q->node);
+    const struct dns_node *guess = c->q->node;
+    bool plain = guess != NULL && guess->name_len == cur->len &&
+                 (guess->flags & (DNS_NODE_CUT | DNS_NODE_BELOW | DNS_NODE_HASHED)) == 0 &&
+                 memcmp(dns__node_name(guess), cur->name, cur->len) == 0;
+    unsigned place = plain ? answer_node(c, guess, cur, 0) : answer_name(c, cur);
 
     if (place != 0)
         follow(c, place);

@@ -114,7 +114,7 @@ struct dns_query {
     uint8_t labels;    /* without the root */
     int16_t rcode;     /* of the parse: -1 = drop silently, else the RCODE to send, 0 = answer it */
     bool edns, ecs, dnssec_ok;
-    bool signers_type; /* for it a signed zone may have more than its text, also without DO */
+    bool signers_type;  /* for it a signed zone may have more than its text, also without DO */
     uint8_t extra;      /* bits of enum dns__extra: what only few queries carry */
     uint16_t payload;   /* octets the client takes */
     uint16_t cookie_at; /* offset of the option's data in the packet, with DNS__EXTRA_COOKIE */

@@ -25,7 +25,8 @@ static inline unsigned dns__label_offset(const struct dns__cursor *cur, unsigned
     return label == cur->labels ? cur->len - 1 : cur->offsets[label];
 }
 
-/* Around the answer of a signed zone to a query with DO or signers_type, additional addresses apart. The end writes proofs, and counts. */
+/* Around the answer of a signed zone to a query with DO or signers_type, additional addresses
+ * apart. The end writes proofs, and counts. */
 void dns__signed_begin(struct dns__compose *c);
 void dns__signed_end(struct dns__compose *c);
 
@@ -44,7 +45,8 @@ void dns__prove_missing(struct dns__compose *c, const struct dns__cursor *cur, u
 void dns__add_signed(struct dns__compose *c, const struct dns_node *node, const struct dns_set *set,
                      const struct dns__cursor *cur);
 
-/* Fetches ahead the signatures of the set that a question with DO seems to be for; q->node is not NULL. */
+/* Fetches ahead the signatures of the set that a question with DO seems to be for; q->node is not
+ * NULL. */
 void dns__aim_signed(const struct dns_query *q);
 
 #endif

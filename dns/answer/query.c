@@ -228,7 +228,8 @@ static inline int judge_question(struct dns_query *q)
 {
     if (q->qtype - 1u < DNS_TYPE_OPT - 1u && q->qtype != DNS_TYPE_SOA && q->qclass == DNS_CLASS_IN)
         return DNS_RCODE_NOERROR; /* nearly always */
-    q->signers_type = q->qtype == DNS_TYPE_SOA || q->qtype == DNS_TYPE_ANY || dns__signers_type(q->qtype, true);
+    q->signers_type =
+        q->qtype == DNS_TYPE_SOA || q->qtype == DNS_TYPE_ANY || dns__signers_type(q->qtype, true);
     switch (q->qtype) {
     case DNS_TYPE_OPT:
     case DNS_TYPE_TSIG:

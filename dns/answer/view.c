@@ -81,7 +81,8 @@ static int zone_add(struct dns_view *view, const struct dns_view_zone *from, str
 {
     size_t slots = from->zone->info.slot_count;
     char text[DNS_NAME_TEXT_MAX];
-    const struct dns_chain_info *chain = from->signed_ != NULL ? dns_chain_info(dns_signed_chain(from->signed_)) : NULL;
+    const struct dns_chain_info *chain =
+        from->signed_ != NULL ? dns_chain_info(dns_signed_chain(from->signed_)) : NULL;
 
     if (chain != NULL && chain->zone != from->zone)
         return gtm_error_set(err, GTM_EINVAL, "zone %s has the chain of another version",
@@ -91,14 +92,14 @@ static int zone_add(struct dns_view *view, const struct dns_view_zone *from, str
         return gtm_error_set(err, GTM_ENOMEM, "no memory for a view");
     for (size_t i = 0; i < slots; i++)
         copy[i] = dns_steer_ref(from->slots[i]);
-    view->zones[view->count] =
-        (struct dns_view_zone){.zone = dns_zone_ref(from->zone),
-                               .signed_ = dns_signed_ref(from->signed_),
-                               .serial_add = chain != NULL ? chain->serial - from->zone->info.serial : 0,
-.slots = copy,
-                               .peers = from->peers ? dns_zone_peers_ref(from->peers) : NULL,
-                               .expired = from->expired,
-                               .withheld = from->withheld};
+    view->zones[view->count] = (struct dns_view_zone){
+        .zone = dns_zone_ref(from->zone),
+        .signed_ = dns_signed_ref(from->signed_),
+        .serial_add = chain != NULL ? chain->serial - from->zone->info.serial : 0,
+        .slots = copy,
+        .peers = from->peers ? dns_zone_peers_ref(from->peers) : NULL,
+        .expired = from->expired,
+        .withheld = from->withheld};
     view->count++;
     return table_add(view, view->count - 1, err);
 }

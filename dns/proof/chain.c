@@ -14,7 +14,7 @@
 #define DATAGRAM_BYTES 1232u  /* the most that is sent by UDP */
 #define TOP_SET_BYTES  32768u /* leaves room in a message for all signatures */
 #define OPT_BYTES      11u
-#define BITMAP_BYTES 11u /* of the usual types */
+#define BITMAP_BYTES   11u /* of the usual types */
 
 bool dns__chain_refuse(const struct dns_zone *zone, struct gtm_diags *diags, const char *fmt, ...)
 {

@@ -206,7 +206,8 @@ static bool is_judged(const struct check *c, const struct dns_node *node, uint16
 }
 
 /* A type of the node that `a` lists and `b` does not, or 0. */
-static uint16_t only_in(const struct check *c, const struct dns_node *node, const struct dns_rdata *a, const struct dns_rdata *b)
+static uint16_t only_in(const struct check *c, const struct dns_node *node,
+                        const struct dns_rdata *a, const struct dns_rdata *b)
 {
     for (unsigned at = 0; at + 2 <= a->len; at += 2u + a->data[at + 1])
         for (unsigned bit = 0; bit < 8u * a->data[at + 1] && bit < 256; bit++) {
@@ -291,9 +292,14 @@ static void check_sets(struct check *c, const struct dns_node *node)
     }
 }
 
-bool dns__kept_check(struct dns_chain *chain, const struct dns_chain_spec *spec, struct gtm_diags *diags)
+bool dns__kept_check(struct dns_chain *chain, const struct dns_chain_spec *spec,
+                     struct gtm_diags *diags)
 {
-    struct check c = {.chain = chain, .zone = chain->zone, .diags = diags, .now_s = spec->now_s, .policies_known = spec->variants != NULL};
+    struct check c = {.chain = chain,
+                      .zone = chain->zone,
+                      .diags = diags,
+                      .now_s = spec->now_s,
+                      .policies_known = spec->variants != NULL};
     const struct dns__order *order = chain->order;
 
     note_keys(&c);

@@ -105,7 +105,8 @@ bool dns__kept_denial(struct dns__order *what, struct gtm_diags *diags);
 bool dns__kept_keys(const struct dns_chain *chain, const struct dns_keyset *keys,
                     struct gtm_diags *diags);
 /* Is the zone's own chain the one that we would make, and all of it signed? Sets kept_until_s. */
-bool dns__kept_check(struct dns_chain *chain, const struct dns_chain_spec *spec, struct gtm_diags *diags);
+bool dns__kept_check(struct dns_chain *chain, const struct dns_chain_spec *spec,
+                     struct gtm_diags *diags);
 
 /* An error about the zone. Returns false. */
 bool dns__chain_refuse(const struct dns_zone *zone, struct gtm_diags *diags, const char *fmt, ...)

@@ -67,11 +67,11 @@ static bool collect_names(const struct gtm_intent *intent, const struct gtm_zone
 static void check_chain(const struct gtm_dnssec *dnssec, struct dns_zone *zone,
                         struct gtm_diags *diags)
 {
-    struct dns_chain_spec spec = {
-        .zone = zone,
-        .denial = dnssec->denial == GTM_DNSSEC_NSEC3 ? DNS_DENIAL_NSEC3 : DNS_DENIAL_NSEC,
-        .keep = dnssec->mode == GTM_DNSSEC_KEEP,
-        .now_s = gtm_wall_ms(gtm_clock_system()) / 1000};
+    struct dns_chain_spec spec = {.zone = zone,
+                                  .denial = dnssec->denial == GTM_DNSSEC_NSEC3 ? DNS_DENIAL_NSEC3
+                                                                               : DNS_DENIAL_NSEC,
+                                  .keep = dnssec->mode == GTM_DNSSEC_KEEP,
+                                  .now_s = gtm_wall_ms(gtm_clock_system()) / 1000};
 
     (void)dns_chain_check(&spec, diags); /* an error in diags is the verdict */
 }
@@ -97,11 +97,13 @@ static struct dns_zone *load_zone(const struct gtm_zone_conf *conf, const struct
         check_chain(&conf->dnssec, zone, diags);
     dns_zone_info(zone, &info);
     if (info.is_signed)
-        gtm_diags_add(diags, allow_signed ? GTM_SEV_WARNING : GTM_SEV_ERROR, conf->file,
-                      info.signed_at, 0, "zone %s: " DNS_ZONE_SIGNED_WHY "%s", conf->name,
-                      allow_signed ? ""
-                                   : "; name the unsigned zone file, or keep its signatures by dnssec: "
-"{sign: true, mode: keep} (--allow-signed takes one that is in force already)");
+        gtm_diags_add(
+            diags, allow_signed ? GTM_SEV_WARNING : GTM_SEV_ERROR, conf->file, info.signed_at, 0,
+            "zone %s: " DNS_ZONE_SIGNED_WHY "%s", conf->name,
+            allow_signed
+                ? ""
+                : "; name the unsigned zone file, or keep its signatures by dnssec: "
+                  "{sign: true, mode: keep} (--allow-signed takes one that is in force already)");
     return zone;
 }
 

@@ -309,14 +309,6 @@ void gtm_signing_check_zone(struct dns_zone *zone, const struct gtm_dnssec *conf
                             struct gtm_diags *diags)
 {
     struct signer__recipe recipe = signer__recipe_of(conf, NULL);
-    struct dns_zone_info info;
-    dns_zone_info(zone, &info);
-    struct dns_variants *none = dns_variants_new(info.slot_count);
-    const struct dns_keyset *keys = recipe.keep ? NULL : stand_in(zone, &(struct gtm_error){0});
-    const struct dns_chain_spec spec = {
-        .zone = zone, .variants = none, .keys = keys, .denial = recipe.denial, .keep = recipe.keep};
-    if (none && (keys || recipe.keep))
-        dns_chain_unref(dns_chain_new(&spec, NULL, diags));
-    dns_keyset_unref(keys);
-    dns_variants_unref(none);
+    const struct dns_chain_spec spec = {.zone = zone, .denial = recipe.denial, .keep = recipe.keep};
+    (void)dns_chain_check(&spec, diags); /* an error in diags is the verdict */
 }

@@ -104,7 +104,8 @@ static const ldns_rr *covering(struct judge *j, const ldns_rdf *name)
 
     for (size_t i = 0; i < j->proofs_count; i++) {
         const ldns_rdf *from = ldns_rr_owner(j->proofs[i]), *to = next_of(j, j->proofs[i]);
-        bool after = ldns_dname_compare(from, owner) < 0, before = ldns_dname_compare(owner, to) < 0;
+        bool after = ldns_dname_compare(from, owner) < 0,
+             before = ldns_dname_compare(owner, to) < 0;
         if (ldns_dname_compare(from, to) < 0 ? !(after && before) : !(after || before))
             continue;
         if (!j->hashed && at_or_below(j, name, from) &&

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * A validator for single answers (RFC 4035 5, RFC 5155 8) that shares no code with gtm: ldns reads
- * the message, verifies signatures, orders and hashes names. It is stricter than a resolver: a proof
- * that is not needed is a fault, too.
+ * the message, verifies signatures, orders and hashes names. It is stricter than a resolver: a
+ * proof that is not needed is a fault, too.
  */
 #ifndef TESTS_SUPPORT_DNS_VALIDATE_H
 #define TESTS_SUPPORT_DNS_VALIDATE_H

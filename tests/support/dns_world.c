@@ -34,7 +34,7 @@ static void note_singles(uint32_t slot, const struct dns_choice_spec *spec)
     const uint8_t *at = option->rdata;
 
     for (size_t i = 0; singles != NULL && i + 1 < option->count; i++) { /* all but the last */
-        struct dns_rdata one = {at, option->rdlens != NULL       ? option->rdlens[i]
+        struct dns_rdata one = {at, option->rdlens != NULL     ? option->rdlens[i]
                                     : spec->type == DNS_TYPE_A ? 4
                                                                : 16};
         if (dns_variants_add(singles, slot, spec->type, spec->ttl_s, &one, 1) != 0)
@@ -150,7 +150,7 @@ static struct dns_choice *odd_choice(enum dns_kind kind, int form)
                                    .options = options,
                                    .options_count = 2,
                                    .sticky = form == 3,
-.signed_ = singles != NULL};
+                                   .signed_ = singles != NULL};
     note_singles(1, &spec);
     struct dns_choice *c = dns_choice_new(&spec, &err);
     need(c, err.text);
@@ -197,7 +197,7 @@ static struct dns_zone *world_zone(const char *text, enum dns_zone_signing signi
                                  .dynamics = names,
                                  .dynamics_count = sizeof(names) / sizeof(names[0]),
                                  .slot_count = 2,
-.signing = signing};
+                                 .signing = signing};
     struct gtm_diags diags = {0};
     struct dns_zone *zone = dns_zone_load_text(&spec, text, strlen(text), &diags);
     if (zone == NULL)

@@ -38,8 +38,11 @@ int fixture_up(void **state)
     fixture = (struct signed_fixture){.keys = signed_keys("example.com", DNS_ALG_ECDSAP256),
                                       .variants = dns_variants_new(1)};
     for (int k = 0; k < DNS_KINDS; k++) {
-        struct dns_option_spec option = {
-            .weight = 1, .answers = 1, .rdata = records[k].data, .rdlens = &records[k].len, .count = 1};
+        struct dns_option_spec option = {.weight = 1,
+                                         .answers = 1,
+                                         .rdata = records[k].data,
+                                         .rdlens = &records[k].len,
+                                         .count = 1};
         struct dns_choice_spec spec = {.type = dns_kind_type((enum dns_kind)k),
                                        .ttl_s = 30,
                                        .options = &option,
@@ -103,7 +106,8 @@ struct dns_zone *fixture_zone(const char *text, const char *dynamics, enum dns_z
     for (char *one = strtok_r(words, ",", &rest); one != NULL; one = strtok_r(NULL, ",", &rest)) {
         size_t n = spec.dynamics_count++;
         assert_true(n < DYNAMICS_MAX);
-        names[n] = (struct dns_zone_dynamic){.name = strtok_r(one, " ", &within), .types = types[n]};
+        names[n] =
+            (struct dns_zone_dynamic){.name = strtok_r(one, " ", &within), .types = types[n]};
         for (char *word; (word = strtok_r(NULL, " ", &within)) != NULL;)
             types[n][names[n].types_count++] = type_of(word);
     }
@@ -138,9 +142,10 @@ const char *fixture_said(void)
 
     out[0] = 0;
     for (size_t i = 0; i < fixture.diags.count && n < sizeof(out); i++)
-        n += (size_t)snprintf(out + n, sizeof(out) - n, "%s: %s\n",
-                              fixture.diags.items[i].severity == GTM_SEV_ERROR ? "error" : "warning",
-                              fixture.diags.items[i].text);
+        n +=
+            (size_t)snprintf(out + n, sizeof(out) - n, "%s: %s\n",
+                             fixture.diags.items[i].severity == GTM_SEV_ERROR ? "error" : "warning",
+                             fixture.diags.items[i].text);
     return out;
 }
 

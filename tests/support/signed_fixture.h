@@ -11,7 +11,8 @@
 #include "tests/support/signed_zone.h"
 
 #define FIXTURE_NOW_S 1800000000 /* 2027-01-15T08:00:00Z */
-#define FIXTURE_TOP   "$TTL 300\n@ SOA ns1.example.net. admin 7 3600 600 86400 60\n@ NS ns1.example.net.\n"
+#define FIXTURE_TOP \
+    "$TTL 300\n@ SOA ns1.example.net. admin 7 3600 600 86400 60\n@ NS ns1.example.net.\n"
 
 struct signed_fixture {
     const struct dns_keyset *keys;

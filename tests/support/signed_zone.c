@@ -33,8 +33,7 @@ const struct dns_keyset *signed_keys(const char *origin, enum dns_algorithm algo
     return keys;
 }
 
-struct dns_view *signed_view(const struct dns_chain_spec *spec,
-                             struct dns_steer *const *slots)
+struct dns_view *signed_view(const struct dns_chain_spec *spec, struct dns_steer *const *slots)
 {
     struct gtm_diags diags = {0};
     struct gtm_error err = {0};
@@ -45,10 +44,8 @@ struct dns_view *signed_view(const struct dns_chain_spec *spec,
         gtm_diags_print(&diags, stderr);
     gtm_diags_fini(&diags);
     need(chain != NULL, "no chain");
-    struct dns_sign_spec sign = {.chain = chain,
-                                 .keys = spec->keys,
-                                 .ahead = spec->variants,
-                                 .now_s = spec->now_s};
+    struct dns_sign_spec sign = {
+        .chain = chain, .keys = spec->keys, .ahead = spec->variants, .now_s = spec->now_s};
     struct dns_view_zone zone = {
         .zone = spec->zone, .slots = slots, .signed_ = dns_sign(&sign, &report, &err)};
     need(zone.signed_ != NULL, err.text);

@@ -19,11 +19,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define ZONE                                                                                        \
-    FIXTURE_TOP "a.ent TXT x\n*.w TXT x\nm.w TXT x\n*.c CNAME a.w\ngone CNAME nothing\nd DNAME ent\n" \
-                "sub NS ns.sub\nns.sub A 192.0.2.1\nsafe NS x.org.\nto CNAME a.sub\n"               \
-                "safe DS 1 13 1 0000000000000000000000000000000000000000\n"                         \
-                "svc HTTPS 1 host\nsvc HTTPS 2 www\nsvc HTTPS 3 a.dyn\nhost A 192.0.2.2\n"
+#define ZONE                                                                                  \
+    FIXTURE_TOP                                                                               \
+        "a.ent TXT x\n*.w TXT x\nm.w TXT x\n*.c CNAME a.w\ngone CNAME nothing\nd DNAME ent\n" \
+        "sub NS ns.sub\nns.sub A 192.0.2.1\nsafe NS x.org.\nto CNAME a.sub\n"                 \
+        "safe DS 1 13 1 0000000000000000000000000000000000000000\n"                           \
+        "svc HTTPS 1 host\nsvc HTTPS 2 www\nsvc HTTPS 3 a.dyn\nhost A 192.0.2.2\n"
 #define DYNAMICS "www A AAAA,*.dyn A"
 
 static struct dns_view *view_with(struct dns_chain_spec *spec)
@@ -46,16 +47,21 @@ static const char *outline(struct dns_bytes answer)
     const char *at = ask_show(answer.data, answer.len);
     size_t n = (size_t)snprintf(out, sizeof(out), "%.*s", (int)strcspn(at, "|") - 1, at);
 
-    for (at += strcspn(at, "|"); *at != 0 && strncmp(at, "| opt", 5) != 0; at += 1 + strcspn(at + 1, ";|")) {
+    for (at += strcspn(at, "|"); *at != 0 && strncmp(at, "| opt", 5) != 0;
+         at += 1 + strcspn(at + 1, ";|")) {
         char owner[256], type[16];
         if (at[1] == '{') /* a comment of ldns */
             continue;
         n += (size_t)snprintf(out + n, sizeof(out) - n, "%s", *at == '|' ? " |" : ",");
-        if (at[1] == 0 ||  at[2] == '|' || sscanf(at + 1, "%255s %*s %15s", owner, type) != 2)
+        if (at[1] == 0 || at[2] == '|' || sscanf(at + 1, "%255s %*s %15s", owner, type) != 2)
             continue;
         size_t len = strlen(owner) - strlen("example.com.");
-        n += (size_t)snprintf(out + n, sizeof(out) - n, " %.*s %s", len == 0 || len == 33 ? 1 : (int)len - 1,
-                              len == 0 ? "@" : len == 33 ? "#" : owner, type);
+        n += (size_t)snprintf(out + n, sizeof(out) - n, " %.*s %s",
+                              len == 0 || len == 33 ? 1 : (int)len - 1,
+                              len == 0    ? "@"
+                              : len == 33 ? "#"
+                                          : owner,
+                              type);
     }
     return out;
 }
@@ -95,13 +101,16 @@ static const struct {
     {"a", DNS_TYPE_A, "NXDOMAIN aa | | @ NSEC, @ RRSIG, @ RRSIG, @ SOA |"},
     {"i", DNS_TYPE_A, "NXDOMAIN aa | | @ NSEC, @ RRSIG, @ RRSIG, @ SOA, host NSEC, host RRSIG |"},
     {"x.w", DNS_TYPE_TXT, "NOERROR aa | x.w RRSIG, x.w TXT | m.w NSEC, m.w RRSIG |"},
-    {"x.w", DNS_TYPE_A, "NOERROR aa | | *.w NSEC, *.w RRSIG, @ RRSIG, @ SOA, m.w NSEC, m.w RRSIG |"},
+    {"x.w", DNS_TYPE_A,
+     "NOERROR aa | | *.w NSEC, *.w RRSIG, @ RRSIG, @ SOA, m.w NSEC, m.w RRSIG |"},
     {"*.w", DNS_TYPE_TXT, "NOERROR aa | *.w RRSIG, *.w TXT | |"},
     {"x.dyn", DNS_TYPE_A, "NOERROR aa | x.dyn A, x.dyn RRSIG | *.dyn NSEC, *.dyn RRSIG |"},
     {"x.c", DNS_TYPE_TXT,
-     "NOERROR aa | a.w RRSIG, a.w TXT, x.c CNAME, x.c RRSIG | *.c NSEC, *.c RRSIG, *.w NSEC, *.w RRSIG |"},
+     "NOERROR aa | a.w RRSIG, a.w TXT, x.c CNAME, x.c RRSIG | *.c NSEC, *.c RRSIG, *.w NSEC, *.w "
+     "RRSIG |"},
     {"gone", DNS_TYPE_A,
-     "NXDOMAIN aa | gone CNAME, gone RRSIG | @ NSEC, @ RRSIG, @ RRSIG, @ SOA, host NSEC, host RRSIG |"},
+     "NXDOMAIN aa | gone CNAME, gone RRSIG | @ NSEC, @ RRSIG, @ RRSIG, @ SOA, host NSEC, host "
+     "RRSIG |"},
     {"a.d", DNS_TYPE_TXT, "NOERROR aa | a.d CNAME, a.ent RRSIG, a.ent TXT, d DNAME, d RRSIG | |"},
     {"a.sub", DNS_TYPE_A, "NOERROR | | sub NS, sub NSEC, sub RRSIG | ns.sub A"},
     {"to", DNS_TYPE_A, "NOERROR aa | to CNAME, to RRSIG | sub NS, sub NSEC, sub RRSIG | ns.sub A"},
@@ -111,7 +120,8 @@ static const struct {
     {"", DNS_TYPE_DS, "NOERROR aa | | @ NSEC, @ RRSIG, @ RRSIG, @ SOA |"},
     {"", DNS_TYPE_DNSKEY, "NOERROR aa | @ DNSKEY, @ RRSIG | |"},
     {"svc", DNS_TYPE_HTTPS,
-     "NOERROR aa | svc HTTPS, svc HTTPS, svc HTTPS, svc RRSIG | | host A, host RRSIG, www A, www RRSIG"}};
+     "NOERROR aa | svc HTTPS, svc HTTPS, svc HTTPS, svc RRSIG | | host A, host RRSIG, www A, www "
+     "RRSIG"}};
 #define SHAPES (sizeof(shapes) / sizeof(shapes[0]))
 
 static void every_shape(void **state)
@@ -121,7 +131,8 @@ static void every_shape(void **state)
         struct dns_view *view = view_with(&spec);
         uint64_t before = fixture.answerer.counters.n[DNS_CNT_SIGNED];
         for (size_t i = 0; i < SHAPES; i++)
-            assert_valid(view, shapes[i].label, shapes[i].type, denial ? NULL : shapes[i].with_nsec);
+            assert_valid(view, shapes[i].label, shapes[i].type,
+                         denial ? NULL : shapes[i].with_nsec);
         assert_int_equal(fixture.answerer.counters.n[DNS_CNT_SIGNED] - before, SHAPES);
         uint64_t allocations = gtm_mem_count();
         for (size_t i = 0; i < SHAPES; i++)
@@ -170,7 +181,8 @@ static void the_top_is_the_same_without_do(void **state)
     assert_has(plainly(view, "top.example.com", DNS_TYPE_SOA), " 107 3600 ");
     assert_has(plainly(view, "i.example.com", DNS_TYPE_A), " 107 3600 600 86400 60 |");
     assert_has(plainly(view, "example.com", DNS_TYPE_DNSKEY), "example.com. 3600 DNSKEY 257 3 13 ");
-    assert_has(plainly(view, "example.com", DNS_TYPE_CDNSKEY), "example.com. 3600 CDNSKEY 257 3 13 ");
+    assert_has(plainly(view, "example.com", DNS_TYPE_CDNSKEY),
+               "example.com. 3600 CDNSKEY 257 3 13 ");
     assert_has(plainly(view, "example.com", DNS_TYPE_NSEC3PARAM), "60 NSEC3PARAM 1 0 0 - ");
     assert_null(strstr(plainly(view, "example.com", DNS_TYPE_CDS), "RRSIG"));
     assert_has(plainly(view, "host.example.com", DNS_TYPE_RRSIG), " 300 RRSIG A 13 3 300 ");
@@ -221,7 +233,8 @@ static void what_does_not_fit_truncates(void **state)
     struct dns_view *view = view_with(&spec);
     for (size_t i = 0; i < SHAPES; i++) {
         char name[64];
-        snprintf(name, sizeof(name), "%s%sexample.com", shapes[i].label, *shapes[i].label ? "." : "");
+        snprintf(name, sizeof(name), "%s%sexample.com", shapes[i].label,
+                 *shapes[i].label ? "." : "");
         struct ask ask = {.name = name, .type = shapes[i].type, .dnssec_ok = true, .tcp = true};
         size_t whole = fixture_ask(view, &ask).len, last = 0;
         for (ask.tcp = false, ask.payload = 512; ask.payload <= 1232; ask.payload++) {
@@ -274,9 +287,11 @@ static void an_ended_signature_is_missing_and_counted(void **state)
 static void a_kept_zone_answers_with_both_signers(void **state)
 {
     const struct dns_keyset *theirs = signed_keys("example.com", DNS_ALG_ECDSAP256);
-    struct signed_by how = {theirs->keys[0].key, fixture.keys->keys[0].key, FIXTURE_NOW_S - 60,
-                            FIXTURE_NOW_S + 60,  .nsec3 = true,             .salt = "pepper"};
-    char *text = signed_by_ldns("example.com", ZONE "www A 0.0.0.0\n*.dyn A 0.0.0.0\n", &how), part[64];
+    struct signed_by how = {theirs->keys[0].key, fixture.keys->keys[0].key,
+                            FIXTURE_NOW_S - 60,  FIXTURE_NOW_S + 60,
+                            .nsec3 = true,       .salt = "pepper"};
+    char *text = signed_by_ldns("example.com", ZONE "www A 0.0.0.0\n*.dyn A 0.0.0.0\n", &how),
+         part[64];
     struct dns_chain_spec spec = fixture_spec(
         fixture_zone(text, DYNAMICS, DNS_ZONE_SIGNATURES_KEPT, true), DNS_DENIAL_NSEC, true);
     struct dns_view *view = view_with(&spec);
@@ -292,7 +307,8 @@ static void a_kept_zone_answers_with_both_signers(void **state)
     snprintf(part, sizeof(part), "x.%.32s", hash);
     for (int below = 0; below < 2; below++) { /* RFC 5155 7.2.8 */
         assert_valid(view, below ? part : part + 2, DNS_TYPE_NSEC3, NULL);
-        assert_has(outline(ask_do(view, below ? part : part + 2, DNS_TYPE_NSEC3)), "NXDOMAIN aa | |");
+        assert_has(outline(ask_do(view, below ? part : part + 2, DNS_TYPE_NSEC3)),
+                   "NXDOMAIN aa | |");
     }
     fixture.clock.wall_ms += 60000;
     assert_string_equal(outline(ask_do(view, "host", DNS_TYPE_A)), "NOERROR aa | host A | |");
@@ -348,10 +364,9 @@ static void a_child_beside_its_parent_and_a_rate_limit(void **state)
 /* The name between led to one that the copy had left out. */
 static void a_name_above_a_dname_of_a_copy_is_there(void **state)
 {
-    struct dns_chain_spec spec =
-        fixture_spec(fixture_zone(FIXTURE_TOP "x.d.e TXT x\nd.e DNAME x.org.\n", "",
-                                  DNS_ZONE_SIGNED_HERE, true),
-                     DNS_DENIAL_NSEC3, false);
+    struct dns_chain_spec spec = fixture_spec(
+        fixture_zone(FIXTURE_TOP "x.d.e TXT x\nd.e DNAME x.org.\n", "", DNS_ZONE_SIGNED_HERE, true),
+        DNS_DENIAL_NSEC3, false);
     struct dns_view *view = view_with(&spec);
 
     assert_valid(view, "e", DNS_TYPE_A, NULL);

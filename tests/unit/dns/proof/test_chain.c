@@ -84,7 +84,8 @@ static void many_names_are_in_order_and_found(void **state)
             dns__link_owner(order, link, &owner);
             assert_true(dns_name_compare(before.name, owner.name) < 0);
             if (node != &dns__between)
-                assert_int_equal(dns__order_find(order, dns__node_name(node), node->name_len), link);
+                assert_int_equal(dns__order_find(order, dns__node_name(node), node->name_len),
+                                 link);
         }
         dns_chain_unref(chain);
     }
@@ -158,17 +159,20 @@ static void two_names_with_one_hash_are_refused(void **state)
         gtm_buf_addf(&text, "\\%03u", twin[i]);
     gtm_buf_adds(&text, " TXT other\n");
     for (int denial = 0; denial < 2; denial++) {
-        struct dns_chain_spec spec = fixture_spec(
-            fixture_zone(text.data, "", DNS_ZONE_SIGNED_HERE, false), (enum dns_denial)denial, false);
-        assert_made(&spec, false,
-                    " have the same hash, so that one would get the other's proof: rename one of them");
+        struct dns_chain_spec spec =
+            fixture_spec(fixture_zone(text.data, "", DNS_ZONE_SIGNED_HERE, false),
+                         (enum dns_denial)denial, false);
+        assert_made(
+            &spec, false,
+            " have the same hash, so that one would get the other's proof: rename one of them");
     }
     gtm_buf_fini(&text);
 }
 
 static struct dns_chain_spec small_spec(const char *text)
 {
-    return fixture_spec(fixture_zone(text, "", DNS_ZONE_SIGNED_HERE, false), DNS_DENIAL_NSEC, false);
+    return fixture_spec(fixture_zone(text, "", DNS_ZONE_SIGNED_HERE, false), DNS_DENIAL_NSEC,
+                        false);
 }
 
 static void keys_must_be_the_zones(void **state)
@@ -183,7 +187,7 @@ static void keys_must_be_the_zones(void **state)
     dns_keyset_unref(spec.keys);
 }
 
-#define LONG "aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa"
+#define LONG    "aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa"
 #define LONGEST LONG "." LONG "." LONG "." LONG
 
 static void what_does_not_fit_is_told(void **state)
@@ -208,7 +212,8 @@ static void what_does_not_fit_is_told(void **state)
     spec = fixture_spec(dns_zone_load_text(&load, FIXTURE_TOP, strlen(FIXTURE_TOP), &fixture.diags),
                         DNS_DENIAL_NSEC3, false);
     spec.keys = signed_keys(LONGEST, DNS_ALG_ED25519);
-    assert_made(&spec, false, "its name leaves no room for the hashes of NSEC3: set denial to nsec\n");
+    assert_made(&spec, false,
+                "its name leaves no room for the hashes of NSEC3: set denial to nsec\n");
     dns_keyset_unref(spec.keys);
 }
 
@@ -263,7 +268,8 @@ static struct dns_chain_spec kept_spec(const char *text, const char *dynamics, s
     return fixture_spec(zone, DNS_DENIAL_NSEC, true);
 }
 
-static void refuse_kept(const char *text, const char *dynamics, struct signed_by how, const char *said)
+static void refuse_kept(const char *text, const char *dynamics, struct signed_by how,
+                        const char *said)
 {
     struct dns_chain_spec spec = kept_spec(text, dynamics, how, NULL, "");
 
@@ -291,11 +297,13 @@ static void of_a_kept_zone_only_dynamic_names_are_ours(void **state)
     assert_made(&spec, true, "");
     spec = kept_spec(KEPT, "www A", in_time(), NULL, "");
     spec.keys = signed_keys("example.com", DNS_ALG_ECDSAP256);
-    assert_made(&spec, false, ", which signs its dynamic names, is not in its DNSKEY set: add it at");
+    assert_made(&spec, false,
+                ", which signs its dynamic names, is not in its DNSKEY set: add it at");
     dns_keyset_unref(spec.keys);
     spec = small_spec(KEPT);
     spec.keep = true;
-    assert_made(&spec, false, CANNOT "dnssec.mode is keep, but it has no DNSKEY set or no signatures");
+    assert_made(&spec, false,
+                CANNOT "dnssec.mode is keep, but it has no DNSKEY set or no signatures");
 }
 
 static void a_kept_chain_must_tell_the_truth(void **state)
@@ -319,7 +327,8 @@ static void a_kept_chain_must_tell_the_truth(void **state)
         spec = kept_spec(KEPT, "", how, NULL, "new A 192.0.2.1\n");
         assert_made(&spec, false, CANNOT "new.example.com.: the zone's chain leaves it out");
         spec = kept_spec(KEPT, "", how, "mail.", "");
-        assert_made(&spec, false, ": it does not lead to the zone's next name: sign the zone again\n");
+        assert_made(&spec, false,
+                    ": it does not lead to the zone's next name: sign the zone again\n");
     }
     how.iterations = 5;
     refuse_kept(KEPT, "", how,
@@ -358,8 +367,9 @@ static void kept_signatures_must_be_of_use(void **state)
 
 /* ---- loading ---- */
 
-#define SIGNERS                                                                                  \
-    "@ DNSKEY 257 3 13 AAAA\n@ RRSIG SOA 13 2 300 1900000000 1700000000 1 @ AAAA\n@ CDS 0 0 0 00\n" \
+#define SIGNERS                                                                                 \
+    "@ DNSKEY 257 3 13 AAAA\n@ RRSIG SOA 13 2 300 1900000000 1700000000 1 @ AAAA\n@ CDS 0 0 0 " \
+    "00\n"                                                                                      \
     "@ NSEC3PARAM 1 0 0 -\n@ NSEC a A\n00 NSEC3 1 0 0 - 00000000000000000000000000000000 A\n"
 
 static void what_another_signer_added_is_not_signed_again(void **state)
@@ -396,8 +406,9 @@ static void what_cannot_be_proven_is_not_loaded(void **state)
     const char *ds = FIXTURE_TOP "@ DS 1 13 1 0000000000000000000000000000000000000000\n";
 
     assert_null(fixture_zone(ds, "", DNS_ZONE_SIGNED_HERE, false));
-    assert_string_equal(fixture_said(), "error: a DS record at the zone's top belongs into the "
-                                        "parent zone: remove it here, and give it to the registrar\n");
+    assert_string_equal(fixture_said(),
+                        "error: a DS record at the zone's top belongs into the "
+                        "parent zone: remove it here, and give it to the registrar\n");
     dns_zone_unref(fixture_spec(fixture_zone(ds, "", DNS_ZONE_SIGNED_HERE, true), 0, false).zone);
     assert_string_equal(fixture_said(), "warning: a DS record at the zone's top belongs into the "
                                         "parent zone: it is left out\n");

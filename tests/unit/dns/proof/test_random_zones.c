@@ -22,7 +22,19 @@
 #define TEXT      128
 #define COUNT(a)  ((uint32_t)(sizeof(a) / sizeof((a)[0])))
 
-enum what { ADDRESS, TEXTS, MAIL, SERVICE, LINK, DYNAMIC, DYNAMIC_LINK, CUT, SECURE_CUT, DNAME, WHATS };
+enum what {
+    ADDRESS,
+    TEXTS,
+    MAIL,
+    SERVICE,
+    LINK,
+    DYNAMIC,
+    DYNAMIC_LINK,
+    CUT,
+    SECURE_CUT,
+    DNAME,
+    WHATS
+};
 
 struct made {
     char names[NAMES][TEXT];
@@ -35,8 +47,8 @@ static struct gtm_rand chance;
 
 static void random_name(char out[TEXT], const char *below, unsigned most)
 {
-    static const char *const labels[] = {"a",     "b",         "*",         "www",      "a-",   "\\000",
-                                         "\\001", "a\\000",    "longlabel", "longlabem", "\\255"};
+    static const char *const labels[] = {
+        "a", "b", "*", "www", "a-", "\\000", "\\001", "a\\000", "longlabel", "longlabem", "\\255"};
     size_t n = 0;
 
     for (unsigned left = 1 + gtm_rand_below(&chance, most); left > 0; left--)
@@ -164,10 +176,25 @@ static const char *judge(const struct dns_view *view, const struct dns_view *pla
 static void ask_around(const struct made *z, const struct dns_view *view,
                        const struct dns_view *plain, unsigned seed, unsigned way)
 {
-    static const uint16_t types[] = {
-        DNS_TYPE_A,     DNS_TYPE_A,     DNS_TYPE_AAAA,  DNS_TYPE_TXT, DNS_TYPE_MX,   DNS_TYPE_NS,
-        DNS_TYPE_DS,    DNS_TYPE_CNAME, DNS_TYPE_HTTPS, DNS_TYPE_SRV, DNS_TYPE_SOA,  DNS_TYPE_DNSKEY,
-        DNS_TYPE_DNAME, DNS_TYPE_ANY,   DNS_TYPE_RRSIG, DNS_TYPE_NSEC, DNS_TYPE_NSEC3, 35, 4711};
+    static const uint16_t types[] = {DNS_TYPE_A,
+                                     DNS_TYPE_A,
+                                     DNS_TYPE_AAAA,
+                                     DNS_TYPE_TXT,
+                                     DNS_TYPE_MX,
+                                     DNS_TYPE_NS,
+                                     DNS_TYPE_DS,
+                                     DNS_TYPE_CNAME,
+                                     DNS_TYPE_HTTPS,
+                                     DNS_TYPE_SRV,
+                                     DNS_TYPE_SOA,
+                                     DNS_TYPE_DNSKEY,
+                                     DNS_TYPE_DNAME,
+                                     DNS_TYPE_ANY,
+                                     DNS_TYPE_RRSIG,
+                                     DNS_TYPE_NSEC,
+                                     DNS_TYPE_NSEC3,
+                                     35,
+                                     4711};
 
     for (unsigned i = 0; i < QUESTIONS; i++) {
         char name[TEXT];
@@ -185,12 +212,14 @@ static void ask_around(const struct made *z, const struct dns_view *view,
         if (wrong == NULL)
             continue;
         struct dns_bytes answer = fixture_ask(view, &ask);
-        fprintf(stderr, "%s%s\n%s\n", z->text.data, z->dynamics.data, ask_show(answer.data, answer.len));
+        fprintf(stderr, "%s%s\n%s\n", z->text.data, z->dynamics.data,
+                ask_show(answer.data, answer.len));
         fail_msg("seed %u, way %u, %s type %u: %s", seed, way, ask.name, ask.type, wrong);
     }
 }
 
-static struct dns_view *sign_way(const struct made *z, unsigned way, const struct dns_keyset *theirs)
+static struct dns_view *sign_way(const struct made *z, unsigned way,
+                                 const struct dns_keyset *theirs)
 {
     bool nsec3 = (way & 1) != 0, keep = (way & 2) != 0;
     struct signed_by how = {.key = theirs->keys[0].key,
@@ -203,9 +232,10 @@ static struct dns_view *sign_way(const struct made *z, unsigned way, const struc
 
     gtm_buf_addf(&whole, "%s%s", z->text.data, z->placeholders.data);
     char *text = keep ? signed_by_ldns("example.com", whole.data, &how) : strdup(z->text.data);
-    struct dns_zone *zone = fixture_zone(text, z->dynamics.data,
-                                         keep ? DNS_ZONE_SIGNATURES_KEPT : DNS_ZONE_SIGNED_HERE, false);
-    struct dns_chain_spec spec = fixture_spec(zone, nsec3 ? DNS_DENIAL_NSEC3 : DNS_DENIAL_NSEC, keep);
+    struct dns_zone *zone = fixture_zone(
+        text, z->dynamics.data, keep ? DNS_ZONE_SIGNATURES_KEPT : DNS_ZONE_SIGNED_HERE, false);
+    struct dns_chain_spec spec =
+        fixture_spec(zone, nsec3 ? DNS_DENIAL_NSEC3 : DNS_DENIAL_NSEC, keep);
     struct dns_view *view = signed_view(&spec, &fixture.steer);
     dns_zone_unref(zone);
     gtm_buf_fini(&whole);
