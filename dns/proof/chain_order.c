@@ -33,7 +33,7 @@ struct sorting {
     struct dns__order *order;
     const struct dns_zone *zone;
     struct item *items, *spare;
-    struct hash *hashes;
+    struct hash *hashes; /* NULL: not hashed */
     size_t count, room;
 };
 
@@ -181,7 +181,7 @@ static uint64_t key_at(const struct sorting *s, const struct item *item, unsigne
 {
     uint8_t flat[FLAT_MAX];
 
-    if (s->order->hashed)
+    if (s->hashes != NULL)
         return at < DNS__HASH3_BYTES ? get64(s->hashes[item->hash].octets + at) : 0;
     const struct dns_node *node = node_of(s, item);
     return at < flatten(s->zone, dns__node_name(node), node->name_len, flat) ? get64(flat + at) : 0;
@@ -217,7 +217,7 @@ static void add(struct sorting *s, uint32_t place, unsigned skip, uint32_t link)
     struct item *item = &s->items[s->count];
 
     *item = (struct item){.place = link, .hash = (uint32_t)s->count++};
-    if (s->order->hashed) {
+    if (s->hashes != NULL) {
         struct hash *hash = &s->hashes[item->hash];
         *hash = (struct hash){.place = place, .skip = (uint8_t)skip};
         hash_name(s->order, dns__node_name(node) + skip, node->name_len - skip, hash->octets);
@@ -272,7 +272,7 @@ static void collect(struct sorting *s)
         __builtin_prefetch((const uint8_t *)later + 63);
         if ((zone->slots[i].node & DNS__BETWEEN) == 0 && zone->slots[i].node != 0)
             add_node(s, zone->slots[i].node);
-        else if (zone->slots[i].node != 0 && s->order->hashed)
+        else if (zone->slots[i].node != 0 && s->hashes != NULL)
             add_between(s, &zone->slots[i]);
     }
 }
@@ -302,7 +302,7 @@ static bool lay_out(struct sorting *s, struct gtm_diags *diags)
 
     for (size_t i = 0; i < s->count; i++) {
         const struct item *item = &s->items[i];
-        const uint8_t *hash = order->hashed ? s->hashes[item->hash].octets : NULL;
+        const uint8_t *hash = s->hashes != NULL ? s->hashes[item->hash].octets : NULL;
         if (hash != NULL && i > 0 && item->key == item[-1].key &&
             memcmp(hash, s->hashes[item[-1].hash].octets, DNS__HASH3_BYTES) == 0) {
             if (dns_name_equal(hashed_name(s, item), hashed_name(s, item - 1)))

@@ -19,12 +19,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define ZONE                                                                                  \
-    FIXTURE_TOP                                                                               \
-        "a.ent TXT x\n*.w TXT x\nm.w TXT x\n*.c CNAME a.w\ngone CNAME nothing\nd DNAME ent\n" \
-        "sub NS ns.sub\nns.sub A 192.0.2.1\nsafe NS x.org.\nto CNAME a.sub\n"                 \
-        "safe DS 1 13 1 0000000000000000000000000000000000000000\n"                           \
-        "svc HTTPS 1 host\nsvc HTTPS 2 www\nsvc HTTPS 3 a.dyn\nhost A 192.0.2.2\n"
+#define ZONE                                                                              \
+    FIXTURE_TOP                                                                           \
+    "a.ent TXT x\n*.w TXT x\nm.w TXT x\n*.c CNAME a.w\ngone CNAME nothing\nd DNAME ent\n" \
+    "sub NS ns.sub\nns.sub A 192.0.2.1\nsafe NS x.org.\nto CNAME a.sub\n"                 \
+    "safe DS 1 13 1 0000000000000000000000000000000000000000\n"                           \
+    "svc HTTPS 1 host\nsvc HTTPS 2 www\nsvc HTTPS 3 a.dyn\nhost A 192.0.2.2\n"
 #define DYNAMICS "www A AAAA,*.dyn A"
 
 static struct dns_view *view_with(struct dns_chain_spec *spec)
@@ -180,9 +180,9 @@ static void the_top_is_the_same_without_do(void **state)
     assert_has(plainly(view, "example.com", DNS_TYPE_SOA), " 107 3600 600 86400 60 | |");
     assert_has(plainly(view, "top.example.com", DNS_TYPE_SOA), " 107 3600 ");
     assert_has(plainly(view, "i.example.com", DNS_TYPE_A), " 107 3600 600 86400 60 |");
-    assert_has(plainly(view, "example.com", DNS_TYPE_DNSKEY), "example.com. 3600 DNSKEY 257 3 13 ");
+    assert_has(plainly(view, "example.com", DNS_TYPE_DNSKEY), "example.com. 300 DNSKEY 257 3 13 ");
     assert_has(plainly(view, "example.com", DNS_TYPE_CDNSKEY),
-               "example.com. 3600 CDNSKEY 257 3 13 ");
+               "example.com. 300 CDNSKEY 257 3 13 ");
     assert_has(plainly(view, "example.com", DNS_TYPE_NSEC3PARAM), "60 NSEC3PARAM 1 0 0 - ");
     assert_null(strstr(plainly(view, "example.com", DNS_TYPE_CDS), "RRSIG"));
     assert_has(plainly(view, "host.example.com", DNS_TYPE_RRSIG), " 300 RRSIG A 13 3 300 ");
@@ -213,9 +213,9 @@ static void the_parent_is_told_what_is_safe(void **state)
     spec.keys = dns_keyset_new(&leaving, &err);
     view = view_with(&spec);
     assert_string_equal(plainly(view, "example.com", DNS_TYPE_CDS),
-                        "NOERROR aa | example.com. 3600 CDS 0 0 0 00 | |");
+                        "NOERROR aa | example.com. 300 CDS 0 0 0 00 | |");
     assert_string_equal(plainly(view, "example.com", DNS_TYPE_CDNSKEY),
-                        "NOERROR aa | example.com. 3600 CDNSKEY 0 3 0 AA== | |");
+                        "NOERROR aa | example.com. 300 CDNSKEY 0 3 0 AA== | |");
     assert_valid(view, "", DNS_TYPE_CDS, "NOERROR aa | @ CDS, @ RRSIG | |");
     dns_view_unref(view);
     dns_keyset_unref(spec.keys);
