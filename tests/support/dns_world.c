@@ -224,7 +224,7 @@ struct dns_view *dns_world_signed(bool nsec3, bool keep, int64_t now_s)
         .denial = nsec3 ? DNS_DENIAL_NSEC3 : DNS_DENIAL_NSEC,
         .keep = keep,
         .now_s = now_s};
-    struct dns_view *view = signed_view(&spec, steers);
+    struct dns_view *view = signed_zone_view(&spec, steers);
     dns_zone_unref(spec.zone);
     dns_steer_unref(steers[0]);
     dns_steer_unref(steers[1]);

@@ -33,7 +33,7 @@ const struct dns_keyset *signed_keys(const char *origin, enum dns_algorithm algo
     return keys;
 }
 
-struct dns_view *signed_view(const struct dns_chain_spec *spec, struct dns_steer *const *slots)
+struct dns_view *signed_zone_view(const struct dns_chain_spec *spec, struct dns_steer *const *slots)
 {
     struct gtm_diags diags = {0};
     struct gtm_error err = {0};

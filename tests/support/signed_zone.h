@@ -13,7 +13,8 @@
 const struct dns_keyset *signed_keys(const char *origin, enum dns_algorithm algorithm);
 
 /* A view of spec->zone, signed at spec->now_s. */
-struct dns_view *signed_view(const struct dns_chain_spec *spec, struct dns_steer *const *slots);
+struct dns_view *signed_zone_view(const struct dns_chain_spec *spec,
+                                  struct dns_steer *const *slots);
 
 struct signed_by {
     const struct dns_key *key;  /* signs all */

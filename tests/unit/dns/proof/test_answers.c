@@ -29,7 +29,7 @@
 
 static struct dns_view *view_with(struct dns_chain_spec *spec)
 {
-    struct dns_view *view = signed_view(spec, &fixture.steer);
+    struct dns_view *view = signed_zone_view(spec, &fixture.steer);
 
     dns_zone_unref(spec->zone);
     return view;

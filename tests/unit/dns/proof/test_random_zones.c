@@ -236,7 +236,7 @@ static struct dns_view *sign_way(const struct made *z, unsigned way,
         text, z->dynamics.data, keep ? DNS_ZONE_SIGNATURES_KEPT : DNS_ZONE_SIGNED_HERE, false);
     struct dns_chain_spec spec =
         fixture_spec(zone, nsec3 ? DNS_DENIAL_NSEC3 : DNS_DENIAL_NSEC, keep);
-    struct dns_view *view = signed_view(&spec, &fixture.steer);
+    struct dns_view *view = signed_zone_view(&spec, &fixture.steer);
     dns_zone_unref(zone);
     gtm_buf_fini(&whole);
     free(text);
