@@ -15,6 +15,7 @@ import dns.rcode
 import dns.rrset
 import pytest
 
+import dnssec_shapes as shapes
 import dnssec_world as world
 import gtmctl
 import validators
@@ -24,7 +25,7 @@ from lengths import long
 from signed_net import DAY_S, Authority, Internet, Key, Server, ask, place, tool, try_ask
 
 ZONE = "example.com"
-ANYBODY = "transfer: [{from: 0.0.0.0/0}]"
+ANYBODY = "transfer: [{networks: 0.0.0.0/0}]"
 SMALL = NO_RULES + """\
 regions: [{name: us-east, location: [38.9, -77.0]}]
 pools: [{name: www, endpoints: [{name: a, region: us-east, addresses: [192.0.2.10]}]}]
@@ -47,7 +48,7 @@ def small(*lines):
 
 def small_zone(servers, serial=1, more="", known=(1, 2, 3, 4)):
     return (f"$TTL 600\n@ SOA ns{servers[0]} hostmaster {serial} 14400 3600 1209600 300\nplain A 192.0.2.99\n*.wild TXT any\n{more}\n"
-            + "".join(f"@ NS ns{n}\n" for n in servers) + "".join(f"ns{n} A {place(n)[0]}\n" for n in known))
+            + "".join(f"@ NS ns{n}\n" for n in servers) + "".join(f"ns{n} A {place(n)[0]}\nns{n} AAAA {place(n)[1]}\n" for n in known))
 
 
 def serial_at(where):
@@ -61,6 +62,7 @@ class Bind(Server):
     def __init__(self, net, places, zone_options=""):
         super().__init__(net.dir / "provider")
         self.addresses, self.zone_options, self.serial = [place(n)[0] for n in places], zone_options, 0
+        self.addresses6 = [place(n)[1] for n in places]
         net.keep(self)
 
     def load(self, text_of):
@@ -73,7 +75,7 @@ class Bind(Server):
         else:
             (self.dir / "named.conf").write_text(f"""\
 options {{ directory "{self.dir}"; pid-file none; session-keyfile none; recursion no; dnssec-validation no; notify no;
-  listen-on {{ {"; ".join(self.addresses)}; }}; listen-on-v6 {{ none; }}; allow-transfer {{ any; }}; }};
+  listen-on {{ {"; ".join(self.addresses)}; }}; listen-on-v6 {{ {"; ".join(self.addresses6)}; }}; allow-transfer {{ any; }}; }};
 controls {{ }};
 zone "{ZONE}" {{ type primary; file "zone"; {self.zone_options} }};
 """)
@@ -90,7 +92,7 @@ def judge_transfer(net, where):
     tool("ldns-verify-zone", path)
     tool("kzonecheck", "-d", "on", "-o", ZONE, path)
     records = [line.split(None, 4) for line in text.splitlines()]
-    if not any(r[3] in ("HTTPS", "SVCB") for r in records):  # validns does not know them
+    if all(r[4].split()[2] == "8" for r in records if r[3] == "DNSKEY"):  # Debian's validns verifies RSA only
         tool("validns", "-z", ZONE, path)
     return {key: [r[4] for r in group] for key, group in itertools.groupby(sorted(records, key=lambda r: (r[0], r[3])), lambda r: (r[0], r[3]))}
 
@@ -111,7 +113,7 @@ def test_a_transfer_has_keys_chain_and_signatures(net):
     cut = "sub NS ns.sub\nns.sub A 192.0.2.53\n"
     with world.running(net, small("file: z", "dnssec: {}", ANYBODY), {"z": small_zone((1, 2), 100, cut)}) as node:
         at = node.place[0]
-        world.sign(net, [node])
+        world.sign(net, [node], "--algorithm", "rsasha256")
         got = judge_transfer(net, at)
         assert got["www.example.com.", "A"] == ["192.0.2.10"] and got["ns.sub.example.com.", "A"] and got["sub.example.com.", "NS"]
         assert ("ns.sub.example.com.", "RRSIG") not in got
@@ -128,6 +130,18 @@ def test_every_shape_is_transferred(net, denial):
         assert len(got["all.example.com.", "A"]) == 3 and len(got["weighted.example.com.", "A"]) == 1
 
 
+@long
+def test_a_copy_that_would_not_validate_is_refused(net):
+    """The chain lists the type of a name that answers SERVFAIL."""
+    intent = small("file: z", "dnssec: {}", ANYBODY).replace("steer: nearest", "steer: nearest, all_down: fail_closed")
+    intent = intent.replace("name: www, endpoints", "name: www, monitors: [port], endpoints").replace("192.0.2.10", place(6)[0])
+    intent += "monitors: [{name: port, kind: tcp, port: 9, interval: 500ms, timeout: 450ms}]\n"
+    with world.running(net, intent, {"z": small_zone((1, 2))}) as node:
+        world.sign(net, [node])
+        wait_for(lambda: ask(node.place[0], f"www.{ZONE}").rcode() == dns.rcode.SERVFAIL, "the name has no answer")
+        assert transfer_refusal(node.place[0]) == "a dynamic name has no answer now"
+
+
 class Secondary(Authority):
     """NSD, which has the zone only by transfer."""
 
@@ -136,6 +150,7 @@ class Secondary(Authority):
         (self.dir / "nsd.conf").write_text(f"""\
 server:
   ip-address: {address}
+  ip-address: {place(3)[1]}
   username: ""
   zonesdir: {self.dir}
   database: ""
@@ -190,10 +205,15 @@ def test_the_way_back_says_which_serial_secondaries_have(net):
         wait_for(lambda: keys_at(node.place[0]), "it is signed")
         world.ctl(node, "zone", "unsign", ZONE, "--yes")
 
+        ends = [None]
+
         def unsigned():
-            net.pass_time(3 * 3600)
+            """Time passes only in a wait whose end stands: a look at the parent must be fresh when it is noted."""
+            ends.append(node.get(f"/zones/{ZONE}/keys").item["until"])
+            if ends[-1] and ends[-1] == ends[-2]:
+                net.pass_time(DAY_S + 60)
             return not keys_at(node.place[0])
-        wait_for(unsigned, "it is unsigned", deadline_s=120, every_s=0.5)
+        wait_for(unsigned, "it is unsigned", deadline_s=90, every_s=1.2)
         wait_for(lambda: "ZoneSerialWentBack" in problem_names(node), "the serial is a problem")
         assert "has serial 100 again" in str(problems_of(node))
         node.write("z", small_zone((1, 2), 200))
@@ -243,6 +263,7 @@ def test_a_kept_zone_has_the_primarys_signatures_and_ours(net):
     primary.load(lambda serial: theirs.sign(small_zone((1, 2), serial, f"www A 192.0.2.1\n{ours.dnskey}")))
     net.delegate(ds=[theirs.ds])
     with world.running(net, small(PRIMARY, "dnssec: {mode: keep}", ANYBODY), {}) as node:
+        wait_for(lambda: "need a key of ours" in str(problems_of(node)), "the copy is refused")
         world.ctl(node, "zone", "sign", ZONE, "--key", f"{ours.path}.key")
         wait_for(lambda: len(ask(node.place[0], f"www.{ZONE}").answer) == 2, "the dynamic name is signed")
         secure_through_unbound(net)
@@ -300,8 +321,9 @@ def test_files_of_other_signers_are_checked(net):
 @long
 def test_files_of_other_signers_travel(net):
     other = Key(net.dir, f"{ZONE}.")
-    with world.cluster(net, "nsec, other_signers: [other.key]", zones={"other.key": other.dnskey}) as c:
-        assert all(other.ds.lower() in ds_of(keys_at(node.place[0])) for node in c.nodes)
+    with world.cluster(net) as c:
+        c.apply(shapes.intent("{other_signers: [other.key]}"), {"example.com.zone": shapes.zone_text(net, (1, 2, 3)), "other.key": other.dnskey})
+        wait_for(lambda: all(other.ds.lower() in ds_of(keys_at(node.place[0])) for node in c.nodes), "all nodes publish the key")
         world.ctl(c.nodes[1], "export", "--dir", net.dir / "exported")
         assert (net.dir / "exported" / "other.key").read_text() == other.dnskey
 
@@ -320,7 +342,7 @@ class Users(threading.Thread):
                 with self.lock:
                     reply = try_ask(self.resolver.address, f"{name}.{ZONE}", rtype, timeout=20)
                 if not validators.secure(reply):
-                    self.wrong.append(f"{self.net.ahead_s} s: {reply}")
+                    self.wrong.append(f"{self.net.ahead_s} s, {name}: {reply}")
                 elif name == "www" and self.addresses[-1:] != [reply.answer[0][0].address]:
                     self.addresses.append(reply.answer[0][0].address)
             self.asked += 1
