@@ -479,8 +479,7 @@ const struct ctl_command ctl_commands[] = {
      "  At most 1000 unless --limit says otherwise.\n", ctl_zone_records},
     {"zone", "move", "ZONE [from|to SERVER…]", 1, CTL_ARGS_MAX, OUT,
      "the next safe step of a move between providers",
-     "  Changes nothing. Name all of the other provider's servers, as NAME or NAME@ADDRESS.\n"
-     "  Exit 7: not yet; 9: validating resolvers can lose the zone.\n",
+     "  Name all of the other's servers, as NAME[@ADDRESS]. Exit 7: not yet; 9: at risk.\n",
      ctl_zone_move},
     {"zone", "refresh", "ZONE", 1, 1, OUT | CTL_OPT_DRY_RUN | CTL_OPT_FORCE,
      "ask the primaries of a secondary zone now",
