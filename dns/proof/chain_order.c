@@ -309,7 +309,7 @@ static bool lay_out(struct sorting *s, struct gtm_diags *diags)
                 continue; /* two ends of a name with one tag */
             return refuse_twins(s, hashed_name(s, item - 1), hashed_name(s, item), diags);
         }
-        if (hash != NULL)
+        if (hash != NULL && order->tails != NULL)
             memcpy(order->tails[order->count], hash + 8, sizeof(order->tails[0]));
         order->heads[order->count] = item->key;
         order->places[order->count++] = item->place;
