@@ -129,6 +129,7 @@ struct dns_query {
     const void *node;
     const struct dns_classmap *aimed; /* where `leaf` was found, or NULL */
     uint32_t leaf;
+    uint32_t link; /* with node = &dns__between: what the signed chain has for the name */
 };
 
 /* Parses, finds the zone, prefetches. Never fails: what is wrong is in rcode. The packet must live

@@ -204,6 +204,8 @@ static uint32_t link_at(const struct dns__compose *c, const struct dns__cursor *
 
     if (cur->len - at == c->zone->apex_len)
         return c->chain->order->top;
+    if (cur->name + at == c->q->qname && c->q->node == &dns__between)
+        return c->q->link;
     return dns__order_find(c->chain->order, cur->name + at, cur->len - at);
 }
 
@@ -460,8 +462,38 @@ void dns__signed_end(struct dns__compose *c)
         DNS__COUNT(c->a, c->lacks_signature ? DNS_CNT_UNSIGNED : DNS_CNT_SIGNED, 1);
 }
 
+void dns__locate_proof(struct dns_query *q)
+{
+    const struct dns__order *order = dns_signed_chain(q->zone->signed_)->order;
+
+    q->node = &dns__between;
+    q->link = dns__order_find(order, q->qname, q->qname_len);
+    const uint8_t *node = (const uint8_t *)dns__link_node(order, q->link);
+    uint32_t next = q->link + 1 < order->count ? q->link + 1 : 0;
+    const uint8_t *more =
+        order->hashed ? order->tails[q->link] : (const uint8_t *)dns__link_node(order, next);
+    __builtin_prefetch(node);
+    __builtin_prefetch(node + 63);
+    __builtin_prefetch(more);
+    __builtin_prefetch(more + (order->hashed ? 2 * sizeof(*order->tails) - 1 : 63));
+}
+
+static void aim_proof(const struct dns_query *q)
+{
+    const struct dns__order *order = dns_signed_chain(q->zone->signed_)->order;
+    struct dns__owner owner;
+
+    dns__link_owner(order, q->link, &owner);
+    dns_signed_aim(q->zone->signed_,
+                   &(struct dns_signed_id){owner.hash, dns__link_type(order), false});
+}
+
 void dns__aim_signed(const struct dns_query *q)
 {
+    if (q->node == &dns__between) {
+        aim_proof(q);
+        return;
+    }
     const struct dns_set *set = q->zone->signed_ != NULL ? dns__node_set(q->node, q->qtype) : NULL;
 
     if (set == NULL)

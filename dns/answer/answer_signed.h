@@ -45,8 +45,11 @@ void dns__prove_missing(struct dns__compose *c, const struct dns__cursor *cur, u
 void dns__add_signed(struct dns__compose *c, const struct dns_node *node, const struct dns_set *set,
                      const struct dns__cursor *cur);
 
-/* Fetches ahead the signatures of the set that a question with DO seems to be for; q->node is not
- * NULL. */
+/* For a question with DO whose name is not there: finds its link of the chain, and fetches ahead
+ * what that is made of. Sets q->link, and q->node to &dns__between. */
+void dns__locate_proof(struct dns_query *q);
+/* Fetches ahead the signatures of the set or link that a question with DO seems to be for; q->node
+ * is not NULL. */
 void dns__aim_signed(const struct dns_query *q);
 
 #endif

@@ -348,6 +348,8 @@ void dns_query_locate(struct dns_query *q)
         q->node = node; /* a guess: the name is compared when it is answered */
         return;
     }
+    if (q->dnssec_ok && q->zone->signed_ != NULL)
+        dns__locate_proof(q);
 }
 
 void dns_query_aim(struct dns_query *q, const struct dns_client *client)

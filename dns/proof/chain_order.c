@@ -14,6 +14,7 @@
 
 #define FLAT_MAX   (2 * DNS_NAME_MAX + 10)
 #define RADIX_FROM 48 /* items */
+#define NEAR       32 /* links */
 #define AHEAD      16 /* nodes that are fetched before they are read */
 
 struct item {
@@ -82,12 +83,20 @@ static void hash_name(const struct dns__order *order, const uint8_t *name, unsig
 static uint32_t count_below(const struct dns__order *order, uint64_t head)
 {
     const uint64_t *at = order->heads;
+    uint32_t n = order->count;
 
-    for (uint32_t n = order->count; n > 1; n -= n / 2) {
+    for (; n > NEAR; n -= n / 2) {
         __builtin_prefetch(at + n / 4);
         __builtin_prefetch(at + n / 2 + n / 4);
         at = at[n / 2] < head ? at + n / 2 : at;
     }
+    /* What is left comes from memory together, and with it the place that the caller reads next. */
+    for (uint32_t i = 0; i <= n; i += 8) {
+        __builtin_prefetch(at + i);
+        __builtin_prefetch(order->places + (at - order->heads) + i);
+    }
+    for (; n > 1; n -= n / 2)
+        at = at[n / 2] < head ? at + n / 2 : at;
     return (uint32_t)(at - order->heads) + (*at < head);
 }
 

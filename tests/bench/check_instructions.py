@@ -17,8 +17,8 @@ import tempfile
 BOUNDS = {"static": 960, "nxdomain": 985, "geo": 1115, "geo-ecs": 1400}
 SKIPPED = 77
 FEW, MANY = 200, 1200
-# With DO in a signed zone: 1,808, 2,298, 2,985 and 4,407 when they were set. OpenSSL picks its SHA-1 by the processor.
-SIGNED = {"static nsec": 1950, "geo-ecs nsec": 2480, "nxdomain nsec": 3220, "nxdomain nsec3": 5200}
+# With DO in a signed zone: 1,795, 2,288, 3,120 and 4,897 when they were set. OpenSSL picks its SHA-1 by the processor.
+SIGNED = {"static nsec": 1950, "geo-ecs nsec": 2480, "nxdomain nsec": 3370, "nxdomain nsec3": 5600}
 
 BUILD = pathlib.Path(os.environ.get("GTM_BUILD", pathlib.Path(__file__).resolve().parents[2] / "build"))
 
