@@ -70,7 +70,7 @@ void keyring__outlook(struct gtm_keyring *k, const struct keyring__zone *z,
     const struct policy_keyroll *roll = &z->record->roll;
     const struct gtm_zone_conf *conf = keyring__conf(k, z->name);
     struct policy_keyroll copy = *roll;
-    bool wanted = false, coming = false;
+    bool wanted = false, coming = false, new_ds = false;
     *ret = (struct keyring__outlook){0};
     (void)policy_keyroll_step(&copy, &w->world, &ret->wait);
     if (copy.step != roll->step)
@@ -81,6 +81,7 @@ void keyring__outlook(struct gtm_keyring *k, const struct keyring__zone *z,
     for (size_t i = 0; i < roll->keys_count; i++) {
         bool wants_ds = policy_keyroll_duty(roll, i).wants_ds;
         wanted |= wants_ds;
+        new_ds |= wants_ds && roll->keys[i].part == POLICY_KEYROLL_COMES;
         coming |= !wants_ds && roll->keys[i].part == POLICY_KEYROLL_COMES &&
                   (roll->keys[i].job & POLICY_KEYROLL_KSK);
     }
@@ -95,6 +96,11 @@ void keyring__outlook(struct gtm_keyring *k, const struct keyring__zone *z,
             conf ? "dnssec: in its configuration" : "the zone to be configured");
         SAY(ret->next, "give the zone dnssec: {sign: true}, then gtmctl %s",
             k->parts.in_cluster ? "apply" : "reload");
+    } else if (roll->phase == POLICY_KEYROLL_SWITCHING && !ret->next[0] && ret->ds_ready &&
+               new_ds && roll->parent_ms == 0) {
+        SAY(ret->next,
+            "unless that is done, have the registrar replace the DS by that of gtmctl zone ds %s",
+            z->name);
     } else if (roll->phase == POLICY_KEYROLL_SIGNED && ret->ds_ready &&
                trust != POLICY_KEYROLL_TRUST_GOOD) {
         SAY(ret->next, "%sgive the registrar what gtmctl zone ds %s shows",

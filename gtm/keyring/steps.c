@@ -12,7 +12,7 @@
 
 #define ROUND_WORDS 10000 /* zones times name servers, at a time */
 #define ROUND_MAX   500
-#define WRITES_MAX  32
+#define WRITES_MAX  8 /* a node has 32 commits under way; verdicts must not wait behind keys */
 #define LOOK_MAX_S  60u
 
 _Static_assert(KEYRING__DS_MAX >= DNS_PARENT_RECORDS_MAX, "no DS is left out");
@@ -147,14 +147,17 @@ static void step(struct gtm_keyring *k, struct keyring__zone *z)
         keyring__ask_parent(k, z);
     if ((!changed && change.begun == z->record->begun) || !may_write(k, z) || !may_step(k, z))
         return;
-    bool moves = change.roll.step != z->record->roll.step;
+    /* Only the end of a key is audited, one at a time: an operator's order would queue behind. */
+    bool ends_key = change.roll.keys_count < z->record->roll.keys_count;
+    if (ends_key && k->writes > 0)
+        return;
     struct keyring__record *next = keyring__compose(k, z, &change, &(struct gtm_error){0});
     if (next) /* else in the next round */
         keyring__write(&(struct keyring__write){.keyring = k,
                                                 .zone = z,
                                                 .record = next,
                                                 .as_leader = true,
-                                                .verb = moves ? "zone keys step" : NULL,
+                                                .verb = ends_key ? "zone keys destroy" : NULL,
                                                 .who = "gtmd"});
 }
 

@@ -368,11 +368,6 @@ void keyring__put_back(struct gtm_keyring *k, struct keyring__zone *z)
                  z->lacks);
         keyring__mended(k, z, text);
     }
-    if (k->parts.in_cluster) {
-        write.verb = "zone keys put back";
-        write.who = "gtmd";
-        write.why = z->lacks;
-    }
     struct keyring__write *w = begin_write(&write, true);
     if (w)
         send_write(w, w->record ? w->record : z->record);

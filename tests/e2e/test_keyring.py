@@ -161,7 +161,7 @@ def test_rolls_and_the_way_back():
         wait_state(node, "unsigned")
         wait_for(lambda: signers(node) == [], "unsigned answers")
         assert "PrivateKey" not in key_file(node).read_text()
-        assert {"zone sign", "zone roll", "zone vouch", "zone keys step"} <= {e["verb"] for e in node.get("/audit").items}
+        assert {"zone sign", "zone roll", "zone vouch", "zone keys destroy"} <= {e["verb"] for e in node.get("/audit").items}
         ctl(node, "zone", "sign", NAME)
         wait_for(lambda: signers(node), "signed again")
 
@@ -361,7 +361,8 @@ def test_a_cluster_signs_with_one_key_and_starts_without_etcd():
     with cluster_of(REGIONS[:2]) as c:
         first = sign_all(c)
         node = c.nodes[1]
-        assert signers(node) == first and sorted((n["node"], n["step"] > 0) for n in keys(node)["nodes"]) == [("eu-west-1", True), ("us-east-1", True)]
+        assert signers(node) == first
+        assert sorted((n["node"], n["step"] > 0) for n in keys(node)["nodes"]) == [("eu-west-1", True), ("us-east-1", True)]
         wait_for(key_file(node).exists, "a copy")
         assert "PrivateKey" not in key_file(node).read_text() + c.etcd.ctl("get", "/gtm/", "--prefix")
         node.stop()
