@@ -110,8 +110,8 @@ static int find_addresses(const struct dns_parent_ask *ask, struct server *serve
 }
 
 /* q: its two questions. */
-static int hear(struct dns_parent_finding *finding, const struct server *server,
-                const struct dns__question *q, struct gtm_error *err)
+static int hear(struct dns_parent_finding *finding, const uint8_t *parent,
+                const struct server *server, const struct dns__question *q, struct gtm_error *err)
 {
     char name[DNS_NAME_TEXT_MAX];
     struct gtm_error why = {0};
@@ -122,7 +122,7 @@ static int hear(struct dns_parent_finding *finding, const struct server *server,
     else if (!q[0].reply || !q[1].reply)
         gtm_error_set(&why, GTM_EUNREACHABLE, "%s", q[q[0].reply != NULL].why);
     else
-        why.code = dns__take_replies(finding, i, q->name, q[0].reply, q[1].reply, &why);
+        why.code = dns__take_replies(finding, i, q->name, parent, q[0].reply, q[1].reply, &why);
     finding->servers[i].name = gtm_strdup(dns_name_text(server->name, name));
     finding->servers[i].silent = why.code ? gtm_strdup(why.text) : NULL;
     if (!finding->servers[i].name || (why.code && !finding->servers[i].silent))
@@ -138,7 +138,8 @@ static bool all_have_all(const struct dns_parent_set *set, uint32_t servers)
     return true;
 }
 
-static int ask_servers(const struct dns_parent_ask *ask, const struct server *servers, size_t count,
+static int ask_servers(const struct dns_parent_ask *ask, const uint8_t *parent,
+                       const struct server *servers, size_t count,
                        struct dns_parent_finding *finding, struct gtm_error *err)
 {
     struct dns__question questions[DNS__ASKED_MAX];
@@ -151,7 +152,7 @@ static int ask_servers(const struct dns_parent_ask *ask, const struct server *se
     int rc = dns__exchange(ask, questions, 2 * count, err);
 
     for (size_t i = 0; rc == 0 && i < count; i++)
-        rc = hear(finding, &servers[i], &questions[2 * i], err);
+        rc = hear(finding, parent, &servers[i], &questions[2 * i], err);
     dns__forget(questions, 2 * count);
     if (rc == 0 && !finding->answered)
         return gtm_error_set(err, GTM_EUNREACHABLE, "no name server of %s answers; %s: %s",
@@ -188,7 +189,7 @@ struct dns_parent_finding *dns_parent_look(const struct dns_parent_ask *ask, str
         if (finding)
             finding->parent = gtm_strdup(dns_name_text(parent, text));
         rc = finding && finding->parent
-                 ? ask_servers(ask, servers, names.count, finding, err)
+                 ? ask_servers(ask, parent, servers, names.count, finding, err)
                  : gtm_error_set(err, GTM_ENOMEM, "no memory for a look at the parent");
     }
     dns_parent_set_fini(&names);

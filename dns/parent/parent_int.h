@@ -37,7 +37,8 @@ int dns__set_add(struct dns_parent_set *set, const ldns_rr_list *section, const 
                  uint16_t type, uint32_t servers, struct gtm_error *err) GTM_MUST_CHECK;
 /* Takes the two replies of servers[i] into the finding. After an error it has had no say. */
 int dns__take_replies(struct dns_parent_finding *finding, size_t i, const uint8_t *zone,
-                      const ldns_pkt *ds, const ldns_pkt *ns, struct gtm_error *err) GTM_MUST_CHECK;
+                      const uint8_t *parent, const ldns_pkt *ds, const ldns_pkt *ns,
+                      struct gtm_error *err) GTM_MUST_CHECK;
 int dns__take_keys(struct dns_parent_set *out, const uint8_t *zone, const ldns_pkt *reply,
                    struct gtm_error *err) GTM_MUST_CHECK;
 

@@ -124,9 +124,10 @@ void dns_parent_set_fini(struct dns_parent_set *set)
 }
 
 /* "There is none" counts only with the SOA of the zone that would have it: a server of the child
- * alone denies every DS, and with authority. */
+ * alone denies every DS, and with authority; so does one with a zone of its own above the parent.
+ * parent NULL: the zone itself would have it. */
 static bool denies(struct dns_parent_set *set, const ldns_pkt *reply, const uint8_t *zone,
-                   bool by_parent)
+                   const uint8_t *parent)
 {
     const ldns_rr_list *section = ldns_pkt_authority(reply);
 
@@ -134,8 +135,9 @@ static bool denies(struct dns_parent_set *set, const ldns_pkt *reply, const uint
         const ldns_rr *rr = ldns_rr_list_rr(section, i);
         const uint8_t *owner = owner_of(rr, DNS_TYPE_SOA);
 
-        if (!owner || !dns_name_under(zone, owner) || dns_name_equal(zone, owner) == by_parent ||
-            ldns_rr_rd_count(rr) != 7)
+        if (!owner || !dns_name_under(zone, owner) ||
+            !dns_name_under(owner, parent ? parent : zone) ||
+            (parent && dns_name_equal(zone, owner)) || ldns_rr_rd_count(rr) != 7)
             continue;
         uint32_t minimum_s = ldns_rdf2native_int32(ldns_rr_rdf(rr, 6));
 
@@ -146,37 +148,38 @@ static bool denies(struct dns_parent_set *set, const ldns_pkt *reply, const uint
 }
 
 static int take_ds(struct dns_parent_set *set, const ldns_pkt *reply, const uint8_t *zone,
-                   uint32_t bit, struct gtm_error *err)
+                   const uint8_t *parent, uint32_t bit, struct gtm_error *err)
 {
     if (ldns_pkt_aa(reply) && has(ldns_pkt_answer(reply), zone, DNS_TYPE_DS))
         return dns__set_add(set, ldns_pkt_answer(reply), zone, DNS_TYPE_DS, bit, err);
-    if (denies(set, reply, zone, true) ||
+    if (denies(set, reply, zone, parent) ||
         (ldns_pkt_aa(reply) && has(ldns_pkt_answer(reply), zone, DNS_TYPE_CNAME)))
         return 0;
     return gtm_error_set(err, GTM_ESTATE, "it does not answer for the parent zone");
 }
 
 static int take_ns(struct dns_parent_set *set, const ldns_pkt *reply, const uint8_t *zone,
-                   uint32_t bit, struct gtm_error *err)
+                   const uint8_t *parent, uint32_t bit, struct gtm_error *err)
 {
     /* A server of both parent and child gives the child's. */
     if (ldns_pkt_aa(reply) && has(ldns_pkt_answer(reply), zone, DNS_TYPE_NS))
         return dns__set_add(set, ldns_pkt_answer(reply), zone, DNS_TYPE_NS, bit, err);
     if (has(ldns_pkt_authority(reply), zone, DNS_TYPE_NS))
         return dns__set_add(set, ldns_pkt_authority(reply), zone, DNS_TYPE_NS, bit, err);
-    if (denies(set, reply, zone, true) ||
+    if (denies(set, reply, zone, parent) ||
         (ldns_pkt_aa(reply) && has(ldns_pkt_answer(reply), zone, DNS_TYPE_CNAME)))
         return 0;
     return gtm_error_set(err, GTM_ESTATE, "it neither delegates the zone nor denies it");
 }
 
 int dns__take_replies(struct dns_parent_finding *finding, size_t i, const uint8_t *zone,
-                      const ldns_pkt *ds, const ldns_pkt *ns, struct gtm_error *err)
+                      const uint8_t *parent, const ldns_pkt *ds, const ldns_pkt *ns,
+                      struct gtm_error *err)
 {
     uint32_t bit = UINT32_C(1) << i, ds_ttl_s = finding->ds.ttl_s, ns_ttl_s = finding->ns.ttl_s;
-    int rc = take_ds(&finding->ds, ds, zone, bit, err);
+    int rc = take_ds(&finding->ds, ds, zone, parent, bit, err);
 
-    rc = rc ? rc : take_ns(&finding->ns, ns, zone, bit, err);
+    rc = rc ? rc : take_ns(&finding->ns, ns, zone, parent, bit, err);
     if (rc == 0) {
         finding->answered |= bit;
         return 0;
@@ -193,7 +196,7 @@ int dns__take_keys(struct dns_parent_set *out, const uint8_t *zone, const ldns_p
 {
     if (ldns_pkt_aa(reply) && has(ldns_pkt_answer(reply), zone, DNS_TYPE_DNSKEY))
         return dns__set_add(out, ldns_pkt_answer(reply), zone, DNS_TYPE_DNSKEY, 1, err);
-    return denies(out, reply, zone, false)
+    return denies(out, reply, zone, NULL)
                ? 0
                : gtm_error_set(err, GTM_ESTATE, "it does not answer for the zone");
 }

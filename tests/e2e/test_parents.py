@@ -104,6 +104,8 @@ def test_no_answer_is_not_no_ds(key):
         assert refused("look", "other.com", VIA, 5000) == f"no name server of com. answers; a.nic.com.: {A}:{PORT}: it answers REFUSED"
         assert drive("keys", "example.com", f"{A}:{PORT}") == drive("keys", "example.com", "a.nic.com", VIA) == f"{tag_of(key.path)}\n"
         assert drive("keys", "plain.org", f"{A}:{PORT}") == ""
+    with nsd(A, {".": HEAD}):  # as a parked address, it has a zone for all names
+        assert refused("look", "example.com", VIA, 5000) == "no name server of com. answers; a.nic.com.: it does not answer for the parent zone"
     assert refused("keys", "example.com", VIA) == f"no keys from {VIA}: it does not answer for the zone"
     assert refused("keys", "example.com", "c.nic.com", VIA) == "no keys from c.nic.com: the resolver gives no address for it"
     assert refused("keys", "example.com", "a.nic.com") == "no keys from a.nic.com: a name needs a resolver: set dns.parent_check, or give the address"

@@ -23,7 +23,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 
     if (ldns_wire2pkt(&reply, data, size) != LDNS_STATUS_OK)
         return 0;
-    bool taken = dns__take_replies(&finding, 0, ZONE, reply, reply, NULL) == 0;
+    bool taken = dns__take_replies(&finding, 0, ZONE, ZONE + 8, reply, reply, NULL) == 0;
 
     if (taken ? !ldns_pkt_aa(reply)
               : finding.answered || finding.ds.count || finding.ns.count || finding.ds.ttl_s)
