@@ -198,10 +198,10 @@ static size_t get_number(const EVP_PKEY *from, const char *name, size_t bytes, u
 
 bool dns__key_get_secret(const struct dns_key *key, struct dns__numbers *out)
 {
-    if (key->info.algorithm == DNS_ALG_ED25519) {
-        out->len[0] = DNS__CURVE_BYTES;
-        return EVP_PKEY_get_raw_private_key(key->secret, out->octets[0], &out->len[0]) == 1;
-    }
+    /* Not EVP_PKEY_get_raw_private_key, which leaves a copy in the heap. */
+    if (key->info.algorithm == DNS_ALG_ED25519)
+        return EVP_PKEY_get_octet_string_param(key->secret, OSSL_PKEY_PARAM_PRIV_KEY,
+                                               out->octets[0], DNS__CURVE_BYTES, &out->len[0]) == 1;
     if (key->info.algorithm == DNS_ALG_ECDSAP256) {
         out->len[0] =
             get_number(key->secret, OSSL_PKEY_PARAM_PRIV_KEY, DNS__CURVE_BYTES, out->octets[0]);

@@ -3,12 +3,16 @@
  * Keys and sets of them. Files, other tools and hooks: tests/e2e/test_key_files.py.
  */
 #include "dns/key/keyset.h"
+#include "gtm/base/fs.h"
 #include "gtm/base/mem.h"
 
+#include <openssl/evp.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include <cmocka.h>
 
@@ -120,6 +124,68 @@ static void test_without_memory(void **state)
     gtm_buf_fini(&private_text);
 }
 
+/* Also what was freed. Sanitizers have a heap of their own: there, nothing is ever found. */
+static bool in_heap(const void *octets, size_t len)
+{
+    char line[512];
+    void *from = NULL, *to = NULL;
+    FILE *maps = fopen("/proc/self/maps", "re");
+    bool found = false;
+
+    assert_non_null(maps);
+    while (!found && fgets(line, sizeof line, maps))
+        if (strstr(line, "[heap]") && sscanf(line, "%p-%p", &from, &to) == 2)
+            found = memmem(from, (size_t)((char *)to - (char *)from), octets, len) != NULL;
+    fclose(maps);
+    return found;
+}
+
+/* The file, from a text that is wiped then. */
+static void write_wiped(const char *dir, const char *name, struct gtm_buf *text)
+{
+    char path[128];
+
+    snprintf(path, sizeof path, "%s/%s", dir, name);
+    assert_int_equal(gtm_fs_write_quick(path, text->data, text->len, 0600, NULL), 0);
+    explicit_bzero(text->data, text->len);
+    gtm_buf_fini(text);
+}
+
+static void test_no_secret_stays_in_the_heap(void **state)
+{
+    static const enum dns_algorithm algorithms[] = {DNS_ALG_ECDSAP256, DNS_ALG_ED25519,
+                                                    DNS_ALG_RSASHA256};
+    char dir[] = "/tmp/gtm-key-XXXXXX", path[128];
+
+    assert_non_null(mkdtemp(dir));
+    snprintf(path, sizeof path, "%s/k.key", dir);
+    for (size_t a = 0; a < 3; a++) {
+        struct dns_key *key = dns_key_make(ZONE, algorithms[a], DNS_KEY_ZSK, NULL);
+        struct gtm_buf text = {0};
+        uint8_t base64[16], octets[12], reversed[12]; /* of the middle of the last number */
+
+        dns_key_public_text(key, &text);
+        write_wiped(dir, "k.key", &text);
+        assert_true(dns_key_private_text(key, &text));
+        memcpy(base64, strrchr(text.data, ' ') + 21, sizeof base64);
+        write_wiped(dir, "k.private", &text);
+        assert_int_equal(EVP_DecodeBlock(octets, base64, sizeof base64), sizeof octets);
+        for (size_t i = 0; i < sizeof octets; i++)
+            reversed[i] = octets[sizeof octets - 1 - i];
+        for (int read = 0; read < 2; read++) {
+            key = read ? dns_key_read(ZONE, path, NULL) : key;
+            assert_non_null(key);
+            dns_key_unref(key);
+            assert_false(in_heap(base64, sizeof base64));
+            assert_false(in_heap(octets, sizeof octets));
+            assert_false(in_heap(reversed, sizeof reversed));
+        }
+    }
+    assert_int_equal(unlink(path), 0);
+    snprintf(path, sizeof path, "%s/k.private", dir);
+    assert_int_equal(unlink(path) | rmdir(dir), 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -127,6 +193,7 @@ int main(void)
         cmocka_unit_test(test_a_public_key_cannot_sign),
         cmocka_unit_test(test_keys_that_cannot_work_together),
         cmocka_unit_test(test_without_memory),
+        cmocka_unit_test(test_no_secret_stays_in_the_heap),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
