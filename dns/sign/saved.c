@@ -6,6 +6,8 @@
 
 #include "dns/proof/sigs.h"
 #include "dns/sign/copy.h"
+#include "dns/wire/hash.h"
+#include "dns/wire/rr.h"
 #include "gtm/base/fs_parts.h"
 #include "gtm/base/mem.h"
 
@@ -23,6 +25,24 @@ bool dns_signed_worth_saving(const struct dns_signed *signed_, size_t made_since
 {
     return made_since > 0 && (signed_->info.bytes <= SMALL_BYTES ||
                               made_since * 100 >= signed_->info.signatures * UNSAVED_PERCENT);
+}
+
+int64_t dns_signed_soa_made_s(const struct dns_signed *signed_, const uint8_t *apex)
+{
+    uint8_t offsets[DNS_LABELS_MAX];
+    uint8_t name[DNS_NAME_MAX + DNS_HASH_PAD] = {0};
+    uint64_t hashes[DNS_LABELS_MAX + 1];
+
+    dns_name_lower(apex, name);
+    (void)dns__hash_name(name, offsets, hashes);
+    for (size_t i = 0; i < signed_->keys_count; i++) {
+        const struct dns__sig *sig =
+            dns__sigs_find(&signed_->keys[i].main, dns__sig_id(hashes[0], DNS_TYPE_SOA));
+        if (sig)
+            return signed_->info.newest_s -
+                   (uint32_t)((uint32_t)signed_->info.newest_s - sig->made_s);
+    }
+    return 0;
 }
 
 static size_t add_pieces(const struct dns__sigs *table, struct gtm_fs_part *parts)

@@ -368,6 +368,7 @@ static int one_pass(const struct dns_sign_spec *spec, bool quick, struct dns_sig
     pass->spec = *spec;
     pass->quick = pass->urgent = quick;
     int rc = run(pass, report, ret);
+    report->wrong = pass->wrong;
     if (rc && pass->err.code == rc)
         *err = pass->err;
     else if (rc)
@@ -396,9 +397,11 @@ struct dns_signed *dns_sign(const struct dns_sign_spec *spec, struct dns_sign_re
     if (rc == GTM_ECORRUPT) {
         struct dns_sign_spec without = *spec;
         struct gtm_error forged = why;
+        uint64_t wrong = report.wrong;
         without.saved = NULL;
         rc = least_pass(&without, &report, &out, &why);
         report.lacks = forged;
+        report.wrong = wrong;
     }
     if (rc || !out) {
         if (err)

@@ -22,6 +22,7 @@ struct dns_sign_spec {
     const struct dns_variants *drawn; /* the sets that are answered now; may be NULL */
     struct dns_signed *previous;      /* lend signatures; each may be NULL */
     const struct dns_signed *saved;
+    uint64_t suspect; /* a report's `wrong`: that one is verified, also where others are sampled */
     int64_t now_s;
     bool renew;       /* also what is due; else only what is missing or has ended */
     bool no_pen;      /* the clock is doubted: nothing is made, and nothing dropped for its dates */
@@ -30,8 +31,9 @@ struct dns_sign_spec {
 };
 struct dns_sign_report {
     size_t made, kept;
-    size_t taken; /* of `kept`: from `saved`, by keys that cannot sign here; not for newly drawn
-                     sets */
+    size_t taken;   /* of `kept`: from `saved`, by keys that cannot sign here; not for newly drawn
+                       sets */
+    uint64_t wrong; /* not 0: this one of `saved` is not genuine, and none of them was taken */
     struct gtm_error lacks; /* why some are missing: a key cannot sign here, or failed to */
 };
 /* One reference, which may be on `previous`. NULL: err says why; GTM_ELIMIT comes before anything
@@ -45,6 +47,8 @@ struct dns_signed *dns_sign(const struct dns_sign_spec *spec, struct dns_sign_re
 int dns_signed_save(const struct dns_signed *signed_, const char *path,
                     struct gtm_error *err) GTM_MUST_CHECK;
 struct dns_signed *dns_signed_load(const char *path, struct gtm_error *err);
+/* When the SOA of the zone at apex (wire) was signed; 0: it has no such signature. */
+int64_t dns_signed_soa_made_s(const struct dns_signed *signed_, const uint8_t *apex);
 /* Saving writes all. After made_since new ones: is that cheaper than to make them again after a
  * crash? */
 bool dns_signed_worth_saving(const struct dns_signed *signed_, size_t made_since);

@@ -51,6 +51,7 @@ struct dns__pass {
     bool *block_lacks;
     size_t verify_one_in;
     uint64_t verify_salt;
+    _Atomic uint64_t wrong; /* the id of one that has failed */
     struct dns__task tasks[DNS_KEYSET_MAX];
     size_t tasks_count;
     struct dns__tally tally;

@@ -292,13 +292,15 @@ static int verify(struct dns__hand *hand, const struct dns__task *task, const ui
     const struct dns_key_info *key = dns_key_info(task->key);
     char name[DNS_NAME_TEXT_MAX];
 
-    if (dns__mix64(sig->id + hand->pass->verify_salt) % hand->pass->verify_one_in != 0)
+    if (sig->id != hand->pass->spec.suspect &&
+        dns__mix64(sig->id + hand->pass->verify_salt) % hand->pass->verify_one_in != 0)
         return GTM_OK;
     if (!write_text(&hand->text, key, owner, set, sig))
         return GTM_ENOMEM;
     if (dns_key_verify(task->key, (const uint8_t *)hand->text.data, hand->text.len, sig->data,
                        key->signature_bytes))
         return GTM_OK;
+    atomic_store(&hand->pass->wrong, sig->id);
     return gtm_error_set(&hand->err, GTM_ECORRUPT,
                          "a signature of %s that was made elsewhere is not by key %u: none of "
                          "those that came with it is used",

@@ -21,6 +21,8 @@
 #define PIECES_MS     60000
 #define LIST_MAX      (16u << 20)
 #define UNHEARD_MS    15000 /* then it is a problem */
+#define SHUN_MS       60000 /* each try fetches all again */
+#define SHUN_MOST_MS  3600000
 #define CRITICAL_S    (2 * 86400)
 
 static void go_on(struct gtm_keyless *k);
@@ -265,19 +267,42 @@ static bool turn_to(struct gtm_keyless *k, const struct gtm_peer *peer)
     return k->http != NULL;
 }
 
+static void empty(struct gtm_map *names)
+{
+    const char *name;
+    void *mark;
+    for (size_t it = 0; gtm_map_next(names, &it, &name, &mark);)
+        gtm_map_remove(names, name);
+}
+
+/* All that is lent goes, or the next node would be blamed for it. */
+static void shun(struct gtm_keyless *k)
+{
+    k->shunned_until_ms = gtm_mono_ms(k->opts.clock) +
+                          gtm_backoff_ms(SHUN_MS, SHUN_MOST_MS, k->wrongs++, gtm_chance());
+    (void)!gtm_map_put(k->shunned, k->source, k, NULL);
+    forget_all_but(k, NULL);
+    k->since[0] = '\0';
+    fail(k, "a signature that it gave is wrong");
+}
+
 static void on_timer(void *arg)
 {
     struct gtm_keyless *k = arg;
     struct gtm_buf path = {0};
+    if (k->source[0] && gtm_signer_lent_wrong(k->opts.signer)) {
+        shun(k);
+        return;
+    }
+    if (gtm_mono_ms(k->opts.clock) >= k->shunned_until_ms)
+        empty(k->shunned);
     const struct gtm_peer *peer = keyless__choose(k);
-    const char *name;
-    void *mark;
     if (!peer) {
         k->rounds += gtm_map_count(k->failures) > 0;
         pause_for(k, gtm_backoff_ms(PAUSE_MS, RETRY_MOST_MS, k->rounds, gtm_chance()));
     }
-    for (size_t it = 0; (!peer || !k->why[0]) && gtm_map_next(k->failures, &it, &name, &mark);)
-        gtm_map_remove(k->failures, name);
+    if (!peer || !k->why[0])
+        empty(k->failures);
     if (!peer || ((strcmp(peer->name, k->source) != 0 || strcmp(peer->api, k->api) != 0) &&
                   !turn_to(k, peer)))
         return;
@@ -344,9 +369,10 @@ struct gtm_keyless *gtm_keyless_new(const struct gtm_keyless_opts *opts)
     k->opts = *opts;
     k->timer = gtm_timer_new(opts->loop, on_timer, k);
     k->failures = gtm_map_new();
+    k->shunned = gtm_map_new();
     k->lent = gtm_map_new();
     k->heard_ms = gtm_mono_ms(opts->clock);
-    if (!k->timer || !k->failures || !k->lent) {
+    if (!k->timer || !k->failures || !k->shunned || !k->lent) {
         gtm_keyless_free(k);
         return NULL;
     }
@@ -363,6 +389,7 @@ void gtm_keyless_free(struct gtm_keyless *k)
     gtm_json_free(k->list);
     dns_copy_free(k->copy);
     gtm_map_free(k->failures, NULL);
+    gtm_map_free(k->shunned, NULL);
     gtm_map_free(k->lent, NULL);
     gtm_free(k);
 }

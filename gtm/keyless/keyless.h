@@ -4,8 +4,9 @@
  * mutual TLS, and lends them to its gtm/signer, which verifies them. All once, then the pieces that
  * have changed (dns/sign/copy.h). Control thread.
  *
- * Failure modes: a node that does not answer, or falls behind the others, is left for another.
- * Without any, what was fetched stays, and a problem says for how long it is good.
+ * Failure modes: a node that does not answer, falls behind the others or gives a wrong signature is
+ * left for another. Without any, what was fetched stays, and a problem says for how long it is
+ * good.
  */
 #ifndef GTM_KEYLESS_KEYLESS_H
 #define GTM_KEYLESS_KEYLESS_H

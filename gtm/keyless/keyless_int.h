@@ -19,6 +19,9 @@ struct gtm_keyless {
     uint64_t behind_ms; /* monotonic, as heard_ms: since when another is better; 0 = none is */
     struct gtm_map *failures; /* names of those that have failed in this round */
     unsigned rounds;          /* in which all have */
+    struct gtm_map *shunned;  /* names of those that have given a wrong signature, */
+    uint64_t shunned_until_ms;
+    unsigned wrongs; /* so often */
     /* what is being fetched */
     char since[KEYLESS__PRINT_BYTES]; /* of the last list that was fetched whole */
     struct gtm_json *list;

@@ -14,7 +14,8 @@
 
 static bool offers(const struct gtm_keyless *k, const struct gtm_peer *peer)
 {
-    return peer && peer->up && peer->signatures && !gtm_map_get(k->failures, peer->name);
+    return peer && peer->up && peer->signatures && !gtm_map_get(k->failures, peer->name) &&
+           !gtm_map_get(k->shunned, peer->name);
 }
 
 /* > 0: a has come further than b. */

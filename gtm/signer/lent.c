@@ -21,6 +21,8 @@ struct signer__lent {
     pthread_mutex_t lock; /* for changing zones, and for helper threads to read it */
     struct gtm_map *zones;
     _Atomic uint64_t coming_ms;
+    _Atomic uint64_t suspect;     /* the last signature that was found wrong */
+    _Atomic uint64_t wrong_print; /* of those that it came with, until that is told */
 };
 
 struct signer__lent *signer__lent_new(const struct gtm_clock *clock)
@@ -83,6 +85,17 @@ const struct dns_signed *gtm_signer_lent(const struct gtm_signer *signer, const 
     return signer->lent ? gtm_map_get(signer->lent->zones, zone) : NULL;
 }
 
+bool gtm_signer_lent_wrong(struct gtm_signer *signer)
+{
+    uint64_t print = atomic_exchange(&signer->lent->wrong_print, 0);
+    const char *zone;
+    void *signed_;
+    for (size_t it = 0; print && gtm_map_next(signer->lent->zones, &it, &zone, &signed_);)
+        if (dns_signed_print(signed_) == print)
+            return true;
+    return false;
+}
+
 uint64_t signer__lent_print(const struct gtm_signer *signer, const struct signer__zone *zone)
 {
     const struct dns_signed *lent = gtm_signer_lent(signer, signer__conf(zone)->name);
@@ -124,9 +137,14 @@ bool signer__borrow(struct signer__task *task, const struct signer__bench *bench
             tried = dns_signed_print(lent);
             spec.previous = task->to.signed_;
             spec.saved = lent;
+            spec.suspect = bench->lent->suspect;
             task->to.signed_ = dns_sign(&spec, report, err);
             task->borrowed += task->to.signed_ ? report->taken : 0;
             dns_signed_unref(spec.previous);
+            if (task->to.signed_ && report->wrong) {
+                atomic_store(&bench->lent->suspect, report->wrong);
+                atomic_store(&bench->lent->wrong_print, tried);
+            }
         }
         dns_signed_unref(lent);
     } while (task->to.signed_ && dns_signed_info(task->to.signed_)->missing && !task->same_chain &&

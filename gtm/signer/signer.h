@@ -87,6 +87,8 @@ int gtm_signer_lend(struct gtm_signer *signer, const char *zone,
                     struct dns_signed *signed_) GTM_MUST_CHECK;
 void gtm_signer_lend_soon(struct gtm_signer *signer); /* some are on their way: work waits on */
 const struct dns_signed *gtm_signer_lent(const struct gtm_signer *signer, const char *zone);
+/* Has one of those that are lent now been found wrong, since the last call? */
+bool gtm_signer_lent_wrong(struct gtm_signer *signer);
 
 /* The keys that the zone is answered with here: one reference, or NULL. */
 const struct dns_keyset *gtm_signer_keys_served(const struct gtm_signer *signer, const char *zone);

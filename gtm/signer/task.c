@@ -219,6 +219,18 @@ static bool draw_and_sign(struct signer__task *task, struct dns_chain *chain,
     return fine;
 }
 
+static bool chain_and_sign(struct signer__task *task, const struct signer__bench *bench)
+{
+    struct dns_chain *chain = make_chain(task, bench);
+    if (!chain)
+        return false;
+    task->to.longest_ttl_s = dns_chain_info(chain)->longest_ttl_s;
+    bool fine =
+        task->dry || (!task->to.keys && !task->recipe.keep) || draw_and_sign(task, chain, bench);
+    dns_chain_unref(chain);
+    return fine;
+}
+
 /* *ret_lacks: why a zone that is spared goes without the keys of other signers. */
 static bool take_outside(struct signer__task *task, const struct signer__bench *bench,
                          struct gtm_error *ret_lacks)
@@ -233,6 +245,35 @@ static bool take_outside(struct signer__task *task, const struct signer__bench *
     task->to.others = signer__others_read(
         &conf->dnssec, gtm_compiled_zone(task->compiled, task->index), task->to.keys, ret_lacks);
     return task->to.others || task->spared || fail(task, ret_lacks);
+}
+
+/* The serial rises each day, and its SOA needs a new signature. A start that cannot make one goes
+ * on with the serial that it had, if all is saved for that. */
+static bool resume(struct signer__task *task, const struct signer__bench *bench)
+{
+    struct signer__bench alone = *bench;
+    struct dns_zone_info zone;
+    uint32_t today = task->to.serial_add;
+    if (!task->load || task->dry || !today)
+        return false;
+    if (!task->lender)
+        load(task, bench);
+    if (!task->lender ||
+        (!bench->lent && !gtm_trust_doubts(gtm_trust_judge(
+                             &bench->trust, dns_signed_info(task->lender)->newest_s))))
+        return false;
+    dns_zone_info(gtm_compiled_zone(task->compiled, task->index), &zone);
+    task->to.serial_add = signer__serial_add(conf_of(task), task->to.keys,
+                                             dns_signed_soa_made_s(task->lender, zone.apex));
+    alone.lent = NULL;
+    if (task->to.serial_add != today && chain_and_sign(task, &alone) &&
+        !dns_signed_info(task->to.signed_)->missing)
+        return true;
+    dns_signed_unref(task->to.signed_);
+    task->to.signed_ = NULL;
+    task->to.serial_add = today;
+    gtm_diags_fini(&task->diags);
+    return false;
 }
 
 static bool work(struct signer__task *task, const struct signer__bench *bench)
@@ -256,13 +297,7 @@ static bool work(struct signer__task *task, const struct signer__bench *bench)
                  dns_variants_print(task->from.ahead) == dns_variants_print(task->to.ahead);
     if (task->same)
         return true;
-    struct dns_chain *chain = make_chain(task, bench);
-    if (!chain)
-        return false;
-    task->to.longest_ttl_s = dns_chain_info(chain)->longest_ttl_s;
-    bool fine =
-        task->dry || (!task->to.keys && !task->recipe.keep) || draw_and_sign(task, chain, bench);
-    dns_chain_unref(chain);
+    bool fine = resume(task, bench) || chain_and_sign(task, bench);
     if (lacks.code)
         signer__keep_error(&task->lacks, &lacks);
     return fine;

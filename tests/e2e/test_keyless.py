@@ -5,6 +5,8 @@ import json
 import secrets
 import shutil
 import signal
+import struct
+import time
 
 import dns.rcode
 
@@ -14,6 +16,7 @@ from dnssec_check import Checker, keys_at
 from harness import DNS_PORT, ZONE, Gtmd, cluster, problem_names, problems_of, wait_for
 from lengths import long
 from signed_net import ask, try_ask
+from test_signer import own_clock, set_clock
 
 FETCHED = "gtm_dnssec_fetched_bytes_total"
 SHORT = ("regions:\n" + "".join(f"  - {{name: {r}, location: [{10 * i}, 0]}}\n" for i, r in enumerate(REGIONS)) +
@@ -21,9 +24,10 @@ SHORT = ("regions:\n" + "".join(f"  - {{name: {r}, location: [{10 * i}, 0]}}\n" 
 SHORT_FILES = {"example.com.zone": "$TTL 1\n@ SOA ns1 hostmaster 1 3600 600 86400 1\n@ NS ns1\nns1 A 127.0.0.1\n"}
 
 
-def intent(c):
+def intent(c, transfers=False):
     text = cluster(addresses=[c.place.web(r) for r in c.regions], regions=c.regions)
     text = text.replace("zones:", "  - {name: all, pool: www, steer: multivalue, answers: 8}\nzones:")
+    text = text.replace("    names:", "    transfer: [{networks: 127.0.0.0/8}]\n    names:") if transfers else text
     return text.replace("    names:", "    dnssec: {sign: true}\n    names:\n      - {name: all, types: [A], policy: all}")
 
 
@@ -36,8 +40,9 @@ def many(count):
 
 
 @contextlib.contextmanager
-def world(folder, regions=REGIONS[:2], more="", short=False):
-    """A node in each region. The last has no keys, and no secret_key. short: TTLs of a second, KSK and ZSK."""
+def world(folder, regions=REGIONS[:2], more="", short=False, clocks=False):
+    """A node in each region. The last has no keys, and no secret_key. short: TTLs of a second, KSK and ZSK.
+    clocks: each has its own, and the zone is transferred out, so that its serial goes by the day."""
     (folder / "secret.key").write_text(secrets.token_hex(32) + "\n")
     (folder / "secret.key").chmod(0o600)
     ca = certs.Certs(folder)
@@ -49,8 +54,10 @@ def world(folder, regions=REGIONS[:2], more="", short=False):
             api = f'listen: "{node.address}:{certs.API_PORT}", tls: {{ca: {ca.ca}, cert: {node.pair[0]}, key: {node.pair[1]}}}'
             own = "dnssec: {keys: false}" if node is c.keyless else f"secret_key: {{file: {folder}/secret.key}}"
             node.write("node.yaml", node.node_text.replace("api: {", f"api: {{{api}, ") + own + "\n")
+            if clocks:
+                own_clock(node)
         with c:
-            c.apply(*((SHORT, SHORT_FILES) if short else (intent(c), zone(more))))
+            c.apply(*((SHORT, SHORT_FILES) if short else (intent(c, clocks), zone(more))))
             c.wait_leader()
             order(c.nodes[0], "sign", *(["--split"] if short else []))
             c.judge = Checker(wait_for(lambda: keys_at(c.nodes[0].address, port=DNS_PORT), "the zone is signed"))
@@ -169,6 +176,105 @@ def test_it_takes_each_step_of_a_roll_with_its_signatures(tmp_path):
         order(c.nodes[0], "roll", "zsk")
         wait_for(lambda: signer_tag() != first and keys()["state"] == "signed", "the new key signs", deadline_s=90)
         assert metric(c.keyless, "gtm_dnssec_unsigned_answers_total") == 0
+
+
+def saved(node):
+    return node.dir / "data" / "signatures" / "example.com.sigs"
+
+
+def go_to_day(c, day):
+    for node in c.nodes:
+        set_clock(node, day * 86400)
+    c.judge = Checker(keys_at(c.keyless.address, port=DNS_PORT), lambda: time.time() + day * 86400)
+
+
+def serial(c):
+    return valid(c, "nobody").authority[0][0].serial
+
+
+@long
+def test_it_starts_alone_on_another_day_and_takes_renewed_signatures(tmp_path):
+    with world(tmp_path, clocks=True) as c:
+        signer, keyless = c.nodes
+        first = serial(c)
+        wait_for(saved(keyless).exists, "they are saved")
+        assert signer.stop() == 0
+        go_to_day(c, 10)
+        assert keyless.stop() == 0
+        keyless.start()
+        assert serial(c) == first and texts(c, "www")
+        signer.start()
+        wait_for(lambda: serial(c) == first + 10, "the serial of the day", deadline_s=60)
+        wait_for(lambda: metric(keyless, "gtm_dnssec_first_end_seconds") > 13 * 86400, "all are renewed", deadline_s=60)
+        go_to_day(c, 15)
+        assert serial(c) >= first + 10 and texts(c, "www") and texts(c, "all")
+        assert metric(keyless, "gtm_dnssec_unsigned_answers_total") == 0
+
+
+def checksum(seed, data):
+    """dns__sigs_hash"""
+    def mix(x):
+        for _ in range(2):
+            x %= 1 << 64
+            x = (x ^ x >> 32) * 0xd6e8feb86659fd93 % (1 << 64)
+        return x ^ x >> 32
+    a, b = seed + 0x243f6a8885a308d3, len(data) + 0x13198a2e03707344
+    for x, y in struct.iter_unpack("=QQ", data + bytes(16 - len(data) % 16)):
+        a, b = mix(a ^ x), mix(b ^ y)
+    return struct.pack("!Q", mix(a + 3 * b))
+
+
+def spoil(path):
+    """A bit of the first signature of a small zone, under checksums that fit. The form is in dns/sign/copy.c."""
+    data = bytearray(path.read_bytes())
+    index, count = struct.unpack_from("!I", data, 12)[0], struct.unpack_from("!H", data, 63)[0]
+    data[index + 30] ^= 1
+    data[65:73] = checksum(count, data[index:index + 84 * count])
+    data[index - 8:index] = checksum(0, data[:index - 8])
+    path.write_bytes(data)
+
+
+@long
+def test_it_leaves_a_node_that_gives_a_wrong_signature(tmp_path):
+    with world(tmp_path, REGIONS) as c:
+        bad, good, keyless = c.nodes
+        assert good.stop() == 0 and bad.stop() == 0
+        spoil(saved(bad))
+        bad.start()
+        wait_for(lambda: "that was made elsewhere is not by key" in keyless.log_text(), "it is found", deadline_s=60)
+        good.start()
+        applied(c, "x IN TXT one\n", "--now")
+        wait_for(lambda: texts(c, "x", "TXT"), "the other node gives them", deadline_s=40)
+        assert metric(keyless, "gtm_dnssec_unsigned_answers_total") == 0
+
+
+@long
+def test_it_starts_with_nothing_and_nobody(tmp_path):
+    with world(tmp_path) as c:
+        signer, keyless = c.nodes
+
+        def start_without(folder):
+            assert signer.stop() == 0 and keyless.stop() == 0
+            shutil.rmtree(folder)
+            keyless.spawn_only()
+
+        def answer():
+            return (reply := try_ask(keyless.address, "www.example.com", port=DNS_PORT)) and reply.answer and reply
+
+        start_without(keyless.dir / "data")
+        wait_for(lambda: "no other has given it them" in keyless.log_text(), "it refuses the intent", deadline_s=60)
+        assert not answer()
+        signer.start()
+        c.judge.check(wait_for(answer, "its first answer", deadline_s=60))
+
+        wait_for(saved(keyless).exists, "they are saved")
+        start_without(saved(keyless).parent)
+        assert len(wait_for(answer, "it answers", deadline_s=60).answer) == 1
+        alerts = {"SignaturesMissing", "SignaturesNotFetched"}
+        wait_for(lambda: alerts <= set(problem_names(keyless)), "it says why it is unsigned", deadline_s=60)
+        signer.start()
+        wait_for(lambda: not alerts & set(problem_names(keyless)), "it has them", deadline_s=60)
+        assert texts(c, "www") and not texts(c, "nobody")
 
 
 def test_a_node_alone_cannot_be_without_keys():

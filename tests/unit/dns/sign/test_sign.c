@@ -367,6 +367,31 @@ static void too_many_drawn_sets_are_left_out(void **state)
     dns_variants_unref(drawn);
 }
 
+static void what_was_found_wrong_is_verified_again_among_many(void **state)
+{
+    struct dns_key *public = sign_world_public(csk);
+    w.statics = 10000; /* a third is sampled */
+    sign_world_make(&w);
+    sign_at(NOW, NULL, false);
+    struct dns_signed *lent = s;
+    struct dns__sig *sig = (struct dns__sig *)(void *)lent->keys[0].main.shards[0]->sigs;
+    s = NULL;
+    assert_int_equal(dns_signed_soa_made_s(lent, SIGN_WORLD_APEX), NOW);
+    w.want.keys[0].key = public;
+    sign_world_make(&w);
+    sig->data[0] ^= 1;
+    for (int i = 0; i < 3; i++) {
+        struct dns_sign_spec spec = sign_world_spec(&w, NULL, NOW);
+        spec.saved = lent;
+        spec.suspect = sig->id;
+        sign(spec);
+        assert_int_equal(report.wrong, sig->id);
+        assert_int_equal(info()->signatures, 0);
+    }
+    dns_signed_unref(lent);
+    dns_key_unref(public);
+}
+
 static void without_its_secret_a_key_takes_what_is_lent_if_it_is_genuine(void **state)
 {
     struct dns_key *public = sign_world_public(csk);
@@ -391,6 +416,7 @@ static void without_its_secret_a_key_takes_what_is_lent_if_it_is_genuine(void **
     sign(spec);
     assert_int_equal(info()->signatures, 0);
     assert_int_equal(report.lacks.code, GTM_ECORRUPT);
+    assert_int_not_equal(report.wrong, 0);
     assert_non_null(strstr(report.lacks.text, "that was made elsewhere is not by key"));
     *octet ^= 1;
     spec.previous = s;
@@ -510,6 +536,7 @@ int main(void)
         TEST(a_signature_outlives_its_ttl),
         TEST(too_much_is_refused_before_anything_is_signed),
         TEST(too_many_drawn_sets_are_left_out),
+        TEST(what_was_found_wrong_is_verified_again_among_many),
         TEST(without_its_secret_a_key_takes_what_is_lent_if_it_is_genuine),
         TEST(an_outside_key_that_fails_keeps_what_is_valid),
         TEST(two_with_one_id_are_both_left_out),
