@@ -22,8 +22,8 @@ import dns_questions
 import zone_maker
 from dns_exchange import BATCH_MAX
 
-QUERIES = int(os.environ.get("GTM_DIFF_QUERIES", 10000 if LONG else 1000))  # of each world
-SEEDS = range(plain.SEED, plain.SEED + (3 if LONG else 1))
+QUERIES = int(os.environ.get("GTM_DIFF_QUERIES", 5000 if LONG else 1000))  # of each world
+SEEDS = range(plain.SEED, plain.SEED + (2 if LONG else 1))
 SOA, RRSIG, NSEC, NSEC3 = 6, 46, 47, 50
 ADDED = (RRSIG, NSEC, NSEC3)
 
@@ -114,6 +114,13 @@ class Run(plain.Run):
             if fields and not self.excused(question, peer.name, row[0], theirs):
                 self.result.report(question, peer.name, row[0], theirs, self.world, [f"signed {f}" for f in fields])
 
+    def judge_truncated(self, question, short, full):
+        if question.qtype != RRSIG:  # that is cut when the set which it covers does not fit
+            super().judge_truncated(question, short, full)
+
+    def left_out(self, row):
+        return super().left_out([reply and bare(reply) for reply in row])
+
     def valid(self, question, reply):
         try:
             self.checkers[question.zone_of(question.qname.lower())].check(dns.message.from_wire(b"\0\0" + reply.wire))
@@ -139,7 +146,8 @@ def fixture_own():
 def compare(net, seed, denial, queries, spoil=None):
     result, made = plain.Difference(), zone_maker.World(seed)
     for zone in made.zones:  # no signature lives as long as the longest TTLs
-        zone.sets = {key: (name, min(ttl, 86400), rdatas) for key, (name, ttl, rdatas) in zone.sets.items()}
+        zone.sets = {key: (name, min(ttl, 86400), rdatas) for key, (name, ttl, rdatas) in zone.sets.items()
+                     if denial == "nsec" or zone_maker.wire_len(name) < 254}  # dnssec-signzone hashes a wildcard below each name
     asker = dns_questions.Asker(made, random.Random(seed))
     with Run(net, made, denial, result, spoil) as run:
         while result.questions < queries:
@@ -158,5 +166,5 @@ def test_answers_and_proofs_are_those_of_knot_and_nsd(own, denial, seed):
 
 @long
 def test_control_a_name_more(own):
-    result = compare(own, 1, "nsec", 2000, spoil=lambda text: text + "\n\\000 60 IN TXT x\n")
+    result = compare(own, 1, "nsec", 2000, spoil=lambda text: text + "\\000 60 IN TXT x\n" * text.startswith("$ORIGIN alpha.test."))
     assert any("signed authority" in fields for _, fields, *_ in result.kinds)

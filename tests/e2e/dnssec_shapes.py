@@ -2,11 +2,13 @@
 """example.com with every shape of answer in it, as gtm's intent and as a static zone for other servers; and the questions."""
 import collections
 
+import dns.dnssec
 import dns.edns
 import dns.flags
 import dns.rcode
 import dns.rdatatype
 
+from dnssec_check import types_of
 from harness import NO_RULES, WEB_PORT, address
 from signed_net import ENDPOINTS6, ask, place
 from validators import secure
@@ -132,6 +134,13 @@ def gives(reply):
     return "data" if any(s.rdtype == reply.question[0].rdtype for s in reply.answer) else "nodata"
 
 
+def its_own_fault(validator, reply):
+    """PowerDNS Recursor 4.8 denies names below a DNAME by a cached NSEC3 that lists the DNAME, against RFC 5155 8.3."""
+    return validator.name == "pdns" and reply.rcode() == dns.rcode.NXDOMAIN and \
+        any(s.rdtype == dns.rdatatype.NSEC3 and dns.rdatatype.DNAME in types_of(s[0]) and
+            s.name[0].decode().upper() == dns.dnssec.nsec3_hash(reply.question[0].name.split(4)[1], None, 0, 1) for s in reply.authority)
+
+
 def through(validators, shapes=SHAPES, signed=True, **kw):
     """Asks each validator for each shape. signed: None while the zone may be either. What was wrong, as texts."""
     wrong = []
@@ -140,6 +149,8 @@ def through(validators, shapes=SHAPES, signed=True, **kw):
             if not signed and shape.type == "DNSKEY":
                 continue
             reply = validator.ask(full(shape.name), shape.type, **kw)
+            if its_own_fault(validator, reply):
+                continue
             if gives(reply) != shape.gives or signed is not None and secure(reply) != (signed and shape.ad):
                 wrong.append(f"{validator.name}: {shape}:\n{reply}")
     return wrong

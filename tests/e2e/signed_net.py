@@ -268,7 +268,8 @@ class Internet:
         """Before its start: the node also answers at these places, on port 53, and goes by the clock. parent_check: a resolver."""
         node.place = [a for n in places for a in place(n)]
         listen = "".join(f'{{address: "{a}", port: 53}}, ' for a in node.place)
-        node.node_text = node.node_text.replace("dns: {listen: [", "dns: {" + f"parent_check: {parent_check}, " * bool(parent_check) + "listen: [" + listen)
+        check = f"parent_check: {parent_check}, " if parent_check else ""
+        node.node_text = node.node_text.replace("dns: {listen: [", f"dns: {{{check}listen: [{listen}")
         node.write("node.yaml", node.node_text)
         asan = os.environ.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0"
         env = {**self.clock_env(), "GTM_TEST_MONOTONIC": self.dir / "clock", "ASAN_OPTIONS": asan}  # keys wait by the monotonic clock
