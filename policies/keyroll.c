@@ -212,43 +212,6 @@ static uint32_t as_cached(uint32_t ttl_s)
     return ttl_s < POLICY_KEYROLL_TTL_MAX_S ? ttl_s : POLICY_KEYROLL_TTL_MAX_S;
 }
 
-static const struct policy_keyroll_away *away_of(const struct policy_keyroll *roll,
-                                                 const char *node)
-{
-    for (size_t i = 0; i < roll->away_count; i++)
-        if (strncmp(roll->away[i].node, node, POLICY_KEYROLL_NAME_BYTES - 1) == 0)
-            return &roll->away[i];
-    return NULL;
-}
-
-/* Until a node that is away is given up. */
-static uint64_t away_left_ms(const struct policy_keyroll *roll, const char *node)
-{
-    const struct policy_keyroll_away *away = away_of(roll, node);
-    uint64_t end_ms = (away ? away->since_ms : roll->clock_ms) + ms(POLICY_KEYROLL_AWAY_S);
-    return later(end_ms, roll->clock_ms) - roll->clock_ms;
-}
-
-/* At rest nobody is added: a restart of a node is not worth a write for each zone. */
-static bool note_away(struct policy_keyroll *roll, const struct policy_keyroll_world *world)
-{
-    struct policy_keyroll_away now[POLICY_KEYROLL_AWAY_MAX] = {0};
-    size_t count = 0, known = 0;
-    for (size_t i = 0; i < world->servers_count && count < POLICY_KEYROLL_AWAY_MAX; i++) {
-        const struct policy_keyroll_server *server = &world->servers[i];
-        const struct policy_keyroll_away *was = away_of(roll, server->node);
-        if (!server->away || (!was && rests(roll)))
-            continue;
-        snprintf(now[count].node, sizeof now[count].node, "%s", server->node);
-        now[count++].since_ms = was ? was->since_ms : roll->clock_ms;
-        known += was != NULL;
-    }
-    bool changed = known != count || known != roll->away_count;
-    memcpy(roll->away, now, sizeof now);
-    roll->away_count = count;
-    return changed;
-}
-
 static bool note_ttl(struct policy_keyroll *roll, const struct policy_keyroll_world *world)
 {
     uint32_t ttl_s = 0;
@@ -256,8 +219,6 @@ static bool note_ttl(struct policy_keyroll *roll, const struct policy_keyroll_wo
     bool all_told = world->servers_count > 0 && (world->lag_s == 0 || rests(roll));
     for (size_t i = 0; i < world->servers_count; i++) {
         const struct policy_keyroll_server *server = &world->servers[i];
-        if (server->away && away_left_ms(roll, server->node) == 0)
-            continue;
         all_told = all_told && !server->away && server->answers;
         ttl_s = (uint32_t)later(ttl_s, as_cached(server->longest_ttl_s));
     }
@@ -290,8 +251,7 @@ static bool note_ds_ttl(struct policy_keyroll *roll, const struct policy_keyroll
 bool policy__keyroll_note(struct policy_keyroll *roll, const struct policy_keyroll_world *world)
 {
     roll->clock_ms = later(roll->clock_ms + world->age_ms, 1);
-    bool changed = note_away(roll, world);
-    changed |= note_ttl(roll, world);
+    bool changed = note_ttl(roll, world);
     changed |= note_ds_ttl(roll, &world->parent);
     return changed;
 }
@@ -315,7 +275,8 @@ static bool say(struct policy_keyroll_wait *wait, enum policy_keyroll_for what, 
 }
 
 /* A node that is away may be cut off and answer on with the step that it had. Only neighbouring
- * steps fit together, so it holds back every step that it has not served, not only removals. */
+ * steps fit together, so it holds back every step that it has not served, not only removals.
+ * Time does not end that: it has the keys, and renews its signatures. */
 static bool waits_for_server(struct policy_keyroll *roll,
                              const struct policy_keyroll_server *server,
                              struct policy_keyroll_wait *wait)
@@ -323,12 +284,12 @@ static bool waits_for_server(struct policy_keyroll *roll,
     const char *node = server->node;
     if (server->answers && server->whole && server->step == roll->step)
         return false;
-    if (server->away && (roll->served_ms > 0 || away_left_ms(roll, node) == 0))
+    if (server->away && roll->served_ms > 0)
         return false;
     if (wait->what == POLICY_KEYROLL_FOR_NOTHING)
         snprintf(wait->node, sizeof wait->node, "%s", node);
     if (server->away)
-        return say(wait, POLICY_KEYROLL_FOR_AWAY, away_left_ms(roll, node),
+        return say(wait, POLICY_KEYROLL_FOR_AWAY, 0,
                    "waits for node %s, which is away and may still answer as before; bring it "
                    "back, or forget it if it answers no more",
                    node);

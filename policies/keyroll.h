@@ -19,14 +19,12 @@
 
 #define POLICY_KEYROLL_KEYS_MAX   4
 #define POLICY_KEYROLL_DS_BYTES   36 /* rdata of a DS record with SHA-256 */
-#define POLICY_KEYROLL_AWAY_MAX   16 /* further nodes that are away hold back until forgotten */
 #define POLICY_KEYROLL_NAME_BYTES 64
 #define POLICY_KEYROLL_KEY_TTL_S  3600u
-#define POLICY_KEYROLL_DS_TTL_S   86400u        /* taken where the parent's was never seen */
-#define POLICY_KEYROLL_TTL_MAX_S  (7 * 86400u)  /* no cache keeps anything longer (RFC 8767 4) */
-#define POLICY_KEYROLL_AWAY_S     (14 * 86400u) /* the life of a signature */
-#define POLICY_KEYROLL_FRESH_MS   600000u       /* an older finding at the parent proves nothing */
-#define POLICY_KEYROLL_NOTE_MS    300000u       /* so much of a wait can be lost with a leader */
+#define POLICY_KEYROLL_DS_TTL_S   86400u       /* taken where the parent's was never seen */
+#define POLICY_KEYROLL_TTL_MAX_S  (7 * 86400u) /* no cache keeps anything longer (RFC 8767 4) */
+#define POLICY_KEYROLL_FRESH_MS   600000u      /* an older finding at the parent proves nothing */
+#define POLICY_KEYROLL_NOTE_MS    300000u      /* so much of a wait can be lost with a leader */
 
 enum policy_keyroll_phase {
     POLICY_KEYROLL_UNSIGNED = 0,
@@ -82,11 +80,6 @@ struct policy_keyroll {
     uint64_t cached_ms;   /* until when caches hold what had a longer one */
     uint32_t ds_ttl_s;    /* the longest seen */
     bool ds_known;        /* else it is taken for POLICY_KEYROLL_DS_TTL_S */
-    struct policy_keyroll_away {
-        char node[POLICY_KEYROLL_NAME_BYTES];
-        uint64_t since_ms;
-    } away[POLICY_KEYROLL_AWAY_MAX];
-    size_t away_count;
 };
 
 /* --- what is to be served (as in dns/key/keyset.h) --- */
@@ -147,7 +140,7 @@ struct policy_keyroll_world {
 enum policy_keyroll_for {
     POLICY_KEYROLL_FOR_NOTHING = 0,
     POLICY_KEYROLL_FOR_SERVER,  /* `node` does not serve the step, or not whole */
-    POLICY_KEYROLL_FOR_AWAY,    /* `node` is away; left_s until it is given up */
+    POLICY_KEYROLL_FOR_AWAY,    /* `node` is away; until it is back or forgotten */
     POLICY_KEYROLL_FOR_SIGNERS, /* other signers lack the new key */
     POLICY_KEYROLL_FOR_CACHES,  /* left_s */
     POLICY_KEYROLL_FOR_LOOK,    /* the parent has not been asked since, or did not answer */

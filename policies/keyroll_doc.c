@@ -4,7 +4,6 @@
  */
 #include "policies/keyroll_int.h"
 
-#include <stdio.h>
 #include <string.h>
 
 #define VERSION   1
@@ -45,12 +44,6 @@ struct gtm_json *policy_keyroll_json(const struct policy_keyroll *roll)
     gtm_json_add_i64(json, "cached_ms", (int64_t)roll->cached_ms);
     gtm_json_add_i64(json, "ds_ttl", roll->ds_ttl_s);
     gtm_json_add_bool(json, "ds_known", roll->ds_known);
-    struct gtm_json *away = gtm_json_add_array(json, "away");
-    for (size_t i = 0; i < roll->away_count; i++) {
-        struct gtm_json *one = gtm_json_append_object(away);
-        gtm_json_add_str(one, "node", roll->away[i].node);
-        gtm_json_add_i64(one, "since_ms", (int64_t)roll->away[i].since_ms);
-    }
     return json;
 }
 
@@ -90,21 +83,15 @@ static void read_key(const struct gtm_json *json, struct policy_keyroll_key *key
     key->made_s = gtm_json_i64(json, "made", 0);
 }
 
-static void read_lists(const struct gtm_json *json, struct policy_keyroll *roll, const char **bad)
+static void read_keys(const struct gtm_json *json, struct policy_keyroll *roll, const char **bad)
 {
-    const struct gtm_json *keys = gtm_json_get(json, "keys"), *away = gtm_json_get(json, "away");
-    if (gtm_json_count(keys) > POLICY_KEYROLL_KEYS_MAX ||
-        gtm_json_count(away) > POLICY_KEYROLL_AWAY_MAX) {
-        *bad = "keys or away";
+    const struct gtm_json *keys = gtm_json_get(json, "keys");
+    if (gtm_json_count(keys) > POLICY_KEYROLL_KEYS_MAX) {
+        *bad = "keys";
         return;
     }
     for (const struct gtm_json *one = gtm_json_first(keys); one; one = gtm_json_next(one))
         read_key(one, &roll->keys[roll->keys_count++], bad);
-    for (const struct gtm_json *one = gtm_json_first(away); one; one = gtm_json_next(one)) {
-        struct policy_keyroll_away *to = &roll->away[roll->away_count++];
-        snprintf(to->node, sizeof to->node, "%s", gtm_json_str(one, "node", ""));
-        to->since_ms = read_count(one, "since_ms", (int64_t)roll->clock_ms, bad);
-    }
 }
 
 /* Each job is held once before a roll and once after it, by keys that the phase knows of. */
@@ -153,7 +140,7 @@ int policy_keyroll_read(const struct gtm_json *json, struct policy_keyroll *ret,
     roll.ttl_s = (uint32_t)read_count(json, "ttl", POLICY_KEYROLL_TTL_MAX_S, &bad);
     roll.cached_ms = read_count(json, "cached_ms", COUNT_MAX, &bad);
     roll.ds_ttl_s = (uint32_t)read_count(json, "ds_ttl", POLICY_KEYROLL_TTL_MAX_S, &bad);
-    read_lists(json, &roll, &bad);
+    read_keys(json, &roll, &bad);
     if (!bad && !keys_fit(&roll))
         bad = "keys";
     if (bad)

@@ -268,10 +268,8 @@ void gtm_keyring_second(struct gtm_keyring *keyring)
     retry(keyring);
     keyring__check_a_file(keyring);
     turn(keyring);
-    if (keyring__store_fresh(keyring)) {
+    if (keyring__store_fresh(keyring))
         keyring__probe(keyring);
-        keyring__sweep_roster(keyring);
-    }
 }
 
 struct gtm_keyring *gtm_keyring_new(const struct gtm_keyring_opts *opts)

@@ -74,7 +74,6 @@ struct keyring__zone {
 struct keyring__server {
     char name[POLICY_KEYROLL_NAME_BYTES], secret_key[16]; /* its id; "" = it has none */
     bool here, reports, older, public_only;
-    uint64_t away_since_ms;
     struct keyring__page {
         int64_t revision;
         struct gtm_map *words;
@@ -189,10 +188,9 @@ void keyring__read_roster(struct gtm_keyring *k);
 void keyring__free_roster(struct gtm_keyring *k);
 struct keyring__word keyring__word_of(struct gtm_keyring *k, struct keyring__server *server,
                                       const struct keyring__zone *z);
-/* Deletes what a node has reported, as it is seen. entry NULL: as the leader. */
+/* Deletes what a node has reported, as it is seen. */
 int keyring__forget(struct gtm_keyring *k, const char *node, const struct gtm_audit_entry *entry,
                     gtm_store_done_fn *done, void *arg) GTM_MUST_CHECK;
-void keyring__sweep_roster(struct gtm_keyring *k);
 
 /* --- steps.c --- */
 

@@ -218,8 +218,6 @@ void keyring__read_roster(struct gtm_keyring *k)
         own->here = true;
     for (size_t it = 0; gtm_map_next(k->roster, &it, &name, &value);) {
         struct keyring__server *server = value;
-        if (server->here || !server->away_since_ms)
-            server->away_since_ms = server->here ? 0 : keyring__now_ms(k);
         if (!server->here && !server->reports)
             free_server(gtm_map_remove(k->roster, server->name));
     }
@@ -274,7 +272,7 @@ struct keyring__word keyring__word_of(struct gtm_keyring *k, struct keyring__ser
 int keyring__forget(struct gtm_keyring *k, const char *node, const struct gtm_audit_entry *entry,
                     gtm_store_done_fn *done, void *arg)
 {
-    struct gtm_store_change changes[KEYS + 2];
+    struct gtm_store_change changes[KEYS + 1];
     char keys[KEYS + 1][KEY_BYTES];
     for (unsigned page = 0; page < KEYS; page++)
         changes[page] =
@@ -284,28 +282,5 @@ int keyring__forget(struct gtm_keyring *k, const char *node, const struct gtm_au
     snprintf(keys[KEYS], KEY_BYTES, GTM_NODE_KEY_PREFIX "%.63s", node);
     changes[KEYS] = (struct gtm_store_change){
         .kind = GTM_STORE_CHECK, .key = keys[KEYS], .expect = GTM_STORE_ABSENT};
-    if (entry)
-        return gtm_audit_commit(k->parts.store, entry, changes, KEYS + 1, done, arg);
-    int rc = k->parts.lead.guard(k->parts.lead.ctx, &changes[KEYS + 1]);
-    return rc ? rc : gtm_store_commit(k->parts.store, changes, KEYS + 2, done, arg);
-}
-
-/* Where nodes come with new names the list would grow for good. Steps give them up as late. */
-void keyring__sweep_roster(struct gtm_keyring *k)
-{
-    const char *name;
-    void *value;
-    if (!k->parts.in_cluster || !k->parts.lead.valid(k->parts.lead.ctx, 0))
-        return;
-    keyring__read_roster(k);
-    for (size_t it = 0; gtm_map_next(k->roster, &it, &name, &value);) {
-        const struct keyring__server *server = value;
-        if (server->here ||
-            keyring__now_ms(k) - server->away_since_ms < UINT64_C(1000) * POLICY_KEYROLL_AWAY_S)
-            continue;
-        if (keyring__forget(k, name, NULL, NULL, NULL) == GTM_OK)
-            gtm_log(GTM_LOG_INFO, "keyring", "a name server that has long been away is forgotten",
-                    gtm_kv_str("name", name));
-        return;
-    }
+    return gtm_audit_commit(k->parts.store, entry, changes, KEYS + 1, done, arg);
 }

@@ -61,7 +61,9 @@ static struct policy_keyroll_world told(struct world *w, struct policy_keyroll_s
     size_t count = 0;
     for (size_t i = 0; i < w->nodes_count; i++) {
         struct node *node = &w->nodes[i];
-        if (node->state == FORGOTTEN || (node->state != UP && w->mutant == NO_AWAY))
+        bool given_up =
+            w->mutant == NO_AWAY || (w->mutant == GIVEN_UP && w->now_s - node->left_s > 14 * DAY_S);
+        if (node->state == FORGOTTEN || (node->state != UP && given_up))
             continue;
         servers[count] = (struct policy_keyroll_server){.node = names[i], .away = true};
         if (node->state == UP)
@@ -99,8 +101,6 @@ static void store(struct world *w, const struct policy_keyroll *roll)
     w->jumped_s = 0;
     if (w->mutant == TTL_OF_NOW)
         w->roll.cached_ms = 0;
-    if (w->mutant == NEVER_GIVEN_UP)
-        w->roll.away_count = 0;
     if (w->trace && moved)
         printf("%8" PRId64 " step %" PRIu64 " %s\n", w->now_s, roll->step,
                policy_keyroll_phase_words[roll->phase]);
@@ -191,7 +191,8 @@ static void befall(struct world *w)
     bool may_fail = n > 0 && node->state == UP && node->seen && w->now_s >= w->store_s;
     if (what < 24 && may_fail) {
         node->state = what < 4 ? CUT_OFF : DOWN;
-        node->back_s = w->now_s + (what < 6 ? chance(w, 7 * DAY_S) : 2 * TICK_S);
+        node->left_s = w->now_s;
+        node->back_s = w->now_s + (what < 6 ? chance(w, (what ? 7 : 30) * DAY_S) : 2 * TICK_S);
         node->back_s = what == 6 && !chance(w, 3) ? INT64_MAX : node->back_s;
         node->seen = false;
     } else if (what == 24 && node->back_s == INT64_MAX) {
@@ -212,6 +213,14 @@ static void befall(struct world *w)
         parent->ds = parent->was; /* the registrar restores a backup */
         parent->changes_s = w->now_s + 3 * DAY_S;
     }
+}
+
+/* In the end the operator does what the wait says. */
+static void forget_the_dead(struct world *w)
+{
+    for (size_t i = 0; w->wait.what == POLICY_KEYROLL_FOR_AWAY && i < w->nodes_count; i++)
+        if (w->nodes[i].back_s == INT64_MAX && strcmp(w->wait.node, names[i]) == 0)
+            w->nodes[i].state = FORGOTTEN;
 }
 
 /* A zone that comes with its keys, and has their DS at the parent. */
@@ -246,6 +255,8 @@ static const char *run(uint64_t seed, enum mutant mutant, bool trace)
         w.wild = w.now_s < WILD_S;
         if (w.wild && policy_keyroll_signs(&w.roll))
             befall(&w);
+        if (!w.wild)
+            forget_the_dead(&w);
         world_tick(&w);
         lead(&w);
     }

@@ -22,7 +22,7 @@
     X(NO_SERVERS, "no-servers")           \
     X(NO_WHOLE, "no-whole")               \
     X(NO_AWAY, "no-away")                 \
-    X(NEVER_GIVEN_UP, "never-given-up")   \
+    X(GIVEN_UP, "given-up")               \
     X(NO_LAG, "no-lag")                   \
     X(TTL_OF_NOW, "ttl-of-now")           \
     X(CALENDAR, "calendar")               \
@@ -60,7 +60,7 @@ enum node_state { UP = 0, CUT_OFF, DOWN, FORGOTTEN };
 struct node {
     enum node_state state;
     struct served served;
-    int64_t back_s, syncs_s, whole_s;
+    int64_t left_s, back_s, syncs_s, whole_s;
     bool seen; /* by the leader, since it came back */
 };
 

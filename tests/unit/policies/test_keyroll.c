@@ -153,16 +153,16 @@ static void the_way_back_needs_a_look_or_a_word(void **state)
     assert_true(!policy_keyroll_signs(&roll) && roll.keys_count == 0 && roll.step == 4);
 }
 
-static void a_node_that_is_away_holds_back_for_two_weeks(void **state)
+static void a_node_that_is_away_holds_back_until_it_is_forgotten(void **state)
 {
     (void)state;
     servers[1].away = true;
     assert_int_equal(roll_to(2, POLICY_KEYROLL_CSK, 13), 0);
-    world.now_s += 100 * (int64_t)POLICY_KEYROLL_AWAY_S; /* only the calendar */
-    pass(POLICY_KEYROLL_AWAY_S - 400);
-    assert_true(wait_.what == POLICY_KEYROLL_FOR_AWAY && wait_.left_s == 400);
+    pass(60 * 86400);
+    assert_true(wait_.what == POLICY_KEYROLL_FOR_AWAY && wait_.left_s == 0);
     assert_string_equal(wait_.node, "b");
-    pass(400);
+    world.servers_count = 1;
+    pass(1);
     assert_int_equal(wait_.what, POLICY_KEYROLL_FOR_CACHES);
 }
 
@@ -206,7 +206,7 @@ int main(void)
         cmocka_unit_test_setup(orders_out_of_turn_are_refused, with_csk),
         cmocka_unit_test_setup(a_roll_waits_for_the_parent, with_csk),
         cmocka_unit_test_setup(the_way_back_needs_a_look_or_a_word, with_csk),
-        cmocka_unit_test_setup(a_node_that_is_away_holds_back_for_two_weeks, with_csk),
+        cmocka_unit_test_setup(a_node_that_is_away_holds_back_until_it_is_forgotten, with_csk),
         cmocka_unit_test_setup(trust_names_what_the_parent_has, with_csk),
         cmocka_unit_test_setup(damaged_and_later_records_are_told_apart, with_csk),
     };
