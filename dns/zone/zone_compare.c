@@ -6,8 +6,10 @@
 
 #define AHEAD UINT64_C(8) /* slots */
 
-/* Asks the processor for what the slots behind the i-th lead to: first nodes, then their records. */
-static void fetch_ahead(const struct dns_zone *zone, uint64_t i)
+/* Asks the processor for what the slots behind the i-th lead to: first nodes, then their records.
+ * Always inline: gcc drops the call of a function that only prefetches. */
+static inline __attribute__((always_inline)) void fetch_ahead(const struct dns_zone *zone,
+                                                              uint64_t i)
 {
     uint32_t far = zone->slots[(i + 3 * AHEAD) & zone->mask].node & ~DNS__BETWEEN;
     uint32_t near = zone->slots[(i + AHEAD) & zone->mask].node & ~DNS__BETWEEN;

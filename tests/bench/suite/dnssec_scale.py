@@ -34,7 +34,7 @@ class Node(signed.Gtmd):
         super().__init__(scratch, None, net.address, PORT)
         regions = "".join(f"  - {{name: {n}, location: [{lat}, {lon}]}}\n" for n, lat, lon, _ in REGIONS)
         dynamic = "".join(f"      - {{name: {n}, types: [{types}], policy: {policy}}}\n" for n, types, policy in names)
-        self.write("node.yaml", "".join(line for line in self.node().splitlines(True) if geo or not line.startswith("geo:")))
+        self.write("node.yaml", self.node() if geo else self.node().replace(common.DATABASE, ""))
         self.write("cluster.yaml", f"regions:\n{regions}{head}zones:\n  - name: {GEO}\n    file: geo.zone\n    dnssec: {{sign: true}}\n"
                    + (dynamic and "    names:\n" + dynamic))
         self.write("geo.zone", signed.records(static))
@@ -256,15 +256,13 @@ def size(options, report, scratch, net):
     node = Node(scratch, net, nearest(pools, both=True), [(f"n{i}", "A, AAAA", f"p{i % pools}") for i in range(dynamic)], static)
     text = signed.records(static)
     knot = None if options.no_peers or Knot.missing() else Knot(scratch, net, signed.signed_file(STATIC, text))
-    edits = iter(range(options.pairs))
 
     def gtmd():
         found = restart(node, GEO, static)
         for i in spread_over(dynamic):
             check(signed.ask(node, signed.question(f"n{i}.{GEO}", ("A", "AAAA")[i % 3 % 2])))
-        found.update(made=node.metric(MADE), **edit(node, check, text, next(edits)))
+        found.update(made=node.metric(MADE))
         node.stop()
-        node.write("geo.zone", text)  # as it was saved: the few signatures of an edit are not worth saving all again
         return found
 
     def peer():
@@ -284,6 +282,10 @@ def size(options, report, scratch, net):
         common.say(f"  first signing: {first}")
         node.stop()
         rounds = common.interleaved({"gtmd": gtmd, **({knot.label: peer} if knot else {})}, options.pairs, "restart")
+        node.start()  # edits come last: a start after one would also load the text before it, to compare
+        signed.wait_signed(node, "s0." + GEO, 300)
+        for n, found in enumerate(rounds["gtmd"]):
+            found.update(edit(node, check, text, n))
     finally:
         for server in filter(None, (node, knot)):
             server.stop()
@@ -291,10 +293,10 @@ def size(options, report, scratch, net):
 
 
 def show_size(report, what, first, rounds):
-    rows = [("ready_s", "restart → first signed answer, s", 2), ("cpu_s", "CPU until then, s", 2), ("made", "signatures made", 0),
+    rows = [("ready_s", "restart → first signed answer, s", 2), ("cpu_s", "CPU until then, without children, s", 2), ("made", "signatures made", 0),
             ("rest_mb", "memory at rest, MB", 0), ("peak_mb", "highest while starting, MB", 0),
             ("edit_s", "one record edited → its signed answer, s", 2), ("edit_made", "signatures made for it", 0),
-            ("edit_peak_mb", "highest during the edit, MB", 0)]
+            ("edit_peak_mb", "highest so far, with edits, MB", 0)]
     figures = {name: {key: [r[key] for r in found] for key in found[0]} for name, found in rounds.items()}
     report.table(f"{what}, signed and saved: median (min–max)", ["", *figures],
                  [[title, *(cell(f[key], digits) if key in f else "" for f in figures.values())] for key, title, digits in rows],

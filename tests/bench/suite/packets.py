@@ -28,8 +28,7 @@ class Node(servers.Gtmd):
         self.threads, self.before = threads, before
 
     def configure(self):
-        node = "".join(line for line in self.node().splitlines(True) if not line.startswith("geo:"))
-        self.write("node.yaml", node.replace("threads: 1", f"threads: {self.threads}"))
+        self.write("node.yaml", self.node().replace(common.DATABASE, "").replace("threads: 1", f"threads: {self.threads}"))
         self.write("cluster.yaml", self.cluster(["www"]))
         self.write("static.zone", f"{servers.SOA}s0 A {servers.STATIC_ADDRESS}\n")
         self.write("geo.zone", servers.SOA)
