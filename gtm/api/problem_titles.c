@@ -195,7 +195,7 @@ static const struct title {
     {"ZoneSerial", "@ changed, but its serial did not"},
     {"ZoneSerialWentBack", "The serial of @ went back"},
     {"ZoneShrunk", "A zone file lost most of its records"},
-    {"ZoneSigned", "@ is signed, which gtm does not serve"},
+    {"ZoneSigned", "@ has signatures that are not served"},
     {"ZoneStaysSigned", "@ is signed without being configured so"},
 };
 

@@ -14,6 +14,7 @@ import {markOfRoom} from './say/room';
 import type {Said} from './say/states';
 import {verdictOf} from './say/verdict';
 import {address, capital, clock, num, sentence, type View} from './say/words';
+import {markOfZones} from './say/zones';
 import type {Overview, Session} from './shapes';
 import {AuditView} from './views/audit';
 import {CapacityView} from './views/capacity';
@@ -23,6 +24,7 @@ import {HealthView} from './views/health';
 import {NamesView} from './views/names';
 import {OperationsView} from './views/operations';
 import {OverviewView} from './views/overview';
+import {ZonesView} from './views/zones';
 
 const ENDS_SOON_MS = 15 * 60_000;
 
@@ -36,6 +38,7 @@ const VIEWS: Record<View, {title: string; draw: (props: {now: Overview}) => JSX.
   {
     overview: {title: 'Overview', draw: OverviewView},
     names: {title: 'Names', draw: NamesView, mark: ({names}) => markOf([names?.unserved, 'down', 'not served'])},
+    zones: {title: 'Zones', draw: ZonesView, mark: markOfZones},
     health: {
       title: 'Health',
       draw: HealthView,

@@ -3,6 +3,7 @@
 // What the page reads of the API's answers; deploy/openapi.yaml has them in full. null is unknown, never zero.
 
 import type {Emergency, Kept, KeptWord, Reach, Rollout} from './shapes_small';
+import type {Signed} from './shapes_zones';
 import type {Kv} from './shapes_kv';
 
 export type Time = string | null;
@@ -266,6 +267,7 @@ export interface Explanation {
   route: Stop[];
   verdict?: Reach;
   emergency?: Emergency[];
+  dnssec?: Signed;
   steer?: string;
   mode?: string;
 }

@@ -45,7 +45,8 @@ export function When({time}: {time: Time}): JSX.Element {
   );
 }
 
-export function Cli({text}: {text: string}): JSX.Element {
+/** record: it is no command, but is copied like one. */
+export function Cli({text, record}: {text: string; record?: boolean}): JSX.Element {
   const [done, setDone] = useState<{text: string; word: string} | null>(null);
   const copy = (): void => {
     navigator.clipboard.writeText(text).then(
@@ -54,12 +55,12 @@ export function Cli({text}: {text: string}): JSX.Element {
     );
   };
   return (
-    <p class="cli">
-      <span class="sr">The same in a shell: </span>
+    <p class={record ? 'cli plain' : 'cli'}>
+      {record ? null : <span class="sr">The same in a shell: </span>}
       <code>{text}</code>
       <button class="quiet-button" type="button" onClick={copy} onBlur={() => setDone(null)}>
         {done?.text === text ? done.word : 'copy'}
-        <span class="sr"> the command</span>
+        <span class="sr"> the {record ? 'record' : 'command'}</span>
       </button>
     </p>
   );

@@ -4,6 +4,7 @@
 import type {Happening} from '../shapes';
 import {drillOf, type Said, type State} from './states';
 import {address, addressOf, nameOf, num} from './words';
+import {ROLLS} from './zones';
 
 const TOGETHER_MS = 10_000;
 
@@ -43,6 +44,21 @@ function order({subject, from, to}: Happening, ended: boolean): Said {
   return {state: subject.startsWith('shift/') ? 'moved' : 'config', text: `${name}: ${to ?? 'changed'}`};
 }
 
+function keys({subject, from, to}: Happening): Said {
+  const zone = subject.slice('zone/'.length);
+  const roll = ROLLS[to ?? ''];
+  if (!to) return {state: 'degraded', text: `a copy of the keys of ${zone} was mended`};
+  if (roll) return {state: 'moved', text: `${zone} ${roll}`};
+  if (to === 'signing') return {state: 'config', text: `${zone} has got keys`};
+  if (to === 'withdrawing') return {state: 'moved', text: `${zone} is on its way back to unsigned`};
+  if (to === 'unsigned') return {state: 'config', text: `${zone} has no keys any more`};
+  if (from === 'signing') return {state: 'ok', text: `the DS of ${zone} is ready for its parent`};
+  if (from === 'withdrawing') return {state: 'config', text: `${zone} stays signed`};
+  return ROLLS[from ?? '']
+    ? {state: 'ok', text: `the roll of the keys of ${zone} has ended`}
+    : {state: 'config', text: `the keys of ${zone} are loaded`};
+}
+
 function said(event: Happening): Said | null {
   const {type, subject, from, to} = event;
   const name = nameOf(subject);
@@ -76,6 +92,11 @@ function said(event: Happening): Said | null {
       return to === 'local'
         ? {state: 'degraded', text: `${name} is out of reach from a region`}
         : {state: 'config', text: `the local verdict on ${name} has ended`};
+    case 'KeysChanged':
+      return keys(event);
+    case 'SigningChanged': // from step to step, KeysChanged says more
+      if (to === 'unsigned') return {state: 'config', text: `this node answers ${name} unsigned`};
+      return from === 'unsigned' ? {state: 'config', text: `this node answers ${name} signed`} : null;
     case 'ConfigReloaded':
       return {state: 'config', text: subject === 'config' ? 'the intent is loaded' : `${subject} is loaded`};
     case 'ConfigReloadFailed':

@@ -4,6 +4,7 @@
 import type {Explanation, Region} from '../shapes';
 import {drillOf, type Said} from './states';
 import {listed, percent, when} from './words';
+import {signersOf} from './zones';
 
 export const placeOf = ({client}: Explanation): string => client.country_name ?? client.country ?? 'an unknown place';
 
@@ -25,8 +26,8 @@ export function withReach(x: Explanation): Explanation {
   };
 }
 
-/** Whose verdict counted, and the emergency drains on the client's way. */
-export function remarksOf({verdict, emergency = [], route}: Explanation, nowMs: number): Said[] {
+/** Whose verdict counted, the emergency drains on the client's way, and who has signed. */
+export function remarksOf({verdict, emergency = [], route, dnssec}: Explanation, nowMs: number): Said[] {
   const cut = listed([...new Set(verdict?.out_of_reach.map(({pool, endpoint}) => `${pool}/${endpoint}`))]);
   const home = verdict?.home ?? 'its region';
   const whose: Said = !cut
@@ -47,7 +48,7 @@ export function remarksOf({verdict, emergency = [], route}: Explanation, nowMs: 
             text: `${region} is drained by an emergency order of ${owner}, until ${when(Date.parse(until), nowMs)}.`,
           },
     );
-  return [...(verdict ? [whose] : []), ...drains];
+  return [...(verdict ? [whose] : []), ...drains, ...(dnssec ? signersOf(dnssec, nowMs) : [])];
 }
 
 const LAST_RESORTS: Record<string, string> = {
@@ -75,6 +76,7 @@ export function headOf(x: Explanation, lost: boolean): Said {
   if (!x.answer.records.length) return {state: 'blocked', text: `${name} has no answer of type ${x.type}.`};
   if (lost) return {state: 'down', text: `${who} gets the address of a primary that takes no writes.`};
   if (last) return {state: 'down', text: `${who} ${last}.`};
+  if (x.dnssec?.missing.length) return {state: 'down', text: `${who} gets an answer that lacks a signature.`};
   if (!chosen.length) return {state: 'ok', text: `${who} gets ${listed(x.answer.records.map((record) => record.data))}.`};
   const to = listed(
     chosen.map(({region, share}) => (chosen.length > 1 && share !== null ? `${region} (${percent(share)})` : region)),

@@ -14,6 +14,7 @@ export interface Verdict extends Said {
 }
 
 const OF_NAMES = ['PoolDown', 'ZoneExpired', 'ZoneNotTransferred'];
+const OF_VALIDATORS = ['AnswersUnsigned', 'DomainWouldBreak', 'SignaturesMissing']; // who validates gets SERVFAIL
 const OF_WRITES = ['AgentSilent', 'ApprovalWaits', 'GroupUnprotected', 'MemberTrouble', 'PrimaryLost', 'WritesWait'];
 
 const small = (title: string): string => title.replace(/^[A-Z](?=[a-z]* )/, (first) => first.toLowerCase());
@@ -39,11 +40,13 @@ function harm(now: Overview): string[] {
   const unserved = all - writers || (down ? 0 : all); // a group that is down says it of its writer's name
   const groups = now.groups.filter((group) => group.health === 'down').map((group) => group.name);
   const zones = now.problems.filter((problem) => problem.name === 'ZoneExpired' || problem.name === 'ZoneNotTransferred');
-  return [
+  const bogus = now.problems.find(({name, severity}) => severity === 'critical' && OF_VALIDATORS.includes(name));
+  const said = [
     unserved > 0 ? `${listed(hurt, 2, unserved)} ${is(unserved)} not served` : '',
     down > 0 ? `${listed(groups, 3, down)} cannot be written` : '',
     unserved ? '' : (zones[0]?.title ?? ''),
   ].filter(Boolean);
+  return bogus ? [...said, said.length ? small(bogus.title) : bogus.title] : said;
 }
 
 /** What is out, by itself or by an order, and who has moved for it. */
@@ -100,6 +103,7 @@ function alarm(now: Overview, hurt: boolean, alone: boolean): string[] {
   const isSaid = ({name, subject}: Problem): boolean =>
     name === 'RegionDown' ||
     (['StoreAway', 'StoreRefused'].includes(name) && alone) ||
+    OF_VALIDATORS.includes(name) ||
     (hurt && OF_NAMES.includes(name)) ||
     (OF_WRITES.includes(name) && down.some((group) => `${subject}/`.startsWith(`${group}/`)));
   const worst = now.problems.find((problem) => problem.severity === 'critical' && !problem.because_of && !isSaid(problem));

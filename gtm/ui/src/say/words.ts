@@ -91,7 +91,7 @@ export function query(values: Record<string, string | number | null | undefined>
   return given.length ? `?${given.join('&').replaceAll('%2F', '/').replaceAll('%3A', ':')}` : '';
 }
 
-export type View = 'overview' | 'names' | 'health' | 'data' | 'operations' | 'drills' | 'capacity' | 'audit';
+export type View = 'overview' | 'names' | 'zones' | 'health' | 'data' | 'operations' | 'drills' | 'capacity' | 'audit';
 export const address = (view: View, values: Parameters<typeof query>[0] = {}): string => `#/${view}${query(values)}`;
 
 /** The view that shows more of a subject such as "endpoint/www/www-us"; null if none does. */
@@ -100,6 +100,7 @@ export function addressOf(subject: string): string | null {
   if (kind === 'endpoint') return address('health', {pool: first, endpoint: `${first ?? ''}/${second ?? ''}`});
   if (kind === 'pool') return address('health', {pool: first});
   if (kind === 'region') return address('health');
+  if (kind === 'zone') return address('zones', {zone: subject.slice('zone/'.length)});
   if (kind === 'group') return address('data', {group: first});
   if (kind === 'operation') return address('operations', {id: first});
   if (kind === 'shift') return address('operations');
