@@ -12,7 +12,6 @@
 #include "gtm/base/mem.h"
 #include "gtm/base/text.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdatomic.h>
@@ -281,28 +280,9 @@ int gtm_fs_write_new(const char *path, const void *data, size_t len, mode_t mode
     return put_file(path, &(struct gtm_fs_part){data, len}, 1, mode, NEW, err);
 }
 
-static void remove_temporaries(const char *path)
-{
-    const char *slash = strrchr(path, '/'), *name = slash ? slash + 1 : path;
-    size_t len = strlen(name);
-    char *folder = gtm_fs_dirname(path);
-    DIR *dir = folder ? opendir(folder) : NULL;
-    gtm_free(folder);
-    if (!dir)
-        return;
-    for (const struct dirent *entry; (entry = readdir(dir)) != NULL;) {
-        const char *found = entry->d_name;
-        if (found[0] == '.' && strncmp(found + 1, name, len) == 0 &&
-            strlen(found + 1 + len) == strlen(".XXXXXX") && strrchr(found, '.') == found + 1 + len)
-            (void)unlinkat(dirfd(dir), found, 0);
-    }
-    closedir(dir);
-}
-
 int gtm_fs_write_parts(const char *path, const struct gtm_fs_part *parts, size_t count, mode_t mode,
                        struct gtm_error *err)
 {
-    remove_temporaries(path);
     return put_file(path, parts, count, mode, ATOMIC, err);
 }
 

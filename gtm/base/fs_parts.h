@@ -13,8 +13,7 @@ struct gtm_fs_part {
     size_t len;
 };
 
-/* First removes the temporary files of path that killed writers have left: they are as large. So
- * of two who write at once one may fail. */
+/* A writer that is killed leaves .NAME.XXXXXX beside it, which may be as large. */
 int gtm_fs_write_parts(const char *path, const struct gtm_fs_part *parts, size_t count, mode_t mode,
                        struct gtm_error *err) GTM_MUST_CHECK;
 

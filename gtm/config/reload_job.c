@@ -90,7 +90,9 @@ struct gtm__job *gtm__job_new(struct gtm_reload *reload, enum gtm__job_kind kind
     if (job->config && reload->opts.calls->askers)
         job->askers_count =
             reload->opts.calls->askers(reload->opts.ctx, job->askers, GTM_TRIAL_ASKERS);
-    job->signed_zones = gtm_signer_in_use(reload->opts.signer, now->intent, job->config);
+    /* A start may step back to an earlier intent. */
+    job->signed_zones =
+        gtm_signer_in_use(reload->opts.signer, now->intent, job->config || job->first);
     job->cookies = *reload->opts.cookies;
     job->settings_now = now->settings ? gtm_settings_ref(now->settings) : NULL;
     return job;

@@ -16,14 +16,6 @@ static void changed(void *ctx)
 {
     const struct gtmd *d = ctx;
     gtm_signer_keys_changed(d->signer);
-    /* A kept zone is refused while we have no key, and its primary will not send it again. */
-    for (size_t z = 0; d->phase == GTMD_SERVING && z < d->now.intent->zones_count; z++) {
-        const struct gtm_dnssec *conf = &d->now.intent->zones[z].dnssec;
-        bool warning = false;
-        if (conf->sign && conf->mode == GTM_DNSSEC_KEEP &&
-            gtm_reload_zone_error(d->reload, z, &warning, &(int64_t){0}) && !warning)
-            gtm_reload_zone(d->reload, z);
-    }
 }
 
 int gtmd__make_keyring(struct gtmd *d)

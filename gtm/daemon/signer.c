@@ -61,6 +61,12 @@ static void signs_again(void *ctx)
     }
 }
 
+static void compile_again(void *ctx)
+{
+    const struct gtmd *d = ctx;
+    (void)!gtm_reload_again(d->reload, NULL, NULL); /* full of others: they will do it */
+}
+
 int gtmd__make_signer(struct gtmd *d)
 {
     d->signer = gtm_signer_new(&(struct gtm_signer_opts){.loop = d->loop,
@@ -71,6 +77,7 @@ int gtmd__make_signer(struct gtmd *d)
                                                          .others = others,
                                                          .unsigned_answers = unsigned_answers,
                                                          .signs_again = signs_again,
+                                                         .compile_again = compile_again,
                                                          .ctx = d});
     if (!d->signer)
         return gtmd__say(GTMD_FAILED, "out of memory");

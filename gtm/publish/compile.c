@@ -89,9 +89,17 @@ static bool is_alone(const struct gtm_intent *intent, const struct gtm_dynamic_n
            (kinds & GTM__KINDS_ADDRESS) == 1u << DNS_KIND_AAAA;
 }
 
+static const struct gtm_dnssec *dnssec_of(const struct gtm__work *w,
+                                          const struct gtm_zone_conf *zone)
+{
+    const struct gtm_dnssec *stays =
+        !zone->dnssec.sign && w->signed_zones ? gtm_map_get(w->signed_zones, zone->name) : NULL;
+    return stays ? stays : &zone->dnssec;
+}
+
 bool gtm__is_signed(const struct gtm__work *w, const struct gtm_zone_conf *zone)
 {
-    return zone->dnssec.sign || (w->signed_zones && gtm_map_get(w->signed_zones, zone->name));
+    return dnssec_of(w, zone)->sign;
 }
 
 static int add_table(struct gtm__work *w, const struct gtm_zone_conf *zone,
@@ -279,9 +287,11 @@ static bool collect_zones(struct gtm__work *w, const struct gtm_compiled *previo
         return false;
     }
     out->zones_count = out->intent->zones_count;
-    for (size_t z = 0; z < out->zones_count; z++)
+    for (size_t z = 0; z < out->zones_count; z++) {
+        out->zones[z].signing = dns_zone_signing_of(dnssec_of(w, &out->intent->zones[z]));
         fine &= w->faults ? zone_or_fault(w, previous, z)
                           : gtm__zone_compile(out, previous, z, w->table_of[z], w->diags);
+    }
     return fine;
 }
 

@@ -81,6 +81,7 @@ struct gtm__table {
 
 struct gtm__zone {
     struct dns_zone *zone;
+    enum dns_zone_signing signing; /* set before it is loaded */
     uint64_t text_hash[2], names_hash[2];
     uint64_t print;   /* for gtm/publish/kept.h; 0: it is the one that was good last, or none */
     bool includes;    /* its text includes other files: never taken over unread */

@@ -82,8 +82,8 @@ struct gtm_compile_opts {
     bool takes_over;
     enum gtm_signed if_signed;
     enum gtm_shrunk if_shrunk;
-    /* By name: zones that are signed even without `dnssec`, so that their names answer only what
-     * can be. */
+    /* By name: zones that are signed even without `dnssec`, each with the struct gtm_dnssec that
+     * it goes by. */
     const struct gtm_map *signed_zones;
     const char *known_dir;   /* a good_dir that is only read */
     void (*on_loaded)(void); /* zones or tables are loaded; what follows is no one file's */

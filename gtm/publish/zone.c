@@ -36,7 +36,7 @@ void gtm__zone_fini(struct gtm__zone *zone)
     gtm_free(zone->table_of);
     gtm_free(zone->fault);
     gtm_free(zone->alias_fault);
-    *zone = (struct gtm__zone){0};
+    *zone = (struct gtm__zone){.signing = zone->signing};
 }
 
 static void load_fini(struct load *l)
@@ -131,7 +131,7 @@ static void hash_names(struct load *l)
     for (unsigned lane = 0; lane < 2; lane++) {
         uint64_t h = gtm__hash_bytes(lane + 1, l->conf->name, strlen(l->conf->name));
         h = gtm__hash_bytes(h, l->path, strlen(l->path));
-        h = gtm__hash_word(h, dns_zone_signing_of(&l->conf->dnssec));
+        h = gtm__hash_word(h, l->zone->signing);
         for (size_t n = 0; n < l->dynamics_count; n++) {
             const struct dns_zone_dynamic *d = &l->dynamics[n];
             h = gtm__hash_bytes(h, d->name, strlen(d->name));
@@ -213,7 +213,7 @@ static struct dns_zone *load_text(const struct load *l, const char *path, struct
                                  .dynamics_count = l->dynamics_count,
                                  .slot_count = (uint32_t)l->zone->slot_count,
                                  .dynamics_win = !l->conf->file,
-                                 .signing = dns_zone_signing_of(&l->conf->dnssec)};
+                                 .signing = l->zone->signing};
     return dns_zone_load_text(&spec, l->text, l->text_len, diags);
 }
 
@@ -482,7 +482,7 @@ bool gtm__zone_compile(struct gtm_compiled *out, const struct gtm_compiled *prev
 bool gtm_compiled_would_take(const struct gtm_compiled *compiled, size_t zone, const char *text,
                              size_t len, struct gtm_diags *diags)
 {
-    struct gtm__zone scratch = {0};
+    struct gtm__zone scratch = {.signing = compiled->zones[zone].signing};
     const struct gtm_zone_conf *conf = &compiled->intent->zones[zone];
     struct load l = {.conf = conf, .zone = &scratch, .path = gtm__zone_path(compiled, conf)};
     if (l.path && assign_slots(&l, compiled, compiled->zones[zone].table_of) == GTM_OK) {

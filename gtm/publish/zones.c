@@ -203,7 +203,7 @@ static bool load_zone(struct gtm_compiled *out, const struct gtm_compiled *previ
 {
     struct gtm__zone old = out->zones[z];
     struct gtm_compiled_info info = out->info;
-    out->zones[z] = (struct gtm__zone){0};
+    out->zones[z] = (struct gtm__zone){.signing = old.signing};
     bool ok = gtm__zone_compile(out, previous, z, old.table_of, diags);
     info.zones_reused = out->info.zones_reused;
     out->info = info;

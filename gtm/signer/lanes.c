@@ -189,7 +189,8 @@ static void *run(void *arg)
         struct gtm_error err = {0};
         if (lane->kind != SIGNER__DISK)
             signer__task_work(task, &lane->bench);
-        else if (signer__save(lane->bench.folder, name_of(task), task->from.signed_, &err))
+        else if (signer__save(lane->bench.folder, name_of(task), task->recipe, task->from.signed_,
+                              &err))
             task->failed = true;
         signer__keep_error(&task->not_saved, &err);
     }
@@ -264,6 +265,7 @@ static void ended(struct gtm_signer *signer, struct signer__task *task)
     struct signer__zone *zone = task->zone;
     if (task->only_drawn ? zone->made.signed_ != task->from.signed_ : zone->turn != task->turn)
         return;
+    bool faulty = zone->fault.text != NULL;
     if (will_do(signer, task)) {
         if (zone->stage == &signer->now)
             signer__tell_step(signer, name_of(task), zone->made.signed_, task->to.signed_);
@@ -288,6 +290,8 @@ static void ended(struct gtm_signer *signer, struct signer__task *task)
         signer__keep_error(&task->lacks, &err);
     }
     signer__note(signer, zone, name_of(task), task);
+    /* Mended; or a step has failed, and changes go by the keys in force from now on. */
+    signer->again_due |= faulty != (zone->fault.text != NULL);
 }
 
 void signer__lanes_collect(struct gtm_signer *signer)
@@ -326,7 +330,8 @@ static void save_last(const struct gtm_signer *signer, uint64_t until_ms)
         struct gtm_error err = {0};
         if (zone && (zone->unsaved || zone->made_since) && zone->made.signed_ &&
             dns_signed_info(zone->made.signed_)->bytes <= STOP_SAVE_BYTES &&
-            signer__save(signer->folder, signer__conf(zone)->name, zone->made.signed_, &err))
+            signer__save(signer->folder, signer__conf(zone)->name, zone->recipe, zone->made.signed_,
+                         &err))
             gtm_log_error(GTM_LOG_WARN, "dnssec", "signatures cannot be saved", &err);
     }
 }

@@ -98,7 +98,8 @@ static void ask_keys(struct gtm_signer *signer, struct signer__stage *stage, siz
     bool missing = false;
     const struct dns_keyset *keys = signer__keys_of(signer, conf, zone, &missing);
     if (!zone && (keys || missing)) {
-        zone = stage->zones[z] = signer__zone_new(signer__recipe_of(&conf->dnssec, NULL));
+        zone = stage->zones[z] = signer__zone_new(signer__recipe_for(signer, conf, NULL));
+        signer->compile_due |= !conf->dnssec.sign;
         signer->keys_due |= !zone;
         if (zone) {
             zone->stage = stage;
@@ -172,7 +173,7 @@ void gtm_signer_keys_changed(struct gtm_signer *signer)
 {
     if (!signer)
         return;
-    signer->keys_due = true;
+    signer->keys_due = signer->again_due = true;
     gtm_timer_soon(signer->look, 0);
 }
 
@@ -217,8 +218,23 @@ static void judge_clock(struct gtm_signer *signer)
         return;
     }
     gtm_log0(GTM_LOG_INFO, "dnssec", "the clock is trusted again");
-    if (signer->opts.signs_again)
-        signer->opts.signs_again(signer->opts.ctx);
+    signer->again_due = true;
+}
+
+/* Nothing before the first configuration is in force. */
+static void ask_for_reloads(struct gtm_signer *signer)
+{
+    const struct gtm_signer_opts *opts = &signer->opts;
+    bool lent = signer->refused_at && signer->lends >= signer->refused_at;
+    bool again = signer->again_due || lent, compile = signer->compile_due;
+    if (!signer->now.compiled)
+        return;
+    signer->refused_at = lent ? 0 : signer->refused_at;
+    signer->again_due = signer->compile_due = false;
+    if (again && opts->signs_again)
+        opts->signs_again(opts->ctx);
+    if (compile && opts->compile_again)
+        opts->compile_again(opts->ctx);
 }
 
 static void count_unsigned(struct gtm_signer *signer, uint64_t mono_ms)
@@ -239,10 +255,7 @@ void gtm_signer_second(struct gtm_signer *signer)
     uint64_t mono_ms = gtm_mono_ms(signer->opts.clock);
     (void)signer__bench(signer);
     judge_clock(signer);
-    if (signer->refused_at && signer->lends >= signer->refused_at && signer->opts.signs_again) {
-        signer->refused_at = 0;
-        signer->opts.signs_again(signer->opts.ctx);
-    }
+    ask_for_reloads(signer);
     count_unsigned(signer, mono_ms);
     forget(&signer->now, mono_ms);
     forget(&signer->tried, mono_ms);
@@ -358,8 +371,8 @@ void gtm_signer_start(struct gtm_signer *signer, struct gtm_publisher *publisher
 void gtm_signer_set_keys(struct gtm_signer *signer, const struct gtm_signer_keys *keys)
 {
     signer->keys = keys ? *keys : (struct gtm_signer_keys){0};
-    if (keys)
-        gtm_signer_keys_changed(signer);
+    signer->keys_due |= keys != NULL;
+    gtm_timer_soon(signer->look, 0);
 }
 
 bool gtm_signer_stop(struct gtm_signer *signer)

@@ -32,6 +32,7 @@ struct gtm_signer_opts {
     void (*others)(void *ctx, struct gtm_others_time *ret);
     uint64_t (*unsigned_answers)(void *ctx); /* since the start */
     void (*signs_again)(void *ctx); /* what was refused for want of signatures can be tried again */
+    void (*compile_again)(void *ctx); /* gtm_signer_in_use has a zone more */
     void *ctx;
 };
 struct gtm_signer *gtm_signer_new(const struct gtm_signer_opts *opts); /* NULL: out of memory */

@@ -151,6 +151,7 @@ struct gtm_signer {
     uint64_t lends, refused_at; /* so far; 1 + as many as a change was refused with, or 0 */
     unsigned cores;
     bool keys_due, prune_due;
+    bool again_due, compile_due;  /* the calls of opts */
     enum gtm_trust_verdict doubt; /* the worst of all zones */
     int64_t doubt_ms, newest_s;   /* Unix time: since when; the signature that it is behind */
     uint64_t made_total;
@@ -166,9 +167,14 @@ void signer__slots_drop(struct signer__made *made);
 struct signer__zone *signer__zone_new(struct signer__recipe recipe);       /* NULL: out of memory */
 void signer__zone_unref(struct signer__zone *zone);                        /* NULL is fine */
 const struct gtm_zone_conf *signer__conf(const struct signer__zone *zone); /* of one in force */
-/* was (may be NULL): how it is signed now, which holds without `dnssec`. */
-struct signer__recipe signer__recipe_of(const struct gtm_dnssec *conf,
-                                        const struct signer__zone *was);
+struct signer__recipe signer__recipe_of(const struct gtm_dnssec *conf);    /* of one that signs */
+/* How it is signed now (was), or was before the start (was NULL): that holds without `dnssec`. */
+struct signer__recipe signer__recipe_had(const struct gtm_signer *signer, const char *name,
+                                         const struct signer__zone *was);
+struct signer__recipe signer__recipe_for(const struct gtm_signer *signer,
+                                         const struct gtm_zone_conf *conf,
+                                         const struct signer__zone *was);
+bool signer__recipe_same(struct signer__recipe a, struct signer__recipe b);
 struct signer__zone *signer__find(const struct signer__stage *stage, const char *name);
 void signer__stage_clear(struct signer__stage *stage);
 bool signer__keys_same(const struct dns_keyset *a, const struct dns_keyset *b);
@@ -217,9 +223,14 @@ uint32_t signer__serial_add(const struct gtm_zone_conf *conf, const struct dns_k
 /* saved.c: any thread. */
 void signer__file(const char *zone, char out[SIGNER__FILE_BYTES]);
 struct dns_signed *signer__load(const char *folder, const char *zone, struct gtm_error *err);
-int signer__save(const char *folder, const char *zone, const struct dns_signed *signed_,
-                 struct gtm_error *err) GTM_MUST_CHECK;
+struct signer__recipe signer__recipe_saved(const char *folder, const char *zone);
+int signer__save(const char *folder, const char *zone, struct signer__recipe recipe,
+                 const struct dns_signed *signed_, struct gtm_error *err) GTM_MUST_CHECK;
 void signer__prune(const char *folder, const struct gtm_map *spare);
+
+/* guard.c: what an operator's change may not do to zone z of `next`. False: diags has an error. */
+bool signer__guard(const struct gtm_signer *signer, const struct gtm_compiled *next, size_t z,
+                   struct gtm_diags *diags);
 
 /* lanes.c */
 void signer__lanes_fill(struct gtm_signer *signer);    /* begins what is due where a lane is free */

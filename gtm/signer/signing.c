@@ -35,6 +35,7 @@ static const struct gtm_zone_conf *conf_of(const struct gtm_signing *s, size_t z
 struct gtm_map *gtm_signer_in_use(const struct gtm_signer *signer, const struct gtm_intent *intent,
                                   bool all)
 {
+    static struct gtm_dnssec here = {.sign = true}, kept = {.sign = true, .mode = GTM_DNSSEC_KEEP};
     struct gtm_map *names = NULL;
     for (size_t z = 0; signer && intent && z < intent->zones_count; z++) {
         struct gtm_zone_conf conf = intent->zones[z];
@@ -43,8 +44,11 @@ struct gtm_map *gtm_signer_in_use(const struct gtm_signer *signer, const struct 
             continue;
         conf.dnssec.sign = false;
         const struct dns_keyset *keys = signer__keys_of(signer, &conf, NULL, &missing);
-        if ((keys || missing) && (names || (names = gtm_map_new()) != NULL))
-            (void)!gtm_map_put(names, conf.name, names, NULL);
+        if ((keys || missing) && (names || (names = gtm_map_new()) != NULL)) {
+            const struct signer__zone *was = signer__find(&signer->now, conf.name);
+            bool keep = signer__recipe_had(signer, conf.name, was).keep;
+            (void)!gtm_map_put(names, conf.name, keep ? &kept : &here, NULL);
+        }
         dns_keyset_unref(keys);
     }
     return names;
@@ -140,7 +144,7 @@ static void fill(struct gtm_signing *s, struct signer__task *task, size_t z,
     *task = (struct signer__task){
         .compiled = gtm_compiled_ref(s->compiled),
         .index = z,
-        .recipe = signer__recipe_of(&conf_of(s, z)->dnssec, was),
+        .recipe = signer__recipe_for(s->signer, conf_of(s, z), was),
         .to.keys = keys,
         .lender = dns_signed_ref(lender),
         .dry = s->purpose == GTM_SIGNING_DRY,
@@ -153,8 +157,7 @@ static void fill(struct gtm_signing *s, struct signer__task *task, size_t z,
     was->refs++;
     task->from = signer__made_copy(&was->made);
     task->same_zone = same_text(s, z, was) && !keys == !was->made.keys &&
-                      task->recipe.keep == was->recipe.keep &&
-                      task->recipe.denial == was->recipe.denial;
+                      signer__recipe_same(task->recipe, was->recipe);
 }
 
 static bool plan(struct gtm_signing *s, struct sight *sight, size_t z)
@@ -167,6 +170,12 @@ static bool plan(struct gtm_signing *s, struct sight *sight, size_t z)
         (before && before->task.same))
         return false;
     const struct dns_keyset *keys = signer__keys_of(s->signer, conf, was, &missing);
+    if (keys && was && was->made.keys && was->steps && was->fault.text &&
+        signer__keys_same(keys, was->wanted) &&
+        signer__is_whole(was->made.signed_, s->signer->trust.now_s)) {
+        dns_keyset_unref(keys); /* a step that fails holds up no change */
+        keys = dns_keyset_ref(was->made.keys);
+    }
     if (before ? signer__keys_same(keys, before->task.to.keys)
                : !keys && !missing && !conf->dnssec.sign) {
         dns_keyset_unref(keys);
@@ -219,18 +228,13 @@ static bool refusal(const struct gtm_signing *s, size_t z, const struct item *it
     const struct signer__task *task = &item->task;
     const struct signer__zone *was = task->zone;
     const char *name = conf_of(s, z)->name;
-    bool ordered = s->purpose == GTM_SIGNING_ORDER || s->purpose == GTM_SIGNING_DRY;
+    bool doubted = gtm_trust_doubts(task->verdict);
     char why[200];
-    if (ordered && !conf_of(s, z)->dnssec.sign && (task->to.keys || item->keys_missing) && was &&
-        signer__conf(was)->dnssec.sign)
-        return gtm_error_set(err, GTM_EBLOCKED,
-                             "zone %s is signed, and resolvers that validate would lose it without "
-                             "`dnssec`: first gtmctl zone unsign %s, and take the key out of the "
-                             "file when that has ended",
-                             name, name);
-    if (!task->to.signed_ || !(gtm_trust_doubts(task->verdict) || s->bench.lent) ||
-        !dns_signed_info(task->to.signed_)->missing ||
-        (was && was->made.signed_ && !signer__is_whole(was->made.signed_, s->bench.trust.now_s)))
+    if (!task->to.signed_ || !dns_signed_info(task->to.signed_)->missing)
+        return false;
+    /* What is whole stays so. A first signing waits only for a clock, or for another node. */
+    if (was && was->made.signed_ ? !signer__is_whole(was->made.signed_, s->bench.trust.now_s)
+                                 : !doubted && !s->bench.lent)
         return false;
     if (s->bench.lent) {
         s->signer->refused_at = s->bench.lends + 1;
@@ -239,6 +243,11 @@ static bool refusal(const struct gtm_signing *s, size_t z, const struct item *it
                              "other has given it them: it is tried again by itself",
                              name, dns_signed_info(task->to.signed_)->missing);
     }
+    if (!doubted)
+        return gtm_error_set(err, GTM_EBLOCKED,
+                             "zone %s needs %zu new signatures, which cannot be made here: %s",
+                             name, dns_signed_info(task->to.signed_)->missing,
+                             task->lacks ? task->lacks->text : "a key does not sign");
     signer__doubt_text(&s->bench.trust, task->verdict, dns_signed_info(task->to.signed_)->newest_s,
                        why, sizeof(why));
     return gtm_error_set(err, GTM_EBLOCKED,
@@ -263,6 +272,8 @@ static bool make_zone(struct gtm_signing *s, size_t z, struct item *item)
     zone->made_since = task->zone ? task->zone->made_since : 0;
     zone->unsaved = task->zone && (task->zone->unsaved || task->zone->busy[SIGNER__DISK] ||
                                    (task->lender && !task->loaded));
+    zone->unsaved |= !signer__recipe_same(
+        task->recipe, signer__recipe_had(s->signer, conf_of(s, z)->name, task->zone));
     if (task->same)
         zone->made = signer__made_copy(&task->from);
     else if (!task->failed)
@@ -296,8 +307,11 @@ static void find(struct gtm_signing *s, size_t z, struct item *item, struct gtm_
 
 void gtm_signing_findings(struct gtm_signing *s, struct gtm_diags *diags)
 {
+    bool ordered = s->purpose == GTM_SIGNING_ORDER || s->purpose == GTM_SIGNING_DRY;
     for (size_t z = 0; z < s->count && !s->failed; z++) {
         struct signer__zone *was = s->same_tables ? s->signer->now.zones[z] : NULL;
+        if (ordered && !signer__guard(s->signer, s->compiled, z, diags))
+            continue;
         if (s->items[z]) {
             find(s, z, s->items[z], diags);
         } else if (same_text(s, z, was)) {
@@ -338,7 +352,8 @@ static void enter(struct gtm_signing *s, struct signer__stage *stage)
         stage->zones[z]->index = z;
         stage->used++;
     }
-    gtm_signer_keys_changed(s->signer); /* of those that stayed as they were */
+    s->signer->keys_due = true; /* of those that stayed as they were */
+    gtm_timer_soon(s->signer->look, 0);
     signer__serves_other(s->signer);
 }
 

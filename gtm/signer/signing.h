@@ -17,13 +17,13 @@ struct gtm_signing;
 enum gtm_signing_for {
     GTM_SIGNING_START = 0, /* nothing is in force: a zone that cannot be signed stops nothing */
     GTM_SIGNING_CHANGE,    /* such a zone is an error */
-    GTM_SIGNING_ORDER,     /* so is one that loses `dnssec` while it is signed */
+    GTM_SIGNING_ORDER,     /* so is one that would lose the signatures that resolvers expect */
     GTM_SIGNING_DRY,       /* the same findings, and nothing is signed */
     GTM_SIGNING_CANARY     /* as a change, for gtm_signing_tried */
 };
 
 /* For gtm_compile_opts.signed_zones: those of the intent whose keys are in use; without `all`, only
- * if they lack `dnssec`. A new map, whose values are nothing; NULL: there are none, or no memory.
+ * if they lack `dnssec`. A new map, whose values are static; NULL: there are none, or no memory.
  */
 struct gtm_map *gtm_signer_in_use(const struct gtm_signer *signer, const struct gtm_intent *intent,
                                   bool all);

@@ -330,7 +330,7 @@ void gtm_signing_check(struct gtm_compiled *compiled, struct gtm_diags *diags)
             continue;
         struct signer__task task = {.compiled = gtm_compiled_ref(compiled),
                                     .index = z,
-                                    .recipe = signer__recipe_of(&intent->zones[z].dnssec, NULL),
+                                    .recipe = signer__recipe_of(&intent->zones[z].dnssec),
                                     .dry = true};
         /* What a kept zone needs depends on its keys. */
         if (!task.recipe.keep || !intent->zones[z].names_count)
@@ -343,7 +343,7 @@ void gtm_signing_check(struct gtm_compiled *compiled, struct gtm_diags *diags)
 void gtm_signing_check_zone(struct dns_zone *zone, const struct gtm_dnssec *conf,
                             struct gtm_diags *diags)
 {
-    struct signer__recipe recipe = signer__recipe_of(conf, NULL);
+    struct signer__recipe recipe = signer__recipe_of(conf);
     const struct dns_chain_spec spec = {.zone = zone, .denial = recipe.denial, .keep = recipe.keep};
     (void)dns_chain_check(&spec, diags); /* an error in diags is the verdict */
 }

@@ -71,14 +71,30 @@ const struct gtm_zone_conf *signer__conf(const struct signer__zone *zone)
     return &gtm_compiled_intent(zone->stage->compiled)->zones[zone->index];
 }
 
-struct signer__recipe signer__recipe_of(const struct gtm_dnssec *conf,
-                                        const struct signer__zone *was)
+struct signer__recipe signer__recipe_of(const struct gtm_dnssec *conf)
 {
-    if (!conf->sign)
-        return was ? was->recipe : (struct signer__recipe){0};
     return (struct signer__recipe){.keep = conf->mode == GTM_DNSSEC_KEEP,
                                    .denial = conf->denial == GTM_DNSSEC_NSEC3 ? DNS_DENIAL_NSEC3
                                                                               : DNS_DENIAL_NSEC};
+}
+
+struct signer__recipe signer__recipe_had(const struct gtm_signer *signer, const char *name,
+                                         const struct signer__zone *was)
+{
+    return was ? was->recipe : signer__recipe_saved(signer->folder, name);
+}
+
+struct signer__recipe signer__recipe_for(const struct gtm_signer *signer,
+                                         const struct gtm_zone_conf *conf,
+                                         const struct signer__zone *was)
+{
+    return conf->dnssec.sign ? signer__recipe_of(&conf->dnssec)
+                             : signer__recipe_had(signer, conf->name, was);
+}
+
+bool signer__recipe_same(struct signer__recipe a, struct signer__recipe b)
+{
+    return a.keep == b.keep && a.denial == b.denial;
 }
 
 struct signer__zone *signer__find(const struct signer__stage *stage, const char *name)

@@ -308,7 +308,9 @@ def freezing(node, check=True):
 def test_what_comes_while_it_is_frozen_is_done_after(world):
     node, _ = world
     with freezing(node):
-        node.write("example.com.zone", ZONE + "new IN A 192.0.2.77\n")
+        # Another file: a start reads a young zone file once more, and that may have begun before the freeze.
+        node.write("next.zone", ZONE + "new IN A 192.0.2.77\n")
+        node.write("cluster.yaml", (node.dir / "cluster.yaml").read_text().replace("example.com.zone", "next.zone"))
         node.process.send_signal(signal.SIGHUP)
         time.sleep(0.2)  # nothing is to be seen of it yet
         assert not node.addresses("new.example.com")

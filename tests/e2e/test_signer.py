@@ -129,6 +129,34 @@ def test_dnssec_is_not_dropped_while_keys_are_in_use():
         assert "nsec3" in ctl(node, "reload", "--dry-run").out
         assert ctl(node, "reload").code == 0
         assert valid(node, "nothing") == [] and "ZoneStaysSigned" not in problem_names(node)
+        node.write("cluster.yaml", intent(None))
+        assert node.stop() == 0
+        node.start()
+        assert dns.rdatatype.NSEC3 in [s.rdtype for s in ask(node.address, "nothing.example.com.", port=DNS_PORT).authority]
+
+
+@long
+def test_a_zone_that_was_taken_out_comes_back_only_with_dnssec():
+    with signed() as node:
+        node.write("cluster.yaml", intent(None).replace("name: example.com", "name: example.org"))
+        assert ctl(node, "reload", "--allow-mass-delete").code == 0
+        for source in ("file: example.com.zone", f"primaries: [{{address: {address(21)}}}]"):
+            node.write("cluster.yaml", intent(None).replace("file: example.com.zone", source))
+            ran = ctl(node, "reload", "--allow-mass-delete")
+            assert ran.code != 0 and "first gtmctl zone unsign example.com" in ran.err + ran.out
+        node.write("cluster.yaml", intent())
+        assert ctl(node, "reload", "--allow-mass-delete").code == 0 and valid(node)
+
+
+@long
+def test_a_zone_below_a_signed_one_needs_its_delegation():
+    with signed() as node:
+        node.write("below.zone", ZONE.replace("example.com", "lb.eu.example.com"))
+        node.write("cluster.yaml", intent().replace("zones:\n", "zones:\n  - {name: lb.eu.example.com, file: below.zone}\n"))
+        for more in ("", "lb.eu NS ns1.example.com.\n"):
+            node.write("example.com.zone", ZONE + more)
+            ran = ctl(node, "reload", "--dry-run")
+            assert ran.code == 0 and ("add its NS records there" in ran.err + ran.out) == (not more)
 
 
 @long
@@ -180,6 +208,9 @@ def test_clocks_of_a_node_alone():
         node.write("example.com.zone", MORE)
         assert "set the clock right" in wait_for(lambda: problem(node, "ZoneFileWrong"), "the change is held")["detail"]
         assert valid(node) and valid(node, "more") == [] and made(node) == first
+        assert ctl(node, "region", "drain", "us-east", "--emergency", "--for", "4h", "--reason", "test", "--yes").code == 0
+        wait_for(lambda: address(11) not in valid(node, "all"), "a drain waits for no clock")
+        assert made(node) == first and ctl(node, "region", "undrain", "us-east", "--emergency", "--yes").code == 0
         set_clock(node, 0)
         wait_for(lambda: valid(node, "more"), "the change comes by itself")
 

@@ -112,20 +112,14 @@ static void each_cut_and_each_wrong_octet_is_noticed(void **state)
     assert_int_equal(err.code, GTM_ENOTFOUND);
 }
 
-static void a_full_disk_and_a_killed_writer_leave_the_old_file(void **state)
+static void a_full_disk_leaves_the_old_file(void **state)
 {
-    char left[160], other[160];
-    snprintf(left, sizeof(left), "%s/.z.sigs.aB3dE6", dir);
-    snprintf(other, sizeof(other), "%s/.z.sigs.net.sigs.aB3dE6", dir);
-    assert_int_equal(gtm_fs_write_quick(left, "gtm-s", 5, 0600, &err), 0);
-    assert_int_equal(gtm_fs_write_quick(other, "gtm-s", 5, 0600, &err), 0);
     for (unsigned n = 1; n <= 4; n++) {
         gtm_fs_fail_at(n, ENOSPC);
         assert_int_equal(dns_signed_save(s, path, &err), GTM_ENOSPACE);
         assert_int_equal(made_after_a_start(), 0);
     }
-    assert_int_not_equal(access(left, F_OK), 0);
-    assert_int_equal(unlink(other) | unlink(path), 0);
+    assert_int_equal(unlink(path), 0);
     assert_int_equal(rmdir(dir) | mkdir(dir, 0700), 0); /* nothing else was in it */
 }
 
@@ -189,7 +183,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(a_start_signs_nothing_unless_the_key_is_another),
         TEST(each_cut_and_each_wrong_octet_is_noticed),
-        TEST(a_full_disk_and_a_killed_writer_leave_the_old_file),
+        TEST(a_full_disk_leaves_the_old_file),
         TEST(another_node_fetches_all_once_and_then_what_is_new),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -117,6 +117,43 @@ static void a_step_that_fails_leaves_what_is_whole(void **state)
     assert_string_equal(problems(), "");
 }
 
+static void a_change_does_not_bring_in_a_step_that_fails(void **state)
+{
+    (void)state;
+    start();
+    atomic_store(&w.hook_fails, true);
+    step_to_hook(2);
+    assert_false(change(GTM_SIGNING_CHANGE, "more A 192.0.2.81\n"));
+    assert_non_null(strstr(w.findings, "the module is away"));
+    w.signs_again = 0;
+    settle();
+    assert_true(w.signs_again && change(GTM_SIGNING_CHANGE, "more A 192.0.2.81\n"));
+    assert_true(serves().step == 1 && serves().whole && signed_as("more") == 1);
+    atomic_store(&w.hook_fails, false);
+    later();
+    assert_true(serves().step == 2 && serves().whole);
+}
+
+static void keys_that_cannot_sign_take_no_change(void **state)
+{
+    struct dns_key *secret = w.key;
+    const struct dns_key_info *info = dns_key_info(secret);
+    (void)state;
+    start();
+    w.key = dns_key_public(apex, info->rdata, info->rdata_len, NULL);
+    step_to(1, NULL);
+    restart();
+    assert_false(change(GTM_SIGNING_CHANGE, "more A 192.0.2.81\n"));
+    assert_true(serves().whole);
+    dns_key_unref(w.key);
+    w.key = secret;
+    w.signs_again = 0;
+    step_to(1, NULL);
+    settle();
+    assert_true(w.signs_again && change(GTM_SIGNING_CHANGE, "more A 192.0.2.81\n"));
+    assert_int_equal(signed_as("more"), 1);
+}
+
 static void a_step_that_is_taken_back_is_no_problem(void **state)
 {
     (void)state;
@@ -230,13 +267,15 @@ static void what_cannot_be_saved_is_tried_again(void **state)
 
 static void files_of_zones_that_are_gone_go(void **state)
 {
-    char other[160];
+    char other[160], left[160];
     (void)state;
     start();
+    snprintf(left, sizeof(left), "%s/" GTM_SIGNER_FOLDER "/." ZONE ".sigs.aB3dE6", w.dir);
+    publish_write_file(left, ""); /* by a writer that was killed */
     snprintf(other, sizeof(other), "%s/" GTM_SIGNER_FOLDER "/gone.test.sigs", w.dir);
     publish_write_file(other, "");
     restart();
-    assert_true(access(other, F_OK) != 0 && access(w.file, F_OK) == 0);
+    assert_true(access(other, F_OK) != 0 && access(left, F_OK) != 0 && access(w.file, F_OK) == 0);
 }
 
 static void a_doubted_clock_signs_nothing_and_takes_no_change(void **state)
@@ -258,6 +297,7 @@ static void a_doubted_clock_signs_nothing_and_takes_no_change(void **state)
         w.findings, "zone example.com needs 3 new signatures, and none is made while this node's "
                     "clock is 9.0 days ahead of that of most nodes: set the clock right");
     assert_int_equal(MADE, made);
+    w.signs_again = 0;
     w.others = (struct gtm_others_time){.agree = 2};
     clock_at(0);
     assert_true(w.signs_again == 1 && signed_as("multi") == 2);
@@ -374,6 +414,8 @@ int main(void)
         TEST(a_long_step_holds_up_neither_flips_nor_changes),
         TEST(a_step_that_ends_after_a_flip_has_its_sets),
         TEST(a_step_that_fails_leaves_what_is_whole),
+        TEST(a_change_does_not_bring_in_a_step_that_fails),
+        TEST(keys_that_cannot_sign_take_no_change),
         TEST(a_step_that_is_taken_back_is_no_problem),
         TEST(keys_come_and_go),
         TEST(renewal_keeps_five_days_left),

@@ -242,6 +242,7 @@ static void start(void)
 {
     assert_true(change(GTM_SIGNING_START, ""));
     settle();
+    w.signs_again = 0;
 }
 
 static void restart(void)
