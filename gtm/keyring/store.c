@@ -83,7 +83,7 @@ static void compare(struct gtm_keyring *k, struct keyring__zone *z, struct keyri
     bool has_secret = keyring__secret_fits(theirs, secret);
     int order = kin ? keyring__record_compare(theirs, ours) : 1;
     judge(z, KEYRING__SAME, NULL);
-    if (!kin && keyring__signs(z) && ours->secret) {
+    if (ours && !kin && keyring__signs(z) && ours->secret) {
         /* A standalone node's store only echoes its files. */
         judge(z, k->parts.in_cluster ? KEYRING__FOREIGN : KEYRING__BEHIND, "had other keys");
     } else if (order < 0) {
