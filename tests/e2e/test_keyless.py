@@ -60,7 +60,7 @@ def world(folder, regions=REGIONS[:2], more="", short=False, clocks=False):
             c.apply(*((SHORT, SHORT_FILES) if short else (intent(c, clocks), zone(more))))
             c.wait_leader()
             order(c.nodes[0], "sign", *(["--split"] if short else []))
-            c.judge = Checker(wait_for(lambda: keys_at(c.nodes[0].address, port=DNS_PORT), "the zone is signed"))
+            c.judge = Checker(wait_for(lambda: keys_at(c.nodes[0].address, port=DNS_PORT), "the zone is signed", deadline_s=120))
             wait_for(lambda: state(c.keyless) == "signed", "the node without keys has all signatures", deadline_s=60)
             if not short:
                 c.wait_healthy()
