@@ -16,7 +16,7 @@ from dnssec_check import Checker, keys_at
 from harness import DNS_PORT, ZONE, Gtmd, cluster, problem_names, problems_of, wait_for
 from lengths import long
 from signed_net import ask, try_ask
-from test_signer import own_clock, set_clock
+from test_signer import own_clock, saved, set_clock
 
 FETCHED = "gtm_dnssec_fetched_bytes_total"
 SHORT = ("regions:\n" + "".join(f"  - {{name: {r}, location: [{10 * i}, 0]}}\n" for i, r in enumerate(REGIONS)) +
@@ -176,10 +176,6 @@ def test_it_takes_each_step_of_a_roll_with_its_signatures(tmp_path):
         order(c.nodes[0], "roll", "zsk")
         wait_for(lambda: signer_tag() != first and keys()["state"] == "signed", "the new key signs", deadline_s=90)
         assert metric(c.keyless, "gtm_dnssec_unsigned_answers_total") == 0
-
-
-def saved(node):
-    return node.dir / "data" / "signatures" / "example.com.sigs"
 
 
 def go_to_day(c, day):

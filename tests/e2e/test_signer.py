@@ -298,3 +298,21 @@ def test_clocks_of_one_node_and_of_most(tmp_path):
         for node in c.nodes:
             wait_for(lambda n=node: n.metrics()["gtm_dnssec_first_end_seconds"] > 13 * DAY_S, "once they agree, all is renewed")
             assert valid(node, "all", ahead_s=10 * DAY_S)
+
+
+@long
+def test_a_start_in_1970_keeps_the_serial_that_is_signed():
+    node = own_clock(Gtmd(intent().replace("    names:", "    transfer: [{networks: 127.0.0.0/8}]\n    names:"), zones={"example.com.zone": ZONE}))
+
+    def serial():
+        checker = Checker(keys_at(node.address, port=DNS_PORT), lambda: time.time() + 2 * DAY_S)
+        return checker.check(ask(node.address, "example.com.", "SOA", port=DNS_PORT)).answer[0][0].serial
+    with contextlib.closing(node):
+        sign(node.start())
+        first = serial()
+        set_clock(node, 2 * DAY_S + 60)
+        wait_for(lambda: serial() == first + 2, "the serial of the day")
+        assert node.stop() == 0
+        set_clock(node, DAY_S - time.time())
+        node.start()
+        assert serial() == first + 2
