@@ -261,8 +261,8 @@ static __attribute__((noinline)) void follow(struct dns__compose *c, unsigned pl
     for (unsigned hop = 0; place != 0 && hop < DNS__CHAIN_MAX; hop++) {
         if (!read_back(c, place, &name, &cur))
             return;
-        if (place > DNS__POINTED_MAX)
-            return; /* cannot be pointed to; the resolver asks on */
+        if (place + cur.len > DNS__POINTED_MAX)
+            return; /* it or its end cannot be pointed to; the resolver asks on */
         if (passed(c->trail, name.hashes[0]))
             return; /* a loop: each of its records stands in the answer once */
         place = answer_name(c, &cur);

@@ -175,7 +175,7 @@ void dns__sign_negative(struct dns__compose *c)
 {
     struct wanted w = {
         .node = dns__zone_node(c->zone, c->zone->apex),
-        .id = {c->chain->top_hash, DNS_TYPE_SOA, false},
+        .id = {c->chain->order->top_hash, DNS_TYPE_SOA, false},
         .owner = {.pointer = top_pointer(c)},
         .ttl_s = c->chain->denial_ttl_s,
         .original_ttl_s = c->chain->soa_ttl_s,

@@ -186,12 +186,9 @@ static void take_variants(struct dns_chain *chain, const struct dns_variants *va
 static void take_zone(struct dns_chain *chain, const struct dns_chain_spec *spec)
 {
     const struct dns__order *order = chain->order;
-    struct dns__owner top = {.name = dns__node_name(dns__zone_node(spec->zone, spec->zone->apex))};
     uint8_t soa[DNS_SOA_RDATA_MAX];
     uint32_t minimum = dns_get32(soa + dns_zone_soa(spec->zone, soa, &chain->soa_ttl_s) - 4);
 
-    dns__owner_finish(&top);
-    chain->top_hash = top.hash;
     chain->denial_ttl_s = minimum < chain->soa_ttl_s ? minimum : chain->soa_ttl_s; /* RFC 9077 */
     chain->serial_add = spec->keep ? 0 : spec->serial_add;
     chain->info = (struct dns_chain_info){

@@ -25,7 +25,8 @@ struct dns_chain_spec {
     /* The zone's own keys, chain and signatures are served, and only dynamic names are ours;
      * other_keys, denial and serial_add say nothing. */
     bool keep;
-    int64_t now_s; /* with keep: its signatures must be valid then; 0 = whenever */
+    int64_t now_s;    /* with keep: its signatures must be valid then; 0 = whenever */
+    bool ended_stays; /* with keep: no better version is there, so a signature may have ended */
 };
 
 struct dns_chain;
@@ -33,7 +34,8 @@ struct dns_chain;
  * says why. It may get warnings in either case. */
 struct dns_chain *dns_chain_new(const struct dns_chain_spec *spec, struct dns_chain *previous,
                                 struct gtm_diags *diags);
-/* What can be told ahead, with keys and variants NULL: would it be refused whatever they are? */
+/* What can be told ahead, with keys and perhaps variants NULL: would it be refused whatever they
+ * are? */
 bool dns_chain_check(const struct dns_chain_spec *spec, struct gtm_diags *diags);
 struct dns_chain *dns_chain_ref(struct dns_chain *chain);
 void dns_chain_unref(struct dns_chain *chain); /* NULL is fine */

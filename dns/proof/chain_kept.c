@@ -18,6 +18,7 @@ struct check {
     const struct dns_zone *zone;
     struct gtm_diags *diags;
     int64_t now_s;
+    bool ended_stays;
     bool policies_known; /* else a dynamic name may answer any of its types, or not */
     unsigned found;
     uint8_t tags[65536 / 8]; /* a bit for each key in the DNSKEY set */
@@ -156,6 +157,8 @@ static void check_signed(struct check *c, const struct dns_node *node, uint16_t 
         else if (until_s > good_s)
             good_s = until_s;
     }
+    if (good_s == 0 && c->ended_stays)
+        good_s = ended_s; /* answers leave it out, and kept_until_s tells */
     int64_t *first_s = &c->chain->info.kept_until_s;
     if (good_s != 0)
         *first_s = *first_s == 0 || good_s < *first_s ? good_s : *first_s;
@@ -299,6 +302,7 @@ bool dns__kept_check(struct dns_chain *chain, const struct dns_chain_spec *spec,
                       .zone = chain->zone,
                       .diags = diags,
                       .now_s = spec->now_s,
+                      .ended_stays = spec->ended_stays,
                       .policies_known = spec->variants != NULL};
     const struct dns__order *order = chain->order;
 

@@ -6,6 +6,8 @@
 #include "dns/proof/chain_memory.h"
 #include "dns/wire/kind.h"
 
+#include <endian.h>
+
 void dns__owner_finish(struct dns__owner *owner)
 {
     uint8_t offsets[DNS_LABELS_MAX];
@@ -14,6 +16,34 @@ void dns__owner_finish(struct dns__owner *owner)
     owner->labels = dns__hash_name(owner->name, offsets, hashes);
     owner->labels -= owner->name[0] == 1 && owner->name[1] == '*';
     owner->hash = hashes[0];
+}
+
+/* The same for each proof of an answer: the top's part of it is known. */
+static void finish_below(const struct dns__order *order, struct dns__owner *owner)
+{
+    uint8_t offsets[DNS_LABELS_MAX];
+    unsigned below = 0;
+    uint64_t hash = order->top_hash;
+
+    for (unsigned at = 0; at + order->zone->apex_len < owner->len; at += owner->name[at] + 1u)
+        offsets[below++] = (uint8_t)at;
+    owner->labels = order->zone->apex_labels + below - (memcmp(owner->name, "\1*", 2) == 0);
+    while (below-- > 0)
+        hash = dns__hash_label(hash, owner->name + offsets[below]);
+    owner->hash = hash;
+}
+
+/* Forty bits as eight digits of RFC 4648 7, all at once. */
+static void put_digits(uint8_t *out, uint64_t bits)
+{
+    const uint64_t each = 0x0101010101010101u;
+
+    bits = (bits & 0xfffff00000u) << 12 | (bits & 0xfffffu);
+    bits = (bits & 0x000ffc00000ffc00u) << 6 | (bits & 0x000003ff000003ffu);
+    bits = (bits & 0x03e003e003e003e0u) << 3 | (bits & 0x001f001f001f001fu);
+    uint64_t letters = (bits + (128 - 10) * each) >> 7 & each;
+    bits = htobe64(bits + '0' * each + letters * ('a' - 10 - '0'));
+    memcpy(out, &bits, 8);
 }
 
 void dns__link_hash(const struct dns__order *order, uint32_t link, uint8_t out[DNS__HASH3_BYTES])
@@ -25,29 +55,24 @@ void dns__link_hash(const struct dns__order *order, uint32_t link, uint8_t out[D
 
 void dns__link_owner(const struct dns__order *order, uint32_t link, struct dns__owner *ret)
 {
-    static const char digits[] = "0123456789abcdefghijklmnopqrstuv"; /* RFC 4648 7 */
     uint8_t hash[DNS__HASH3_BYTES], *out = ret->made;
 
     if (!order->hashed) {
         const struct dns_node *node = dns__link_node(order, link);
         ret->name = dns__node_name(node);
         ret->len = node->name_len;
-        dns__owner_finish(ret);
+        finish_below(order, ret);
         return;
     }
     dns__link_hash(order, link, hash);
     *out++ = DNS__HASH3_LABEL - 1;
-    for (unsigned i = 0; i < DNS__HASH3_BYTES; i += 5) {
-        uint64_t bits = (uint64_t)dns_get32(hash + i) << 8 | hash[i + 4];
-#pragma GCC unroll 8
-        for (unsigned d = 0; d < 8; d++)
-            *out++ = (uint8_t)digits[bits >> (35 - 5 * d) & 31];
-    }
+    for (unsigned i = 0; i < DNS__HASH3_BYTES; i += 5, out += 8)
+        put_digits(out, (uint64_t)dns_get32(hash + i) << 8 | hash[i + 4]);
     memcpy(out, order->zone->apex_name, order->zone->apex_len);
     memset(out + order->zone->apex_len, 0, DNS_HASH_PAD);
     ret->name = ret->made;
     ret->len = DNS__HASH3_LABEL + order->zone->apex_len;
-    dns__owner_finish(ret);
+    finish_below(order, ret);
 }
 
 bool dns__chain_lists(const struct dns_chain *chain, const struct dns_node *node,

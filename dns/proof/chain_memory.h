@@ -24,8 +24,10 @@ struct dns__order {
     bool hashed; /* NSEC3 */
     uint8_t salt_len, salt[255];
     uint32_t count;
-    uint64_t *heads;  /* the first eight octets of what each link is sorted by */
-    uint32_t *places; /* of its node; 0 = an empty non-terminal without one */
+    uint64_t top_hash;
+    uint64_t
+        *heads; /* of what each link is sorted by: hashed the first eight, else see aim_heads */
+    uint32_t *places;                       /* of its node; 0 = an empty non-terminal without one */
     uint8_t (*tails)[DNS__HASH3_BYTES - 8]; /* hashed: the rest */
     uint32_t top, top_wildcard;             /* what dns__order_find gives for the top and its `*` */
     uint32_t longest_ttl_s;                 /* of the static sets */
@@ -47,7 +49,6 @@ struct dns_chain {
     bool keep;
     uint32_t serial_add;
     uint32_t soa_ttl_s, denial_ttl_s;
-    uint64_t top_hash;
     struct dns__top_set top[DNS__TOP_SETS];
     uint64_t variants_print, step;
     struct dns_chain_info info;

@@ -113,6 +113,14 @@ static uint32_t find_hashed(const struct dns__order *order, const uint8_t *name,
     return (at > 0 ? at : order->count) - 1;
 }
 
+static unsigned flatten_link(const struct dns__order *order, uint32_t link, uint8_t out[FLAT_MAX])
+{
+    const struct dns_node *node = dns__link_node(order, link);
+
+    return flatten(order->zone, dns__node_name(node), node->name_len, out);
+}
+
+/* Halves as aim_heads has foreseen. The top is the first, and not behind any name. */
 uint32_t dns__order_find(const struct dns__order *order, const uint8_t *name, unsigned len)
 {
     uint8_t flat[FLAT_MAX], other[FLAT_MAX];
@@ -120,21 +128,55 @@ uint32_t dns__order_find(const struct dns__order *order, const uint8_t *name, un
     if (order->hashed)
         return find_hashed(order, name, len);
     unsigned n = flatten(order->zone, name, len, flat);
-    uint64_t head = get64(flat);
-    uint32_t low = count_below(order, head), high = order->count;
-    if (low == high || order->heads[low] != head)
-        return low - 1; /* the top is the first, and begins with 0 */
-    high = head == UINT64_MAX ? high : count_below(order, head + 1);
-    while (low < high) {
-        uint32_t mid = low + (high - low) / 2;
-        const struct dns_node *node = dns__link_node(order, mid);
-        unsigned m = flatten(order->zone, dns__node_name(node), node->name_len, other);
-        if (memcmp(other, flat, (m < n ? m : n) + 1) <= 0)
-            low = mid + 1;
-        else
-            high = mid;
+    uint32_t low = 0, high = order->count;
+    while (high - low > 1) {
+        uint32_t mid = (low + high) / 2;
+        __builtin_prefetch(order->heads + (low + mid) / 2);
+        __builtin_prefetch(order->heads + (mid + high) / 2);
+        __builtin_prefetch(order->places + mid);
+        unsigned shared = order->heads[mid] & 255;
+        uint64_t theirs = order->heads[mid] >> 8, ours = get64(flat + shared) >> 8;
+        if (__builtin_expect(ours == theirs, 0)) {
+            if (shared + 7 > n)
+                return mid; /* both have ended */
+            unsigned m = flatten_link(order, mid, other);
+            theirs += memcmp(other, flat, (m < n ? m : n) + 1) > 0;
+        }
+        low = theirs <= ours ? mid : low;
+        high = theirs <= ours ? high : mid;
     }
-    return low - 1;
+    return low;
+}
+
+/* What a link is sorted by. */
+struct bound {
+    uint32_t link;
+    unsigned len;
+    uint8_t flat[FLAT_MAX];
+};
+
+/* A search that comes to the link halfway between two others is for a name between them, which
+ * begins with all that the two share. So its head becomes the seven octets behind that, and then
+ * how many are shared: names that are alike for long cost no more than others. */
+/* NOLINTNEXTLINE(misc-no-recursion): once for each halving */
+static void aim_heads(struct dns__order *order, const struct bound *low, const struct bound *high)
+{
+    struct bound mid;
+    unsigned shared = 0;
+
+    if (high->link - low->link <= 1)
+        return;
+    mid.link = (low->link + high->link) / 2;
+    if (high->link - low->link <= NEAR && high->link - low->link >= NEAR / 2)
+        for (uint32_t link = low->link; link < high->link; link++)
+            __builtin_prefetch(dns__link_node(order, link) + 2);
+    mid.len = flatten_link(order, mid.link, mid.flat);
+    while (shared < 255 && shared < low->len && shared < high->len &&
+           low->flat[shared] == high->flat[shared])
+        shared++;
+    order->heads[mid.link] = (get64(mid.flat + shared) & ~(uint64_t)255) | shared;
+    aim_heads(order, low, &mid);
+    aim_heads(order, &mid, high);
 }
 
 /* ---- sorting ---- */
@@ -390,6 +432,8 @@ static bool fill(struct sorting *s, struct gtm_diags *diags)
     if (!lay_out(s, diags) || !owners_differ(s, false, diags) ||
         (order->hashed && !owners_differ(s, true, diags)))
         return false;
+    if (!order->hashed)
+        aim_heads(order, &(struct bound){.link = 0}, &(struct bound){.link = order->count});
     find_top(order);
     return true;
 }
@@ -408,6 +452,9 @@ struct dns__order *dns__order_new(const struct dns__order *what, struct gtm_diag
     order->salt_len = what->salt_len;
     memcpy(order->salt, what->salt, what->salt_len);
     order->longest_name = what->zone->apex;
+    struct dns__owner top = {.name = dns__node_name(dns__zone_node(what->zone, what->zone->apex))};
+    dns__owner_finish(&top);
+    order->top_hash = top.hash;
     /* Room for every slot, so that names found twice fit; what is not used is never touched. */
     struct sorting s = {.order = order, .zone = what->zone, .room = what->zone->mask + 1};
     s.items = gtm_malloc(s.room * sizeof(*s.items));

@@ -6,6 +6,8 @@
 
 #include "gtm/model/dnssec.h"
 
+#include <string.h>
+
 enum dns_zone_signing dns_zone_signing_of(const struct gtm_dnssec *dnssec)
 {
     if (!dnssec->sign)
@@ -13,18 +15,27 @@ enum dns_zone_signing dns_zone_signing_of(const struct gtm_dnssec *dnssec)
     return dnssec->mode == GTM_DNSSEC_KEEP ? DNS_ZONE_SIGNATURES_KEPT : DNS_ZONE_SIGNED_HERE;
 }
 
+/* An error in a file, a warning in a copy. Returns false. */
+static bool leave_out(struct dns__build *b, const struct dns_record *r, const char *why,
+                      const char *mend)
+{
+    gtm_diags_add(b->diags, b->dynamics_win ? GTM_SEV_WARNING : GTM_SEV_ERROR, r->file, r->line,
+                  r->col, "%s: %s", why, b->dynamics_win ? "it is left out" : mend);
+    return false;
+}
+
 bool dns__signing_takes(struct dns__build *b, const struct dns_record *r)
 {
     bool top = dns_name_len(r->owner) == b->origin_len;
     char type[DNS_TYPE_TEXT_MAX];
 
-    if (top && r->type == DNS_TYPE_DS) {
-        gtm_diags_add(b->diags, b->dynamics_win ? GTM_SEV_WARNING : GTM_SEV_ERROR, r->file, r->line,
-                      r->col, "a DS record at the zone's top belongs into the parent zone: %s",
-                      b->dynamics_win ? "it is left out"
-                                      : "remove it here, and give it to the registrar");
-        return false;
-    }
+    if (top && r->type == DNS_TYPE_DS)
+        return leave_out(b, r, "a DS record at the zone's top belongs into the parent zone",
+                         "remove it here, and give it to the registrar");
+    if (!top && r->type == DNS_TYPE_NS && memcmp(r->owner, "\1*", 2) == 0) /* RFC 4592 4.2 */
+        return leave_out(b, r,
+                         "NS at a wildcard makes the names that it covers bogus in a signed zone",
+                         "delegate each name by itself");
     if (b->signing != DNS_ZONE_SIGNED_HERE || !dns__signers_type(r->type, top))
         return true;
     if (b->dynamics_win || b->told_signed)

@@ -3,6 +3,7 @@
  * Zones of a compile: reads the file once, recognises what has not changed since the previous
  * compile by its text and its dynamic names, and loads the rest. Worker thread.
  */
+#include "dns/proof/chain.h"
 #include "dns/zone/zonefile.h"
 #include "gtm/base/fs.h"
 #include "gtm/base/mem.h"
@@ -13,6 +14,7 @@
 #include "gtm/publish/includes.h"
 #include "gtm/publish/kept.h"
 #include "gtm/publish/publish_int.h"
+#include "gtm/publish/variants.h"
 
 #include <string.h>
 #include <strings.h>
@@ -479,6 +481,20 @@ bool gtm__zone_compile(struct gtm_compiled *out, const struct gtm_compiled *prev
     return load_end(&l, out);
 }
 
+/* The signer would refuse it too, but only when it has replaced the good copy on disk. Keys and
+ * dates are left to it. */
+static bool could_be_kept(const struct gtm_compiled *compiled, size_t index, struct dns_zone *zone,
+                          struct gtm_diags *diags)
+{
+    struct gtm_error err = {0};
+    struct dns_variants *ahead =
+        gtm_compiled_variants(compiled, index, &err); /* NULL: less is checked */
+    bool fine = dns_chain_check(
+        &(struct dns_chain_spec){.zone = zone, .variants = ahead, .keep = true}, diags);
+    dns_variants_unref(ahead);
+    return fine;
+}
+
 bool gtm_compiled_would_take(const struct gtm_compiled *compiled, size_t zone, const char *text,
                              size_t len, struct gtm_diags *diags)
 {
@@ -493,7 +509,8 @@ bool gtm_compiled_would_take(const struct gtm_compiled *compiled, size_t zone, c
     } else {
         gtm_diags_add(diags, GTM_SEV_ERROR, l.path, 0, 0, "out of memory");
     }
-    bool fine = scratch.zone != NULL;
+    bool fine = scratch.zone && (dns_zone_signing_of(&conf->dnssec) != DNS_ZONE_SIGNATURES_KEPT ||
+                                 could_be_kept(compiled, zone, scratch.zone, diags));
     gtm__zone_fini(&scratch);
     load_fini(&l);
     return fine;

@@ -110,6 +110,9 @@ static struct dns_chain *make_chain(struct signer__task *task, const struct sign
         .serial_add = task->to.serial_add,
         .denial = task->recipe.denial,
         .keep = task->recipe.keep,
+        .ended_stays = previous ? dns_chain_info(previous)->zone ==
+                                      gtm_compiled_zone(task->compiled, task->index)
+                                : task->spared,
         .now_s = gtm_trust_doubts(gtm_trust_judge(&bench->trust, 0)) ? 0 : bench->trust.now_s};
     const struct dns_keyset *none = NULL;
     if (!spec.keys && !spec.keep && !(spec.keys = none = stand_in(spec.zone, &err))) {

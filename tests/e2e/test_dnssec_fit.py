@@ -272,6 +272,31 @@ def test_a_kept_zone_has_the_primarys_signatures_and_ours(net):
         assert transfer_refusal(node.place[0]) == "a kept zone with dynamic names: transfer it from its signer"
 
 
+@long
+def test_a_kept_zone_outlives_a_bad_version_an_ended_signature_and_a_restart(net):
+    theirs = Key(net.dir, f"{ZONE}.")
+    primary = Bind(net, [5])
+
+    def with_one_that_ends_soon(serial):
+        text = small_zone((1, 2), serial)
+        late, soon = theirs.sign(text).splitlines(), theirs.sign(text, valid=("now-3600", "now+600")).splitlines()
+        return "".join(f"{line}\n" for line in [x for x in late if not x.startswith("ns4.")] + [x for x in soon if x.startswith("ns4.")])
+
+    primary.load(with_one_that_ends_soon)
+    static = small(PRIMARY, "dnssec: {mode: keep}").replace("    names: [{name: www, types: [A], policy: www}]\n", "")
+    with world.running(net, static, {}) as node:
+        at = node.place[0]
+        wait_for(lambda: serial_at(at) == 10, "the copy is served")
+        primary.load(lambda serial: theirs.sign(small_zone((1, 2), serial)) + f"\nnew.{ZONE}. 60 A 192.0.2.1\n")
+        run(node, "zone", "refresh", ZONE)
+        wait_for(lambda: "sign the zone again" in str(problems_of(node)), "the version is refused")
+        node.stop()
+        net.pass_time(1200)
+        node.start()
+        assert serial_at(at) == 10 and [len(ask(at, f"{name}.{ZONE}").answer) for name in ("plain", "ns4")] == [2, 1]
+        wait_for(lambda: "the zone's own signatures ended" in str(problems_of(node)), "the one that ended is told")
+
+
 # --- other providers
 
 @contextlib.contextmanager

@@ -4,6 +4,7 @@
  * the parser accepts must be well-formed, inside its limits, and mean the same when it is written
  * down in the generic form of RFC 3597 and read again.
  */
+#include "dns/proof/chain.h"
 #include "dns/zone/zone.h"
 #include "dns/zone/zonefile.h"
 #include "gtm/base/buf.h"
@@ -62,6 +63,37 @@ static int check_record(void *ctx, const struct dns_record *r)
     return ++*seen > RECORDS_MAX ? 2 : 0;
 }
 
+static int sign_nothing(void *ctx, const struct dns_to_sign *what)
+{
+    (void)ctx;
+    (void)what;
+    return 0;
+}
+
+/* As a primary's copy: kept, and signed here. */
+static void load_signed(const char *text, size_t size)
+{
+    static const struct dns_keyset no_keys;
+
+    for (int keep = 0; keep < 2; keep++) {
+        struct gtm_diags diags = {0};
+        struct dns_zone_spec load = {.origin = "example.com",
+                                     .dynamics_win = true,
+                                     .signing =
+                                         keep ? DNS_ZONE_SIGNATURES_KEPT : DNS_ZONE_SIGNED_HERE};
+        struct dns_chain_spec spec = {.zone = dns_zone_load_text(&load, text, size, &diags),
+                                      .keys = &no_keys,
+                                      .denial = size % 2 ? DNS_DENIAL_NSEC3 : DNS_DENIAL_NSEC,
+                                      .keep = keep};
+        struct dns_chain *chain = spec.zone != NULL ? dns_chain_new(&spec, NULL, &diags) : NULL;
+        if (chain != NULL && dns_chain_walk(chain, 0, SIZE_MAX, false, sign_nothing, NULL) != 0)
+            abort();
+        dns_chain_unref(chain);
+        dns_zone_unref(spec.zone);
+        gtm_diags_fini(&diags);
+    }
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     struct gtm_diags diags = {0};
@@ -83,6 +115,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         struct dns_zone_spec spec = {.origin = "example.com"};
         dns_zone_unref(dns_zone_load_text(&spec, exact, size, &diags));
         gtm_diags_fini(&diags);
+        load_signed(exact, size);
     }
     free(exact);
     return 0;

@@ -267,6 +267,44 @@ static void proofs_stand_behind_a_large_answer(void **state)
     dns_view_unref(view);
 }
 
+/* A chain's name may begin before that bound and have the owner of its DNAME behind it. */
+static void a_long_chain_points_to_nothing_too_far(void **state)
+{
+    struct dns_keyset many = *fixture.keys;
+    const struct dns_keyset *each[DNS_KEYSET_MAX];
+    struct gtm_error err = {0};
+    struct gtm_buf text = {0};
+    char label[64] = "", name[256];
+
+    for (many.count = 0; many.count < DNS_KEYSET_MAX; many.count++) {
+        each[many.count] = signed_keys("example.com", DNS_ALG_ED25519);
+        many.keys[many.count] = each[many.count]->keys[0];
+    }
+    memset(label, 'x', 56);
+    gtm_buf_adds(&text, FIXTURE_TOP);
+    for (int i = 0; i < 20; i++)
+        gtm_buf_addf(&text, "d%02d.%s.%s.%s DNAME d%02d.%s.%s.%s\n", i, label, label, label, i + 1,
+                     label, label, label);
+    struct dns_chain_spec spec = spec_of(text.data, DNS_DENIAL_NSEC);
+    spec.keys = dns_keyset_new(&many, &err);
+    struct dns_view *view = view_with(&spec);
+    for (int len = 1; len <= 56; len++) {
+        snprintf(name, sizeof(name), "%.*s.d00.%.56s.%.56s.%.56s.example.com", len, label, label,
+                 label, label);
+        struct dns_bytes answer =
+            fixture_ask(view, &(struct ask){name, DNS_TYPE_A, .dnssec_ok = true, .tcp = true});
+        assert_true(answer.len > 0x4000);
+        for (size_t at = 12 + strlen(name) + 2 + 4; answer.data[at] != 0;
+             at += 12u + dns_get16(answer.data + at + 10))
+            assert_true(dns_get16(answer.data + at) >= 0xc000 + 12 + (at > 0x4000 ? 0x3000 : 0));
+    }
+    dns_view_unref(view);
+    dns_keyset_unref(spec.keys);
+    for (size_t i = 0; i < DNS_KEYSET_MAX; i++)
+        dns_keyset_unref(each[i]);
+    gtm_buf_fini(&text);
+}
+
 static void an_ended_signature_is_missing_and_counted(void **state)
 {
     struct dns_chain_spec spec = spec_of(ZONE, DNS_DENIAL_NSEC);
@@ -382,6 +420,7 @@ int main(void)
                                        cmocka_unit_test(the_parent_is_told_what_is_safe),
                                        cmocka_unit_test(what_does_not_fit_truncates),
                                        cmocka_unit_test(proofs_stand_behind_a_large_answer),
+                                       cmocka_unit_test(a_long_chain_points_to_nothing_too_far),
                                        cmocka_unit_test(an_ended_signature_is_missing_and_counted),
                                        cmocka_unit_test(a_kept_zone_answers_with_both_signers),
                                        cmocka_unit_test(a_child_beside_its_parent_and_a_rate_limit),

@@ -64,6 +64,33 @@ static void all_that_is_authoritative_is_walked_in_order(void **state)
     dns_zone_unref(zone);
 }
 
+static void assert_covered(const struct dns__order *order, const uint8_t *name)
+{
+    uint32_t link = dns__order_find(order, name, (unsigned)dns_name_len(name));
+
+    assert_true(dns_name_compare(dns__node_name(dns__link_node(order, link)), name) <= 0);
+    if (link + 1 < order->count)
+        assert_true(dns_name_compare(name, dns__node_name(dns__link_node(order, link + 1))) < 0);
+}
+
+/* Its ancestors, and each of these names with an octet of a label a little or much changed. */
+static void assert_neighbours_are_covered(const struct dns__order *order,
+                                          const struct dns__owner *owner)
+{
+    uint8_t name[DNS_NAME_MAX + DNS_HASH_PAD] = {0};
+
+    memcpy(name, owner->name, owner->len);
+    for (unsigned at = 0; owner->len - at > order->zone->apex_len; at += name[at] + 1u) {
+        uint8_t *octet = name + at + 1 + owner->hash % name[at], was = *octet;
+        const uint8_t others[] = {0, 1, 255, (uint8_t)(was + 1), was};
+        for (size_t i = 0; i < sizeof(others); i++) {
+            *octet = others[i];
+            assert_covered(order, name + at);
+            assert_covered(order, name);
+        }
+    }
+}
+
 /* Enough of them, and alike for long enough, to pass every way of sorting and of finding. */
 static void many_names_are_in_order_and_found(void **state)
 {
@@ -86,6 +113,8 @@ static void many_names_are_in_order_and_found(void **state)
             if (node != &dns__between)
                 assert_int_equal(dns__order_find(order, dns__node_name(node), node->name_len),
                                  link);
+            if (!hashed)
+                assert_neighbours_are_covered(order, &owner);
         }
         dns_chain_unref(chain);
     }
@@ -289,6 +318,13 @@ static void of_a_kept_zone_only_dynamic_names_are_ours(void **state)
     assert_true(dns_chain_check(&spec, &fixture.diags));
     spec.now_s += 3600;
     assert_false(dns_chain_check(&spec, &fixture.diags));
+    struct dns_chain_spec at_start = fixture_spec(spec.zone, DNS_DENIAL_NSEC, true);
+    at_start.now_s = spec.now_s + 60;
+    at_start.ended_stays = true;
+    chain = fixture_chain(&at_start, NULL);
+    assert_non_null(chain);
+    assert_int_equal(dns_chain_info(chain)->kept_until_s, FIXTURE_NOW_S + 3600);
+    dns_chain_unref(chain);
     assert_made(&spec, false,
                 CANNOT "its dynamic names need a key of ours: run gtmctl zone sign, and add that "
                        "key to the DNSKEY set at its primary\n");
@@ -412,6 +448,14 @@ static void what_cannot_be_proven_is_not_loaded(void **state)
     dns_zone_unref(fixture_spec(fixture_zone(ds, "", DNS_ZONE_SIGNED_HERE, true), 0, false).zone);
     assert_string_equal(fixture_said(), "warning: a DS record at the zone's top belongs into the "
                                         "parent zone: it is left out\n");
+    const char *star = FIXTURE_TOP "*.w NS x.org.\n";
+    assert_null(fixture_zone(star, "", DNS_ZONE_SIGNED_HERE, false));
+    assert_string_equal(fixture_said(), "error: NS at a wildcard makes the names that it covers "
+                                        "bogus in a signed zone: delegate each name by itself\n");
+    struct dns_zone *zone = fixture_zone(star, "", DNS_ZONE_SIGNED_HERE, true);
+    assert_non_null(strstr(fixture_said(), "bogus in a signed zone: it is left out\n"));
+    assert_int_equal(zone->info.records, 2);
+    dns_zone_unref(zone);
     assert_null(fixture_zone(FIXTURE_TOP "sub NS x.org.\nd DNAME x.org.\n", "a.sub A,a.d A",
                              DNS_ZONE_SIGNED_HERE, true));
     assert_string_equal(fixture_said(),
