@@ -509,7 +509,7 @@ bool gtm_compiled_would_take(const struct gtm_compiled *compiled, size_t zone, c
     } else {
         gtm_diags_add(diags, GTM_SEV_ERROR, l.path, 0, 0, "out of memory");
     }
-    bool fine = scratch.zone && (dns_zone_signing_of(&conf->dnssec) != DNS_ZONE_SIGNATURES_KEPT ||
+    bool fine = scratch.zone && (scratch.signing != DNS_ZONE_SIGNATURES_KEPT ||
                                  could_be_kept(compiled, zone, scratch.zone, diags));
     gtm__zone_fini(&scratch);
     load_fini(&l);

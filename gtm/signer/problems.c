@@ -2,10 +2,12 @@
  *
  * What is wrong with this node's signatures, and their numbers. See signer.h.
  */
+#include "dns/wire/rr.h"
 #include "gtm/signer/signer_int.h"
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #define WARNING_S  (5 * 86400)
 #define CRITICAL_S (2 * 86400)
@@ -151,14 +153,47 @@ static void check_zone(const struct signer__zone *zone, struct gtm_problem_list 
                         zone->not_loaded.text);
 }
 
+/* A zone below another of ours works without a delegation until that one's chain denies it. */
+static void check_delegated(const struct gtm_signer *signer, size_t z,
+                            struct gtm_problem_list *list)
+{
+    const struct gtm_intent *intent = gtm_compiled_intent(signer->now.compiled);
+    const char *name = intent->zones[z].name;
+    char subject[DNS_NAME_TEXT_MAX + 8];
+    uint8_t wire[DNS_NAME_MAX];
+    struct dns_zone_found found;
+    struct gtm_error err = {0};
+    size_t len;
+    int above = -1;
+    for (const char *at = name; *at && above < 0; at += at[0] == '\\' && at[1] ? 2 : 1)
+        if (*at == '.')
+            above = gtm_intent_zone(intent, at + 1);
+    if (above < 0 || !signer->now.zones[above] || !signer->now.zones[above]->made.signed_ ||
+        dns_name_parse(name, strlen(name), NULL, wire, &len, &err) != GTM_OK)
+        return;
+    dns_zone_look(gtm_compiled_zone(signer->now.compiled, (size_t)above), wire, DNS_TYPE_NS,
+                  &found);
+    if (found.what == DNS_ZONE_DELEGATED)
+        return;
+    snprintf(subject, sizeof(subject), "zone/%s", name);
+    gtm_problem_add(
+        list,
+        &(struct gtm_problem){GTM_PROBLEM_CRITICAL, "DomainWouldBreak", subject,
+                              "add its NS records to that zone", 0},
+        "the signed zone %s does not delegate it, so resolvers that validate refuse its answers",
+        intent->zones[above].name);
+}
+
 void gtm_signer_problems(const struct gtm_signer *signer, struct gtm_problem_list *list)
 {
     if (!signer)
         return;
     check_clock(signer, list);
-    for (size_t z = 0; signer->now.used && z < signer->now.count; z++)
+    for (size_t z = 0; signer->now.used && z < signer->now.count; z++) {
         if (signer->now.zones[z])
             check_zone(signer->now.zones[z], list);
+        check_delegated(signer, z, list);
+    }
     if (signer->unsigned_total != signer->unsigned_before)
         gtm_problem_add(list,
                         &(struct gtm_problem){GTM_PROBLEM_CRITICAL, "AnswersUnsigned", "dns",

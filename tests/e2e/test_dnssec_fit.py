@@ -297,6 +297,21 @@ def test_a_kept_zone_outlives_a_bad_version_an_ended_signature_and_a_restart(net
         wait_for(lambda: "the zone's own signatures ended" in str(problems_of(node)), "the one that ended is told")
 
 
+@long
+def test_a_zone_below_a_signed_one_needs_its_delegation(net):
+    intent = small("file: z", "dnssec: {sign: true}") + f"  - {{name: sub.{ZONE}, file: sub}}\n"
+    with world.running(net, intent, {"z": small_zone((1, 2)), "sub": small_zone((1, 2))}) as node:
+        world.sign(net, [node])
+        unbound, = validators.start(net, kinds=[validators.Unbound])
+        assert unbound.ask(f"plain.sub.{ZONE}").rcode() == dns.rcode.SERVFAIL
+        wait_for(lambda: "does not delegate it" in str(problems_of(node)), "it is told")
+        node.write("z", small_zone((1, 2), 2, "sub NS ns1\nsub NS ns2"))
+        world.ctl(node, "reload")
+        wait_for(lambda: "does not delegate it" not in str(problems_of(node)), "it is mended")
+        validators.restart([unbound])
+        assert unbound.ask(f"plain.sub.{ZONE}").answer
+
+
 # --- other providers
 
 @contextlib.contextmanager
