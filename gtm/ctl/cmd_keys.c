@@ -264,7 +264,7 @@ static int order_keys(struct ctl *ctl, const char *path, struct gtm_json *body)
     int rc = CTL_OK;
 
     if ((ctl->sign.ksk == NULL) != (ctl->sign.hook == NULL)) {
-        ctl_error("--ksk FILE and --hook NAME go together; a key in a file is given with --key");
+        ctl_error("--ksk FILE and --hook NAME go together; a key in a file is given with --import");
         rc = CTL_USAGE;
     }
     if (rc == CTL_OK && ctl->sign.ksk != NULL)

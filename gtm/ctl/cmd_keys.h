@@ -30,8 +30,8 @@ int ctl_node_forget(struct ctl *ctl);
     {"zone", "sign", "ZONE", 1, 1, CTL_KEYS_ORDER | CTL_OPT_SIGN, "give a zone its DNSSEC keys",   \
      "  Makes one ECDSA P-256 key for all nodes. The zone is signed once it also has\n"            \
      "  dnssec: {sign: true}, in either order. Repeating it changes nothing.\n"                    \
-     "  --key FILE takes BIND's files instead, once for each key: name the K*.key or the\n"        \
-     "  K*.private. With --cert, the first --key is the certificate's.\n"                          \
+     "  --import FILE takes BIND's files instead, once for each key: name the K*.key or the\n"     \
+     "  K*.private.\n"                                                                             \
      "  Example:\n"                                                                                \
      "    gtmctl zone sign example.com\n",                                                         \
      ctl_zone_sign},                                                                               \
@@ -46,7 +46,7 @@ int ctl_node_forget(struct ctl *ctl);
      "replace a key by a new one",                                                                 \
      "  Without zsk or ksk: the zsk, or else the only key. It goes on by itself, step by step. A\n"\
      "  roll of the ksk, or of the only key, waits until the parent has the new DS instead of\n"   \
-     "  the old: zone ds shows it. Another --algorithm replaces all keys; --key as with sign.\n",  \
+     "  the old: zone ds shows it. Another --algorithm replaces all keys, --import gives them.\n", \
      ctl_zone_roll},                                                                               \
     {"zone", "unsign", "ZONE", 1, 1, CTL_KEYS_ORDER | CTL_OPT_YES | CTL_OPT_CDS | CTL_OPT_ANYWAY,  \
      "go back to unsigned answers",                                                                \
@@ -62,8 +62,8 @@ int ctl_node_forget(struct ctl *ctl);
      ctl_zone_vouch},                                                                              \
     {"zone", "backup", "ZONE", 1, 1, CTL_KEYS_ORDER,                                               \
      "have gtmd write a zone's private keys as BIND's files",                                      \
-     "  Into a new folder in its data_dir, and only when asked over its socket. zone sign --key\n" \
-     "  reads them again.\n",                                                                      \
+     "  Into a new folder in its data_dir, and only when asked over its socket.\n"                 \
+     "  zone sign --import reads them again.\n",                                                   \
      ctl_zone_backup}
 #define CTL_NODE_FORGET_COMMAND                                                                    \
     {"node", "forget", "NODE", 1, 1, CTL_KEYS_ORDER | CTL_OPT_YES,                                 \

@@ -84,7 +84,7 @@ struct ctl {
         bool local;
     } kv;
     struct {
-        const char *files[CTL_ARGS_MAX], *algorithm; /* each --key that is a zone's */
+        const char *files[CTL_ARGS_MAX], *file, *algorithm; /* each --import, and the last */
         size_t files_count;
         const char *ksk, *hook;
         bool split, cds, anyway;

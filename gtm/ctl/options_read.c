@@ -5,7 +5,6 @@
 #include "gtm/base/idn.h"
 #include "gtm/base/mem.h"
 #include "gtm/ctl/client.h"
-#include "gtm/ctl/cmd_keys.h"
 #include "gtm/ctl/options_int.h"
 #include "gtm/ctl/say.h"
 #include "gtm/ctl/where.h"
@@ -107,21 +106,11 @@ static bool may_be_empty(const char *option)
 static bool add_key(struct ctl *ctl, const char *path)
 {
     if (ctl->sign.files_count == CTL_ARGS_MAX) {
-        ctl_error("--key is given too often");
+        ctl_error("--import is given too often");
         return false;
     }
     ctl->sign.files[ctl->sign.files_count++] = path;
     return true;
-}
-
-/* Where keys of a zone are taken, only the first --key is a certificate's, if there is one. */
-static void part_keys(struct ctl *ctl)
-{
-    bool for_tls = ctl->cert != NULL && ctl->sign.files_count > 0;
-
-    ctl->key = for_tls ? ctl->sign.files[0] : NULL;
-    if (for_tls)
-        memmove(ctl->sign.files, ctl->sign.files + 1, --ctl->sign.files_count * sizeof(char *));
 }
 
 static bool set_value(struct ctl *ctl, struct scan *s, const struct option *o, const char *value)
@@ -138,7 +127,7 @@ static bool set_value(struct ctl *ctl, struct scan *s, const struct option *o, c
         *(const char **)at = value;
         if (value[0] == 0 && !may_be_empty(o->row.word))
             s->empty = o->row.word;
-        return at != &ctl->key || add_key(ctl, value);
+        return at != &ctl->sign.file || add_key(ctl, value);
     case TIME:
     case OPTIONAL_TIME:
         return set_time(o, value, at);
@@ -388,8 +377,6 @@ const struct ctl_command *ctl_parse(struct ctl *ctl, int argc, char **argv, int 
     }
     memcpy(ctl->argv, s.words + used, (size_t)ctl->argc * sizeof(ctl->argv[0]));
     ctl->colour = want_colour(ctl);
-    if (c->options & CTL_OPT_SIGN)
-        part_keys(ctl);
     *ret_exit = check_taken(c, ctl, &s);
     if (*ret_exit == CTL_OK)
         *ret_exit = check_empty(c, ctl, &s);

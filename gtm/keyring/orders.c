@@ -140,7 +140,7 @@ static bool sign_again(struct keyring__job *job, struct keyring__zone *z)
         if (order->given_count > 0 && !has_key(roll, dns_key_info(job->fresh[i].key)->ds))
             return !REFUSE(
                 job, GTM_EBLOCKED,
-                "it has other keys than %u already; gtmctl zone roll --key replaces them",
+                "it has other keys than %u already; gtmctl zone roll --import replaces them",
                 dns_key_info(job->fresh[i].key)->tag);
     if (order->algorithm && order->algorithm != policy_keyroll_algorithm(roll->keys[0].ds))
         return !REFUSE(job, GTM_EBLOCKED,
@@ -222,11 +222,12 @@ static bool unsign(struct keyring__job *job, const struct keyring__zone *z,
     if (lost && !ours && job->order.anyway)
         return drop_keys(job, roll, world->now_s, "no node could use them");
     if (lost)
-        return !REFUSE(job, GTM_EBLOCKED,
-                       "no name server has its private keys, so the way back cannot be signed%s. "
-                       "Give them to gtmctl zone sign --key; or have the DS removed, wait for its "
-                       "TTL, and add --anyway",
-                       ours ? ", and its parent has the DS" : "");
+        return !REFUSE(
+            job, GTM_EBLOCKED,
+            "no name server has its private keys, so the way back cannot be signed%s. "
+            "Give them to gtmctl zone sign --import; or have the DS removed, wait for its "
+            "TTL, and add --anyway",
+            ours ? ", and its parent has the DS" : "");
     if (job->order.anyway)
         return !REFUSE(job, GTM_EBLOCKED,
                        "--anyway is only for keys that all name servers have lost");

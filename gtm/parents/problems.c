@@ -98,7 +98,7 @@ static void add_zone(struct gtm_problem_list *list, const struct parents__zone *
             list,
             &(struct gtm_problem){GTM_PROBLEM_CRITICAL, "DomainWouldBreak", subject,
                                   "sign the zone with the key that the DS names (gtmctl zone sign "
-                                  "ZONE --key FILE), or change the DS at the registrar; "
+                                  "ZONE --import FILE), or change the DS at the registrar; "
                                   "do not delegate to gtm before that",
                                   zone->breaks_since_ms},
             "%s: resolvers that validate refuse all that gtm answers for it",

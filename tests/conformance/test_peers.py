@@ -87,7 +87,7 @@ class Run(plain.Run):
     def sign(self, node):
         for i, (origin, text) in enumerate(self.peers[0].zones.items()):
             key = Key(self.net.dir, origin)
-            world.ctl(node, "zone", "sign", origin, "--key", f"{key.path}.private")
+            world.ctl(node, "zone", "sign", origin, "--import", f"{key.path}.private")
             keys = wait_for(lambda o=origin: keys_at(node.address, o, port=DNS_PORT), f"{origin} is signed")
             self.checkers[keys.name.canonicalize().to_wire()] = Checker(keys)
             key.dnskey = keys.to_text()

@@ -264,7 +264,7 @@ def test_a_kept_zone_has_the_primarys_signatures_and_ours(net):
     net.delegate(ds=[theirs.ds])
     with world.running(net, small(PRIMARY, "dnssec: {mode: keep}", ANYBODY), {}) as node:
         wait_for(lambda: "need a key of ours" in str(problems_of(node)), "the copy is refused")
-        world.ctl(node, "zone", "sign", ZONE, "--key", f"{ours.path}.key")
+        world.ctl(node, "zone", "sign", ZONE, "--import", f"{ours.path}.key")
         wait_for(lambda: len(ask(node.place[0], f"www.{ZONE}").answer) == 2, "the dynamic name is signed")
         secure_through_unbound(net)
         signers = [ask(node.place[0], f"{name}.{ZONE}").answer[1][0].key_tag for name in ("plain", "www")]

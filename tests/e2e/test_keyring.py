@@ -208,7 +208,7 @@ def test_keys_of_bind(tmp_path):
     ksk, zsk, other_zsk = keygen(tmp_path, "-f", "KSK"), keygen(tmp_path), keygen(tmp_path)
     with gtmd(SIGNED, zones=FILES) as node:
         def sign(*paths, code):
-            return ctl(node, "zone", "sign", NAME, *(word for p in paths for word in ("--key", p)), code=code)
+            return ctl(node, "zone", "sign", NAME, *(word for p in paths for word in ("--import", p)), code=code)
         assert "nothing.key" in sign(tmp_path / "nothing.key", code=2)
         assert "example.org" in sign(keygen(tmp_path, zone="example.org"), code=2)
         assert "KSK" in sign(zsk, code=2)
@@ -222,7 +222,7 @@ def test_keys_of_bind(tmp_path):
         assert "other keys" in sign(ksk, other_zsk, code=5)
         assert "--algorithm" in ctl(node, "zone", "sign", NAME, "--algorithm", "rsasha256", code=5)
         wait_state(node, "signed")
-        ctl(node, "zone", "roll", NAME, "--key", other_zsk)
+        ctl(node, "zone", "roll", NAME, "--import", other_zsk)
         wait_for(lambda: signers(node) == [tag_of(other_zsk)], "the other zsk signs")
         said += node.log_text() + (node.dir / "data" / "state.jsonl").read_text()
         said += "".join(node.get(path).body for path in ("/events", "/audit", "/problems", f"/zones/{NAME}/keys", "/metrics"))
@@ -262,7 +262,7 @@ def test_a_file_that_is_lost_and_a_backup(harm):
         assert problem(node, "ZoneKeysUnusable")["severity"] == "critical"
         ctl(node, "zone", "sign", NAME)
         assert tags(node) == first
-        assert "private keys again" in ctl(node, "zone", "sign", NAME, "--key", f"{folder}/Kexample.com.+013+{first[0]:05}.private")
+        assert "private keys again" in ctl(node, "zone", "sign", NAME, "--import", f"{folder}/Kexample.com.+013+{first[0]:05}.private")
         node.write("example.com.zone", ZONE.replace(".99", ".98").replace("hostmaster 1", "hostmaster 2"))
         ctl(node, "reload")
         wait_for(lambda: signers(node) == first and not problem(node, "ZoneKeysUnusable"), "it signs again")
@@ -506,8 +506,8 @@ def test_keys_come_over_tls_and_outlive_etcd(tmp_path):
         def remote(role, *args):
             cert, tls_key = c.certs.user(role, role)
             return gtmctl.run("--server", f"{c.nodes[0].address}:{API_PORT}", "--ca", c.certs.ca, "--cert", cert, "--key", tls_key, *map(str, args))
-        assert remote("operator", "zone", "sign", NAME, "--key", key).code == 10
-        assert remote("admin", "zone", "sign", NAME, "--key", key).code == 0
+        assert remote("operator", "zone", "sign", NAME, "--import", key).code == 10
+        assert remote("admin", "zone", "sign", NAME, "--import", key).code == 0
         assert remote("viewer", "zone", "keys", NAME).code == 0
         ran = remote("breakglass", "zone", "backup", NAME)
         assert ran.code == 5 and "socket" in ran.err

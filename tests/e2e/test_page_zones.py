@@ -102,7 +102,7 @@ def test_a_parent_with_the_ds_of_another_key(page):
         page.heading(f"The DS of {NAME} does not fit.*")
         page.look("zones-bogus-overview", ["light"])
         page.click(f"The DS of {NAME}", ".problems a")
-        page.sees("is not signed; resolvers that validate refuse it .*To do: .*--key FILE")
+        page.sees("is not signed; resolvers that validate refuse it .*To do: .*--import FILE")
         assert page.texts(".cli") == [], "a new key would not help"
         ctl(node, "zone", "sign", NAME)
         page.heading(f"{NAME} is signed; resolvers that validate refuse it")

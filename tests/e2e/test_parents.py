@@ -202,7 +202,7 @@ def test_a_signed_zone_against_its_ds(key):
     with watching(intent, zones={"example.com.zone": QUICK}) as node:
         with nsd(A, com(key.ds)), nsd(B, com(key.ds)):
             assert "answered unsigned" in until(node, "DomainWouldBreak")["DomainWouldBreak"]["detail"]  # it has no key yet
-            world.ctl(node, "zone", "sign", "example.com", "--key", f"{key.path}.private")
+            world.ctl(node, "zone", "sign", "example.com", "--import", f"{key.path}.private")
             until(node)
         with nsd(A, com(other.ds)), nsd(B, com(other.ds)):
             node.stop()

@@ -36,7 +36,7 @@ def test_a_start_without_dnssec_serves_the_zone_as_before(net, mode):  # noqa: F
     Bind(net, [5]).load(lambda serial: theirs.sign(small_zone((1, 2), serial, f"www A 192.0.2.1\n{ours.dnskey}"), nsec3=True))
     with world.running(net, small(PRIMARY, f"dnssec: {{mode: {mode}}}"), {}) as node:
         wait_for(lambda: "gtmctl zone sign" in node.log_text() if mode == "keep" else serial_at(node.place[0]), "the copy is there before the key")
-        world.ctl(node, "zone", "sign", ZONE, "--key", f"{ours.path}.key")
+        world.ctl(node, "zone", "sign", ZONE, "--import", f"{ours.path}.key")
         wait_for((node.dir / "data" / "signatures" / f"{ZONE}.sigs").exists, "it is signed")
         all_valid(node, theirs if mode == "keep" else ours)
         assert "first gtmctl zone unsign" in refusal(node, small(PRIMARY))
