@@ -56,6 +56,14 @@ bool keyring__signs(const struct keyring__zone *z)
     return z && z->record && policy_keyroll_signs(&z->record->roll);
 }
 
+bool keyring__has_key(const struct policy_keyroll *roll, const uint8_t *ds)
+{
+    for (size_t i = 0; i < roll->keys_count; i++)
+        if (memcmp(roll->keys[i].ds, ds, DNS_DS_BYTES) == 0)
+            return true;
+    return false;
+}
+
 static void free_zone(struct keyring__zone *z)
 {
     keyring__close(z);

@@ -10,8 +10,8 @@
  * On a standalone node the file comes first, and the store gets no secret.
  *
  * Failure modes: a node never goes back to an earlier record. What the store has lost, the nodes
- * put back; what a node has lost, it takes from the store. Keys of another origin replace nothing.
- * Each of these is a problem.
+ * put back; what a node has lost, it takes from the store. Keys of another origin replace nothing,
+ * nor do steps that a node took alone. Each of these is a problem.
  */
 #ifndef GTM_KEYRING_KEYRING_H
 #define GTM_KEYRING_KEYRING_H

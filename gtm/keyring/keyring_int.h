@@ -17,7 +17,8 @@
 #define KEYRING__KEY_BYTES     (GTM_STORE_KEY_MAX + 1)
 #define KEYRING__NAME_MAX      400 /* of a zone, with its escapes */
 #define KEYRING__ZONES_MAX     (2 * (size_t)GTM_ZONES_MAX)
-#define KEYRING__PAGES         16 /* of a node's report */
+#define KEYRING__ALONE_MAX     ((size_t)1000) /* standalone: a commit rewrites all the store */
+#define KEYRING__PAGES         16             /* of a node's report */
 #define KEYRING__DS_MAX        20
 
 /* What the store has of a zone, against this node's record. */
@@ -53,6 +54,8 @@ struct keyring__zone {
     /* store.c */
     enum keyring__stored stored;
     const char *lacks; /* of KEYRING__BEHIND; constant */
+    bool apart; /* of it: this node's later record may come from a time as a standalone node */
+    bool held;  /* and is not put back, for others sign by the store's */
     int64_t record_revision, secret_revision;
     bool followed;
     struct keyring__write *writing;
@@ -118,6 +121,7 @@ uint64_t keyring__now_ms(const struct gtm_keyring *k);
 struct keyring__zone *keyring__zone(struct gtm_keyring *k, const char *name, bool make);
 const struct gtm_zone_conf *keyring__conf(const struct gtm_keyring *k, const char *zone);
 bool keyring__signs(const struct keyring__zone *z); /* NULL: no */
+bool keyring__has_key(const struct policy_keyroll *roll, const uint8_t *ds);
 bool keyring__is_name_server(const struct gtm_keyring *k);
 void keyring__soon(struct gtm_keyring *k);
 void keyring__set_text(char **at, const char *text);

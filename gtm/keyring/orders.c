@@ -108,7 +108,10 @@ static void on_written(void *arg, const struct gtm_error *err)
     else if (k->parts.store && z && z->record)
         keyring__finish(job, keyring__show(k, z), true);
     else
-        stop(job, GTM_EUNREACHABLE, "it is done, and gtmd stops");
+        stop(job, GTM_EUNREACHABLE,
+             k->parts.store ? "it is done, but this node has not heard it back from etcd yet; see "
+                              "gtmctl zone keys"
+                            : "it is done, and gtmd stops");
 }
 
 /* --- deciding: each sets change, or job->err; false: nothing is to be written --- */
@@ -123,21 +126,13 @@ static size_t machine_keys(const struct keyring__job *job, int64_t now_s,
     return job->fresh_count;
 }
 
-static bool has_key(const struct policy_keyroll *roll, const uint8_t *ds)
-{
-    for (size_t i = 0; i < roll->keys_count; i++)
-        if (memcmp(roll->keys[i].ds, ds, DNS_DS_BYTES) == 0)
-            return true;
-    return false;
-}
-
 /* Nothing to do, unless the files bring back what is lost. */
 static bool sign_again(struct keyring__job *job, struct keyring__zone *z)
 {
     const struct policy_keyroll *roll = &z->record->roll;
     const struct gtm_keyring_order *order = &job->order;
     for (size_t i = 0; i < job->fresh_count; i++)
-        if (order->given_count > 0 && !has_key(roll, dns_key_info(job->fresh[i].key)->ds))
+        if (order->given_count > 0 && !keyring__has_key(roll, dns_key_info(job->fresh[i].key)->ds))
             return !REFUSE(
                 job, GTM_EBLOCKED,
                 "it has other keys than %u already; gtmctl zone roll --import replaces them",
@@ -214,7 +209,7 @@ static bool unsign(struct keyring__job *job, const struct keyring__zone *z,
                                 : !(conf && conf->dnssec.sign) && !answered_anywhere(world, true);
     bool ours = false;
     for (size_t i = 0; i < parent->ds_count; i++)
-        ours |= has_key(roll, parent->ds[i].rdata);
+        ours |= keyring__has_key(roll, parent->ds[i].rdata);
     keyring__ask_parent(job->keyring, z);
     if (keyring__signs(z) && unused && !(ours && change->begun))
         return drop_keys(job, roll, world->now_s, "no node answered with them");
@@ -282,7 +277,7 @@ static void write_or_show(struct keyring__job *job, struct keyring__zone *z,
         keyring__finish(job, item, true);
     } else if (!(z = keyring__zone(k, z->name, true))) {
         keyring__record_free(next);
-        REFUSE(job, GTM_ELIMIT, "no more than %zu zones can have had keys", KEYRING__ZONES_MAX);
+        REFUSE(job, GTM_ENOMEM, "out of memory");
         keyring__finish(job, NULL, false);
     } else {
         keyring__write(&(struct keyring__write){.keyring = k,
@@ -337,7 +332,7 @@ static int check_store(struct keyring__job *job)
 static int check_zone(struct keyring__job *job, const struct keyring__zone *z)
 {
     bool signs = job->order.verb == GTM_KEYRING_SIGN;
-    if (z->stored == KEYRING__FOREIGN || z->stored == KEYRING__LATER)
+    if (z->stored == KEYRING__FOREIGN || z->apart || z->stored == KEYRING__LATER)
         return REFUSE(job, GTM_EBLOCKED, "%s; ask another node, and see gtmctl problems",
                       z->stored == KEYRING__LATER ? "a later version of gtmd has written its keys"
                                                   : "this node has other keys than the store");
@@ -347,6 +342,11 @@ static int check_zone(struct keyring__job *job, const struct keyring__zone *z)
                       "gtmctl problems");
     if (!z->record && !signs)
         return REFUSE(job, GTM_ENOTFOUND, "it has no keys; gtmctl zone sign makes them");
+    const struct gtm_keyring *k = job->keyring;
+    size_t most = k->parts.in_cluster ? KEYRING__ZONES_MAX : KEYRING__ALONE_MAX;
+    if (k->zones_count >= most && !gtm_map_get(k->by_name, z->name))
+        return REFUSE(job, GTM_EBLOCKED, "no more than %zu zones can have or have had keys%s", most,
+                      k->parts.in_cluster ? "" : " on a standalone node; more take a cluster");
     return GTM_OK;
 }
 

@@ -35,6 +35,27 @@ static const char *why_unusable(const struct gtm_keyring *k, const struct keyrin
     return z->unusable && z->damage ? z->damage : z->unusable;
 }
 
+static void add_differ(const struct keyring__zone *z, const char *subject,
+                       struct gtm_problem_list *list)
+{
+    const struct gtm_problem problem = {
+        GTM_PROBLEM_CRITICAL, "ZoneKeysDiffer", subject,
+        "see whose key the parent's DS names; to take the store's, stop this node, move the "
+        "zone's file out of data_dir/keys, and start it",
+        0};
+    if (z->held)
+        gtm_problem_add(list, &problem,
+                        "the keys of %s went on to step %llu (%s) on this node alone; the others "
+                        "sign by the store's record",
+                        z->name, (unsigned long long)z->record->roll.step,
+                        policy_keyroll_phase_words[z->record->roll.phase]);
+    else
+        gtm_problem_add(list, &problem,
+                        "this node signs %s with key %u, and the store has keys that were made "
+                        "apart from that one",
+                        z->name, policy_keyroll_tag(z->record->roll.keys[0].ds));
+}
+
 static void add_own(const struct gtm_keyring *k, const struct keyring__zone *z,
                     struct gtm_problem_list *list)
 {
@@ -53,17 +74,8 @@ static void add_own(const struct gtm_keyring *k, const struct keyring__zone *z,
                       "zone sign --import",
                 0},
             "the keys of %s cannot be used here, so nothing new is signed: %s", z->name, unusable);
-    if (z->stored == KEYRING__FOREIGN)
-        gtm_problem_add(
-            list,
-            &(struct gtm_problem){GTM_PROBLEM_CRITICAL, "ZoneKeysDiffer", subject,
-                                  "see whose key the parent's DS names; to take the "
-                                  "store's, stop this node, move the zone's file out of "
-                                  "data_dir/keys, and start it",
-                                  0},
-            "this node signs %s with key %u, and the store has keys that were made "
-            "apart from that one",
-            z->name, policy_keyroll_tag(z->record->roll.keys[0].ds));
+    if (z->stored == KEYRING__FOREIGN || z->held)
+        add_differ(z, subject, list);
     if (z->save_error && z->record)
         gtm_problem_add(list,
                         &(struct gtm_problem){GTM_PROBLEM_WARNING, "ZoneKeysNotSaved", subject,

@@ -50,7 +50,7 @@ static struct keyring__word own_word(const struct gtm_keyring *k, const struct k
         return (struct keyring__word){0};
     /* The steps of other keys say nothing of the store's. */
     return (struct keyring__word){true,
-                                  serves.whole && z->stored != KEYRING__FOREIGN,
+                                  serves.whole && z->stored != KEYRING__FOREIGN && !z->apart,
                                   serves.step,
                                   serves.longest_ttl_s,
                                   serves.first_end_s,

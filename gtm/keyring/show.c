@@ -32,7 +32,14 @@ static void word_next(const struct keyring__zone *z, const struct keyring__world
     size_t len = strlen(o->next);
     char *end = o->next + len;
     size_t room = sizeof(o->next) - len;
-    if (o->wait.what == POLICY_KEYROLL_FOR_AWAY)
+    size_t away = 0;
+    for (size_t i = 0; i < w->world.servers_count; i++)
+        away += w->world.servers[i].away;
+    if (o->wait.what == POLICY_KEYROLL_FOR_AWAY && away > 1)
+        snprintf(end, room,
+                 ": gtmctl node forget %s. %zu name servers are away: gtmctl zone keys %s",
+                 o->wait.node, away, z->name);
+    else if (o->wait.what == POLICY_KEYROLL_FOR_AWAY)
         snprintf(end, room, ": gtmctl node forget %s", o->wait.node);
     else if (o->wait.what == POLICY_KEYROLL_FOR_NEW_DS)
         snprintf(end, room, ": gtmctl zone ds %s", z->name);

@@ -51,6 +51,46 @@ static void judge(struct keyring__zone *z, enum keyring__stored stored, const ch
 {
     z->stored = stored;
     z->lacks = lacks;
+    z->apart = z->held = false;
+}
+
+/* A key in use leaves by steps that name servers see. One that is simply gone may have left on
+ * another way: that of a node which was standalone for a while, or in a copy of this cluster. */
+static const uint8_t *key_that_vanishes(const struct keyring__record *ours,
+                                        const struct policy_keyroll *next)
+{
+    const struct policy_keyroll *roll = &ours->roll;
+    if (!ours->begun || policy_keyroll_wants_no_ds(roll))
+        return NULL;
+    for (size_t i = 0; i < roll->keys_count; i++) {
+        const struct policy_keyroll_key *key = &roll->keys[i];
+        bool may_leave = key->part == POLICY_KEYROLL_GOES ? roll->phase >= POLICY_KEYROLL_SWITCHING
+                         : key->part == POLICY_KEYROLL_COMES
+                             ? roll->phase < POLICY_KEYROLL_SWITCHING
+                             : false;
+        if (!may_leave && !keyring__has_key(next, key->ds))
+            return key->ds;
+    }
+    return NULL;
+}
+
+static void keep_what_vanishes(struct gtm_keyring *k, struct keyring__zone *z,
+                               const struct keyring__record *theirs)
+{
+    char text[256];
+    const struct keyring__record *ours = z->record;
+    if (!k->parts.in_cluster || !ours || !ours->secret ||
+        (!policy_keyroll_signs(&theirs->roll) && theirs->roll.step == ours->roll.step + 1))
+        return; /* the last: an order has dropped them */
+    const uint8_t *ds = key_that_vanishes(ours, &theirs->roll);
+    if (!ds)
+        return;
+    snprintf(text, sizeof(text),
+             "the store's later record lacks key %u, which was in use here; this node follows it, "
+             "and puts its own file in data_dir/keys aside",
+             policy_keyroll_tag(ds));
+    z->keep_file = true;
+    keyring__mended(k, z, text);
 }
 
 /* Takes theirs, which is newer, or the same but for its secret. */
@@ -68,6 +108,7 @@ static void take(struct gtm_keyring *k, struct keyring__zone *z, struct keyring_
         z->followed = false;
         return;
     }
+    keep_what_vanishes(k, z, theirs);
     keyring__adopt(k, z, theirs);
     if (!k->parts.in_cluster && !z->record->fits)
         keyring__read_again(k, z); /* the process before this one may have written it */
@@ -88,6 +129,8 @@ static void compare(struct gtm_keyring *k, struct keyring__zone *z, struct keyri
         judge(z, k->parts.in_cluster ? KEYRING__FOREIGN : KEYRING__BEHIND, "had other keys");
     } else if (order < 0) {
         judge(z, KEYRING__BEHIND, "had an earlier record of its keys");
+        z->apart = k->parts.in_cluster && (ours->plain || !keyring__signs(z)) &&
+                   (ours->roll.step > theirs->roll.step || key_that_vanishes(theirs, &ours->roll));
     } else if (!same || (has_secret && !ours->fits)) {
         z->keep_file |= order == 0 && !same;
         take(k, z, theirs, secret);
@@ -213,11 +256,13 @@ static int commit_audited(const struct keyring__write *w, const struct keyring__
     return rc;
 }
 
+/* More zones than may be signed here can come by their files; they must not fill the store. */
 static bool has_room(const struct gtm_keyring *k, const struct keyring__zone *z)
 {
     struct gtm_store_status status;
     gtm_store_status(k->parts.store, &status);
-    return k->parts.in_cluster || z->record_revision || status.keys < GTM_STORE_FILE_KEYS_MAX / 2;
+    return k->parts.in_cluster || z->record_revision || k->zones_count <= KEYRING__ALONE_MAX ||
+           status.keys < GTM_STORE_FILE_KEYS_MAX / 2;
 }
 
 /* Both keys as they were seen. A secret in the clear never goes there. */
@@ -347,6 +392,36 @@ static void on_put_back(void *arg, const struct gtm_error *err)
     k->put_back += !err->code;
 }
 
+/* What it sealed would be lost when it is given the secret_key of the others. */
+static bool is_odd_one_out(struct gtm_keyring *k)
+{
+    const char *name;
+    void *value;
+    bool others = false;
+    keyring__read_roster(k);
+    for (size_t it = 0; gtm_map_next(k->roster, &it, &name, &value);) {
+        const struct keyring__server *server = value;
+        if (!server->here || !server->secret_key[0] || strcmp(name, k->opts.now->node->name) == 0)
+            continue;
+        if (strcmp(server->secret_key, k->secret_key.id) == 0)
+            return false;
+        others = true;
+    }
+    return others && k->secret_key.id[0];
+}
+
+/* Then the store has lost nothing: it is this node that went on alone. */
+static bool others_sign_by_the_store(struct gtm_keyring *k, const struct keyring__zone *z)
+{
+    const char *name;
+    void *value;
+    keyring__read_roster(k);
+    for (size_t it = 0; gtm_map_next(k->roster, &it, &name, &value);)
+        if (strcmp(name, k->opts.now->node->name) != 0 && keyring__word_of(k, value, z).step > 0)
+            return true;
+    return k->roster_stale;
+}
+
 /* Any node does: the leader may be one that never had them. */
 void keyring__put_back(struct gtm_keyring *k, struct keyring__zone *z)
 {
@@ -355,6 +430,15 @@ void keyring__put_back(struct gtm_keyring *k, struct keyring__zone *z)
     char text[160];
     if (!z->record || !has_room(k, z) || (!z->record->fits && !keyring__needs_secret(k, z)))
         return;
+    z->held = z->apart && others_sign_by_the_store(k, z);
+    if (z->held)
+        return;
+    if (k->parts.in_cluster && z->record->plain && is_odd_one_out(k)) {
+        keyring__set_text(&z->save_error,
+                          "this node has another secret_key than the other name servers, which "
+                          "could not open them; give it theirs, and restart it");
+        return;
+    }
     /* It was a standalone node; or no copy of the secret is left, but the keys are. */
     if (k->parts.in_cluster && (z->record->plain || !z->record->fits)) {
         write.record = keyring__compose(

@@ -209,6 +209,7 @@ def test_keys_of_bind(tmp_path):
     with gtmd(SIGNED, zones=FILES) as node:
         def sign(*paths, code):
             return ctl(node, "zone", "sign", NAME, *(word for p in paths for word in ("--import", p)), code=code)
+        assert "go with --server" in ctl(node, "zone", "sign", NAME, "--key", ksk, code=2)
         assert "nothing.key" in sign(tmp_path / "nothing.key", code=2)
         assert "example.org" in sign(keygen(tmp_path, zone="example.org"), code=2)
         assert "KSK" in sign(zsk, code=2)
@@ -388,6 +389,7 @@ def test_secret_keys_that_are_missing_or_differ():
         assert "it is there" in ctl(a, "node", "forget", a.name, "--yes", code=5)
         ctl(a, "node", "forget", "nobody", "--yes", code=4)
         wait_for(lambda: sum(n["away"] for n in keys(a)["nodes"]) == 2, "both are away")
+        wait_for(lambda: "2 name servers are away" in keys(a)["next"], "it tells of both")
         ctl(a, "node", "forget", none.name, "--yes")
         start(b)
         assert "was sealed with key" in wait_for(lambda: problem(b, "ZoneKeysUnusable"), "it says so")["detail"]
@@ -465,6 +467,68 @@ def test_a_snapshot_from_before_the_keys_unsigns_nothing(tmp_path):
         assert all(signers(n) == first for n in c.nodes)
 
 
+def bring(node, text):
+    node.stop()
+    key_file(node).parent.mkdir(exist_ok=True)
+    key_file(node).write_text(text)
+    key_file(node).chmod(0o600)
+    start(node)
+
+
+@long
+def test_keys_are_not_sealed_with_a_secret_key_that_nobody_else_has():
+    with signed_node() as alone:
+        wait_state(alone, "signed")
+        first, text = tags(alone), key_file(alone).read_text()
+    with cluster_of(REGIONS[:2], digits="ba") as c:
+        odd, other = c.nodes
+        bring(odd, text)
+        wait_for(lambda: problem(odd, "ZoneKeysNotSaved") or c.etcd.get(SECRET), "it has decided")
+        assert not c.etcd.get(SECRET) and "another secret_key" in problem(odd, "ZoneKeysNotSaved")["detail"]
+        odd.stop()
+        give_secret_key(odd)
+        start(odd)
+        c.apply(SIGNED, FILES)
+        wait_for(lambda: signers(other) == first, "the other signs with that key")
+
+
+@long
+def test_a_node_that_went_on_alone_unsigns_nothing_and_loses_no_key():
+    """The standalone node goes on as a test machine, and joins later."""
+    with signed_node() as alone:
+        wait_state(alone, "signed")
+        first, early = tags(alone), key_file(alone).read_text()
+        ctl(alone, "zone", "unsign", NAME, "--yes")
+        ctl(alone, "zone", "vouch", NAME, "--ds-ttl", "1s", "--yes")
+        wait_state(alone, "unsigned")
+        late = key_file(alone).read_text()
+    with cluster_of(REGIONS[:2]) as c:
+        a, b = c.nodes
+        bring(a, early)
+        c.apply(SIGNED, FILES)
+        wait_for(lambda: signers(a) == signers(b) == first and "PrivateKey" not in key_file(a).read_text(), "both sign with that key")
+        wait_for(lambda: all(n["step"] for n in keys(b)["nodes"]), "both have said so")
+        bring(b, late)
+        wait_for(lambda: problem(b, "ZoneKeysDiffer") or keys(a)["state"] == "unsigned", "it has decided")
+        assert signers(a) == first and "on this node alone" in problem(b, "ZoneKeysDiffer")["detail"]
+        assert "other keys than the store" in ctl(b, "zone", "sign", NAME, code=5)
+        a.stop()
+        c.etcd.ctl("del", "/gtm/v1/" + RECORD)
+        wait_for(lambda: c.etcd.get(RECORD) and not problem(b, "ZoneKeysDiffer"), "the operator has chosen that of the other")
+        start(a)
+        wait_state(a, "unsigned")
+        assert f"key {first[0]}" in problem(a, "ZoneKeysMended")["detail"]
+        aside = wait_for(lambda: list(key_file(a).parent.glob("*.aside-*")), "a file is put aside")[0].read_text()
+    with gtmd(SIGNED, zones=FILES) as alone:
+        give_secret_key(alone)
+        alone.stop()
+        key_file(alone).parent.mkdir(exist_ok=True)
+        key_file(alone).write_text(aside)
+        alone.start()
+        assert signers(alone) == first
+        ctl(alone, "zone", "backup", NAME)
+
+
 @long
 def test_a_standalone_node_brings_its_keys_and_others_replace_nothing():
     copies = []
@@ -472,13 +536,6 @@ def test_a_standalone_node_brings_its_keys_and_others_replace_nothing():
         with signed_node() as alone:
             wait_state(alone, "signed")
             copies.append((tags(alone), key_file(alone).read_text()))
-
-    def bring(node, text):
-        node.stop()
-        key_file(node).parent.mkdir(exist_ok=True)
-        key_file(node).write_text(text)
-        key_file(node).chmod(0o600)
-        start(node)
 
     with cluster_of(REGIONS[:2]) as c:
         a, b = c.nodes

@@ -254,6 +254,36 @@ static void test_no_changed_record_is_taken(void **state)
     gtm_free(text);
 }
 
+static void test_a_standalone_node_has_a_bound(void **state)
+{
+    char name[32];
+    for (unsigned i = 0; i < KEYRING__ALONE_MAX; i++) {
+        snprintf(name, sizeof(name), "z%u.example", i);
+        assert_non_null(keyring__zone(w.keyring, name, true));
+    }
+    assert_int_equal(order(GTM_KEYRING_SIGN), GTM_EBLOCKED);
+    assert_non_null(strstr(w.err.text, "a cluster"));
+}
+
+/* Without that record a file that is lost would look like a zone that never had keys. */
+static void test_a_busy_store_still_gets_the_record(void **state)
+{
+    struct gtm_store_change changes[100];
+    struct gtm_store_entry entry;
+    char keys[100][32];
+    for (unsigned n = 0; n < GTM_STORE_FILE_KEYS_MAX / 2; n++) {
+        snprintf(keys[n % 100], sizeof(keys[0]), "health/%u", n);
+        changes[n % 100] = (struct gtm_store_change){GTM_STORE_PUT,    keys[n % 100], "{}", 2,
+                                                     GTM_STORE_ABSENT, false};
+        if (n % 100 == 99)
+            assert_int_equal(gtm_store_commit(w.store, changes, 100, NULL, NULL), 0);
+    }
+    while (gtm_store_get(w.store, keys[99], &entry) != GTM_OK)
+        event_base_loop(gtm_loop_base(w.loop), EVLOOP_ONCE);
+    assert_int_equal(order(GTM_KEYRING_SIGN), 0);
+    assert_int_equal(gtm_store_get(w.store, "zone/" ZONE "/keys", &entry), 0);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void)
@@ -265,6 +295,8 @@ int main(void)
         TEST(test_a_key_that_is_not_on_disk_is_not_used),
         TEST(test_without_memory_an_order_is_answered),
         TEST(test_no_changed_record_is_taken),
+        TEST(test_a_standalone_node_has_a_bound),
+        TEST(test_a_busy_store_still_gets_the_record),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
