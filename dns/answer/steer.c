@@ -178,10 +178,12 @@ static bool scratch_init(struct scratch *s, size_t n)
     if (n <= SCRATCH_SMALL)
         return true;
     s->memory = gtm_malloc(n * (sizeof(double) + 2 * sizeof(uint32_t)));
+    if (s->memory == NULL)
+        return false;
     s->scaled = s->memory;
     s->work = (uint32_t *)(void *)(s->scaled + n);
     s->weights = s->work + n;
-    return s->memory != NULL;
+    return true;
 }
 
 struct fill {
