@@ -90,7 +90,8 @@ void dns_signed_index(const struct dns_signed *signed_, struct gtm_buf *out)
 
     dns_put16(fixed + 8, VERSION);
     dns_put16(fixed + 10, (uint16_t)signed_->keys_count);
-    put64(fixed + 16, signed_->info.newest_s > 0 ? (uint64_t)signed_->info.newest_s : 0);
+    uint64_t newest_s = signed_->info.newest_s > 0 ? (uint64_t)signed_->info.newest_s : 0;
+    put64(fixed + 16, newest_s < TIME_MAX_S ? newest_s : TIME_MAX_S);
     gtm_buf_add(out, fixed, sizeof(fixed));
     for (size_t i = 0; i < signed_->keys_count; i++) {
         const struct dns__key_sigs *key = &signed_->keys[i];

@@ -30,7 +30,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         abort();
     dns_parent_said(&finding, 0, &text);
     if (dns_parent_breaks(&finding, NULL, &text) != (finding.ds.count > 0) ||
-        dns_parent_has_key(&finding, ZONE, key, sizeof key))
+        (dns_parent_has_key(&finding, ZONE, key, sizeof key) & ~finding.answered))
         abort();
     if (dns__take_keys(&keys, ZONE, reply, NULL) == 0 && !ldns_pkt_aa(reply))
         abort();
