@@ -98,8 +98,10 @@ static int add_member(struct gtm_file_names *names, const struct gtm_yaml_node *
 int gtm_file_names_main(struct gtm_file_names *names, const char *text, size_t len,
                         struct gtm_error *err)
 {
-    static const char *const where[][3] = {
-        {"zones", "file", NULL}, {"zones", "dnssec", "other_signers"}, {"policies", "latency", "table"}, {"fleets", "prices", "file"}};
+    static const char *const where[][3] = {{"zones", "file", NULL},
+                                           {"zones", "dnssec", "other_signers"},
+                                           {"policies", "latency", "table"},
+                                           {"fleets", "prices", "file"}};
     struct gtm_diags ignored = {0};
     const struct gtm_yaml_node *root = NULL;
     struct gtm_yaml *yaml = gtm_yaml_parse(GTM_MANIFEST_MAIN, text, len, &ignored, &root);

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Which files an intent is made of: the zone files, other signers' keys, tables of latencies and price lists that
- * cluster.yaml names, and what zone files include. Only what is relative to the file's folder and
- * stays below it can travel; absolute paths are each node's own. Secrets and certificates are never
- * among them. Pure; one thread.
+ * Which files an intent is made of: the zone files, other signers' keys, tables of latencies and
+ * price lists that cluster.yaml names, and what zone files include. Only what is relative to the
+ * file's folder and stays below it can travel; absolute paths are each node's own. Secrets and
+ * certificates are never among them. Pure; one thread.
  */
 #ifndef GTM_MODEL_REVISION_INTENT_FILES_H
 #define GTM_MODEL_REVISION_INTENT_FILES_H
