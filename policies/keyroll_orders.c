@@ -139,9 +139,10 @@ int policy_keyroll_roll(struct policy_keyroll *roll, const struct policy_keyroll
                              "a KSK and a ZSK",
                              jobs == POLICY_KEYROLL_ZSK ? "the DNSKEY set" : "the zone");
     if (world->shared && (jobs & POLICY_KEYROLL_ZSK))
-        return gtm_error_set(err, GTM_EBLOCKED,
-                             "another signer publishes the present key, and its DNSKEY set would "
-                             "lack the new one; roll when the zone has no other signer");
+        return gtm_error_set(
+            err, GTM_EBLOCKED,
+            "another signer publishes the present key, and its DNSKEY set would "
+            "lack the new one; end the move first, or with mode keep: unsign, and sign anew");
     *roll = next;
     return order(roll, world, other ? POLICY_KEYROLL_PREPARING : POLICY_KEYROLL_PUBLISHING);
 }
@@ -156,7 +157,8 @@ int policy_keyroll_unsign(struct policy_keyroll *roll, const struct policy_keyro
     if (world->shared)
         return gtm_error_set(err, GTM_EBLOCKED,
                              "it has another signer, whose DS the parent would be asked to remove, "
-                             "too; end that first, or take the zone out of the configuration");
+                             "too; end the move first: without other_signers, or with the zone "
+                             "taken out of the configuration");
     /* The phase that is left may still tell what is known of the parent. */
     (void)policy__keyroll_note(roll, world);
     policy__keyroll_enter(roll, POLICY_KEYROLL_WITHDRAWING, world->now_s);

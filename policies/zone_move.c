@@ -9,6 +9,8 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#define UNSEEN_DS_TTL_S 86400u
+
 const char *const policy_zone_move_stage_words[POLICY_ZONE_MOVE_STAGES] = {
     "preparing", "settling", "ready", "leaving", "cleaning", "done"};
 
@@ -111,6 +113,22 @@ static uint64_t longer(uint64_t a, uint64_t b)
     return a > b ? a : b;
 }
 
+static void note_ttls(const struct policy_zone_move_facts *f, struct policy_zone_move_marks *marks)
+{
+    marks->saw_ds |= f->any_ds;
+    marks->ns_ttl_s = (uint32_t)longer(marks->ns_ttl_s, f->ns_ttl_s);
+    marks->keys_ttl_s = (uint32_t)longer(marks->keys_ttl_s, f->keys_ttl_s);
+    marks->longest_ttl_s = (uint32_t)longer(marks->longest_ttl_s, f->longest_ttl_s);
+}
+
+/* The old provider signs, so it may have had a DS until just before the first look. */
+static uint32_t ds_ttl_s(const struct policy_zone_move_facts *f,
+                         const struct policy_zone_move_marks *marks)
+{
+    bool unseen = !marks->saw_ds && (f->away ? f->we_sign : f->they_sign);
+    return (uint32_t)longer(marks->ds_ttl_s, unseen ? UNSEEN_DS_TTL_S : 0);
+}
+
 static void judge_end(const struct policy_zone_move_facts *f, struct policy_zone_move *move)
 {
     bool old_ds = f->away ? f->our_ds != POLICY_ZONE_MOVE_NOWHERE && !f->same_ksk : f->foreign_ds;
@@ -138,12 +156,13 @@ void policy_zone_move_judge(const struct policy_zone_move_facts *f,
                             struct policy_zone_move *ret)
 {
     *ret = (struct policy_zone_move){0};
+    note_ttls(f, marks);
     bool switched =
         f->new_ns == POLICY_ZONE_MOVE_EVERYWHERE && f->parent_whole && f->zone_names_new;
     /* The last resolver learns of the change with the NS set, and keeps what it got until then. */
-    uint64_t answers_s = longer(f->longest_ttl_s, f->keys_ttl_s);
+    uint64_t answers_s = longer(marks->longest_ttl_s, marks->keys_ttl_s);
     uint32_t leave_s = left_s(&marks->switched_ms, switched, now_ms,
-                              longer(f->ns_ttl_s, f->longest_ttl_s) + answers_s);
+                              longer(marks->ns_ttl_s, marks->longest_ttl_s) + answers_s);
     if (switched && leave_s == 0) {
         judge_end(f, ret);
         return;
@@ -153,7 +172,7 @@ void policy_zone_move_judge(const struct policy_zone_move_facts *f,
     marks->signed_ = f->any_ds;
     marks->ds_ttl_s = (uint32_t)longer(marks->ds_ttl_s, f->ds_ttl_s);
     uint32_t settle_s = left_s(&marks->prepared_ms, prepared, now_ms,
-                               longer(marks->ds_ttl_s, f->any_ds ? f->keys_ttl_s : 0));
+                               longer(ds_ttl_s(f, marks), f->any_ds ? marks->keys_ttl_s : 0));
     bool begun = f->new_ns != POLICY_ZONE_MOVE_NOWHERE, settled = prepared && settle_s == 0;
     ret->at_risk = begun && f->any_ds && f->parent_whole && !prepared;
     (void)check(ret, settled || (prepared && begun), "settled",
@@ -167,8 +186,12 @@ void policy_zone_move_judge(const struct policy_zone_move_facts *f,
                 "the parent names the new servers only",
                 "change the name servers at the registrar%s",
                 f->away ? "" : ", and the zone's NS set at the other provider");
-    (void)check(ret, false, "left", "caches have forgotten the old servers and their answers",
-                "wait; both providers must go on answering, with both keys");
+    (void)check(
+        ret, false, "left", "caches have forgotten the old servers and their answers",
+        f->away ? "wait; both providers must go on answering, with both keys"
+                : "wait; both providers must go on answering, with both keys. If a record at the "
+                  "other provider has a TTL above %u s, which gtm cannot see, wait that TTL more",
+        (unsigned)answers_s);
     ret->stage = !prepared          ? POLICY_ZONE_MOVE_PREPARING
                  : switched         ? POLICY_ZONE_MOVE_LEAVING
                  : settled || begun ? POLICY_ZONE_MOVE_READY

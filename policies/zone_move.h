@@ -41,7 +41,7 @@ struct policy_zone_move_facts {
     const char *ours_lacks; /* a server of ours that lacks a key of the other's */
     const char *ours_silent;
     bool has_other_signers;
-    uint32_t longest_ttl_s; /* of the zone; taken for the other's, too */
+    uint32_t longest_ttl_s; /* of the zone here, and of the SOA and NS sets there */
 
     const char *other;  /* a server of the other's */
     const char *silent; /* one that did not answer */
@@ -60,7 +60,9 @@ struct policy_zone_move_facts {
 /* Since when a state has been seen at each look; monotonic, 0 = it is not so. Zero-initialise. */
 struct policy_zone_move_marks {
     uint64_t prepared_ms, switched_ms;
-    uint32_t ds_ttl_s; /* the longest seen: a DS that has gone tells its TTL no more */
+    /* The longest seen: what has been replaced tells its TTL no more. */
+    uint32_t ds_ttl_s, ns_ttl_s, keys_ttl_s, longest_ttl_s;
+    bool saw_ds;
     bool signed_; /* prepared with a DS; else by there being none */
 };
 

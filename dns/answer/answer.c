@@ -79,6 +79,8 @@ static inline unsigned answer_node(struct dns__compose *c, const struct dns_node
         dns__put_negative(c);
     else if (!dns__put_image(c, dns__zone_image(c->zone, set->value), SEC_ANSWER, owner))
         dns__truncate(c);
+    else if (__builtin_expect(set->type == DNS_TYPE_SOA, 0) && node->name_len == c->zone->apex_len)
+        dns__raise_serial(c, c->q->zone->serial_add);
     return 0;
 }
 

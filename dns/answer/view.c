@@ -95,7 +95,7 @@ static int zone_add(struct dns_view *view, const struct dns_view_zone *from, str
     view->zones[view->count] = (struct dns_view_zone){
         .zone = dns_zone_ref(from->zone),
         .signed_ = dns_signed_ref(from->signed_),
-        .serial_add = chain != NULL ? chain->serial - from->zone->info.serial : 0,
+        .serial_add = chain != NULL ? chain->serial - from->zone->info.serial : from->serial_add,
         .slots = copy,
         .peers = from->peers ? dns_zone_peers_ref(from->peers) : NULL,
         .expired = from->expired,

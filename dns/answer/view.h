@@ -43,7 +43,7 @@ struct dns_view_zone {
     bool expired;  /* a copy that its primaries have not confirmed for too long: SERVFAIL, extended
                       error 24 (Invalid Data) */
     bool withheld; /* it is transferred to nobody, whatever `peers` says */
-    uint32_t serial_add; /* private: that of signed_ */
+    uint32_t serial_add; /* to the text's serial; with signed_ its chain's counts instead */
 };
 
 struct dns_view;

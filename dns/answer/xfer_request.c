@@ -50,8 +50,7 @@ size_t dns__xfer_opt(uint8_t *out, size_t len, int ede, const char *text)
 
 static uint32_t serial_of(const struct dns_view_zone *zone)
 {
-    return zone->signed_ != NULL ? dns_chain_info(dns_signed_chain(zone->signed_))->serial
-                                 : zone->zone->info.serial;
+    return zone->zone->info.serial + zone->serial_add;
 }
 
 size_t dns__xfer_soa(const struct dns_view_zone *zone, uint8_t out[DNS_SOA_RDATA_MAX],

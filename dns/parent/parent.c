@@ -254,3 +254,33 @@ int dns_parent_ask_keys(const struct dns_parent_ask *ask, const char *server,
     }
     return rc;
 }
+
+int dns_parent_ask_ttl(const struct dns_parent_ask *ask, const char *server, uint32_t *ret_ttl_s,
+                       struct gtm_error *err)
+{
+    uint8_t name[DNS_NAME_MAX];
+    struct server found = {0};
+    int rc = locate(ask, server, &found, name, err);
+    struct dns__question q[2] = {
+        {.name = ask->zone, .type = DNS_TYPE_SOA, .to = found.addresses, .to_count = found.count},
+        {.name = ask->zone, .type = DNS_TYPE_NS, .to = found.addresses, .to_count = found.count}};
+
+    *ret_ttl_s = 0;
+    rc = rc ? rc : dns__exchange(ask, q, 2, err);
+    for (size_t i = 0; rc == 0 && i < 2; i++) {
+        const ldns_rr_list *answer = q[i].reply ? ldns_pkt_answer(q[i].reply) : NULL;
+
+        if (!answer)
+            rc = gtm_error_set(err, GTM_EUNREACHABLE, "%s", q[i].why);
+        for (size_t k = 0; answer && k < ldns_rr_list_rr_count(answer); k++) {
+            uint32_t ttl_s = ldns_rr_ttl(ldns_rr_list_rr(answer, k));
+
+            if (ttl_s > *ret_ttl_s && ttl_s <= INT32_MAX) /* RFC 2181 8 */
+                *ret_ttl_s = ttl_s;
+        }
+    }
+    dns__forget(q, 2);
+    if (rc != 0)
+        gtm_error_wrap(err, "no SOA and NS from %.100s", server);
+    return rc;
+}

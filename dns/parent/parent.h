@@ -71,6 +71,9 @@ void dns_parent_said(const struct dns_parent_finding *finding, size_t i, struct 
  * server: ADDRESS[:PORT], or a name, which needs ask->resolver. After an error out is empty. */
 int dns_parent_ask_keys(const struct dns_parent_ask *ask, const char *server,
                         struct dns_parent_set *out, struct gtm_error *err) GTM_MUST_CHECK;
+/* The longer TTL of the zone's SOA and NS sets at such a server. */
+int dns_parent_ask_ttl(const struct dns_parent_ask *ask, const char *server, uint32_t *ret_ttl_s,
+                       struct gtm_error *err) GTM_MUST_CHECK;
 void dns_parent_set_fini(struct dns_parent_set *set);
 
 #endif

@@ -134,6 +134,11 @@ void dns_zone_look(const struct dns_zone *zone, const uint8_t *name, uint16_t ty
 /* Copies the rdata of RECORDS of type A or AAAA after one another, at most `room` octets. Returns
  * how many records there are. */
 size_t dns_zone_addresses(const struct dns_zone_found *found, uint8_t *out, size_t room);
+/* Copies the rdata of record i of RECORDS, names not compressed. Returns its octets; 0 behind the
+ * last, and for one of over 1024 octets. */
+#define DNS_ZONE_RDATA_BYTES (1024 + 2 * DNS_NAME_MAX)
+size_t dns_zone_rdata(const struct dns_zone *zone, const struct dns_zone_found *found, size_t i,
+                      uint8_t out[DNS_ZONE_RDATA_BYTES]);
 
 /* The slot that a question for (name, type) reaches in the zone, wildcards included (RFC 4592), but
  * no CNAME followed; -1 when that is no dynamic name. `name` is wire, any case, at or below the

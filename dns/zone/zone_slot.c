@@ -95,6 +95,23 @@ size_t dns_zone_addresses(const struct dns_zone_found *found, uint8_t *out, size
     return image->count;
 }
 
+size_t dns_zone_rdata(const struct dns_zone *zone, const struct dns_zone_found *found, size_t i,
+                      uint8_t out[DNS_ZONE_RDATA_BYTES])
+{
+    const struct dns_image *image = found->image;
+    size_t at = 0;
+
+    if (found->what != DNS_ZONE_RECORDS || i >= image->count)
+        return 0;
+    while (i-- > 0)
+        at += DNS_RR_FIXED + dns_get16(image->data + at + 10);
+    uint16_t rdlen = dns_get16(image->data + at + 10);
+
+    return rdlen > DNS_ZONE_RDATA_BYTES - 2 * DNS_NAME_MAX
+               ? 0
+               : dns__zone_expand(zone, image, at + DNS_RR_FIXED, rdlen, out);
+}
+
 int64_t dns_zone_slot(const struct dns_zone *zone, const uint8_t *name, uint16_t type)
 {
     struct dns_zone_found found;

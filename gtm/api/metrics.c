@@ -14,6 +14,7 @@
 #include "gtm/emergency/emergency.h"
 #include "gtm/keyless/keyless.h"
 #include "gtm/keyring/keyring.h"
+#include "gtm/publish/signed.h"
 #include "gtm/rollout/rollout.h"
 #include "gtm/signer/signer.h"
 #include "gtm/trial/trial.h"
@@ -295,7 +296,8 @@ static void add_dns(struct gtm_metrics *m, const struct gtm_api_parts *d)
     for (size_t z = 0; d->now->compiled && z < d->now->intent->zones_count; z++) {
         struct dns_zone_info zone;
         dns_zone_info(gtm_compiled_zone(d->now->compiled, z), &zone);
-        gtm_metrics_sample(m, zone.serial, "zone", d->now->intent->zones[z].name, NULL);
+        gtm_metrics_sample(m, (uint32_t)(zone.serial + gtm_publisher_serial_add(d->publisher, z)),
+                           "zone", d->now->intent->zones[z].name, NULL);
     }
 }
 

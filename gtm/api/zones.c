@@ -12,6 +12,7 @@
 #include "gtm/base/mem.h"
 #include "gtm/model/schema/schema_zone.h"
 #include "gtm/moves/moves.h"
+#include "gtm/publish/signed.h"
 #include "gtm/signer/signer.h"
 
 #include <ldns/ldns.h>
@@ -60,6 +61,7 @@ struct copy {
     char *error;
     bool is_signed;
     struct gtm_signer_serves serves;
+    uint32_t serial_add;
 };
 
 static void add_copy(struct gtm_json *one, const struct copy *copy, bool nothing)
@@ -108,7 +110,7 @@ static struct gtm_json *zone_json(const struct gtm_intent *intent,
     struct gtm_json *one = gtm_json_object();
     gtm_json_add_str(one, "name", conf->name);
     gtm_json_add_str(one, "file", conf->file);
-    gtm_json_add_i64(one, "serial", info.serial);
+    gtm_json_add_i64(one, "serial", (uint32_t)(info.serial + copy->serial_add));
     gtm_json_add_i64(one, "names", (int64_t)info.names);
     gtm_json_add_i64(one, "records", (int64_t)info.records);
     gtm_json_add_i64(one, "dynamics", (int64_t)info.dynamics);
@@ -169,6 +171,7 @@ static struct zones_job *zones_job(struct gtm_api_req *req, int zone)
         copy->error = copy->secondary && error ? gtm_strdup(error) : NULL;
         copy->is_signed = gtm_publisher_signed_of(d->publisher, z) &&
                           gtm_signer_serves(d->signer, job->intent->zones[z].name, &copy->serves);
+        copy->serial_add = gtm_publisher_serial_add(d->publisher, z);
     }
     if (!job->copies) {
         zones_fini(job);

@@ -14,6 +14,7 @@
 #include "gtm/keyring/keyring.h"
 #include "gtm/operations/operations.h"
 #include "gtm/publish/publish.h"
+#include "gtm/publish/signed.h"
 #include "gtm/signer/signer.h"
 #include "gtm/trial/trial.h"
 
@@ -310,7 +311,7 @@ static int make_parts(struct gtmd *d)
     d->events = gtm_events_new(d->clock);
     d->publisher = gtm_publisher_new(on_view, d);
     d->notifier = gtm_notifier_new(&(struct gtm_notifier_opts){
-        .loop = d->loop, .clock = d->clock, .now = &d->now, .signer = d->signer});
+        .loop = d->loop, .clock = d->clock, .now = &d->now, .publisher = d->publisher});
     d->copies = gtm_copies_new();
     d->secondary = gtm_secondary_new(&(struct gtm_secondary_opts){.loop = d->loop,
                                                                   .clock = d->clock,
@@ -324,6 +325,7 @@ static int make_parts(struct gtmd *d)
     if (!d->events || !d->publisher || !d->notifier || !d->copies || !d->secondary || !d->second ||
         !d->watchdog)
         return gtmd__say(GTMD_FAILED, "out of memory");
+    gtm_publisher_raises(d->publisher, gtm_keyring_serial_add, d->keyring);
     const struct gtm_state_opts state = {.loop = d->loop,
                                          .clock = d->clock,
                                          .store = d->store,

@@ -4,7 +4,9 @@
  */
 #include "gtm/keyring/keyring.h"
 
+#include "gtm/base/log.h"
 #include "gtm/daemon/daemon.h"
+#include "gtm/publish/signed.h"
 
 static bool serves(void *ctx, const char *zone, struct gtm_signer_serves *ret)
 {
@@ -15,6 +17,12 @@ static bool serves(void *ctx, const char *zone, struct gtm_signer_serves *ret)
 static void changed(void *ctx)
 {
     const struct gtmd *d = ctx;
+    struct gtm_error err = {0};
+    if (d->publisher)
+        gtm_publisher_raises(d->publisher, gtm_keyring_serial_add, d->keyring);
+    if (d->phase == GTMD_SERVING && gtm_publisher_show(d->publisher, &err) != GTM_OK)
+        gtm_log(GTM_LOG_WARN, "keyring", "a raised serial is served with the next view",
+                gtm_kv_str("error", err.text));
     gtm_signer_keys_changed(d->signer);
 }
 

@@ -12,9 +12,7 @@ static bool keys_of(void *ctx, const struct gtm_zone_conf *zone, const struct dn
     const struct gtmd *d = ctx;
     struct gtm_signer_serves serves;
 
-    /* With keep, the DS is for a key of the primary. */
-    if ((zone->dnssec.sign && zone->dnssec.mode == GTM_DNSSEC_KEEP) ||
-        !gtm_signer_serves(d->signer, zone->name, &serves))
+    if (!gtm_signer_serves(d->signer, zone->name, &serves))
         return false;
     *ret = dns_keyset_ref(serves.keys);
     return true;

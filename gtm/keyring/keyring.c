@@ -206,6 +206,20 @@ struct gtm_signer_keys gtm_keyring_keys(struct gtm_keyring *keyring)
     return (struct gtm_signer_keys){keys_of, serves_other, keyring};
 }
 
+/* As the signer reckons it, on the day of the last step. */
+uint32_t gtm_keyring_serial_add(void *keyring, const char *zone)
+{
+    const struct gtm_keyring *k = keyring;
+    const struct keyring__zone *z = gtm_map_get(k->by_name, zone);
+    const struct policy_keyroll *roll = z && z->record ? &z->record->roll : NULL;
+    if (!roll)
+        return 0;
+    return (uint32_t)roll->step - policy_keyroll_signs(roll) +
+           (roll->moved_s > roll->since_s
+                ? (uint32_t)(((uint64_t)roll->moved_s - (uint64_t)roll->since_s) / 86400)
+                : 0);
+}
+
 bool gtm_keyring_caught_up(struct gtm_keyring *keyring)
 {
     const struct gtm_intent *intent = keyring->opts.now->intent;

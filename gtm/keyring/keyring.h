@@ -47,6 +47,9 @@ struct gtm_keyring *gtm_keyring_new(const struct gtm_keyring_opts *opts);
  * that saved signatures are served on. */
 struct gtm_signer_keys gtm_keyring_keys(struct gtm_keyring *keyring);
 
+/* For gtm_publisher_raises: above every serial that the zone had signed, and below the next. */
+uint32_t gtm_keyring_serial_add(void *keyring, const char *zone);
+
 /* All borrowed until gtm_keyring_stop. */
 struct gtm_keyring_parts {
     struct gtm_store *store;

@@ -213,6 +213,14 @@ static bool unsign(struct keyring__job *job, const struct keyring__zone *z,
     keyring__ask_parent(job->keyring, z);
     if (keyring__signs(z) && unused && !(ours && change->begun))
         return drop_keys(job, roll, world->now_s, "no node answered with them");
+    bool kept =
+        keyring__signs(z) && conf && conf->dnssec.sign && conf->dnssec.mode == GTM_DNSSEC_KEEP;
+    if (kept && !ours && conf->names_count == 0)
+        return drop_keys(job, roll, world->now_s, "all that it answers is signed by others");
+    if (kept && !ours)
+        return !REFUSE(job, GTM_EBLOCKED,
+                       "its keys sign its dynamic names; take those out of the configuration "
+                       "first, so that their placeholders answer");
     bool lost = keyring__signs(z) && lost_everywhere(job->keyring, z);
     if (lost && !ours && job->order.anyway)
         return drop_keys(job, roll, world->now_s, "no node could use them");

@@ -136,11 +136,15 @@ static void ask_side(struct moves__look *look, const struct dns_parent_ask *ask,
         char text[INET6_ADDRSTRLEN];
         const char *address = where(look, &side->names.of[i], text);
         dns_name_text(side->names.of[i].wire, said->name);
+        const char *server = address ? address : said->name;
+        uint32_t ttl_s = 0;
         if (silent)
             gtm_error_set(&said->silent, GTM_ESTATE, "not asked, since another is silent");
         else
-            silent = dns_parent_ask_keys(ask, address ? address : said->name, &said->keys,
-                                         &said->silent) != 0;
+            silent = dns_parent_ask_keys(ask, server, &said->keys, &said->silent) != 0 ||
+                     dns_parent_ask_ttl(ask, server, &ttl_s, &said->silent) != 0;
+        if (ttl_s > look->longest_ttl_s)
+            look->longest_ttl_s = ttl_s;
     }
 }
 

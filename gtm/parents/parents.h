@@ -24,7 +24,7 @@ struct gtm_parents_opts {
     const struct gtm_clock *clock;
     const struct gtm_in_force *now;
     /* The keys that a zone is answered with: one reference, or NULL for unsigned. False: it cannot
-     * be told, or another's key is the one for the DS. Quick. */
+     * be told. Quick. */
     bool (*keys_of)(void *ctx, const struct gtm_zone_conf *zone, const struct dns_keyset **ret);
     void (*looked)(void *ctx, const char *zone); /* or NULL; with an answer or without */
     void *ctx;

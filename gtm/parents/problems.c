@@ -2,8 +2,11 @@
  *
  * What is wrong by what the parents say. See parents.h.
  */
+#include "dns/wire/rr.h"
+#include "dns/zone/zone.h"
 #include "gtm/base/mem.h"
 #include "gtm/parents/parents_int.h"
+#include "gtm/publish/publish.h"
 
 #include <stdio.h>
 
@@ -17,13 +20,86 @@ static bool wants_ds(const struct dns_keyset *keys)
     return false;
 }
 
+/* A set at the top of a zone's text. */
+struct top {
+    const struct dns_zone *text;
+    const uint8_t *apex;
+    struct dns_zone_found found;
+    uint8_t rdata[DNS_ZONE_RDATA_BYTES];
+    size_t next, len;
+};
+
+static void top_open(struct top *top, const struct gtm_in_force *now,
+                     const struct gtm_zone_conf *conf, uint16_t type)
+{
+    struct dns_zone_info info;
+
+    top->text = gtm_compiled_zone(now->compiled, (size_t)(conf - now->intent->zones));
+    dns_zone_info(top->text, &info);
+    top->apex = info.apex;
+    top->next = 0;
+    dns_zone_look(top->text, top->apex, type, &top->found);
+}
+
+static bool top_next(struct top *top)
+{
+    top->len = dns_zone_rdata(top->text, &top->found, top->next++, top->rdata);
+    return top->len > 0;
+}
+
+/* What stands for the step where the keys are another signer's. */
+static uint64_t kept_step(const struct gtm_in_force *now, const struct gtm_zone_conf *conf)
+{
+    struct top keys;
+    uint64_t sum = 0;
+
+    for (top_open(&keys, now, conf, DNS_TYPE_DNSKEY); top_next(&keys);)
+        sum += UINT64_C(0x100000000) + dns_key_tag(keys.rdata, keys.len);
+    return sum;
+}
+
+static bool kept_breaks(const struct gtm_in_force *now, const struct gtm_zone_conf *conf,
+                        const struct dns_parent_finding *finding, struct gtm_buf *why)
+{
+    struct top keys;
+    uint32_t wrong = 0;
+
+    for (size_t i = 0; i < finding->ds.count; i++)
+        wrong |= finding->ds.records[i].servers;
+    for (top_open(&keys, now, conf, DNS_TYPE_DNSKEY); wrong && top_next(&keys);)
+        wrong &= ~dns_parent_has_key(finding, keys.apex, keys.rdata, keys.len);
+    if (!wrong)
+        return false;
+    size_t server = (size_t)__builtin_ctz(wrong);
+
+    gtm_buf_addf(why,
+                 "the DNSKEY set that the zone comes with has no key for the parent's DS (%s has ",
+                 finding->servers[server].name);
+    dns_parent_said(finding, server, why);
+    gtm_buf_addc(why, ')');
+    return true;
+}
+
+static bool leads_here(const struct gtm_in_force *now, const struct gtm_zone_conf *conf,
+                       const struct dns_parent_set *ns)
+{
+    struct top own;
+
+    for (top_open(&own, now, conf, DNS_TYPE_NS); top_next(&own);)
+        for (size_t i = 0; i < ns->count; i++)
+            if (dns_name_equal(own.rdata, ns->records[i].rdata))
+                return true;
+    return false;
+}
+
 void parents__judge(const struct gtm_parents *p, const struct gtm_zone_conf *conf,
                     struct parents__zone *zone)
 {
     const struct dns_keyset *keys = NULL;
     struct gtm_buf why = {0};
     bool known = p->opts.keys_of(p->opts.ctx, conf, &keys);
-    uint64_t step = keys ? keys->step : 0;
+    bool kept = known && conf->dnssec.sign && conf->dnssec.mode == GTM_DNSSEC_KEEP;
+    uint64_t step = kept ? kept_step(p->opts.now, conf) : keys ? keys->step : 0;
 
     /* The step may follow a DS that another node has seen, and this one has not yet. Until then an
      * old finding can clear a zone, but not accuse it. */
@@ -37,14 +113,18 @@ void parents__judge(const struct gtm_parents *p, const struct gtm_zone_conf *con
     }
     bool fresh = zone->found_by >= zone->judge_from;
     bool breaks = known && zone->finding && (fresh || zone->breaks_since_ms) &&
-                  dns_parent_breaks(zone->finding, keys, &why);
+                  (kept ? kept_breaks(p->opts.now, conf, zone->finding, &why)
+                        : dns_parent_breaks(zone->finding, keys, &why));
 
+    zone->fitted |= known && zone->finding && fresh && !breaks && zone->finding->ds.count > 0;
+    zone->coming = breaks && keys && !kept && !zone->fitted &&
+                   !leads_here(p->opts.now, conf, &zone->finding->ns);
     gtm_free(zone->breaks);
     zone->breaks = breaks ? gtm_buf_take(&why) : NULL;
     if (!breaks || !zone->breaks_since_ms)
         zone->breaks_since_ms = breaks ? gtm_wall_ms(p->opts.clock) : 0;
     zone->lacks_ds = zone->finding && fresh && zone->finding->all_answered &&
-                     zone->finding->ds.count == 0 && wants_ds(keys);
+                     zone->finding->ds.count == 0 && !kept && wants_ds(keys);
     gtm_buf_fini(&why);
     dns_keyset_unref(keys);
 }
@@ -93,7 +173,15 @@ static void add_zone(struct gtm_problem_list *list, const struct parents__zone *
     char subject[DNS_NAME_TEXT_MAX + 8];
 
     snprintf(subject, sizeof subject, "zone/%s", zone->name);
-    if (zone->breaks_since_ms)
+    if (zone->coming)
+        gtm_problem_add(list,
+                        &(struct gtm_problem){
+                            GTM_PROBLEM_WARNING, "DomainWouldBreak", subject,
+                            "do not delegate to gtm yet; gtmctl zone move ZONE says what is next",
+                            zone->breaks_since_ms},
+                        "%s; the parent names none of the zone's name servers yet",
+                        zone->breaks ? zone->breaks : "its DS does not fit");
+    else if (zone->breaks_since_ms)
         gtm_problem_add(
             list,
             &(struct gtm_problem){GTM_PROBLEM_CRITICAL, "DomainWouldBreak", subject,

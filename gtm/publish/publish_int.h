@@ -345,9 +345,11 @@ struct gtm_publisher {
     gtm_publish_fn publish;
     void *ctx;
     struct gtm__serving *state;
-    struct gtm_settings *settings, *next_settings; /* in force, with the next install; or NULL */
-    struct gtm_map *groups;                        /* name → struct gtm_group_names */
-    struct dns_signed *const *next_signed;         /* with the next install; or NULL */
+    struct gtm_settings *settings, *next_settings;  /* in force, with the next install; or NULL */
+    struct gtm_map *groups;                         /* name → struct gtm_group_names */
+    struct dns_signed *const *next_signed;          /* with the next install; or NULL */
+    uint32_t (*raise)(void *ctx, const char *zone); /* or NULL */
+    void *raise_ctx;
     struct dns_view *view;
     bool view_stale; /* tables or signatures are newer than the view */
     struct gtm_publisher_info info;
@@ -358,6 +360,8 @@ struct dns_signed *const *gtm__signed_take(struct gtm_publisher *pub); /* it is 
 void gtm__view_zones_free(struct dns_view_zone *zones, size_t count);
 
 /* publisher.c */
+/* Asks pub->raise for each zone of s. True: a serial has changed. */
+bool gtm__serials_raise(const struct gtm_publisher *pub, struct gtm__serving *s);
 /* With no table built yet. signed_ (by zone) may be NULL. NULL: out of memory. */
 struct gtm__serving *gtm__serving_new(struct gtm_publisher *pub, struct gtm_compiled *compiled,
                                       struct dns_signed *const *signed_);

@@ -164,11 +164,13 @@ static int rebuild(struct gtm__serving *s, const struct gtm_states *states, bool
     return first;
 }
 
-static struct dns_view *view_new(struct gtm__serving *s, const struct gtm_settings *settings,
-                                 uint64_t revision, struct gtm_error *err)
+static struct dns_view *view_new(const struct gtm_publisher *pub, struct gtm__serving *s,
+                                 const struct gtm_settings *settings, uint64_t revision,
+                                 struct gtm_error *err)
 {
     for (size_t i = 0; i < s->slots_count; i++)
         s->slots[i] = s->tables[s->slot_tables[i]].steer;
+    (void)gtm__serials_raise(pub, s);
     return dns_view_new(s->view_zones, s->compiled->zones_count, settings ? settings->dns : NULL,
                         revision, err);
 }
@@ -188,7 +190,7 @@ static void take_view(struct gtm_publisher *pub, struct dns_view *view)
 
 int gtm__publisher_view(struct gtm_publisher *pub, struct gtm_error *err)
 {
-    struct dns_view *view = view_new(pub->state, pub->settings, pub->info.revision + 1, err);
+    struct dns_view *view = view_new(pub, pub->state, pub->settings, pub->info.revision + 1, err);
     if (!view)
         return err && err->code ? err->code : GTM_ENOMEM;
     take_view(pub, view);
@@ -233,7 +235,7 @@ int gtm_publisher_install(struct gtm_publisher *pub, struct gtm_compiled *compil
     int rc = rebuild(s, states, &changed, &why);
     const struct gtm_settings *settings = pub->next_settings ? pub->next_settings : pub->settings;
     struct dns_view *view =
-        rc == GTM_OK ? view_new(s, settings, pub->info.revision + 1, &why) : NULL;
+        rc == GTM_OK ? view_new(pub, s, settings, pub->info.revision + 1, &why) : NULL;
     if (!view) {
         gtm__serving_free(s);
         settle_settings(pub, false);
@@ -260,7 +262,8 @@ int gtm_publisher_refresh(struct gtm_publisher *pub, struct gtm_error *err)
         return gtm_error_set(err, GTM_ESTATE, "nothing is installed");
     }
     set_peers(pub->state, pub->next_settings);
-    struct dns_view *view = view_new(pub->state, pub->next_settings, pub->info.revision + 1, err);
+    struct dns_view *view =
+        view_new(pub, pub->state, pub->next_settings, pub->info.revision + 1, err);
     if (!view) {
         set_peers(pub->state, pub->settings);
         settle_settings(pub, false);
@@ -291,7 +294,7 @@ int gtm_publisher_flip(struct gtm_publisher *pub, const struct gtm_states *state
     pub->view_stale |= changed;
     if (pub->view_stale) {
         struct gtm_error no_view = {0};
-        struct dns_view *view = view_new(s, pub->settings, pub->info.revision + 1, &no_view);
+        struct dns_view *view = view_new(pub, s, pub->settings, pub->info.revision + 1, &no_view);
         if (view) {
             take_view(pub, view);
         } else if (rc == GTM_OK) {

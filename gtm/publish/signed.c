@@ -47,6 +47,41 @@ struct dns_signed *gtm_publisher_signed_of(const struct gtm_publisher *pub, size
                : NULL;
 }
 
+bool gtm__serials_raise(const struct gtm_publisher *pub, struct gtm__serving *s)
+{
+    bool changed = false;
+    for (size_t z = 0; pub->raise && z < s->compiled->zones_count; z++) {
+        const struct gtm_zone_conf *conf = &s->compiled->intent->zones[z];
+        bool raised = conf->secondaries_count + conf->transfer_count > 0 &&
+                      !(conf->dnssec.sign && conf->dnssec.mode == GTM_DNSSEC_KEEP);
+        uint32_t add = raised ? pub->raise(pub->raise_ctx, conf->name) : 0;
+        changed |= add != s->view_zones[z].serial_add && !s->view_zones[z].signed_;
+        s->view_zones[z].serial_add = add;
+    }
+    return changed;
+}
+
+void gtm_publisher_raises(struct gtm_publisher *pub, uint32_t (*raise)(void *ctx, const char *zone),
+                          void *ctx)
+{
+    pub->raise = raise;
+    pub->raise_ctx = ctx;
+    if (pub->state && gtm__serials_raise(pub, pub->state))
+        pub->view_stale = true;
+}
+
+uint32_t gtm_publisher_serial_add(const struct gtm_publisher *pub, size_t zone)
+{
+    struct dns_zone_info info;
+    if (!pub->state || zone >= pub->state->compiled->zones_count)
+        return 0;
+    const struct dns_view_zone *served = &pub->state->view_zones[zone];
+    if (!served->signed_)
+        return served->serial_add;
+    dns_zone_info(served->zone, &info);
+    return dns_chain_info(dns_signed_chain(served->signed_))->serial - info.serial;
+}
+
 size_t gtm_compiled_slots(const struct gtm_compiled *compiled, size_t zone)
 {
     return compiled->zones[zone].slot_count;

@@ -20,6 +20,14 @@ int gtm_publisher_show(struct gtm_publisher *pub, struct gtm_error *err) GTM_MUS
 /* Borrowed; NULL: it is answered unsigned. */
 struct dns_signed *gtm_publisher_signed_of(const struct gtm_publisher *pub, size_t zone);
 
+/* The serial of a zone with secondaries stays raised when it is signed no more, or they would keep
+ * the signed copy. raise says by how much, and is asked for each view. Call this again when it may
+ * say something else; gtm_publisher_show then shows that. */
+void gtm_publisher_raises(struct gtm_publisher *pub, uint32_t (*raise)(void *ctx, const char *zone),
+                          void *ctx);
+/* By how much the serial that is served is higher than the text's, signed or not. */
+uint32_t gtm_publisher_serial_add(const struct gtm_publisher *pub, size_t zone);
+
 size_t gtm_compiled_slots(const struct gtm_compiled *compiled, size_t zone);
 /* Borrowed until the next flip. */
 struct dns_steer *gtm_publisher_slot(const struct gtm_publisher *pub, size_t zone, size_t slot);

@@ -329,12 +329,6 @@ const struct dns_keyset *gtm_signer_keys_served(const struct gtm_signer *signer,
     return found && found->made.signed_ ? dns_keyset_ref(found->made.keys) : NULL;
 }
 
-uint32_t gtm_signer_serial_add(const struct gtm_signer *signer, const char *zone)
-{
-    const struct signer__zone *found = signer ? signer__find(&signer->now, zone) : NULL;
-    return found && found->made.signed_ ? found->made.serial_add : 0;
-}
-
 /* --- life --- */
 
 struct gtm_signer *gtm_signer_new(const struct gtm_signer_opts *opts)

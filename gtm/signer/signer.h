@@ -93,8 +93,6 @@ bool gtm_signer_lent_wrong(struct gtm_signer *signer);
 
 /* The keys that the zone is answered with here: one reference, or NULL. */
 const struct dns_keyset *gtm_signer_keys_served(const struct gtm_signer *signer, const char *zone);
-/* By how much its serial is higher than its text's. NULL is fine. */
-uint32_t gtm_signer_serial_add(const struct gtm_signer *signer, const char *zone);
 
 /* This node's own. NULL is fine. */
 void gtm_signer_problems(const struct gtm_signer *signer, struct gtm_problem_list *list);

@@ -9,7 +9,7 @@
 #include "gtm/base/log.h"
 #include "gtm/base/map.h"
 #include "gtm/base/mem.h"
-#include "gtm/signer/signer.h"
+#include "gtm/publish/signed.h"
 
 #include <arpa/inet.h>
 #include <stdio.h>
@@ -19,7 +19,7 @@
 struct told {
     uint32_t serial;
     unsigned peers;  /* to how many; other peers are told again */
-    bool raised;     /* by the signer */
+    uint32_t add;    /* so much of it is not the text's */
     uint32_t theirs; /* what secondaries have, while */
     int64_t fell_ms; /* it is below that (Unix time; 0 = it is not) */
 };
@@ -115,7 +115,7 @@ static struct dns_notify_target target(const struct gtm_zone_peer *peer,
 }
 
 static bool tell(struct gtm_notifier *n, const struct gtm_zone_conf *conf,
-                 const struct dns_zone *zone)
+                 const struct dns_zone *zone, uint32_t add)
 {
     struct dns_notify_target targets[GTM_ZONE_PEERS_MAX];
     size_t count =
@@ -124,7 +124,7 @@ static bool tell(struct gtm_notifier *n, const struct gtm_zone_conf *conf,
         const struct gtm_zone_peer *peer = &conf->secondaries[i];
         targets[i] =
             target(peer, peer->has_key ? gtm_settings_key(n->opts.now->settings, peer->key) : NULL);
-        targets[i].serial_add = gtm_signer_serial_add(n->opts.signer, conf->name);
+        targets[i].serial_add = add;
     }
     if (dns_notify_send(n->notify, zone, targets, count) == GTM_OK)
         return true;
@@ -139,19 +139,20 @@ bool gtm_notifier_tell(struct gtm_notifier *n, size_t z)
     gtm_invariant(z < now->intent->zones_count, "a zone is meant by its place in the intent");
     const struct gtm_zone_conf *conf = &now->intent->zones[z];
     return conf->secondaries_count > 0 && ready(n) &&
-           tell(n, conf, gtm_compiled_zone(now->compiled, z));
+           tell(n, conf, gtm_compiled_zone(now->compiled, z),
+                gtm_publisher_serial_add(n->opts.publisher, z));
 }
 
-static void note(const struct gtm_notifier *n, struct told *told, uint32_t serial, bool raised)
+static void note(const struct gtm_notifier *n, struct told *told, uint32_t serial, uint32_t add)
 {
-    if (told->raised && !raised && (int32_t)(serial - told->serial) <= 0) {
+    if (add < told->add && !told->fell_ms && (int32_t)(serial - told->serial) <= 0) {
         told->theirs = told->serial;
         told->fell_ms = gtm_wall_ms(n->opts.clock);
     }
     if ((int32_t)(serial - told->theirs) > 0) /* RFC 1982 */
         told->fell_ms = 0;
     told->serial = serial;
-    told->raised = raised;
+    told->add = add;
 }
 
 void gtm_notifier_zones(struct gtm_notifier *n)
@@ -164,10 +165,10 @@ void gtm_notifier_zones(struct gtm_notifier *n)
             continue;
         struct dns_zone *zone = gtm_compiled_zone(now->compiled, z);
         struct told *told = gtm_map_get(n->told, conf->name);
-        uint32_t add = gtm_signer_serial_add(n->opts.signer, conf->name);
+        uint32_t add = gtm_publisher_serial_add(n->opts.publisher, z);
         struct dns_zone_info info;
         dns_zone_info(zone, &info);
-        if (told && told->serial == info.serial + add && told->raised == (add != 0) &&
+        if (told && told->serial == info.serial + add && told->add == add &&
             told->peers == conf->secondaries_count)
             continue;
         if (conf->secondaries_count > 0 && !ready(n))
@@ -178,11 +179,11 @@ void gtm_notifier_zones(struct gtm_notifier *n)
             told = NULL;
         }
         if (told) {
-            note(n, told, info.serial + add, add != 0);
+            note(n, told, info.serial + add, add);
             told->peers = (unsigned)conf->secondaries_count;
         }
         if (conf->secondaries_count > 0)
-            (void)tell(n, conf, zone);
+            (void)tell(n, conf, zone, add);
     }
 }
 
@@ -201,8 +202,8 @@ void gtm_notifier_problems(const struct gtm_notifier *n, struct gtm_problem_list
         gtm_problem_add(list,
                         &(struct gtm_problem){GTM_PROBLEM_WARNING, "ZoneSerialWentBack", subject,
                                               advice, told->fell_ms},
-                        "it is signed no more and has serial %u again, so secondaries keep the "
-                        "signed copy with serial %u",
+                        "gtm raises its serial by less than before, to %u, so secondaries keep the "
+                        "copy with serial %u",
                         told->serial, told->theirs);
     }
 }

@@ -16,20 +16,19 @@
 #include <stddef.h>
 
 struct gtm_notifier;
-struct gtm_signer;
 
 /* All borrowed until gtm_notifier_free. */
 struct gtm_notifier_opts {
     struct gtm_loop *loop;
     const struct gtm_clock *clock;
     const struct gtm_in_force *now;
-    const struct gtm_signer *signer; /* may be NULL */
+    const struct gtm_publisher *publisher;
 };
 struct gtm_notifier *gtm_notifier_new(const struct gtm_notifier_opts *opts); /* NULL: no memory */
 void gtm_notifier_free(struct gtm_notifier *notifier);                       /* NULL is fine */
 /* Zones of the intent, or their serials, may have changed. */
 void gtm_notifier_zones(struct gtm_notifier *notifier);
-/* Zones whose serial fell when they were signed no more. Forgotten at a restart. NULL is fine. */
+/* Zones whose serial fell because it is raised by less. Forgotten at a restart. NULL is fine. */
 void gtm_notifier_problems(const struct gtm_notifier *notifier, struct gtm_problem_list *list);
 /* Tells the secondaries of the zone (an index of the intent, loaded) whether it changed or not.
  * False: there are none, or no memory or socket. */

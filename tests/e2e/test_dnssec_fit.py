@@ -4,6 +4,7 @@ import contextlib
 import itertools
 import json
 import os
+import shutil
 import signal
 import threading
 import time
@@ -20,20 +21,20 @@ import dnssec_world as world
 import gtmctl
 import validators
 from dnssec_check import ds_of, keys_at
-from harness import NO_RULES, problem_names, problems_of, wait_for
+from harness import NO_RULES, Gtmd, address, problem_names, problems_of, wait_for
 from lengths import long
 from signed_net import DAY_S, Authority, Internet, Key, Server, ask, place, tool, try_ask
 
 ZONE = "example.com"
 ANYBODY = "transfer: [{networks: 0.0.0.0/0}]"
+NAMES = "    names: [{name: www, types: [A], policy: www}]\n"
 SMALL = NO_RULES + """\
 regions: [{name: us-east, location: [38.9, -77.0]}]
 pools: [{name: www, endpoints: [{name: a, region: us-east, addresses: [192.0.2.10]}]}]
 policies: [{name: www, pool: www, steer: nearest, ttl: 5s}]
 zones:
   - name: example.com
-    names: [{name: www, types: [A], policy: www}]
-"""
+""" + NAMES
 
 
 @pytest.fixture
@@ -197,7 +198,7 @@ def test_a_secondary_stays_valid_for_weeks(net):
 
 
 @long
-def test_the_way_back_says_which_serial_secondaries_have(net):
+def test_the_serial_stays_raised_after_the_way_back(net):
     resolver, = validators.start(net, [validators.Unbound])
     net.delegate(servers=(1, 2))
     with checking(net, resolver, small("file: z", "dnssec: {}", ANYBODY), {"z": small_zone((1, 2), 100)}) as node:
@@ -205,20 +206,57 @@ def test_the_way_back_says_which_serial_secondaries_have(net):
         wait_for(lambda: keys_at(node.place[0]), "it is signed")
         world.ctl(node, "zone", "unsign", ZONE, "--yes")
 
-        ends = [None]
+        ends, serials = [None], []
 
         def unsigned():
             """Time passes only in a wait whose end stands: a look at the parent must be fresh when it is noted."""
             ends.append(node.get(f"/zones/{ZONE}/keys").item["until"])
             if ends[-1] and ends[-1] == ends[-2]:
                 net.pass_time(DAY_S + 60)
-            return not keys_at(node.place[0])
+            serial, signed = serial_at(node.place[0]), keys_at(node.place[0])
+            serials.extend([serial] * bool(signed))
+            return not signed
         wait_for(unsigned, "it is unsigned", deadline_s=90, every_s=1.2)
-        wait_for(lambda: "ZoneSerialWentBack" in problem_names(node), "the serial is a problem")
-        assert "has serial 100 again" in str(problems_of(node))
-        node.write("z", small_zone((1, 2), 200))
-        world.ctl(node, "reload")
-        wait_for(lambda: "ZoneSerialWentBack" not in problem_names(node), "it is over")
+        serial = serial_at(node.place[0])
+        assert serial > max(serials) and "ZoneSerialWentBack" not in problem_names(node)
+        node.write("cluster.yaml", small("file: z", ANYBODY))
+        node.stop()
+        node.start()
+        assert serial_at(node.place[0]) == node.get(f"/zones/{ZONE}").item["serial"] == serial
+        assert ask(node.place[0], f"nothing.{ZONE}").authority[0][0].serial == serial
+        assert ixfr_records(node.place[0], serial) == 1 and ixfr_records(node.place[0], max(serials)) > 1
+
+
+@long
+def test_a_copy_without_all_signatures_is_refused(net):
+    with world.running(net, small("file: z", "dnssec: {}", ANYBODY), {"z": small_zone((1, 2))}) as node:
+        world.sign(net, [node])
+        node.stop()
+        shutil.rmtree(node.dir / "data" / "signatures", ignore_errors=True)
+        net.pass_time(DAY_S - time.time())  # a clock that has not been set signs nothing
+        node.start()
+        assert "signatures" in transfer_refusal(node.place[0])
+
+
+@long
+def test_gtm_keeps_what_gtm_has_signed(net):
+    intent = small(f"primaries: [{{address: {place(1)[0]}}}]", "dnssec: {mode: keep}").replace(NAMES, "")
+    resolver, = validators.start(net, [validators.Unbound])
+    net.delegate(servers=(3,))
+    with world.running(net, small("file: z", "dnssec: {}", ANYBODY), {"z": small_zone((3,))}) as node:
+        world.sign(net, [node])
+        second = Gtmd(intent)
+        second.node_text, second.address = second.node_text.replace(second.address, address(9)), address(9)
+        with contextlib.closing(net.attach(second, 3, parent_check=resolver.address)):
+            second.start()
+            wait_for(lambda: serial_at(second.place[0]) == serial_at(node.place[0]), "the copy has come")
+            for name in ("www", "plain", "x.wild", "nothing"):
+                assert validators.secure(resolver.ask(f"{name}.{ZONE}")), name
+            assert "DomainWouldBreak" not in problem_names(second)
+            net.delegate(ds=[Key(net.dir, f"{ZONE}.").ds])
+            second.stop()
+            second.start()
+            wait_for(lambda: "has no key for the parent's DS" in str(problems_of(second)), "a DS of another key is told")
 
 
 # --- a hidden primary
@@ -270,6 +308,21 @@ def test_a_kept_zone_has_the_primarys_signatures_and_ours(net):
         signers = [ask(node.place[0], f"{name}.{ZONE}").answer[1][0].key_tag for name in ("plain", "www")]
         assert signers == [int(key.ds.split()[0]) for key in (theirs, ours)]
         assert transfer_refusal(node.place[0]) == "a kept zone with dynamic names: transfer it from its signer"
+        ran = run(node, "zone", "unsign", ZONE, "--yes")
+        assert ran.code == 5 and "take those out" in ran.err, ran.err
+        intent = small(PRIMARY, "dnssec: {mode: keep}")
+        node.write("cluster.yaml", intent.replace(NAMES, ""))
+        world.ctl(node, "reload", "--allow-mass-delete")
+        world.ctl(node, "zone", "unsign", ZONE, "--yes")
+        assert ask(node.place[0], f"www.{ZONE}").answer[1][0].key_tag == signers[0], "the placeholder"
+        world.ctl(node, "zone", "sign", ZONE)
+        fresh = world.keys_of(node)["keys"][0]
+        primary.load(lambda serial: theirs.sign(small_zone((1, 2), serial, f"www A 192.0.2.1\n{fresh['dnskey']}")))
+        world.ctl(node, "zone", "refresh", ZONE)
+        wait_for(lambda: serial_at(node.place[0]) == primary.serial, "the copy has the new key")
+        node.write("cluster.yaml", intent)
+        world.ctl(node, "reload")
+        wait_for(lambda: ask(node.place[0], f"www.{ZONE}").answer[1][0].key_tag == fresh["tag"], "the new key signs")
 
 
 @long

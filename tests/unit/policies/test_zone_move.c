@@ -87,11 +87,30 @@ static void without_a_ds_no_key_is_needed(void **state)
     assert_int_equal(at(&f, 6000), POLICY_ZONE_MOVE_READY);
 }
 
+static void ttls_that_are_seen_no_more_still_count(void **state)
+{
+    (void)state;
+    struct policy_zone_move_facts f = prepared;
+    marks = (struct policy_zone_move_marks){0};
+    assert_int_equal(at(&f, 0), POLICY_ZONE_MOVE_SETTLING);
+    f.new_ns = POLICY_ZONE_MOVE_EVERYWHERE;
+    f.ns_ttl_s = f.keys_ttl_s = 1;
+    assert_int_equal(at(&f, 3000), POLICY_ZONE_MOVE_LEAVING);
+    assert_int_equal(move.left_s, 8000);
+
+    f = prepared; /* the DS went before this node's start */
+    f.any_ds = false;
+    marks = (struct policy_zone_move_marks){0};
+    assert_int_equal(at(&f, 0), POLICY_ZONE_MOVE_SETTLING);
+    assert_int_equal(move.left_s, 86400);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(whatever_lacks_begins_the_wait_anew),
         cmocka_unit_test(leaving_takes_the_ns_set_and_the_last_answers),
+        cmocka_unit_test(ttls_that_are_seen_no_more_still_count),
         cmocka_unit_test(without_a_ds_no_key_is_needed),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
