@@ -144,7 +144,8 @@ int policy_keyroll_read(const struct gtm_json *json, struct policy_keyroll *ret,
     if (!bad && !keys_fit(&roll))
         bad = "keys";
     if (bad)
-        return gtm_error_set(err, GTM_ECORRUPT, "the record of its keys is damaged, at `%s`", bad);
+        return gtm_error_set(err, GTM_ECORRUPT, "the record of its keys is damaged, at \"%s\"",
+                             bad);
     *ret = roll;
     return 0;
 }

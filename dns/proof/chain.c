@@ -6,6 +6,7 @@
 #include "dns/proof/chain_memory.h"
 
 #include "dns/wire/kind.h"
+#include "dns/zone/zonefile.h"
 #include "gtm/base/mem.h"
 
 #include <stdarg.h>
@@ -183,6 +184,43 @@ static void take_variants(struct dns_chain *chain, const struct dns_variants *va
     }
 }
 
+struct lasting {
+    const struct dns_chain_spec *spec;
+    struct gtm_diags *diags;
+};
+
+static int refuse_lasting(void *ctx, const struct dns_to_sign *what)
+{
+    const struct lasting *l = ctx;
+    const struct dns_rrset *sets = what->set;
+    char name[DNS_NAME_TEXT_MAX], type[DNS_TYPE_TEXT_MAX];
+    size_t count = sets != NULL;
+
+    if (sets == NULL && l->spec->variants != NULL)
+        sets = dns_variants_of(l->spec->variants, what->slot, &count);
+    for (size_t i = 0; i < count; i++)
+        if (sets[i].ttl_s > DNS_CHAIN_TTL_MAX_S)
+            return !dns__chain_refuse(l->spec->zone, l->diags,
+                                      "%s %s has a TTL of %u s, which a signature would have to "
+                                      "outlive: lower it to %d s or less",
+                                      dns_name_text(what->owner, name),
+                                      dns_type_text(sets[i].type, type), sets[i].ttl_s,
+                                      DNS_CHAIN_TTL_MAX_S);
+    return 0;
+}
+
+/* Only what is signed here counts: not glue, nor what is kept. */
+static bool ttls_fit(const struct dns_chain *chain, const struct dns_chain_spec *spec,
+                     struct gtm_diags *diags)
+{
+    struct lasting l = {spec, diags};
+    int rc = chain->info.longest_ttl_s > DNS_CHAIN_TTL_MAX_S
+                 ? dns_chain_walk(chain, 0, chain->info.links, false, refuse_lasting, &l)
+                 : 0;
+
+    return rc == GTM_ENOMEM ? dns__chain_refuse(spec->zone, diags, "out of memory") : rc == 0;
+}
+
 static void take_zone(struct dns_chain *chain, const struct dns_chain_spec *spec)
 {
     const struct dns__order *order = chain->order;
@@ -257,10 +295,9 @@ static bool fill(struct dns_chain *chain, const struct dns_chain_spec *spec,
                                  rc == GTM_ELIMIT ? "its DNSKEY set is larger than 32768 octets: "
                                                     "name fewer keys in other_signers"
                                                   : "out of memory");
-    if (!own_top)
-        return true;
-    warn_of_sizes(chain, spec->keys, diags);
-    return true;
+    if (own_top)
+        warn_of_sizes(chain, spec->keys, diags);
+    return ttls_fit(chain, spec, diags);
 }
 
 static bool same(const struct dns_chain *a, const struct dns_chain *b)

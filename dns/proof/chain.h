@@ -12,6 +12,8 @@
 #include "dns/proof/variants.h"
 #include "dns/zone/zone.h"
 
+#define DNS_CHAIN_TTL_MAX_S (400 * 86400) /* of what is to be signed */
+
 enum dns_denial { DNS_DENIAL_NSEC = 0, DNS_DENIAL_NSEC3 };
 
 struct dns_chain_spec {

@@ -13,7 +13,6 @@
 
 #define DNS_SIGN_MAX          20000000 /* signatures of a zone, by all its keys: 1.7 GB */
 #define DNS_SIGN_RSA_SETS_MAX 100000
-#define DNS_SIGN_TTL_MAX_S    (400 * 86400)
 
 struct dns_sign_spec {
     struct dns_chain *chain;

@@ -34,21 +34,9 @@ struct walk {
 
 /* ---- what there is to sign ---- */
 
-static int refuse_ttl(struct walk *walk, const uint8_t *owner, uint32_t ttl_s)
-{
-    char name[DNS_NAME_TEXT_MAX];
-
-    return gtm_error_set(&walk->hand->err, GTM_ELIMIT,
-                         "%s has a TTL of %u s, which a signature would have to outlive: lower it "
-                         "to %d s or less",
-                         dns_name_text(owner, name), ttl_s, DNS_SIGN_TTL_MAX_S);
-}
-
 static int visit_set(struct walk *walk, const struct dns_to_sign *what, const struct dns_rrset *set,
                      uint64_t owner_print, bool drawn)
 {
-    if (set->ttl_s > DNS_SIGN_TTL_MAX_S)
-        return refuse_ttl(walk, what->owner, set->ttl_s);
     uint64_t more_days = set->ttl_s > PLAIN_TTL_S ? (set->ttl_s + DAY_S - 1) / DAY_S : 0;
     struct item item = {
         .id = dns__sig_id(what->owner_hash, what->set ? set->type : set->key),

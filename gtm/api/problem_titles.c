@@ -183,7 +183,7 @@ static const struct title {
     {"ZoneBehind", "@ is behind its primary"},
     {"ZoneExpired", "@ has expired"},
     {"ZoneFileWrong", "A zone file is wrong"},
-    {"ZoneHasNoKeys", "@ is not signed yet"},
+    {"ZoneHasNoKeys", "@ has no keys"},
     {"ZoneKeysDiffer", "A node has other keys for @"},
     {"ZoneKeysMended", "A copy of the keys of @ was mended"},
     {"ZoneKeysNotSaved", "The keys of @ cannot be saved"},

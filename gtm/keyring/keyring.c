@@ -111,9 +111,9 @@ static void tell_step(const struct gtm_keyring *k, const struct keyring__zone *z
     gtm_buf_addf(&cause, "step %llu%s", (unsigned long long)roll->step,
                  roll->keys_count ? ":" : ": no keys");
     for (size_t i = 0; i < roll->keys_count; i++)
-        gtm_buf_addf(
-            &cause, "%s %s %u %s", i ? "," : "", policy_keyroll_job_words[roll->keys[i].job],
-            policy_keyroll_tag(roll->keys[i].ds), policy_keyroll_part_words[roll->keys[i].part]);
+        gtm_buf_addf(&cause, "%s %s %u %s", i ? "," : "",
+                     policy_keyroll_job_words[roll->keys[i].job],
+                     policy_keyroll_tag(roll->keys[i].ds), keyring__key_phase(roll, i));
     tell(k, z,
          (struct gtm_event){.level = GTM_LOG_INFO,
                             .from = z->record ? policy_keyroll_phase_words[z->record->roll.phase]
@@ -201,9 +201,15 @@ static void serves_other(void *ctx)
         keyring__soon(k);
 }
 
+static bool went_back(void *ctx, const char *zone)
+{
+    const struct keyring__zone *z = keyring__zone(ctx, zone, false);
+    return z && z->record && !keyring__signs(z);
+}
+
 struct gtm_signer_keys gtm_keyring_keys(struct gtm_keyring *keyring)
 {
-    return (struct gtm_signer_keys){keys_of, serves_other, keyring};
+    return (struct gtm_signer_keys){keys_of, serves_other, went_back, keyring};
 }
 
 /* As the signer reckons it, on the day of the last step. */

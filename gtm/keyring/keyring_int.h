@@ -219,6 +219,9 @@ struct keyring__outlook {
 };
 void keyring__outlook(struct gtm_keyring *k, const struct keyring__zone *z,
                       const struct keyring__world *w, struct keyring__outlook *ret);
+/* Will the parent have to change its DS, and has not been seen or said to? */
+bool keyring__needs_registrar(const struct policy_keyroll *roll);
+const char *keyring__key_phase(const struct policy_keyroll *roll, size_t key);
 struct gtm_json *keyring__show(struct gtm_keyring *k, const struct keyring__zone *z);
 
 /* --- orders.c, order_*.c --- */

@@ -102,14 +102,17 @@ void gtm_keyring_problems_own(const struct gtm_keyring *keyring, struct gtm_prob
 static enum gtm_problem_severity weigh(const struct gtm_keyring *k, const struct keyring__zone *z)
 {
     uint64_t waited_ms = keyring__now_ms(k) - z->waits_since_ms;
+    /* What will need a person is told from its start. */
+    enum gtm_problem_severity least =
+        keyring__needs_registrar(&z->record->roll) ? GTM_PROBLEM_NOTE : GTM_PROBLEM_SEVERITIES;
     switch (z->waits_for) {
     case POLICY_KEYROLL_FOR_NOTHING:
     case POLICY_KEYROLL_FOR_CACHES:
     case POLICY_KEYROLL_FOR_DS_TTL:
-        return GTM_PROBLEM_SEVERITIES;
+        return least;
     case POLICY_KEYROLL_FOR_SERVER:
     case POLICY_KEYROLL_FOR_AWAY:
-        return waited_ms < NODE_SLOW_MS ? GTM_PROBLEM_SEVERITIES
+        return waited_ms < NODE_SLOW_MS ? least
                : z->record->begun       ? GTM_PROBLEM_WARNING
                                         : GTM_PROBLEM_NOTE;
     default:

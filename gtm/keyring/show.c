@@ -26,12 +26,57 @@ static void split_wait(struct keyring__outlook *o)
     SAY(o->next, "%s", text[len] ? text + len + 2 : "");
 }
 
+bool keyring__needs_registrar(const struct policy_keyroll *roll)
+{
+    bool needs = policy_keyroll_wants_no_ds(roll);
+    for (size_t i = 0; roll->phase != POLICY_KEYROLL_RETIRING && i < roll->keys_count; i++)
+        needs |=
+            roll->keys[i].part == POLICY_KEYROLL_COMES && (roll->keys[i].job & POLICY_KEYROLL_KSK);
+    return needs && roll->parent_ms == 0;
+}
+
+/* Else the machine would wait for a DS before it waits for caches. */
+static bool parent_has_done(const struct policy_keyroll *roll, const struct keyring__world *w)
+{
+    return w->world.parent.answered &&
+           (policy_keyroll_wants_no_ds(roll) || roll->phase == POLICY_KEYROLL_SWITCHING);
+}
+
+static void word_registrar(const struct keyring__zone *z, const struct keyring__world *w,
+                           struct keyring__outlook *o)
+{
+    const struct policy_keyroll *roll = &z->record->roll;
+    bool back = policy_keyroll_wants_no_ds(roll);
+    if (!back && (roll->phase != POLICY_KEYROLL_SWITCHING || !o->ds_ready)) {
+        SAY(o->next,
+            "the registrar will have to replace the DS by that of gtmctl zone ds %s --wait",
+            z->name);
+        return;
+    }
+    if (back)
+        SAY(o->next, "have the registrar remove every DS");
+    else
+        SAY(o->next, "have the registrar replace the DS by that of gtmctl zone ds %s", z->name);
+    size_t len = strlen(o->next);
+    if (!w->world.parent.answered)
+        snprintf(o->next + len, sizeof(o->next) - len,
+                 ". %s, or say when it is done: gtmctl zone vouch %s",
+                 w->watches ? "Let this node reach the parent"
+                            : "Nobody looks at the parent: set dns.parent_check",
+                 z->name);
+}
+
 static void word_next(const struct keyring__zone *z, const struct keyring__world *w,
                       struct keyring__outlook *o)
 {
+    const struct policy_keyroll *roll = &z->record->roll;
     size_t len = strlen(o->next);
     char *end = o->next + len;
     size_t room = sizeof(o->next) - len;
+    bool unseen = o->wait.what == POLICY_KEYROLL_FOR_LOOK && !w->world.parent.answered;
+    if (unseen && !w->watches)
+        SAY(o->waits_for, "your word that the parent has %s",
+            policy_keyroll_wants_no_ds(roll) ? "no DS" : "only the new DS");
     size_t away = 0;
     for (size_t i = 0; i < w->world.servers_count; i++)
         away += w->world.servers[i].away;
@@ -43,19 +88,10 @@ static void word_next(const struct keyring__zone *z, const struct keyring__world
         snprintf(end, room, ": gtmctl node forget %s", o->wait.node);
     else if (o->wait.what == POLICY_KEYROLL_FOR_NEW_DS)
         snprintf(end, room, ": gtmctl zone ds %s", z->name);
-    else if (o->wait.what == POLICY_KEYROLL_FOR_LOOK &&
-             policy_keyroll_wants_no_ds(&z->record->roll) && !w->world.parent.answered)
-        SAY(o->next,
-            "have the registrar remove every DS. Then let dns.parent_check see that, or say so: "
-            "gtmctl zone vouch %s",
-            z->name);
-    else if (o->wait.what == POLICY_KEYROLL_FOR_LOOK && !w->world.parent.answered)
-        SAY(o->next,
-            "have the registrar replace the DS by that of gtmctl zone ds %s. Then let "
-            "dns.parent_check see that, or say so: gtmctl zone vouch %s",
-            z->name, z->name);
-    else if (len == 0 && z->record->roll.phase == POLICY_KEYROLL_SIGNING)
+    else if (len == 0 && roll->phase == POLICY_KEYROLL_SIGNING)
         SAY(o->next, "gtmctl zone ds %s --wait", z->name);
+    else if (unseen || (len == 0 && keyring__needs_registrar(roll) && !parent_has_done(roll, w)))
+        word_registrar(z, w, o);
 }
 
 /* It was safe once; a node may have lost its keys since. */
@@ -77,22 +113,21 @@ void keyring__outlook(struct gtm_keyring *k, const struct keyring__zone *z,
     const struct policy_keyroll *roll = &z->record->roll;
     const struct gtm_zone_conf *conf = keyring__conf(k, z->name);
     struct policy_keyroll copy = *roll;
-    bool wanted = false, coming = false, new_ds = false;
+    bool wanted = false, coming = false;
     *ret = (struct keyring__outlook){0};
     (void)policy_keyroll_step(&copy, &w->world, &ret->wait);
     if (copy.step != roll->step)
         ret->wait = (struct policy_keyroll_wait){.what = POLICY_KEYROLL_FOR_SERVER,
                                                  .text = "its next step to be written"};
     split_wait(ret);
-    word_next(z, w, ret);
     for (size_t i = 0; i < roll->keys_count; i++) {
         bool wants_ds = policy_keyroll_duty(roll, i).wants_ds;
         wanted |= wants_ds;
-        new_ds |= wants_ds && roll->keys[i].part == POLICY_KEYROLL_COMES;
         coming |= !wants_ds && roll->keys[i].part == POLICY_KEYROLL_COMES &&
                   (roll->keys[i].job & POLICY_KEYROLL_KSK);
     }
     ret->ds_ready = wanted && !coming;
+    word_next(z, w, ret);
     check_servers(&w->world, ret);
     enum policy_keyroll_trust trust = policy_keyroll_trust(roll, &w->world.parent);
     if (!keyring__signs(z)) {
@@ -103,15 +138,14 @@ void keyring__outlook(struct gtm_keyring *k, const struct keyring__zone *z,
             conf ? "dnssec: in its configuration" : "the zone to be configured");
         SAY(ret->next, "give the zone dnssec: {sign: true}, then gtmctl %s",
             k->parts.in_cluster ? "apply" : "reload");
-    } else if (roll->phase == POLICY_KEYROLL_SWITCHING && !ret->next[0] && ret->ds_ready &&
-               new_ds && roll->parent_ms == 0) {
-        SAY(ret->next,
-            "unless that is done, have the registrar replace the DS by that of gtmctl zone ds %s",
-            z->name);
     } else if (roll->phase == POLICY_KEYROLL_SIGNED && ret->ds_ready &&
-               trust != POLICY_KEYROLL_TRUST_GOOD) {
+               trust != POLICY_KEYROLL_TRUST_GOOD && conf->dnssec.mode != GTM_DNSSEC_KEEP) {
         SAY(ret->next, "%sgive the registrar what gtmctl zone ds %s shows",
-            trust == POLICY_KEYROLL_TRUST_UNKNOWN ? "unless that is done, " : "", z->name);
+            !w->watches ? "set dns.parent_check: without it nobody looks whether the parent has "
+                          "the DS. If it has none, "
+            : trust == POLICY_KEYROLL_TRUST_UNKNOWN ? "if the parent has no DS yet, "
+                                                    : "",
+            z->name);
     }
 }
 
@@ -128,6 +162,12 @@ static const struct policy_keyroll_ds *at_parent(const struct policy_keyroll_par
             best = &parent->ds[i];
     }
     return best;
+}
+
+const char *keyring__key_phase(const struct policy_keyroll *roll, size_t key)
+{
+    static const char *const phases[] = {"in use", "coming", "going"};
+    return phases[policy_keyroll_wants_no_ds(roll) ? POLICY_KEYROLL_GOES : roll->keys[key].part];
 }
 
 static const char *job_words(struct policy_keyroll_duty duty)
@@ -174,7 +214,6 @@ static int on_dnskey(void *ctx, const uint8_t *rdata, size_t len, struct gtm_err
 static void add_key(struct gtm_json *item, const struct keyring__zone *z, size_t i,
                     const struct keyring__world *w, bool ds_ready)
 {
-    static const char *const phases[] = {"in use", "coming", "going"};
     const struct policy_keyroll_key *key = &z->record->roll.keys[i];
     struct policy_keyroll_duty duty = policy_keyroll_duty(&z->record->roll, i);
     const struct policy_keyroll_ds *ds = at_parent(&w->world.parent, key->ds);
@@ -189,7 +228,7 @@ static void add_key(struct gtm_json *item, const struct keyring__zone *z, size_t
     gtm_json_add_i64(one, "tag", policy_keyroll_tag(key->ds));
     gtm_json_add_str(one, "algorithm", dns_algorithm_name(policy_keyroll_algorithm(key->ds)));
     gtm_json_add_str(one, "role", policy_keyroll_job_words[key->job]);
-    gtm_json_add_str(one, "phase", phases[key->part]);
+    gtm_json_add_str(one, "phase", keyring__key_phase(&z->record->roll, i));
     gtm_json_add_str(one, "job", job_words(duty));
     gtm_json_add_time(one, "made", key->made_s * 1000);
     gtm_json_add_str(one, "hook", z->record->publics[i].hook);

@@ -34,7 +34,7 @@ static void check_dropped(const struct gtm_signer *signer, const struct gtm_comp
     if (has_keys(signer, conf))
         gtm_error_set(err, GTM_EBLOCKED,
                       "zone %s is signed, and resolvers that validate would lose it without "
-                      "`dnssec`: first gtmctl zone unsign %s, and take the key out of the "
+                      "`dnssec`: first gtmctl zone unsign %s, and take `dnssec` out of the "
                       "file when that has ended",
                       conf->name, conf->name);
     else if (was && was->recipe.keep && was->made.signed_ && !was->made.keys &&

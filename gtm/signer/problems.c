@@ -78,8 +78,43 @@ static void check_end(struct gtm_problem_list *list, const char *subject, int64_
             whose, span(left_s, by));
 }
 
-static void check_signed(const struct signer__zone *zone, const char *subject,
-                         struct gtm_problem_list *list)
+/* No DS of its keys has been shown yet. Keys that were imported may have one all the same. */
+static bool is_first_signing(const struct signer__zone *zone)
+{
+    const struct dns_keyset *keys = zone->made.keys;
+    bool first = keys && !keys->wants_no_ds && !zone->recipe.keep;
+    for (size_t i = 0; first && i < keys->count; i++)
+        first = !keys->keys[i].wants_ds;
+    return first;
+}
+
+static void add_missing(const struct gtm_signer *signer, const struct signer__zone *zone,
+                        const char *subject, struct gtm_problem_list *list)
+{
+    const struct dns_signed_info *info = dns_signed_info(zone->made.signed_);
+    const char *why = "a key does not sign";
+    const char *hint = "mend that key or its hook; they are then made by themselves";
+    if (signer->opts.keyless) {
+        why = "no node with the keys has given them";
+        hint = "let this node reach api.listen of a name server that has the keys";
+    } else if (signer->doubt) {
+        why = "this node doubts its clock";
+        hint = "set the clock right; they are then made by themselves";
+    }
+    gtm_problem_add(
+        list,
+        &(struct gtm_problem){GTM_PROBLEM_CRITICAL, "SignaturesMissing", subject, hint,
+                              zone->fault.text ? zone->fault.since_ms : 0},
+        "%zu of %zu signatures are missing, %s: %s", info->missing,
+        info->missing + info->signatures,
+        is_first_signing(zone)
+            ? "so no DS is shown yet; validation fails only if the parent has one from before"
+            : "and resolvers that validate refuse those answers",
+        zone->fault.text ? zone->fault.text : why);
+}
+
+static void check_signed(const struct gtm_signer *signer, const struct signer__zone *zone,
+                         const char *subject, struct gtm_problem_list *list)
 {
     const struct dns_signed_info *info = dns_signed_info(zone->made.signed_);
     check_end(list, subject, info->first_end_s, "this node's",
@@ -87,14 +122,7 @@ static void check_signed(const struct signer__zone *zone, const char *subject,
     check_end(list, subject, dns_chain_info(dns_signed_chain(zone->made.signed_))->kept_until_s,
               "the zone's own", "have the zone signed again where it comes from");
     if (info->missing)
-        gtm_problem_add(list,
-                        &(struct gtm_problem){GTM_PROBLEM_CRITICAL, "SignaturesMissing", subject,
-                                              "they are made by themselves once that is mended",
-                                              zone->fault.text ? zone->fault.since_ms : 0},
-                        "%zu of %zu signatures are missing, and resolvers that validate refuse "
-                        "those answers: %s",
-                        info->missing, info->missing + info->signatures,
-                        zone->fault.text ? zone->fault.text : "see SigningStopped");
+        add_missing(signer, zone, subject, list);
     else if (zone->fault.text)
         gtm_problem_add(list,
                         &(struct gtm_problem){GTM_PROBLEM_WARNING, "SigningFails", subject,
@@ -102,12 +130,18 @@ static void check_signed(const struct signer__zone *zone, const char *subject,
                         "it is answered with the signatures that it had: %s", zone->fault.text);
 }
 
-static void check_unsigned(const struct signer__zone *zone, const char *subject,
-                           struct gtm_problem_list *list)
+static void check_unsigned(const struct gtm_signer *signer, const struct signer__zone *zone,
+                           const char *subject, struct gtm_problem_list *list)
 {
+    const char *name = signer__conf(zone)->name;
+    bool went_back = signer->keys.went_back && signer->keys.went_back(signer->keys.ctx, name);
     char hint[DNS_NAME_TEXT_MAX + 80];
-    snprintf(hint, sizeof(hint), "gtmctl zone sign %s, or take `dnssec` out of the file",
-             signer__conf(zone)->name);
+    if (went_back)
+        snprintf(hint, sizeof(hint),
+                 "take dnssec: out of its configuration, unless it is to be signed anew");
+    else
+        snprintf(hint, sizeof(hint),
+                 "gtmctl zone sign %s, or take dnssec: out of its configuration", name);
     if (zone->fault.text)
         gtm_problem_add(list,
                         &(struct gtm_problem){GTM_PROBLEM_CRITICAL, "SigningFails", subject,
@@ -117,23 +151,27 @@ static void check_unsigned(const struct signer__zone *zone, const char *subject,
     else if (!zone->steps && !zone->keys_missing) /* the keyring says why they are missing */
         gtm_problem_add(
             list, &(struct gtm_problem){GTM_PROBLEM_WARNING, "ZoneHasNoKeys", subject, hint, 0},
-            "it has `dnssec` and no keys, and is answered without signatures");
+            "%s",
+            went_back
+                ? "its way back to unsigned has ended, and its configuration still has dnssec:"
+                : "it has dnssec: and no keys, and is answered without signatures");
 }
 
-static void check_zone(const struct signer__zone *zone, struct gtm_problem_list *list)
+static void check_zone(const struct gtm_signer *signer, const struct signer__zone *zone,
+                       struct gtm_problem_list *list)
 {
     const struct gtm_zone_conf *conf = signer__conf(zone);
     char subject[DNS_NAME_TEXT_MAX + 8], hint[DNS_NAME_TEXT_MAX + 80];
     snprintf(subject, sizeof(subject), "zone/%s", conf->name);
     if (zone->made.signed_)
-        check_signed(zone, subject, list);
+        check_signed(signer, zone, subject, list);
     else
-        check_unsigned(zone, subject, list);
+        check_unsigned(signer, zone, subject, list);
     if (zone->made.signed_ && !conf->dnssec.sign) {
-        snprintf(hint, sizeof(hint), "put `dnssec` back, or gtmctl zone unsign %s", conf->name);
+        snprintf(hint, sizeof(hint), "put dnssec: back, or gtmctl zone unsign %s", conf->name);
         gtm_problem_add(
             list, &(struct gtm_problem){GTM_PROBLEM_WARNING, "ZoneStaysSigned", subject, hint, 0},
-            "the configuration has no `dnssec` for it; it stays signed, because its parent may "
+            "the configuration has no dnssec: for it; it stays signed, because its parent may "
             "have a DS record");
     }
     if (zone->not_saved.text)
@@ -191,7 +229,7 @@ void gtm_signer_problems(const struct gtm_signer *signer, struct gtm_problem_lis
     check_clock(signer, list);
     for (size_t z = 0; signer->now.used && z < signer->now.count; z++) {
         if (signer->now.zones[z])
-            check_zone(signer->now.zones[z], list);
+            check_zone(signer, signer->now.zones[z], list);
         check_delegated(signer, z, list);
     }
     if (signer->unsigned_total != signer->unsigned_before)

@@ -52,6 +52,7 @@ struct gtm_signer_keys {
     const struct dns_keyset *(*of)(void *ctx, const char *zone, bool conf_signs,
                                    struct gtm_error *err);
     void (*serves_other)(void *ctx); /* gtm_signer_serves says something else of a zone */
+    bool (*went_back)(void *ctx, const char *zone); /* its keys were destroyed; may be NULL */
     void *ctx;
 };
 /* Copied. NULL, as at first: nobody is asked any more, and zones keep the keys that they have. */

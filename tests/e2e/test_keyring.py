@@ -122,6 +122,7 @@ def test_sign_then_the_ds_and_a_restart():
             assert reply.status == 200
             fits_openapi(reply)
         assert re.search(r"example.com +signed", ctl(node, "zone", "keys"))
+        assert keys(node)["next"].startswith("set dns.parent_check: without it nobody looks")
         assert [e["to"] for e in node.get("/events").items if e["type"] == "KeysChanged"] == ["signing", "signed"]
         node.stop()
         node.write("cluster.yaml", UNSIGNED)
@@ -142,16 +143,20 @@ def test_rolls_and_the_way_back():
         assert key_file(node).read_text().count("PrivateKey") == 2
 
         ctl(node, "zone", "roll", NAME, "ksk")
+        assert problem(node, "ZoneKeysWait")["severity"] == "note"
         assert "under way" in ctl(node, "zone", "roll", NAME, "ksk", code=5)
         new = next(k["tag"] for k in keys(node)["keys"] if k["phase"] == "coming")
         assert f" IN DS {new} 15 2 " in ctl(node, "zone", "ds", NAME, "--wait")
-        assert "gtmctl zone vouch" in wait_for(lambda: problem(node, "ZoneKeysWait"), "a note")["hint"]
+        assert wait_state(node, "switching", "look")["waits_for"] == "your word that the parent has only the new DS"
+        assert re.search("Nobody looks.*dns.parent_check.*gtmctl zone vouch", problem(node, "ZoneKeysWait")["hint"])
         assert "--yes" in ctl(node, "zone", "vouch", NAME, code=2)
         ctl(node, "zone", "vouch", NAME, "--ds-ttl", "1s", "--yes")
         wait_state(node, "signed")
         assert tags(node) == sorted([new, after["zsk"]])
 
-        ctl(node, "zone", "unsign", NAME, "--yes")
+        assert "remove every DS. Nobody looks" in " ".join(ctl(node, "zone", "unsign", NAME, "--yes").split())
+        causes = {e["to"]: e["cause"] for e in node.get("/events").items if e["type"] == "KeysChanged"}
+        assert f"ksk {new} in use" in causes["signed"] and f"ksk {new} going" in causes["withdrawing"]
         assert "should have no DS" in ctl(node, "zone", "ds", NAME, code=5)
         ctl(node, "zone", "cancel", NAME)
         ctl(node, "zone", "unsign", NAME, "--yes")
@@ -161,9 +166,17 @@ def test_rolls_and_the_way_back():
         wait_state(node, "unsigned")
         wait_for(lambda: signers(node) == [], "unsigned answers")
         assert "PrivateKey" not in key_file(node).read_text()
+        assert wait_for(lambda: problem(node, "ZoneHasNoKeys"), "the last step")["hint"].startswith("take dnssec: out of")
         assert {"zone sign", "zone roll", "zone vouch", "zone keys destroy"} <= {e["verb"] for e in node.get("/audit").items}
         ctl(node, "zone", "sign", NAME)
         wait_for(lambda: signers(node), "signed again")
+
+
+def test_a_ttl_that_no_signature_outlives_is_refused_before_any_key():
+    with gtmd(UNSIGNED, zones={"example.com.zone": ZONE + "ever 2147483647 TXT x\n"}) as node:
+        node.write("cluster.yaml", SIGNED)
+        for ran in (gtmctl.run("validate", str(node.dir / "cluster.yaml")), gtmctl.run("--socket", str(node.socket), "reload")):
+            assert ran.code != 0 and "ever.example.com. TXT has a TTL of 2147483647 s" in ran.out + ran.err
 
 
 @contextlib.contextmanager

@@ -163,6 +163,7 @@ def test_a_zone_below_a_signed_one_needs_its_delegation():
 def test_dnssec_without_keys_says_the_next_step():
     with gtmd(intent(), zones={"example.com.zone": ZONE}) as node:
         assert node.addresses("plain.example.com") and "gtmctl zone sign example.com" in problem(node, "ZoneHasNoKeys")["hint"]
+        assert "`" not in str(problem(node, "ZoneHasNoKeys"))
         node.write("cluster.yaml", intent(None))
         assert ctl(node, "reload").code == 0 and not problem(node, "ZoneHasNoKeys")
 
@@ -241,6 +242,8 @@ def test_answers_without_signatures_are_counted_and_told():
         node.start()
         assert len(ask(node.address, "plain.example.com.", port=DNS_PORT).answer) == 1
         wait_for(lambda: {"AnswersUnsigned", "SignaturesMissing"} <= set(problem_names(node)), "it says so")
+        missing = problem(node, "SignaturesMissing")  # its first TTL is not over
+        assert "so no DS is shown yet" in missing["detail"] and missing["hint"].startswith("set the clock right")
         assert node.metrics()["gtm_dnssec_unsigned_answers_total"] == 1 and node.get("/zones/example.com").item["dnssec"] == "incomplete"
         assert "MISSING plain.example.com. A" in ctl(node, "explain", "plain.example.com", "--client", "198.51.100.0/24").out
         set_clock(node, 0)

@@ -333,9 +333,6 @@ static void a_signature_outlives_its_ttl(void **state)
     sign_world_make(&w);
     sign_at(NOW, NULL, false);
     all_verify(NOW + 9 * DAY_S);
-    w.more = "ever 2000000000 TXT a";
-    refused("ever.example.com. has a TTL of 2000000000 s, which a signature would have to outlive: "
-            "lower it to 34560000 s or less");
 }
 
 static void too_much_is_refused_before_anything_is_signed(void **state)
