@@ -14,7 +14,7 @@
 #include "gtm/emergency/emergency.h"
 #include "gtm/keyless/keyless.h"
 #include "gtm/keyring/keyring.h"
-#include "gtm/publish/signed.h"
+#include "gtm/publish/publish.h"
 #include "gtm/rollout/rollout.h"
 #include "gtm/signer/signer.h"
 #include "gtm/trial/trial.h"

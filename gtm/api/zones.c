@@ -12,7 +12,7 @@
 #include "gtm/base/mem.h"
 #include "gtm/model/schema/schema_zone.h"
 #include "gtm/moves/moves.h"
-#include "gtm/publish/signed.h"
+#include "gtm/publish/publish.h"
 #include "gtm/signer/signer.h"
 
 #include <ldns/ldns.h>

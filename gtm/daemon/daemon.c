@@ -14,7 +14,6 @@
 #include "gtm/keyring/keyring.h"
 #include "gtm/operations/operations.h"
 #include "gtm/publish/publish.h"
-#include "gtm/publish/signed.h"
 #include "gtm/signer/signer.h"
 #include "gtm/trial/trial.h"
 

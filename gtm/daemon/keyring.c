@@ -6,7 +6,7 @@
 
 #include "gtm/base/log.h"
 #include "gtm/daemon/daemon.h"
-#include "gtm/publish/signed.h"
+#include "gtm/publish/publish.h"
 
 static bool serves(void *ctx, const char *zone, struct gtm_signer_serves *ret)
 {

@@ -9,7 +9,7 @@
 #include "gtm/base/log.h"
 #include "gtm/base/map.h"
 #include "gtm/base/mem.h"
-#include "gtm/publish/signed.h"
+#include "gtm/publish/publish.h"
 
 #include <arpa/inet.h>
 #include <stdio.h>
