@@ -30,8 +30,9 @@ struct parents__zone {
     unsigned found_by, judge_from;
     char *breaks;
     bool lacks_ds;
-    bool fitted; /* a DS has been seen that fits */
-    bool coming; /* it is signed here, and the parent names other servers */
+    bool has_keys, kept; /* it is answered with keys of ours; with another signer's */
+    bool fitted;         /* a DS has been seen that fits */
+    bool coming;         /* it is signed here, and the parent names other servers */
 };
 
 struct parents__look {

@@ -119,6 +119,8 @@ void parents__judge(const struct gtm_parents *p, const struct gtm_zone_conf *con
     zone->fitted |= known && zone->finding && fresh && !breaks && zone->finding->ds.count > 0;
     zone->coming = breaks && keys && !kept && !zone->fitted &&
                    !leads_here(p->opts.now, conf, &zone->finding->ns);
+    zone->has_keys = keys != NULL;
+    zone->kept = kept;
     gtm_free(zone->breaks);
     zone->breaks = breaks ? gtm_buf_take(&why) : NULL;
     if (!breaks || !zone->breaks_since_ms)
@@ -168,29 +170,44 @@ static void add_disagreement(struct gtm_problem_list *list, const struct parents
     gtm_buf_fini(&text);
 }
 
+static void add_break(struct gtm_problem_list *list, const struct parents__zone *zone,
+                      const char *subject)
+{
+    char hint[DNS_NAME_TEXT_MAX + 200];
+
+    if (zone->coming)
+        snprintf(hint, sizeof hint,
+                 "do not delegate to gtm yet; gtmctl zone move %s says what is next", zone->name);
+    else if (zone->kept)
+        snprintf(hint, sizeof hint,
+                 "have the zone signed with the key that the DS names, or change the DS at the "
+                 "registrar");
+    else if (zone->has_keys)
+        snprintf(hint, sizeof hint,
+                 "give the registrar what gtmctl zone ds %s shows, or have it remove the DS; do "
+                 "not delegate to gtm before that",
+                 zone->name);
+    else
+        snprintf(
+            hint, sizeof hint,
+            "give the zone dnssec: and the key that the DS names (gtmctl zone sign %s --import "
+            "FILE), or change the DS at the registrar; do not delegate to gtm before that",
+            zone->name);
+    gtm_problem_add(list,
+                    &(struct gtm_problem){zone->coming ? GTM_PROBLEM_WARNING : GTM_PROBLEM_CRITICAL,
+                                          "DomainWouldBreak", subject, hint, zone->breaks_since_ms},
+                    "%s%s", zone->breaks ? zone->breaks : "its DS does not fit",
+                    zone->coming ? "; the parent names none of the zone's name servers yet"
+                                 : ": resolvers that validate refuse all that gtm answers for it");
+}
+
 static void add_zone(struct gtm_problem_list *list, const struct parents__zone *zone)
 {
     char subject[DNS_NAME_TEXT_MAX + 8];
 
     snprintf(subject, sizeof subject, "zone/%s", zone->name);
-    if (zone->coming)
-        gtm_problem_add(list,
-                        &(struct gtm_problem){
-                            GTM_PROBLEM_WARNING, "DomainWouldBreak", subject,
-                            "do not delegate to gtm yet; gtmctl zone move ZONE says what is next",
-                            zone->breaks_since_ms},
-                        "%s; the parent names none of the zone's name servers yet",
-                        zone->breaks ? zone->breaks : "its DS does not fit");
-    else if (zone->breaks_since_ms)
-        gtm_problem_add(
-            list,
-            &(struct gtm_problem){GTM_PROBLEM_CRITICAL, "DomainWouldBreak", subject,
-                                  "sign the zone with the key that the DS names (gtmctl zone sign "
-                                  "ZONE --import FILE), or change the DS at the registrar; "
-                                  "do not delegate to gtm before that",
-                                  zone->breaks_since_ms},
-            "%s: resolvers that validate refuse all that gtm answers for it",
-            zone->breaks ? zone->breaks : "its DS does not fit");
+    if (zone->breaks_since_ms)
+        add_break(list, zone, subject);
     if (zone->differ_since_ms)
         add_disagreement(list, zone, subject);
     if (zone->lacks_ds)

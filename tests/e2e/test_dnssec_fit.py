@@ -451,7 +451,7 @@ class Users(threading.Thread):
 
 @long
 def test_a_move_from_bind_and_back(net):
-    """Does what gtmctl zone move says, and no more, as deploy/docs/dnssec.md has it."""
+    """Does what gtmctl zone move says, and no more, as deploy/docs/dnssec-move.md has it."""
     key, bind = Key(net.dir, f"{ZONE}."), Bind(net, [3, 4])
 
     def provide(servers, more=""):

@@ -2,6 +2,7 @@
 """What the parent of a zone says, with NSD as its two servers on loopback. A third, which has the parent's zone too, stands in for the
 resolver; a real one is asked in the small internet."""
 import contextlib
+import re
 import socket
 import threading
 
@@ -142,6 +143,7 @@ def test_a_ds_for_a_zone_that_is_unsigned_here(key):
         assert [found["DomainWouldBreak"][x] for x in ("severity", "subject", "detail")] == [
             "critical", "zone/example.com", f"at a.nic.com., the parent com. has DS {tag_of(key.path)} 13 2, but the zone is answered unsigned here: "
             "resolvers that validate refuse all that gtm answers for it"]
+        assert "gtmctl zone sign example.com --import FILE" in found["DomainWouldBreak"]["hint"]
         assert found["ParentsDisagree"]["detail"] == (f"the servers of com. differ: a.nic.com. has DS {tag_of(key.path)} 13 2 and {NS}; "
                                                       f"b.nic.com. has no DS and {NS}")
         node.write("node.yaml", node.plain_text)
@@ -207,6 +209,7 @@ def test_a_signed_zone_against_its_ds(key):
         with nsd(A, com(other.ds)), nsd(B, com(other.ds)):
             node.stop()
             assert f"signed by key {tag_of(key.path)}" in until(node.start(), "DomainWouldBreak")["DomainWouldBreak"]["detail"]
+            assert re.search("gtmctl zone (ds|move) example.com ", ours(node)["DomainWouldBreak"]["hint"])
         with nsd(A, com()), nsd(B, com()):
             assert node.post("/reload").status == 200
             until(node, "ParentHasNoDs")
