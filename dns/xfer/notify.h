@@ -34,7 +34,7 @@ struct dns_notify_target {
     struct sockaddr_storage addr; /* AF_INET or AF_INET6, with its port */
     socklen_t addr_len;
     const struct dns_tsig_key *key; /* NULL = unsigned; copied */
-    uint32_t serial_add; /* the zone is served with a serial so much higher */
+    uint32_t serial_add;            /* the zone is served with a serial so much higher */
 };
 
 struct dns_notify_result {
