@@ -53,8 +53,11 @@ struct gtm__job {
     struct gtm_geo_print print; /* of the files that this job saw */
     struct gtm_geo_print faults_print;
     struct gtm_compiled *previous, *compiled;
-    struct gtm_map *signed_zones;   /* see struct gtm_compile_opts */
-    struct gtm_signing *signing;    /* of compiled, or NULL */
+    struct gtm_map *signed_zones; /* see struct gtm_compile_opts */
+    struct gtm_signing *signing;  /* of compiled, or NULL */
+    char **refused;               /* the start, by zone: see gtm_compile_accepted; or NULL */
+    bool compile_due;             /* since that has changed */
+    unsigned recompiles;
     struct gtm_state_next *outline; /* of the state, for the same intent */
     size_t *zones;                  /* GTM__JOB_ZONES: indexes of the intent's zones, ascending */
     bool *zones_loaded;
@@ -118,8 +121,9 @@ bool gtm__job_try(struct gtm__job *job, const struct gtm_node *node, const char 
 bool gtm__job_try_zones(struct gtm__job *job);
 
 /* reload_sign.c */
-bool gtm__job_sign_due(struct gtm__job *job); /* after the work, and after each round of: */
-void gtm__job_sign(void *job);                /* helper thread */
+bool gtm__job_sign_due(struct gtm__job *job);  /* after the work, and after each round of: */
+void gtm__job_recompile(struct gtm__job *job); /* helper thread: by `refused` */
+void gtm__job_sign(void *job);                 /* helper thread */
 /* When no more is due. False: it is not to come into force, and diags says why. */
 bool gtm__job_signed(struct gtm__job *job);
 void gtm__job_offer(const struct gtm__job *job); /* right before the publisher gets it */

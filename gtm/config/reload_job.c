@@ -36,6 +36,7 @@ void gtm__job_free(struct gtm__job *job)
     gtm_free(job->node_path);
     gtm_free(job->data_dir);
     gtm_node_free(job->node);
+    free_paths(job->refused, job->refused ? job->intent->zones_count : 0);
     gtm_intent_unref(job->intent);
     free_paths(job->paths, job->paths_count);
     gtm_geo_unref(job->geo);
@@ -149,7 +150,7 @@ static void compile(struct gtm__job *job)
         .signed_zones = job->signed_zones,
         .known_dir = good};
     if (copies && good)
-        job->compiled = gtm_compile_with(job->intent, &opts, &job->diags);
+        job->compiled = gtm_compile_accepted(job->intent, &opts, job->refused, &job->diags);
     if (job->compiled && job->config) { /* each node has databases of its own */
         char whose[GTM_NAME_MAX + 16];
         snprintf(whose, sizeof(whose), "of node %s", job->reload->now->node->name);
@@ -158,6 +159,25 @@ static void compile(struct gtm__job *job)
     }
     gtm_free(copies);
     gtm_free(good);
+}
+
+/* Its findings have been told. When it fails, the compile before stays. */
+void gtm__job_recompile(struct gtm__job *job)
+{
+    struct gtm_compiled *before = job->compiled;
+    struct gtm_diags diags = job->diags, faults = job->faults;
+    job->compiled = NULL;
+    job->diags = job->faults = (struct gtm_diags){0};
+    compile(job);
+    gtm_diags_fini(&job->diags);
+    gtm_diags_fini(&job->faults);
+    job->diags = diags;
+    job->faults = faults;
+    if (job->compiled)
+        gtm_compiled_unref(before);
+    else
+        job->compiled = before;
+    gtm_geo_release_pages(job->geo);
 }
 
 static void load_settings(struct gtm__job *job, const struct gtm_node *node)

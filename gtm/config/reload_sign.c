@@ -6,6 +6,8 @@
  */
 #include "gtm/config/reload_int.h"
 
+#include "gtm/base/mem.h"
+
 static enum gtm_signing_for purpose_of(const struct gtm__job *job)
 {
     if (job->dry)
@@ -21,6 +23,30 @@ static bool goes_on(const struct gtm__job *job)
     return job->compiled && (job->zones_count || !job->diags.errors);
 }
 
+/* A start answers a zone that cannot be signed by the text that was signed last, as it would had it
+ * run on. Where that is no better, the newest comes back. Is there anything to compile anew? */
+static bool choose_texts(struct gtm__job *job)
+{
+    size_t count = job->intent->zones_count;
+    bool other = false;
+    for (size_t z = 0; z < count && job->recompiles < 2; z++) {
+        struct gtm_error why = {0};
+        if (!gtm_signing_would_refuse(job->signing, z, &why))
+            continue;
+        if (job->refused && job->refused[z]) {
+            gtm_free(job->refused[z]);
+            job->refused[z] = NULL;
+            other = true;
+        } else if (!job->recompiles && gtm_accepted_differs(job->compiled, z) &&
+                   (job->refused || (job->refused = gtm_calloc(count, sizeof(char *))) != NULL)) {
+            job->refused[z] = gtm_strdup(why.text);
+            other = true;
+        }
+    }
+    job->recompiles += other;
+    return other;
+}
+
 bool gtm__job_sign_due(struct gtm__job *job)
 {
     const struct gtm_reload *reload = job->reload;
@@ -29,14 +55,26 @@ bool gtm__job_sign_due(struct gtm__job *job)
         return false;
     if (!job->signing)
         job->signing = gtm_signing_new(reload->opts.signer, job->compiled, purpose_of(job));
-    return job->signing &&
-           gtm_signing_due(job->signing, state ? gtm_state_facts(state)->states : NULL);
+    if (!job->signing)
+        return false;
+    if (gtm_signing_due(job->signing, state ? gtm_state_facts(state)->states : NULL))
+        return true;
+    job->compile_due = purpose_of(job) == GTM_SIGNING_START && choose_texts(job);
+    if (job->compile_due) {
+        gtm_signing_free(job->signing);
+        job->signing = NULL;
+    }
+    return job->compile_due;
 }
 
 void gtm__job_sign(void *arg)
 {
-    const struct gtm__job *job = arg;
-    gtm_signing_work(job->signing);
+    struct gtm__job *job = arg;
+    if (job->compile_due)
+        gtm__job_recompile(job);
+    else
+        gtm_signing_work(job->signing);
+    job->compile_due = false;
 }
 
 bool gtm__job_signed(struct gtm__job *job)

@@ -5,6 +5,7 @@
  */
 #include "gtm/base/map.h"
 #include "gtm/base/mem.h"
+#include "gtm/publish/accepted.h"
 #include "gtm/publish/publish_int.h"
 
 #include <string.h>
@@ -271,6 +272,9 @@ static bool collect_pools(struct gtm__work *w)
 static bool zone_or_fault(struct gtm__work *w, const struct gtm_compiled *previous, size_t z)
 {
     struct gtm_diags own = {0};
+    if (w->refused && w->refused[z] &&
+        gtm__zone_take_accepted(w->out, z, w->table_of[z], w->refused[z]))
+        return true;
     bool fine = gtm__zone_compile(w->out, previous, z, w->table_of[z], &own);
     char *fault = gtm_diags_move(&own, fine ? w->diags : w->faults);
     return fine || gtm__zone_fall_back(w->out, previous, z, w->table_of[z], fault, w->diags);
@@ -337,11 +341,19 @@ static bool copy_text(char **to, const char *from)
 struct gtm_compiled *gtm_compile_with(const struct gtm_intent *intent,
                                       const struct gtm_compile_opts *opts, struct gtm_diags *diags)
 {
+    return gtm_compile_accepted(intent, opts, NULL, diags);
+}
+
+struct gtm_compiled *gtm_compile_accepted(const struct gtm_intent *intent,
+                                          const struct gtm_compile_opts *opts, char *const *refused,
+                                          struct gtm_diags *diags)
+{
     const struct gtm_compiled *previous = opts->previous;
     struct gtm__work w = {.out = compiled_new(intent, opts->geodb),
                           .diags = diags,
                           .faults = opts->faults,
                           .signed_zones = opts->signed_zones,
+                          .refused = refused,
                           .faults_only = opts->faults && !previous};
     if (w.out && (!copy_text(&w.out->copies_dir, opts->copies_dir) ||
                   !copy_text(&w.out->good_dir, opts->good_dir))) {

@@ -14,6 +14,7 @@
 #ifndef GTM_PUBLISH_PUBLISH_H
 #define GTM_PUBLISH_PUBLISH_H
 
+#include "gtm/publish/accepted.h"
 #include "gtm/publish/clients.h"
 #include "gtm/publish/copies.h"
 #include "gtm/publish/geo.h"

@@ -83,11 +83,12 @@ struct gtm__zone {
     struct dns_zone *zone;
     enum dns_zone_signing signing; /* set before it is loaded */
     uint64_t text_hash[2], names_hash[2];
-    uint64_t print;   /* for gtm/publish/kept.h; 0: it is the one that was good last, or none */
-    bool includes;    /* its text includes other files: never taken over unread */
-    bool placeholder; /* there is no text of it: it cannot answer */
-    char *fault;      /* why it is not what its file says now, or NULL */
-    bool held;        /* that is because the file lost too much */
+    uint64_t print;      /* for gtm/publish/kept.h; 0: it is the one that was good last, or none */
+    uint64_t copy_print; /* of its text as data_dir has it */
+    bool includes;       /* its text includes other files: never taken over unread */
+    bool placeholder;    /* there is no text of it: it cannot answer */
+    char *fault;         /* why it is not what its file says now, or NULL */
+    bool held;           /* that is because the file lost too much */
     struct dns_zone_loss loss;
     char *alias_fault;         /* an alias of it that leads nowhere, or NULL */
     uint32_t *tables;          /* by slot */
@@ -223,6 +224,7 @@ struct gtm__work {
     struct gtm_compiled *out;
     struct gtm_diags *diags, *faults;   /* faults: see struct gtm_compile_opts */
     const struct gtm_map *signed_zones; /* the same */
+    char *const *refused;               /* see gtm_compile_accepted */
     struct gtm__intern tables;          /* number = table */
     struct gtm_buf key;                 /* scratch */
     uint32_t **table_of;                /* [zone][name]; GTM__TABLE_LATER for aliases */
@@ -265,6 +267,12 @@ bool gtm__zone_compile(struct gtm_compiled *out, const struct gtm_compiled *prev
  * over. False: out of memory, in diags. */
 bool gtm__zone_fall_back(struct gtm_compiled *out, const struct gtm_compiled *previous, size_t i,
                          const uint32_t *table_of, char *fault, struct gtm_diags *diags);
+/* Loads the text that was signed last (accepted.h). False: there is none that will do. */
+bool gtm__zone_take_accepted(struct gtm_compiled *out, size_t i, const uint32_t *table_of,
+                             const char *fault);
+#define GTM__ACCEPTED_SUFFIX ".signed"
+/* New; NULL: there is none that is whole. */
+char *gtm__accepted_text(const struct gtm_compiled *compiled, size_t zone, size_t *ret_len);
 void gtm__zone_fini(struct gtm__zone *zone);
 /* All that makes two aliases of a zone share the slot of a type, as bytes. */
 void gtm__alias_key(const struct gtm_dynamic_name *name, uint16_t type, struct gtm_buf *key);

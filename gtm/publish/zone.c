@@ -148,6 +148,7 @@ static void hash_text(struct load *l)
 {
     for (unsigned lane = 0; lane < 2; lane++)
         l->zone->text_hash[lane] = gtm__hash_bytes(lane + 1, l->text, l->text_len);
+    l->zone->copy_print = l->zone->text_hash[0]; /* which is gtm_good_print */
     struct gtm_text text;
     l->zone->includes = gtm_text_open(&text, l->text, l->text_len, NULL) != GTM_OK;
     const char *at = text.data, *end = text.data + text.len;
@@ -292,6 +293,8 @@ static void keep_good(const struct load *l, struct gtm_compiled *out)
         return;
     const struct gtm_kept_version version = version_of(l, file);
     int rc = l->zone->includes ? dns_zone_text(l->zone->zone, &text, &len, &err) : GTM_OK;
+    if (rc == GTM_OK && l->zone->includes)
+        l->zone->copy_print = gtm_good_print(text, len);
     if (rc == GTM_OK)
         rc = gtm_good_save(out->good_dir, file, text, len, &err);
     if (rc != GTM_OK)
@@ -362,6 +365,7 @@ static bool take_previous(struct load *l, const struct gtm_compiled *previous)
         memcmp(was->names_hash, l->zone->names_hash, sizeof(was->names_hash)) != 0)
         return false;
     memcpy(l->zone->text_hash, was->text_hash, sizeof(was->text_hash));
+    l->zone->copy_print = was->copy_print;
     l->zone->includes = was->includes;
     l->zone->zone = dns_zone_ref(was->zone);
     return true;
@@ -481,8 +485,8 @@ bool gtm__zone_compile(struct gtm_compiled *out, const struct gtm_compiled *prev
     return load_end(&l, out);
 }
 
-/* The signer would refuse it too, but only when it has replaced the good copy on disk. Keys and
- * dates are left to it. */
+/* The signer would refuse it too, but then no other primary is tried. Keys and dates are left to
+ * it. */
 static bool could_be_kept(const struct gtm_compiled *compiled, size_t index, struct dns_zone *zone,
                           struct gtm_diags *diags)
 {
@@ -542,4 +546,30 @@ bool gtm__zone_fall_back(struct gtm_compiled *out, const struct gtm_compiled *pr
     }
     l.zone->includes |= includes;
     return load_end(&l, out);
+}
+
+bool gtm__zone_take_accepted(struct gtm_compiled *out, size_t i, const uint32_t *table_of,
+                             const char *fault)
+{
+    struct gtm__zone *zone = &out->zones[i];
+    enum dns_zone_signing signing = zone->signing;
+    struct gtm_diags quiet = {0};
+    struct load l;
+    bool loaded = load_begin(&l, out, i, table_of, &quiet);
+    if (loaded) {
+        zone->fault = gtm_strdup(fault);
+        l.text = zone->fault ? gtm__accepted_text(out, i, &l.text_len) : NULL;
+        if (l.text) {
+            hash_text(&l);
+            zone->zone = load_text(&l, l.path, &quiet);
+        }
+        zone->includes = l.conf->file != NULL; /* to be watched: what is wrong may be there */
+        loaded = load_end(&l, out);
+    }
+    gtm_diags_fini(&quiet);
+    if (!loaded) {
+        gtm__zone_fini(zone);
+        *zone = (struct gtm__zone){.signing = signing};
+    }
+    return loaded;
 }

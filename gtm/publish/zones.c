@@ -110,7 +110,11 @@ void gtm_compiled_prune_good(const struct gtm_compiled *compiled)
               gtm_map_put(names, GTM_MANIFEST_MAIN, &there, NULL) == GTM_OK;
     for (size_t z = 0; ok && z < intent->zones_count; z++) {
         gtm__zone_file(&intent->zones[z], file);
-        ok = gtm_map_put(names, file, &there, NULL) == GTM_OK;
+        char accepted[sizeof(file) + sizeof(GTM__ACCEPTED_SUFFIX)];
+        snprintf(accepted, sizeof(accepted), "%s" GTM__ACCEPTED_SUFFIX, file);
+        ok = gtm_map_put(names, file, &there, NULL) == GTM_OK &&
+             (compiled->zones[z].signing == DNS_ZONE_UNSIGNED ||
+              gtm_map_put(names, accepted, &there, NULL) == GTM_OK);
     }
     for (size_t p = 0; ok && p < intent->policies_count; p++) {
         snprintf(file, sizeof(file), "%s" GTM__LATENCY_SUFFIX, intent->policies[p].name);

@@ -53,13 +53,19 @@ static bool chain_due(const struct gtm_signer *signer, const struct signer__zone
                 signer__serial_add(conf, zone->made.keys, signer->trust.now_s));
 }
 
+static bool text_due(const struct signer__zone *zone)
+{
+    return !zone->accepted && !dns_signed_info(zone->made.signed_)->missing;
+}
+
 static bool is_due(const struct gtm_signer *signer, const struct signer__zone *zone,
                    enum signer__lane_kind kind, uint64_t mono_ms)
 {
     const struct dns_signed_info *info =
         zone->made.signed_ ? dns_signed_info(zone->made.signed_) : NULL;
     if (kind == SIGNER__DISK)
-        return info && zone->unsaved && zone->stage == &signer->now && mono_ms >= zone->save_ms;
+        return info && zone->stage == &signer->now &&
+               (text_due(zone) || (zone->unsaved && mono_ms >= zone->save_ms));
     enum gtm_trust_verdict verdict = gtm_trust_judge(&signer->trust, info ? info->newest_s : 0);
     if (gtm_trust_doubts(verdict))
         return false;
@@ -115,8 +121,11 @@ static void add(struct signer__lane *lane, struct signer__zone *zone)
         return;
     }
     if (lane->kind == SIGNER__DISK) {
+        task->accept = text_due(zone);
+        task->save = zone->unsaved;
+        zone->accepted |= task->accept;
         zone->unsaved = false;
-        zone->made_since = 0;
+        zone->made_since = task->save ? 0 : zone->made_since;
     }
     if (whole)
         zone->lent_print = signer__lent_print(lane->signer, zone);
@@ -179,20 +188,27 @@ static void wake(void *arg)
     gtm_timer_soon(signer->look, 0);
 }
 
+static void write_out(struct signer__task *task, const char *folder)
+{
+    struct gtm_error err = {0};
+    if (task->accept && gtm_accepted_keep(task->compiled, task->index, &err))
+        gtm_log_error(GTM_LOG_WARN, "dnssec", "a start cannot fall back to this version", &err);
+    err = (struct gtm_error){0};
+    task->failed =
+        task->save && signer__save(folder, name_of(task), task->recipe, task->from.signed_, &err);
+    signer__keep_error(&task->not_saved, &err);
+}
+
 static void *run(void *arg)
 {
     struct signer__lane *lane = arg;
     if (lane->spare)
         signer__prune(lane->bench.folder, lane->spare);
     for (size_t i = 0; i < lane->count; i++) {
-        struct signer__task *task = &lane->tasks[i];
-        struct gtm_error err = {0};
-        if (lane->kind != SIGNER__DISK)
-            signer__task_work(task, &lane->bench);
-        else if (signer__save(lane->bench.folder, name_of(task), task->recipe, task->from.signed_,
-                              &err))
-            task->failed = true;
-        signer__keep_error(&task->not_saved, &err);
+        if (lane->kind == SIGNER__DISK)
+            write_out(&lane->tasks[i], lane->bench.folder);
+        else
+            signer__task_work(&lane->tasks[i], &lane->bench);
     }
     atomic_store(&lane->over, true);
     (void)gtm_loop_post(lane->signer->opts.loop, wake, lane->signer); /* else within a second */
@@ -225,8 +241,10 @@ void signer__lanes_fill(struct gtm_signer *signer)
         if (lane->runs)
             continue;
         gtm_log0(GTM_LOG_ERROR, "dnssec", "no thread could be started; trying again");
-        for (size_t i = 0; kind == SIGNER__DISK && i < lane->count; i++)
+        for (size_t i = 0; kind == SIGNER__DISK && i < lane->count; i++) {
             lane->tasks[i].zone->unsaved = true;
+            lane->tasks[i].zone->accepted = false;
+        }
         empty(lane);
     }
 }
@@ -237,6 +255,8 @@ static void saved(struct gtm_signer *signer, struct signer__task *task)
 {
     struct signer__zone *zone = task->zone;
     char text[GTM_ERROR_TEXT_BYTES + GTM_ERROR_FILE_BYTES + 32] = "out of memory";
+    if (!task->save)
+        return;
     if (task->not_saved)
         gtm_error_format(task->not_saved, text, sizeof(text));
     if (signer__fault_set(&zone->not_saved, task->failed ? text : NULL,

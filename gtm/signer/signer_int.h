@@ -75,6 +75,7 @@ struct signer__zone {
     unsigned failures, save_failures;
     uint64_t retry_ms, save_ms, not_loaded_until_ms;
     bool unsaved;
+    bool accepted;       /* its text is kept as such (gtm/publish/accepted.h) */
     size_t made_since;   /* the last save: a few do not make a large zone `unsaved` */
     uint64_t lent_print; /* of the last lent ones that work has begun with */
 };
@@ -97,12 +98,13 @@ struct signer__task {
     struct signer__made from; /* as it is */
     struct signer__made to;   /* comes with keys and slots, and with `ahead` if that is known */
     struct dns_signed *lender;
-    bool dry;         /* only the chain's findings */
-    bool same_zone;   /* as that of `from`, by the same recipe: with its variants it is `same` */
-    bool same_chain;  /* that of `from` will do */
-    bool spared;      /* without the keys of other signers it is signed all the same */
-    bool only_drawn;  /* nothing else can be missing */
-    bool renew, load; /* what is due; what was saved */
+    bool dry;          /* only the chain's findings */
+    bool same_zone;    /* as that of `from`, by the same recipe: with its variants it is `same` */
+    bool same_chain;   /* that of `from` will do */
+    bool spared;       /* without the keys of other signers it is signed all the same */
+    bool only_drawn;   /* nothing else can be missing */
+    bool renew, load;  /* what is due; what was saved */
+    bool save, accept; /* SIGNER__DISK: its signatures; its text */
     /* what came of it */
     bool same, failed, loaded;
     enum gtm_trust_verdict verdict;

@@ -256,6 +256,24 @@ static bool refusal(const struct gtm_signing *s, size_t z, const struct item *it
                          name, dns_signed_info(task->to.signed_)->missing, why);
 }
 
+bool gtm_signing_would_refuse(const struct gtm_signing *s, size_t zone, struct gtm_error *why)
+{
+    const struct item *item = s->items[zone];
+    if (!item)
+        return false;
+    const struct signer__task *task = &item->task;
+    if (task->failed) {
+        gtm_diags_first(&task->diags, why);
+        return true;
+    }
+    if (!task->to.signed_ || !dns_signed_info(task->to.signed_)->missing)
+        return false;
+    if (!refusal(s, zone, item, why))
+        gtm_error_set(why, GTM_EBLOCKED, "zone %s lacks signatures: %s", conf_of(s, zone)->name,
+                      task->lacks ? task->lacks->text : "a key does not sign");
+    return true;
+}
+
 /* False: out of memory. */
 static bool make_zone(struct gtm_signing *s, size_t z, struct item *item)
 {

@@ -36,6 +36,10 @@ void gtm_signing_free(struct gtm_signing *signing); /* NULL is fine */
  * force, or NULL. */
 bool gtm_signing_due(struct gtm_signing *signing, const struct gtm_states *states);
 void gtm_signing_work(struct gtm_signing *signing); /* helper thread; up to minutes */
+/* Once nothing is due, for a start, which may have an earlier text (gtm/publish/accepted.h): would
+ * a node that runs refuse this zone? */
+bool gtm_signing_would_refuse(const struct gtm_signing *signing, size_t zone,
+                              struct gtm_error *why);
 /* Once nothing is due. With an error among them it may not come into force. */
 void gtm_signing_findings(struct gtm_signing *signing, struct gtm_diags *diags);
 /* Is one of these errors about the intent's zone? */

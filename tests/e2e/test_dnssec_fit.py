@@ -324,6 +324,14 @@ def test_a_kept_zone_has_the_primarys_signatures_and_ours(net):
         world.ctl(node, "reload")
         wait_for(lambda: ask(node.place[0], f"www.{ZONE}").answer[1][0].key_tag == fresh["tag"], "the new key signs")
 
+        primary.load(lambda serial: theirs.sign(small_zone((1, 2), serial, "www A 192.0.2.1")))
+        world.ctl(node, "zone", "refresh", ZONE)
+        wait_for(lambda: "is not in its DNSKEY set" in str(problems_of(node)), "a version without our key is refused")
+        node.stop()
+        node.start()
+        assert [len(ask(node.place[0], f"{name}.{ZONE}").answer) for name in ("plain", "www")] == [2, 2]
+        assert serial_at(node.place[0]) == 10 and "is not in its DNSKEY set" in str(problems_of(node))
+
 
 @long
 def test_a_kept_zone_outlives_a_bad_version_an_ended_signature_and_a_restart(net):

@@ -11,6 +11,7 @@ import pytest
 
 from gtmctl import run
 from harness import DNS_PORT, Gtmd, problem_names, wait_for
+from lengths import long
 
 FILE = "example.com.zone"
 TOP = dns.name.from_text("example.com")
@@ -64,6 +65,36 @@ def test_it_is_served_without_a_key_of_ours(tmp_path, options, denial):
         wait_for(lambda: "its signature expired at 2020-02-01" in node.get("/problems").body, "the expired version is refused")
         reply = ask(node, "ns1.example.com", "A")
         dns.dnssec.validate(reply.answer[0], reply.answer[1], keys)
+        assert node.stop() == 0
+    finally:
+        node.close()
+
+
+@pytest.mark.parametrize("how", ["while it runs", pytest.param("while it is down", marks=long), pytest.param("in an included file", marks=long)])
+def test_a_start_falls_back_to_the_version_that_was_signed_last(tmp_path, how):
+    changing = "part" if how == "in an included file" else FILE
+    node = Gtmd(intent("keep"), zones={FILE: "$INCLUDE part\n", changing: signed(tmp_path)})
+
+    def refused():
+        return "its signature is not valid before" in node.get("/problems").body
+
+    try:
+        node.start()
+        if how == "while it is down":
+            assert node.stop() == 0
+        node.write(changing, signed(tmp_path, "-s", "+86400"))
+        if how != "while it is down":
+            wait_for(refused, "the version from the future is refused")
+            assert node.stop() == 0
+        for again in (True, False):
+            node.start()
+            reply = ask(node, "ns1.example.com", "A")
+            assert len(reply.answer) == 2, reply
+            dns.dnssec.validate(reply.answer[0], reply.answer[1], {TOP: ask(node, TOP, "DNSKEY").answer[0]})
+            assert refused() and "SigningFails" not in problem_names(node)
+            assert not again or node.stop() == 0
+        node.write(changing, signed(tmp_path, "-N", "increment"))
+        wait_for(lambda: ask(node, TOP, "SOA").answer[0][0].serial == 2 and not refused(), "a good version is taken")
         assert node.stop() == 0
     finally:
         node.close()
