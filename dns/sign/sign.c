@@ -11,7 +11,6 @@
 
 #define RECENT_S    3600   /* sets that are no longer drawn stay so long: health may flap */
 #define RECENT_SIGS 200000 /* may always stay; more only if main has as many */
-#define URGENT_SIGS 50000  /* a second of work */
 #define COUNTS      256
 
 static const struct dns__sigs no_sigs;
@@ -339,10 +338,8 @@ static int run(struct dns__pass *pass, struct dns_sign_report *report, struct dn
     rc = survey_within_limits(pass, &report->lacks);
     if (rc == GTM_OK && pass->quick && recent_overflows(pass))
         return GTM_ERANGE;
-    for (size_t i = 0; rc == GTM_OK && i < pass->tasks_count; i++) {
-        pass->urgent &= lacking(&pass->tasks[i]) <= URGENT_SIGS;
+    for (size_t i = 0; rc == GTM_OK && i < pass->tasks_count; i++)
         rc = dns__task_lay_out(&pass->tasks[i], &pass->err);
-    }
     if (rc == GTM_OK)
         rc = dns__fill(pass);
     if (rc == GTM_OK)
@@ -366,7 +363,7 @@ static int one_pass(const struct dns_sign_spec *spec, bool quick, struct dns_sig
     if (!pass)
         return gtm_error_set(err, GTM_ENOMEM, "signing: %s", gtm_err_text(GTM_ENOMEM));
     pass->spec = *spec;
-    pass->quick = pass->urgent = quick;
+    pass->quick = quick;
     int rc = run(pass, report, ret);
     report->wrong = pass->wrong;
     if (rc && pass->err.code == rc)

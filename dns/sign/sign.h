@@ -25,6 +25,7 @@ struct dns_sign_spec {
     int64_t now_s;
     bool renew;       /* also what is due; else only what is missing or has ended */
     bool no_pen;      /* the clock is doubted: nothing is made, and nothing dropped for its dates */
+    bool yields;      /* nobody waits for it: its threads have a low priority */
     unsigned threads; /* 0 = 1 */
     const atomic_bool *stop; /* may be NULL; once it is set, GTM_ESTATE */
 };

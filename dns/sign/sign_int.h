@@ -45,7 +45,6 @@ struct dns__pass {
     struct dns_sign_spec spec;
     struct dns_signed *out;
     bool quick;      /* only drawn sets are looked at, and go to `recent` */
-    bool urgent;     /* it is quick and small: shares wait for it, so it keeps its priority */
     bool with_drawn; /* there are some, and not too many */
     size_t links, blocks;
     bool *block_lacks;
@@ -67,7 +66,7 @@ struct dns__hand {
     struct gtm_error err;
 };
 
-/* Does units [0, count), on threads of low priority where `busy` of them have much to do. Adds to
+/* Does units [0, count), on threads where `busy` of them have much to do. Adds to
  * the pass's tally, and sets its err. */
 typedef int dns__unit_fn(struct dns__hand *hand, size_t unit);
 int dns__hands_run(struct dns__pass *pass, size_t count, size_t busy,

@@ -53,6 +53,16 @@ static bool chain_due(const struct gtm_signer *signer, const struct signer__zone
                 signer__serial_add(conf, zone->made.keys, signer->trust.now_s));
 }
 
+/* Is there more to do to the whole zone than to renew it? */
+static bool is_awaited(const struct gtm_signer *signer, const struct signer__zone *zone)
+{
+    const struct dns_signed_info *info =
+        zone->made.signed_ ? dns_signed_info(zone->made.signed_) : NULL;
+    return zone->steps || zone->fault.text || chain_due(signer, zone) ||
+           (info && (signer__lent_print(signer, zone) != zone->lent_print || info->missing ||
+                     gtm_trust_judge(&signer->trust, info->newest_s) == GTM_TRUST_ANEW));
+}
+
 static bool text_due(const struct signer__zone *zone)
 {
     return !zone->accepted && !dns_signed_info(zone->made.signed_)->missing;
@@ -71,10 +81,7 @@ static bool is_due(const struct gtm_signer *signer, const struct signer__zone *z
         return false;
     if (kind == SIGNER__WHOLE)
         return mono_ms >= zone->retry_ms &&
-               (zone->steps || zone->fault.text || chain_due(signer, zone) ||
-                (info && signer__lent_print(signer, zone) != zone->lent_print) ||
-                (info &&
-                 (info->missing || verdict == GTM_TRUST_ANEW || renewal_due(signer, zone))));
+               (is_awaited(signer, zone) || (info && renewal_due(signer, zone)));
     bool wide = signer__conf(zone)->names_count >= WIDE_NAMES;
     return info && zone->made.keys && verdict == GTM_TRUST_FINE &&
            wide == (kind == SIGNER__DRAW_WIDE) && tables_differ(zone);
@@ -116,6 +123,9 @@ static void add(struct signer__lane *lane, struct signer__zone *zone)
         .load = !zone->made.signed_,
         .zone = zone,
         .turn = zone->turn};
+    task->yields =
+        task->renew && !is_awaited(lane->signer, zone) &&
+        gtm_trust_has_time(&lane->signer->trust, dns_signed_info(zone->made.signed_)->first_end_s);
     if (lane->kind != SIGNER__DISK && !take_slots(zone, &task->to)) {
         signer__task_fini(task);
         return;

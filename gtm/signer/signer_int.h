@@ -103,6 +103,7 @@ struct signer__task {
     bool same_chain;   /* that of `from` will do */
     bool spared;       /* without the keys of other signers it is signed all the same */
     bool only_drawn;   /* nothing else can be missing */
+    bool yields;       /* see dns_sign_spec */
     bool renew, load;  /* what is due; what was saved */
     bool save, accept; /* SIGNER__DISK: its signatures; its text */
     /* what came of it */

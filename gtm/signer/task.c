@@ -187,6 +187,7 @@ static bool sign(struct signer__task *task, struct dns_chain *chain,
         .now_s = bench->trust.now_s,
         .renew = task->renew,
         .no_pen = doubted,
+        .yields = task->yields,
         .threads = dns_chain_info(chain)->links < THREADS_FROM_LINKS ? 1 : bench->threads,
         .stop = bench->stop};
     task->to.signed_ = dns_sign(&spec, &report, &err);

@@ -9,6 +9,7 @@
 #include <stdlib.h>
 
 #define URGENT_S (3 * 86400)
+#define EASY_S   (5 * 86400)
 
 void gtm_trust_look(struct gtm_trust *trust, int64_t now_s, int64_t mono_s,
                     const struct gtm_others_time *others)
@@ -54,4 +55,9 @@ bool gtm_trust_renews(const struct gtm_trust *trust, int64_t first_end_s)
 {
     return !trust->others.unheard &&
            (!trust->others.differ || first_end_s - trust->now_s < URGENT_S);
+}
+
+bool gtm_trust_has_time(const struct gtm_trust *trust, int64_t first_end_s)
+{
+    return first_end_s - trust->now_s > EASY_S;
 }

@@ -48,5 +48,7 @@ static inline bool gtm_trust_doubts(enum gtm_trust_verdict verdict)
 }
 /* Renewing can wait for nodes that disagree: most of them may be the ones that are wrong. */
 bool gtm_trust_renews(const struct gtm_trust *trust, int64_t first_end_s);
+/* May renewing leave the CPU to all else? On a busy host it then gets next to none. */
+bool gtm_trust_has_time(const struct gtm_trust *trust, int64_t first_end_s);
 
 #endif

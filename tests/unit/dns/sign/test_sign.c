@@ -17,6 +17,7 @@
 
 #include <ldns/ldns.h>
 #include <string.h>
+#include <sys/resource.h>
 
 #define NOW   SIGN_WORLD_NOW_S
 #define DAY_S INT64_C(86400)
@@ -520,6 +521,40 @@ static void it_stops_and_survives_each_failed_allocation(void **state)
     all_verify(NOW);
 }
 
+/* Is asked on the thread that signs. */
+static int note_priority(void *ctx, const struct dns_key *key, const uint8_t *data, size_t len,
+                         uint8_t *out, struct gtm_error *err)
+{
+    struct dns_key_pen *pen = dns_key_pen_new(csk, err);
+    int rc = pen ? dns_key_pen_sign(pen, data, len, out, err) : GTM_ENOMEM;
+    dns_key_pen_free(pen);
+    atomic_store((atomic_int *)ctx, getpriority(PRIO_PROCESS, 0));
+    return rc;
+}
+
+static void keep_it(void *ctx)
+{
+}
+
+static void only_what_nobody_waits_for_yields(void **state)
+{
+    static atomic_int seen;
+    struct gtm_error err = {0};
+    int own = getpriority(PRIO_PROCESS, 0);
+    struct dns_key *key = dns_key_with_outside(
+        csk, &(struct dns_key_outside){.sign = note_priority, .drop = keep_it, .ctx = &seen}, &err);
+    w.statics = 1200;
+    w.want.keys[0] = does_all(key);
+    sign_world_make(&w);
+    for (int yields = 0; yields < 2; yields++) {
+        struct dns_sign_spec spec = sign_world_spec(&w, NULL, NOW);
+        spec.yields = yields;
+        sign(spec);
+        assert_int_equal(atomic_load(&seen), yields && own < 10 ? 10 : own);
+    }
+    dns_key_unref(key);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -536,6 +571,7 @@ int main(void)
         TEST(what_was_found_wrong_is_verified_again_among_many),
         TEST(without_its_secret_a_key_takes_what_is_lent_if_it_is_genuine),
         TEST(an_outside_key_that_fails_keeps_what_is_valid),
+        TEST(only_what_nobody_waits_for_yields),
         TEST(two_with_one_id_are_both_left_out),
         TEST(it_stops_and_survives_each_failed_allocation),
     };

@@ -75,6 +75,8 @@ static void renewing_waits_while_nodes_disagree(void **state)
     (void)state;
     gtm_trust_look(&trust, NOW, 100, &alone);
     assert_true(gtm_trust_renews(&trust, NOW + 6 * DAY));
+    assert_true(gtm_trust_has_time(&trust, NOW + 6 * DAY));
+    assert_false(gtm_trust_has_time(&trust, NOW + 5 * DAY));
     gtm_trust_look(&trust, NOW, 100, &(struct gtm_others_time){.unheard = true});
     assert_false(gtm_trust_renews(&trust, NOW));
     gtm_trust_look(&trust, NOW, 100, &(struct gtm_others_time){.agree = 3, .differ = 1});
