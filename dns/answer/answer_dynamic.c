@@ -298,6 +298,8 @@ static inline __attribute__((always_inline)) bool put_set(struct dns__compose *c
 
 static bool put_drawn(struct dns__compose *c, const struct dns__drawn *d, unsigned owner)
 {
+    if (c->q->qtype == DNS_TYPE_RRSIG) /* only they need room */
+        return true;
     for (uint32_t i = 0; i < d->count; i++)
         if (!put_any(c, d->choice, dns__drawn_at(d, i), 1, owner))
             return false;

@@ -340,9 +340,10 @@ static uint16_t some_type(const struct dns__compose *c, const struct dns_node *n
 static void put_set(struct dns__compose *c, const struct dns_node *node,
                     const struct dns_image *image, const struct wanted *w)
 {
-    bool fits = dns__put_image(c, image, SEC_ANSWER, w->owner.pointer);
+    bool wanted = c->q->qtype != DNS_TYPE_RRSIG;
+    bool fits = !wanted || dns__put_image(c, image, SEC_ANSWER, w->owner.pointer);
 
-    if (fits && w->type == DNS_TYPE_SOA && node->name_len == c->zone->apex_len)
+    if (wanted && fits && w->type == DNS_TYPE_SOA && node->name_len == c->zone->apex_len)
         dns__raise_serial(c, c->chain->serial_add);
     if (!fits || !sign(c, w))
         dns__truncate(c);

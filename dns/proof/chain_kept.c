@@ -85,6 +85,17 @@ static bool publishes(const struct dns_zone *zone, const struct dns_key_info *ke
     return false;
 }
 
+static bool signs_keys_with(const struct dns_zone *zone, uint8_t algorithm)
+{
+    struct dns_rdata sig;
+
+    for (unsigned at = 0; next_rdata(at_top(zone, DNS_TYPE_RRSIG), &at, &sig);)
+        if (sig.len > DNS__RRSIG_FIXED && dns_get16(sig.data) == DNS_TYPE_DNSKEY &&
+            sig.data[2] == algorithm)
+            return true;
+    return false;
+}
+
 bool dns__kept_keys(const struct dns_chain *chain, const struct dns_keyset *keys,
                     struct gtm_diags *diags)
 {
@@ -101,6 +112,13 @@ bool dns__kept_keys(const struct dns_chain *chain, const struct dns_keyset *keys
                                      "key %u, which signs its dynamic names, is not in its DNSKEY "
                                      "set: add it at its primary (gtmctl zone keys shows it)",
                                      key->tag);
+        /* A validator may know only the algorithm of the DS, or ask for it (RFC 4035 2.2). */
+        if (keys->keys[i].signs_zone && !signs_keys_with(chain->zone, key->algorithm))
+            return dns__chain_refuse(chain->zone, diags,
+                                     "key %u, which signs its dynamic names, is of %s, with which "
+                                     "its primary does not sign the DNSKEY set: give gtm a key of "
+                                     "the primary's algorithm",
+                                     key->tag, dns_algorithm_name(key->algorithm));
     }
     return true;
 }

@@ -114,10 +114,6 @@ class Run(plain.Run):
             if fields and not self.excused(question, peer.name, row[0], theirs):
                 self.result.report(question, peer.name, row[0], theirs, self.world, [f"signed {f}" for f in fields])
 
-    def judge_truncated(self, question, short, full):
-        if question.qtype != RRSIG:  # that is cut when the set which it covers does not fit
-            super().judge_truncated(question, short, full)
-
     def left_out(self, row):
         return super().left_out([reply and bare(reply) for reply in row])
 

@@ -254,6 +254,19 @@ static void what_does_not_fit_truncates(void **state)
 }
 
 /* Behind 16,383 octets no owner can be pointed to. */
+static void signatures_alone_need_no_room_for_their_set(void **state)
+{
+    char text[1024];
+
+    snprintf(text, sizeof(text), FIXTURE_TOP "big TXT %0250d %0250d\n", 1, 2);
+    struct dns_chain_spec spec = spec_of(text, DNS_DENIAL_NSEC);
+    struct dns_view *view = view_with(&spec);
+    assert_has(plainly(view, "big.example.com", DNS_TYPE_TXT), "NOERROR aa tc |");
+    assert_has(plainly(view, "big.example.com", DNS_TYPE_RRSIG),
+               "NOERROR aa | big.example.com. 300 RRSIG TXT ");
+    dns_view_unref(view);
+}
+
 static void proofs_stand_behind_a_large_answer(void **state)
 {
     struct dns_chain_spec spec =
@@ -414,17 +427,19 @@ static void a_name_above_a_dname_of_a_copy_is_there(void **state)
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(every_shape),
-                                       cmocka_unit_test(the_judge_can_fail),
-                                       cmocka_unit_test(the_top_is_the_same_without_do),
-                                       cmocka_unit_test(the_parent_is_told_what_is_safe),
-                                       cmocka_unit_test(what_does_not_fit_truncates),
-                                       cmocka_unit_test(proofs_stand_behind_a_large_answer),
-                                       cmocka_unit_test(a_long_chain_points_to_nothing_too_far),
-                                       cmocka_unit_test(an_ended_signature_is_missing_and_counted),
-                                       cmocka_unit_test(a_kept_zone_answers_with_both_signers),
-                                       cmocka_unit_test(a_child_beside_its_parent_and_a_rate_limit),
-                                       cmocka_unit_test(a_name_above_a_dname_of_a_copy_is_there)};
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(every_shape),
+        cmocka_unit_test(the_judge_can_fail),
+        cmocka_unit_test(the_top_is_the_same_without_do),
+        cmocka_unit_test(the_parent_is_told_what_is_safe),
+        cmocka_unit_test(what_does_not_fit_truncates),
+        cmocka_unit_test(signatures_alone_need_no_room_for_their_set),
+        cmocka_unit_test(proofs_stand_behind_a_large_answer),
+        cmocka_unit_test(a_long_chain_points_to_nothing_too_far),
+        cmocka_unit_test(an_ended_signature_is_missing_and_counted),
+        cmocka_unit_test(a_kept_zone_answers_with_both_signers),
+        cmocka_unit_test(a_child_beside_its_parent_and_a_rate_limit),
+        cmocka_unit_test(a_name_above_a_dname_of_a_copy_is_there)};
 
     return cmocka_run_group_tests(tests, fixture_up, fixture_down);
 }

@@ -342,6 +342,20 @@ static void of_a_kept_zone_only_dynamic_names_are_ours(void **state)
                 CANNOT "dnssec.mode is keep, but it has no DNSKEY set or no signatures");
 }
 
+static void our_key_is_of_an_algorithm_that_the_primary_signs_with(void **state)
+{
+    const struct dns_keyset *ours = signed_keys("example.com", DNS_ALG_ED25519);
+    struct signed_by how = in_time();
+
+    how.also = ours->keys[0].key;
+    struct dns_chain_spec spec = kept_spec(KEPT, "www A", how, NULL, "");
+    spec.keys = ours;
+    assert_made(
+        &spec, false,
+        ", which signs its dynamic names, is of ED25519, with which its primary does not sign");
+    dns_keyset_unref(ours);
+}
+
 static void a_kept_chain_must_tell_the_truth(void **state)
 {
     struct signed_by how = in_time();
@@ -476,6 +490,7 @@ int main(void)
         cmocka_unit_test(what_does_not_fit_is_told),
         cmocka_unit_test(no_memory_is_an_error),
         cmocka_unit_test(of_a_kept_zone_only_dynamic_names_are_ours),
+        cmocka_unit_test(our_key_is_of_an_algorithm_that_the_primary_signs_with),
         cmocka_unit_test(a_kept_chain_must_tell_the_truth),
         cmocka_unit_test(kept_signatures_must_be_of_use),
         cmocka_unit_test(what_another_signer_added_is_not_signed_again),
