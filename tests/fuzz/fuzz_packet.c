@@ -4,7 +4,7 @@
  * setting on (keys, cookies, NSID, CHAOS, rate limits, a zone that NOTIFYs are heeded for): the
  * answer is well-formed and within the client's limit, or there is none. The first octet chooses
  * transport, client, room and world; with its highest bit the query's id chooses one of four signed
- * worlds instead of the first.
+ * worlds instead, which with the second have its settings.
  */
 #include "tests/support/dns_extra.h"
 #include "tests/support/dns_world.h"
@@ -52,21 +52,23 @@ static const char *answer(const struct dns_view *view, const struct dns_client *
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-    static struct dns_view *views[6];
+    static struct dns_view *views[10];
     static struct dns_rrl *rrl;
     static const size_t rooms[4] = {512, 1232, 1280, 65535};
 
     if (views[0] == NULL) {
         views[0] = dns_world();
         views[1] = full_world();
-        for (int i = 0; i < 4; i++)
-            views[2 + i] = dns_world_signed((i & 1) != 0, (i & 2) != 0, WALL_S);
+        struct dns_settings *all = dns_settings_new(dns_view_settings(views[1]));
+        for (int i = 0; i < 8; i++)
+            views[2 + i] = dns_world_signed((i & 1) != 0, (i & 2) != 0, WALL_S, i < 4 ? NULL : all);
+        dns_settings_unref(all);
         rrl = dns_rrl_new(64);
     }
     if (size < 1 || size > 65536)
         return 0;
     bool full = (data[0] & 16) != 0;
-    size_t world = !full && data[0] >= 128 && size > 1 ? 2u + data[1] % 4u : full;
+    size_t world = data[0] >= 128 && size > 1 ? (full ? 6u : 2u) + data[1] % 4u : full;
     struct dns_client who = {.family = data[0] & 1 ? 4 : 6,
                              .addr = {10, 1, 2, data[0]},
                              .proto = data[0] & 2    ? DNS_PROTO_UDP

@@ -207,7 +207,8 @@ static struct dns_zone *world_zone(const char *text, enum dns_zone_signing signi
     return zone;
 }
 
-struct dns_view *dns_world_signed(bool nsec3, bool keep, int64_t now_s)
+struct dns_view *dns_world_signed(bool nsec3, bool keep, int64_t now_s,
+                                  struct dns_settings *settings)
 {
     const struct dns_keyset *keys = signed_keys("example.com", DNS_ALG_ECDSAP256);
     struct signed_by how = {keys->keys[0].key, NULL, now_s, now_s + 3600, nsec3, .salt = "salt"};
@@ -224,7 +225,7 @@ struct dns_view *dns_world_signed(bool nsec3, bool keep, int64_t now_s)
         .denial = nsec3 ? DNS_DENIAL_NSEC3 : DNS_DENIAL_NSEC,
         .keep = keep,
         .now_s = now_s};
-    struct dns_view *view = signed_zone_view(&spec, steers);
+    struct dns_view *view = signed_zone_view_with(&spec, steers, settings);
     dns_zone_unref(spec.zone);
     dns_steer_unref(steers[0]);
     dns_steer_unref(steers[1]);

@@ -11,7 +11,8 @@
 /* Never NULL: aborts when it cannot be made. The caller drops the reference. */
 struct dns_view *dns_world(void);
 /* The same, signed at now_s: here or (keep) by ldns. Some dynamic sets lack their signatures. */
-struct dns_view *dns_world_signed(bool nsec3, bool keep, int64_t now_s);
+struct dns_view *dns_world_signed(bool nsec3, bool keep, int64_t now_s,
+                                  struct dns_settings *settings);
 
 /* Checks that len octets at packet form a well-formed answer to the query: counts agree with what
  * is there, no record reaches over the end, names end, pointers point backwards. Returns NULL, or

@@ -35,6 +35,13 @@ const struct dns_keyset *signed_keys(const char *origin, enum dns_algorithm algo
 
 struct dns_view *signed_zone_view(const struct dns_chain_spec *spec, struct dns_steer *const *slots)
 {
+    return signed_zone_view_with(spec, slots, NULL);
+}
+
+struct dns_view *signed_zone_view_with(const struct dns_chain_spec *spec,
+                                       struct dns_steer *const *slots,
+                                       struct dns_settings *settings)
+{
     struct gtm_diags diags = {0};
     struct gtm_error err = {0};
     struct dns_sign_report report;
@@ -49,7 +56,7 @@ struct dns_view *signed_zone_view(const struct dns_chain_spec *spec, struct dns_
     struct dns_view_zone zone = {
         .zone = spec->zone, .slots = slots, .signed_ = dns_sign(&sign, &report, &err)};
     need(zone.signed_ != NULL, err.text);
-    struct dns_view *view = dns_view_new(&zone, 1, NULL, 1, &err);
+    struct dns_view *view = dns_view_new(&zone, 1, settings, 1, &err);
     need(view != NULL, err.text);
     dns_signed_unref(zone.signed_);
     dns_chain_unref(chain);

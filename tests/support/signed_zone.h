@@ -16,6 +16,11 @@ const struct dns_keyset *signed_keys(const char *origin, enum dns_algorithm algo
 struct dns_view *signed_zone_view(const struct dns_chain_spec *spec,
                                   struct dns_steer *const *slots);
 
+/* The same with settings, which may be NULL. */
+struct dns_view *signed_zone_view_with(const struct dns_chain_spec *spec,
+                                       struct dns_steer *const *slots,
+                                       struct dns_settings *settings);
+
 struct signed_by {
     const struct dns_key *key;  /* signs all */
     const struct dns_key *also; /* only stands in the DNSKEY set; may be NULL */
