@@ -304,6 +304,19 @@ def test_clocks_of_one_node_and_of_most(tmp_path):
 
 
 @long
+def test_a_change_that_waits_for_the_clock_waits_over_a_restart():
+    with signed() as node:
+        assert node.stop() == 0
+        set_clock(node, -3600)
+        node.write("example.com.zone", MORE)
+        node.start()
+        assert valid(node) and valid(node, "more") == []
+        assert "set the clock right" in problem(node, "ZoneFileWrong")["detail"]
+        set_clock(node, 0)
+        wait_for(lambda: valid(node, "more"), "the change comes by itself")
+
+
+@long
 def test_a_start_in_1970_keeps_the_serial_that_is_signed():
     node = own_clock(Gtmd(intent().replace("    names:", "    transfer: [{networks: 127.0.0.0/8}]\n    names:"), zones={"example.com.zone": ZONE}))
 
