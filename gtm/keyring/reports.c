@@ -3,7 +3,7 @@
  * What name servers serve. These keys have no lease: a node that is cut off may answer on, so they
  * are also the list of who must be waited for. See keyring_int.h.
  *
- *   signed/<node>         {"v":1,"secret_key":ID,"public_only":bool}
+ *   signed/<node>         {"v":1,"sealed_by":ID,"public_only":bool}
  *   signed/<node>/<page>  {"v":1,"zones":{NAME:[step,whole,longest TTL,first end,keyless],…}}
  */
 #include "gtm/base/backoff.h"
@@ -76,7 +76,7 @@ static void print_pages(struct gtm_keyring *k, bool ends, struct gtm_buf texts[K
     for (size_t page = 0; page < KEYRING__PAGES; page++)
         if (texts[page].len)
             gtm_buf_adds(&texts[page], "}}");
-    gtm_buf_addf(&texts[KEYRING__PAGES], "{\"v\":1,\"secret_key\":\"%s\",\"public_only\":%s}",
+    gtm_buf_addf(&texts[KEYRING__PAGES], "{\"v\":1,\"sealed_by\":\"%s\",\"public_only\":%s}",
                  k->secret_key.id, k->opts.public_only ? "true" : "false");
 }
 
@@ -181,7 +181,7 @@ static int on_report(void *arg, const struct gtm_store_entry *entry)
         server->reports = true;
         server->public_only = gtm_json_bool(root, "public_only", false);
         snprintf(server->secret_key, sizeof(server->secret_key), "%s",
-                 gtm_json_str(root, "secret_key", ""));
+                 gtm_json_str(root, "sealed_by", ""));
     }
     gtm_json_free(root);
     return 0;

@@ -192,7 +192,7 @@ static void damaged_and_later_records_are_told_apart(void **state)
     struct gtm_json *json = policy_keyroll_json(&roll);
     assert_int_equal(policy_keyroll_read(json, &read, &err), 0);
     gtm_json_add_str(gtm_json_without(json, "phase"), "phase", "switching");
-    refused(policy_keyroll_read(json, &read, &err), GTM_ECORRUPT, "at `keys`");
+    refused(policy_keyroll_read(json, &read, &err), GTM_ECORRUPT, "at \"keys\"");
     gtm_json_add_i64(gtm_json_without(json, "v"), "v", 2);
     refused(policy_keyroll_read(json, &read, &err), GTM_EUNSUPPORTED, "later version");
     assert_int_equal(read.step, 0);
