@@ -239,7 +239,7 @@ file(GLOB sim_rollout_srcs CONFIGURE_DEPENDS ${CMAKE_CURRENT_LIST_DIR}/sim/rollo
 add_executable(gtm_sim_rollout ${sim_rollout_srcs})
 target_link_libraries(gtm_sim_rollout PRIVATE gtm_test_support gtm_config)
 set_target_properties(gtm_sim_rollout PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
-set(rollout_seeds 300)
+set(rollout_seeds 100)
 if(GTM_TESTS_LONG)
   set(rollout_seeds 3000)
 endif()

@@ -26,6 +26,7 @@ class Demo(cluster.Cluster):
 
     def fill(self, database=True):
         self.apply()
+        self.sign()
         self.world()
         if database:
             addresses = {region: web.rsplit(".", 1)[0] + ".9" for region, _, _, web in base.REGIONS}
