@@ -153,7 +153,7 @@ void keyring__open(struct gtm_keyring *k, struct keyring__zone *z)
     struct dns_key *keys[POLICY_KEYROLL_KEYS_MAX] = {0};
     struct opening o = {0};
     size_t len;
-    if (z->opened || !keyring__signs(z))
+    if (z->opened || !z->record || !keyring__signs(z))
         return;
     z->opened = true;
     bool named = dns_name_parse(z->name, strlen(z->name), NULL, o.apex, &len, &o.err) == GTM_OK;
