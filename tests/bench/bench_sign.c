@@ -113,10 +113,12 @@ static double look_ups(unsigned round)
 {
     static uint64_t ids[LOOK_UPS];
     const struct dns__sigs *table = &s->keys[0].main;
-    for (size_t i = 0; i < LOOK_UPS; i++) {
-        uint64_t chance = dns__mix64(i + (uint64_t)round * LOOK_UPS);
+    for (size_t i = 0, draws = 0; i < LOOK_UPS; draws++) {
+        uint64_t chance = dns__mix64(draws + (uint64_t)round * LOOK_UPS);
         const struct dns__shard *shard = table->shards[dns__shard_of(table->bits, chance)];
-        ids[i] = dns__shard_sig(table, shard, chance % dns__shard_count(shard))->id;
+        size_t count = dns__shard_count(shard);
+        if (count > 0)
+            ids[i++] = dns__shard_sig(table, shard, chance % count)->id;
     }
     double start = seconds();
     for (size_t i = 0; i < LOOK_UPS;)
