@@ -59,9 +59,9 @@ class Watch:
         world.follow_cds(self.net, self.cluster.running())
 
     def until_signed(self):
-        """In quarters of an hour; every shape in every step of the keys."""
-        steps = []
-        for _ in range(200):
+        """In quarters of an hour; every shape in every step of the keys. Their waits go by real time, whatever the calendar does."""
+        steps, end = [], time.monotonic() + 600
+        while time.monotonic() < end:
             state, step, _ = self.state()
             if step not in steps:
                 steps.append(step)
