@@ -348,6 +348,8 @@ struct gtm_zone_conf {
     size_t secondaries_count;
     struct gtm_transfer_rule *transfer;
     size_t transfer_count;
+    struct gtm_update_rule *updates; /* update.h */
+    size_t updates_count;
     struct gtm_dnssec dnssec;
     struct gtm_dynamic_name *names;
     size_t names_count;
