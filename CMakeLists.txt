@@ -52,6 +52,15 @@ endif()
 add_compile_options(${GTM_SAN_FLAGS})
 add_link_options(${GTM_SAN_FLAGS})
 
+# Hardened as Debian's own programs are, and in every ordinary build: what is shipped is what was tested and measured.
+if(NOT GTM_SAN_FLAGS AND NOT CMAKE_BUILD_TYPE STREQUAL "Debug")
+  add_compile_options(-fstack-protector-strong)
+  if(NOT CMAKE_C_FLAGS MATCHES "_FORTIFY_SOURCE")
+    add_compile_options(-U_FORTIFY_SOURCE -D_FORTIFY_SOURCE=2)
+  endif()
+  add_link_options(LINKER:-z,relro,-z,now)
+endif()
+
 find_package(PkgConfig REQUIRED)
 find_package(Threads REQUIRED)
 pkg_check_modules(EVENT REQUIRED IMPORTED_TARGET libevent_core libevent_extra libevent_openssl
