@@ -92,6 +92,7 @@ struct gtm_api_parts {
     struct gtm_events *events;
     struct gtm_lost *lost;
     struct gtm_alerts *alerts;
+    const struct gtm_traces *traces;
     struct gtm_state *state;
     struct gtm_history *history;
     struct gtm_operations *operations;

@@ -6,6 +6,7 @@
 #include "gtm/base/log.h"
 
 #include "gtm/base/clock.h"
+#include "gtm/base/mem.h"
 #include "gtm/base/utf8.h"
 
 #include <errno.h>
@@ -23,6 +24,8 @@
 #define TAIL_BYTES    32   /* kept free for the mark of a cut line and its end */
 #define VALUE_BYTES   1024 /* of one string value */
 #define STUCK_WAIT_MS 20
+#define TRACES_MAX    256
+#define ID_BYTES      40
 
 struct line {
     char data[LINE_BYTES];
@@ -37,6 +40,13 @@ static char node_name[256];
 static void (*log_sink)(void *ctx, const char *line);
 static void *log_sink_ctx;
 static unsigned long long dropped_lines; /* since standard error was last writable */
+static struct trace {
+    char operation[ID_BYTES], id[ID_BYTES];
+} traces[TRACES_MAX];
+static unsigned traces_next;
+static bool shows_traces;
+static char recent[GTM_LOG_RECENT_BYTES];   /* a ring; its pages cost nothing until they are used */
+static uint64_t recent_bytes, recent_lines; /* ever */
 
 static void put(struct line *l, const char *s, size_t n)
 {
@@ -110,6 +120,7 @@ static void put_value(struct line *l, const struct gtm_log_kv *kv, bool json)
     char num[40];
     switch (kv->type) {
     case GTM_KV_STR:
+    case GTM_KV_OPERATION:
         if (!json && is_bare(kv->v.str) && strlen(kv->v.str) <= VALUE_BYTES)
             puts_(l, kv->v.str);
         else
@@ -148,10 +159,30 @@ static void put_pair(struct line *l, const struct gtm_log_kv *kv, bool json)
         l->len = mark;
 }
 
+static struct trace *trace_of(const char *operation)
+{
+    for (struct trace *t = traces; t < traces + TRACES_MAX && t->operation[0]; t++)
+        if (strcmp(t->operation, operation) == 0)
+            return t;
+    return NULL;
+}
+
+static void put_operation(struct line *l, const struct gtm_log_kv *kv, bool json)
+{
+    if (!kv->v.str || !kv->v.str[0])
+        return;
+    const struct trace *trace = shows_traces ? trace_of(kv->v.str) : NULL;
+    put_pair(l, kv, json);
+    if (trace)
+        put_pair(l, &gtm_kv_str("trace_id", trace->id), json);
+}
+
 static void build(struct line *l, bool json, enum gtm_log_level level, const char *subsystem,
                   const char *msg, const struct gtm_log_kv *kvs)
 {
     char when[GTM_TIME_TEXT_BYTES], head[256];
+    l->len = 0;
+    l->cut = false;
     gtm_time_format(gtm_wall_ms(gtm_clock_system()), when);
     if (json) {
         snprintf(head, sizeof(head), "{\"time\":\"%s\",\"level\":\"%s\"", when, level_words[level]);
@@ -171,7 +202,7 @@ static void build(struct line *l, bool json, enum gtm_log_level level, const cha
             put_pair(l, &gtm_kv_str("node", node_name), false);
     }
     for (; kvs && kvs->key; kvs++)
-        put_pair(l, kvs, json);
+        (kvs->type == GTM_KV_OPERATION ? put_operation : put_pair)(l, kvs, json);
     static const char *const tails[2][2] = {{"\n", " (cut)\n"}, {"}\n", ",\"cut\":true}\n"}};
     const char *tail = tails[json][l->cut];
     memcpy(l->data + l->len, tail, strlen(tail) + 1);
@@ -207,6 +238,37 @@ static void write_line(const struct line *l)
     while (put_bytes < 0 && errno == EINTR);
 }
 
+static void keep_line(const struct line *l)
+{
+    size_t at = recent_bytes % sizeof(recent), room = sizeof(recent) - at;
+    size_t first = l->len < room ? l->len : room;
+    memcpy(recent + at, l->data, first);
+    memcpy(recent, l->data + first, l->len - first);
+    recent_bytes += l->len;
+    recent_lines++;
+}
+
+char *gtm_log_recent(uint64_t *ret_lost)
+{
+    char *text = gtm_malloc(sizeof(recent) + 1);
+    if (!text)
+        return NULL;
+    pthread_mutex_lock(&log_mutex);
+    bool wrapped = recent_bytes > sizeof(recent);
+    size_t len = wrapped ? sizeof(recent) : (size_t)recent_bytes;
+    size_t at = wrapped ? recent_bytes % sizeof(recent) : 0;
+    memcpy(text, recent + at, len - at);
+    memcpy(text + len - at, recent, at);
+    *ret_lost = recent_lines;
+    pthread_mutex_unlock(&log_mutex);
+    text[len] = '\0';
+    size_t half = wrapped ? strcspn(text, "\n") + 1 : 0; /* a line whose beginning is gone */
+    memmove(text, text + half, len - half + 1);
+    for (const char *end = strchr(text, '\n'); end; end = strchr(end + 1, '\n'))
+        --*ret_lost;
+    return text;
+}
+
 void gtm_log_write(enum gtm_log_level level, const char *subsystem, const char *msg,
                    const struct gtm_log_kv *kvs)
 {
@@ -214,10 +276,11 @@ void gtm_log_write(enum gtm_log_level level, const char *subsystem, const char *
         return;
     int saved = errno;
     struct line l;
-    l.len = 0;
-    l.cut = false;
     pthread_mutex_lock(&log_mutex);
-    build(&l, log_sink || !isatty(STDERR_FILENO), level, subsystem, msg, kvs);
+    build(&l, true, level, subsystem, msg, kvs);
+    keep_line(&l);
+    if (!log_sink && isatty(STDERR_FILENO))
+        build(&l, false, level, subsystem, msg, kvs);
     if (log_sink) {
         l.data[l.len - 1] = '\0';
         log_sink(log_sink_ctx, l.data);
@@ -260,6 +323,26 @@ void gtm_log_set_node(const char *node)
 {
     pthread_mutex_lock(&log_mutex);
     snprintf(node_name, sizeof(node_name), "%s", node ? node : "");
+    pthread_mutex_unlock(&log_mutex);
+}
+
+void gtm_log_name_trace(const char *operation, const char *trace_id)
+{
+    if (!operation[0])
+        return;
+    pthread_mutex_lock(&log_mutex);
+    struct trace *trace = trace_of(operation);
+    if (!trace)
+        trace = &traces[traces_next++ % TRACES_MAX];
+    snprintf(trace->operation, sizeof(trace->operation), "%s", operation);
+    snprintf(trace->id, sizeof(trace->id), "%s", trace_id);
+    pthread_mutex_unlock(&log_mutex);
+}
+
+void gtm_log_show_traces(bool on)
+{
+    pthread_mutex_lock(&log_mutex);
+    shows_traces = on;
     pthread_mutex_unlock(&log_mutex);
 }
 

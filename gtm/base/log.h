@@ -12,6 +12,7 @@
 
 #include "gtm/base/err.h"
 
+#include <stdbool.h>
 #include <stdint.h>
 
 enum gtm_log_level {
@@ -24,7 +25,7 @@ enum gtm_log_level {
 
 struct gtm_log_kv {
     const char *key; /* NULL ends the list */
-    enum { GTM_KV_STR, GTM_KV_INT, GTM_KV_NUM, GTM_KV_BOOL } type;
+    enum { GTM_KV_STR, GTM_KV_INT, GTM_KV_NUM, GTM_KV_BOOL, GTM_KV_OPERATION } type;
     union {
         const char *str;
         int64_t i;
@@ -35,6 +36,11 @@ struct gtm_log_kv {
 #define gtm_kv_int(k, n)  ((struct gtm_log_kv){.key = (k), .type = GTM_KV_INT, .v.i = (int64_t)(n)})
 #define gtm_kv_num(k, n)  ((struct gtm_log_kv){.key = (k), .type = GTM_KV_NUM, .v.num = (n)})
 #define gtm_kv_bool(k, b) ((struct gtm_log_kv){.key = (k), .type = GTM_KV_BOOL, .v.i = !!(b)})
+
+/* For every line that belongs to an operation; NULL or "" adds nothing. With gtm_log_show_traces,
+ * the key trace_id follows it. */
+#define gtm_kv_operation(id) \
+    ((struct gtm_log_kv){.key = "operation", .type = GTM_KV_OPERATION, .v.str = (id)})
 
 #define gtm_log(level, subsystem, msg, ...) \
     gtm_log_write((level), (subsystem), (msg), (const struct gtm_log_kv[]){__VA_ARGS__, {0}})
@@ -52,6 +58,13 @@ void gtm_log_set_level(enum gtm_log_level level);
 int gtm_log_level_parse(const char *word);
 /* Adds node=NAME to every line. Copies. */
 void gtm_log_set_node(const char *node);
+/* Says to which trace an operation belongs; the last 256 are remembered. Copies. */
+void gtm_log_name_trace(const char *operation, const char *trace_id);
+void gtm_log_show_traces(bool on); /* off at first */
+/* The last lines as JSON, each with its newline, oldest first: at most GTM_LOG_RECENT_BYTES. New
+ * (gtm_free); NULL: out of memory. *ret_lost: older lines that are not kept any more. */
+#define GTM_LOG_RECENT_BYTES (1u << 20)
+char *gtm_log_recent(uint64_t *ret_lost);
 /* Tests: lines go to sink instead of standard error; NULL restores. */
 void gtm_log_set_sink(void (*sink)(void *ctx, const char *line), void *ctx);
 

@@ -73,6 +73,7 @@ struct gtmd {
     struct gtm_lost lost;      /* standalone: what was lost with a damaged file */
     struct gtm_outlook outlook;
     struct gtm_alerts *alerts;
+    struct gtm_traces *traces;
     struct gtm_state *state;
     struct gtm_history *history;
     struct gtm_operations *operations;

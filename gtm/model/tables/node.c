@@ -145,6 +145,8 @@ static const struct gtm_field node_fields[] = {
     SECTION("api", GTM_F_DEFAULTS, gtm_node_api_table, "where operators reach it"),
     SECTION("ui", GTM_F_DEFAULTS, ui_table, "the operators' page"),
     SECTION("metrics", 0, metrics_table, "figures for Prometheus"),
+    SECTION("traces", 0, gtm_node_traces_table,
+            "where each operation goes as an OpenTelemetry trace"),
     SECTION("log", GTM_F_DEFAULTS, log_table, "what is logged"),
 };
 const struct gtm_table gtm_node_table = {.title = "node file", GTM_FIELDS(node_fields)};
@@ -225,6 +227,9 @@ static void resolve_paths(struct gtm_parse *p, struct gtm_node *node)
                       &node->kubernetes.key,
                       &node->aws.file,
                       &node->aws.program,
+                      &node->traces.token_file,
+                      &node->traces.headers_file,
+                      &node->traces.ca,
                       &node->api.ca,
                       &node->api.cert,
                       &node->api.key,

@@ -101,6 +101,12 @@ struct gtm_node_aws {
     char *profile, *endpoint;
 };
 
+/* Where traces of operations go. All but the first are paths, or NULL. */
+struct gtm_node_traces {
+    char *url; /* NULL: there is no section, and no trace */
+    char *token_file, *headers_file, *ca;
+};
+
 /* A database of this host. */
 #define GTM_NODE_MEMBERS_MAX 64
 enum gtm_begins_as { GTM_BEGINS_AS_LOOK_SAYS = 0, GTM_BEGINS_AS_PRIMARY, GTM_BEGINS_AS_STANDBY };
@@ -145,6 +151,7 @@ struct gtm_node {
     struct gtm_node_api api;
     struct gtm_node_kubernetes kubernetes;
     struct gtm_node_aws aws;
+    struct gtm_node_traces traces;
     char *secret_key; /* path of a file with 64 hex digits: what is secret in etcd is encrypted with
                          it; NULL = nothing secret is kept there */
     struct gtm_node_member *members; /* of `agent` */
@@ -175,8 +182,9 @@ struct gtm_node *gtm_node_load(const char *path, struct gtm_diags *diags);
 struct gtm_node *gtm_node_parse(const char *path, const char *text, size_t len,
                                 struct gtm_diags *diags);
 /* The same for a start. What is wrong in a section that answering does not need (agent, exec_dir,
- * secret_key, kubernetes, aws, push, geo, trial, metrics, log, api, ui) goes to faults, with all
- * other findings, and the node is as if the section was missing; of `api` the socket stays. */
+ * secret_key, kubernetes, aws, push, geo, trial, metrics, traces, log, api, ui) goes to faults,
+ * with all other findings, and the node is as if the section was missing; of `api` the socket
+ * stays. */
 struct gtm_node *gtm_node_load_on(const char *path, struct gtm_diags *diags,
                                   struct gtm_diags *faults);
 struct gtm_node *gtm_node_parse_on(const char *path, const char *text, size_t len,

@@ -79,6 +79,10 @@ static const struct {
     {"api.tls.crl", GTM_NODE_KEY_TAKEN},
     {"ui.actions", GTM_NODE_KEY_TAKEN},
     {"metrics.listen", GTM_NODE_KEY_RESTART},
+    {"traces.url", GTM_NODE_KEY_TAKEN},
+    {"traces.token", GTM_NODE_KEY_TAKEN},
+    {"traces.headers", GTM_NODE_KEY_TAKEN},
+    {"traces.ca", GTM_NODE_KEY_TAKEN},
     {"log.level", GTM_NODE_KEY_TAKEN},
 };
 
