@@ -10,8 +10,12 @@
 if(NOT GTM_TESTS)
   return()
 endif()
+pkg_check_modules(CMOCKA IMPORTED_TARGET cmocka)
+if(NOT CMOCKA_FOUND)
+  message(STATUS "The tests are not built: they need cmocka, which deploy/install-deps brings")
+  return()
+endif()
 enable_testing()
-pkg_check_modules(CMOCKA REQUIRED IMPORTED_TARGET cmocka)
 
 set(GTM_PYTHON /usr/bin/python3 CACHE FILEPATH "the Python that has pytest and dnspython")
 

@@ -26,6 +26,8 @@ import dns.rdatatype
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 BUILD = pathlib.Path(os.environ.get("GTM_BUILD", ROOT / "build"))
 sys.path.insert(0, str(ROOT / "tests" / "support"))
+TOOLS = pathlib.Path(os.environ.get("GTM_TOOLS", "/opt/gtm-tools"))  # deploy/install-deps --tools
+os.environ["PATH"] = f"{os.environ.get('PATH', os.defpath)}:{TOOLS}/bin"
 os.environ.pop("KUBERNETES_SERVICE_HOST", None)  # tests may run in a pod, whose cluster is none of theirs
 
 DNS_PORT = 5353

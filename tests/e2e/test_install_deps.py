@@ -28,6 +28,12 @@ case "$*" in *install*)
     : >"$STATE/missing" ;;
 esac
 """
+# Has everything but jaeger.
+MICROMAMBA = """#!/bin/sh
+echo "micromamba $*" >>"$STATE/calls"
+for p; do :; done
+[ "$p" != jaeger ] && touch "$GTM_TOOLS/conda-meta/$p-1.0-0.json"
+"""
 
 
 @pytest.fixture(name="box")
@@ -51,7 +57,7 @@ class Box:
         self.missing("jq")
         self.env = {"PATH": str(self.bin), "STATE": str(self.state), "POLICY": str(self.policy), "TMPDIR": str(tmp),
                     "GTM_POLICY_RC_D": str(self.policy), "GTM_INSTALL_DEPS_LOCK": str(tmp / "lock/it"),
-                    "GTM_CREATECLUSTER_D": str(tmp / "createcluster.d")}
+                    "GTM_CREATECLUSTER_D": str(tmp / "createcluster.d"), "GTM_TOOLS": str(tmp / "tools")}
 
     def program(self, name, text):
         (self.bin / name).write_text(text)
@@ -110,6 +116,30 @@ def test_bench_packages_only_on_demand(box):
     box.missing("gdnsd")
     assert box.run()[0] == 0 and box.calls() == ""
     assert box.run("--bench")[0] == 0 and box.calls().rstrip().endswith("gdnsd")
+
+
+def test_who_only_builds_gets_no_server(box):
+    box.missing("bind9", "libloc-database", "libcmocka-dev", "libldns-dev")
+    assert box.run("--build")[0] == 0 and box.calls().rstrip().endswith("--no-install-recommends libldns-dev")
+
+
+def test_without_micromamba_tools_come_from_debian_and_the_others_are_named(box):
+    box.missing("debootstrap")
+    assert box.run()[0] == 0 and box.calls() == ""
+    code, out, _ = box.run("--tools")
+    assert code == 0 and box.calls().rstrip().endswith("debootstrap")
+    assert "no micromamba on PATH" in out and "kubernetes-helm" in out
+
+
+def test_a_tool_that_cannot_be_had_is_named_and_only_that_is_tried_again(box):
+    box.missing()
+    box.program("micromamba", MICROMAMBA)
+    code, _, err = box.run("--tools", "--check")
+    assert code == 1 and "kubernetes-helm" in err and box.calls() == ""
+    code, out, _ = box.run("--tools")
+    assert code == 0 and "note: jaeger could not be had" in out and "--override-channels -c conda-forge actionlint" in box.calls()
+    (box.state / "calls").unlink()
+    assert box.run("--tools")[0] == 0 and [c.split()[-1] for c in box.calls().splitlines()] == ["jaeger"]
 
 
 def test_a_strangers_policy_is_put_aside_and_comes_back(box):
