@@ -13,22 +13,22 @@
 static bool is_first(size_t i)
 {
     for (size_t j = 0; j < i; j++)
-        if (strcmp(ctl_commands[j].noun, ctl_commands[i].noun) == 0)
+        if (strcmp(ctl_command_at(j)->noun, ctl_command_at(i)->noun) == 0)
             return false;
     return true;
 }
 
 static void add_nouns(struct gtm_buf *out)
 {
-    for (size_t i = 0; i < ctl_commands_count; i++)
+    for (size_t i = 0; i < ctl_commands_count(); i++)
         if (is_first(i))
-            gtm_buf_addf(out, "%s%s", i > 0 ? " " : "", ctl_commands[i].noun);
+            gtm_buf_addf(out, "%s%s", i > 0 ? " " : "", ctl_command_at(i)->noun);
 }
 
 static bool has_verbs(const char *noun)
 {
-    for (size_t i = 0; i < ctl_commands_count; i++)
-        if (strcmp(ctl_commands[i].noun, noun) == 0 && ctl_commands[i].verb != NULL)
+    for (size_t i = 0; i < ctl_commands_count(); i++)
+        if (strcmp(ctl_command_at(i)->noun, noun) == 0 && ctl_command_at(i)->verb != NULL)
             return true;
     return false;
 }
@@ -37,9 +37,9 @@ static void add_verbs(struct gtm_buf *out, const char *noun)
 {
     bool first = true;
 
-    for (size_t i = 0; i < ctl_commands_count; i++)
-        if (strcmp(ctl_commands[i].noun, noun) == 0 && ctl_commands[i].verb != NULL) {
-            gtm_buf_addf(out, "%s%s", first ? "" : " ", ctl_commands[i].verb);
+    for (size_t i = 0; i < ctl_commands_count(); i++)
+        if (strcmp(ctl_command_at(i)->noun, noun) == 0 && ctl_command_at(i)->verb != NULL) {
+            gtm_buf_addf(out, "%s%s", first ? "" : " ", ctl_command_at(i)->verb);
             first = false;
         }
 }
@@ -115,17 +115,17 @@ static void add_bash(struct gtm_buf *out)
     gtm_buf_adds(out, "'; options='");
     add_options(out, 0);
     gtm_buf_adds(out, "' ;;\n");
-    for (size_t i = 0; i < ctl_commands_count; i++)
-        if (is_first(i) && has_verbs(ctl_commands[i].noun)) {
-            gtm_buf_addf(out, "    %s) [[ -n $verb ]] || words='", ctl_commands[i].noun);
-            add_verbs(out, ctl_commands[i].noun);
+    for (size_t i = 0; i < ctl_commands_count(); i++)
+        if (is_first(i) && has_verbs(ctl_command_at(i)->noun)) {
+            gtm_buf_addf(out, "    %s) [[ -n $verb ]] || words='", ctl_command_at(i)->noun);
+            add_verbs(out, ctl_command_at(i)->noun);
             gtm_buf_adds(out, "' ;;\n");
         } else if (is_first(i)) {
-            gtm_buf_addf(out, "    %s) verb= ;;\n", ctl_commands[i].noun);
+            gtm_buf_addf(out, "    %s) verb= ;;\n", ctl_command_at(i)->noun);
         }
     gtm_buf_adds(out, "  esac\n  case \"$noun $verb\" in\n");
-    for (size_t i = 0; i < ctl_commands_count; i++)
-        add_bash_command(out, &ctl_commands[i]);
+    for (size_t i = 0; i < ctl_commands_count(); i++)
+        add_bash_command(out, ctl_command_at(i));
     gtm_buf_adds(out, "  esac\n"
                       "  [[ $cur == -* ]] && words=$options\n"
                       "  COMPREPLY=($(compgen -W \"$words\" -- \"$cur\"))\n"
@@ -149,8 +149,8 @@ static void add_fish_text(struct gtm_buf *out, const char *text)
 
 static void add_fish(struct gtm_buf *out)
 {
-    for (size_t i = 0; i < ctl_commands_count; i++) {
-        const struct ctl_command *c = &ctl_commands[i];
+    for (size_t i = 0; i < ctl_commands_count(); i++) {
+        const struct ctl_command *c = ctl_command_at(i);
         if (is_first(i)) {
             gtm_buf_addf(out, "complete -c gtmctl -f -n __fish_use_subcommand -a %s -d ", c->noun);
             add_fish_text(out, c->verb == NULL ? c->summary : c->noun);

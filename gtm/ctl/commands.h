@@ -74,8 +74,9 @@ struct ctl_command {
     const char *help; /* more lines, or NULL */
     int (*run)(struct ctl *ctl);
 };
-extern const struct ctl_command ctl_commands[];
-extern const size_t ctl_commands_count;
+/* The rows stand in commands_SUBJECT.c. index is below the count; the order is that of the help. */
+size_t ctl_commands_count(void);
+const struct ctl_command *ctl_command_at(size_t index);
 
 /* "endpoint down POOL/ENDPOINT"; returns out. */
 #define CTL_COMMAND_TEXT_BYTES 96

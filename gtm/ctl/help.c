@@ -24,8 +24,8 @@ const char *ctl_nearest(const char *word, const char *const *known, size_t count
 
 bool ctl_has_noun(const char *noun)
 {
-    for (size_t i = 0; i < ctl_commands_count; i++)
-        if (strcmp(ctl_commands[i].noun, noun) == 0)
+    for (size_t i = 0; i < ctl_commands_count(); i++)
+        if (strcmp(ctl_command_at(i)->noun, noun) == 0)
             return true;
     return false;
 }
@@ -36,11 +36,11 @@ static void tell_unknown(const char *word, const char *noun)
     const char *known[KNOWN_MAX];
     size_t n = 0;
 
-    for (size_t i = 0; i < ctl_commands_count && n < KNOWN_MAX; i++) {
+    for (size_t i = 0; i < ctl_commands_count() && n < KNOWN_MAX; i++) {
         if (noun == NULL)
-            known[n++] = ctl_commands[i].noun;
-        else if (strcmp(ctl_commands[i].noun, noun) == 0 && ctl_commands[i].verb != NULL)
-            known[n++] = ctl_commands[i].verb;
+            known[n++] = ctl_command_at(i)->noun;
+        else if (strcmp(ctl_command_at(i)->noun, noun) == 0 && ctl_command_at(i)->verb != NULL)
+            known[n++] = ctl_command_at(i)->verb;
     }
     const char *near = ctl_nearest(word, known, n);
     ctl_error("unknown %s '%s'%s%s%s", noun ? "verb" : "command", word,
@@ -55,10 +55,10 @@ static void tell_verbs(const char *noun)
     size_t n = 0;
 
     verbs[0] = 0;
-    for (size_t i = 0; i < ctl_commands_count && n < sizeof(verbs); i++)
-        if (strcmp(ctl_commands[i].noun, noun) == 0)
+    for (size_t i = 0; i < ctl_commands_count() && n < sizeof(verbs); i++)
+        if (strcmp(ctl_command_at(i)->noun, noun) == 0)
             n += (size_t)snprintf(verbs + n, sizeof(verbs) - n, "%s%s", n ? ", " : "",
-                                  ctl_commands[i].verb);
+                                  ctl_command_at(i)->verb);
     ctl_error("'%s' needs a verb: %s", noun, verbs);
 }
 
@@ -71,8 +71,8 @@ const struct ctl_command *ctl_find_command(const char *const *words, int count, 
     }
     const struct ctl_command *alone = NULL;
     bool verbs = false;
-    for (size_t i = 0; i < ctl_commands_count; i++) {
-        const struct ctl_command *c = &ctl_commands[i];
+    for (size_t i = 0; i < ctl_commands_count(); i++) {
+        const struct ctl_command *c = ctl_command_at(i);
         if (strcmp(c->noun, words[0]) != 0)
             continue;
         alone = c->verb == NULL ? c : alone;
@@ -126,9 +126,9 @@ static void help_all(FILE *out)
 
     fputs("gtmctl NOUN [VERB] [ARGUMENTS] [OPTIONS]: asks and orders the gtmd of this host.\n\n",
           out);
-    for (size_t i = 0; i < ctl_commands_count; i++)
-        fprintf(out, "  %-32s %s\n", ctl_command_text(&ctl_commands[i], text),
-                ctl_commands[i].summary);
+    for (size_t i = 0; i < ctl_commands_count(); i++)
+        fprintf(out, "  %-32s %s\n", ctl_command_text(ctl_command_at(i), text),
+                ctl_command_at(i)->summary);
     fputs("\nOptions of every command:\n", out);
     help_options(out, 0, true);
     fputs("\nOptions of those that show something:\n", out);
@@ -147,8 +147,8 @@ bool ctl_help(FILE *out, const char *noun, const char *verb)
         help_all(out);
         return true;
     }
-    for (size_t i = 0; i < ctl_commands_count; i++) {
-        const struct ctl_command *c = &ctl_commands[i];
+    for (size_t i = 0; i < ctl_commands_count(); i++) {
+        const struct ctl_command *c = ctl_command_at(i);
         if (strcmp(c->noun, noun) != 0 ||
             (verb != NULL && (c->verb == NULL || strcmp(c->verb, verb) != 0)))
             continue;

@@ -248,9 +248,9 @@ static uint64_t noun_takes(int argc, char **argv)
 
     while (i < argc && !ctl_has_noun(argv[i]))
         i += takes_text(argv[i]) ? 2 : 1;
-    for (size_t c = 0; i < argc && c < ctl_commands_count; c++)
-        if (strcmp(ctl_commands[c].noun, argv[i]) == 0)
-            bits |= ctl_commands[c].options;
+    for (size_t c = 0; i < argc && c < ctl_commands_count(); c++)
+        if (strcmp(ctl_command_at(c)->noun, argv[i]) == 0)
+            bits |= ctl_command_at(c)->options;
     return bits;
 }
 

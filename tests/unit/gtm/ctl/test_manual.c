@@ -131,8 +131,8 @@ static void test_commands(void **state)
 {
     struct gtm_buf out = {0};
 
-    for (size_t i = 0; i < ctl_commands_count; i++) {
-        const struct ctl_command *c = &ctl_commands[i];
+    for (size_t i = 0; i < ctl_commands_count(); i++) {
+        const struct ctl_command *c = ctl_command_at(i);
         gtm_buf_addf(&out, ".It Ic %s%s%s", c->noun, c->verb ? " " : "", c->verb ? c->verb : "");
         if (c->args[0])
             gtm_buf_addf(&out, " Ar \"%s\"", c->args);

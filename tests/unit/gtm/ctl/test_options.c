@@ -274,10 +274,11 @@ static void test_nearest(void **state)
 /* Two options of one word are told apart by the noun. */
 static bool one_noun_takes(uint64_t bit, uint64_t other)
 {
-    for (size_t a = 0; a < ctl_commands_count; a++)
-        for (size_t b = 0; b < ctl_commands_count; b++)
-            if ((ctl_commands[a].options & bit) != 0 && (ctl_commands[b].options & other) != 0 &&
-                strcmp(ctl_commands[a].noun, ctl_commands[b].noun) == 0)
+    for (size_t a = 0; a < ctl_commands_count(); a++)
+        for (size_t b = 0; b < ctl_commands_count(); b++)
+            if ((ctl_command_at(a)->options & bit) != 0 &&
+                (ctl_command_at(b)->options & other) != 0 &&
+                strcmp(ctl_command_at(a)->noun, ctl_command_at(b)->noun) == 0)
                 return true;
     return bit == 0 || other == 0;
 }
@@ -287,8 +288,8 @@ static void test_tables_are_sound(void **state)
 {
     char text[CTL_COMMAND_TEXT_BYTES];
 
-    for (size_t i = 0; i < ctl_commands_count; i++) {
-        const struct ctl_command *c = &ctl_commands[i];
+    for (size_t i = 0; i < ctl_commands_count(); i++) {
+        const struct ctl_command *c = ctl_command_at(i);
         assert_non_null(c->run);
         assert_true(c->min_args >= 0 && c->min_args <= c->max_args && c->max_args <= CTL_ARGS_MAX);
         assert_true((c->max_args > 0) == (c->args[0] != 0));
@@ -298,7 +299,7 @@ static void test_tables_are_sound(void **state)
         assert_true(c->summary[strlen(c->summary) - 1] != '.');
         assert_true(c->help == NULL || c->help[strlen(c->help) - 1] == '\n');
         for (size_t j = 0; j < i; j++) {
-            const struct ctl_command *o = &ctl_commands[j];
+            const struct ctl_command *o = ctl_command_at(j);
             if (strcmp(c->noun, o->noun) != 0)
                 continue;
             /* The noun alone stands first, and no argument of it can be taken for a verb. */
@@ -309,8 +310,8 @@ static void test_tables_are_sound(void **state)
     for (size_t i = 0; ctl_option_at(i) != NULL; i++) {
         const struct ctl_option_row *o = ctl_option_at(i);
         bool taken = o->bit == 0;
-        for (size_t c = 0; c < ctl_commands_count; c++)
-            taken = taken || (ctl_commands[c].options & o->bit) != 0;
+        for (size_t c = 0; c < ctl_commands_count(); c++)
+            taken = taken || (ctl_command_at(c)->options & o->bit) != 0;
         assert_true(taken);
         for (size_t j = 0; j < i; j++)
             if (strcmp(o->word, ctl_option_at(j)->word) == 0)

@@ -1,0 +1,101 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * The commands for the overview, the intent and its revisions, alerts.
+ */
+#include "gtm/ctl/cmd_rollout.h"
+#include "gtm/ctl/commands_int.h"
+
+#define CHANGE                                                                            \
+    (OUT | CTL_OPT_DRY_RUN | CTL_OPT_YES | CTL_OPT_REASON | CTL_OPT_WAIT | CTL_OPT_MASS | \
+     CTL_OPT_EXPECT | CTL_OPT_NO_WAIT)
+
+#define CHANGE_HELP                                                                               \
+    "  Shows the differences, and whether it undoes a newer revision, and asks first when it\n"   \
+    "  changes or removes something; without a terminal that needs --yes. More than 30 % of a\n"  \
+    "  kind, or more than 10, go only with --allow-mass-delete (exit 5). Exit 6: somebody else\n" \
+    "  applied meanwhile, or since the revision of --expect-rev. --wait: until this node\n"       \
+    "  serves it. It follows the roll-out (gtmctl rollout status); exit 1: it was taken back.\n"
+
+static const struct ctl_command rows[] = {
+    {"status", NULL, "", 0, 0, STATUS, "regions, pools and problems at a glance", NULL, ctl_status},
+    {"problems", NULL, "", 0, 0, STATUS | CTL_OPT_ACKNOWLEDGE | CTL_OPT_DRY_RUN | CTL_OPT_REASON,
+     "what is wrong now, here and on other nodes, and what to do",
+     "  Others' problems are those that they say of themselves. What follows from another problem\n"
+     "  stands under it.\n",
+     ctl_problems},
+    {"events", NULL, "", 0, 0, OUT | CTL_OPT_FOLLOW | CTL_OPT_LIMIT, "what happened, oldest first",
+     "  With -f and -o json: one event a line.\n", ctl_events},
+    {"ui", NULL, "", 0, 0, OUT | CTL_OPT_UI, "the operators' page, in your browser",
+     "  Opens a port on 127.0.0.1 with your own rights and prints a link to it, good for one use\n"
+     "  within an hour. Enter or SIGUSR1 prints another; with -o json each is one line. When a\n"
+     "  node that is asked over TLS is lost, it goes on through another, unless --node is given.\n"
+     "  With --link: for a browser without a certificate, one use within a minute, then 10 hours\n"
+     "  with your name and role, at most admin. The browser must trust the CA.\n",
+     ctl_ui},
+    {"explain", NULL, "NAME [TYPE]", 1, 2, OUT | CTL_OPT_CLIENT,
+     "what a client gets, and why, step by step",
+     "  TYPE is A when it is left out. Example:\n"
+     "    gtmctl explain www.example.com A --client 203.0.113.0/24\n"
+     "  A private subnet says nothing about the place; then that of --resolver decides.\n",
+     ctl_explain},
+    {"validate", NULL, "[FILE]", 0, 1, OUT | CTL_OPT_FILE | CTL_OPT_SIGNED,
+     "check an intent and its zones, without gtmd",
+     "  All errors at once, each with file:line:column; exit 1 when there is any.\n", ctl_validate},
+    {"apply", NULL, "[FILE]", 0, 1, CHANGE | CTL_OPT_FILE,
+     "put an intent in force in the whole cluster: whole or not at all",
+     "  The file and the zone files and tables that it names travel; secrets, certificates and\n"
+     "  absolute paths stay each node's own. It is checked as a node would load it.\n" CHANGE_HELP
+     "  Example:\n"
+     "    gtmctl apply -f cluster.yaml --reason \"new region\"\n",
+     ctl_apply},
+    {"diff", NULL, "[FILE]", 0, 1, OUT | CTL_OPT_FILE | CTL_OPT_LIMIT,
+     "what apply would change; exit 8 when there is anything",
+     "  At most 500 objects and 10 lines a file are shown, and the others counted, unless --limit\n"
+     "  says otherwise (up to 100000).\n",
+     ctl_diff},
+    {"rollback", NULL, "", 0, 0, CHANGE | CTL_OPT_TO,
+     "put an earlier revision in force again, as a new one", CHANGE_HELP, ctl_rollback},
+    {"delete", NULL, "KIND NAME", 2, 2, CHANGE, "take one object out of the intent",
+     "  The operator's text stays as it is but for that object; what refers to it has to go\n"
+     "  first. A dynamic name is ZONE/NAME. Example:\n"
+     "    gtmctl delete name example.com/old\n" CHANGE_HELP,
+     ctl_delete},
+    {"rollout", "status", "", 0, 0, OUT | CTL_OPT_FOLLOW,
+     "the revision that is on its way, or was last",
+     "  With --follow it waits for the end; exit 1: the revision was taken back.\n",
+     ctl_rollout_status},
+    {"rollout", "abort", "", 0, 0, OUT | CTL_OPT_DRY_RUN | CTL_OPT_REASON,
+     "take back the revision that is on its way", NULL, ctl_rollout_abort},
+    {"history", NULL, "", 0, 0, OUT | CTL_OPT_LIMIT, "revisions of the intent, newest first",
+     "  HERE is what the node that was asked keeps it as: good (it has served for ten minutes),\n"
+     "  probation (in force, not yet so long), kept, or suspect (gtmd died after loading it).\n",
+     ctl_history},
+    {"export", NULL, "", 0, 0, CTL_OPT_REV | CTL_OPT_DIR | CTL_OPT_YES,
+     "the files of a revision, byte for byte",
+     "  Without -d just cluster.yaml, on standard output.\n", ctl_export},
+    {"get", NULL, "KIND [NAME]", 1, 2, OUT, "objects of the intent in force",
+     "  KIND is regions, monitors, pools, policies, zones, names (ZONE/NAME), keys, groups, …\n",
+     ctl_get_objects},
+    {"describe", NULL, "KIND NAME", 2, 2, OUT, "one object: what is wanted, and how it is", NULL,
+     ctl_describe},
+    {"alert", "list", "", 0, 0, WATCH, "what people are told of, what is silenced, the receivers",
+     "  Alerts stay for an hour after their end. The receivers' errors are this node's.\n",
+     ctl_alert_list},
+    {"alert", "ack", "ALERT", 1, 1, GIVE, "somebody is on it: no repeating, no escalation",
+     "  ALERT is an id, its first digits, or a name such as PoolDown for all of that name. It "
+     "holds\n"
+     "  until the problem is over.\n",
+     ctl_alert_ack},
+    {"alert", "silence", "ALERT [SUBJECT]", 1, 2, GIVE | CTL_OPT_FOR | CTL_OPT_CLEAR,
+     "tell nobody of such problems for a time",
+     "  ALERT is an id, or the name of a problem; a * at the end of a name or a subject stands "
+     "for\n"
+     "  any rest. Needs --for, at most 30d; --clear ends it. Example:\n"
+     "    gtmctl alert silence '*' pool/www --for 2h --reason \"new servers\"\n",
+     ctl_alert_silence},
+    {"alert", "test", "[RECEIVER]", 0, 1, GIVE, "send a test alert from this node",
+     "  To one receiver, or to all. It may wake somebody, so it asks first; without a terminal it\n"
+     "  needs --yes. Exit 1 when a receiver does not take it.\n",
+     ctl_alert_test},
+};
+const struct ctl_subject ctl_commands_intent = {rows, sizeof(rows) / sizeof(rows[0])};

@@ -1,0 +1,82 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * The commands for zones, geography and policies.
+ */
+#include "gtm/ctl/cmd_keys.h"
+#include "gtm/ctl/commands_int.h"
+
+static const struct ctl_command rows[] = {
+    {"zone", "list", "", 0, 0, OUT, "zones served", NULL, ctl_zone_list},
+    {"zone", "show", "ZONE", 1, 1, OUT, "one zone and its dynamic names", NULL, ctl_zone_show},
+    {"zone", "records", "ZONE", 1, 1, OUT | CTL_OPT_NAME | CTL_OPT_LIMIT, "records of a zone",
+     "  At most 1000 unless --limit says otherwise.\n", ctl_zone_records},
+    {"zone", "move", "ZONE [from|to SERVER…]", 1, CTL_ARGS_MAX, OUT,
+     "the next safe step of a move between providers",
+     "  Name all of the other's servers, as NAME[@ADDRESS]. Exit 7: not yet; 9: at risk.\n",
+     ctl_zone_move},
+    {"zone", "refresh", "ZONE", 1, 1, OUT | CTL_OPT_DRY_RUN | CTL_OPT_FORCE,
+     "ask the primaries of a secondary zone now",
+     "  A zone with an older serial than the copy's is not taken. With --force it is: what the\n"
+     "  first primary that answers has. Each node has a copy of its own: ask each of them.\n"
+     "  Example, after a primary was set up anew:\n"
+     "    gtmctl zone refresh example.com --force\n",
+     ctl_zone_refresh},
+    {"zone", "notify", "ZONE", 1, 1, OUT | CTL_OPT_DRY_RUN,
+     "tell the secondaries of a zone now that it may have changed", NULL, ctl_zone_notify},
+    {"zone", "sign", "ZONE", 1, 1, CTL_KEYS_ORDER | CTL_OPT_SIGN, "give a zone its DNSSEC keys",
+     "  Makes one ECDSA P-256 key for all nodes. The zone is signed once it also has\n"
+     "  dnssec: {sign: true}, in either order. Repeating it changes nothing.\n"
+     "  --import FILE takes BIND's files instead, once for each key: name the K*.key or the\n"
+     "  K*.private.\n"
+     "  Example:\n"
+     "    gtmctl zone sign example.com\n",
+     ctl_zone_sign},
+    {"zone", "ds", "ZONE", 1, 1, CTL_OPT_OUTPUT | CTL_OPT_WAIT,
+     "the DS record for the registrar, once it is safe",
+     "  Until every name server has served the signed zone for its longest TTL it says what it\n"
+     "  waits for, with exit 7. --wait waits for that, with --timeout at most so long.\n",
+     ctl_zone_ds},
+    {"zone", "keys", "[ZONE]", 0, 1, CTL_OPT_OUTPUT | CTL_OPT_WATCH,
+     "a zone's keys, what they wait for, and what each node serves", NULL, ctl_zone_keys},
+    {"zone", "roll", "ZONE [zsk|ksk]", 1, 2, CTL_KEYS_ORDER | CTL_OPT_SIGN,
+     "replace a key by a new one",
+     "  Without zsk or ksk: the zsk, or else the only key. It goes on by itself, step by step. A\n"
+     "  roll of the ksk, or of the only key, waits until the parent has the new DS instead of\n"
+     "  the old: zone ds shows it. Another --algorithm replaces all keys, --import gives them.\n",
+     ctl_zone_roll},
+    {"zone", "unsign", "ZONE", 1, 1, CTL_KEYS_ORDER | CTL_OPT_YES | CTL_OPT_CDS | CTL_OPT_ANYWAY,
+     "go back to unsigned answers",
+     "  Refused while the parent is seen to have a DS. The zone stays signed until no cache can\n"
+     "  have one. Then its keys are destroyed. Keys that all nodes have lost take --anyway.\n",
+     ctl_zone_unsign},
+    {"zone", "cancel", "ZONE", 1, 1, CTL_KEYS_ORDER,
+     "end a roll that has not switched, or the way back to unsigned", NULL, ctl_zone_cancel},
+    {"zone", "vouch", "ZONE", 1, 1, CTL_KEYS_ORDER | CTL_OPT_YES | CTL_OPT_VOUCH | CTL_OPT_ANYWAY,
+     "say that a parent which cannot be asked has done what is waited for",
+     "  The TTL of the DS is still waited for. If the word is wrong, validating resolvers lose\n"
+     "  the zone. When the opposite is seen it takes --anyway.\n",
+     ctl_zone_vouch},
+    {"zone", "backup", "ZONE", 1, 1, CTL_KEYS_ORDER,
+     "have gtmd write a zone's private keys as BIND's files",
+     "  Into a new folder in its data_dir, and only when asked over its socket.\n"
+     "  zone sign --import reads them again.\n",
+     ctl_zone_backup},
+    {"zone", "check", "FILE", 1, 1, OUT | CTL_OPT_ORIGIN, "check a zone file, without gtmd",
+     "  Without --origin the zone's name is taken from the file's: example.com.zone.\n"
+     "  Names that cluster.yaml answers dynamically are not known here, so it may warn that they\n"
+     "  are missing; validate knows them.\n",
+     ctl_zone_check},
+    {"geo", "status", "", 0, 0, OUT, "geography databases and class maps", NULL, ctl_geo_status},
+    {"geo", "lookup", "ADDRESS", 1, 1, OUT, "where the databases place an address", NULL,
+     ctl_geo_lookup},
+    {"policy", "list", "", 0, 0, OUT, "policies", NULL, ctl_policy_list},
+    {"policy", "show", "POLICY", 1, 1, OUT, "one policy with its routes and targets", NULL,
+     ctl_policy_show},
+    {"policy", "latency", "POLICY", 1, 1, OUT | CTL_OPT_DRY_RUN | CTL_OPT_FILE | CTL_OPT_CLEAR,
+     "push the table of a latency policy, instead of its file",
+     "  With --dry-run it is only checked; with --clear the file counts again. The table is\n"
+     "  kept through restarts. All errors at once, each with its line. Example:\n"
+     "    measure | gtmctl policy latency fast -f -\n",
+     ctl_policy_latency},
+};
+const struct ctl_subject ctl_commands_zones = {rows, sizeof(rows) / sizeof(rows[0])};
