@@ -6,6 +6,7 @@
 #ifndef DNS_PROOF_VARIANTS_H
 #define DNS_PROOF_VARIANTS_H
 
+#include "dns/wire/rdata.h"
 #include "gtm/base/err.h"
 
 #include <stdbool.h>
@@ -20,11 +21,6 @@ struct dns_rrset {
     uint16_t type, count;
     const uint8_t *records;
     size_t bytes;
-};
-
-struct dns_rdata {
-    const uint8_t *data; /* names not compressed, in any case */
-    uint16_t len;
 };
 
 /* A set's key is the sum of its records' keys, each record once, so that order costs nothing. The

@@ -9,6 +9,11 @@
 #include <stddef.h>
 #include <stdint.h>
 
+struct dns_rdata {
+    const uint8_t *data; /* names not compressed, in any case */
+    uint16_t len;
+};
+
 /* How many there are, one after the other from *ret_at on. */
 unsigned dns_rdata_names(uint16_t type, const uint8_t *rdata, size_t len, unsigned *ret_at);
 /* Makes rdata canonical, in place. */

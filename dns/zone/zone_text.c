@@ -35,8 +35,7 @@ static bool plain_type(uint16_t type)
     }
 }
 
-/* False: ldns does not make sense of it. */
-static bool add_plain(struct gtm_buf *buf, uint16_t type, const uint8_t *rdata, uint16_t rdlen)
+bool dns__text_plain(struct gtm_buf *buf, uint16_t type, const uint8_t *rdata, uint16_t rdlen)
 {
     uint8_t wire[11 + 4096];
     size_t pos = 0;
@@ -73,7 +72,7 @@ void dns__text_record(struct gtm_buf *buf, const uint8_t *owner, uint16_t type, 
     static const char digits[] = "0123456789abcdef";
     char name[DNS_NAME_TEXT_MAX];
     gtm_buf_addf(buf, "%s %u IN ", dns_name_text(owner, name), ttl);
-    if (!plain_type(type) || !add_plain(buf, type, rdata, rdlen)) {
+    if (!plain_type(type) || !dns__text_plain(buf, type, rdata, rdlen)) {
         gtm_buf_addf(buf, "TYPE%u \\# %u ", type, rdlen);
         for (size_t i = 0; i < rdlen; i++) {
             gtm_buf_addc(buf, digits[rdata[i] >> 4]);

@@ -8,6 +8,9 @@
 #include "dns/zone/zone.h"
 #include "gtm/base/buf.h"
 
+/* The type and the rdata, with a tab between, as ldns writes them. False: it makes no sense of it.
+ */
+bool dns__text_plain(struct gtm_buf *buf, uint16_t type, const uint8_t *rdata, uint16_t rdlen);
 /* rdata: uncompressed. */
 void dns__text_record(struct gtm_buf *buf, const uint8_t *owner, uint16_t type, uint32_t ttl,
                       const uint8_t *rdata, uint16_t rdlen);

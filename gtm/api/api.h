@@ -103,6 +103,7 @@ struct gtm_api_parts {
     const struct gtm_signer *signer;
     const struct gtm_keyless *keyless;
     struct gtm_keyring *keyring;
+    struct gtm_records *records;
     struct gtm_users *users;
     struct gtm_signals *signals;
     struct gtm_forecasts *forecasts;

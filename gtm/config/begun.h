@@ -25,6 +25,7 @@ enum gtm_begun_level {
     GTM_BEGUN_CAPACITY = 0,
     GTM_BEGUN_FAIL_SMALL,
     GTM_BEGUN_DNSSEC,
+    GTM_BEGUN_RECORDS,
     GTM_BEGUN_LEVELS
 };
 

@@ -76,6 +76,8 @@ struct gtm_reload_calls {
     void (*drop)(struct gtm_reload_beside *beside); /* NULL is fine */
     /* Who asked lately, for a trial; returns how many. May be NULL. */
     size_t (*askers)(void *ctx, struct dns_asker *ret, size_t most);
+    /* What is to be laid over the zone, borrowed; or NULL. May be NULL. */
+    struct gtm_overlay *(*overlay)(void *ctx, const char *zone);
 };
 
 /* All borrowed until gtm_reload_free. */
@@ -162,6 +164,11 @@ const char *gtm_reload_zone_error(const struct gtm_reload *reload, size_t zone, 
                                   int64_t *ret_since_ms);
 /* Is that because the zone's file lost too much? */
 bool gtm_reload_zone_held(const struct gtm_reload *reload, size_t zone);
+/* The call `overlay` may say something else than is in force: lays that over its zones, soon.
+ * Nothing is read, compiled or tried for it. What failed before is tried again. */
+void gtm_reload_overlays(struct gtm_reload *reload);
+/* Why the last one for the intent's zone did not come into force; NULL: it did. */
+const char *gtm_reload_overlay_error(const struct gtm_reload *reload, size_t zone);
 /* An operator's: reads everything again. */
 struct gtm_reload_order {
     bool dry;    /* only checks */

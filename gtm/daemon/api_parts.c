@@ -62,6 +62,7 @@ static void renew(struct gtm_api_parts *parts)
         .signer = d->signer,
         .keyless = d->keyless,
         .keyring = d->keyring,
+        .records = d->records,
         .users = d->users,
         .signals = d->signals,
         .forecasts = d->forecasts,

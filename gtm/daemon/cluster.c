@@ -69,10 +69,12 @@ static bool serves_revision(void *ctx, int64_t rev, const char *sha256)
 static bool older_than_intent(void *ctx, enum gtm_begun_level level, char ret_node[64])
 {
     const struct gtmd *d = ctx;
-    static const enum gtm_node_can can[GTM_BEGUN_LEVELS] = {[GTM_BEGUN_CAPACITY] = GTM_CAN_CAPACITY,
-                                                            [GTM_BEGUN_FAIL_SMALL] =
-                                                                GTM_CAN_FAIL_SMALL,
-                                                            [GTM_BEGUN_DNSSEC] = GTM_CAN_DNSSEC};
+    static const enum gtm_node_can can[GTM_BEGUN_LEVELS] = {
+        [GTM_BEGUN_CAPACITY] = GTM_CAN_CAPACITY,
+        [GTM_BEGUN_FAIL_SMALL] = GTM_CAN_FAIL_SMALL,
+        [GTM_BEGUN_DNSSEC] = GTM_CAN_DNSSEC,
+        [GTM_BEGUN_RECORDS] = GTM_CAN_RECORDS,
+    };
     return d->cluster && gtm_nodes_older(d->store, can[level], ret_node);
 }
 

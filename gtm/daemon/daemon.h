@@ -86,6 +86,7 @@ struct gtmd {
     struct gtm_signer *signer;
     struct gtm_keyless *keyless; /* NULL: it holds keys */
     struct gtm_keyring *keyring;
+    struct gtm_records *records;
     struct gtm_users *users;
     struct gtm_signals *signals;
     struct gtm_forecasts *forecasts;
@@ -192,6 +193,9 @@ int gtmd__make_signer(struct gtmd *d);
 /* keyring.c: makes d->keyring right after that, and gives it the store. The same results. */
 int gtmd__make_keyring(struct gtmd *d);
 int gtmd__start_keyring(struct gtmd *d);
+/* records.c: makes d->records, before all that loads, and gives it the store. The same results. */
+int gtmd__make_records(struct gtmd *d);
+int gtmd__start_records(struct gtmd *d);
 /* users.c: makes d->users. GTMD_OK or an exit code. */
 int gtmd__count_users(struct gtmd *d);
 /* rooms.c: when the store, the state, the users and the cluster are there. GTMD_OK or an exit code.

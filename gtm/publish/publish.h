@@ -23,6 +23,7 @@
 #include "gtm/publish/in_force.h"
 #include "gtm/publish/includes.h"
 #include "gtm/publish/kept.h"
+#include "gtm/publish/overlay.h"
 #include "gtm/publish/preview.h"
 #include "gtm/publish/publisher.h"
 #include "gtm/publish/sample.h"
