@@ -39,6 +39,7 @@ static const struct option options[] = {
     {{"--no-color", NULL, "no colours (also NO_COLOR)", 0, 0}, SWITCH, AT(no_colour), 0, 0},
     {{"--verbose", NULL, "say what is asked of gtmd", 'v', 0}, SWITCH, AT(verbose), 0, 0},
     {{"--help", NULL, "this text", 'h', 0}, HELP, 0, 0, 0},
+    {{"--version", NULL, "the version of gtmctl; asks no gtmd", 0, 0}, VERSION, 0, 0, 0},
     {{"--watch", "[=TIME]", "again and again (default every 2 seconds)", 'w', CTL_OPT_WATCH},
      OPTIONAL_TIME,
      AT(watch_ms),

@@ -10,7 +10,7 @@
 #define SECOND_MS   1000u
 #define OPTIONS_MAX 256
 
-enum kind { SWITCH, TEXT, TIME, OPTIONAL_TIME, COUNT, FORM, HELP };
+enum kind { SWITCH, TEXT, TIME, OPTIONAL_TIME, COUNT, FORM, HELP, VERSION };
 
 struct option {
     struct ctl_option_row row;

@@ -88,7 +88,7 @@ struct scan {
     uint64_t bits;
     const char *empty; /* an option that selects something, and was given no text */
     uint64_t takes;    /* what the noun's commands take, to tell -f from -f */
-    bool help;
+    bool help, version;
 };
 
 /* Words for people, and a list that says "none". */
@@ -138,6 +138,9 @@ static bool set_value(struct ctl *ctl, struct scan *s, const struct option *o, c
     case HELP:
         s->help = true;
         return true;
+    case VERSION:
+        s->version = true;
+        return true;
     }
     return false;
 }
@@ -147,7 +150,7 @@ static bool take_value(struct ctl *ctl, struct scan *s, const struct option *o, 
 {
     uint64_t ms;
 
-    if (o->kind == SWITCH || o->kind == HELP) {
+    if (o->kind == SWITCH || o->kind == HELP || o->kind == VERSION) {
         if (given == NULL)
             return set_value(ctl, s, o, "");
         ctl_error("%s takes no value", o->row.word);
@@ -362,6 +365,11 @@ const struct ctl_command *ctl_parse(struct ctl *ctl, int argc, char **argv, int 
     *ret_exit = CTL_USAGE;
     if (!scan(ctl, &s))
         return NULL;
+    if (s.version) {
+        puts("gtmctl " GTM_VERSION);
+        *ret_exit = CTL_OK;
+        return NULL;
+    }
     if (s.help || s.count == 0) {
         *ret_exit = give_help(&s);
         return NULL;
