@@ -10,6 +10,6 @@ dns:
   listen: [{address: 0.0.0.0, port: 53}, {address: "::", port: 53}]
   tls: {listen: [{address: 0.0.0.0, port: 853}], cert: dns.pem, key: dns.key}
   threads: auto
-geo: {databases: [/usr/share/libloc-location/location.db]}    # or .mmdb files; several are layered, e.g. City + ASN
+geo: {databases: [/var/lib/location/database.db]}    # or .mmdb files; several are layered, e.g. City + ASN
 api: {socket: /run/gtm/gtmd.sock, listen: "0.0.0.0:8443", advertise: "10.0.1.1:8443", tls: {ca: ca.pem, cert: node.pem, key: node.key}}
 metrics: {listen: "127.0.0.1:9153"}

@@ -49,8 +49,8 @@ static void check_geo(struct gtm_problem_list *c, const struct gtm_reload *reloa
                         &(struct gtm_problem){
                             now->geo ? GTM_PROBLEM_WARNING : GTM_PROBLEM_CRITICAL,
                             "GeoDatabaseMissing", "geo",
-                            "/usr/libexec/gtm/geoip-update fetches databases; a repaired file is "
-                            "loaded by itself",
+                            "apt install libloc-database, or /usr/libexec/gtm/geoip-update fetches "
+                            "databases; a repaired file is loaded by itself",
                             status->geo_fail_ms},
                         "%s; %s", status->geo_error,
                         now->geo ? "the geography loaded last stays in force"

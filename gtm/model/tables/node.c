@@ -13,7 +13,8 @@
 #include <string.h>
 #include <sys/un.h>
 
-#define DEFAULT_GEO "/usr/share/libloc-location/location.db"
+/* libloc's own place, and geoip-update's. On Debian a link to the packaged database until then. */
+#define DEFAULT_GEO "/var/lib/location/database.db"
 
 /* --- the table --- */
 

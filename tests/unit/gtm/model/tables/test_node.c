@@ -42,7 +42,7 @@ static void test_defaults(void **state)
     assert_string_equal(n->dns_listen[1].text, "[::]:53");
     assert_int_equal(n->dns_threads, 0);
     assert_int_equal(n->geo_databases_count, 1);
-    assert_string_equal(n->geo_databases[0], "/usr/share/libloc-location/location.db");
+    assert_string_equal(n->geo_databases[0], "/var/lib/location/database.db");
     assert_string_equal(n->api_socket, "/run/gtm/gtmd.sock");
     assert_false(n->has_metrics);
     assert_int_equal(n->log_level, GTM_LOG_INFO);
