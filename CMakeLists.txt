@@ -1,5 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
 cmake_minimum_required(VERSION 3.22)
+# Another project gets the library etcdc, and none of gtm's settings and dependencies.
+if(NOT CMAKE_SOURCE_DIR STREQUAL CMAKE_CURRENT_SOURCE_DIR)
+  add_subdirectory(gtm/etcdc)
+  return()
+endif()
 project(gtm VERSION 0.1.0 LANGUAGES C DESCRIPTION "Global traffic manager and DR coordinator")
 
 option(GTM_ASAN "AddressSanitizer" OFF)
@@ -166,6 +171,16 @@ add_executable(gtm-guard ${guard_srcs})
 target_link_libraries(gtm-guard PRIVATE Threads::Threads)
 add_dependencies(gtmd gtm-guard)
 install(TARGETS gtm-guard RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR} COMPONENT gtmd)
+
+# libetcdc. Not with sanitizers: the tests have the same code as gtm_etcdc.
+if(NOT GTM_SAN_FLAGS)
+  set(ETCDC_INSTALL ON)
+  if(CMAKE_INSTALL_PREFIX STREQUAL "/usr/local" AND CMAKE_INSTALL_LIBDIR STREQUAL "lib" AND CMAKE_LIBRARY_ARCHITECTURE)
+    set(CMAKE_INSTALL_LIBDIR lib/${CMAKE_LIBRARY_ARCHITECTURE}) # is searched there, too, and the packages must have it
+  endif()
+  add_subdirectory(gtm/etcdc)
+  target_link_options(etcdc PRIVATE LINKER:--no-undefined)
+endif()
 
 include(tests/tests.cmake OPTIONAL)
 include(deploy/package.cmake OPTIONAL)

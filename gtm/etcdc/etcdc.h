@@ -31,6 +31,10 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#ifdef __cplusplus
+extern "C" {
+#endif
+
 #define ETCDC_ENDPOINTS_MAX 32
 #define ETCDC_KEY_MAX       4096u
 #define ETCDC_VALUE_MAX     (1u << 20)
@@ -145,7 +149,8 @@ struct etcdc_buf {
 };
 static inline struct etcdc_buf etcdc_bytes(const void *p, size_t n)
 {
-    return (struct etcdc_buf){p, n};
+    struct etcdc_buf buf = {p, n}; /* C++ has no compound literals */
+    return buf;
 }
 struct etcdc_buf etcdc_str(const char *s); /* without the NUL */
 /* The end of the range "all that start with prefix", into out (prefix.n octets, at least one).
@@ -385,5 +390,9 @@ int etcdc_guard(const struct etcdc_election *election, struct etcdc_txn *txn) GT
 /* Deletes its key (guarded, tried until it is gone or the lease has surely ended) and frees; also
  * while waiting. cb never comes again. NULL is fine. */
 void etcdc_resign(struct etcdc_election *election);
+
+#ifdef __cplusplus
+}
+#endif
 
 #endif

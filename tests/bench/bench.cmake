@@ -17,6 +17,14 @@ foreach(src ${bench_srcs})
 endforeach()
 target_link_libraries(bench_mix PRIVATE gtm-solve_lib)
 
+# With the library as strangers have it, and nothing else in its memory.
+if(TARGET etcdc)
+  add_executable(etcdc_client EXCLUDE_FROM_ALL ${CMAKE_CURRENT_LIST_DIR}/etcd_clients/client.c)
+  target_link_libraries(etcdc_client PRIVATE etcdc::etcdc)
+  set_target_properties(etcdc_client PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bench)
+  add_dependencies(bench etcdc_client)
+endif()
+
 # Preloaded into servers; see the files.
 foreach(x queue by_cpu)
   add_library(bench_preload_${x} MODULE EXCLUDE_FROM_ALL ${CMAKE_CURRENT_LIST_DIR}/preload_${x}.c)

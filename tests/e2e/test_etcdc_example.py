@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""deploy/examples/etcdc/follow.c, as a user would run it: it puts, lists, follows, and ends when told to. And the program of
-deploy/docs/etcdc.md, built as the page says."""
+"""deploy/examples/etcdc/follow.c, as a user would run it: it puts, lists, follows, and ends when told to. And the library as
+a stranger has it: installed, or as a folder of his project."""
 import os
 import pathlib
 import re
@@ -12,6 +12,7 @@ import urllib.request
 import pytest
 
 import harness
+from lengths import long
 
 FOLLOW = pathlib.Path(os.environ.get("GTM_BUILD", "build")) / "tests" / "example_etcdc_follow"
 IP = harness.address(1)
@@ -70,17 +71,123 @@ def test_it_says_what_is_wrong():
     assert done.returncode == 1 and "no connection" in done.stderr
 
 
-def test_the_program_of_the_page(etcd, tmp_path):
-    page = (harness.ROOT / "deploy/docs/etcdc.md").read_text()
-    build = harness.BUILD.resolve()
-    if re.search("^GTM_(ASAN|UBSAN|TSAN|COVERAGE):BOOL=ON", (build / "CMakeCache.txt").read_text(), re.M):
-        pytest.skip("the page is about libraries without sanitizers")
+def sh(command, folder, prefix=None):
+    """What it printed; a compiler must have nothing to say."""
+    env = dict(os.environ)
+    if prefix:
+        lib = next(prefix.rglob("libetcdc.so")).parent
+        env.update(PKG_CONFIG_PATH=f"{lib}/pkgconfig", LD_LIBRARY_PATH=str(lib), CMAKE_PREFIX_PATH=str(prefix))
+    done = subprocess.run(["sh", "-ec", command], cwd=folder, env=env, capture_output=True, text=True, timeout=900)
+    assert done.returncode == 0 and not done.stderr, done.stdout + done.stderr
+    return done.stdout
+
+
+@pytest.fixture(scope="module", name="prefix")
+def fixture_prefix(tmp_path_factory):
+    if re.search("^GTM_(ASAN|UBSAN|TSAN|COVERAGE|FUZZ):BOOL=ON", (harness.BUILD / "CMakeCache.txt").read_text(), re.M):
+        pytest.skip("the library is not built with sanitizers")
+    prefix = tmp_path_factory.mktemp("prefix")
+    for component in ("libetcdc0", "libetcdc-dev"):
+        sh(f"cmake --install '{harness.BUILD.resolve()}' --prefix . --component {component}", prefix)
+    return prefix
+
+
+def greets(program, etcd, folder, prefix=None):
+    return re.fullmatch(r"hello, revision \d+\n", sh(f"{program} {etcd}", folder, prefix))
+
+
+def test_the_program_of_the_page(etcd, prefix, tmp_path):
+    page = (prefix / "share/doc/libetcdc-dev/README.md").read_text()
     (tmp_path / "greet.c").write_text(re.search("```c\n(.*?)```", page, re.S)[1])
-    (tmp_path / "build").symlink_to(build)
-    (tmp_path / "gtm").symlink_to(harness.ROOT / "gtm")
-    cc, run = re.search(r"```sh\n(.*)\n(\./greet .*)\n```", page, re.S).groups()
-    made = subprocess.run(["sh", "-c", cc], cwd=tmp_path, capture_output=True, text=True, timeout=60)
-    assert made.returncode == 0 and not made.stderr, made.stderr
-    done = subprocess.run([tmp_path / "greet", etcd], capture_output=True, text=True, timeout=20)
-    assert run.startswith("./greet http://") and done.returncode == 0, done.stderr
-    assert re.fullmatch(r"hello, revision \d+\n", done.stdout), done.stdout
+    sh(re.search(r"```sh\n(.*)\n\./greet http://.*\n```", page)[1], tmp_path, prefix)
+    assert greets("./greet", etcd, tmp_path, prefix) and "[libetcdc.so.0]" in sh("readelf -d greet", tmp_path)
+    static = re.search(r"`libetcdc\.a (.*?)`", page)[1]
+    sh(f"cc greet.c -o alone -I{prefix}/include {next(prefix.rglob('libetcdc.a'))} {static}", tmp_path, prefix)
+    assert greets("./alone", etcd, tmp_path)
+
+
+@long
+def test_it_builds_in_the_source_tree_as_it_did_in_the_first_release(etcd, prefix, tmp_path):
+    (tmp_path / "greet.c").write_text(re.search("```c\n(.*?)```", (prefix / "share/doc/libetcdc-dev/README.md").read_text(), re.S)[1])
+    build = harness.BUILD.resolve()
+    sh(f"cc -std=c11 -I'{harness.ROOT}' greet.c '{build}/libgtm_etcdc.a' '{build}/libgtm_base.a' -o greet "
+       "$(pkg-config --libs libcurl libevent_core libevent_openssl libevent_pthreads libcjson openssl liburcu-qsbr libidn2) -lm", tmp_path)
+    assert greets("./greet", etcd, tmp_path)
+
+
+def test_it_exports_what_its_headers_declare_and_nothing_else(prefix):
+    text = re.sub(r"/\*.*?\*/", "", "".join(path.read_text() for path in prefix.rglob("*.h")), flags=re.S)
+    declared = set(re.findall(r"^(?!static|typedef)[a-z][\w *]*?\b((?:etcdc|gtm)_\w+)\(", text, re.M))
+    exported = re.findall(r" [^A] (\w+)(\S*)", sh(f"nm -D --defined-only {next(prefix.rglob('libetcdc.so'))}", prefix))
+    assert {name for name, _ in exported} == declared and all(version.startswith("@@ETCDC_") for _, version in exported)
+    inside = re.findall(r" [A-Z] (\S+)", sh(f"nm -g --defined-only {next(prefix.rglob('libetcdc.a'))}", prefix))
+    assert inside and not [name for name in inside if not name.startswith(("etcdc_", "gtm_", "base__", "http__"))]
+
+
+def test_each_header_stands_alone_in_c_and_cpp(prefix):
+    headers = " ".join(map(str, prefix.rglob("*.h")))
+    for compiler in ("cc -x c -std=c99", "c++ -x c++ -std=c++11"):
+        sh(f"{compiler} -pedantic -Wall -Wextra -Iinclude -fsyntax-only {headers}", prefix)
+
+
+def lead_and_follow(folder, etcd):
+    """The first of two leads, and the second when the first has gone."""
+    with subprocess.Popen([folder / "lead", etcd, "first"], stdout=subprocess.PIPE, text=True) as first:
+        try:
+            fence = int(re.fullmatch(r"first leads, fence (\d+)", lines_of(first, 1)[0])[1])
+            with subprocess.Popen([folder / "lead", etcd, "second"], stdout=subprocess.PIPE, text=True) as second:
+                first.terminate()
+                try:
+                    assert int(re.fullmatch(r"second leads, fence (\d+)", lines_of(second, 1)[0])[1]) > fence
+                finally:
+                    second.terminate()
+        finally:
+            first.terminate()
+    assert (first.returncode, second.returncode) == (0, 0)
+    with subprocess.Popen([folder / "follow", etcd, "cmake/", "cmake/a", "one"], stdout=subprocess.PIPE, text=True) as follow:
+        line = lines_of(follow, 1)[0]
+        follow.terminate()
+    assert line.startswith("has cmake/a = one")
+
+
+@long
+def test_the_installed_examples_by_cmake(etcd, prefix, tmp_path):
+    sh(f"cmake -G Ninja -S {prefix}/share/doc/libetcdc-dev/examples -B . -DCMAKE_CXX_FLAGS='-Wall -Wextra -pedantic -Werror' && ninja",
+       tmp_path, prefix)
+    lead_and_follow(tmp_path, etcd)
+
+
+PARENT = """cmake_minimum_required(VERSION 3.22)
+project(parent C CXX)
+macro(settings into)
+  get_cmake_property(names VARIABLES)
+  list(FILTER names INCLUDE REGEX "^(CMAKE|PROJECT|BUILD|CPACK|GTM)_")
+  foreach(name ${names})
+    file(APPEND ${CMAKE_BINARY_DIR}/${into} "${name}=${${name}}\n")
+  endforeach()
+endmacro()
+settings(before)
+add_subdirectory(gtm)
+settings(after)
+add_executable(follow gtm/deploy/examples/etcdc/follow.c)
+add_executable(lead gtm/deploy/examples/etcdc/lead.cpp)
+target_link_libraries(follow etcdc::static)
+target_link_libraries(lead etcdc::etcdc)
+"""
+
+
+@long
+def test_as_a_folder_of_another_project(etcd, tmp_path):
+    (tmp_path / "CMakeLists.txt").write_text(PARENT)
+    (tmp_path / "gtm").symlink_to(harness.ROOT)
+    said = sh("cmake -G Ninja -B out && ninja -C out && cmake --install out --prefix installed", tmp_path)
+    assert (tmp_path / "out/before").read_text() == (tmp_path / "out/after").read_text()
+    assert not re.search("ldns|yaml|urcu|cbc|cmocka|libpq", said) and not (tmp_path / "installed").exists()
+    lead_and_follow(tmp_path / "out", etcd)
+
+
+@long
+def test_as_a_project_by_itself(etcd, tmp_path):
+    sh(f"cmake -G Ninja -S '{harness.ROOT}/gtm/etcdc' -B lib -DCMAKE_BUILD_TYPE=Debug && ninja -C lib && cmake --install lib --prefix installed", tmp_path)
+    sh(f"cmake -G Ninja -S '{harness.ROOT}/deploy/examples/etcdc' -B out && ninja -C out", tmp_path, tmp_path / "installed")
+    lead_and_follow(tmp_path / "out", etcd)

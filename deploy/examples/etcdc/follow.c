@@ -4,7 +4,8 @@
  *
  *     follow http://127.0.0.1:2379 app/ app/greeting hello
  *
- * Built with the tests as example_etcdc_follow. Elsewhere: link gtm_etcdc and gtm_base.
+ * Build it with `cc follow.c -o follow $(pkg-config --cflags --libs etcdc)`, or by the
+ * CMakeLists.txt beside it.
  */
 #include "gtm/base/loop.h"
 #include "gtm/etcdc/etcdc.h"
