@@ -1,41 +1,61 @@
 # SPDX-License-Identifier: Apache-2.0
 #
-# What `cmake --install` and `cpack` put where. Three packages: gtmd (daemon, unit, geography tool), gtmctl, and gtm-solve,
-# which brings CBC along and is needed by neither.
+# What `cmake --install` and `cpack` put where. The packages: gtmd (daemon, units, tools, manual), gtmctl, gtm-solve, which
+# brings CBC along and is needed by neither, and the library etcdc, which gtm/etcdc installs. deploy/debian has the rest.
 if(NOT TARGET gtmd OR NOT TARGET gtmctl)
   return()
 endif()
+set(debian ${CMAKE_SOURCE_DIR}/deploy/debian)
+set(staged ${CMAKE_BINARY_DIR}/package)
+set(docs ${CMAKE_INSTALL_DATAROOTDIR}/doc)
+set(packages gtmd gtmctl gtm-solve)
+add_custom_target(packaged) # all that is installed, without the tests
+add_dependencies(packaged gtmd gtmctl gtm-solve)
+
+# Installs a page without the parts that match the expressions: those are about the source tree.
+function(gtm_install_page page component)
+  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${page})
+  file(READ ${page} text)
+  math(EXPR last "${ARGC} - 1")
+  foreach(i RANGE 2 ${last}) # not ARGN: a list does not bear their brackets
+    string(REGEX REPLACE "${ARGV${i}}" "\n" text "${text}")
+  endforeach()
+  string(REPLACE "](deploy/" "](" text "${text}")
+  file(CONFIGURE OUTPUT ${staged}/${component}/README.md CONTENT "@text@" @ONLY)
+  install(FILES ${staged}/${component}/README.md DESTINATION ${docs}/${component} COMPONENT ${component})
+endfunction()
 
 install(FILES deploy/systemd/gtmd.service deploy/systemd/gtm-agent.service deploy/systemd/gtm-guard@.service
               deploy/systemd/gtm-agent-redis.service
         DESTINATION lib/systemd/system COMPONENT gtmd)
 install(FILES deploy/systemd/gtm.sysusers DESTINATION lib/sysusers.d RENAME gtm.conf COMPONENT gtmd)
 install(PROGRAMS deploy/geoip-update deploy/make-certs DESTINATION ${CMAKE_INSTALL_LIBEXECDIR}/gtm COMPONENT gtmd)
-install(FILES LICENSE DESTINATION ${CMAKE_INSTALL_DOCDIR}d RENAME copyright COMPONENT gtmd)
-install(FILES LICENSE DESTINATION ${CMAKE_INSTALL_DOCDIR}ctl RENAME copyright COMPONENT gtmctl)
-install(FILES LICENSE DESTINATION ${CMAKE_INSTALL_DOCDIR}-solve RENAME copyright COMPONENT gtm-solve)
+# Not in /etc: a node.yaml there lets the service start, and is the operator's own. Not with the documentation, which small
+# systems leave out.
+install(DIRECTORY deploy/examples/standalone/ DESTINATION ${CMAKE_INSTALL_DATADIR}/gtm/skeleton COMPONENT gtmd)
 
-# gtmctl(1) and gtm-solve(1) go with their programs, all else with the daemon. Pages and README link to them beside the pages' folder.
-set(man_links ${CMAKE_BINARY_DIR}/doc-man)
-file(MAKE_DIRECTORY ${man_links})
+# gtmctl(1) and gtm-solve(1) go with their programs, all else with the daemon. The pages link to copies beside their folder.
 file(GLOB man_pages CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/deploy/man/*.[1-8])
 foreach(page ${man_pages})
   string(REGEX REPLACE ".*\\.([1-8])$" "\\1" section ${page})
-  get_filename_component(file_name ${page} NAME)
-  set(component gtmd)
-  if(file_name MATCHES "^gtmctl")
-    set(component gtmctl)
-  elseif(file_name MATCHES "^gtm-solve")
-    set(component gtm-solve)
+  get_filename_component(component ${page} NAME_WE)
+  if(NOT component IN_LIST packages)
+    set(component gtmd)
   endif()
   install(FILES ${page} DESTINATION ${CMAKE_INSTALL_MANDIR}/man${section} COMPONENT ${component})
-  file(CREATE_LINK ../../../man/man${section}/${file_name} ${man_links}/${file_name} SYMBOLIC)
-  install(FILES ${man_links}/${file_name} DESTINATION ${CMAKE_INSTALL_DOCDIR}d/man COMPONENT gtmd)
 endforeach()
+install(FILES ${man_pages} DESTINATION ${docs}/gtmd/man COMPONENT gtmd)
 
 # What is about the source stays with it.
-install(DIRECTORY deploy/docs DESTINATION ${CMAKE_INSTALL_DOCDIR}d COMPONENT gtmd
-        PATTERN CONTRIBUTING.md EXCLUDE PATTERN etcdc.md EXCLUDE)
+gtm_install_page(README.md gtmd "\nOn a fresh Debian.*\n\n!\\[[^\n]*\n" "\n## Install\n\n```sh[^`]*```\n\n"
+                 "\n\\| \\[etcdc\\][^\n]*\n" "\n\\| \\[CONTRIBUTING\\][^\n]*\n")
+install(FILES deploy/openapi.yaml DESTINATION ${docs}/gtmd COMPONENT gtmd)
+foreach(folder docs examples prometheus grafana)
+  if(EXISTS ${CMAKE_SOURCE_DIR}/deploy/${folder})
+    install(DIRECTORY deploy/${folder} DESTINATION ${docs}/gtmd COMPONENT gtmd
+            REGEX "/(CONTRIBUTING\\.md|etcdc\\.md|etcdc|__pycache__)$|/(prometheus|grafana)/(README\\.md|[^/]*\\.py)$" EXCLUDE)
+  endif()
+endforeach()
 
 # Completion, made by gtmctl itself, where each shell looks for it.
 if(NOT CMAKE_CROSSCOMPILING)
@@ -49,6 +69,7 @@ if(NOT CMAKE_CROSSCOMPILING)
       VERBATIM)
   endforeach()
   add_custom_target(completions ALL DEPENDS ${completions}/bash ${completions}/zsh ${completions}/fish)
+  add_dependencies(packaged completions)
   install(FILES ${completions}/bash DESTINATION ${CMAKE_INSTALL_DATADIR}/bash-completion/completions RENAME gtmctl
           COMPONENT gtmctl)
   install(FILES ${completions}/zsh DESTINATION ${CMAKE_INSTALL_DATADIR}/zsh/vendor-completions RENAME _gtmctl
@@ -57,50 +78,47 @@ if(NOT CMAKE_CROSSCOMPILING)
           COMPONENT gtmctl)
 endif()
 
-# Examples, where there are any.
-if(EXISTS ${CMAKE_SOURCE_DIR}/deploy/examples)
-  install(DIRECTORY deploy/examples DESTINATION ${CMAKE_INSTALL_DOCDIR}d COMPONENT gtmd)
+if(TARGET etcdc)
+  list(APPEND packages libetcdc0 libetcdc-dev)
+  add_dependencies(packaged etcdc etcdc_static)
+  gtm_install_page(deploy/docs/etcdc.md libetcdc-dev "\n## Pitfalls that.*")
+  install(DIRECTORY deploy/examples/etcdc/ DESTINATION ${docs}/libetcdc-dev/examples COMPONENT libetcdc-dev)
 endif()
 
+# Last, for it goes over what was installed: the prefix into units and pages, compression, the changelog.
+foreach(package ${packages})
+  install(FILES ${debian}/copyright DESTINATION ${docs}/${package} COMPONENT ${package})
+endforeach()
+configure_file(${debian}/cpack.cmake.in ${staged}/cpack.cmake @ONLY)
+configure_file(${debian}/finish.cmake.in ${staged}/finish.cmake @ONLY)
+install(SCRIPT ${staged}/finish.cmake ALL_COMPONENTS)
+
 set(CPACK_GENERATOR DEB)
+set(CPACK_PROJECT_CONFIG_FILE ${staged}/cpack.cmake) # version, maintainer, and what depends on them
 set(CPACK_PACKAGE_NAME gtm)
 set(CPACK_PACKAGE_VENDOR gtm)
-set(CPACK_PACKAGE_CONTACT "gtm maintainers <root@localhost>")
-set(CPACK_PACKAGE_DESCRIPTION_SUMMARY ${PROJECT_DESCRIPTION})
-set(CPACK_PACKAGING_INSTALL_PREFIX /usr)
+set(CPACK_PACKAGE_DESCRIPTION_SUMMARY "") # each package has its own
+set(CPACK_SET_DESTDIR ON) # so that what is installed knows its prefix
+set(CPACK_INSTALL_PREFIX /usr)
 set(CPACK_STRIP_FILES ON)
-set(CPACK_COMPONENTS_ALL gtmd gtmctl gtm-solve)
+set(CPACK_COMPONENTS_ALL ${packages})
 set(CPACK_COMPONENTS_GROUPING ONE_PER_GROUP)
 set(CPACK_DEB_COMPONENT_INSTALL ON)
 set(CPACK_INSTALL_DEFAULT_DIRECTORY_PERMISSIONS
     OWNER_READ OWNER_WRITE OWNER_EXECUTE GROUP_READ GROUP_EXECUTE WORLD_READ WORLD_EXECUTE)
-
-set(CPACK_DEBIAN_FILE_NAME DEB-DEFAULT)
 set(CPACK_DEBIAN_PACKAGE_SHLIBDEPS ON)
-set(CPACK_DEBIAN_PACKAGE_SECTION net)
 set(CPACK_DEBIAN_PACKAGE_PRIORITY optional)
 set(CPACK_DEBIAN_PACKAGE_CONTROL_STRICT_PERMISSION ON)
-set(CPACK_DEBIAN_GTMD_PACKAGE_NAME gtmd)
-set(CPACK_DEBIAN_GTMCTL_PACKAGE_NAME gtmctl)
-set(CPACK_DEBIAN_GTM-SOLVE_PACKAGE_NAME gtm-solve)
-# The unit reloads through gtmctl.
-set(CPACK_DEBIAN_GTMD_PACKAGE_DEPENDS "gtmctl (= ${PROJECT_VERSION}), tzdata")
-set(CPACK_DEBIAN_GTMD_PACKAGE_RECOMMENDS "libloc-database, gtm-solve (= ${PROJECT_VERSION})")
-set(CPACK_DEBIAN_GTMCTL_PACKAGE_SUGGESTS gtm-solve)
-set(CPACK_DEBIAN_GTMD_PACKAGE_SUGGESTS "location, python3, curl")
-set(CPACK_COMPONENT_GTMD_DESCRIPTION
-    "gtmd answers for a zone as an authoritative name server, checks the servers behind its names,\nand sends each user to the nearest healthy region.")
-set(CPACK_COMPONENT_GTMCTL_DESCRIPTION
-    "gtmctl shows what gtmd believes and serves, explains single answers, and carries\nan operator's orders.")
-set(CPACK_COMPONENT_GTM-SOLVE_DESCRIPTION
-    "gtm-solve finds the cheapest mix of reserved, spot and on-demand instances for gtmd\nand gtmctl. Without it their plans are greedy ones.")
 
-# CPack takes maintainer scripts by their final name.
-set(scripts ${CMAKE_BINARY_DIR}/package-gtmd)
-foreach(script postinst prerm postrm)
-  configure_file(deploy/debian/gtmd.${script} ${scripts}/${script} COPYONLY FILE_PERMISSIONS
-                 OWNER_READ OWNER_WRITE OWNER_EXECUTE GROUP_READ GROUP_EXECUTE WORLD_READ WORLD_EXECUTE)
-  list(APPEND gtmd_control ${scripts}/${script})
+# CPack takes the files of deploy/debian by their final names.
+foreach(package ${packages})
+  string(TOUPPER ${package} upper)
+  file(GLOB files CONFIGURE_DEPENDS RELATIVE ${debian} ${debian}/${package}.*)
+  foreach(file ${files})
+    get_filename_component(name ${file} LAST_EXT)
+    string(SUBSTRING ${name} 1 -1 name)
+    configure_file(${debian}/${file} ${staged}/${package}/${name} COPYONLY)
+    list(APPEND CPACK_DEBIAN_${upper}_PACKAGE_CONTROL_EXTRA ${staged}/${package}/${name})
+  endforeach()
 endforeach()
-set(CPACK_DEBIAN_GTMD_PACKAGE_CONTROL_EXTRA "${gtmd_control}")
 include(CPack)

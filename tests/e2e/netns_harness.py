@@ -29,11 +29,11 @@ def run(*args):
 
 
 def in_netns(name, work):
-    """Calls work() on a thread inside the namespace: sockets that it makes stay there."""
+    """Calls work() on a thread inside the namespace (a name, or a path): sockets that it makes stay there."""
     result = {}
 
     def body():
-        fd = os.open(f"/var/run/netns/{name}", os.O_RDONLY)
+        fd = os.open(os.path.join("/var/run/netns", name), os.O_RDONLY)
         try:
             if LIBC.setns(fd, CLONE_NEWNET):
                 raise OSError(ctypes.get_errno(), "setns")

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Advice names what a host has that installed the packages: paths, tools and commands, in messages, manual pages, examples
 and scripts."""
+import gzip
 import pathlib
 import re
 import shutil
@@ -47,10 +48,11 @@ def messages():
 def texts(host):
     """All that an operator may read: messages, and the text files of the packages."""
     yield from messages()
-    yield from ((path.relative_to(ROOT), path.read_text()) for path in sorted((ROOT / "deploy" / "debian").iterdir()))
+    yield from ((path.relative_to(ROOT), path.read_text()) for path in sorted((ROOT / "deploy" / "debian").glob("gtmd.*")))
     for path in sorted(host.rglob("*")):
         if path.is_file() and path.suffix != ".png" and path.name not in ("gtmd", "gtmctl", "gtm-guard", "copyright"):
-            yield pathlib.Path("/") / path.relative_to(host), path.read_text()
+            text = gzip.decompress(path.read_bytes()).decode() if path.suffix == ".gz" else path.read_text()
+            yield pathlib.Path("/") / path.relative_to(host), text
 
 
 def tools(host):
@@ -64,6 +66,38 @@ def test_paths_are_those_of_a_host(host):
         found += [f"{path}: {m} is not installed" for m in INSTALLED.findall(text)
                   if not (host / m.rstrip(".").lstrip("/")).exists()]
     assert not found, "\n".join(found)
+
+
+def test_links_lead_to_what_is_installed(host):
+    pages = sorted(host.rglob("*.md"))
+    assert host / "usr/share/doc/gtmd/README.md" in pages
+    found = [f"{page.name}: {link}" for page in pages for link in re.findall(r"\]\((?!\w+:)([^)#\s]+)", page.read_text())
+             if not (page.parent / link).exists()]
+    assert not found, "\n".join(found)
+
+
+def test_the_skeleton_is_right_alone_and_for_a_cluster(host, tmp_path):
+    shutil.copytree(host / "usr/share/gtm/skeleton", tmp_path, dirs_exist_ok=True)
+    alone = (tmp_path / "node.yaml").read_text()
+    (tmp_path / "secret.key").touch(0o600)
+    (tmp_path / "secret.key").write_text("5e" * 32)
+    for args in (["ca"], ["node", "us-east", "gtm-1"]):
+        subprocess.run([host / "usr/libexec/gtm/make-certs", *args], cwd=tmp_path, check=True, capture_output=True, timeout=60)
+    clustered = re.sub(r"^#(?=[a-z]|  [a-z])|^cluster_file:.*", "", alone, flags=re.M)
+    assert "\netcd:" in clustered and "\n  advertise:" in clustered
+    for text in (alone, clustered):
+        (tmp_path / "node.yaml").write_text(text)
+        done = subprocess.run([host / "usr/bin/gtmctl", "config", "check", tmp_path / "node.yaml"], capture_output=True, text=True,
+                              check=False, timeout=60)
+        assert done.returncode == 0, done.stdout + done.stderr
+
+
+def test_both_programs_tell_their_version_and_ask_nobody(host, tmp_path):
+    version = re.search(r"project\(gtm VERSION (\S+)", (ROOT / "CMakeLists.txt").read_text())[1]
+    for name in ("gtmd", "gtmctl"):
+        done = subprocess.run([host / "usr/bin" / name, "--version"], capture_output=True, text=True, check=False, timeout=30,
+                              env={"GTM_SOCKET": str(tmp_path / "none")})
+        assert (done.returncode, done.stdout, done.stderr) == (0, f"{name} {version}\n", "")
 
 
 def test_tools_are_named_with_their_path(host):

@@ -49,7 +49,7 @@ def upgraded(node, manager):
     tools = node.dir / "tools"
     tools.mkdir(exist_ok=True)
     (node.dir / "booted").mkdir(exist_ok=True)
-    for name, text in {"systemd-sysusers": "", "install": "",
+    for name, text in {"systemd-sysusers": "", "install": "", "deb-systemd-invoke": "",
                        "systemctl": f'[ "$1" != show ] || cat "{tools}/${{2#--property=}}"\n'}.items():
         (tools / name).write_text("#!/bin/sh\n" + text)
         (tools / name).chmod(0o755)

@@ -12,6 +12,14 @@ data_dir: /var/lib/gtm
 # Standalone: the intent is this file. Its path is relative to this one's folder.
 cluster_file: cluster.yaml
 
+# In a cluster it comes from etcd, by gtmctl apply: remove cluster_file, and take the # from the keys here and under api.
+# /usr/share/doc/gtmd/docs/first-cluster.md says how the files are made.
+#etcd:
+#  endpoints: ["https://192.0.2.5:2379", "https://198.51.100.5:2379", "https://203.0.113.5:2379"]
+#  tls: {ca: ca.pem, cert: gtm-1.pem, key: gtm-1.key}
+#secret_key: {file: secret.key}
+
+# Where systemd-resolved or another name server has port 53 of one address, name this host's own addresses instead.
 dns:
   listen:
     - {address: 0.0.0.0, port: 53}
@@ -20,12 +28,16 @@ dns:
 
 # Country and network of every address: Debian's libloc-database, or .mmdb files (several are layered,
 # for example a City file and an ASN file). Without one, `nearest` and `geo` use their default order.
+# This one is the default, and the one that /usr/libexec/gtm/geoip-update renews.
 geo:
-  databases: [/usr/share/libloc-location/location.db]
+  databases: [/var/lib/location/database.db]
 
 # gtmctl talks to this socket. Members of its group may look and give orders.
 api:
   socket: /run/gtm/gtmd.sock
+#  listen: "0.0.0.0:8443"
+#  advertise: "192.0.2.1:8443"
+#  tls: {ca: ca.pem, cert: gtm-1.pem, key: gtm-1.key}
 
 # Prometheus; leave it out to listen nowhere (gtmctl metrics still works).
 metrics:

@@ -1,0 +1,163 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The packages, in a fresh Debian 12 with systemd. A stranger types what the installed manual says, and nothing else."""
+import contextlib
+import os
+import pathlib
+import re
+import shutil
+import socket
+import threading
+
+import dns.message
+import pytest
+
+from docs_pages import blocks
+from fresh import CACHE, System, build_from_git, run
+from harness import wait_for
+from page_access import Browser
+
+PACKAGES = pathlib.Path(os.environ["GTM_PACKAGES"])
+RELEASE = "0091a22"
+MANUAL = "usr/share/doc/gtmd/docs"
+FILES = "./gtmd_*.deb ./gtmctl_*.deb"
+OURS = "find / -xdev \\( -path /srv -o -path /home -o -path /var/cache -o -path /var/log \\) -prune -o -name '*gtm*' -print"
+
+
+def of_the_release(folder):
+    """Its packages; made once."""
+    kept = CACHE / f"release-{RELEASE}"
+    if not kept.exists():
+        build = build_from_git(folder, RELEASE, "all")
+        run("cpack", "-B", "packages", cwd=build)
+        shutil.copytree(build / "packages", f"{kept}.new", ignore=shutil.ignore_patterns("_CPack*"), dirs_exist_ok=True)
+        os.rename(f"{kept}.new", kept)
+    return kept
+
+
+def typed(page):
+    """What a page tells root to type, block by block."""
+    return [block.text for block in blocks(page) if block.kind == "sh"]
+
+
+@pytest.fixture(scope="module", name="booted")
+def fixture_booted(tmp_path_factory):
+    with contextlib.closing(System(tmp_path_factory.mktemp("system"))) as system:
+        system.make()
+        for path in PACKAGES.glob("*.deb"):
+            shutil.copy(path, system.root / "srv")
+        system.fetch(FILES)
+        system.boot()
+        yield system
+
+
+@pytest.fixture(name="system")
+def fixture_system(booted):
+    """Without gtm. The first test has it as it was made."""
+    yield booted
+    booted.sh("dpkg --purge gtmd gtmctl && rm -rf /etc/gtm")
+
+
+def ask(sock):
+    sock.send(dns.message.make_query("www.example.com", "A").to_wire())
+    return str(dns.message.from_wire(sock.recv(4096)).answer[0][0])
+
+
+def client(system):
+    sock = system.on_its_network(lambda: socket.socket(socket.AF_INET, socket.SOCK_DGRAM))
+    sock.settimeout(20)
+    sock.connect(("127.0.0.1", 53))
+    return sock
+
+
+def test_from_apt_install_to_three_regions_and_the_page(system):
+    said = system.sh(f"apt install {FILES}")
+    first = system.root / re.search(r"Begin with /(\S+)", said)[1]
+    assert system.sh("systemctl is-active gtmd", check=False) == "inactive\n"
+    install, more, _ = typed(first)
+    assert install == f"apt install {FILES}\n"
+    system.fetch(more.removeprefix("apt install "))
+    system.sh(more)
+    page = first.parent / re.search(r"\[first-cluster\]\(([^)#]+)\)", first.read_text())[1]
+    with contextlib.closing(system.terminal("stranger")) as terminal:
+        terminal.follow(page)  # in it a server dies, and the answer moves
+        assert typed(page)[0] == "gtmctl ui\n"
+        terminal.run("gtmctl ui >ui.log 2>&1 &")
+        link = wait_for(lambda: re.search(r"http://\S+", terminal.run("cat ui.log")[1]), "gtmctl ui prints a link", every_s=0.2)[0]
+
+        def look():
+            browser = Browser(link).enter()
+            return browser.fetch("GET", "/"), browser.ask("GET", "/overview")
+        html, overview = system.on_its_network(look)
+    assert html.status == 200 and b"<script" in html.body
+    assert overview.status == 200 and all(region in overview.body for region in (b"us-east", b"eu-west", b"ap-south"))
+
+
+def test_the_service_from_the_skeleton_to_the_purge(system):
+    system.sh(f"apt install {FILES}")
+    status = system.sh(typed(system.root / MANUAL / "install.md")[2])
+    assert "gtm-1" in status and system.sh("gtmctl --version").startswith("gtmctl 0.")
+    with client(system) as sock:
+        assert ask(sock).startswith("192.0.2.")
+    assert "GeoDatabaseMissing" not in system.sh("gtmctl problems")
+    system.sh("systemctl reload gtmd")
+
+    # What geoip-update does at its end, in the place that it names.
+    place = re.search(r'LIBLOC_UPDATED = "(.*?)"', (system.root / "usr/libexec/gtm/geoip-update").read_text())[1]
+    system.sh(f"echo broken >{place}.new && mv {place} {place}.old && mv {place}.new {place}")
+    wait_for(lambda: "GeoDatabaseMissing" in system.sh("gtmctl problems"), "gtmd reads what geoip-update writes", 120, 0.5)
+    system.sh(f"mv {place}.old {place}")
+
+    system.sh("apt remove gtmd")
+    assert system.sh("systemctl is-active gtmd", check=False) == "inactive\n"
+    system.sh("test -e /etc/gtm/node.yaml && test -d /var/lib/gtm")
+    system.sh(f"apt install {FILES} && systemctl is-enabled gtmd && systemctl start gtmd")
+
+    assert "/etc/gtm stays" in system.sh("apt purge gtmd gtmctl")
+    assert system.sh("ls /etc/gtm") == "example.com.zone\n"
+    assert system.sh(OURS) == "/etc/gtm\n"
+    system.sh(f"rm /etc/gtm/* && apt install {FILES} && apt purge gtmd gtmctl")
+    assert system.sh(OURS) == ""
+
+
+def test_an_upgrade_from_the_release_loses_no_query(system, tmp_path):
+    shutil.copytree(of_the_release(tmp_path), system.root / "srv/release", dirs_exist_ok=True)
+    old = FILES.replace("./", "./release/")
+    system.fetch(old)
+    system.sh(f"apt install {old} && cp /usr/share/doc/gtmd/examples/standalone/* /etc/gtm/ && systemctl enable --now gtmd")
+    system.sh("gtmctl endpoint drain www/www-eu --yes --force --reason 'before the upgrade' && chmod 750 /etc/gtm && chgrp gtm /etc/gtm")
+    before, files = system.sh("systemctl show --property=MainPID --value gtmd"), system.sh("md5sum /etc/gtm/*; stat -c '%a %G' /etc/gtm")
+    done, answers = threading.Event(), []
+
+    def keep_asking(sock):
+        while not done.wait(0.005):
+            try:
+                answers.append(ask(sock))
+            except (OSError, IndexError) as error:
+                answers.append(repr(error))
+    with client(system) as sock:
+        asker = threading.Thread(target=keep_asking, args=(sock,))
+        asker.start()
+        try:
+            said = system.sh(f"apt install {FILES}")
+            wait_for(lambda: system.sh(f"test -d /proc/{before.strip()} || echo gone"), "the old gtmd has ended", 120, 0.5)
+        finally:
+            done.set()
+            asker.join()
+    assert "2 upgraded" in said and "gtmd: " not in said, said
+    assert answers and set(answers) <= {"192.0.2.1", "192.0.2.3"}, set(answers)
+    system.sh("cmp /proc/$(systemctl show --property=MainPID --value gtmd)/exe /usr/bin/gtmd && systemctl is-enabled gtmd")
+    assert system.sh("md5sum /etc/gtm/*; stat -c '%a %G' /etc/gtm") == files
+    assert "before the upgrade" in system.sh("gtmctl endpoint list -o json")
+    assert system.sh("dpkg --verify gtmd gtmctl; find /usr/share/doc/gtmd -xtype l") == ""
+    system.sh("systemctl restart gtmd && gtmctl status")
+
+
+def test_the_library_installs_and_is_found(system):
+    system.fetch("--no-install-recommends ./libetcdc0_*.deb")
+    system.sh("apt install --no-install-recommends ./libetcdc0_*.deb && ldconfig -p | grep libetcdc.so.0")
+    system.sh("apt install --simulate ./libetcdc-dev_*.deb ./gtm-solve_*.deb")
+
+
+def test_lintian_has_nothing_to_say():
+    said = run("lintian", "--allow-root", "--fail-on", "error,warning", "--display-info", *sorted(PACKAGES.glob("*.deb")))
+    assert not re.search("hardening-|unused-override|mismatched-override", said), said
