@@ -87,8 +87,9 @@ class StandIn(Client, Kube):
 
 
 class Real(Client, Access):
-    def __init__(self, folder, urls):
-        super().__init__(folder, address(202))
+    def __init__(self, folder, urls, host=None, controllers=CONTROLLERS):
+        super().__init__(folder, host or address(202))
+        self.controllers = controllers
         self.tls = ssl.create_default_context(cafile=self.ca)
         self.etcd_urls, self.processes, self.extended = urls, [], False
         self.listens(PORT)
@@ -108,7 +109,7 @@ class Real(Client, Access):
                    f"--service-account-signing-key-file={self.ca_key}", f"--cert-dir={self.dir}")
         wait_for(self.serves, "the API server is ready", 300, 0.5)
         self.spawn("kube-controller-manager", f"--kubeconfig={self.kubeconfig}", "--secure-port=0", "--leader-elect=false",
-                   f"--controllers={CONTROLLERS}", "--horizontal-pod-autoscaler-sync-period=2s")
+                   f"--controllers={self.controllers}", "--horizontal-pod-autoscaler-sync-period=2s")
         return self
 
     def serves(self):
@@ -186,9 +187,9 @@ class Real(Client, Access):
 
 
 @contextlib.contextmanager
-def real(folder):
+def real(folder, **more):
     with Etcd(members=1) as etcd:
-        cluster = Real(folder, etcd.urls)
+        cluster = Real(folder, etcd.urls, **more)
         try:
             yield cluster.start()
         finally:

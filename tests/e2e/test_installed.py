@@ -18,7 +18,7 @@ INCLUDE = re.compile(r"^\s*#\s*include.*$", re.MULTILINE)
 COMMENT = re.compile(r"/\*.*?\*/", re.DOTALL)
 
 OF_THE_SOURCE = re.compile(r"(?<![\w/.-])(?:deploy|build|tests)/[\w/.-]+")
-METHODS = "figures.md"  # says with which programs of the source tree it was measured
+WITH_THE_SOURCE = ("figures.md", "kubernetes.md")  # say with which programs it was measured, and from what the image is built
 INSTALLED = re.compile(r"/usr/(?:bin|sbin|lib|libexec|share)/[\w/.-]*gtm[\w/.-]*")
 COMMAND = re.compile(r"gtmctl (?:--config [\w/.]+ )?([a-z]+)(?: ([a-z]+))?")
 # What follows the word in a sentence, and is no command.
@@ -62,7 +62,7 @@ def tools(host):
 def test_paths_are_those_of_a_host(host):
     found = []
     for path, text in texts(host):
-        found += [f"{path}: {m} is only in the source" for m in OF_THE_SOURCE.findall(text) if path.name != METHODS]
+        found += [f"{path}: {m} is only in the source" for m in OF_THE_SOURCE.findall(text) if path.name not in WITH_THE_SOURCE]
         found += [f"{path}: {m} is not installed" for m in INSTALLED.findall(text)
                   if not (host / m.rstrip(".").lstrip("/")).exists()]
     assert not found, "\n".join(found)
