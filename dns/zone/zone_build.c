@@ -268,6 +268,24 @@ static int on_record(void *ctx, const struct dns_record *r)
     return 0;
 }
 
+void dns__build_record(struct dns__build *b, const struct dns_record *record)
+{
+    (void)on_record(b, record); /* b->failed says it */
+}
+
+struct dns__rec *dns__build_slot(struct dns__build *b, const uint8_t *owner, uint16_t type,
+                                 uint32_t slot)
+{
+    struct dns__rec *rec = rec_add(b, owner, type);
+
+    if (rec == NULL)
+        return NULL;
+    rec->ttl = slot;
+    rec->file = "";
+    b->dynamics++;
+    return rec;
+}
+
 static void add_dynamic(struct dns__build *b, const struct dns_zone_dynamic *d)
 {
     uint8_t name[DNS_NAME_MAX];
@@ -287,14 +305,12 @@ static void add_dynamic(struct dns__build *b, const struct dns_zone_dynamic *d)
                           "dynamic name '%s': type %u cannot be dynamic", d->name, d->types[i]);
             continue;
         }
-        struct dns__rec *rec = rec_add(b, name, d->types[i]);
+        struct dns__rec *rec = dns__build_slot(b, name, d->types[i], d->slot);
         if (rec == NULL)
             return;
-        rec->ttl = d->slot;
         rec->file = file;
         rec->line = d->line;
         rec->col = d->col > UINT16_MAX ? UINT16_MAX : (uint16_t)d->col;
-        b->dynamics++;
     }
 }
 
@@ -492,8 +508,8 @@ static void set_info(struct dns_zone *zone, const struct dns__build *b,
     zone->info.signed_at = b->signed_at;
 }
 
-static struct dns_zone *load(const struct dns_zone_spec *spec, const char *text, size_t len,
-                             struct gtm_diags *diags)
+struct dns_zone *dns__zone_make(const struct dns_zone_spec *spec, dns__feed_fn *feed, void *ctx,
+                                struct gtm_diags *diags)
 {
     struct dns__build b = {
         .diags = diags, .dynamics_win = spec->dynamics_win, .signing = spec->signing};
@@ -501,11 +517,7 @@ static struct dns_zone *load(const struct dns_zone_spec *spec, const char *text,
     struct dns_zone *zone = NULL;
 
     if (start(&b, spec) == 0) {
-        struct dns_zonefile_opts opts = {.path = spec->path,
-                                         .origin = b.origin,
-                                         .default_ttl = TTL_UNSAID_S,
-                                         .copy = spec->dynamics_win};
-        int rc = dns_zonefile_parse(&opts, text, len, on_record, &b, diags);
+        int rc = feed(&b, ctx);
         for (size_t i = 0; i < spec->dynamics_count && b.failed == 0; i++)
             add_dynamic(&b, &spec->dynamics[i]);
         if (b.failed == 0 && rc != GTM_ENOTFOUND && rc != GTM_EIO)
@@ -525,13 +537,29 @@ static struct dns_zone *load(const struct dns_zone_spec *spec, const char *text,
     return zone;
 }
 
+struct source {
+    const char *path, *text;
+    size_t len;
+};
+
+static int feed_text(struct dns__build *b, void *ctx)
+{
+    const struct source *source = ctx;
+    struct dns_zonefile_opts opts = {.path = source->path,
+                                     .origin = b->origin,
+                                     .default_ttl = TTL_UNSAID_S,
+                                     .copy = b->dynamics_win};
+
+    return dns_zonefile_parse(&opts, source->text, source->len, on_record, b, b->diags);
+}
+
 struct dns_zone *dns_zone_load(const struct dns_zone_spec *spec, struct gtm_diags *diags)
 {
-    return load(spec, NULL, 0, diags);
+    return dns_zone_load_text(spec, NULL, 0, diags);
 }
 
 struct dns_zone *dns_zone_load_text(const struct dns_zone_spec *spec, const char *text, size_t len,
                                     struct gtm_diags *diags)
 {
-    return load(spec, text, len, diags);
+    return dns__zone_make(spec, feed_text, &(struct source){spec->path, text, len}, diags);
 }

@@ -64,6 +64,16 @@ struct dns__build {
     int failed; /* GTM_ENOMEM or GTM_ELIMIT, sticky */
 };
 
+/* As dns_zone_load, of the records that feed adds by the two functions below. It returns as
+ * dns_zonefile_parse. */
+typedef int dns__feed_fn(struct dns__build *b, void *ctx);
+struct dns_zone *dns__zone_make(const struct dns_zone_spec *spec, dns__feed_fn *feed, void *ctx,
+                                struct gtm_diags *diags);
+/* Failures are in b->failed. */
+void dns__build_record(struct dns__build *b, const struct dns_record *record);
+struct dns__rec *dns__build_slot(struct dns__build *b, const uint8_t *owner, uint16_t type,
+                                 uint32_t slot);
+
 /* The node of a canonical, padded name of the zone, or DNS__NONE. */
 uint32_t dns__build_find(const struct dns__build *b, const uint8_t *name, unsigned len);
 

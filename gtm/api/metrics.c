@@ -15,6 +15,7 @@
 #include "gtm/keyless/keyless.h"
 #include "gtm/keyring/keyring.h"
 #include "gtm/publish/publish.h"
+#include "gtm/records/records.h"
 #include "gtm/rollout/rollout.h"
 #include "gtm/signer/signer.h"
 #include "gtm/trial/trial.h"
@@ -495,6 +496,7 @@ void gtm_api_get_metrics(struct gtm_api_req *req)
     gtm_signer_metrics(d->signer, &job->m);
     gtm_keyless_metrics(d->keyless, &job->m);
     gtm_keyring_metrics(d->keyring, &job->m);
+    gtm_records_metrics(d->records, &job->m);
     gtm_groups_metrics(d->groups, &job->m);
     gtm_kvs_metrics(d->kvs, &job->m);
     gtm_regions_metrics(d->store, d->now->intent, &job->m);

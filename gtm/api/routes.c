@@ -7,6 +7,7 @@
 #include "gtm/api/handlers.h"
 #include "gtm/api/keys.h"
 #include "gtm/api/rollout.h"
+#include "gtm/api/sets.h"
 #include "gtm/emergency/emergency.h"
 
 #define V1 "/api/v1"
@@ -262,6 +263,11 @@ const struct gtm_api_route gtm_api_routes[] = {
      "One zone with its dynamic names", 0},
     {GTM_API_GET, V1 "/zones/{zone}/records", gtm_api_get_records, GTM_API_VIEWER,
      "name limit after", "Records and dynamic names of a zone, paged", 0},
+    {GTM_API_GET, V1 "/zones/{zone}/sets", gtm_api_get_sets, GTM_API_VIEWER,
+     "name type owner hidden limit after",
+     "Record sets that were written into a zone, beside its file", 0},
+    {GTM_API_POST, V1 "/zones/{zone}/sets", gtm_api_post_sets, GTM_API_OPERATOR, NULL,
+     "Change such sets: all steps or none", 0},
     {GTM_API_GET, V1 "/zones/{zone}/move", gtm_api_get_zone_move, GTM_API_OPERATOR, "from to",
      "Where the move of a zone from or to another provider stands", 0},
     {GTM_API_POST, V1 "/zones/{zone}/refresh", gtm_api_post_zone_refresh, GTM_API_OPERATOR, "force",

@@ -57,10 +57,12 @@ static void finish(struct gtm__job *job)
     struct gtm_in_force *now = reload->now;
     gtm_invariant(reload->status.running, "a job of reloading ends once, and one runs at a time");
     reload->status.running = false;
-    if (job->zones_count) {
-        gtm__zones_done(job);
+    if (job->zones_count || job->overlays_only) {
+        bool trim = !job->overlays_only; /* the next will need as much */
+        (trim ? gtm__zones_done : gtm__overlays_done)(job);
         gtm__job_free(job);
-        malloc_trim(0);
+        if (trim)
+            malloc_trim(0);
         gtm__reload_next(reload);
         return;
     }
@@ -100,6 +102,11 @@ static void finish(struct gtm__job *job)
 static void done(void *arg)
 {
     struct gtm__job *job = arg;
+    if (gtm__job_lay_due(job)) {
+        if (!gtm_loop_long(job->reload->opts.loop, gtm__job_lay, done, job))
+            return;
+        gtm__job_not_laid(job);
+    }
     if (gtm__job_sign_due(job)) {
         if (!gtm_loop_long(job->reload->opts.loop, gtm__job_sign, done, job))
             return;
@@ -114,7 +121,9 @@ static void done(void *arg)
 static void start(struct gtm_reload *reload, struct gtm__job *job)
 {
     reload->status.running = true;
-    if (!gtm_loop_long(reload->opts.loop, gtm__job_work, done, job))
+    struct gtm_loop *loop = reload->opts.loop;
+    if (!(job->overlays_only ? gtm_loop_post(loop, done, job)
+                             : gtm_loop_long(loop, gtm__job_work, done, job)))
         return;
     /* Cannot be: one job at a time. Said and undone all the same. */
     reload->status.running = false;
@@ -173,13 +182,15 @@ static enum gtm__job_kind kind_due(const struct gtm_reload *reload)
 {
     if (reload->waiting)
         return reload->waiting->again ? GTM__JOB_AGAIN : GTM__JOB_CONFIG;
-    return reload->geo_due ? GTM__JOB_GEO : GTM__JOB_ZONES;
+    if (reload->geo_due)
+        return GTM__JOB_GEO;
+    return reload->zones_due ? GTM__JOB_ZONES : GTM__JOB_OVERLAYS;
 }
 
 void gtm__reload_next(struct gtm_reload *reload)
 {
     if (reload->status.running || !gtm_reload_serves(reload) ||
-        (!reload->waiting && !reload->geo_due && !reload->zones_due))
+        (!reload->waiting && !reload->geo_due && !reload->zones_due && !reload->overlays_due))
         return;
     gtm_invariant(!reload->waiting == !reload->waiting_count, "those who wait are counted");
     enum gtm__job_kind kind = kind_due(reload);
@@ -204,6 +215,7 @@ void gtm__reload_next(struct gtm_reload *reload)
     }
     if (!job->dry && kind != GTM__JOB_ZONES)
         reload->geo_due = false;
+    reload->overlays_due &= kind != GTM__JOB_OVERLAYS;
     start(reload, job);
 }
 
@@ -276,8 +288,11 @@ bool gtm_reload_prepare(struct gtm_reload *reload, struct gtm_diags *ret_why)
     if (job) {
         job->strict = true; /* the process that runs has all that is right */
         gtm__job_work(job);
+        if (gtm__job_lay_due(job))
+            gtm__job_lay(job);
         while (gtm__job_sign_due(job))
             gtm__job_sign(job);
+        job->laid = false; /* the store may have others */
     }
     if (!job || job->diags.errors || !job->compiled) {
         if (job) {

@@ -24,7 +24,8 @@ enum gtm__job_kind {
     GTM__JOB_CONFIG,    /* node file, intent and what they name */
     GTM__JOB_AGAIN,     /* the same once more: another pushed table */
     GTM__JOB_GEO,       /* a changed database */
-    GTM__JOB_ZONES      /* changed zone files */
+    GTM__JOB_ZONES,     /* changed zone files */
+    GTM__JOB_OVERLAYS   /* changed records beside them */
 };
 
 /* All fields are the job's own while it is worked on. Of the reload a helper thread reads what
@@ -52,7 +53,14 @@ struct gtm__job {
     struct gtm_error geo_error;
     struct gtm_geo_print print; /* of the files that this job saw */
     struct gtm_geo_print faults_print;
-    struct gtm_compiled *previous, *compiled;
+    struct gtm_compiled *shown;    /* in force when it began, or NULL */
+    struct gtm_compiled *previous; /* that without overlays */
+    struct gtm_compiled *compiled;
+    bool overlays_only;
+    bool laid;                     /* overlays have been asked for, for compiled */
+    bool spared;                   /* some have been exchanged for those in force */
+    struct gtm_overlay **overlays; /* those, by zone */
+    size_t overlays_count;
     struct gtm_map *signed_zones; /* see struct gtm_compile_opts */
     struct gtm_signing *signing;  /* of compiled, or NULL */
     char **refused;               /* the start, by zone: see gtm_compile_accepted; or NULL */
@@ -79,6 +87,8 @@ struct gtm__zone_note {
     bool held; /* the error is that it lost too much */
     char *error, *warning;
     int64_t error_ms, warning_ms;
+    bool overlay_due;
+    char *overlay_error;
 };
 
 struct gtm_zonewatch;
@@ -99,6 +109,7 @@ struct gtm_reload {
     unsigned waiting_count;
     struct gtm__zone_note *zones; /* of the intent in force */
     size_t zones_count, zones_due;
+    bool overlays_due;
     struct gtm_zonewatch *zonewatch; /* NULL: no inotify */
     struct gtm__job *prepared;       /* worked on before gtm_reload_first, or NULL */
 };
@@ -120,7 +131,19 @@ bool gtm__job_load_node(struct gtm__job *job);
 bool gtm__job_try(struct gtm__job *job, const struct gtm_node *node, const char *path);
 bool gtm__job_try_zones(struct gtm__job *job);
 
+/* reload_overlays.c */
+bool gtm__job_lay_due(struct gtm__job *job); /* whenever it has another compile */
+void gtm__job_lay(void *job);                /* helper thread */
+/* When its signing is through: a zone that cannot be signed with its new overlay gets the one in
+ * force, which holds up nothing. True: it is to be laid and signed again. */
+bool gtm__job_spare_overlays(struct gtm__job *job);
+void gtm__job_not_laid(struct gtm__job *job);
+void gtm__job_drop_overlays(struct gtm__job *job);
+void gtm__overlays_done(struct gtm__job *job);
+
 /* reload_sign.c */
+/* Of a job of zones, those that are wrong have stayed as they were. */
+bool gtm__job_goes_on(const struct gtm__job *job);
 bool gtm__job_sign_due(struct gtm__job *job);  /* after the work, and after each round of: */
 void gtm__job_recompile(struct gtm__job *job); /* helper thread: by `refused` */
 void gtm__job_sign(void *job);                 /* helper thread */

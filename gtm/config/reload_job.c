@@ -40,7 +40,8 @@ void gtm__job_free(struct gtm__job *job)
     gtm_intent_unref(job->intent);
     free_paths(job->paths, job->paths_count);
     gtm_geo_unref(job->geo);
-    gtm_compiled_unref(job->previous);
+    gtm_compiled_unref(job->shown);
+    gtm__job_drop_overlays(job);
     gtm_compiled_unref(job->compiled);
     gtm_signing_free(job->signing);
     gtm_map_free(job->signed_zones, NULL);
@@ -87,7 +88,13 @@ struct gtm__job *gtm__job_new(struct gtm_reload *reload, enum gtm__job_kind kind
     }
     job->intent = job->config ? NULL : gtm_intent_ref(now->intent);
     job->geo = gtm_geo_ref(now->geo);
-    job->previous = now->compiled ? gtm_compiled_ref(now->compiled) : NULL;
+    job->shown = now->compiled ? gtm_compiled_ref(now->compiled) : NULL;
+    job->previous = job->shown ? gtm_compiled_under(job->shown) : NULL;
+    job->overlays_only = kind == GTM__JOB_OVERLAYS;
+    if (job->overlays_only) {
+        job->compiled = gtm_compiled_ref(now->compiled);
+        return job;
+    }
     if (job->config && reload->opts.calls->askers)
         job->askers_count =
             reload->opts.calls->askers(reload->opts.ctx, job->askers, GTM_TRIAL_ASKERS);
@@ -177,6 +184,7 @@ void gtm__job_recompile(struct gtm__job *job)
         gtm_compiled_unref(before);
     else
         job->compiled = before;
+    job->laid = false;
     gtm_geo_release_pages(job->geo);
 }
 
@@ -508,7 +516,7 @@ int gtm__job_install(struct gtm__job *job)
     gtm_state_commit(parts->state, next);
     struct gtm_compiled *before = replace(job);
     opts->calls->use(opts->ctx, job->beside, node_read);
-    gtm__zones_follow(reload, before);
+    gtm__zones_follow(reload, before ? gtm_compiled_under(before) : NULL);
     gtm__faults_tell(reload);
     reload->faults_seen = job->faults_print;
     gtm_compiled_unref(before);

@@ -17,8 +17,7 @@ static enum gtm_signing_for purpose_of(const struct gtm__job *job)
     return job->strict ? GTM_SIGNING_ORDER : GTM_SIGNING_CHANGE;
 }
 
-/* Of a job of zones, those that are wrong have stayed as they were. */
-static bool goes_on(const struct gtm__job *job)
+bool gtm__job_goes_on(const struct gtm__job *job)
 {
     return job->compiled && (job->zones_count || !job->diags.errors);
 }
@@ -51,7 +50,7 @@ bool gtm__job_sign_due(struct gtm__job *job)
 {
     const struct gtm_reload *reload = job->reload;
     struct gtm_state *state = reload->parts.state;
-    if (!reload->opts.signer || !goes_on(job))
+    if (!reload->opts.signer || !gtm__job_goes_on(job))
         return false;
     if (!job->signing)
         job->signing = gtm_signing_new(reload->opts.signer, job->compiled, purpose_of(job));
@@ -60,11 +59,11 @@ bool gtm__job_sign_due(struct gtm__job *job)
     if (gtm_signing_due(job->signing, state ? gtm_state_facts(state)->states : NULL))
         return true;
     job->compile_due = purpose_of(job) == GTM_SIGNING_START && choose_texts(job);
-    if (job->compile_due) {
-        gtm_signing_free(job->signing);
-        job->signing = NULL;
-    }
-    return job->compile_due;
+    if (!job->compile_due && !gtm__job_spare_overlays(job))
+        return false;
+    gtm_signing_free(job->signing);
+    job->signing = NULL;
+    return true;
 }
 
 void gtm__job_sign(void *arg)
@@ -72,6 +71,8 @@ void gtm__job_sign(void *arg)
     struct gtm__job *job = arg;
     if (job->compile_due)
         gtm__job_recompile(job);
+    else if (!job->signing)
+        gtm__job_lay(job);
     else
         gtm_signing_work(job->signing);
     job->compile_due = false;
@@ -80,7 +81,7 @@ void gtm__job_sign(void *arg)
 bool gtm__job_signed(struct gtm__job *job)
 {
     size_t before = job->diags.errors;
-    if (!job->reload->opts.signer || !goes_on(job))
+    if (!job->reload->opts.signer || !gtm__job_goes_on(job))
         return true;
     if (job->signing)
         gtm_signing_findings(job->signing, &job->diags);

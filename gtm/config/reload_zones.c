@@ -40,6 +40,7 @@ static void free_notes(struct gtm_reload *reload)
     for (size_t z = 0; reload->zones && z < reload->zones_count; z++) {
         gtm_free(reload->zones[z].error);
         gtm_free(reload->zones[z].warning);
+        gtm_free(reload->zones[z].overlay_error);
     }
     gtm_free(reload->zones);
     reload->zones = NULL;
@@ -227,7 +228,7 @@ static void tell_loss(const struct gtm_reload *reload, size_t z, struct dns_zone
 /* Whether something else was published since the job began, which it does not know of. */
 static bool outdated(const struct gtm__job *job)
 {
-    return job->previous != job->reload->now->compiled;
+    return job->shown != job->reload->now->compiled;
 }
 
 static int put_in_force(struct gtm__job *job, struct gtm_error *err)
@@ -359,7 +360,7 @@ void gtm__zones_done(struct gtm__job *job)
             continue;
         tell_loss(reload, z, gtm_compiled_zone_loss(job->compiled, z));
         check_serial(reload, z, gtm_compiled_zone(job->previous, z),
-                     gtm_compiled_zone(now->compiled, z));
+                     gtm_compiled_zone(gtm_compiled_under(now->compiled), z));
         gtm_log(GTM_LOG_INFO, "zone", "loaded", gtm_kv_str("zone", now->intent->zones[z].name));
     }
     if (!any)
@@ -396,7 +397,7 @@ void gtm__zones_follow(struct gtm_reload *reload, const struct gtm_compiled *bef
         int at = gtm_intent_zone(gtm_compiled_intent(before), now->intent->zones[z].name);
         if (at >= 0)
             check_serial(reload, z, gtm_compiled_zone(before, (size_t)at),
-                         gtm_compiled_zone(now->compiled, z));
+                         gtm_compiled_zone(gtm_compiled_under(now->compiled), z));
     }
     follow_files(reload);
 }

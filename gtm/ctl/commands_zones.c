@@ -3,6 +3,7 @@
  * The commands for zones, geography and policies.
  */
 #include "gtm/ctl/cmd_keys.h"
+#include "gtm/ctl/cmd_record.h"
 #include "gtm/ctl/commands_int.h"
 
 static const struct ctl_command rows[] = {
@@ -66,6 +67,20 @@ static const struct ctl_command rows[] = {
      "  Names that cluster.yaml answers dynamically are not known here, so it may warn that they\n"
      "  are missing; validate knows them.\n",
      ctl_zone_check},
+    {"record", "list", "ZONE [NAME [TYPE]]", 1, 3, OUT | CTL_OPT_RECORD_OWNER | CTL_OPT_RECORD_LIST,
+     "record sets that programs and people have written into a zone",
+     "  With their owners. All records of the zone: gtmctl zone records.\n", ctl_record_list},
+    {"record", "set", "ZONE NAME TYPE DATA…", 4, CTL_ARGS_MAX,
+     CTL_RECORD_CHANGE | CTL_OPT_RECORD_SET, "write a record set into a zone, beside its file",
+     "  One DATA for each record, as in a zone file; that of TXT needs no quotes of its own.\n"
+     "  Exit 5: the file, a policy or another owner has the set. Example:\n"
+     "    gtmctl record set example.com mail MX '10 mx1.example.net.' '20 mx2.example.net.'\n",
+     ctl_record_set},
+    {"record", "unset", "ZONE [NAME [TYPE [DATA…]]]", 1, CTL_ARGS_MAX,
+     CTL_RECORD_CHANGE | CTL_OPT_YES | CTL_OPT_RECORD_UNSET,
+     "remove records that were written into a zone",
+     "  These records, the set, or all sets of the name. The zone file's stay.\n",
+     ctl_record_unset},
     {"geo", "status", "", 0, 0, OUT, "geography databases and class maps", NULL, ctl_geo_status},
     {"geo", "lookup", "ADDRESS", 1, 1, OUT, "where the databases place an address", NULL,
      ctl_geo_lookup},

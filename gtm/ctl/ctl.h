@@ -90,6 +90,11 @@ struct ctl {
         bool split, cds, anyway;
         uint64_t ds_ttl_ms;
     } sign;
+    struct {
+        const char *owner;
+        uint64_t ttl_ms;
+        bool add, all, hidden, take_over;
+    } record;
     const char *whose; /* sessions are ended */
     uint64_t port;     /* 0 = any */
     uint64_t pause_ms, batch;

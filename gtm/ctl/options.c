@@ -3,6 +3,7 @@
  * Options. See options.h. An option's row says where its value goes, so that a new one is a row.
  */
 #include "gtm/ctl/cmd_keys.h"
+#include "gtm/ctl/cmd_record.h"
 #include "gtm/ctl/options_int.h"
 
 #define DAY_MS (24u * 3600u * SECOND_MS)
@@ -228,6 +229,37 @@ static const struct option options[] = {
     {{"--anyway", NULL, "against what is seen at the parent; without lost keys", 0, CTL_OPT_ANYWAY},
      SWITCH,
      AT(sign.anyway),
+     0,
+     0},
+    {{"--hidden", NULL, "only those that are not answered", 0, CTL_OPT_RECORD_LIST},
+     SWITCH,
+     AT(record.hidden),
+     0,
+     0},
+    {{"--ttl", "TIME", "of the set (default 5m)", 0, CTL_OPT_RECORD_SET},
+     TIME,
+     AT(record.ttl_ms),
+     SECOND_MS,
+     400ull * DAY_MS},
+    {{"--add", NULL, "keep the records that the set has", 0, CTL_OPT_RECORD_SET},
+     SWITCH,
+     AT(record.add),
+     0,
+     0},
+    {{"--all", NULL, "all sets of the owner in the zone", 0, CTL_OPT_RECORD_UNSET},
+     SWITCH,
+     AT(record.all),
+     0,
+     0},
+    {{"--owner", "OWNER", "whose sets; a change for another takes an admin", 0,
+      CTL_OPT_RECORD_OWNER},
+     TEXT,
+     AT(record.owner),
+     0,
+     0},
+    {{"--take-over", NULL, "also sets of other owners (admin)", 0, CTL_OPT_RECORD_TAKE},
+     SWITCH,
+     AT(record.take_over),
      0,
      0},
     {{"--origin", "NAME", "the zone's name", 0, CTL_OPT_ORIGIN}, TEXT, AT(origin), 0, 0},

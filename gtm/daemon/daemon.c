@@ -14,6 +14,7 @@
 #include "gtm/keyring/keyring.h"
 #include "gtm/operations/operations.h"
 #include "gtm/publish/publish.h"
+#include "gtm/records/records.h"
 #include "gtm/signer/signer.h"
 #include "gtm/trial/trial.h"
 
@@ -428,6 +429,7 @@ void gtmd__free_parts(struct gtmd *d)
     gtm_regions_free(d->regions);
     gtm_drills_free(d->drills);
     gtm_plans_free(d->plans);
+    gtm_records_free(d->records);
     gtm_users_free(d->users);
     gtm_state_free(d->state);
     gtm_history_free(d->history);
@@ -485,6 +487,8 @@ static int start(struct gtmd *d, bool replace)
     int rc = gtmd__make_signer(d);
     if (!rc)
         rc = gtmd__make_keyring(d);
+    if (!rc)
+        rc = gtmd__make_records(d);
     if (!rc)
         rc = gtmd__make_reload(d);
     if (!rc && replace)

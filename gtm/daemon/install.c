@@ -10,6 +10,7 @@
 #include "gtm/daemon/daemon.h"
 
 #include "gtm/base/mem.h"
+#include "gtm/records/records.h"
 #include "gtm/signer/signer.h"
 
 #include <stdio.h>
@@ -69,6 +70,7 @@ static void installed(void *ctx, enum gtm_reload_news news)
         gtmd__rooms_installed(d);
     }
     gtm_rollouts_installed(d->rollouts);
+    gtm_records_installed(d->records);
     gtm_notifier_zones(d->notifier);
     gtm_secondary_follow(d->secondary);
 }
@@ -113,6 +115,12 @@ static size_t askers(void *ctx, struct dns_asker *ret, size_t most)
     return gtm_users_askers(d->users, ret, most);
 }
 
+static struct gtm_overlay *overlay(void *ctx, const char *zone)
+{
+    const struct gtmd *d = ctx;
+    return d->records ? gtm_records_overlay(d->records, zone) : NULL;
+}
+
 static const struct gtm_reload_calls calls = {.serves = gtmd__serves,
                                               .begins = begins,
                                               .accept = accept_files,
@@ -121,7 +129,8 @@ static const struct gtm_reload_calls calls = {.serves = gtmd__serves,
                                               .ended = ended,
                                               .told = told,
                                               .drop = drop,
-                                              .askers = askers};
+                                              .askers = askers,
+                                              .overlay = overlay};
 
 bool gtmd_begun(void *d)
 {
@@ -147,6 +156,7 @@ int gtmd__make_reload(struct gtmd *d)
 bool gtmd__prepare_reload(struct gtmd *d)
 {
     struct gtm_diags why = {0};
+    gtm_records_peek(d->records);
     bool ok = gtm_reload_prepare(d->reload, &why);
     if (!ok)
         gtmd__say_findings(&why);

@@ -12,6 +12,7 @@
 #include "gtm/keyless/keyless.h"
 #include "gtm/keyring/keyring.h"
 #include "gtm/parents/parents.h"
+#include "gtm/records/records.h"
 #include "gtm/signer/signer.h"
 
 #include <stdio.h>
@@ -105,6 +106,7 @@ static void collect_own(struct gtm_problem_list *c, const struct gtmd *d,
     gtm_signer_problems(d->signer, c);
     gtm_keyless_problems(d->keyless, c);
     gtm_keyring_problems_own(d->keyring, c);
+    gtm_records_problems_own(d->records, c);
     gtm_kept_problems(d->now.kept, d->cluster && gtm_cluster_all_shun(d->cluster), c);
     gtm_cluster_problems_own(d->cluster, c);
     gtm_groups_problems_own(d->groups, c);
@@ -155,6 +157,7 @@ static struct gtm_json *collect(const struct gtmd *d, struct gtm_problem_counts 
         gtm_in_force_problems(&d->now, &c);
         check_zones(&c, d);
         gtm_keyring_problems(d->keyring, &c);
+        gtm_records_problems(d->records, &c);
         struct gtm_begun begun = d->begun;
         gtm_begun_problems(&begun, d->intent_sync, &d->now, &c);
         gtm_rollouts_problems(d->rollouts, &c);

@@ -11,6 +11,7 @@
 #include "gtm/keyring/keyring.h"
 #include "gtm/moves/moves.h"
 #include "gtm/parents/parents.h"
+#include "gtm/records/records.h"
 #include "gtm/recover/recover.h"
 #include "gtm/scouts/scouts.h"
 
@@ -51,6 +52,7 @@ int gtmd__start_rooms(struct gtmd *d)
     rc = rc ? rc : gtmd__start_scouts(d);
     rc = rc ? rc : gtmd__start_parents(d);
     rc = rc ? rc : gtmd__start_keyring(d);
+    rc = rc ? rc : gtmd__start_records(d);
     rc = rc ? rc : gtmd__start_kvs(d);
     rc = rc ? rc : gtmd__start_fleets(d);
     rc = rc ? rc : gtmd__start_plans(d);
@@ -73,6 +75,7 @@ void gtmd__rooms_second(struct gtmd *d)
     gtm_parents_second(d->parents);
     gtm_notifier_zones(d->notifier); /* serials of signed zones rise by themselves */
     gtm_keyring_second(d->keyring);
+    gtm_records_second(d->records);
     gtm_kvs_look(d->kvs);
     gtm_signals_second(d->signals);
     gtm_forecasts_second(d->forecasts);
@@ -112,6 +115,7 @@ void gtmd__stop_rooms(struct gtmd *d)
     d->fleets = NULL;
     gtm_moves_free(d->moves);
     d->moves = NULL;
+    gtm_records_stop(d->records);
     gtm_keyring_stop(d->keyring);
     gtm_parents_free(d->parents);
     d->parents = NULL;

@@ -406,6 +406,10 @@ void gtm_compiled_unref(struct gtm_compiled *c)
 {
     if (!c || atomic_fetch_sub_explicit(&c->refs, 1, memory_order_acq_rel) != 1)
         return;
+    if (c->under) {
+        gtm__shell_free(c);
+        return;
+    }
     for (size_t i = 0; i < c->zones_count; i++)
         gtm__zone_fini(&c->zones[i]);
     for (size_t i = 0; i < c->maps_count; i++)

@@ -95,6 +95,10 @@ struct gtm__zone {
     struct dns_alias *aliases; /* by slot */
     size_t slot_count;
     uint32_t *table_of; /* by name */
+    /* See struct gtm_overlay_laid. */
+    struct gtm_overlay *overlay;
+    size_t left_out;
+    char *overlay_fault;
 };
 
 /* What sticky policies go by. Counted: shared by compiles of one intent. */
@@ -122,11 +126,12 @@ struct gtm__bunches {
 struct gtm_compiled {
     atomic_int refs;
     struct gtm_intent *intent;
-    char *copies_dir;          /* of zones with primaries; NULL = none */
-    struct gtm_copies *copies; /* borrowed */
-    struct gtm_kept *kept;     /* borrowed, or NULL */
-    char *good_dir;            /* where texts that are fine are kept; NULL = nowhere */
-    char *good_fault;          /* the first that could not be kept, and why; NULL = all are */
+    struct gtm_compiled *under; /* this is a shell with overlays around that (overlay.c); or NULL */
+    char *copies_dir;           /* of zones with primaries; NULL = none */
+    struct gtm_copies *copies;  /* borrowed */
+    struct gtm_kept *kept;      /* borrowed, or NULL */
+    char *good_dir;             /* where texts that are fine are kept; NULL = nowhere */
+    char *good_fault;           /* the first that could not be kept, and why; NULL = all are */
     enum gtm_signed if_signed;
     enum gtm_shrunk if_shrunk;
     const char *known_dir; /* while it is compiled; borrowed */
@@ -251,6 +256,9 @@ uint32_t gtm__tag_of(const struct gtm_compiled *compiled, size_t table, uint32_t
 /* The inverse, for a note. False: it is of another ranking. */
 bool gtm__asked(const struct gtm_compiled *compiled, const struct dns_asker *asker,
                 uint32_t *ret_table, uint32_t *ret_map);
+
+/* overlay.c */
+void gtm__shell_free(struct gtm_compiled *shell);
 
 /* alias.c */
 /* Finds the tables of all aliases, once all zones are loaded. False: errors are in the diags. */

@@ -47,6 +47,8 @@ struct gtm_records_opts {
     bool (*acts)(void *ctx);        /* it serves, and is not being replaced */
     void (*changed)(void *ctx);     /* gtm_records_overlay says something else than is in force */
     const char *(*fault)(void *ctx, size_t zone); /* why that did not come into force, or NULL */
+    /* What a canary answers from instead of `now`, or NULL. May be NULL. */
+    const struct gtm_compiled *(*tried)(void *ctx);
     void *ctx;
 };
 struct gtm_records *gtm_records_new(const struct gtm_records_opts *opts); /* NULL: out of memory */
@@ -63,6 +65,7 @@ void gtm_records_second(struct gtm_records *records);
 void gtm_records_stop(struct gtm_records *records);
 void gtm_records_free(struct gtm_records *records);
 void gtm_records_problems(const struct gtm_records *records, struct gtm_problem_list *list);
+void gtm_records_problems_own(const struct gtm_records *records, struct gtm_problem_list *list);
 void gtm_records_metrics(const struct gtm_records *records, struct gtm_metrics *m);
 
 /* --- reading; zones are named as in the intent --- */

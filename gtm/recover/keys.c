@@ -46,6 +46,7 @@ const struct gtm_key_kind gtm_key_kinds[] = {
     {"plan/", GTM_KEY_KEPT, "records of plans"},
     {"plan/alive", GTM_KEY_PASSING, NULL},
     {"practice", GTM_KEY_PASSING, NULL},
+    {"records/", GTM_KEY_KEPT, "records of zones"},
     {"recovery/", GTM_KEY_KEPT, NULL}, /* a standalone node's */
     {"resign/", GTM_KEY_LEASED, NULL},
     {"resume/", GTM_KEY_PASSING, NULL},

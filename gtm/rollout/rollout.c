@@ -163,6 +163,13 @@ bool gtm_rollouts_answers(const struct gtm_rollouts *rollouts)
     return rollouts && rollouts->own.preview;
 }
 
+const struct gtm_compiled *gtm_rollouts_compiled(const struct gtm_rollouts *rollouts)
+{
+    return gtm_rollouts_answers(rollouts)
+               ? gtm_publisher_compiled(gtm_preview_publisher(rollouts->own.preview))
+               : NULL;
+}
+
 int64_t gtm_rollouts_tried_rev(const struct gtm_rollouts *rollouts)
 {
     return gtm_rollouts_answers(rollouts) ? rollouts->record.rev : 0;

@@ -40,6 +40,7 @@ void gtm_rollouts_free(struct gtm_rollouts *rollouts); /* after it */
 void gtm_rollouts_second(struct gtm_rollouts *rollouts); /* while the node serves */
 /* The name server answers from a revision on its way: the publisher's views are not for it. */
 bool gtm_rollouts_answers(const struct gtm_rollouts *rollouts);
+const struct gtm_compiled *gtm_rollouts_compiled(const struct gtm_rollouts *rollouts); /* or NULL */
 int64_t gtm_rollouts_tried_rev(const struct gtm_rollouts *rollouts); /* that one; 0 = none */
 /* The publisher was told of a change: of these pools, or (NULL) of none. */
 void gtm_rollouts_flipped(struct gtm_rollouts *rollouts, const struct gtm_touched *touched);

@@ -1,0 +1,47 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * See peek.h.
+ */
+#include "gtm/coord/peek.h"
+
+#include "gtm/base/fs.h"
+#include "gtm/base/mem.h"
+#include "gtm/coord/snapshot.h"
+#include "gtm/coord/store_etcd.h"
+#include "gtm/coord/store_file.h"
+
+#include <string.h>
+
+#define FILE_BYTES_MAX (1u << 30)
+
+struct peek {
+    const char *prefix;
+    gtm_store_visit_fn *visit;
+    void *arg;
+};
+
+static int add(void *ctx, const struct coord__record *record)
+{
+    const struct peek *peek = ctx;
+    if (strncmp(record->key, peek->prefix, strlen(peek->prefix)) != 0)
+        return GTM_OK;
+    return peek->visit(peek->arg, &(struct gtm_store_entry){record->key, record->value,
+                                                            record->value_len, record->revision});
+}
+
+int gtm_store_peek(const char *data_dir, bool in_cluster, const char *prefix,
+                   gtm_store_visit_fn *visit, void *arg, struct gtm_error *err)
+{
+    char *path = gtm_fs_join(data_dir, in_cluster ? GTM_STORE_CACHE_FILE : GTM_STORE_FILE_NAME);
+    char *text = NULL;
+    size_t len = 0;
+    int64_t revision = 0;
+    int rc = path ? gtm_fs_read(path, FILE_BYTES_MAX, &text, &len, err)
+                  : gtm_error_set(err, GTM_ENOMEM, "out of memory");
+    if (rc == GTM_OK && strstr(text, prefix)) /* most have none, and are not parsed twice */
+        rc = coord__snapshot_parse(text, len, add, &(struct peek){prefix, visit, arg}, &revision,
+                                   err);
+    gtm_free(text);
+    gtm_free(path);
+    return rc;
+}
