@@ -242,6 +242,35 @@ paths:
         - {name: limit, in: query, description: default 100, schema: {type: integer, minimum: 1, maximum: 10000}}
         - {name: after, in: query, description: the `next` of the page before, schema: {type: integer, minimum: 0}}
       responses: {"200": {$ref: "#/components/responses/RecordList"}, "404": {$ref: "#/components/responses/Problem"}}
+  /zones/{zone}/sets:
+    parameters: [{$ref: "#/components/parameters/zone"}]
+    get:
+      summary: "Record sets that were written into a zone, beside its file, by name and type; also of a zone that has left the configuration. Always paged, at most 1000 a page"
+      parameters:
+        - {name: name, in: query, description: "relative to the zone, @, or in full", schema: {type: string}}
+        - {name: type, in: query, schema: {type: string}}
+        - {name: owner, in: query, schema: {type: string, minLength: 1}}
+        - {name: hidden, in: query, description: "only those that are kept and not answered", schema: {type: boolean, default: false}}
+        - {$ref: "#/components/parameters/limit"}
+        - {$ref: "#/components/parameters/after"}
+      responses: {"200": {$ref: "#/components/responses/RecordSetList"}, "400": {$ref: "#/components/responses/Problem"}, "404": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
+    post:
+      summary: "Change such sets: all steps or none. 200 comes when the change is stored and this node answers by it. A refusal has `refusal`, and mostly `step`; 504: it is stored, and not answered here yet"
+      parameters: [{$ref: "#/components/parameters/dryRun"}]
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              required: [changes]
+              properties:
+                changes: {type: array, minItems: 1, maxItems: 5000, items: {$ref: "#/components/schemas/RecordStep"}}
+                owner: {type: string, minLength: 1, maxLength: 255, description: "default: who asks; another takes the role admin"}
+                take_over: {type: boolean, description: "also sets of other owners; admin"}
+                reason: {type: string, maxLength: 1000}
+      responses: {"200": {$ref: "#/components/responses/RecordChange"}, "400": {$ref: "#/components/responses/Problem"}, "403": {$ref: "#/components/responses/Problem"}, "404": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}, "504": {$ref: "#/components/responses/Problem"}}
   /zones/{zone}/move:
     parameters: [{$ref: "#/components/parameters/zone"}]
     get:
@@ -1101,6 +1130,8 @@ components:
     ZoneNotify: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: ZoneNotify}, item: {$ref: "#/components/schemas/ZoneAsked"}}}]}}}}
     LatencyTable: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: LatencyTable}, item: {$ref: "#/components/schemas/LatencyTable"}}}]}}}}
     RecordList: {description: list, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ListEnvelope"}, {required: [next], properties: {kind: {const: RecordList}, next: {type: [integer, "null"], description: give it as `after` for the next page; null = that was all}, items: {items: {$ref: "#/components/schemas/Record"}}}}]}}}}
+    RecordSetList: {description: list, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ListEnvelope"}, {properties: {kind: {const: RecordSetList}, items: {items: {$ref: "#/components/schemas/RecordSet"}}}}]}}}}
+    RecordChange: {description: done, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: RecordChange}, item: {$ref: "#/components/schemas/RecordChange"}}}]}}}}
     PolicyList: {description: list, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ListEnvelope"}, {properties: {kind: {const: PolicyList}, items: {items: {$ref: "#/components/schemas/Policy"}}}}]}}}}
     Policy: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: Policy}, item: {allOf: [{$ref: "#/components/schemas/Policy"}, {required: [routes]}]}}}]}}}}
     RegionList: {description: list, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ListEnvelope"}, {properties: {kind: {const: RegionList}, items: {items: {$ref: "#/components/schemas/Region"}}}}]}}}}
@@ -1216,6 +1247,8 @@ components:
         code: {type: string, description: "stable word: notfound, badrequest, method, mediatype, toolarge, conflict, blocked, denied, readonly, session, invalid, takenback, standalone, starting, busy, unavailable, internal; of keys and values also indeterminate, idused, nospace, compacted, deadletter"}
         errors: {type: array, items: {$ref: "#/components/schemas/Diagnostic"}}
         hint: {type: string, description: what to do}
+        refusal: {enum: [late, unavailable, malformed, no_zone, outside, no_name, has_name, no_set, has_set, steered, of_file, other_owner, clash, reserved, closed, too_much], description: of a change of record sets}
+        step: {type: integer, description: "with refusal: its place in `changes`, from 0"}
         plan: {type: object, description: "of a move that is blocked: its plan as it is now"}
         blockedBy: {type: array, items: {type: string}, description: "with code blocked: the safety rules, or gates, that refuse"}
         gates: {type: array, items: {$ref: "#/components/schemas/Gate"}}
@@ -2223,7 +2256,7 @@ components:
         LatencyTableMissing, LatencyTableWrong, LoadReportsStale, LoadUnknown, MemberAdvice, MemberRebuilding, MemberTrouble,
         MetricsNotListening, MixImpossible, NoLeader, NoVerdict, NoZones, NodeDrained, NodeFileWrong, NodeNameTaken, NothingApplied,
         NothingServed, ObservationsDamaged, OperationParked, OutOfReach, OverrideActive, PanicHeld, ParentHasNoDs, ParentSilent, ParentsDisagree, PlanNotGreen, PlanStepSlow, PlanWaitsForApproval, PoolDegraded, PoolDown, PoolNotChecked,
-        PoolerTrouble, PricesUnusable, PrimaryLeaving, PrimaryLost, PushNotListening, PushTokenMissing, RateLimiting, RegionDown, RegionFull,
+        PoolerTrouble, PricesUnusable, PrimaryLeaving, PrimaryLost, PushNotListening, PushTokenMissing, RateLimiting, RecordsBehind, RecordsDamaged, RecordsHidden, RegionDown, RegionFull,
         RegionLossNotCovered, RestartWouldFail, RevisionOnItsWay, RevisionTakenBack, RevocationsOld, RouteMatchesNobody, RuleOverridden, SavedSignaturesLost, SecondPrimary, SecretNotUsed, SecretWrong,
         SharedFate, ShiftHeld, SignalUnknown, SignaturesEnd, SignaturesMissing, SignaturesNotFetched, SignaturesNotSaved, SigningFails, SigningStopped, SlotIdle, SolverFailed, StateDamaged, StateLost, StateNotSaved, SteppedBack, StoreAlienObjects, StoreAway, StoreFull, StoreLarge,
         StoreMemberAway, StoreNotWritable, StoreRefused, TailKept, TrialNotPossible, UpgradeFailed, UsersHaveNoRoom, VantageMissing, VantageQuorumLost, VantageUnfit, VantagesDisagree,
@@ -3073,6 +3106,41 @@ components:
       type: object
       required: [name, type, ttl_seconds, data, policy]
       properties: {name: {type: string}, type: {type: string}, ttl_seconds: {type: integer}, data: {type: [string, "null"], description: null for a dynamic name}, policy: {type: [string, "null"]}}
+    RecordSet:
+      type: object
+      required: [name, type, ttl_seconds, data, owner, note, changed]
+      properties:
+        name: {type: string}
+        type: {type: string}
+        ttl_seconds: {type: integer}
+        data: {type: array, items: {type: string}, description: "one text for each record, as in a zone file"}
+        owner: {type: string}
+        note: {type: string}
+        changed: {$ref: "#/components/schemas/Time"}
+        hidden: {type: [string, "null"], description: "in lists: why it is kept and not answered"}
+    RecordStep:
+      type: object
+      additionalProperties: false
+      required: [op]
+      properties:
+        op: {enum: [set, add, remove, clear, if_present, if_absent], description: "remove: the data, else the set, else all sets of the name. clear: all of the owner's; the only step then. if_*: prerequisites, of the zone as it is answered before any step"}
+        name: {type: string, minLength: 1, description: "relative to the zone, @, or in full"}
+        type: {type: string}
+        data: {type: array, minItems: 1, items: {type: string}, description: "as in a zone file: a name without a final dot is relative, and a text needs its quotes"}
+        ttl_seconds: {type: integer, minimum: 0, maximum: 34560000, default: 300}
+        note: {type: string, maxLength: 2048, description: "the owner's own; left out, it stays"}
+    RecordChange:
+      type: object
+      required: [zone, serial, dry_run, changed, changes]
+      properties:
+        zone: {type: string}
+        serial: {type: integer, description: "the file's plus the changes; that of a signed zone with secondaries is served higher"}
+        dry_run: {type: boolean}
+        changed: {type: integer, description: sets that differ}
+        changes:
+          type: array
+          description: the first 1000 of them
+          items: {type: object, required: [before, after], properties: {before: {anyOf: [{type: "null"}, {$ref: "#/components/schemas/RecordSet"}]}, after: {anyOf: [{type: "null"}, {$ref: "#/components/schemas/RecordSet"}]}}}
     Policy:
       type: object
       required: [name, steer, active, pool, all_down, backup, answers, ttl_seconds, order, routes_count, to, names]

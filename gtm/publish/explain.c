@@ -4,6 +4,7 @@
  * zones, aliases and policies/ and writes down each step. Control thread.
  */
 #include "dns/geo/special.h"
+#include "dns/zone/overlay.h"
 #include "gtm/base/mem.h"
 #include "gtm/base/prefix.h"
 #include "gtm/publish/explain_int.h"
@@ -389,6 +390,20 @@ static int add_dynamic(struct gtm__explain *x, int zone, const char *name, uint3
     return add_table(x, z->tables[slot], type, trace);
 }
 
+/* Does what was found come from the zone's overlay? */
+static bool is_written(const struct gtm_compiled *c, size_t zone, const struct gtm__explain *x,
+                       const struct dns_zone_found *found)
+{
+    struct dns_zone_found under;
+    if (!c->zones[zone].overlay || found->what == DNS_ZONE_MISSING)
+        return false;
+    const struct dns_zone *text = c->under->zones[zone].zone;
+    uint16_t type = found->what == DNS_ZONE_CNAME ? DNS_TYPE_CNAME : x->query->type;
+    dns_zone_look(text, x->qname, x->query->type, &under);
+    return under.what != found->what || (dns_overlay_has(c->zones[zone].zone, x->qname, type) &&
+                                         !dns_overlay_has(text, x->qname, type));
+}
+
 /* One name on the way. *ret_on: a CNAME leads on, and x->qname is its target. */
 static int add_name(struct gtm__explain *x, struct gtm__trace *trace, bool *ret_on)
 {
@@ -422,13 +437,16 @@ static int add_name(struct gtm__explain *x, struct gtm__trace *trace, bool *ret_
         *ret_on = rc == GTM_OK && gtm__explain_cname(x, x->qname);
         return rc;
     }
+    const char *source = is_written(c, zone, x, &found)
+                             ? "the records that were written into the zone (gtmctl record list)"
+                             : "the zone file";
     if (found.what == DNS_ZONE_CNAME) {
-        snprintf(sentence, sizeof(sentence), "%s is a CNAME of the zone file: %s", name,
+        snprintf(sentence, sizeof(sentence), "%s is a CNAME of %s: %s", name, source,
                  dns_name_text(found.target, target));
         memcpy(x->qname, found.target, sizeof(x->qname));
         *ret_on = true;
     } else {
-        snprintf(sentence, sizeof(sentence), "%s is answered from the zone file", name);
+        snprintf(sentence, sizeof(sentence), "%s is answered from %s", name, source);
     }
     gtm__trace_say(trace, *ret_on ? POLICY_INFO : POLICY_REACHED, sentence);
     return GTM_OK;

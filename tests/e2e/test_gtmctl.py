@@ -124,7 +124,7 @@ def test_every_command_of_the_table_is_tried(ctl):
             if re.match(r"  [a-z]", line)}
     folder = pathlib.Path(__file__).parent
     text = "".join(p.read_text() for p in [*folder.glob("test_gtmctl*.py"), *folder.glob("test_groups*.py"), *folder.glob("test_fleets*.py"),
-                                           *(folder / f"test_{n}.py" for n in ("alerts", "capacity_table", "costs", "forecasts", "promise")),
+                                           *(folder / f"test_{n}.py" for n in ("alerts", "capacity_table", "costs", "forecasts", "promise", "records")),
                                            *(folder / f"test_{n}.py" for n in ("emergency", "fate", "store_recover", "keyring", "dnssec_fit")),
                                            *(folder / f"test_{n}.py" for n in ("kv", "operate", "plans", "rollout", "rules", "traffic", "mtls_cluster"))])
     text = text.replace('.say("', '.ctl("fleet", "')  # of fleet_world.py
