@@ -8,6 +8,7 @@
 #include "gtm/alerts/alerts.h"
 #include "gtm/api/handlers.h"
 #include "gtm/api/objects.h"
+#include "gtm/api/problems.h"
 #include "gtm/base/loop.h"
 #include "gtm/base/mem.h"
 #include "gtm/config/config.h"
@@ -25,7 +26,7 @@
 #include <string.h>
 #include <sys/resource.h>
 
-#define PROBLEM_NAMES_MAX 100 /* there are fewer */
+#define PROBLEM_NAMES_MAX 100 /* fewer are there at once */
 
 #define CERTIFICATES_MAX 10000 /* samples */
 
@@ -101,9 +102,14 @@ static void add_node(struct gtm_metrics *m, const struct gtm_api_parts *d)
     const struct gtm_reload_status *status = gtm_reload_status(d->reload);
     gtm_metrics_family(m, "gtm_build_info", "gauge", "Always 1; the version is a label.");
     gtm_metrics_sample(m, 1, "version", GTM_VERSION, NULL);
+    /* Not "node" and "region": targets often have such labels, and other series mean others. */
+    gtm_metrics_family(m, "gtm_node_info", "gauge", "Always 1; who this node is.");
+    gtm_metrics_sample(m, 1, "node_name", d->now->node->name, "node_region", d->now->node->region,
+                       NULL);
     struct gtm_ready ready;
     d->ready(d->ctx, &ready);
     one(m, "gtm_ready", "gauge", "1 when answers are served.", ready.serves);
+    one(m, "gtm_node_drained", "gauge", "1 while this node is drained.", ready.drained);
     one(m, "gtm_config_last_reload_successful", "gauge",
         "1 when the last reload of the configuration went well.", status->config_ok);
     one(m, "gtm_config_last_reload_success_timestamp_seconds", "gauge",
@@ -121,6 +127,8 @@ static void add_node(struct gtm_metrics *m, const struct gtm_api_parts *d)
     gtm_metrics_sample(m, (double)counts.warning, "severity", "warning", NULL);
     gtm_metrics_sample(m, (double)counts.note, "severity", "note", NULL);
     add_problem_names(m, problems);
+    gtm_api_problems_place(d, problems);
+    gtm_api_problems_metrics(problems, m);
     gtm_json_free(problems);
 }
 

@@ -2,6 +2,8 @@
  *
  * /problems. See deploy/openapi.yaml.
  */
+#include "gtm/api/problems.h"
+
 #include "gtm/api/groups.h"
 #include "gtm/api/handlers.h"
 #include "gtm/api/problem_words.h"
@@ -95,14 +97,19 @@ static void regions_of(const void *ctx, enum gtm_api_ailing what, const char *na
         find_members(&s, what == GTM_API_AILING_STANDBYS);
 }
 
-struct gtm_json *gtm_api_problems_json(const struct gtm_api_parts *d,
-                                       struct gtm_problem_counts *ret_counts)
+void gtm_api_problems_place(const struct gtm_api_parts *d, struct gtm_json *problems)
 {
     struct gtm_api_whereabouts where = {.regions = regions_of, .ctx = d};
-    struct gtm_json *problems = d->problems(d->ctx, GTM_API_PROBLEMS_ALL, ret_counts);
     if (d->cluster)
         gtm_cluster_etcd_members(d->cluster, &where.etcd_members_away);
     gtm_api_problems_explain(problems, &where);
+}
+
+struct gtm_json *gtm_api_problems_json(const struct gtm_api_parts *d,
+                                       struct gtm_problem_counts *ret_counts)
+{
+    struct gtm_json *problems = d->problems(d->ctx, GTM_API_PROBLEMS_ALL, ret_counts);
+    gtm_api_problems_place(d, problems);
     return problems;
 }
 

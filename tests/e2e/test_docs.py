@@ -166,7 +166,7 @@ def anchors(path):
 
 
 def test_links_lead_somewhere():
-    """From a checkout; and those of installed pages on a host, too, where only these three folders are."""
+    """From a checkout; and those of installed pages on a host, too, where only these folders are."""
     found = []
     folders = [p for top in ("gtm", "dns", "health", "policies", "replication", "tests") for p in (ROOT / top).rglob("README.md")]
     for page in [*pages(), *(p for p in folders if "node_modules" not in p.parts)]:
@@ -181,6 +181,6 @@ def test_links_lead_somewhere():
             elif anchor and anchor not in anchors(target):
                 found.append(f"{page.name}: {link}: no such heading")
             elif installed and (target.name in OF_THE_SOURCE or
-                                not any(target.is_relative_to(ROOT / "deploy" / d) for d in ("docs", "examples", "man"))):
+                                not any(target.is_relative_to(ROOT / "deploy" / d) for d in ("docs", "examples", "man", "prometheus", "grafana"))):
                 found.append(f"{page.name}: {link} is not installed")
     assert not found, "\n".join(found)

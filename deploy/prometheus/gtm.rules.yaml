@@ -1,0 +1,226 @@
+# Rules for gtm, for Prometheus 2.42 or later; ../docs/monitoring.md explains each, and how to set the address of the links.
+# gtmd decides what a problem is. These rules pass that on, once however many nodes say it, and add what it cannot say of itself.
+groups:
+  # One group: the alerts read what was recorded in the same turn.
+  - name: gtm
+    rules:
+      # up, with the name and region that the node gave within a day.
+      - record: gtm:node:up
+        expr: |
+          up{job=~"(.*[-/])?gtmd?"} * on (job, instance) group_left (node_name, node_region) (
+            gtm_node_info or on (job, instance) topk by (job, instance) (1, last_over_time(gtm_node_info[1d]))
+          )
+          or on (job, instance) up{job=~"(.*[-/])?gtmd?"}
+
+      # Problems that follow from no other. Older nodes only give names; these count unless a newer node says more.
+      - record: gtm:problem:node
+        expr: |
+          max by (job, instance, node_name, name, severity, subject, title) (
+            gtm_problem_info{because_of=""} * on (job, instance) group_left (node_name) gtm_node_info
+          )
+          or max by (job, instance, name, severity) (
+            gtm_problem unless on (job, instance) gtm_node_info unless on (job, name, severity) gtm_problem_info
+          )
+
+      # An upgrade and its way back are two starts.
+      - record: gtm:node:restarting
+        expr: |
+          changes(process_start_time_seconds{job=~"(.*[-/])?gtmd?"}[30m]) >= 4
+
+      # The wait lets a cause show before what follows from it; one lost scrape ends no alert.
+      - alert: GTMProblemCritical
+        expr: |
+          count by (job, name, subject) (gtm:problem:node{severity="critical"})
+        for: 30s
+        keep_firing_for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: >-
+            {{ with query (printf "gtm:problem:node{job=%q,name=%q,subject=%q}" $labels.job $labels.name $labels.subject) }}{{ or (. | first | label "title") $labels.name }}{{ end }}
+          description: >-
+            {{ $labels.name }}{{ with $labels.subject }} of {{ . }}{{ end }}, said by
+            {{- range query (printf "gtm:problem:node{job=%q,name=%q,subject=%q}" $labels.job $labels.name $labels.subject) | sortByLabel "instance" }}
+            {{ or .Labels.node_name .Labels.instance }}{{ end }}.
+            "gtmctl problems" on any node has the detail and the next step.
+          runbook_url: >-
+            {{ with query "gtm:docs:info" }}{{ . | first | label "url" }}{{ else }}file:///usr/share/doc/gtmd/docs{{ end }}/problems.md#{{ $labels.name | toLower }}
+
+      - alert: GTMProblemWarning
+        expr: |
+          count by (job, name, subject) (gtm:problem:node{severity="warning"})
+        for: 5m
+        keep_firing_for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            {{ with query (printf "gtm:problem:node{job=%q,name=%q,subject=%q}" $labels.job $labels.name $labels.subject) }}{{ or (. | first | label "title") $labels.name }}{{ end }}
+          description: >-
+            {{ $labels.name }}{{ with $labels.subject }} of {{ . }}{{ end }}, said by
+            {{- range query (printf "gtm:problem:node{job=%q,name=%q,subject=%q}" $labels.job $labels.name $labels.subject) | sortByLabel "instance" }}
+            {{ or .Labels.node_name .Labels.instance }}{{ end }}.
+            "gtmctl problems" on any node has the detail and the next step.
+          runbook_url: >-
+            {{ with query "gtm:docs:info" }}{{ . | first | label "url" }}{{ else }}file:///usr/share/doc/gtmd/docs{{ end }}/problems.md#{{ $labels.name | toLower }}
+
+      - alert: GTMAbsent
+        expr: |
+          absent(up{job=~"(.*[-/])?gtmd?"})
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: >-
+            Prometheus has no target of gtm
+          description: >-
+            No job is named gtm or ends in -gtm, or its discovery finds nothing. Whatever happens to gtm goes unseen.
+          runbook_url: >-
+            {{ with query "gtm:docs:info" }}{{ . | first | label "url" }}{{ else }}file:///usr/share/doc/gtmd/docs{{ end }}/monitoring.md#gtmabsent
+
+      - alert: GTMDown
+        expr: |
+          max by (job) (gtm:node:up) == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: >-
+            No node of {{ $labels.job }} answers Prometheus
+          description: >-
+            All nodes are down, or Prometheus is cut off from them. Ask one of them for a name with dig.
+          runbook_url: >-
+            {{ with query "gtm:docs:info" }}{{ . | first | label "url" }}{{ else }}file:///usr/share/doc/gtmd/docs{{ end }}/monitoring.md#gtmdown
+
+      # Not while gtm itself says that the region is out: that is the same incident.
+      - alert: GTMRegionSilent
+        expr: |
+          max by (job, node_region) (gtm:node:up{node_region!=""}) == 0
+          and on (job) max by (job) (gtm:node:up) == 1
+          unless on (job, node_region) label_replace(gtm_problem_info{name="RegionDown"}, "node_region", "$1", "subject", "region/(.*)")
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: >-
+            No node in {{ $labels.node_region }} answers Prometheus
+          description: >-
+            The other regions answer, and do not say that {{ $labels.node_region }} is out. Its nodes are down, or only
+            Prometheus cannot reach them.
+          runbook_url: >-
+            {{ with query "gtm:docs:info" }}{{ . | first | label "url" }}{{ else }}file:///usr/share/doc/gtmd/docs{{ end }}/monitoring.md#gtmregionsilent
+
+      - alert: GTMNodeDown
+        expr: |
+          gtm:node:up == 0
+          and on (job) max by (job) (gtm:node:up) == 1
+          unless on (job, node_region) max by (job, node_region) (gtm:node:up{node_region!=""}) == 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            {{ or $labels.node_name $labels.instance }} does not answer Prometheus
+          description: >-
+            {{ $labels.instance }} cannot be scraped, while other nodes can. What is wrong on it goes unseen.
+          runbook_url: >-
+            {{ with query "gtm:docs:info" }}{{ . | first | label "url" }}{{ else }}file:///usr/share/doc/gtmd/docs{{ end }}/monitoring.md#gtmnodedown
+
+      - alert: GTMRestarting
+        expr: |
+          count by (job) (gtm:node:restarting)
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            Nodes of {{ $labels.job }} start again and again
+          description: >-
+            Four starts or more in 30 minutes:
+            {{- range query (printf "gtm:node:restarting{job=%q}" $labels.job) | sortByLabel "instance" }}
+            {{ .Labels.instance }}{{ end }}.
+          runbook_url: >-
+            {{ with query "gtm:docs:info" }}{{ . | first | label "url" }}{{ else }}file:///usr/share/doc/gtmd/docs{{ end }}/monitoring.md#gtmrestarting
+
+      - alert: GTMServfailHigh
+        expr: |
+          sum by (job) (rate(gtm_dns_responses_total{rcode="servfail"}[2m])) / sum by (job) (rate(gtm_dns_responses_total[2m])) > 0.02
+          and sum by (job) (rate(gtm_dns_responses_total{rcode="servfail"}[2m])) > 0.1
+        for: 3m
+        keep_firing_for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: >-
+            {{ $value | humanizePercentage }} of the answers of {{ $labels.job }} are SERVFAIL
+          description: >-
+            Users cannot resolve some names. The dashboard Traffic shows on which nodes.
+          runbook_url: >-
+            {{ with query "gtm:docs:info" }}{{ . | first | label "url" }}{{ else }}file:///usr/share/doc/gtmd/docs{{ end }}/monitoring.md#gtmservfailhigh
+
+      - alert: GTMQueriesStopped
+        expr: |
+          sum by (job, node_region) (
+            rate(gtm_dns_requests_total[5m]) * on (job, instance) group_left (node_region) gtm_node_info
+            unless on (job, instance) gtm_node_drained == 1
+          ) < 0.02 * (
+            sum by (job, node_region) (
+              rate(gtm_dns_requests_total[6h] offset 10m) * on (job, instance) group_left (node_region) gtm_node_info
+              unless on (job, instance) gtm_node_drained == 1
+            ) > 1
+          )
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            Queries no longer reach the nodes in {{ $labels.node_region }}
+          description: >-
+            They run and are not drained, but get less than 2 % of what they got in the six hours before. Look at
+            firewalls, load balancers, routes and the delegation.
+          runbook_url: >-
+            {{ with query "gtm:docs:info" }}{{ . | first | label "url" }}{{ else }}file:///usr/share/doc/gtmd/docs{{ end }}/monitoring.md#gtmqueriesstopped
+
+      - alert: GTMFilesRunOut
+        expr: |
+          process_open_fds{job=~"(.*[-/])?gtmd?"} / process_max_fds > 0.9
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            {{ $labels.instance }} is running out of file descriptors
+          description: >-
+            {{ $value | humanizePercentage }} are in use. Without them checks and TCP connections fail.
+          runbook_url: >-
+            {{ with query "gtm:docs:info" }}{{ . | first | label "url" }}{{ else }}file:///usr/share/doc/gtmd/docs{{ end }}/monitoring.md#gtmfilesrunout
+
+      - alert: GTMVersionsDiffer
+        expr: |
+          count by (job) (count by (job, version) (gtm_build_info)) > 1
+        for: 1d
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            An upgrade of {{ $labels.job }} was left half done
+          description: >-
+            Nodes have run different versions for a day. What the older ones cannot read is refused until they are upgraded.
+          runbook_url: >-
+            {{ with query "gtm:docs:info" }}{{ . | first | label "url" }}{{ else }}file:///usr/share/doc/gtmd/docs{{ end }}/monitoring.md#gtmversionsdiffer
+
+      - alert: GTMLabelsRenamed
+        expr: |
+          count by (job) (
+            gtm_region_state{exported_region!=""} or gtm_pool_state{exported_pool!=""} or gtm_problems{exported_severity!=""}
+            or gtm_problem{exported_name!=""} or gtm_build_info{exported_version!=""}
+          )
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            Labels of the targets of {{ $labels.job }} hide those of gtm
+          description: >-
+            Dashboards and alerts show wrong regions, pools or problems. Set honor_labels: true in the job.
+          runbook_url: >-
+            {{ with query "gtm:docs:info" }}{{ . | first | label "url" }}{{ else }}file:///usr/share/doc/gtmd/docs{{ end }}/monitoring.md#gtmlabelsrenamed
+
+      - alert: GTMDeadMan
+        expr: |
+          vector(1)
+        labels: {severity: none}
+        annotations:
+          summary: >-
+            Alerts about gtm can reach you
+          description: >-
+            This always fires. Send it to a service elsewhere that calls you when it stops coming.
+          runbook_url: >-
+            {{ with query "gtm:docs:info" }}{{ . | first | label "url" }}{{ else }}file:///usr/share/doc/gtmd/docs{{ end }}/monitoring.md#gtmdeadman

@@ -1,0 +1,103 @@
+# SPDX-License-Identifier: Apache-2.0
+"""What Prometheus may see, a sample a minute, and all alerts that fire then; promtool judges. The dead-man alert is always among them."""
+from typing import NamedTuple
+
+NODES = {"us-1": "us", "us-2": "us", "eu-1": "eu", "eu-2": "eu"}
+ALWAYS, GONE, ENDS = "1x60", "1x9 0x50", "1x9 stale"
+
+
+class Alert(NamedTuple):
+    name: str
+    labels: dict
+    who: str = ""    # the nodes that its description lists
+    says: str = ""   # its title, or its value
+
+
+class Case(NamedTuple):
+    what: str
+    series: dict
+    alerts: list
+    minute: int = 20
+    step_min: int = 1
+
+
+def of(metric, values, nodes=NODES, job="gtm", **labels):
+    more = "".join(f',{key}="{value}"' for key, value in labels.items())
+    return {f'{metric}{{job="{job}",instance="{node}:9153"{more}}}': values for node in nodes}
+
+
+def world(down=(), old=(), job="gtm"):
+    series = {}
+    for node, region in NODES.items():
+        series |= of("up", GONE if node in down else ALWAYS, [node], job)
+        if node not in old:
+            series |= of("gtm_node_info", ENDS if node in down else ALWAYS, [node], job, node_name=node, node_region=region)
+    return series
+
+
+def problem(name, severity, subject, values=ALWAYS, nodes=NODES, because_of="", job="gtm"):
+    return (of("gtm_problem_info", values, nodes, job, name=name, severity=severity, subject=subject, title=f"{subject} ails", because_of=because_of)
+            | of("gtm_problem", values, nodes, job, name=name, severity=severity))
+
+
+def told(name, subject, who="eu-1 eu-2 us-1 us-2", level="Critical", job="gtm"):
+    return Alert(f"GTMProblem{level}", {"job": job, "name": name, "subject": subject}, who, f"{subject} ails")
+
+
+def answers(servfail, noerror):
+    return of("gtm_dns_responses_total", f"0+{servfail}x60", rcode="servfail") | of("gtm_dns_responses_total", f"0+{noerror}x60", rcode="noerror")
+
+
+def asked(eu):
+    return of("gtm_dns_requests_total", "0+6000x60", US) | of("gtm_dns_requests_total", eu, EU)
+
+
+def versions(last):
+    return of("gtm_build_info", ALWAYS, US, version="0.1.0") | of("gtm_build_info", ALWAYS, EU, version=last)
+
+
+US, EU, JOB = ["us-1", "us-2"], ["eu-1", "eu-2"], {"job": "gtm"}
+CASES = [
+    Case("all is well", world() | answers(0, 600) | asked("0+6000x60") | versions("0.1.0") | of("gtm_region_state", ALWAYS, region="us")
+         | of("process_open_fds", "80x60") | of("process_max_fds", "100x60") | of("process_start_time_seconds", "5x60"), [], 50),
+    Case("four nodes see one problem", world() | problem("PoolDown", "critical", "pool/www"), [told("PoolDown", "pool/www")]),
+    Case("two subjects", world() | problem("PoolDown", "critical", "pool/a") | problem("PoolDown", "critical", "pool/b"),
+         [told("PoolDown", "pool/a"), told("PoolDown", "pool/b")]),
+    Case("two installations", world() | world(job="prod-gtm") | problem("PoolDown", "critical", "pool/a", job="prod-gtm"),
+         [told("PoolDown", "pool/a", job="prod-gtm")]),
+    Case("a node's own", world() | problem("DiskNearlyFull", "warning", "data_dir", nodes=["eu-2"]),
+         [told("DiskNearlyFull", "data_dir", "eu-2", "Warning")]),
+    Case("a warning waits", world() | problem("DiskNearlyFull", "warning", "data_dir"), [], 4),
+    Case("a blip", world() | problem("PoolDown", "critical", "pool/www", "_x19 1 stale"), []),
+    Case("a lost scrape ends nothing", world() | problem("PoolDown", "critical", "pool/www", "1x19 stale 1x9"), [told("PoolDown", "pool/www")]),
+    Case("it is over", world() | problem("PoolDown", "critical", "pool/www", ENDS), []),
+    Case("a note", world() | problem("OverrideActive", "note", "pool/www"), []),
+    Case("a lost region is one alert", world(down=EU) | problem("RegionDown", "critical", "region/eu", nodes=US)
+         | problem("PoolDegraded", "warning", "pool/www", nodes=US, because_of="RegionDown"), [told("RegionDown", "region/eu", "us-1 us-2")]),
+    Case("older nodes", world(old=NODES) | of("gtm_problem", ALWAYS, EU, name="PoolDown", severity="critical"),
+         [Alert("GTMProblemCritical", {**JOB, "name": "PoolDown"}, "eu-1:9153 eu-2:9153", "PoolDown")]),
+    Case("older and newer nodes", world(old=EU) | of("gtm_problem", ALWAYS, EU, name="PoolDown", severity="critical")
+         | problem("PoolDown", "critical", "pool/www", nodes=US), [told("PoolDown", "pool/www", "us-1 us-2")]),
+    Case("no job", of("up", "0x60", job="gtm-postgres"), [Alert("GTMAbsent", {})]),
+    Case("all are down", world(down=NODES), [Alert("GTMDown", JOB)]),
+    Case("a region is silent", world(down=EU), [Alert("GTMRegionSilent", {**JOB, "node_region": "eu"})]),
+    Case("a node is down", world(down=["eu-1"]),
+         [Alert("GTMNodeDown", {**JOB, "instance": "eu-1:9153", "node_name": "eu-1", "node_region": "eu"}, says="eu-1")]),
+    Case("a node restarts once", world(down=["eu-1"]), [], 13),
+    Case("a node was never there", world() | of("up", "0x60", ["new"]), [Alert("GTMNodeDown", {**JOB, "instance": "new:9153"}, says="new:9153")]),
+    Case("a node was renamed", world() | of("gtm_node_info", ENDS, ["x"], node_name="a", node_region="us") | of("up", ALWAYS, ["x"])
+         | of("gtm_node_info", "_x10 1x50", ["x"], node_name="b", node_region="us"), []),
+    Case("crashes", world() | of("process_start_time_seconds", "0+60x60", EU), [Alert("GTMRestarting", JOB, "eu-1:9153 eu-2:9153")]),
+    Case("an upgrade and back", world() | of("process_start_time_seconds", "1x5 2x5 3x40"), []),
+    Case("SERVFAIL", world() | answers(60, 540), [Alert("GTMServfailHigh", JOB, says="10%")]),
+    Case("a small share of SERVFAIL", world() | answers(60, 6000), []),
+    Case("SERVFAIL of hardly anything", world() | answers(1, 1), []),
+    Case("queries stop", world() | asked("0+60000x30 1800000x30"), [Alert("GTMQueriesStopped", {**JOB, "node_region": "eu"})], 45),
+    Case("queries stop at drained nodes", world() | asked("0+60000x30 1800000x30") | of("gtm_node_drained", "0x29 1x30", EU), [], 45),
+    Case("there never were many", world() | asked("0+6x30 180x30"), [], 45),
+    Case("files", world() | of("process_open_fds", "95x60", ["us-1"]) | of("process_max_fds", "100x60"),
+         [Alert("GTMFilesRunOut", {**JOB, "instance": "us-1:9153"}, says="95%")]),
+    Case("an upgrade is under way", world() | versions("0.2.0"), []),
+    Case("an upgrade was forgotten", {name: "1x400" for name in of("up", "") | versions("0.2.0")}, [Alert("GTMVersionsDiffer", JOB)], 1460, 4),
+    Case("renamed labels", world() | of("gtm_region_state", ALWAYS, region="us", exported_region="eu"), [Alert("GTMLabelsRenamed", JOB)]),
+]
