@@ -22,7 +22,7 @@ CALL = re.compile(r"(?<![\w/.-])(gtmctl|gtmd)((?: +[^\s|;&<>()#`]+)+)")
 LINK = re.compile(r"\]\(([^)\s]+)\)")
 HEADING = re.compile(r"^#+ +(.*)$", re.M)
 KEY = re.compile(r"[a-z][a-z_]*(?:\.[a-z][a-z_]*)+")
-NO_KEY = re.compile(r".*\.(?:c|h|py|md|txt|yaml|yml|json|jsonl|conf|cmake|zone|pem|key|crl|crt|sock|service|signal|log|so|a|com|net|org)"
+NO_KEY = re.compile(r".*\.(?:c|cpp|h|py|md|txt|yaml|yml|json|jsonl|conf|cmake|zone|pem|key|crl|crt|sock|service|signal|log|so|a|com|net|org)"
                     r"|example\..*|.*\.example")
 METRIC = re.compile(r"\bgtm_[a-z][a-z_]*[a-z]\b")
 

@@ -188,6 +188,7 @@ def test_as_a_folder_of_another_project(etcd, tmp_path):
 
 @long
 def test_as_a_project_by_itself(etcd, tmp_path):
-    sh(f"cmake -G Ninja -S '{harness.ROOT}/gtm/etcdc' -B lib -DCMAKE_BUILD_TYPE=Debug && ninja -C lib && cmake --install lib --prefix installed", tmp_path)
+    sh(f"cmake -G Ninja -S '{harness.ROOT}/gtm/etcdc' -B lib -DCMAKE_BUILD_TYPE=Debug && ninja -C lib", tmp_path)
+    sh("cmake --install lib --prefix installed", tmp_path)
     sh(f"cmake -G Ninja -S '{harness.ROOT}/deploy/examples/etcdc' -B out && ninja -C out", tmp_path, tmp_path / "installed")
     lead_and_follow(tmp_path / "out", etcd)

@@ -64,9 +64,9 @@ class System:
 
     def make(self):
         base, fetched = run(HERE / "base").strip(), CACHE / "fetched"
-        for path in (self.root, self.folder / "upper", self.folder / "work", fetched):
+        for path in (self.root, self.folder / "upper", self.folder / "spare", fetched):
             path.mkdir(exist_ok=True)
-        self.mount("-t", "overlay", "-o", f"lowerdir={base},upperdir={self.folder}/upper,workdir={self.folder}/work", "overlay", self.root)
+        self.mount("-t", "overlay", "-o", f"lowerdir={base},upperdir={self.folder}/upper,workdir={self.folder}/spare", "overlay", self.root)
         self.mount("--rbind", fetched, self.root / "var/cache/apt/archives")
         (self.root / "etc/apt/apt.conf.d/90tests").write_text(APT)
         run("chroot", self.root, "apt-get", "update", env=ENV)

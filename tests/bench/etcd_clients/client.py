@@ -16,7 +16,7 @@ VALUE = "x" * 100
 def main():
     url = urllib.parse.urlsplit(sys.argv[3])
     options = {"api_path": "/v3/"} if sys.argv[1] == "etcd3gw" else {}
-    etcd = importlib.import_module(sys.argv[1]).client(host=url.hostname, port=url.port, **options)
+    etcd = importlib.import_module(sys.argv[1]).Etcd3Client(host=url.hostname, port=url.port, **options)
     events, cancel = etcd.watch("watched")
     calls = {"get": lambda: etcd.get("plain"), "put": lambda: etcd.put("plain", VALUE),
              "watch": lambda: (etcd.put("watched", VALUE), next(events))}

@@ -29,7 +29,7 @@ sys.path.insert(0, str(ROOT / "tests" / "e2e"))
 
 HERE = ROOT / "tests" / "bench" / "etcd_clients"
 GOPATH = "/usr/share/gocode"
-COUNTS = {"get": 200, "put": 100, "watch": 100, "many": 400}
+COUNTS = {"get": 500, "put": 300, "watch": 300, "many": 1000}
 FAULTS = {"killed": signal.SIGKILL, "hangs": signal.SIGSTOP}
 SILENCE_S = 25
 
