@@ -124,7 +124,7 @@ def test_an_upgrade_from_the_release_loses_no_query(system, tmp_path):
     old = FILES.replace("./", "./release/")
     system.fetch(old)
     system.sh(f"apt install {old} && cp /usr/share/doc/gtmd/examples/standalone/* /etc/gtm/ && systemctl enable --now gtmd")
-    system.sh("gtmctl endpoint drain www/www-eu --yes --force --reason 'before the upgrade' && chmod 750 /etc/gtm && chgrp gtm /etc/gtm")
+    system.sh("gtmctl endpoint drain www/www-eu --reason 'before the upgrade' && chmod 750 /etc/gtm && chgrp gtm /etc/gtm")
     before, files = system.sh("systemctl show --property=MainPID --value gtmd"), system.sh("md5sum /etc/gtm/*; stat -c '%a %G' /etc/gtm")
     done, answers = threading.Event(), []
 
