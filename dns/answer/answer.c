@@ -141,7 +141,7 @@ static unsigned answer_dname(struct dns__compose *c, const struct dns_node *node
         return 0;
     }
     if (too_long) {
-        c->rcode = RCODE_YXDOMAIN;
+        c->rcode = DNS_RCODE_YXDOMAIN;
         return 0;
     }
     uint8_t *rr = c->out + c->len;

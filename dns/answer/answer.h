@@ -2,7 +2,8 @@
  *
  * The answer: a pure function of (view, packet, client, random state). Knows no transport. No
  * allocation, no lock, no system call, no log. RFC 1034 4.3.2, 1035, 2181, 2308, 4592, 6604, 6672,
- * 6891, 7871, 8482, 8906, 8914, signed 4035 and 5155; around it 1996, 5001, 7830, 7873, 8945, 9018.
+ * 6891, 7871, 8482, 8906, 8914, signed 4035 and 5155; around it 1996, 2136, 5001, 7830, 7873, 8945,
+ * 9018.
  *
  * For batches it comes in steps, so that the memory of a whole batch is fetched while the first is
  * answered: dns_query_prepare for each packet, dns_query_locate for each, dns_query_aim for each,
@@ -79,6 +80,13 @@ struct dns_counters {
 };
 
 struct dns_rrl;
+struct dns_query;
+
+/* Is told of every well-formed UPDATE of a zone that takes them. tsig: NULL = it is not signed;
+ * with an error: wrongly. True, only for a good signature: the callee will answer, and nothing is
+ * sent now. Bound like the answer itself: no lock, no allocation. */
+typedef bool dns_update_fn(void *ctx, const struct dns_query *query,
+                           const struct dns_client *client, const struct dns_tsig *tsig);
 
 /* Per-thread state: dns_answerer_init, then the fields that the owner wants set. */
 struct dns_answerer {
@@ -89,9 +97,11 @@ struct dns_answerer {
     struct dns_tally *tally;       /* its own, borrowed; NULL = those who ask are no users */
     uint16_t keepalive;            /* time-out told to clients of a stream that ask (RFC 7828), in
                                       100 ms; 0 = none */
-    bool time_known;               /* private: the rest */
+    bool time_known;               /* private, as the next two */
     uint64_t wall_s, mono_us;
     struct dns_tsig tsig;
+    dns_update_fn *on_update; /* the owner's, too; NULL = updates get SERVFAIL */
+    void *on_update_ctx;
 };
 void dns_answerer_init(struct dns_answerer *a, uint64_t seed);
 /* Time is read at most once between two calls, and only by what needs it: call it before each batch

@@ -20,10 +20,10 @@
 #define DNS__POINTED_MAX 0x3fffu /* offset that a compression pointer can hold */
 
 enum { FLAG_QR = 0x8000, FLAG_AA = 0x0400, FLAG_TC = 0x0200, FLAG_RD = 0x0100, FLAG_CD = 0x0010 };
-enum { RCODE_YXDOMAIN = 6 };
 enum { RCODE_BADCOOKIE = 23 };
 enum {
     EDE_OTHER = 0,
+    EDE_NOT_READY = 14,
     EDE_PROHIBITED = 18,
     EDE_NOT_AUTHORITATIVE = 20,
     EDE_NOT_SUPPORTED = 21,
@@ -68,6 +68,7 @@ struct dns__compose {
     bool no_options;       /* no room for any but ECS */
     bool synthesized;      /* the name is none of the zone's: of a wildcard, a DNAME, or missing */
     bool ours;             /* a well-formed question for one of our zones */
+    bool handed_on;        /* an update that somebody else will answer */
     bool lacks_signature;  /* a set goes out without one, though signed_ is set */
     struct dns_tsig *tsig; /* the answer gets a signature record; NULL = none */
     const struct dns_choice *ede_from;

@@ -83,7 +83,7 @@ static inline __attribute__((always_inline)) void count_answer(const struct dns_
         [DNS_RCODE_NOERROR] = DNS_CNT_NOERROR,   [DNS_RCODE_FORMERR] = DNS_CNT_FORMERR,
         [DNS_RCODE_SERVFAIL] = DNS_CNT_SERVFAIL, [DNS_RCODE_NXDOMAIN] = DNS_CNT_NXDOMAIN,
         [DNS_RCODE_NOTIMP] = DNS_CNT_NOTIMP,     [DNS_RCODE_REFUSED] = DNS_CNT_REFUSED,
-        [RCODE_YXDOMAIN] = DNS_CNT_NOERROR,      [DNS_RCODE_NOTAUTH] = DNS_CNT_NOTAUTH};
+        [DNS_RCODE_YXDOMAIN] = DNS_CNT_NOERROR,  [DNS_RCODE_NOTAUTH] = DNS_CNT_NOTAUTH};
     struct dns_answerer *a = c->a;
     const struct dns_query *q = c->q;
 
@@ -112,6 +112,8 @@ static inline __attribute__((always_inline)) void count_answer(const struct dns_
 
 static __attribute__((noinline)) size_t finish_signed(struct dns__compose *c, size_t room)
 {
+    if (c->handed_on)
+        return 0;
     if (c->tsig != NULL)
         c->len = (unsigned)dns_tsig_sign_answer(c->tsig, c->out, c->len,
                                                 room + dns_tsig_room(c->tsig), dns__wall_s(c->a));

@@ -125,6 +125,29 @@ int dns__extra_ede(const struct dns__compose *c)
     }
 }
 
+/* ---- UPDATE ---- */
+
+static bool is_update(const struct dns_query *q)
+{
+    return (q->flags >> 11 & 15) == DNS_OPCODE_UPDATE;
+}
+
+static bool tell_update(const struct dns__compose *c)
+{
+    return c->a->on_update != NULL &&
+           c->a->on_update(c->a->on_update_ctx, c->q, c->client, c->tsig);
+}
+
+/* Its signature is good, if it has one. What the key may do is judged by who takes it. */
+static void answer_update(struct dns__compose *c)
+{
+    c->handed_on = tell_update(c);
+    if (c->handed_on)
+        return;
+    c->rcode = c->tsig == NULL ? DNS_RCODE_REFUSED : DNS_RCODE_SERVFAIL;
+    c->ede = c->tsig == NULL ? EDE_PROHIBITED : EDE_NOT_READY;
+}
+
 /* ---- signatures ---- */
 
 static void check_signature(struct dns__compose *c)
@@ -144,6 +167,8 @@ static void check_signature(struct dns__compose *c)
     c->tsig = tsig;
     if (v != DNS_TSIG_GOOD && c->rcode != DNS_RCODE_FORMERR)
         c->rcode = DNS_RCODE_NOTAUTH;
+    if (v != DNS_TSIG_GOOD && is_update(q))
+        (void)tell_update(c);
 }
 
 void dns__extra_begin(struct dns__compose *c, size_t *room, size_t out_bytes)
@@ -262,7 +287,9 @@ static void answer_notify(struct dns__compose *c)
 
 void dns__extra_answer(struct dns__compose *c)
 {
-    if ((c->q->extra & DNS__EXTRA_NOTIFY) != 0)
+    if (is_update(c->q))
+        answer_update(c);
+    else if ((c->q->extra & DNS__EXTRA_NOTIFY) != 0)
         answer_notify(c);
     else if ((c->q->extra & DNS__EXTRA_CHAOS) != 0)
         answer_chaos(c);

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * What only few queries carry: signatures, cookies, questions of class CHAOS, NOTIFY. Found by
- * dns/answer/query.c, answered by dns/answer/extra.c (what the answer says) and
+ * What only few queries carry: signatures, cookies, questions of class CHAOS, NOTIFY, UPDATE. Found
+ * by dns/answer/query.c, answered by dns/answer/extra.c (what the answer says) and
  * dns/answer/answer_opt.c (options, signature). A query without any of it passes none of this code.
  * Internal to dns/.
  */
@@ -16,7 +16,7 @@
 
 enum dns__extra {
     DNS__EXTRA_TSIG = 1,
-    DNS__EXTRA_NOTIFY = 2,
+    DNS__EXTRA_NOTIFY = 2, /* or UPDATE: the opcode says which */
     DNS__EXTRA_CHAOS = 4,
     DNS__EXTRA_BARE = 8, /* no question: only the cookie is asked for (RFC 7873 5.4) */
     DNS__EXTRA_COOKIE = 16,
@@ -32,7 +32,7 @@ enum dns__cookie { DNS__COOKIE_NONE = 0, DNS__COOKIE_NEW, DNS__COOKIE_GOOD };
  * c->rcode, and lowers c->limit by what the options will take. Changes *room to what is left for
  * all but the signature. */
 void dns__extra_begin(struct dns__compose *c, size_t *room, size_t out_bytes);
-/* The body of an answer to NOTIFY, a CHAOS question or none; and why an RCODE was sent. */
+/* The body of an answer to NOTIFY, UPDATE, a CHAOS question or none; and why an RCODE was sent. */
 void dns__extra_answer(struct dns__compose *c);
 /* The extended error that explains c->rcode when nothing else does, or -1 (RFC 8914). */
 int dns__extra_ede(const struct dns__compose *c);

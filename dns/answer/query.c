@@ -308,6 +308,28 @@ static void find_zone(struct dns_query *q, const struct dns_view *view)
     __builtin_prefetch(&zone->slots[q->hashes[0] & zone->mask]);
 }
 
+/* What was found not to be implemented stays so, but for an UPDATE that names a zone which takes
+ * them, or a name in it (RFC 2136 3.1). Only its frame is read here. */
+static __attribute__((noinline, cold)) void read_update(struct dns_query *q,
+                                                        const struct dns_view *view)
+{
+    if ((q->flags >> 11 & 15) != DNS_OPCODE_UPDATE || dns_get16(q->packet + 4) != 1)
+        return;
+    unsigned at = read_question(q, q->packet, q->packet_len);
+    const struct dns_view_zone *zone =
+        at != 0 ? dns__view_find(view, q->qname, q->qname_len, q->offsets, q->hashes, q->labels, 0)
+                : NULL;
+    if (zone == NULL || zone->peers == NULL || !zone->peers->updates) {
+        q->qname_len = 0;
+        q->qtype = 0;
+        return;
+    }
+    q->extra = DNS__EXTRA_NOTIFY;
+    q->rcode = (int16_t)read_rest(q, q->packet, at, q->packet_len);
+    if (q->qtype != DNS_TYPE_SOA)
+        q->rcode = DNS_RCODE_FORMERR;
+}
+
 void dns_query_prepare(struct dns_query *q, const struct dns_view *view, const uint8_t *packet,
                        size_t len)
 {
@@ -328,6 +350,8 @@ void dns_query_prepare(struct dns_query *q, const struct dns_view *view, const u
     if (q->rcode == DNS_RCODE_NOERROR && view != NULL &&
         (q->extra & (DNS__EXTRA_CHAOS | DNS__EXTRA_BARE)) == 0)
         find_zone(q, view);
+    else if (q->rcode == DNS_RCODE_NOTIMP && view != NULL)
+        read_update(q, view);
 }
 
 void dns_query_locate(struct dns_query *q)

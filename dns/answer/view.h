@@ -26,6 +26,7 @@ struct dns_zone_peers {
     size_t transfer_count;
     struct dns_peer *primaries; /* whose NOTIFY is heeded */
     size_t primaries_count;
+    bool updates; /* it takes updates (RFC 2136); set by its maker, before it is shared */
 };
 /* Copies both lists; their keys must outlive it (they are the settings'). One reference, or NULL.
  */

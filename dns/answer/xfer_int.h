@@ -14,7 +14,6 @@
 #include "dns/zone/zone_cursor.h"
 
 #define DNS__XFER_NAMES 2048u /* places for owners' suffixes of one message */
-#define DNS__XFER_OPT   11u   /* octets of an OPT record without options */
 
 enum dns__xfer_phase { DNS__XFER_FIRST = 0, DNS__XFER_BODY, DNS__XFER_DONE };
 
@@ -75,11 +74,5 @@ bool dns__xfer_signed_next(struct dns_xfer_out *x, struct dns_zone_rr *ret);
 /* A transfer of zone (one of the view's); NULL: out of memory. */
 struct dns_xfer_out *dns__xfer_new(const struct dns_query *q, const struct dns_view *view,
                                    const struct dns_view_zone *zone, const struct dns_tsig *tsig);
-/* The header of an answer to a request whose first four octets are head, without records. */
-void dns__xfer_head(uint8_t *out, const uint8_t head[4], unsigned rcode, bool aa);
-/* Puts the question behind the header; returns where it ends. */
-size_t dns__xfer_question(uint8_t *out, const uint8_t *question, size_t len);
-/* Appends OPT, with an extended error when ede ≥ 0, and its text; returns where it ends. */
-size_t dns__xfer_opt(uint8_t *out, size_t len, int ede, const char *text);
 
 #endif

@@ -52,4 +52,15 @@ size_t dns_xfer_out_next(struct dns_xfer_out *xfer, uint8_t *out, size_t room, u
                          int *ret_error);
 void dns_xfer_out_free(struct dns_xfer_out *xfer); /* NULL is fine */
 
+/* ---- parts of messages, also of the answers to updates ---- */
+
+#define DNS__XFER_OPT 11u /* octets of an OPT record without options */
+
+/* The header of an answer to a request whose first four octets are head, without records. */
+void dns__xfer_head(uint8_t *out, const uint8_t head[4], unsigned rcode, bool aa);
+/* Puts the question behind the header; returns where it ends. */
+size_t dns__xfer_question(uint8_t *out, const uint8_t *question, size_t len);
+/* Appends OPT, with an extended error when ede ≥ 0, and its text; returns where it ends. */
+size_t dns__xfer_opt(uint8_t *out, size_t len, int ede, const char *text);
+
 #endif

@@ -6,6 +6,7 @@
 #include "dns/server/server.h"
 
 #include "dns/answer/rrl.h"
+#include "dns/server/inbox_int.h"
 #include "dns/server/server_int.h"
 #include "dns/server/socket.h"
 #include "gtm/base/mem.h"
@@ -84,7 +85,8 @@ struct dns_server *dns_server_new(const struct dns_server_opts *opts, struct gtm
     struct gtm_error local = {0};
     struct dns_server *s = gtm_calloc(1, sizeof(*s));
     struct dns_rrl *rrl = dns_rrl_new(RRL_ROWS);
-    bool memory = s != NULL && rrl != NULL;
+    struct dns_inbox *inbox = dns__inbox_new();
+    bool memory = s != NULL && rrl != NULL && inbox != NULL;
 
     if (err == NULL)
         err = &local;
@@ -94,12 +96,14 @@ struct dns_server *dns_server_new(const struct dns_server_opts *opts, struct gtm
         for (size_t i = 0; i < opts->inherited_count; i++)
             close(opts->inherited[i]);
         dns_rrl_free(rrl);
+        dns__inbox_free(inbox);
         gtm_free(s);
         return NULL;
     }
     pthread_mutex_init(&s->lock, NULL);
     pthread_cond_init(&s->wake, NULL);
     s->rrl = rrl;
+    s->inbox = inbox;
     if (dns__server_open(s, opts, err) != 0) {
         dns_server_free(s);
         return NULL;
@@ -148,6 +152,11 @@ void dns_server_askers(struct dns_server *server, dns_asker_fn *fn, void *ctx,
 void dns_server_stream_events(const struct dns_server *server, struct dns_stream_events *ret)
 {
     dns_stream_events(server->stream, ret);
+}
+
+struct dns_inbox *dns_server_inbox(struct dns_server *server)
+{
+    return server->inbox;
 }
 
 unsigned dns_server_tcp_clients(const struct dns_server *server)
@@ -323,6 +332,7 @@ void dns_server_free(struct dns_server *server)
     gtm_free(server->tls);
     gtm_free(server->sockets);
     dns_rrl_free(server->rrl);
+    dns__inbox_free(server->inbox);
     pthread_cond_destroy(&server->wake);
     pthread_mutex_destroy(&server->lock);
     gtm_free(server);

@@ -75,8 +75,12 @@ static int add_worker(struct opening *o, int fd, bool wildcard, unsigned nth,
                       const struct dns_listen *at)
 {
     struct dns_server *s = o->server;
-    struct dns_udp_opts opts = {
-        .fd = fd, .cpu = nth_cpu(nth), .wildcard = wildcard, .view = &s->view, .rrl = s->rrl};
+    struct dns_udp_opts opts = {.fd = fd,
+                                .cpu = nth_cpu(nth),
+                                .wildcard = wildcard,
+                                .view = &s->view,
+                                .rrl = s->rrl,
+                                .inbox = s->inbox};
     struct dns_udp_worker *w = dns_udp_worker_new(&opts, o->err);
 
     if (w == NULL)
@@ -194,7 +198,8 @@ static int make_stream(struct opening *o)
         .max_clients = opts->tcp_max_clients ? opts->tcp_max_clients : 1000,
         .per_client = opts->tcp_per_client ? opts->tcp_per_client : 100,
         .idle_ms = opts->tcp_idle_ms ? opts->tcp_idle_ms : 10000,
-        .view = &o->server->view};
+        .view = &o->server->view,
+        .inbox = o->server->inbox};
 
     o->streams_count = 0;
     o->server->stream = dns_stream_new(&stream, o->err);

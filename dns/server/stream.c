@@ -78,6 +78,7 @@ static void on_wake(evutil_socket_t fd, short what, void *arg)
     uint64_t count;
     (void)!read(fd, &count, sizeof(count));
     take_changes(s);
+    dns__stream_updated(s);
     unsigned ms = atomic_load(&s->drain_ms);
     if (atomic_load(&s->stopping))
         event_base_loopbreak(s->base);
@@ -185,6 +186,12 @@ struct dns_stream *dns_stream_new(const struct dns_stream_opts *opts, struct gtm
     }
     dns_answerer_init(&s->answerer, seed);
     s->answerer.tally = &s->tally;
+    s->inbox = opts->inbox;
+    if (s->inbox) {
+        s->answerer.on_update = dns__stream_on_update;
+        s->answerer.on_update_ctx = s;
+        dns__inbox_wakes(s->inbox, s->wake_fd);
+    }
     tell_keepalive(s, s->idle_ms);
     return s;
 }

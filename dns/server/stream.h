@@ -15,6 +15,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 
+struct dns_inbox;
 struct dns_stream;
 struct ssl_ctx_st;
 struct dns_stream_socket {
@@ -29,9 +30,10 @@ struct dns_stream_opts {
     unsigned max_clients;
     unsigned per_client; /* connections of one IPv4 address or IPv6 /56; 0 = no bound of its own */
     unsigned idle_ms;    /* also for the PROXY header and the handshake together */
-    struct ssl_ctx_st *tls; /* taken, also when dns_stream_new fails; NULL: see set_tls */
-    struct dns_view **view; /* the server's published pointer, read through gtm_rcu_read on the
-                               stream's thread (registered with RCU) */
+    struct ssl_ctx_st *tls;  /* taken, also when dns_stream_new fails; NULL: see set_tls */
+    struct dns_view **view;  /* the server's published pointer, read through gtm_rcu_read on the
+                                stream's thread (registered with RCU) */
+    struct dns_inbox *inbox; /* the server's; NULL = nobody takes updates */
 };
 struct dns_stream *dns_stream_new(const struct dns_stream_opts *opts, struct gtm_error *err);
 /* Before start: the rate limiter is not for streams, the answerer's other fields may be set. */

@@ -194,6 +194,8 @@ void dns__clients_close(struct dns__client *c)
         s->transfers--;
         c->net->transfers--;
     }
+    if (c->update)
+        s->updating[c->update - 1] = NULL;
     leave_net(c);
     atomic_fetch_sub_explicit(&s->clients, 1, memory_order_relaxed);
     close_hello(c->hello);
@@ -248,7 +250,11 @@ void dns__clients_idle_over(struct dns_stream *s)
 {
     uint64_t now = dns__stream_now_ms();
     bool over = s->draining && now >= s->drain_until_ms;
-    while (s->oldest && (over || now - s->oldest->last_ms >= idle_ms(s))) {
+    while (s->oldest && (over || now >= s->oldest->last_ms + idle_ms(s))) {
+        if (s->oldest->update && !over) { /* it is us who are slow */
+            dns__clients_touch(s->oldest);
+            continue;
+        }
         DNS__STREAM_COUNT(s, timed_out);
         dns__clients_close(s->oldest);
     }

@@ -9,6 +9,7 @@
 #define DNS_SERVER_STREAM_INT_H
 
 #include "dns/answer/xfer_out.h"
+#include "dns/server/inbox_int.h"
 #include "dns/server/proxy.h"
 #include "dns/server/stream.h"
 #include "dns/wire/frame.h"
@@ -57,6 +58,7 @@ struct dns__client {
     struct dns_frame frame;
     struct dns_client who;
     struct dns_xfer_out *xfer;  /* what runs now; the next query waits */
+    unsigned update;            /* the same for an update: its place in the inbox + 1; 0 = none */
     uint64_t last_ms;           /* monotonic: last answer, or progress of a slow reader */
     size_t drained, drain_goal; /* octets sent since last_ms; how many are progress */
     bool tls, greeted;          /* greeted: the TLS handshake is over */
@@ -83,7 +85,10 @@ struct dns_stream {
     struct dns__net **by_count; /* per_client + 1 lists of networks */
     unsigned largest;           /* the greatest count with a network */
     unsigned transfers;
-    size_t out_total; /* octets waiting to be sent to all clients */
+    struct dns_inbox *inbox;
+    struct dns__client *asking;                     /* whose message is being answered */
+    struct dns__client *updating[DNS_INBOX_PLACES]; /* who waits for each; NULL = nobody */
+    size_t out_total;                               /* octets waiting to be sent to all clients */
     atomic_uint clients;
     atomic_bool stopping, ended;
     atomic_uint drain_ms;                  /* asked to drain: how long at most, 0 = not asked */
@@ -133,6 +138,9 @@ void dns__stream_on_accept_timer(evutil_socket_t fd, short what, void *stream);
 
 /* Gives the client its bufferevent; takes the descriptor, also when it fails (false). */
 bool dns__stream_io_begin(struct dns__client *c, int fd);
+dns_update_fn dns__stream_on_update;
+/* Sends the answers to updates that are ready. */
+void dns__stream_updated(struct dns_stream *s);
 size_t dns__stream_waiting(const struct dns__client *c); /* octets not yet sent */
 
 #endif

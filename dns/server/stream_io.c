@@ -34,6 +34,12 @@ static bool output_full(const struct dns__client *c)
     return dns__stream_waiting(c) > limit;
 }
 
+/* Something is under way that its next message must wait for. */
+static bool busy(const struct dns__client *c)
+{
+    return c->xfer || c->update;
+}
+
 /* ---- answering ---- */
 
 /* Queues the message of `octets` that stands in the stream's answer. */
@@ -94,6 +100,18 @@ static int begin_transfer(struct dns__client *c, struct dns_view *view)
     return GTM_OK;
 }
 
+bool dns__stream_on_update(void *ctx, const struct dns_query *q, const struct dns_client *client,
+                           const struct dns_tsig *tsig)
+{
+    struct dns_stream *s = ctx;
+    int place = dns__inbox_put(s->inbox, q, client, tsig, -1, NULL);
+    if (place < 0)
+        return false;
+    s->updating[place] = s->asking;
+    s->asking->update = (unsigned)place + 1;
+    return true;
+}
+
 /* Answers one message; an error when the client must be closed. */
 static int answer(struct dns__client *c, struct dns_view *view, const uint8_t *msg, size_t len)
 {
@@ -102,6 +120,7 @@ static int answer(struct dns__client *c, struct dns_view *view, const uint8_t *m
     dns_query_prepare(&s->query, view, s->packet, len);
     if (view && dns_xfer_out_wanted(&s->query))
         return begin_transfer(c, view);
+    s->asking = c;
     size_t octets =
         dns_query_answer(&s->answerer, &s->query, view, &c->who, s->answer + 2, DNS_MESSAGE_MAX);
     if (octets == 0)
@@ -118,7 +137,7 @@ static int answer_piece(struct dns__client *c, struct dns_view *view, struct evb
     const uint8_t *data = piece.iov_base, *msg;
     size_t left = piece.iov_len, msg_len;
     int rc = 0;
-    while (!c->xfer && !output_full(c) &&
+    while (!busy(c) && !output_full(c) &&
            (rc = dns_frame_next(&c->frame, &data, &left, &msg, &msg_len)) > 0)
         if ((rc = answer(c, view, msg, msg_len)) != GTM_OK)
             break;
@@ -129,14 +148,14 @@ static int answer_piece(struct dns__client *c, struct dns_view *view, struct evb
 /* What can be sent and read now that the answers are queued; may close the client. */
 static void settle(struct dns__client *c)
 {
-    c->paused = c->xfer || output_full(c);
+    c->paused = busy(c) || output_full(c);
     if (c->paused || c->half_closed)
         bufferevent_disable(c->bev, EV_READ);
     else
         bufferevent_enable(c->bev, EV_READ);
     if (!c->half_closed)
         return;
-    if (dns__stream_waiting(c) == 0 && !c->xfer)
+    if (dns__stream_waiting(c) == 0 && !busy(c))
         dns__clients_close(c); /* what is left of the input is no whole message */
     else if (c->ssl)
         bufferevent_enable(c->bev, EV_WRITE); /* libevent ended both directions of TLS */
@@ -149,7 +168,7 @@ static void serve(struct dns__client *c)
     gtm_rcu_online();
     struct dns_view *view = gtm_rcu_read(c->stream->view);
     int rc = pump(c);
-    while (rc == GTM_OK && !c->xfer && evbuffer_get_length(in) > 0 && !output_full(c)) {
+    while (rc == GTM_OK && !busy(c) && evbuffer_get_length(in) > 0 && !output_full(c)) {
         rc = answer_piece(c, view, in);
         if (rc == GTM_OK)
             rc = pump(c);
@@ -162,6 +181,23 @@ static void serve(struct dns__client *c)
             end_transfer(c);
     }
     settle(c);
+}
+
+void dns__stream_updated(struct dns_stream *s)
+{
+    size_t octets;
+    int place;
+    while (s->inbox && (place = dns__inbox_answered(s->inbox, s->answer + 2, &octets)) >= 0) {
+        struct dns__client *c = s->updating[place];
+        s->updating[place] = NULL;
+        if (!c)
+            continue;
+        c->update = 0;
+        if (put_answer(c, octets) == GTM_OK)
+            serve(c);
+        else
+            dns__clients_close(c);
+    }
 }
 
 /* ---- what libevent tells ---- */

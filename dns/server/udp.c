@@ -6,6 +6,7 @@
  */
 #include "dns/server/udp.h"
 
+#include "dns/server/inbox_int.h"
 #include "dns/server/proxy.h"
 #include "gtm/base/mem.h"
 #include "gtm/base/rcu.h"
@@ -25,7 +26,7 @@
 #define RX_BYTES \
     2048 /* no honest query is longer, a proxy's header included; what is cut off is malformed */
 #define TX_BYTES   1280 /* ≥ DNS_UDP_PAYLOAD_MAX */
-#define CMSG_BYTES 64
+#define CMSG_BYTES DNS__INBOX_CONTROL
 #define WAKE_MS    100
 
 struct slot {
@@ -120,6 +121,15 @@ static void prepare_proxied(struct dns_udp_worker *w, const struct dns_view *vie
         }
     }
     dns_query_prepare(&w->queries[i], view, rx + header, len - header);
+}
+
+static bool on_update(void *ctx, const struct dns_query *q, const struct dns_client *client,
+                      const struct dns_tsig *tsig)
+{
+    struct dns_udp_worker *w = ctx;
+
+    return dns__inbox_put(w->opts.inbox, q, client, tsig, w->opts.fd,
+                          &w->in[q - w->queries].msg_hdr) >= 0;
 }
 
 static unsigned answer_batch(struct dns_udp_worker *w, const struct dns_view *view, unsigned count)
@@ -227,6 +237,8 @@ struct dns_udp_worker *dns_udp_worker_new(const struct dns_udp_opts *opts, struc
     dns_answerer_init(&w->answerer, gtm_rand_next(&seed));
     w->answerer.rrl = opts->rrl;
     w->answerer.tally = &w->tally;
+    w->answerer.on_update = opts->inbox != NULL ? on_update : NULL;
+    w->answerer.on_update_ctx = w;
     atomic_init(&w->stop, false);
     atomic_init(&w->running, false);
     set_up(w);
@@ -280,6 +292,7 @@ void dns_udp_worker_free(struct dns_udp_worker *worker)
     if (worker == NULL)
         return;
     dns_udp_worker_stop(worker);
+    dns__inbox_forget(worker->opts.inbox, worker->opts.fd);
     close(worker->opts.fd);
     gtm_free(worker);
 }

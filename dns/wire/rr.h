@@ -35,7 +35,7 @@ enum dns_type {
     DNS_TYPE_AXFR = 252,
     DNS_TYPE_ANY = 255
 };
-enum dns_class { DNS_CLASS_IN = 1, DNS_CLASS_CH = 3, DNS_CLASS_ANY = 255 };
+enum dns_class { DNS_CLASS_IN = 1, DNS_CLASS_CH = 3, DNS_CLASS_NONE = 254, DNS_CLASS_ANY = 255 };
 enum dns_rcode {
     DNS_RCODE_NOERROR = 0,
     DNS_RCODE_FORMERR = 1,
@@ -43,7 +43,11 @@ enum dns_rcode {
     DNS_RCODE_NXDOMAIN = 3,
     DNS_RCODE_NOTIMP = 4,
     DNS_RCODE_REFUSED = 5,
+    DNS_RCODE_YXDOMAIN = 6,
+    DNS_RCODE_YXRRSET = 7,
+    DNS_RCODE_NXRRSET = 8,
     DNS_RCODE_NOTAUTH = 9,
+    DNS_RCODE_NOTZONE = 10,
     DNS_RCODE_BADVERS = 16
 };
 enum dns_opcode { DNS_OPCODE_QUERY = 0, DNS_OPCODE_NOTIFY = 4, DNS_OPCODE_UPDATE = 5 };

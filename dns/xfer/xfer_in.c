@@ -39,7 +39,7 @@ struct dns_xfer_in {
     char first_left_out[160];
     struct soa soa;
     struct dns__xset set;
-    struct dns__xwire wire;
+    struct dns_wire_record wire;
 };
 
 struct dns_xfer_in *dns_xfer_in_new(const struct dns_xfer_in_opts *opts)
@@ -309,7 +309,7 @@ static int check_head(struct dns_xfer_in *x, const uint8_t *msg, size_t len, siz
     *ret_at = 12;
     if (questions == 0) /* by RFC 5936 2.2.1 only in later messages; old servers never send it */
         return GTM_OK;
-    size_t taken = questions == 1 ? dns__xwire_name(msg, len, 12, name, &name_len) : 0;
+    size_t taken = questions == 1 ? dns_wire_name(msg, len, 12, name, &name_len) : 0;
     if (taken == 0 || len - 12 - taken < 4 || !dns_name_equal(name, x->zone) ||
         dns_get16(msg + 12 + taken) != (x->ixfr ? DNS_TYPE_IXFR : DNS_TYPE_AXFR) ||
         dns_get16(msg + 14 + taken) != DNS_CLASS_IN)
@@ -342,7 +342,7 @@ int dns_xfer_in_feed(struct dns_xfer_in *x, const uint8_t *msg, size_t len, stru
     if (records == 0 && x->phase == FIRST)
         return x->ixfr ? DNS_XFER_IN_AXFR : out_of_place(err, "a message without records");
     for (size_t i = 0; i < records; i++) {
-        if (!dns__xwire_read(msg, len, &at, &x->wire))
+        if (!dns_wire_read(msg, len, &at, &x->wire))
             return out_of_place(err, "a malformed record");
         rc = on_record(x, err);
         if (rc != GTM_OK)

@@ -7,7 +7,7 @@
 #ifndef DNS_XFER_XFER_IN_INT_H
 #define DNS_XFER_XFER_IN_INT_H
 
-#include "dns/wire/name.h"
+#include "dns/wire/record.h"
 #include "dns/xfer/xfer_in.h"
 
 /* Pointers are valid until the set changes. */
@@ -36,20 +36,5 @@ void dns__xset_fini(struct dns__xset *set);
 /* Zone text with absolute names; the SOA given comes first. */
 int dns__xset_text(const struct dns__xset *set, const struct dns__xrec *soa, char **ret_text,
                    size_t *ret_len, struct gtm_error *err) GTM_MUST_CHECK;
-
-/* Reads a record of a message at *at: names uncompressed into owner and rdata (room for 65,535
- * octets). False: malformed. */
-struct dns__xwire {
-    uint8_t owner[DNS_NAME_MAX];
-    uint16_t type, class;
-    uint32_t ttl;
-    uint16_t rdlen;
-    uint8_t rdata[65535];
-};
-bool dns__xwire_read(const uint8_t *msg, size_t len, size_t *at, struct dns__xwire *ret);
-/* A name, compressed or not; 0 = malformed. Returns the octets it takes at `at`, *ret_len those of
- * the name. */
-size_t dns__xwire_name(const uint8_t *msg, size_t len, size_t at, uint8_t out[DNS_NAME_MAX],
-                       size_t *ret_len);
 
 #endif

@@ -223,7 +223,7 @@ static int read_soa(struct run *r, uint16_t id, const uint8_t *msg, size_t len,
     size_t name_len = 0, at = 12;
     if (len < 12 || dns_get16(msg) != id || (msg[2] & 0xf8) != 0x80 || dns_get16(msg + 4) != 1)
         return 0;
-    size_t taken = dns__xwire_name(msg, len, 12, name, &name_len);
+    size_t taken = dns_wire_name(msg, len, 12, name, &name_len);
     if (taken == 0 || len - 12 - taken < 4 || !dns_name_equal(name, r->job->zone) ||
         dns_get16(msg + 12 + taken) != DNS_TYPE_SOA)
         return 0;
@@ -236,10 +236,10 @@ static int read_soa(struct run *r, uint16_t id, const uint8_t *msg, size_t len,
     if (!(msg[2] & 4))
         return fail(r, GTM_EPARSE, "it is not authoritative for the zone");
     at += taken + 4;
-    struct dns__xwire *wire = gtm_malloc(sizeof(*wire));
+    struct dns_wire_record *wire = gtm_malloc(sizeof(*wire));
     int rc = wire ? GTM_EPARSE : GTM_ENOMEM;
     for (unsigned i = dns_get16(msg + 6); wire && i > 0; i--) {
-        if (!dns__xwire_read(msg, len, &at, wire))
+        if (!dns_wire_read(msg, len, &at, wire))
             break;
         if (wire->type != DNS_TYPE_SOA || !dns_name_equal(wire->owner, r->job->zone))
             continue;

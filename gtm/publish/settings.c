@@ -9,6 +9,7 @@
 #include "gtm/base/rand.h"
 #include "gtm/base/text.h"
 #include "gtm/base/tls.h"
+#include "gtm/model/update.h"
 
 #include <string.h>
 
@@ -247,20 +248,35 @@ static size_t add_peer(struct dns_peer *list, size_t n, const struct gtm_setting
     return n + 1;
 }
 
+static size_t add_rule(struct dns_peer *list, size_t n, const struct gtm_settings *s,
+                       const struct gtm_transfer_rule *rule)
+{
+    static const struct gtm_network anywhere[2] = {{.family = 4}, {.family = 6}};
+    const struct gtm_network *from = rule->networks_count ? rule->networks : anywhere;
+    size_t count = rule->networks_count ? rule->networks_count : 2;
+    for (size_t k = 0; k < count; k++)
+        n = add_peer(list, n, s, &from[k], rule->has_key, rule->key);
+    return n;
+}
+
 static size_t transfer_peers(const struct gtm_settings *s, const struct gtm_zone_conf *zone,
                              struct dns_peer *list)
 {
-    static const struct gtm_network anywhere[2] = {{.family = 4}, {.family = 6}};
     size_t n = 0;
     for (size_t i = 0; i < zone->secondaries_count; i++)
         n = add_peer(list, n, s, &zone->secondaries[i].address, zone->secondaries[i].has_key,
                      zone->secondaries[i].key);
-    for (size_t i = 0; i < zone->transfer_count; i++) {
-        const struct gtm_transfer_rule *rule = &zone->transfer[i];
-        const struct gtm_network *from = rule->networks_count ? rule->networks : anywhere;
-        size_t count = rule->networks_count ? rule->networks_count : 2;
-        for (size_t k = 0; k < count; k++)
-            n = add_peer(list, n, s, &from[k], rule->has_key, rule->key);
+    for (size_t i = 0; i < zone->transfer_count; i++)
+        n = add_rule(list, n, s, &zone->transfer[i]);
+    /* Tools that manage a whole zone read it by a transfer. A key for a few records may not. */
+    for (size_t i = 0; i < zone->updates_count; i++) {
+        const struct gtm_update_rule *rule = &zone->updates[i];
+        if (rule->names_count == 0 && rule->types_count == 0)
+            n = add_rule(list, n, s,
+                         &(struct gtm_transfer_rule){.networks = rule->networks,
+                                                     .networks_count = rule->networks_count,
+                                                     .has_key = true,
+                                                     .key = rule->key});
     }
     return n;
 }
@@ -270,6 +286,8 @@ static bool zone_peers(struct gtm_settings *s, const struct gtm_zone_conf *zone,
     size_t room = zone->secondaries_count + zone->primaries_count;
     for (size_t i = 0; i < zone->transfer_count; i++)
         room += zone->transfer[i].networks_count + 2;
+    for (size_t i = 0; i < zone->updates_count; i++)
+        room += zone->updates[i].networks_count + 2;
     if (room == 0)
         return true;
     struct dns_peer *list = gtm_calloc(room, sizeof(*list));
@@ -281,6 +299,8 @@ static bool zone_peers(struct gtm_settings *s, const struct gtm_zone_conf *zone,
                      zone->primaries[i].key);
     s->peers[at] = dns_zone_peers_new(list, transfer, list + transfer, n - transfer);
     gtm_free(list);
+    if (s->peers[at])
+        s->peers[at]->updates = zone->updates_count > 0;
     return s->peers[at] != NULL;
 }
 

@@ -11,6 +11,7 @@ LINES = [line.split() for line in (
     "dns/zone dns/geo dns/key health replication/store",
     "dns/proof dns/parent",
     "dns/answer replication/driver",
+    "dns/update",
     "dns/server dns/xfer dns/sign replication/agent",
     "gtm/publish gtm/state gtm/httpd",
     "gtm/signer",

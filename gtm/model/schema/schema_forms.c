@@ -227,6 +227,25 @@ const struct gtm_form gtm_form_owner = {
     .parse = parse_owner,
 };
 
+static int parse_owners(const char *text, void *out, struct gtm_error *err)
+{
+    char first[DNS_NAME_MAX + 1];
+    size_t len = strlen(text);
+    if (len < 3 || len - 2 >= sizeof(first) || strcmp(text + len - 2, ".*") != 0)
+        return parse_owner(text, out, err);
+    snprintf(first, sizeof(first), "%.*s", (int)(len - 2), text);
+    return first[0] == '*' || first[0] == '@' ? GTM_EINVAL : parse_owner(first, out, err);
+}
+
+const struct gtm_form gtm_form_owners = {
+    .what = "a name relative to the zone such as www, '@', '*.k8s' or '_acme-challenge.*'",
+    .pattern = "^(@|\\*|(\\*\\.)?[A-Za-z0-9_" BEYOND "-]{1,63}(\\.[A-Za-z0-9_" BEYOND
+               "-]{1,63})*(\\.\\*)?)$",
+    .heap = true,
+    .domain = true,
+    .parse = parse_owners,
+};
+
 static int parse_query_name(const char *text, void *out, struct gtm_error *err)
 {
     return strcmp(text, ".") == 0 ? GTM_OK : parse_zone(text, out, err);

@@ -18,6 +18,7 @@ extern const struct gtm_form gtm_form_subdivision; /* char[8] */
 extern const struct gtm_form gtm_form_zone;        /* heap; a domain name, RFC 1035 */
 extern const struct gtm_form gtm_form_zone_name;   /* heap; any octets: see schema_zone.h */
 extern const struct gtm_form gtm_form_owner;       /* heap; a name relative to its zone */
+extern const struct gtm_form gtm_form_owners;      /* heap; the same, or "first.labels.*" */
 extern const struct gtm_form gtm_form_type;        /* uint16_t; a dynamic record type */
 extern const struct gtm_form gtm_form_query_name;  /* heap; a domain name, or "." */
 extern const struct gtm_form gtm_form_query_type;  /* uint16_t; any record type */

@@ -5,8 +5,10 @@
  */
 #include "gtm/base/mem.h"
 #include "gtm/model/tables/intent_tables.h"
+#include "gtm/model/update.h"
 
 #include <string.h>
+#include <strings.h>
 
 /* --- dynamic names --- */
 
@@ -135,6 +137,37 @@ void gtm_check_transfer_rule(struct gtm_parse *p, const struct gtm_yaml_node *no
                         "let everybody transfer the zone");
 }
 
+/* A name that ends in the zone's own is nearly always meant as an absolute one. */
+static void check_update_names(struct gtm_parse *p, const struct gtm_zone_conf *zone,
+                               const struct gtm_update_rule *rule)
+{
+    size_t zone_len = strlen(zone->name);
+    zone_len -= zone_len > 0 && zone->name[zone_len - 1] == '.';
+    for (size_t i = 0; i < rule->names_count; i++) {
+        const char *name = rule->names[i];
+        size_t len = strlen(name), at = len - zone_len;
+        if (len >= zone_len && strncasecmp(name + at, zone->name, zone_len) == 0 &&
+            (at == 0 || name[at - 1] == '.'))
+            gtm_parse_warn_at(p, rule->pos,
+                              "update rule: names are relative to their zone, so '%s' means %s.%s",
+                              name, name, zone->name);
+    }
+}
+
+static void check_updates(struct gtm_parse *p, const struct gtm_zone_conf *zone)
+{
+    if (zone->primaries_count)
+        gtm_parse_error_at(p, zone->updates[0].pos,
+                           "zone '%s' is a copy: send updates to its primaries", zone->name);
+    else if (zone->dnssec.sign && zone->dnssec.mode == GTM_DNSSEC_KEEP)
+        gtm_parse_error_at(p, zone->updates[0].pos,
+                           "zone '%s' comes signed, and records of updates would have no "
+                           "signatures: send them to where it is signed",
+                           zone->name);
+    for (size_t i = 0; i < zone->updates_count; i++)
+        check_update_names(p, zone, &zone->updates[i]);
+}
+
 void gtm_check_zone(struct gtm_parse *p, const struct gtm_yaml_node *node, void *obj)
 {
     (void)node;
@@ -144,6 +177,8 @@ void gtm_check_zone(struct gtm_parse *p, const struct gtm_yaml_node *node, void 
                            "zone '%s' keeps the DNSKEY set that it comes with: add the keys of "
                            "other_signers where it is signed",
                            zone->name);
+    if (zone && zone->updates_count)
+        check_updates(p, zone);
     for (size_t i = 0; zone && i < zone->secondaries_count; i++) {
         for (size_t k = 0; k < i; k++) {
             const struct gtm_zone_peer *a = &zone->secondaries[i], *b = &zone->secondaries[k];

@@ -7,6 +7,7 @@
 #include "gtm/model/schema/config_doc.h"
 #include "gtm/model/schema/schema_forms.h"
 #include "gtm/model/tables/intent_tables.h"
+#include "gtm/model/update.h"
 
 #include <arpa/inet.h>
 #include <string.h>
@@ -251,18 +252,41 @@ static void add_peers(struct gtm_json *out, const char *key, const struct gtm_in
     }
 }
 
+static void add_networks(struct gtm_json *out, const struct gtm_network *networks, size_t count)
+{
+    struct gtm_json *list = count > 0 ? gtm_json_add_array(out, "networks") : NULL;
+    char text[64];
+    for (size_t i = 0; i < count; i++)
+        gtm_json_append_str(list, gtm_network_format(&networks[i], text));
+}
+
+static void add_updates(struct gtm_json *out, const struct gtm_intent *intent,
+                        const struct gtm_zone_conf *zone)
+{
+    struct gtm_json *list = zone->updates_count > 0 ? gtm_json_add_array(out, "updates") : NULL;
+    char text[16];
+    for (size_t i = 0; i < zone->updates_count; i++) {
+        const struct gtm_update_rule *rule = &zone->updates[i];
+        struct gtm_json *one = gtm_json_append_object(list);
+        gtm_json_add_str(one, "key", intent->keys[rule->key].name);
+        struct gtm_json *names = rule->names_count > 0 ? gtm_json_add_array(one, "names") : NULL;
+        for (size_t n = 0; n < rule->names_count; n++)
+            gtm_json_append_str(names, rule->names[n]);
+        struct gtm_json *types = rule->types_count > 0 ? gtm_json_add_array(one, "types") : NULL;
+        for (size_t n = 0; n < rule->types_count; n++)
+            gtm_json_append_str(types, gtm_type_format(rule->types[n], text));
+        add_networks(one, rule->networks, rule->networks_count);
+    }
+}
+
 static void add_transfer(struct gtm_json *out, const struct gtm_intent *intent,
                          const struct gtm_zone_conf *zone)
 {
     struct gtm_json *list = zone->transfer_count > 0 ? gtm_json_add_array(out, "transfer") : NULL;
-    char text[64];
     for (size_t i = 0; i < zone->transfer_count; i++) {
         const struct gtm_transfer_rule *rule = &zone->transfer[i];
         struct gtm_json *one = gtm_json_append_object(list);
-        struct gtm_json *networks =
-            rule->networks_count > 0 ? gtm_json_add_array(one, "networks") : NULL;
-        for (size_t n = 0; n < rule->networks_count; n++)
-            gtm_json_append_str(networks, gtm_network_format(&rule->networks[n], text));
+        add_networks(one, rule->networks, rule->networks_count);
         if (rule->has_key)
             gtm_json_add_str(one, "key", intent->keys[rule->key].name);
     }
@@ -292,6 +316,7 @@ static void add_zone(struct gtm_json *list, const struct gtm_intent *intent,
     add_peers(out, "primaries", intent, zone->primaries, zone->primaries_count);
     add_peers(out, "secondaries", intent, zone->secondaries, zone->secondaries_count);
     add_transfer(out, intent, zone);
+    add_updates(out, intent, zone);
     add_dnssec(out, &zone->dnssec);
     struct gtm_json *names = gtm_json_add_array(out, "names");
     for (size_t i = 0; i < zone->names_count; i++)

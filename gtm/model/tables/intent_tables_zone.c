@@ -5,6 +5,7 @@
  */
 #include "gtm/model/schema/schema_forms.h"
 #include "gtm/model/tables/intent_tables.h"
+#include "gtm/model/update.h"
 
 #define SECOND 1000.0
 #define DAY    (86400 * SECOND)
@@ -149,6 +150,49 @@ static const struct gtm_table transfer_table = {.title = "transfer rule",
                                                 .check = gtm_check_transfer_rule};
 static const struct gtm_field transfer_item = {.type = GTM_T_OBJECT, .table = &transfer_table};
 
+/* --- updates --- */
+
+static const struct gtm_field update_name_item = {
+    .type = GTM_T_FORM, .size = sizeof(char *), .form = &gtm_form_owners};
+static const struct gtm_field update_type_item = {.type = GTM_T_FORM, .form = &gtm_form_query_type};
+static const struct gtm_field update_fields[] = {
+    {.key = "key",
+     .doc = "the key that signs them; its name is the owner of the records that it adds",
+     .type = GTM_T_REF,
+     .flags = GTM_F_REQUIRED,
+     GTM_AT(struct gtm_update_rule, key),
+     .ref = GTM_REF_KEY},
+    {.key = "names",
+     .doc = "the names that it may change, relative to the zone: www, '@', '*.k8s' for all below "
+            "k8s, '_acme-challenge.*' for all that begin so; default: any",
+     .type = GTM_T_LIST,
+     .flags = GTM_F_SINGLE | GTM_F_UNIQUE,
+     GTM_LIST_AT(struct gtm_update_rule, names, names_count),
+     .item = &update_name_item,
+     .min = 1,
+     .max = GTM_UPDATE_NAMES_MAX},
+    {.key = "types",
+     .doc = "the record types that it may change; default: any",
+     .type = GTM_T_LIST,
+     .flags = GTM_F_SINGLE | GTM_F_UNIQUE,
+     GTM_LIST_AT(struct gtm_update_rule, types, types_count),
+     .item = &update_type_item,
+     .min = 1,
+     .max = 32},
+    {.key = "networks",
+     .doc = "from these networks; default: from anywhere",
+     .type = GTM_T_LIST,
+     .flags = GTM_F_SINGLE | GTM_F_UNIQUE,
+     GTM_LIST_AT(struct gtm_update_rule, networks, networks_count),
+     .item = &network_item,
+     .min = 1,
+     .max = 1000},
+};
+static const struct gtm_table update_table = {.title = "update rule",
+                                              GTM_FIELDS(update_fields),
+                                              .pos_offset = offsetof(struct gtm_update_rule, pos)};
+static const struct gtm_field update_item = {.type = GTM_T_OBJECT, .table = &update_table};
+
 /* --- DNSSEC --- */
 
 static const char *const dnssec_mode_words[] = {"sign", "keep"};
@@ -223,6 +267,14 @@ static const struct gtm_field zone_fields[] = {
      GTM_LIST_AT(struct gtm_zone_conf, transfer, transfer_count),
      .item = &transfer_item,
      .max = GTM_ZONE_PEERS_MAX},
+    {.key = "updates",
+     .doc = "who may add and delete records by DNS updates (RFC 2136); a rule without names and "
+            "types lets its key transfer the zone, too; default: nobody",
+     .type = GTM_T_LIST,
+     .flags = GTM_F_SINGLE,
+     GTM_LIST_AT(struct gtm_zone_conf, updates, updates_count),
+     .item = &update_item,
+     .max = GTM_UPDATE_RULES_MAX},
     {.key = "dnssec",
      .doc = "how the zone is signed; default: not at all",
      .type = GTM_T_OBJECT,

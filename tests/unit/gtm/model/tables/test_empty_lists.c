@@ -21,7 +21,7 @@
  * deletion. */
 static const char means_none[] =
     " health.canaries keys monitors monitors.args pools pools.monitors policies policies.routes "
-    "zones zones.secondaries zones.transfer zones.names groups groups.kv.classes "
+    "zones zones.secondaries zones.transfer zones.updates zones.names groups groups.kv.classes "
     "groups.failover.pairs plans plans.parameters plans.evaluate plans.steps.after "
     "plans.steps.exec.args plans.steps.look.args plans.steps.undo.args drills drills.with "
     "drills.checks drills.abort signals calendars fleets fleets.prices.in fleets.mix.owned "

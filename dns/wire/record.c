@@ -1,16 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Reading records of a message with their names uncompressed. See xfer_in_int.h. Names in the rdata
+ * Reading records of a message with their names uncompressed. See record.h. Names in the rdata
  * of the types of RFC 1035 may be compressed, and of some later ones they are by old servers (RFC
  * 3597 4); of all others rdata is taken as it is.
  */
+#include "dns/wire/record.h"
+
 #include "dns/wire/rr.h"
-#include "dns/xfer/xfer_in_int.h"
 
 #include <string.h>
 
-size_t dns__xwire_name(const uint8_t *msg, size_t len, size_t at, uint8_t out[DNS_NAME_MAX],
-                       size_t *ret_len)
+size_t dns_wire_name(const uint8_t *msg, size_t len, size_t at, uint8_t out[DNS_NAME_MAX],
+                     size_t *ret_len)
 {
     size_t n = 0, taken = 0, begin = at, limit = at;
     bool jumped = false;
@@ -80,7 +81,7 @@ static size_t naptr_prefix(const uint8_t *rdata, size_t len)
     return at < len ? at : 0;
 }
 
-static bool read_rdata(const uint8_t *msg, size_t at, size_t end, struct dns__xwire *ret)
+static bool read_rdata(const uint8_t *msg, size_t at, size_t end, struct dns_wire_record *ret)
 {
     struct layout naptr = {35, 0, 1, false};
     const struct layout *layout = ret->type == 35 ? &naptr : layout_of(ret->type);
@@ -95,7 +96,7 @@ static bool read_rdata(const uint8_t *msg, size_t at, size_t end, struct dns__xw
         size_t len = 0;
         /* Room: a prefix of at most 4 + 3 × 256 octets and two names. A name ends inside the rdata,
          * its compressed rest may be anywhere before. */
-        size_t taken = dns__xwire_name(msg, end, at, ret->rdata + n, &len);
+        size_t taken = dns_wire_name(msg, end, at, ret->rdata + n, &len);
         if (taken == 0)
             return false;
         n += len;
@@ -109,9 +110,9 @@ static bool read_rdata(const uint8_t *msg, size_t at, size_t end, struct dns__xw
     return ret->type != DNS_TYPE_SOA || rest == 20;
 }
 
-bool dns__xwire_read(const uint8_t *msg, size_t len, size_t *at, struct dns__xwire *ret)
+bool dns_wire_read(const uint8_t *msg, size_t len, size_t *at, struct dns_wire_record *ret)
 {
-    size_t owner_len = 0, taken = dns__xwire_name(msg, len, *at, ret->owner, &owner_len);
+    size_t owner_len = 0, taken = dns_wire_name(msg, len, *at, ret->owner, &owner_len);
     size_t p = *at + taken;
     if (taken == 0 || len - p < 10)
         return false;
@@ -120,7 +121,9 @@ bool dns__xwire_read(const uint8_t *msg, size_t len, size_t *at, struct dns__xwi
     ret->ttl = dns_get32(msg + p + 4);
     size_t rdlen = dns_get16(msg + p + 8);
     p += 10;
-    if (len - p < rdlen || !read_rdata(msg, p, p + rdlen, ret))
+    bool bare = rdlen == 0 && (ret->class == DNS_CLASS_ANY || ret->class == DNS_CLASS_NONE);
+    ret->rdlen = 0;
+    if (len - p < rdlen || (!bare && !read_rdata(msg, p, p + rdlen, ret)))
         return false;
     *at = p + rdlen;
     return true;

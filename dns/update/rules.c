@@ -1,0 +1,110 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * See rules.h. Names are compared label by label as they came, so that no octet in one can pass for
+ * a dot or a star.
+ */
+#include "dns/update/rules.h"
+
+#include "dns/wire/rr.h"
+#include "gtm/base/prefix.h"
+#include "gtm/model/schema/schema_forms.h"
+#include "gtm/model/update.h"
+
+#include <string.h>
+#include <strings.h>
+
+/* Are the first of these labels the text, which has no escapes? Returns how many it has; 0 = no. */
+static unsigned begins_with(const uint8_t *name, unsigned labels, const char *text, size_t len)
+{
+    unsigned n = 0;
+
+    for (size_t at = 0; at < len; n++, name += name[0] + 1) {
+        size_t label = strcspn(text + at, ".");
+        if (n == labels || name[0] != label ||
+            strncasecmp((const char *)name + 1, text + at, label) != 0)
+            return 0;
+        at += label + 1;
+    }
+    return n;
+}
+
+/* labels: of the name, below the zone. */
+static bool name_fits(const char *pattern, const uint8_t *name, unsigned labels)
+{
+    size_t len = strlen(pattern);
+
+    if (labels == 0)
+        return strcmp(pattern, "@") == 0;
+    if (pattern[0] == '@' || len == 0)
+        return false;
+    if (pattern[len - 1] == '*')
+        return len == 1 || begins_with(name, labels, pattern, len - 2) > 0;
+    if (pattern[0] != '*')
+        return begins_with(name, labels, pattern, len) == labels;
+    while (--labels > 0) {
+        name += name[0] + 1;
+        if (begins_with(name, labels, pattern + 2, len - 2) == labels)
+            return true;
+    }
+    return false;
+}
+
+static bool covers(const struct gtm_update_rule *rule, const struct dns_update_item *item,
+                   unsigned labels)
+{
+    bool type = rule->types_count == 0, name = rule->names_count == 0;
+
+    for (size_t i = 0; i < rule->types_count; i++)
+        type |= rule->types[i] == item->type && item->type != DNS_TYPE_ANY;
+    for (size_t i = 0; type && !name && i < rule->names_count; i++)
+        name = name_fits(rule->names[i], item->name, labels);
+    return type && name;
+}
+
+static bool reaches(const struct gtm_update_rule *rule, const struct dns_client *client)
+{
+    for (size_t i = 0; i < rule->networks_count; i++)
+        if (rule->networks[i].family == client->family &&
+            gtm_prefix_holds(rule->networks[i].addr, rule->networks[i].prefix_len, client->addr))
+            return true;
+    return rule->networks_count == 0;
+}
+
+static bool refuse_item(const struct dns_update_item *item, struct dns_update_result *why)
+{
+    char name[DNS_NAME_TEXT_MAX], type[16];
+
+    return dns_update_fail(
+        why, DNS_RCODE_REFUSED, "no rule in the zone's updates lets this key change %s of %s",
+        item->type == DNS_TYPE_ANY ? "all types" : gtm_type_format(item->type, type),
+        dns_name_text(item->name, name));
+}
+
+bool dns_update_allowed(const struct gtm_zone_conf *zone, unsigned key,
+                        const struct dns_client *client, const struct dns_update *update,
+                        struct dns_update_result *why)
+{
+    const struct gtm_update_rule *rules[GTM_UPDATE_RULES_MAX];
+    unsigned zone_labels = dns_name_labels(update->zone);
+    size_t count = 0;
+    bool named = false;
+
+    for (size_t i = 0; i < zone->updates_count && i < GTM_UPDATE_RULES_MAX; i++) {
+        named |= zone->updates[i].key == key;
+        if (zone->updates[i].key == key && reaches(&zone->updates[i], client))
+            rules[count++] = &zone->updates[i];
+    }
+    if (count == 0)
+        return dns_update_fail(why, DNS_RCODE_REFUSED, "no rule in the zone's updates %s",
+                               named ? "has this key and the client's network" : "has this key");
+    for (size_t i = 0; i < update->count; i++) {
+        const struct dns_update_item *item = &update->items[i];
+        unsigned labels = dns_name_labels(item->name) - zone_labels;
+        bool may = item->op < DNS_UPDATE_ADD;
+        for (size_t r = 0; !may && r < count; r++)
+            may = covers(rules[r], item, labels);
+        if (!may)
+            return refuse_item(item, why);
+    }
+    return true;
+}
