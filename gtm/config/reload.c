@@ -102,14 +102,17 @@ static void finish(struct gtm__job *job)
 static void done(void *arg)
 {
     struct gtm__job *job = arg;
+    job->reload->signs = NULL;
     if (gtm__job_lay_due(job)) {
         if (!gtm_loop_long(job->reload->opts.loop, gtm__job_lay, done, job))
             return;
         gtm__job_not_laid(job);
     }
     if (gtm__job_sign_due(job)) {
-        if (!gtm_loop_long(job->reload->opts.loop, gtm__job_sign, done, job))
+        if (!gtm_loop_long(job->reload->opts.loop, gtm__job_sign, done, job)) {
+            job->reload->signs = job->signing ? job : NULL;
             return;
+        }
         gtm_signing_free(job->signing); /* which is a finding */
         job->signing = NULL;
     }

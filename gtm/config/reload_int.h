@@ -111,6 +111,7 @@ struct gtm_reload {
     size_t zones_count, zones_due;
     bool overlays_due;
     struct gtm_zonewatch *zonewatch; /* NULL: no inotify */
+    struct gtm__job *signs;          /* the job whose signing is on a helper thread, or NULL */
     struct gtm__job *prepared;       /* worked on before gtm_reload_first, or NULL */
 };
 

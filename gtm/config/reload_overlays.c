@@ -20,6 +20,29 @@ static struct gtm_overlay *wanted(const struct gtm_reload *reload,
                : NULL;
 }
 
+/* In force, for the zone of the job's intent; or NULL. */
+static struct gtm_overlay *shown_overlay(const struct gtm__job *job, size_t z)
+{
+    const struct gtm_intent *was = job->shown ? gtm_compiled_intent(job->shown) : NULL;
+    int at = was == job->intent ? (int)z
+             : was              ? gtm_intent_zone(was, job->intent->zones[z].name)
+                                : -1;
+    return at >= 0 && gtm_compiled_takes_overlay(job->compiled, z)
+               ? gtm_compiled_overlay(job->shown, (size_t)at).overlay
+               : NULL;
+}
+
+/* Is an overlay that the job brings no longer the newest? Reads only what its signing leaves alone.
+ */
+static bool overtaken(const struct gtm__job *job)
+{
+    for (size_t z = 0; z < job->overlays_count; z++)
+        if (job->overlays[z] != shown_overlay(job, z) &&
+            job->overlays[z] != wanted(job->reload, job->compiled, z))
+            return true;
+    return false;
+}
+
 void gtm_reload_overlays(struct gtm_reload *reload)
 {
     const struct gtm_compiled *compiled = reload->now->compiled;
@@ -29,6 +52,8 @@ void gtm_reload_overlays(struct gtm_reload *reload)
             wanted(reload, compiled, z) != gtm_compiled_overlay(compiled, z).overlay;
         reload->overlays_due |= note->overlay_due;
     }
+    if (reload->signs && overtaken(reload->signs))
+        gtm_signing_outdated(reload->signs->signing);
     gtm__reload_next(reload);
 }
 
@@ -63,18 +88,6 @@ static bool concerns(struct gtm__job *job, size_t z, size_t *next)
     return !job->zones_count;
 }
 
-/* In force, for the zone of the job's intent; or NULL. */
-static struct gtm_overlay *shown_overlay(const struct gtm__job *job, size_t z)
-{
-    const struct gtm_intent *was = job->shown ? gtm_compiled_intent(job->shown) : NULL;
-    int at = was == job->intent ? (int)z
-             : was              ? gtm_intent_zone(was, job->intent->zones[z].name)
-                                : -1;
-    return at >= 0 && gtm_compiled_takes_overlay(job->compiled, z)
-               ? gtm_compiled_overlay(job->shown, (size_t)at).overlay
-               : NULL;
-}
-
 bool gtm__job_spare_overlays(struct gtm__job *job)
 {
     bool any = false;
@@ -94,10 +107,11 @@ bool gtm__job_spare_overlays(struct gtm__job *job)
 
 bool gtm__job_lay_due(struct gtm__job *job)
 {
-    if (job->laid || !gtm__job_goes_on(job))
+    bool again = job->signing && gtm_signing_gave_up(job->signing);
+    if ((job->laid && !again) || !gtm__job_goes_on(job))
         return false;
     size_t count = job->intent->zones_count, next = 0;
-    bool due = false;
+    bool due = again;
     job->laid = true;
     job->spared = false;
     gtm__job_drop_overlays(job);
@@ -113,7 +127,7 @@ bool gtm__job_lay_due(struct gtm__job *job)
                                                     : shown_overlay(job, z));
         due |= job->overlays[z] != gtm_compiled_overlay(job->compiled, z).overlay;
     }
-    if (due) { /* prepared for a hand-over, with what the store had then */
+    if (due) { /* it was of others: overtaken, or prepared for a hand-over */
         gtm_signing_free(job->signing);
         job->signing = NULL;
     }

@@ -119,7 +119,8 @@ static bool waited(const struct signer__bench *bench, size_t missing)
     if (since_ms < bench->began_ms)
         since_ms = bench->began_ms;
     if (now_ms >= since_ms + WAIT_MS + missing / MADE_IN_A_MS ||
-        now_ms >= bench->began_ms + WAIT_MOST_MS || atomic_load(bench->stop))
+        now_ms >= bench->began_ms + WAIT_MOST_MS || atomic_load(bench->stop) ||
+        (bench->in_vain && atomic_load(bench->in_vain)))
         return false;
     nanosleep(&(struct timespec){.tv_nsec = LOOK_NS}, NULL);
     return true;

@@ -125,6 +125,7 @@ struct signer__bench {
     unsigned threads;
     struct signer__lent *lent; /* NULL: this node has keys */
     uint64_t began_ms, lends;
+    const atomic_bool *in_vain; /* nothing will be lent for these zones any more; may be NULL */
 };
 
 struct signer__lane {

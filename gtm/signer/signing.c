@@ -21,6 +21,7 @@ struct gtm_signing {
     struct signer__bench bench;
     bool same_tables; /* as those in force */
     bool failed;      /* no memory */
+    atomic_bool in_vain;
     size_t count;
     struct item **items;         /* by zone, as the next two; NULL: there is no work for it */
     struct signer__zone **zones; /* references */
@@ -204,6 +205,7 @@ bool gtm_signing_due(struct gtm_signing *s, const struct gtm_states *states)
         due |= plan(s, &sight, z);
     gtm_foresight_free(sight.foresight);
     s->bench = signer__bench(s->signer);
+    s->bench.in_vain = &s->in_vain;
     if (!s->signer->now.compiled) /* nobody is answered here yet */
         s->bench.threads = s->signer->cores;
     return due && !s->failed;
@@ -219,7 +221,21 @@ void gtm_signing_work(struct gtm_signing *s)
     }
 }
 
+void gtm_signing_outdated(struct gtm_signing *s)
+{
+    atomic_store(&s->in_vain, true);
+}
+
 /* --- what came of it --- */
+
+bool gtm_signing_gave_up(const struct gtm_signing *s)
+{
+    for (size_t z = 0; s->bench.lent && atomic_load(&s->in_vain) && z < s->count; z++)
+        if (s->items[z] && s->items[z]->task.to.signed_ &&
+            dns_signed_info(s->items[z]->task.to.signed_)->missing)
+            return true;
+    return false;
+}
 
 /* Why the zone may not come into force like that, beside what its task has found. */
 static bool refusal(const struct gtm_signing *s, size_t z, const struct item *item,

@@ -36,6 +36,10 @@ void gtm_signing_free(struct gtm_signing *signing); /* NULL is fine */
  * force, or NULL. */
 bool gtm_signing_due(struct gtm_signing *signing, const struct gtm_states *states);
 void gtm_signing_work(struct gtm_signing *signing); /* helper thread; up to minutes */
+/* Also during the work: a zone has changed again, so a node without keys stops waiting for
+ * signatures that the others have replaced. Afterwards: does it lack some for that? */
+void gtm_signing_outdated(struct gtm_signing *signing);
+bool gtm_signing_gave_up(const struct gtm_signing *signing);
 /* Once nothing is due, for a start, which may have an earlier text (gtm/publish/accepted.h): would
  * a node that runs refuse this zone? */
 bool gtm_signing_would_refuse(const struct gtm_signing *signing, size_t zone,

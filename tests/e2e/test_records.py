@@ -255,7 +255,7 @@ def test_damage_replaces_nothing_and_a_store_that_goes_back_takes_no_serial_alon
         change(node, step("set", "shop", "A", "192.0.2.7"))
         before = {key: c.etcd.get(key) for key in c.etcd.keys(prefix)}
         change(node, step("set", "later", "A", "192.0.2.8"))
-        c.etcd.ctl("put", "/gtm/v1/" + min(c.etcd.keys(prefix)), "{")
+        c.etcd.ctl("put", "/gtm/v1/" + min(c.etcd.keys(prefix)), '{"v":1,"sets":[7]}')
         wait_for(lambda: problem(node, "RecordsDamaged"), "it is seen")
         assert at(node, "later") and "RecordsDamaged" in ctl(node, "record", "unset", NAME, "shop", code=5)
         for key, value in before.items():
@@ -291,6 +291,10 @@ def test_a_node_without_keys_answers_them_signed(tmp_path):
             change(node, step("set", f"h{i}", "A", "192.0.2.7"))
             assert validate(node, f"h{i}.{NAME}").answer
         wait_for(lambda: all(validate(n, f"h{i}.{NAME}").answer for n in c.nodes for i in (0, 1)), "both have both")
+        for i in range(20):  # it never sees the signatures of most of these
+            change(c.nodes[0], step("set", "burst", "A", f"192.0.2.{i}"))
+        wait_for(lambda: at(c.keyless, "burst") == ["192.0.2.19"], "it has the last")
+        assert validate(c.keyless, "burst." + NAME).answer and "changed records are not answered" not in c.keyless.log_text()
         replace(c.keyless)
         assert validate(c.keyless, f"h1.{NAME}").answer
 

@@ -58,6 +58,7 @@ USUAL = {
     "POST /signals/{signal}": {"value": 1200, "region": "us-east"},
     "POST /zones/{zone}/sign": {"algorithm": "ed25519", "split": True, "reason": "INC-1"},  # more in test_keyring.py
     "POST /zones/{zone}/roll": {"key": "zsk", "algorithm": "ed25519", "split": True, "reason": "yearly"},
+    "POST /zones/{zone}/sets": {"changes": [{"op": "set", "name": "shop", "type": "A", "data": ["192.0.2.7"]}], "reason": "new shop"},
     "POST /zones/{zone}/unsign": {"cds": True}, "POST /zones/{zone}/vouch": {"ds_ttl_seconds": 60, "anyway": True},
     **{f"POST {path}": {"reason": "INC-1"} for path in ("/zones/{zone}/cancel", "/zones/{zone}/backup", "/nodes/{node}/forget")},
     "POST /health/check": {"pool": "www", "endpoint": "www-us-east"},

@@ -114,8 +114,8 @@ static void drop(struct gtm_reload_beside *beside)
     gtm_free(beside);
 }
 
-static const struct gtm_reload_calls calls = {serves, begins, accept_node, use, installed,
-                                              ended,  told,   drop,        NULL};
+static const struct gtm_reload_calls calls = {serves, begins, accept_node, use,  installed,
+                                              ended,  told,   drop,        NULL, NULL};
 
 /* --- a node's files, and the parts below --- */
 

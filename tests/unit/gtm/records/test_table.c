@@ -385,7 +385,7 @@ static void the_sum_stays_what_it_is(void **state)
     assert_string_equal(
         w->pages[0].text,
         "{\"v\":1,\"sets\":[[\"a.example.com.\",1,60,\"me\",1,\"\",[\"c0000201\"]]]}");
-    assert_int_equal(w->table->sum, UINT64_C(0x0));
+    assert_int_equal(w->table->sum, UINT64_C(0x6e5fa878a21aaf3b));
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
