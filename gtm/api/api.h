@@ -115,6 +115,7 @@ struct gtm_api_parts {
     struct gtm_receipts *receipts;
     struct gtm_reload *reload;
     struct gtm_secondary *secondary;
+    const struct gtm_updates *updates;
     struct gtm_notifier *notifier;
     struct gtm_moves *moves;
     struct dns_server *dns;

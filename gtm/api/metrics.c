@@ -20,6 +20,7 @@
 #include "gtm/rollout/rollout.h"
 #include "gtm/signer/signer.h"
 #include "gtm/trial/trial.h"
+#include "gtm/updates/updates.h"
 
 #include <dirent.h>
 #include <stdio.h>
@@ -511,6 +512,7 @@ void gtm_api_get_metrics(struct gtm_api_req *req)
     gtm_plans_metrics(d->plans, &job->m);
     add_geo(&job->m, d);
     add_dns(&job->m, d);
+    gtm_updates_metrics(d->updates, &job->m);
     gtm_users_metrics(d->users, &job->m);
     gtm_signals_metrics(d->signals, &job->m);
     gtm_forecasts_metrics(d->forecasts, &job->m);

@@ -173,6 +173,7 @@ static const struct title {
     {"StoreRefused", "etcd is not what this cluster left"},
     {"TailKept", "@ kept writes that its group lacks"},
     {"TrialNotPossible", "Changes are taken without a trial"},
+    {"UpdateRefused", "A DNS update was refused"},
     {"UpgradeFailed", "An upgrade failed"},
     {"UsersHaveNoRoom", "The users of @ do not fit"},
     {"VantageMissing", "A region has no vote"},

@@ -252,6 +252,18 @@ static bool gains_dnssec(const struct gtm_intent *base, const struct gtm_intent 
     return false;
 }
 
+/* Older nodes can neither read the rules nor take what they let in. */
+static bool gains_updates(const struct gtm_intent *base, const struct gtm_intent *next)
+{
+    for (size_t z = 0; z < next->zones_count; z++) {
+        size_t rules = next->zones[z].updates_count;
+        int at = rules > 0 ? gtm_intent_zone(base, next->zones[z].name) : -1;
+        if (rules > (at < 0 ? 0 : base->zones[at].updates_count))
+            return true;
+    }
+    return false;
+}
+
 const char *gtm_begun_beyond_older(const struct gtm_intent *base, const struct gtm_intent *next,
                                    enum gtm_begun_level level)
 {
@@ -282,5 +294,7 @@ const char *gtm_begun_beyond_older(const struct gtm_intent *base, const struct g
             gains(gtm_intent_section(base, beyond[i].section),
                   gtm_intent_section(next, beyond[i].section), beyond[i].text_of))
             return beyond[i].words;
+    if (level == GTM_BEGUN_RECORDS && gains_updates(base, next))
+        return "the updates of a zone";
     return level == GTM_BEGUN_DNSSEC && gains_dnssec(base, next) ? "the dnssec of a zone" : NULL;
 }

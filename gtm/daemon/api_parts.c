@@ -75,6 +75,7 @@ static void renew(struct gtm_api_parts *parts)
         .receipts = d->receipts,
         .reload = d->reload,
         .secondary = d->secondary,
+        .updates = d->updates,
         .notifier = d->notifier,
         .moves = d->moves,
         .dns = d->dns,

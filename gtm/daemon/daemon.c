@@ -17,6 +17,7 @@
 #include "gtm/records/records.h"
 #include "gtm/signer/signer.h"
 #include "gtm/trial/trial.h"
+#include "gtm/updates/updates.h"
 
 #include <errno.h>
 #include <malloc.h>
@@ -409,6 +410,8 @@ static void stop_parts(struct gtmd *d)
     bool busy = signs || (d->reload && gtm_reload_running(d->reload));
     gtm_api_free(d->api);
     d->api = NULL;
+    gtm_updates_free(d->updates);
+    d->updates = NULL;
     dns_server_free(d->dns);
     /* Last: while the connection stands, the old process waits. */
     gtm_takeover_free(d->takeover);

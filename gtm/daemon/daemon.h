@@ -104,6 +104,7 @@ struct gtmd {
     struct gtm_rollouts *rollouts;       /* the same */
     struct gtm_begun begun;
     struct gtm_copies *copies;       /* the texts of those that came */
+    struct gtm_updates *updates;     /* NULL without the role dns */
     struct gtm_secondary *secondary; /* zones that are transferred from elsewhere */
     struct gtm_notifier *notifier;   /* tells secondaries */
     struct gtm_handover *handover;   /* NULL: nobody can take over */
@@ -196,6 +197,7 @@ int gtmd__start_keyring(struct gtmd *d);
 /* records.c: makes d->records, before all that loads, and gives it the store. The same results. */
 int gtmd__make_records(struct gtmd *d);
 int gtmd__start_records(struct gtmd *d);
+int gtmd__start_updates(struct gtmd *d); /* updates.c: makes d->updates. The same results. */
 /* users.c: makes d->users. GTMD_OK or an exit code. */
 int gtmd__count_users(struct gtmd *d);
 /* rooms.c: when the store, the state, the users and the cluster are there. GTMD_OK or an exit code.

@@ -14,6 +14,7 @@
 #include "gtm/parents/parents.h"
 #include "gtm/records/records.h"
 #include "gtm/signer/signer.h"
+#include "gtm/updates/updates.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -125,6 +126,7 @@ static void collect_own(struct gtm_problem_list *c, const struct gtmd *d,
     gtm_tracking_problems(&d->tracking, c);
     gtm_secondary_problems(d->secondary, d->now.intent, c);
     gtm_parents_problems(d->parents, c);
+    gtm_updates_problems(d->updates, c);
     gtm_notifier_problems(d->notifier, c);
     check_dns(c, d);
     check_agent(c, d);

@@ -14,6 +14,7 @@
 #include "gtm/records/records.h"
 #include "gtm/recover/recover.h"
 #include "gtm/scouts/scouts.h"
+#include "gtm/updates/updates.h"
 
 bool gtmd__serves(void *d)
 {
@@ -61,6 +62,7 @@ int gtmd__start_rooms(struct gtmd *d)
     rc = rc ? rc : gtmd__start_forecasts(d);
     rc = rc ? rc : gtmd__start_costs(d);
     rc = rc ? rc : gtmd__start_receipts(d);
+    rc = rc ? rc : gtmd__start_updates(d);
     rc = rc ? rc : gtmd__start_drills(d);
     rc = rc ? rc : gtmd__start_alerts(d);
     return rc;
@@ -85,6 +87,7 @@ void gtmd__rooms_second(struct gtmd *d)
     gtm_recover_second(d->recover);
     gtm_costs_second(d->costs);
     gtm_receipts_second(d->receipts);
+    gtm_updates_second(d->updates);
     gtm_drills_second(d->drills);
     gtm_alerts_second(d->alerts);
 }
@@ -104,6 +107,7 @@ void gtmd__stop_rooms(struct gtmd *d)
     gtm_alerts_free(d->alerts);
     d->alerts = NULL;
     gtmd__stop_forecasts(d);
+    gtm_updates_stop(d->updates);
     gtm_receipts_free(d->receipts);
     d->receipts = NULL;
     gtm_costs_free(d->costs);

@@ -89,7 +89,8 @@ def fixture_copy(tmp_path_factory):
     """The examples, with the secrets and certificates beside them that they name."""
     copy = tmp_path_factory.mktemp("examples") / "examples"
     shutil.copytree(EXAMPLES, copy)
-    (copy / "dns" / "transfer.key").write_text("c2VjcmV0IGZvciB0ZXN0cyBvbmx5ISEhISEhISEhISE=\n")
+    for name in ("transfer", "acme", "terraform", "octodns"):
+        (copy / "dns" / f"{name}.key").write_text("c2VjcmV0IGZvciB0ZXN0cyBvbmx5ISEhISEhISEhISE=\n")
     (copy / "dns" / "cookies.txt").write_text("00112233445566778899aabbccddeeff\n")
     for name, region in (("gtm-us-1", "us-east"), ("gtm-eu-1", "eu-west"), ("gtm-ap-1", "ap-south"), ("gtm-w-1", "frankfurt")):
         for what in (["ca"], ["node", region, name]):

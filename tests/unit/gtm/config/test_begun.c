@@ -110,10 +110,35 @@ static void dnssec_that_an_older_node_cannot_read(void **state)
     gtm_diags_fini(&diags);
 }
 
+static void updates_that_an_older_node_cannot_read(void **state)
+{
+    static const char *const keys[] = {"", ", updates: [{key: k}]"};
+    struct gtm_intent *both[2];
+    struct gtm_diags diags = {0};
+    char text[160];
+    (void)state;
+    for (size_t i = 0; i < 2; i++) {
+        snprintf(text, sizeof(text),
+                 "regions: [{name: eu}]\nkeys: [{name: k, secret: {file: k}}]\n"
+                 "zones: [{name: a.test, file: a%s}]",
+                 keys[i]);
+        both[i] = gtm_intent_parse("cluster.yaml", text, strlen(text), &diags);
+        assert_non_null(both[i]);
+    }
+    for (size_t from = 0; from < 2; from++)
+        for (size_t to = 0; to < 2; to++)
+            assert_int_equal(
+                gtm_begun_beyond_older(both[from], both[to], GTM_BEGUN_RECORDS) != NULL, to > from);
+    gtm_intent_unref(both[0]);
+    gtm_intent_unref(both[1]);
+    gtm_diags_fini(&diags);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(fates_that_an_older_node_cannot_read),
+        cmocka_unit_test(updates_that_an_older_node_cannot_read),
         cmocka_unit_test(dnssec_that_an_older_node_cannot_read),
         cmocka_unit_test(older_nodes_refuse_the_key_of_local_verdicts),
         cmocka_unit_test(rules_that_an_older_node_cannot_read)};

@@ -1,0 +1,37 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * DNS updates (RFC 2136) become changes of gtm/records, and are answered when those have ended.
+ * Control thread.
+ *
+ *   the server's inbox ► read ► rules of the zone ► gtm_records_change ► reply
+ *
+ * Failure modes: every update that is taken gets a reply; when its fate is not known, SERVFAIL. A
+ * datagram that comes again gets the reply of the first, and changes nothing.
+ */
+#ifndef GTM_UPDATES_UPDATES_H
+#define GTM_UPDATES_UPDATES_H
+
+#include "gtm/records/records.h"
+
+struct dns_server;
+struct gtm_updates;
+
+/* All borrowed until gtm_updates_free. */
+struct gtm_updates_opts {
+    struct gtm_loop *loop;
+    const struct gtm_clock *clock;
+    const struct gtm_in_force *now;
+    struct dns_server *dns;
+    struct gtm_records *records; /* only until gtm_updates_stop */
+};
+struct gtm_updates *gtm_updates_new(const struct gtm_updates_opts *opts); /* NULL: out of memory */
+
+/* For all of these NULL is fine. */
+void gtm_updates_second(struct gtm_updates *updates);
+void gtm_updates_problems(const struct gtm_updates *updates, struct gtm_problem_list *list);
+void gtm_updates_metrics(const struct gtm_updates *updates, struct gtm_metrics *m);
+/* Takes no more. Free comes when the store is closed: then every change has ended. */
+void gtm_updates_stop(struct gtm_updates *updates);
+void gtm_updates_free(struct gtm_updates *updates);
+
+#endif
