@@ -160,7 +160,8 @@ function(gtm_program name dir)
 endfunction()
 
 gtm_program(gtmd gtm/daemon ${gtm_rooms})
-gtm_program(gtmctl gtm/ctl gtm_replication_core gtm_policies gtm_dns_proof gtm_model gtm_base PkgConfig::CURL)
+gtm_library(gtm_import gtm/import gtm_dns_wire)
+gtm_program(gtmctl gtm/ctl gtm_import gtm_replication_core gtm_policies gtm_dns_proof gtm_model gtm_base PkgConfig::CURL)
 
 # The only one that links CBC, and with it C++ and LAPACK.
 gtm_program(gtm-solve gtm/solve gtm_policies PkgConfig::CBC)

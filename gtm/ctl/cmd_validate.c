@@ -34,6 +34,16 @@ static void add_counts(struct gtm_json *facts, const struct gtm_intent *intent)
     gtm_json_add_i64(facts, "not_active", (int64_t)intent->inactive_count);
 }
 
+bool ctl_check_intent(const struct gtm_intent *intent, bool allow_signed, struct gtm_diags *diags)
+{
+    bool ok = ctl_check_zones(intent, allow_signed, diags);
+    ok = policy_types_stay(intent, diags) && ok;
+    ok = ctl_check_tables(intent, diags) && ok;
+    ok = ctl_check_prices(intent, false, diags) && ok;
+    policy_fates_warn(intent, diags);
+    return ok;
+}
+
 static int validate(struct ctl *ctl, const char *path, struct gtm_intent *intent,
                     struct gtm_diags *diags)
 {
@@ -43,11 +53,7 @@ static int validate(struct ctl *ctl, const char *path, struct gtm_intent *intent
 
     gtm_json_add_str(facts, "file", path);
     if (intent != NULL) {
-        ok = ctl_check_zones(intent, ctl->allow_signed, diags);
-        ok = policy_types_stay(intent, diags) && ok;
-        ok = ctl_check_tables(intent, diags) && ok;
-        ok = ctl_check_prices(intent, false, diags) && ok;
-        policy_fates_warn(intent, diags);
+        ok = ctl_check_intent(intent, ctl->allow_signed, diags);
         add_inactive(intent, diags);
         add_counts(facts, intent);
         snprintf(more, sizeof(more), ", %zu regions, %zu pools, %zu policies, %zu zones",

@@ -117,6 +117,7 @@ int ctl_ui(struct ctl *ctl);
 int ctl_events(struct ctl *ctl);
 int ctl_explain(struct ctl *ctl);
 int ctl_validate(struct ctl *ctl);
+int ctl_import(struct ctl *ctl);
 int ctl_health_list(struct ctl *ctl);
 int ctl_health_votes(struct ctl *ctl);
 int ctl_health_show(struct ctl *ctl);

@@ -16,6 +16,12 @@
     "  applied meanwhile, or since the revision of --expect-rev. --wait: until this node\n"       \
     "  serves it. It follows the roll-out (gtmctl rollout status); exit 1: it was taken back.\n"
 
+#define IMPORT (OUT | CTL_OPT_DIR | CTL_OPT_DRY_RUN)
+#define IMPORT_HELP                                                                               \
+    "  Writes cluster.yaml, zone files and secrets into the new folder of -d, validated, or\n"    \
+    "  nothing (exit 1). Says what has no counterpart, with file and line, also in IMPORT.txt.\n" \
+    "  Exit 9: it is written, but a name is lost or something is left to do. Needs no gtmd.\n"
+
 static const struct ctl_command rows[] = {
     {"status", NULL, "", 0, 0, STATUS, "regions, pools and problems at a glance", NULL, ctl_status},
     {"problems", NULL, "", 0, 0, STATUS | CTL_OPT_ACKNOWLEDGE | CTL_OPT_DRY_RUN | CTL_OPT_REASON,
@@ -73,6 +79,18 @@ static const struct ctl_command rows[] = {
     {"export", NULL, "", 0, 0, CTL_OPT_REV | CTL_OPT_DIR | CTL_OPT_YES,
      "the files of a revision, byte for byte",
      "  Without -d just cluster.yaml, on standard output.\n", ctl_export},
+    {"import", "gdnsd", "FOLDER", 1, 1, IMPORT, "make an intent of gdnsd's configuration",
+     IMPORT_HELP "  Example: gtmctl import gdnsd /etc/gdnsd -d imported\n", ctl_import},
+    {"import", "route53", "PATH...", 1, CTL_ARGS_MAX, IMPORT, "make an intent of zones of Route 53",
+     "  Files, or folders of them, with the JSON of aws route53 list-resource-record-sets for\n"
+     "  each zone, and of list-health-checks.\n" IMPORT_HELP,
+     ctl_import},
+    {"import", "bind", "FILE [VIEW]", 1, 2, IMPORT, "make an intent of named.conf and its zones",
+     "  Of several views it takes the one that is named.\n" IMPORT_HELP, ctl_import},
+    {"import", "powerdns", "PATH...", 1, CTL_ARGS_MAX, IMPORT,
+     "make an intent of zones with LUA records",
+     "  Files, or folders of them: zone files, or what pdnsutil list-zone prints.\n" IMPORT_HELP,
+     ctl_import},
     {"get", NULL, "KIND [NAME]", 1, 2, OUT, "objects of the intent in force",
      "  KIND is regions, monitors, pools, policies, zones, names (ZONE/NAME), keys, groups, …\n",
      ctl_get_objects},

@@ -23,6 +23,9 @@ struct ctl_verdict {
 int ctl_conclude(const struct ctl *ctl, const struct ctl_verdict *verdict, struct gtm_json *facts,
                  struct gtm_diags *diags);
 
+/* What validate finds beyond the loading: zones, tables, prices. False: there is an error. */
+bool ctl_check_intent(const struct gtm_intent *intent, bool allow_signed, struct gtm_diags *diags);
+
 /* Standard input, at most 64 MiB, as a new text (gtm_free); NULL after having said why not. */
 char *ctl_read_stdin(size_t *ret_len);
 /* An answer that was saved as JSON, as people save files, with its envelope or (jq .item) without.

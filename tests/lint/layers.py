@@ -14,7 +14,7 @@ LINES = [line.split() for line in (
     "dns/update",
     "dns/server dns/xfer dns/sign replication/agent",
     "gtm/publish gtm/state gtm/httpd",
-    "gtm/signer",
+    "gtm/import gtm/signer",
     "gtm/trial",
     "gtm/config gtm/verdicts gtm/operations gtm/heartbeat gtm/users gtm/alerts gtm/signals",
     "gtm/cluster gtm/transfer gtm/groups gtm/capacity gtm/scouts gtm/kv gtm/parents",
@@ -31,7 +31,7 @@ WINGS = {"dns": set(), "health": set(), "policies": set(), "gtm/act": set(), "gt
 # Programs of their own.
 ALLOWED = {
     "gtm/guard": set(),
-    "gtm/ctl": MODEL | {"policies", "dns", "dns/wire", "dns/zone", "dns/key", "dns/proof", "replication/core"},
+    "gtm/ctl": MODEL | {"gtm/import", "policies", "dns", "dns/wire", "dns/zone", "dns/key", "dns/proof", "replication/core"},
     "gtm/solve": MODEL | {"policies"},
 }
 
@@ -44,6 +44,7 @@ def allow_lines():
             own = {f for f in above if wing and f.startswith(f"{wing}/")}
             ALLOWED[folder] = above & (MODEL | own | WINGS[wing]) if wing else set(above)
         above |= set(line)
+    ALLOWED["gtm/import"] = MODEL | {"dns/wire"}
     ALLOWED["gtm/etcdc"] = {"gtm/base"}
 
 

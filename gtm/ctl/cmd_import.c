@@ -1,0 +1,217 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * gtmctl import: gives gtm/import the disk, and puts its result into a new folder. That is filled
+ * and validated under another name, so that it is there whole or not at all.
+ */
+#include "gtm/base/fs.h"
+#include "gtm/base/mem.h"
+#include "gtm/ctl/commands.h"
+#include "gtm/ctl/offline.h"
+#include "gtm/ctl/say.h"
+#include "gtm/ctl/show.h"
+#include "gtm/import/import.h"
+#include "gtm/model/intent.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <glob.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define SHOWN_MAX 50 /* findings of one level on the terminal */
+
+static enum import_entry look(const char *path)
+{
+    struct stat st;
+
+    if (stat(path, &st) != 0) /* what cannot be seen is for the reading to complain of */
+        return errno == ENOENT ? IMPORT_ABSENT : IMPORT_FILE;
+    return S_ISDIR(st.st_mode) ? IMPORT_FOLDER : IMPORT_FILE;
+}
+
+static int match(const char *pattern, struct gtm_buf *out)
+{
+    glob_t found = {0};
+    int rc = glob(pattern, GLOB_ERR, NULL, &found);
+
+    for (size_t i = 0; rc == 0 && i < found.gl_pathc; i++)
+        gtm_buf_add(out, found.gl_pathv[i], strlen(found.gl_pathv[i]) + 1);
+    globfree(&found);
+    return rc == 0 || rc == GLOB_NOMATCH ? GTM_OK : GTM_EIO;
+}
+
+/* False with errno. One syncfs for all of them follows: there may be thousands. */
+static bool write_output(int folder, const struct import_output *output)
+{
+    if (strchr(output->path, '/') != NULL &&
+        mkdirat(folder, output->secret ? "secrets" : "zones", output->secret ? 0700 : 0777) != 0 &&
+        errno != EEXIST)
+        return false;
+    int fd = openat(folder, output->path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC,
+                    output->secret ? 0600 : 0666);
+    size_t done = 0;
+    for (ssize_t n; fd >= 0 && done < output->text->len; done += (size_t)n)
+        if ((n = write(fd, output->text->data + done, output->text->len - done)) <= 0)
+            break;
+    return fd >= 0 && close(fd) == 0 && done == output->text->len;
+}
+
+static void remove_outputs(int folder, const struct import_result *result)
+{
+    for (const struct import_output *o = result->outputs; o != NULL; o = o->next)
+        (void)unlinkat(folder, o->path, 0);
+    (void)unlinkat(folder, "zones", AT_REMOVEDIR);
+    (void)unlinkat(folder, "secrets", AT_REMOVEDIR);
+}
+
+static bool is_valid(const char *folder, size_t *ret_warnings)
+{
+    struct gtm_diags diags = {0};
+    char *path = gtm_fs_join(folder, "cluster.yaml");
+    struct gtm_intent *intent = path != NULL ? gtm_intent_load(path, &diags) : NULL;
+    bool ok = intent != NULL && ctl_check_intent(intent, false, &diags);
+
+    if (!ok) {
+        gtm_diags_print(&diags, stderr);
+        ctl_error(
+            "gtm would not take the result: mend what is shown in the source, and import again");
+    }
+    *ret_warnings = diags.warnings;
+    gtm_diags_fini(&diags);
+    gtm_intent_unref(intent);
+    gtm_free(path);
+    return ok;
+}
+
+/* The name is taken first, since a plain rename would replace an empty folder. */
+static bool put_in_place(const char *draft, int folder, const char *dir)
+{
+    if (syncfs(folder) != 0 || mkdir(dir, 0700) != 0)
+        return false;
+    if (rename(draft, dir) == 0)
+        return true;
+    int why = errno;
+    (void)rmdir(dir);
+    errno = why;
+    return false;
+}
+
+static bool write_folder(const struct ctl *ctl, const struct import_result *result,
+                         size_t *ret_warnings)
+{
+    size_t len = strlen(ctl->dir);
+
+    while (len > 1 && ctl->dir[len - 1] == '/')
+        len--;
+    char *draft = gtm_asprintf("%.*s.draft-%ld", (int)len, ctl->dir, (long)getpid());
+    bool made = draft != NULL && mkdir(draft, 0777) == 0, valid = true;
+    int folder = made ? open(draft, O_RDONLY | O_DIRECTORY | O_CLOEXEC) : -1;
+    bool ok = folder >= 0;
+    for (const struct import_output *o = result->outputs; o != NULL && ok; o = o->next)
+        ok = write_output(folder, o);
+    if (ok)
+        valid = is_valid(draft, ret_warnings);
+    ok = ok && valid && (ctl->dry_run || put_in_place(draft, folder, ctl->dir));
+    if (!ok && valid)
+        ctl_error("%s cannot be written: %s", ctl->dir, strerror(errno));
+    if (made && (!ok || ctl->dry_run)) {
+        remove_outputs(folder, result);
+        (void)rmdir(draft);
+    }
+    if (folder >= 0)
+        close(folder);
+    gtm_free(draft);
+    return ok;
+}
+
+/* The gravest last, where the eye is. */
+static void tell_findings(const struct import_result *result, bool all)
+{
+    for (unsigned level = IMPORT_LEVELS; level-- > 0;) {
+        const struct import_finding *f = result->findings[level];
+        if (level != IMPORT_ERROR && result->counts[IMPORT_ERROR] > 0)
+            continue;
+        for (size_t n = 0; f != NULL && (all || n < SHOWN_MAX); f = f->next, n++)
+            fprintf(stderr, "%s%s%.0u: %s: %s\n", f->file, f->line > 0 ? ":" : "", f->line,
+                    import_level_word(level), f->text);
+        if (f != NULL)
+            ctl_hint("and %zu more: -v shows all", result->counts[level] - SHOWN_MAX);
+    }
+}
+
+static int show_json(const struct ctl *ctl, const struct import_result *result, bool ok)
+{
+    struct gtm_json *root = ctl_envelope("Import", NULL), *item = gtm_json_add_object(root, "item");
+
+    gtm_json_add_str(item, "folder", ok && !ctl->dry_run ? ctl->dir : NULL);
+    gtm_json_add_bool(item, "complete",
+                      ok && result->counts[IMPORT_LOST] + result->counts[IMPORT_HAND] == 0);
+    gtm_json_add_i64(item, "zones", (int64_t)result->zones);
+    gtm_json_add_i64(item, "names", (int64_t)result->names);
+    struct gtm_json *list = gtm_json_add_array(item, "findings");
+    for (unsigned level = 0; level < IMPORT_LEVELS; level++)
+        for (const struct import_finding *f = result->findings[level]; f != NULL; f = f->next) {
+            struct gtm_json *one = gtm_json_append_object(list);
+            gtm_json_add_str(one, "level", import_level_word(level));
+            gtm_json_add_str(one, "file", f->file);
+            gtm_json_add_i64(one, "line", f->line);
+            gtm_json_add_str(one, "text", f->text);
+        }
+    int rc = ctl_show_machine(ctl, root);
+    gtm_json_free(root);
+    return rc;
+}
+
+static int conclude(const struct ctl *ctl, const struct import_result *result)
+{
+    size_t lost = result->counts[IMPORT_LOST], hand = result->counts[IMPORT_HAND], warnings = 0;
+    struct gtm_buf out = {0};
+
+    tell_findings(result, ctl->verbose);
+    bool ok = result->counts[IMPORT_ERROR] == 0 && write_folder(ctl, result, &warnings);
+    if (!ok)
+        ctl_error("nothing was written");
+    else if (warnings > 0)
+        ctl_hint("gtmctl validate has %zu warning%s about the result", warnings,
+                 warnings == 1 ? "" : "s");
+    if (ok && !ctl_machine(ctl)) {
+        ctl_addf(&out, "%s: %s, %zu zone%s, %zu dynamic name%s; ", ctl->dir,
+                 ctl->dry_run ? "would be written" : "written", result->zones,
+                 result->zones == 1 ? "" : "s", result->names, result->names == 1 ? "" : "s");
+        if (lost + hand == 0)
+            gtm_buf_adds(&out, "complete\n");
+        else
+            gtm_buf_addf(&out, "NOT COMPLETE: %zu lost, %zu to do\n", lost, hand);
+    }
+    int rc = ctl_machine(ctl) ? show_json(ctl, result, ok) : ctl_put(&out);
+    return !ok || rc != CTL_OK ? CTL_FAILED : lost + hand > 0 ? CTL_DEGRADED : CTL_OK;
+}
+
+int ctl_import(struct ctl *ctl)
+{
+    static const char *const verbs[] = {"gdnsd", "route53", "bind", "powerdns"};
+    static const struct import_files disk = {gtm_fs_read, look, match};
+    enum import_source source = IMPORT_GDNSD;
+    struct stat st;
+
+    while (source < IMPORT_POWERDNS && strcmp(verbs[source], ctl->command->verb) != 0)
+        source++;
+    if (ctl->dir == NULL || ctl->dir[0] == 0) {
+        ctl_error("into which new folder? for example: -d imported");
+        return CTL_USAGE;
+    }
+    if (lstat(ctl->dir, &st) == 0) {
+        ctl_error("%s is there already, and stays as it is: name a new folder", ctl->dir);
+        return CTL_FAILED;
+    }
+    struct import_result *result = import_read(source, ctl->argv, (size_t)ctl->argc, &disk);
+    if (result == NULL) {
+        ctl_error("out of memory; nothing was written");
+        return CTL_FAILED;
+    }
+    int rc = conclude(ctl, result);
+    import_free(result);
+    return rc;
+}
