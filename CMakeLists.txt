@@ -129,7 +129,7 @@ set(gtm_rooms gtm_dns_server gtm_dns_xfer gtm_dns_sign gtm_dns_parent gtm_health
 foreach(line "publish state httpd" "signer" "trial"
         "config verdicts operations heartbeat users alerts signals"
         "cluster transfer groups capacity scouts kv parents" "emergency fates fleets keyless keyring moves plans records recover rollout"
-        "forecasts costs drills updates" "api")
+        "forecasts costs drills traces updates" "api")
   separate_arguments(line)
   set(below ${gtm_rooms})
   foreach(room ${line})

@@ -91,6 +91,11 @@ paths:
       responses: {"200": {$ref: "#/components/responses/EventList"}, "400": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
   /overview:
     get: {summary: "Are users served, what is out, and what waits for a person", responses: {"200": {$ref: "#/components/responses/Overview"}}}
+  /log:
+    get:
+      summary: The last lines of the log of this process
+      description: Role operator. At most 1 MiB, oldest first, of the level that is logged. What looks like a secret is hidden.
+      responses: {"200": {$ref: "#/components/responses/Log"}, "403": {$ref: "#/components/responses/Problem"}}
   /version:
     get: {summary: Version of the daemon, responses: {"200": {$ref: "#/components/responses/Version"}}}
   /node:
@@ -1162,6 +1167,7 @@ components:
     GroupPreflight: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: GroupPreflight}, item: {$ref: "#/components/schemas/GroupPreflight"}}}]}}}}
     GroupTrial: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: GroupTrial}, item: {$ref: "#/components/schemas/GroupTrial"}}}]}}}}
     GroupPlan: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: GroupPlan}, item: {$ref: "#/components/schemas/GroupPlan"}}}]}}}}
+    Log: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: Log}, item: {type: object, required: [lost, lines], properties: {lost: {type: integer, description: older lines that are not kept any more}, lines: {type: array, items: {type: object, required: [msg], additionalProperties: true}}}}}}]}}}}
     OperationList: {description: list, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ListEnvelope"}, {properties: {kind: {const: OperationList}, items: {items: {oneOf: [{$ref: "#/components/schemas/Operation"}, {type: object, required: [id, state, why], properties: {state: {const: UNREADABLE}}}]}}}}]}}}}
     Operation: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: Operation}, item: {allOf: [{$ref: "#/components/schemas/Operation"}, {required: [steps_dropped, steps, waits_for, ways_out]}]}}}]}}}}
     OperationCertificate: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: OperationCertificate}, item: {$ref: "#/components/schemas/OperationCertificate"}}}]}}}}
@@ -1753,6 +1759,7 @@ components:
         began: {$ref: "#/components/schemas/Time"}
         ended: {$ref: "#/components/schemas/Time"}
         seconds: {type: number}
+        trace_id: {type: [string, "null"], description: "32 hex digits; null on a node without `traces`; not in lists"}
         steps_dropped: {type: integer}
         steps: {type: array, items: {$ref: "#/components/schemas/Step"}}
         waits_for: {type: [string, "null"]}
@@ -2259,7 +2266,7 @@ components:
         PoolerTrouble, PricesUnusable, PrimaryLeaving, PrimaryLost, PushNotListening, PushTokenMissing, RateLimiting, RecordsBehind, RecordsDamaged, RecordsHidden, RegionDown, RegionFull,
         RegionLossNotCovered, RestartWouldFail, RevisionOnItsWay, RevisionTakenBack, RevocationsOld, RouteMatchesNobody, RuleOverridden, SavedSignaturesLost, SecondPrimary, SecretNotUsed, SecretWrong,
         SharedFate, ShiftHeld, SignalUnknown, SignaturesEnd, SignaturesMissing, SignaturesNotFetched, SignaturesNotSaved, SigningFails, SigningStopped, SlotIdle, SolverFailed, StateDamaged, StateLost, StateNotSaved, SteppedBack, StoreAlienObjects, StoreAway, StoreFull, StoreLarge,
-        StoreMemberAway, StoreNotWritable, StoreRefused, TailKept, TrialNotPossible, UpdateRefused, UpgradeFailed, UsersHaveNoRoom, VantageMissing, VantageQuorumLost, VantageUnfit, VantagesDisagree,
+        StoreMemberAway, StoreNotWritable, StoreRefused, TailKept, TracesFailing, TrialNotPossible, UpdateRefused, UpgradeFailed, UsersHaveNoRoom, VantageMissing, VantageQuorumLost, VantageUnfit, VantagesDisagree,
         VerdictsDamaged, WaitsToBegin, WritesLost, WritesWait, ZoneBehind, ZoneExpired, ZoneFileWrong, ZoneHasNoKeys,
         ZoneKeysDiffer, ZoneKeysMended, ZoneKeysNotSaved, ZoneKeysUnusable, ZoneKeysWait, ZoneNotSaved, ZoneNotTransferred,
         ZoneRefreshFailed, ZoneSerial, ZoneSerialWentBack, ZoneShrunk, ZoneSigned, ZoneStaysSigned]

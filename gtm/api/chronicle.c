@@ -10,6 +10,7 @@
 #include "gtm/base/loop.h"
 #include "gtm/base/map.h"
 #include "gtm/base/mem.h"
+#include "gtm/model/trace.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -77,6 +78,8 @@ static void note_operation(struct gtm_api_chronicle *c, const struct gtm_store_e
         gtm_map_remove(c->states, id);
         return;
     }
+    if (tells || !gtm_operation_ended(&op))
+        gtm_trace_tell_log(op.id, op.parent);
     const char *from = gtm_map_get(c->states, id), *to = gtm_operation_state_words[op.state];
     if (op.state == GTM_OPERATION_DONE && strcmp(op.kind, repl_failover.kind) == 0 &&
         op.ended_ms >= c->last_failover_ms) {

@@ -20,6 +20,7 @@ void gtm_api_get_problems(struct gtm_api_req *req);
 void gtm_api_post_acknowledge(struct gtm_api_req *req);
 void gtm_api_get_events(struct gtm_api_req *req);
 void gtm_api_get_version(struct gtm_api_req *req);
+void gtm_api_get_log(struct gtm_api_req *req);
 void gtm_api_get_node(struct gtm_api_req *req);
 void gtm_api_get_session(struct gtm_api_req *req);
 void gtm_api_post_session(struct gtm_api_req *req);

@@ -19,6 +19,7 @@
 #include "gtm/records/records.h"
 #include "gtm/rollout/rollout.h"
 #include "gtm/signer/signer.h"
+#include "gtm/traces/traces.h"
 #include "gtm/trial/trial.h"
 #include "gtm/updates/updates.h"
 
@@ -528,6 +529,7 @@ void gtm_api_get_metrics(struct gtm_api_req *req)
         add_certificates(&job->m, d->health);
     }
     gtm_alerts_metrics(d->alerts, &job->m);
+    gtm_traces_metrics(d->traces, &job->m);
     gtm_push_metrics(d->push, &job->m);
     gtm_peers_metrics(d->peers, &job->m);
     gtm_emergency_metrics(d->emergency, &job->m);

@@ -5,6 +5,7 @@
 #include "gtm/api/drills.h"
 #include "gtm/api/groups.h"
 #include "gtm/api/handlers.h"
+#include "gtm/model/trace.h"
 #include "policies/drill.h"
 #include "policies/shift_machine.h"
 
@@ -286,6 +287,9 @@ void gtm_api_get_operation(struct gtm_api_req *req)
     if (!gtm_api_find_operation(req, &op))
         return;
     struct gtm_json *item = head_json(&op, now_ms);
+    char trace[GTM_TRACE_ID_BYTES];
+    bool traced = d->now->node->traces.url && gtm_trace_id(op.id, op.parent, trace);
+    gtm_json_add_str(item, "trace_id", traced ? trace : NULL);
     add_steps(item, &op, now_ms);
     add_loss(d, &op, item);
     gtm_api_owner(req, who);

@@ -172,6 +172,7 @@ static const struct title {
     {"StoreNotWritable", "etcd refuses writes"},
     {"StoreRefused", "etcd is not what this cluster left"},
     {"TailKept", "@ kept writes that its group lacks"},
+    {"TracesFailing", "Traces do not arrive"},
     {"TrialNotPossible", "Changes are taken without a trial"},
     {"UpdateRefused", "A DNS update was refused"},
     {"UpgradeFailed", "An upgrade failed"},

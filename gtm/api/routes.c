@@ -39,6 +39,8 @@ const struct gtm_api_route gtm_api_routes[] = {
      "Tell nobody of such problems for a time", 0},
     {GTM_API_GET, V1 "/events", gtm_api_get_events, GTM_API_VIEWER, "after limit",
      "What happened, oldest first; with Accept: text/event-stream as it happens", 0},
+    {GTM_API_GET, V1 "/log", gtm_api_get_log, GTM_API_OPERATOR, NULL,
+     "The last lines of the log of this process", 0},
     {GTM_API_GET, V1 "/version", gtm_api_get_version, GTM_API_VIEWER, NULL, "Version of the daemon",
      0},
     {GTM_API_GET, V1 "/node", gtm_api_get_node, GTM_API_VIEWER, NULL,

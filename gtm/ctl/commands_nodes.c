@@ -2,6 +2,7 @@
  *
  * The commands for nodes, the store, and gtmctl itself.
  */
+#include "gtm/ctl/bundle.h"
 #include "gtm/ctl/cmd_keys.h"
 #include "gtm/ctl/commands_int.h"
 
@@ -75,6 +76,7 @@ static const struct ctl_command rows[] = {
      "  of NODE. --dry-run needs no etcd, and says how to start one. Role breakglass and "
      "--reason.\n",
      ctl_store_recover},
+    CTL_DEBUG_BUNDLE_COMMAND,
     {"node", "show", "", 0, 0, OUT, "the node file in force", NULL, ctl_node_show},
     {"node", "peers", "", 0, 0, OUT, "the other nodes as this one sees them", NULL, ctl_node_peers},
     {"reload", NULL, "", 0, 0, OUT | CTL_OPT_DRY_RUN | CTL_OPT_MASS | CTL_OPT_LIMIT,

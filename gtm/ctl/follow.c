@@ -66,6 +66,8 @@ static void add_head(struct gtm_buf *out, const struct gtm_json *op)
              gtm_json_str(op, "by", "?"), reason[0] ? ": " : "", reason);
     if (gtm_json_str(op, "parent", NULL))
         ctl_line(out, 4, "  a part of operation %s", gtm_json_str(op, "parent", ""));
+    if (gtm_json_str(op, "trace_id", NULL))
+        ctl_line(out, 4, "  trace %s", gtm_json_str(op, "trace_id", ""));
     if (gtm_json_str(op, "with", NULL) && !is_drill(op))
         ctl_line(out, 4, "  %s", gtm_json_str(op, "with", ""));
 }

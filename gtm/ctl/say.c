@@ -12,6 +12,15 @@
 #include <string.h>
 #include <unistd.h>
 
+static char *kept;
+static size_t kept_bytes;
+
+void ctl_keep_errors(char *to, size_t bytes)
+{
+    kept = to;
+    kept_bytes = bytes;
+}
+
 static void say(const char *before, const char *fmt, va_list ap)
 {
     struct gtm_buf text = {0};
@@ -19,7 +28,10 @@ static void say(const char *before, const char *fmt, va_list ap)
 
     vsnprintf(plain, sizeof(plain), fmt, ap);
     ctl_clean(&text, plain);
-    fprintf(stderr, "%s%s\n", before, text.data != NULL ? text.data : "");
+    if (kept != NULL && strcmp(before, "gtmctl: ") == 0)
+        snprintf(kept, kept_bytes, "%s", text.data != NULL ? text.data : "");
+    if (kept == NULL)
+        fprintf(stderr, "%s%s\n", before, text.data != NULL ? text.data : "");
     gtm_buf_fini(&text);
 }
 

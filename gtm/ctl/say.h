@@ -12,6 +12,8 @@
 
 /* "gtmctl: …". */
 void ctl_error(const char *fmt, ...) GTM_PRINTF(1, 2);
+/* From now on no error or hint is printed; the last error is kept in `to`. NULL ends that. */
+void ctl_keep_errors(char *to, size_t bytes);
 /* Two columns in, under an error. */
 void ctl_hint(const char *fmt, ...) GTM_PRINTF(1, 2);
 /* With -v only. */

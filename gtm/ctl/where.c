@@ -6,6 +6,7 @@
 
 #include "gtm/base/diag.h"
 #include "gtm/base/mem.h"
+#include "gtm/ctl/bundle.h"
 #include "gtm/ctl/commands.h"
 #include "gtm/ctl/say.h"
 #include "gtm/model/schema/schema_forms.h"
@@ -54,7 +55,9 @@ static int socket_of_node_file(struct ctl *ctl)
         gtm_free(socket);
         socket = NULL;
     }
-    if (socket == NULL) {
+    /* A bundle is wanted most when the file is wrong. */
+    bool fine = socket != NULL || ctl->command->run == ctl_debug_bundle;
+    if (!fine) {
         gtm_diags_print(&diags, stderr);
         ctl_error("%s does not say where gtmd listens", ctl->config);
     }
@@ -62,7 +65,7 @@ static int socket_of_node_file(struct ctl *ctl)
     gtm_node_free(node);
     gtm_diags_fini(&diags);
     gtm_diags_fini(&quiet);
-    return socket != NULL ? CTL_OK : CTL_FAILED;
+    return fine ? CTL_OK : CTL_FAILED;
 }
 
 static char *contexts_path(void)

@@ -52,6 +52,7 @@ static void renew(struct gtm_api_parts *parts)
         .events = d->events,
         .lost = &d->lost,
         .alerts = d->alerts,
+        .traces = d->traces,
         .state = d->state,
         .history = d->history,
         .operations = d->operations,

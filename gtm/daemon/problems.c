@@ -14,6 +14,7 @@
 #include "gtm/parents/parents.h"
 #include "gtm/records/records.h"
 #include "gtm/signer/signer.h"
+#include "gtm/traces/traces.h"
 #include "gtm/updates/updates.h"
 
 #include <stdio.h>
@@ -117,6 +118,7 @@ static void collect_own(struct gtm_problem_list *c, const struct gtmd *d,
     gtm_peers_problems(d->peers, d->now.node->name, c);
     gtm_shared_cookie_problems(d->cookie, c);
     gtm_alerts_problems(d->alerts, c);
+    gtm_traces_problems(d->traces, c);
     gtm_lost_problems(&d->lost, c);
     gtm_auditor_problems(d->auditor, c);
     gtm_state_problems_own(age, d->health != NULL, c);

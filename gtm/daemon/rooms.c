@@ -14,6 +14,7 @@
 #include "gtm/records/records.h"
 #include "gtm/recover/recover.h"
 #include "gtm/scouts/scouts.h"
+#include "gtm/traces/traces.h"
 #include "gtm/updates/updates.h"
 
 bool gtmd__serves(void *d)
@@ -32,6 +33,14 @@ bool gtmd__older_than_capacity(void *d, char ret_node[64])
 {
     const struct gtmd *daemon = d;
     return daemon->cluster && gtm_nodes_older(daemon->store, GTM_CAN_CAPACITY, ret_node);
+}
+
+static int start_traces(struct gtmd *d)
+{
+    d->traces = gtm_traces_new(
+        &(struct gtm_traces_opts){d->loop, &d->common, &d->now, d->store,
+                                  d->cluster ? gtm_cluster_lead(d->cluster) : gtm_lead_alone});
+    return d->traces ? GTMD_OK : gtmd__say(GTMD_FAILED, "out of memory");
 }
 
 int gtmd__start_rooms(struct gtmd *d)
@@ -64,6 +73,7 @@ int gtmd__start_rooms(struct gtmd *d)
     rc = rc ? rc : gtmd__start_receipts(d);
     rc = rc ? rc : gtmd__start_updates(d);
     rc = rc ? rc : gtmd__start_drills(d);
+    rc = rc ? rc : start_traces(d);
     rc = rc ? rc : gtmd__start_alerts(d);
     return rc;
 }
@@ -89,6 +99,7 @@ void gtmd__rooms_second(struct gtmd *d)
     gtm_receipts_second(d->receipts);
     gtm_updates_second(d->updates);
     gtm_drills_second(d->drills);
+    gtm_traces_second(d->traces);
     gtm_alerts_second(d->alerts);
 }
 
@@ -98,6 +109,7 @@ void gtmd__rooms_installed(struct gtmd *d)
     gtm_parents_installed(d->parents);
     gtm_fleets_installed(d->fleets);
     gtm_costs_installed(d->costs);
+    gtm_traces_installed(d->traces);
     if (d->alerts)
         gtm_alerts_installed(d->alerts);
 }
@@ -106,6 +118,8 @@ void gtmd__stop_rooms(struct gtmd *d)
 {
     gtm_alerts_free(d->alerts);
     d->alerts = NULL;
+    gtm_traces_free(d->traces);
+    d->traces = NULL;
     gtmd__stop_forecasts(d);
     gtm_updates_stop(d->updates);
     gtm_receipts_free(d->receipts);

@@ -26,9 +26,12 @@ struct gtm_json *drills__read(const struct gtm_store *store, const char *key, in
 void drills__failed(struct gtm_drills *room, const char *why)
 {
     uint64_t more;
+    char id[GTM_OPERATION_ID_BYTES];
+    bool runs = gtm_journal_running(room->opts.store, GTM_DRILL_SUBJECT, id);
     if (gtm_log_allow(&room->failures, gtm_mono_ms(room->opts.clock), FAILURES_A_MINUTE, &more))
         gtm_log(GTM_LOG_WARN, "drills", "a drill did not go on; trying again",
-                gtm_kv_str("why", why), gtm_kv_int("more", more));
+                gtm_kv_str("why", why), gtm_kv_int("more", more),
+                gtm_kv_operation(runs ? id : NULL));
 }
 
 void *drills__pending(struct drills__run *run)

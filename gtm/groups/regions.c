@@ -37,13 +37,13 @@ struct charge {
     char key[REPL_KEY_BYTES];
 };
 
-static void failed(struct gtm_regions *regions, const char *why)
+static void failed(struct gtm_regions *regions, const char *operation, const char *why)
 {
     uint64_t more;
     if (gtm_log_allow(&regions->failures, gtm_mono_ms(regions->parts.clock), FAILURES_A_MINUTE,
                       &more))
         gtm_log(GTM_LOG_WARN, "regions", "an operation did not go on; trying again",
-                gtm_kv_str("why", why), gtm_kv_int("more", more));
+                gtm_kv_str("why", why), gtm_kv_int("more", more), gtm_kv_operation(operation));
 }
 
 /* Whether one with a lost answer happened need not be known: the next look sees what is there. */
@@ -51,7 +51,8 @@ static void on_done(void *arg, int code, const struct gtm_error *err)
 {
     struct charge *charge = arg;
     if (code && code != GTM_ECONFLICT)
-        failed(charge->regions, err && err->text[0] ? err->text : gtm_err_text(code));
+        failed(charge->regions, charge->key + strlen(GTM_OPERATION_PREFIX),
+               err && err->text[0] ? err->text : gtm_err_text(code));
     if (--charge->pending == 0)
         gtm_timer_soon(charge->regions->tick, code ? TICK_MS : 0);
 }
@@ -217,7 +218,7 @@ static int visit(void *arg, const struct gtm_store_entry *entry)
     r->parts = regions->parts;
     int rc = gtm_region_read(r, id, &err);
     if (rc && rc != GTM_EINVAL)
-        failed(regions, err.text);
+        failed(regions, id, err.text);
     if (!rc && ((node->roles & GTM_ROLE_CONTROLLER) || strcmp(r->op.owner, node->name) == 0)) {
         if (charge->same.expect != r->revision)
             charge->heard_ms = charge->due_ms = now_ms;
@@ -248,7 +249,7 @@ static void on_tick(void *arg)
     int rc =
         gtm_store_list(regions->parts.store, GTM_RUN_PREFIX GTM_REGION_SUBJECT, visit, regions);
     if (rc)
-        failed(regions, gtm_err_text(rc));
+        failed(regions, NULL, gtm_err_text(rc));
 }
 
 static void on_roster(void *arg, const struct gtm_store_entry *entry)

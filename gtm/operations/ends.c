@@ -5,6 +5,7 @@
  */
 #include "gtm/base/log.h"
 #include "gtm/base/loop.h"
+#include "gtm/base/mem.h"
 #include "gtm/coord/audit.h"
 #include "gtm/operations/operations_int.h"
 
@@ -13,20 +14,26 @@
 #define END_CHECK_MS 30000 /* the calendar may be set while we wait */
 #define END_RETRY_MS 500
 
-static void on_done(void *arg, int code, const struct gtm_error *err)
+/* Takes operation: the id of a shift, or NULL. */
+static void on_done(void *operation, int code, const struct gtm_error *err)
 {
-    (void)arg;
     if (code && code != GTM_ECONFLICT)
         gtm_log(GTM_LOG_ERROR, "orders", "a step of an order is not saved",
-                gtm_kv_str("error", err && err->text[0] ? err->text : gtm_err_text(code)));
+                gtm_kv_str("error", err && err->text[0] ? err->text : gtm_err_text(code)),
+                gtm_kv_operation(operation));
+    gtm_free(operation);
 }
 
 void gtm_operations__carry_out(struct gtm_operations *ops, const struct gtm_order_change *change,
                                struct gtm_order_plan *plan)
 {
-    int rc = gtm_operations_commit(ops, change, plan, on_done, NULL);
+    bool shift = !change->clear && gtm_operations__is_shift(change->key, &change->put);
+    char *operation = shift ? gtm_malloc(GTM_OPERATION_ID_BYTES) : NULL;
+    if (operation)
+        gtm_operations_shift_id(change->key, &change->put, operation);
+    int rc = gtm_operations_commit(ops, change, plan, on_done, operation);
     if (rc)
-        on_done(NULL, rc, NULL);
+        on_done(operation, rc, NULL);
     gtm_order_plan_fini(plan);
 }
 

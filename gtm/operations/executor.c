@@ -33,7 +33,8 @@ struct charge {
     int64_t sighted_over;      /* … than this */
     int64_t op_revision;
     uint64_t op_heard_ms;
-    char text[REPL_TEXT_BYTES]; /* of the commit under way */
+    char text[REPL_TEXT_BYTES];             /* of the commit under way */
+    char operation[GTM_OPERATION_ID_BYTES]; /* the same; "" = none */
 };
 
 struct gtm_executor {
@@ -59,14 +60,14 @@ struct gtm_executor {
 
 static void attend(struct charge *charge);
 
-static void failed(const struct charge *charge, const char *why)
+static void failed(const struct charge *charge, const char *operation, const char *why)
 {
     uint64_t more;
     if (gtm_log_allow(&charge->executor->failures, gtm_mono_ms(gtm_clock_system()),
                       FAILURES_A_MINUTE, &more))
         gtm_log(GTM_LOG_WARN, "groups", "a change was not written; trying again",
-                gtm_kv_str("group", charge->name), gtm_kv_str("why", why),
-                gtm_kv_int("more", more));
+                gtm_kv_str("group", charge->name), gtm_kv_str("why", why), gtm_kv_int("more", more),
+                gtm_kv_operation(operation));
 }
 
 /* --- what this region sees --- */
@@ -77,7 +78,7 @@ static void on_sighted(void *arg, const struct gtm_store_result *result)
     charge->sighting = false;
     charge->sighting_lost = result->code == GTM_ECONFLICT;
     if (result->code && !charge->sighting_lost)
-        failed(charge, result->err->text);
+        failed(charge, NULL, result->err->text);
 }
 
 static void sight(struct charge *charge, const struct repl_view *view)
@@ -103,7 +104,7 @@ static void sight(struct charge *charge, const struct repl_view *view)
     gtm_free(text);
     charge->sighting = rc == GTM_OK;
     if (rc)
-        failed(charge, gtm_err_text(rc));
+        failed(charge, NULL, gtm_err_text(rc));
 }
 
 /* --- what is next --- */
@@ -119,10 +120,11 @@ static void on_committed(void *arg, const struct gtm_store_result *result)
                        result->code && result->code != GTM_ECONFLICT ? TICK_MS : 0);
     }
     if (result->code && result->code != GTM_ECONFLICT)
-        failed(charge, result->err->text);
+        failed(charge, charge->operation, result->err->text);
     if (result->code)
         return;
-    gtm_log(GTM_LOG_INFO, "groups", charge->text, gtm_kv_str("group", charge->name));
+    gtm_log(GTM_LOG_INFO, "groups", charge->text, gtm_kv_str("group", charge->name),
+            gtm_kv_operation(charge->operation));
     if (charge->executor->table)
         attend(charge);
 }
@@ -177,6 +179,8 @@ static void decide(struct charge *charge, const struct repl_group *group,
     if (leave_to_owner(charge, &world) || (x->change.counted && x->counted))
         return;
     memcpy(charge->text, x->change.text, sizeof(charge->text));
+    memcpy(charge->operation, x->change.has_op ? x->change.op.id : group->view.own->operation,
+           sizeof(charge->operation));
     int rc = gtm_group_commit(x->store,
                               &(struct gtm_group_write){.group = group,
                                                         .change = &x->change,
@@ -190,7 +194,7 @@ static void decide(struct charge *charge, const struct repl_group *group,
     if (charge->committing && x->change.counted)
         x->counted = charge;
     if (rc)
-        failed(charge, gtm_err_text(rc));
+        failed(charge, charge->operation, gtm_err_text(rc));
 }
 
 static void free_charge(void *arg)

@@ -6,6 +6,7 @@
 
 #include "gtm/base/log.h"
 #include "gtm/base/mem.h"
+#include "gtm/model/trace.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -80,6 +81,7 @@ int gtm_journal_commit(struct gtm_store *store, const struct gtm_journal_write *
     char *text = gtm_operation_print(op);
     if (!text)
         return GTM_ENOMEM;
+    gtm_trace_tell_log(op->id, op->parent); /* the writer may log before any watch has it */
     snprintf(key, sizeof(key), GTM_OPERATION_PREFIX "%s", op->id);
     snprintf(run_key, sizeof(run_key), GTM_RUN_PREFIX "%s", op->subject);
     snprintf(run, sizeof(run), "{\"v\":1,\"operation\":\"%s\"}", op->id);

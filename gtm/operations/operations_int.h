@@ -20,6 +20,7 @@ struct gtm_operations {
     struct gtm_timer *end_timer; /* standalone */
     struct gtm_handle *handle;   /* practice.c's */
     bool following;              /* a commit of gtm_operations__follow_shifts is on its way */
+    char followed[GTM_OPERATION_ID_BYTES];  /* its operation, for the log */
     uint64_t follow_from_ms, prune_from_ms; /* not before; monotonic */
 };
 

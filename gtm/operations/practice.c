@@ -136,7 +136,8 @@ static void wrote(struct gtm_handle *h, int code)
 {
     if (code && code != GTM_ECONFLICT && !h->bare)
         gtm_log(GTM_LOG_WARN, "orders", "a drill's order is not saved; it ends by itself",
-                gtm_kv_str("error", gtm_err_text(code)));
+                gtm_kv_str("error", gtm_err_text(code)),
+                gtm_kv_operation(h->now.practice.operation));
     h->writing = false;
     h->bare = code && code != GTM_ECONFLICT;
     h->write_from_ms = code ? gtm_mono_ms(h->ops->opts.clock) + RETRY_MS : 0;

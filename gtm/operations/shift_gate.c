@@ -83,7 +83,7 @@ static void turn(struct gtm_operations *ops, const char *key, const struct gtm_o
     snprintf(a.next.verb, sizeof(a.next.verb), "traffic %s", world.shift.held ? "hold" : "step");
     if (world.shift.held)
         gtm_log(GTM_LOG_WARN, "orders", "a shift holds", gtm_kv_str("key", key),
-                gtm_kv_str("why", a.next.put.shift_why));
+                gtm_kv_str("why", a.next.put.shift_why), gtm_kv_operation(op.id));
     gtm_operations__carry_out(ops, &a.next, &a.plan); /* with the operation, as every order's */
 }
 

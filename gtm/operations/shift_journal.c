@@ -197,7 +197,8 @@ static void not_followed(struct gtm_operations *ops, int code, const struct gtm_
 {
     ops->follow_from_ms = gtm_mono_ms(ops->opts.clock) + RETRY_MS;
     gtm_log(GTM_LOG_WARN, "orders", "the journal is behind a shift, which goes on; tried again",
-            gtm_kv_str("error", err && err->text[0] ? err->text : gtm_err_text(code)));
+            gtm_kv_str("error", err && err->text[0] ? err->text : gtm_err_text(code)),
+            gtm_kv_operation(ops->followed));
 }
 
 static void on_followed(void *arg, const struct gtm_store_result *result)
@@ -229,6 +230,7 @@ static int follow(void *arg, const struct gtm_store_entry *entry)
                                           .key = store_key,
                                           .expect = there ? stored.revision : GTM_STORE_ABSENT};
     const struct gtm_journal_write write = {news ? &op : NULL, GTM_STORE_ANY, NULL, &same, 1};
+    memcpy(ops->followed, op.id, sizeof(op.id));
     int rc = commit(ops, key, op.id, write, on_followed, ops);
     ops->following = rc == GTM_OK;
     return rc == GTM_OK ? 1 : rc == GTM_ENOTFOUND ? 0 : rc;

@@ -155,7 +155,7 @@ void plans__handle_renew(const struct plans__run *r)
         return;
     int rc = gtm_store_commit(r->room->opts.store, changes, 2, NULL, NULL);
     if (rc)
-        plans__failed(r->room, gtm_err_text(rc));
+        plans__failed(r->room, r->op.id, gtm_err_text(rc));
 }
 
 static void hear_renewal(struct plans__handle *h)
@@ -284,7 +284,7 @@ void plans__handle_look(struct plans__handle *h)
     if (!h->call)
         call_next(h);
     if (h->unsaved && save(h, &err))
-        plans__failed(h->room, err.text);
+        plans__failed(h->room, NULL, err.text);
 }
 
 void gtm_plans_problems_own(const struct gtm_plans *plans, struct gtm_problem_list *list)

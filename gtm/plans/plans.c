@@ -14,12 +14,12 @@
 #define FAILURES_A_MINUTE 10u /* in the log */
 #define LEADS_FOR_MS      500u
 
-void plans__failed(struct gtm_plans *room, const char *why)
+void plans__failed(struct gtm_plans *room, const char *operation, const char *why)
 {
     uint64_t more;
     if (gtm_log_allow(&room->failures, gtm_mono_ms(room->opts.clock), FAILURES_A_MINUTE, &more))
         gtm_log(GTM_LOG_WARN, "plans", "a plan did not go on; trying again", gtm_kv_str("why", why),
-                gtm_kv_int("more", more));
+                gtm_kv_int("more", more), gtm_kv_operation(operation));
 }
 
 /* Whether one with a lost answer happened need not be known: the next look sees what is there. */
@@ -27,7 +27,8 @@ void plans__ordered(void *arg, int code, const struct gtm_error *err)
 {
     struct plans__charge *charge = arg;
     if (code && code != GTM_ECONFLICT)
-        plans__failed(charge->room, err && err->text[0] ? err->text : gtm_err_text(code));
+        plans__failed(charge->room, charge->operation,
+                      err && err->text[0] ? err->text : gtm_err_text(code));
     if (--charge->pending == 0)
         gtm_timer_soon(charge->room->tick, code ? PLANS_TICK_MS : 0);
 }
@@ -176,6 +177,7 @@ static struct plans__charge *new_charge(struct gtm_plans *room, const char *id)
         return NULL;
     }
     charge->room = room;
+    snprintf(charge->operation, sizeof(charge->operation), "%s", id);
     return charge;
 }
 
@@ -204,7 +206,7 @@ static int visit(void *arg, const struct gtm_store_entry *entry)
     r->charge = charge;
     int rc = plans__read(r, id, &err);
     if (rc)
-        plans__failed(room, err.text);
+        plans__failed(room, id, err.text);
     if (!rc && leads)
         plans__handle_renew(r);
     if (!rc && (leads || plans__calls_open(r)))
@@ -224,7 +226,7 @@ static void on_tick(void *arg)
         return;
     int rc = gtm_store_list(room->opts.store, GTM_RUN_PREFIX GTM_PLAN_SUBJECT, visit, room);
     if (rc)
-        plans__failed(room, gtm_err_text(rc));
+        plans__failed(room, NULL, gtm_err_text(rc));
 }
 
 static void on_record(void *arg, const struct gtm_store_entry *entry)

@@ -8,7 +8,7 @@
 #include "gtm/base/log.h"
 #include "gtm/plans/plans.h"
 
-#define PLANS_RUN_PREFIX  "plan/run/"
+#define PLANS_RUN_PREFIX  "plan/run/" /* gtm/traces reads it too */
 #define PLANS_COPY_PREFIX "plan/copy/"
 #define PLANS_TOOK_PREFIX "plan/took/"
 #define PLANS_SEEN_PREFIX "plan/seen/"
@@ -35,6 +35,7 @@ struct gtm_plans {
 struct plans__call;
 struct plans__charge {
     struct gtm_plans *room;
+    char operation[GTM_OPERATION_ID_BYTES];
     unsigned pending; /* commits */
     unsigned last_act;
     struct plans__call *calls[POLICY_PLAN_STEPS_MAX];
@@ -81,7 +82,7 @@ int plans__commit(struct plans__run *r, const struct gtm_audit_entry *entry,
 
 /* --- plans.c --- */
 
-void plans__failed(struct gtm_plans *room, const char *why);
+void plans__failed(struct gtm_plans *room, const char *operation, const char *why);
 /* For an act's commit, which is counted in charge->pending. */
 void plans__ordered(void *charge, int code, const struct gtm_error *err);
 void plans__committed(void *charge, const struct gtm_store_result *result);

@@ -59,6 +59,7 @@ const struct gtm_key_kind gtm_key_kinds[] = {
     {"signal/", GTM_KEY_PASSING, NULL},
     {"signed/", GTM_KEY_KEPT, NULL}, /* also the list of name servers that keys wait for */
     {"store/", GTM_KEY_KEPT, NULL},
+    {"trace/", GTM_KEY_KEPT, NULL},
     {"verdict/", GTM_KEY_KEPT, "verdicts"},
     {"view/", GTM_KEY_KEPT, NULL},
     {"zone/", GTM_KEY_KEPT, "keys of zones"},

@@ -44,7 +44,7 @@ struct gtm_scouts {
 static void complain(struct gtm_scouts *scouts, const char *what, int code)
 {
     if (!scouts->complained)
-        gtm_log(GTM_LOG_WARN, "scouts", what, gtm_kv_str("operation", scouts->id),
+        gtm_log(GTM_LOG_WARN, "scouts", what, gtm_kv_operation(scouts->id),
                 gtm_kv_str("error", gtm_err_text(code)));
     scouts->complained = true;
 }

@@ -6,6 +6,7 @@
 #include "gtm/state/events.h"
 
 #include "gtm/base/mem.h"
+#include "gtm/model/operation.h"
 
 #include <string.h>
 
@@ -87,6 +88,19 @@ static bool is_rare(const struct record *r)
            r->type != GTM_EVENT_REACH_CHANGED;
 }
 
+/* An event of an operation has it as its subject, or names it in its cause. "" = none. */
+static const char *operation_of(const struct record *r, char out[GTM_OPERATION_ID_BYTES])
+{
+    bool own = strncmp(r->subject, GTM_OPERATION_PREFIX, strlen(GTM_OPERATION_PREFIX)) == 0;
+    const char *word = own ? r->subject : strstr(r->cause, "operation ");
+    const char *id =
+        word && r->type == GTM_EVENT_OPERATION_CHANGED ? word + strlen("operation ") : "";
+    if (strspn(id, "0123456789abcdef-") != GTM_OPERATION_ID_BYTES - 2)
+        id = "";
+    keep(out, GTM_OPERATION_ID_BYTES - 1, id);
+    return out;
+}
+
 void gtm_events_add(struct gtm_events *events, const struct gtm_event *event)
 {
     struct record *r = &events->ring[events->last_id++ % GTM_EVENTS_MAX];
@@ -109,8 +123,10 @@ void gtm_events_add(struct gtm_events *events, const struct gtm_event *event)
     /* The health engine logs each change itself, with more of its evidence. */
     enum gtm_log_level level =
         event->type == GTM_EVENT_HEALTH_CHANGED ? GTM_LOG_DEBUG : event->level;
+    char id[GTM_OPERATION_ID_BYTES];
     gtm_log(level, "event", gtm_event_type_word(event->type), gtm_kv_str("subject", r->subject),
-            gtm_kv_str("from", r->from), gtm_kv_str("to", r->to), gtm_kv_str("cause", r->cause));
+            gtm_kv_str("from", r->from), gtm_kv_str("to", r->to), gtm_kv_str("cause", r->cause),
+            gtm_kv_operation(operation_of(r, id)));
 }
 
 static void add_record(struct gtm_json *list, const struct record *r)

@@ -11,6 +11,7 @@
 #include "gtm/base/utf8.h"
 #include "gtm/coord/store_etcd.h"
 #include "gtm/coord/store_file.h"
+#include "gtm/model/trace.h"
 #include "replication/core/documents.h"
 
 #include <limits.h>
@@ -123,6 +124,22 @@ static void on_changed(void *ctx, const char *group)
     for (size_t i = 0; i < agent->poolers_count; i++)
         if (!group || strcmp(agent->poolers[i].config->group, group) == 0)
             agent__pooler_changed(&agent->poolers[i]);
+}
+
+void agent__note_operation(const struct repl_agent *agent, const char *group,
+                           const struct repl_own *own, char kept[GTM_OPERATION_ID_BYTES])
+{
+    char key[REPL_KEY_BYTES];
+    struct gtm_store_entry entry;
+    if (own->operation[0] && strcmp(kept, own->operation) != 0 &&
+        gtm_store_get(agent->store, repl_key(group, "own", NULL, key), &entry) == GTM_OK) {
+        struct gtm_json *stored = gtm_json_parse(entry.value, entry.value_len, NULL);
+        const char *parent = gtm_json_str(stored, "parent", NULL); /* older nodes write none */
+        if (parent)
+            gtm_trace_tell_log(own->operation, parent);
+        gtm_json_free(stored);
+    }
+    memcpy(kept, own->operation, GTM_OPERATION_ID_BYTES);
 }
 
 static void on_link(void *ctx, enum gtm_store_link link)

@@ -76,6 +76,7 @@ struct agent__member {
     int64_t spec_revision, own_revision, sync_revision; /* of the last decision */
     char said[REPL_TEXT_BYTES];                         /* the trouble that was logged last */
     struct gtm_log_limit said_limit;
+    char operation[GTM_OPERATION_ID_BYTES]; /* of its group, for the log */
     struct agent__job job;
     struct agent__reporter reporter;
     struct agent__password password;
@@ -94,8 +95,9 @@ struct agent__pooler {
     struct agent__worker *worker;
     struct gtm_timer *timer; /* the next look */
     struct repl_pooler_mind mind;
-    int64_t own_revision;         /* of the last decision */
-    enum repl_pooler_action last; /* decided */
+    int64_t own_revision;                   /* of the last decision */
+    char operation[GTM_OPERATION_ID_BYTES]; /* the same, for the log */
+    enum repl_pooler_action last;           /* decided */
     uint64_t tried_ms;
     char failure[REPL_TEXT_BYTES]; /* of that */
     struct repl_pooler_report latest, sent;
@@ -125,9 +127,13 @@ struct repl_agent {
     size_t poolers_count;
 };
 
-#define agent__log(m, level, msg, ...)                                    \
+/* Keeps the id of own's operation, and tells the log its trace. */
+void agent__note_operation(const struct repl_agent *agent, const char *group,
+                           const struct repl_own *own, char kept[GTM_OPERATION_ID_BYTES]);
+#define agent__log(m, level, msg, ...) agent__log_of(m, (m)->operation, level, msg, __VA_ARGS__)
+#define agent__log_of(m, operation, level, msg, ...)                      \
     gtm_log(level, "agent", msg, gtm_kv_str("group", (m)->config->group), \
-            gtm_kv_str("member", (m)->config->member), __VA_ARGS__)
+            gtm_kv_str("member", (m)->config->member), __VA_ARGS__, gtm_kv_operation(operation))
 
 static inline uint64_t agent__now_ms(const struct agent__member *m)
 {

@@ -8,6 +8,7 @@
 
 #include "gtm/base/fs.h"
 #include "gtm/base/mem.h"
+#include "gtm/model/trace.h"
 
 #include <limits.h>
 #include <pthread.h>
@@ -159,8 +160,9 @@ static void on_done(void *arg)
             c->copy.end = c->end;
             memcpy(c->copy.why, c->why, sizeof(c->copy.why));
         }
-        agent__log(c->m, GTM_LOG_INFO, "the copy has ended", gtm_kv_str("folder", c->folder),
-                   gtm_kv_str("why", c->copy.why[0] ? c->copy.why : "it has answered"));
+        agent__log_of(c->m, c->copy.operation, GTM_LOG_INFO, "the copy has ended",
+                      gtm_kv_str("folder", c->folder),
+                      gtm_kv_str("why", c->copy.why[0] ? c->copy.why : "it has answered"));
         gtm_free(c->order);
         c->order = NULL;
         c->sizes_due_ms = 0;
@@ -170,8 +172,9 @@ static void on_done(void *arg)
         c->due_ms = 0;
     } else {
         if (!strstr(c->room.obstacle, "last copy"))
-            agent__log(c->m, GTM_LOG_WARN, "the copy cannot be removed; trying again",
-                       gtm_kv_str("why", c->err.text));
+            agent__log_of(c->m, c->copy.operation, GTM_LOG_WARN,
+                          "the copy cannot be removed; trying again",
+                          gtm_kv_str("why", c->err.text));
         agent__say(c->room.obstacle, "its last copy cannot be removed: %s", c->err.text);
     }
     tell(c, &c->copy);
@@ -259,7 +262,9 @@ static void begin(struct agent__copier *c, const struct gtm_store_entry *entry)
     c->call.system_id = group.view.own->system_id;
     c->call.order = c->order;
     c->end = REPL_COPY_OPEN;
-    agent__log(m, GTM_LOG_INFO, "a copy begins", gtm_kv_str("folder", c->folder));
+    gtm_trace_tell_log(copy->operation, "");
+    agent__log_of(m, copy->operation, GTM_LOG_INFO, "a copy begins",
+                  gtm_kv_str("folder", c->folder));
     run(c, MAKE);
 }
 

@@ -17,7 +17,7 @@
 
 #define pooler_log(p, level, msg, ...)                                    \
     gtm_log(level, "agent", msg, gtm_kv_str("group", (p)->config->group), \
-            gtm_kv_str("pooler", (p)->name), __VA_ARGS__)
+            gtm_kv_str("pooler", (p)->name), __VA_ARGS__, gtm_kv_operation((p)->operation))
 
 static void work(void *arg)
 {
@@ -30,13 +30,14 @@ static void work(void *arg)
 }
 
 /* Without a spec where it cannot be read. */
-static void get_group(const struct agent__pooler *p, struct repl_group *ret)
+static void get_group(struct agent__pooler *p, struct repl_group *ret)
 {
-    if (repl_table_get(p->agent->table, p->config->group, ret, NULL) == GTM_OK)
-        return;
-    ret->view.spec = NULL;
-    ret->view.own = &repl_own_none;
-    ret->spec_revision = 0;
+    if (repl_table_get(p->agent->table, p->config->group, ret, NULL) != GTM_OK) {
+        ret->view.spec = NULL;
+        ret->view.own = &repl_own_none;
+        ret->spec_revision = 0;
+    }
+    agent__note_operation(p->agent, p->config->group, ret->view.own, p->operation);
 }
 
 static int primary_of(const struct repl_group *group)

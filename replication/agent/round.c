@@ -203,6 +203,7 @@ static void looked(struct agent__member *m)
         look(m);
         return;
     }
+    agent__note_operation(m->agent, m->config->group, view->own, m->operation);
     m->looked_ms = view->now_ms;
     m->own_revision = group.own_revision;
     m->sync_revision = group.sync_revision;

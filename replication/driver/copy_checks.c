@@ -66,7 +66,7 @@ static char answer(struct pg *pg, const struct repl_copy_order *order, unsigned 
         r = pg_query(pg, conn, text, NULL);
     if (!r)
         gtm_log(GTM_LOG_WARN, "agent", "a check of a copy failed",
-                gtm_kv_str("operation", order->operation), gtm_kv_int("check", index + 1),
+                gtm_kv_operation(order->operation), gtm_kv_int("check", index + 1),
                 gtm_kv_str("why", pg->err.text));
     if (runs && !r)
         hide_error(pg, order);

@@ -426,12 +426,26 @@ static void add_step(struct repl_writes *writes, const char *group, const char *
                                   .expect = expect};
 }
 
+/* Agents cannot read the journal, and need the parent of own's operation to log its trace. */
+static char *print_own(const struct repl_spec *spec, const struct repl_change *change)
+{
+    char *text = repl_own_print(spec, &change->own);
+    if (!text || !change->has_op || strcmp(change->op.id, change->own.operation) != 0)
+        return text;
+    struct gtm_json *own = gtm_json_parse(text, strlen(text), NULL);
+    gtm_free(text);
+    gtm_json_add_str(own, "parent", change->op.parent);
+    text = own ? gtm_json_print(own, false) : NULL;
+    gtm_json_free(own);
+    return text;
+}
+
 /* lint: late — goes with the group's spec, own and sync, over their revisions. */
 int repl_writes(const struct repl_group *group, const struct repl_change *change,
                 struct repl_writes *ret)
 {
     const struct repl_spec *spec = group->view.spec;
-    *ret = (struct repl_writes){.own = change->has_own ? repl_own_print(spec, &change->own) : NULL,
+    *ret = (struct repl_writes){.own = change->has_own ? print_own(spec, change) : NULL,
                                 .sync =
                                     change->has_sync ? repl_sync_print(spec, &change->sync) : NULL};
     if ((change->has_own && !ret->own) || (change->has_sync && !ret->sync)) {

@@ -19,7 +19,7 @@ LINES = [line.split() for line in (
     "gtm/config gtm/verdicts gtm/operations gtm/heartbeat gtm/users gtm/alerts gtm/signals",
     "gtm/cluster gtm/transfer gtm/groups gtm/capacity gtm/scouts gtm/kv gtm/parents",
     "gtm/emergency gtm/fates gtm/fleets gtm/keyless gtm/keyring gtm/moves gtm/plans gtm/records gtm/recover gtm/rollout",
-    "gtm/forecasts gtm/costs gtm/drills gtm/updates",
+    "gtm/forecasts gtm/costs gtm/drills gtm/traces gtm/updates",
     "gtm/api",
     "gtm/daemon",
 )]

@@ -1,0 +1,60 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * /log: the last lines of this process. See deploy/openapi.yaml.
+ */
+#include "gtm/base/log.h"
+#include "gtm/api/handlers.h"
+#include "gtm/base/mem.h"
+#include "gtm/base/scrub.h"
+
+#include <string.h>
+
+struct log_job {
+    uint64_t revision;
+    bool remote;
+};
+
+static char *log_build(void *arg)
+{
+    const struct log_job *job = arg;
+    uint64_t lost = 0;
+    char *text = gtm_log_recent(&lost);
+    if (!text)
+        return NULL;
+    struct gtm_json *item = gtm_json_object();
+    gtm_json_add_i64(item, "lost", (int64_t)lost);
+    struct gtm_json *lines = gtm_json_add_array(item, "lines");
+    for (const char *line = text, *end; (end = strchr(line, '\n')) != NULL; line = end + 1) {
+        struct gtm_json *one = gtm_json_parse(line, (size_t)(end - line), NULL);
+        if (!one) { /* a key twice */
+            one = gtm_json_object();
+            text[end - text] = '\0';
+            gtm_json_add_str(one, "msg", line);
+        }
+        gtm_json_append(lines, one);
+    }
+    gtm_free(text);
+    if (job->remote)
+        gtm_json_edit(lines, gtm_diag_hide_placed);
+    gtm_json_edit(lines, gtm_scrub);
+    return gtm_api_print(gtm_api_item_root("Log", job->revision, item));
+}
+
+static void log_fini(void *job)
+{
+    gtm_free(job);
+}
+
+void gtm_api_get_log(struct gtm_api_req *req)
+{
+    if (!gtm_api_large(req))
+        return;
+    struct log_job *job = gtm_calloc(1, sizeof(*job));
+    if (!job) {
+        gtm_api_problem(req, 500, "internal", "out of memory");
+        return;
+    }
+    *job = (struct log_job){gtm_publisher_revision(gtm_api_parts(req)->publisher),
+                            gtm_api_is_remote(req)};
+    gtm_api_build(req, true, log_build, log_fini, job);
+}
