@@ -4,6 +4,7 @@ throughout, and go by the same clock as the nodes."""
 import contextlib
 import itertools
 import random
+import re
 import socket
 import threading
 import time
@@ -22,6 +23,7 @@ from signed_net import DAY_S, RESOLVERS_AT, Internet, ask
 
 pytestmark = long
 HOUR_S = 3600
+LOOK_S = 60  # a jump while the parent is waited for: a look at it proves nothing once it is ten minutes old
 TURN_S = 0.4  # of real time between two jumps: nodes get their turn
 
 
@@ -59,16 +61,16 @@ class Watch:
         world.follow_cds(self.net, self.cluster.running())
 
     def until_signed(self):
-        """In quarters of an hour; every shape in every step of the keys. Their waits go by real time, whatever the calendar does."""
+        """In quarters of an hour; every shape in every step of the keys."""
         steps, end = [], time.monotonic() + 600
         while time.monotonic() < end:
-            state, step, _ = self.state()
+            state, step, waits_for = self.state()
             if step not in steps:
                 steps.append(step)
                 self.look(every_shape=True)
             if state == "signed":
                 return steps
-            self.step(HOUR_S / 4)
+            self.step(LOOK_S if re.search(r"\bDS\b|parent", waits_for or "") else HOUR_S / 4)
         raise AssertionError(f"it does not end: {self.state()}")
 
     def tags(self):
