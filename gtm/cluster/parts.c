@@ -190,6 +190,8 @@ bool gtm_cluster_caught_up(const struct gtm_cluster *cluster)
 {
     struct gtm_store_etcd_info info;
     gtm_store_etcd_info(cluster->store, &info);
+    if (info.link == GTM_STORE_CONNECTING)
+        return info.why[0] != '\0'; /* else etcd is only slower than the saved copy */
     return info.link != GTM_STORE_FRESH || info.unwritable[0] ||
            gtm_registry_name(cluster->registry) == GTM_NAME_TAKEN ||
            gtm_verdicts_caught_up(cluster->verdicts);

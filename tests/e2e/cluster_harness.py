@@ -212,8 +212,11 @@ class Node(Gtmd):
             f"metrics: {{listen: \"{self.address}:{METRICS_PORT}\"}}\n" + node)
         self.write("node.yaml", self.node_text)
 
+    log_start = 0  # where the log of the last spawn_only begins
+
     def spawn_only(self):
         """Starts without waiting."""
+        self.log_start = len(self.log_text())
         self.process = self.spawn("--config", "node.yaml")
         return self
 

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """etcd is well, but too few vantages speak through it for a verdict: a node that sees a server dead takes it out of its own
 answers, and nobody is sent back to it when the others return."""
+import signal
 import time
 
 import pytest
@@ -24,10 +25,15 @@ def leave(world, nodes, deadline_s):
         print(f"{node.name}: out of its answers after {time.monotonic() - start:.1f} s")
 
 
+def gave_up_waiting(node):
+    """At its last start: on a crowded machine a verdict may take longer than a node holds back its first answers."""
+    return "first answers go by older verdicts" in node.log_text()[node.log_start:]
+
+
 def never_back(world, deadline_s=60):
     """Until all follow one verdict again, which says that us-east is down."""
     def settled():
-        sent = [n.name for n in world.running() if n.answers(FIRST) == serves(world, "us-east")]
+        sent = [n.name for n in world.running() if n.answers(FIRST) == serves(world, "us-east") and not gave_up_waiting(n)]
         assert not sent, f"{sent} send users back to the dead server"
         return all(n.mode() in ("follow", "lead") for n in world.running()) and \
             all(world.health(n).get("www-us-east") == "down" for n in world.running())
@@ -127,6 +133,18 @@ def test_gtmd_is_lost_in_most_regions(world):
             node.spawn_only()
     never_back(world)
     assert "NoVerdict" not in problem_names(rest[0])
+
+
+@long
+def test_a_node_that_starts_waits_for_a_slow_etcd_but_not_for_a_dead_one(world):
+    node = world.nodes[-1]
+    for harm, waits in ((lambda member: member.signal(signal.SIGSTOP), True), (lambda member: member.kill(), False)):
+        node.kill()
+        for member in world.etcd.members:
+            harm(member)
+        node.spawn_only()
+        wait_for(lambda: node.answers(FIRST) == serves(world, "us-east"), "it answers by its saved copy")
+        assert gave_up_waiting(node) == waits
 
 
 @long
