@@ -2,14 +2,13 @@
  *
  * The record of a zone's keys as JSON. See keyroll.h. Unknown members are ignored.
  */
+#include "gtm/base/hex.h"
 #include "policies/keyroll_int.h"
 
 #include <string.h>
 
 #define VERSION   1
 #define COUNT_MAX (INT64_C(1) << 52) /* sums of them do not wrap */
-
-static const char digits[] = "0123456789abcdef";
 
 struct gtm_json *policy_keyroll_json(const struct policy_keyroll *roll)
 {
@@ -24,11 +23,8 @@ struct gtm_json *policy_keyroll_json(const struct policy_keyroll *roll)
     struct gtm_json *keys = gtm_json_add_array(json, "keys");
     for (size_t i = 0; i < roll->keys_count; i++) {
         const struct policy_keyroll_key *key = &roll->keys[i];
-        char hex[2 * POLICY_KEYROLL_DS_BYTES + 1] = "";
-        for (size_t b = 0; b < POLICY_KEYROLL_DS_BYTES; b++) {
-            hex[2 * b] = digits[key->ds[b] >> 4];
-            hex[2 * b + 1] = digits[key->ds[b] & 15];
-        }
+        char hex[2 * POLICY_KEYROLL_DS_BYTES + 1];
+        gtm_hex(key->ds, sizeof key->ds, hex);
         struct gtm_json *one = gtm_json_append_object(keys);
         gtm_json_add_str(one, "ds", hex);
         gtm_json_add_str(one, "job", policy_keyroll_job_words[key->job]);
@@ -70,14 +66,12 @@ static unsigned read_word(const struct gtm_json *json, const char *key, const ch
 
 static void read_key(const struct gtm_json *json, struct policy_keyroll_key *key, const char **bad)
 {
-    const char *hex = gtm_json_str(json, "ds", "");
-    if (strlen(hex) != 2 * sizeof key->ds || strspn(hex, digits) != 2 * sizeof key->ds) {
+    size_t len = 0;
+    if (!gtm_hex_read(gtm_json_str(json, "ds", ""), key->ds, sizeof key->ds, &len) ||
+        len != sizeof key->ds) {
         *bad = "ds";
         return;
     }
-    for (size_t b = 0; b < sizeof key->ds; b++)
-        key->ds[b] = (uint8_t)((strchr(digits, hex[2 * b]) - digits) << 4 |
-                               (strchr(digits, hex[2 * b + 1]) - digits));
     key->job = read_word(json, "job", policy_keyroll_job_words, POLICY_KEYROLL_CSK + 1, bad);
     key->part = read_word(json, "part", policy_keyroll_part_words, POLICY_KEYROLL_GOES + 1, bad);
     key->made_s = gtm_json_i64(json, "made", 0);

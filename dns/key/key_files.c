@@ -87,19 +87,9 @@ static int parse_secret(struct dns_key *key, const char *text, size_t len, struc
 {
     struct gtm_text clean = {0};
     struct dns__numbers numbers;
+    int rc = dns__key_text_open(&clean, text, len, &len, err);
 
-    if (len > DNS_KEY_TEXT_MAX)
-        return gtm_error_set(err, GTM_ELIMIT,
-                             "%zu octets are too many for a private key: at most %d are read", len,
-                             DNS_KEY_TEXT_MAX);
-    int rc = gtm_text_open(&clean, text, len, err);
-
-    if (rc == 0 && gtm_text_own(&clean) != 0)
-        rc = gtm_error_set(err, GTM_ENOMEM, "no memory to read a key");
-    if (rc == 0) {
-        gtm_glyph_fold(clean.own, clean.len);
-        rc = check_kind(key, clean.own, err);
-    }
+    rc = rc ? rc : check_kind(key, clean.own, err);
     rc = rc ? rc : read_numbers(key, clean.own, &numbers, err);
     rc = rc ? rc : dns__key_set_secret(key, &numbers, err);
     explicit_bzero(&numbers, sizeof numbers);

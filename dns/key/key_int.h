@@ -45,6 +45,11 @@ int dns__key_load_public(struct dns_key *key, struct gtm_error *err) GTM_MUST_CH
 /* A new secret, and its public part as it stands in the rdata. NULL: OpenSSL failed. */
 EVP_PKEY *dns__key_generate(enum dns_algorithm algorithm, uint8_t *out, size_t *ret_len);
 
+/* The text of a key file, bounded, in a copy of its own with look-alike glyphs folded. The caller
+ * closes it in either case. */
+struct gtm_text;
+int dns__key_text_open(struct gtm_text *clean, const char *text, size_t len, size_t *ret_len,
+                       struct gtm_error *err) GTM_MUST_CHECK;
 /* Base64 with blanks and line ends anywhere. false: it is none, or more than cap octets. */
 bool dns__key_base64(const char *text, size_t len, uint8_t *out, size_t cap, size_t *ret_len);
 /* The number of an algorithm's name, -1: none. */

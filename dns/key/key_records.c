@@ -229,23 +229,32 @@ static int read_records(struct reader *in, dns_key_record_fn *fn, void *ctx, str
         "there is no DNSKEY record: a K*.key file has one, and so has what dig prints for DNSKEY");
 }
 
-int dns_key_records(const uint8_t *zone, const char *text, size_t len, dns_key_record_fn *fn,
-                    void *ctx, struct gtm_error *err)
+int dns__key_text_open(struct gtm_text *clean, const char *text, size_t len, size_t *ret_len,
+                       struct gtm_error *err)
 {
-    struct gtm_text clean = {0};
-
     if (len > DNS_KEY_TEXT_MAX)
         return gtm_error_set(err, GTM_ELIMIT,
                              "%zu octets are too many for keys: at most %d are read", len,
                              DNS_KEY_TEXT_MAX);
-    int rc = gtm_text_open(&clean, text, len, err);
+    int rc = gtm_text_open(clean, text, len, err);
 
-    if (rc == 0 && gtm_text_own(&clean) != 0)
-        rc = gtm_error_set(err, GTM_ENOMEM, "no memory to read a key");
+    if (rc != 0)
+        return rc;
+    if (gtm_text_own(clean) != 0)
+        return gtm_error_set(err, GTM_ENOMEM, "no memory to read a key");
+    *ret_len = gtm_glyph_fold(clean->own, clean->len);
+    return 0;
+}
+
+int dns_key_records(const uint8_t *zone, const char *text, size_t len, dns_key_record_fn *fn,
+                    void *ctx, struct gtm_error *err)
+{
+    struct gtm_text clean = {0};
+    int rc = dns__key_text_open(&clean, text, len, &len, err);
+
     if (rc == 0) {
-        struct reader in = {.zone = zone, .at = clean.own, .line = 1};
+        struct reader in = {.zone = zone, .at = clean.own, .end = clean.own + len, .line = 1};
 
-        in.end = clean.own + gtm_glyph_fold(clean.own, clean.len);
         rc = read_records(&in, fn, ctx, err);
     }
     gtm_text_close(&clean);

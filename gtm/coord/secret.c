@@ -5,6 +5,7 @@
 #include "gtm/coord/secret.h"
 
 #include "gtm/base/fs.h"
+#include "gtm/base/hex.h"
 #include "gtm/base/json.h"
 #include "gtm/base/mem.h"
 #include "gtm/base/rand.h"
@@ -27,26 +28,6 @@
 
 /* --- hex --- */
 
-static bool from_hex(const char *hex, uint8_t *out, size_t room, size_t *ret_len)
-{
-    size_t digits = strlen(hex);
-    /* OpenSSL's own would skip separators. */
-    bool ok = digits % 2 == 0 && strspn(hex, "0123456789abcdefABCDEF") == digits &&
-              OPENSSL_hexstr2buf_ex(out, room, ret_len, hex, '\0') == 1;
-    ERR_clear_error();
-    return ok;
-}
-
-static void to_hex(const uint8_t *data, size_t len, char *out)
-{
-    static const char digits[] = "0123456789abcdef";
-    for (size_t i = 0; i < len; i++) {
-        out[2 * i] = digits[data[i] >> 4];
-        out[2 * i + 1] = digits[data[i] & 15];
-    }
-    out[2 * len] = '\0';
-}
-
 /* --- the key --- */
 
 static bool parse_key(char *text, struct gtm_secret_key *key)
@@ -55,10 +36,10 @@ static bool parse_key(char *text, struct gtm_secret_key *key)
     size_t len = 0;
     char *at = text + strspn(text, " \t\r\n");
     at[strcspn(at, " \t\r\n")] = '\0';
-    if (strlen(at) != 2 * sizeof(key->key) || !from_hex(at, key->key, sizeof(key->key), &len))
+    if (strlen(at) != 2 * sizeof(key->key) || !gtm_hex_read(at, key->key, sizeof(key->key), &len))
         return false;
     SHA256(key->key, sizeof(key->key), digest);
-    to_hex(digest, 4, key->id);
+    gtm_hex(digest, 4, key->id);
     return true;
 }
 
@@ -115,8 +96,8 @@ static char *print(const struct gtm_secret_key *key, const uint8_t *nonce, const
     char nonce_hex[2 * NONCE + 1], *hex = gtm_calloc(2 * len + 1, 1), *text = NULL;
     struct gtm_json *root = gtm_json_object();
     if (hex) {
-        to_hex(nonce, NONCE, nonce_hex);
-        to_hex(data, len, hex);
+        gtm_hex(nonce, NONCE, nonce_hex);
+        gtm_hex(data, len, hex);
         gtm_json_add_i64(root, "v", 1);
         gtm_json_add_str(root, "alg", ALGORITHM);
         gtm_json_add_str(root, "key", key->id);
@@ -177,8 +158,8 @@ static int open_data(const struct gtm_secret_key *key, const char *name, const c
     int rc = GTM_OK;
     if (!data || !out || !ctx)
         rc = gtm_error_set(err, GTM_ENOMEM, "out of memory");
-    else if (!from_hex(nonce_hex, nonce, sizeof(nonce), &nonce_len) || nonce_len != NONCE ||
-             !from_hex(hex, data, room, &len))
+    else if (!gtm_hex_read(nonce_hex, nonce, sizeof(nonce), &nonce_len) || nonce_len != NONCE ||
+             !gtm_hex_read(hex, data, room, &len))
         rc = gtm_error_set(err, GTM_EPARSE, "secret %s is not written in hex", name);
     else if (!decrypt(ctx, key, name, nonce, data, len - TAG, out))
         rc = gtm_error_set(err, GTM_ECORRUPT, "secret %s was changed, or is another's", name);

@@ -4,6 +4,7 @@
  */
 #include "dns/key/hook.h"
 #include "dns/wire/name.h"
+#include "gtm/base/hex.h"
 #include "gtm/base/log.h"
 #include "gtm/base/mem.h"
 #include "gtm/base/rand.h"
@@ -85,7 +86,7 @@ static struct dns_key *with_private(const struct gtm_keyring *k, const struct ke
     if (!o->tried)
         o->secret = open_secret(k, z, &o->err);
     o->tried = true;
-    keyring__hex(ds, DNS_DS_BYTES, hex);
+    gtm_hex_upper(ds, DNS_DS_BYTES, hex);
     const char *private_text = gtm_json_str(o->secret, hex, NULL);
     if (o->secret && !private_text)
         gtm_error_set(&o->err, GTM_ENOTFOUND, "the private part of key %u is missing",
@@ -226,7 +227,7 @@ static char *print_privates(const struct keyring__zone *z, const struct keyring_
         char hex[DS_HEX_BYTES];
         if (next->publics[i].hook)
             continue;
-        keyring__hex(ds, DNS_DS_BYTES, hex);
+        gtm_hex_upper(ds, DNS_DS_BYTES, hex);
         if (key && dns_key_private_text(key, &text) && !text.failed)
             gtm_json_add_str(root, hex, text.data);
         else
@@ -295,7 +296,7 @@ struct keyring__record *keyring__compose(struct gtm_keyring *k, struct keyring__
     uint8_t origin[KEYRING__ORIGIN_BYTES / 2];
     bool ok = next && gtm_rand_secure(origin, sizeof(origin)) == GTM_OK;
     if (ok) {
-        keyring__hex(origin, sizeof(origin), next->origin);
+        gtm_hex_upper(origin, sizeof(origin), next->origin);
         if (z->record)
             memcpy(next->origin, z->record->origin, sizeof(next->origin));
         next->write = z->record ? z->record->write + 1 : 1;

@@ -31,13 +31,6 @@ void keyring__wipe_json(struct gtm_json *root)
     gtm_json_free(root);
 }
 
-void keyring__hex(const uint8_t *data, size_t len, char *out)
-{
-    out[0] = '\0';
-    for (size_t i = 0; i < len; i++)
-        snprintf(out + 2 * i, 3, "%02X", data[i]);
-}
-
 /* --- the record --- */
 
 static bool sum_of(const struct gtm_json *root, char ret[GTM_SHA256_HEX_BYTES])

@@ -52,6 +52,5 @@ struct keyring__record *keyring__file_parse(const char *text, size_t len, char *
 /* Clear and free what may hold a secret. NULL is fine. */
 void keyring__wipe(char *text);
 void keyring__wipe_json(struct gtm_json *root);
-void keyring__hex(const uint8_t *data, size_t len, char *out); /* upper case, 2 len + 1 bytes */
 
 #endif

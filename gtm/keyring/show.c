@@ -3,6 +3,7 @@
  * A zone's keys for people: only what is public. See keyring.h.
  */
 #include "dns/wire/name.h"
+#include "gtm/base/hex.h"
 #include "gtm/base/mem.h"
 #include "gtm/keyring/keyring_int.h"
 
@@ -183,7 +184,7 @@ static void add_ds(struct gtm_json *one, const char *zone, const uint8_t *ds, co
                    unsigned flags)
 {
     char digest[2 * DNS_DS_BYTES + 1], record[KEYRING__NAME_MAX + sizeof(digest) + 32];
-    keyring__hex(ds + DS_HEAD, DNS_DS_BYTES - DS_HEAD, digest);
+    gtm_hex_upper(ds + DS_HEAD, DNS_DS_BYTES - DS_HEAD, digest);
     SAY(record, "%s. IN DS %u %u %u %s", zone, policy_keyroll_tag(ds), ds[2], ds[3], digest);
     gtm_json_add_str(one, "record", record);
     gtm_json_add_i64(one, "tag", policy_keyroll_tag(ds));

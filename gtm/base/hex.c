@@ -1,0 +1,42 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * See hex.h.
+ */
+#include "gtm/base/hex.h"
+
+#include <string.h>
+
+static void write_with(const char *digits, const uint8_t *data, size_t len, char *out)
+{
+    for (size_t i = 0; i < len; i++) {
+        out[2 * i] = digits[data[i] >> 4];
+        out[2 * i + 1] = digits[data[i] & 15];
+    }
+    out[2 * len] = '\0';
+}
+
+void gtm_hex(const uint8_t *data, size_t len, char *out)
+{
+    write_with("0123456789abcdef", data, len, out);
+}
+
+void gtm_hex_upper(const uint8_t *data, size_t len, char *out)
+{
+    write_with("0123456789ABCDEF", data, len, out);
+}
+
+static int value_of(char digit)
+{
+    return digit <= '9' ? digit - '0' : (digit | 0x20) - 'a' + 10;
+}
+
+bool gtm_hex_read(const char *hex, uint8_t *out, size_t cap, size_t *ret_len)
+{
+    size_t digits = strspn(hex, "0123456789abcdefABCDEF");
+    if (hex[digits] != '\0' || digits % 2 != 0 || digits / 2 > cap)
+        return false;
+    *ret_len = digits / 2;
+    for (size_t i = 0; i < *ret_len; i++)
+        out[i] = (uint8_t)(value_of(hex[2 * i]) << 4 | value_of(hex[2 * i + 1]));
+    return true;
+}
