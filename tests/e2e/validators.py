@@ -1,6 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 """Four validating resolvers in a signed_net.Internet, which know its root and its key only and go by its clock. All of them answer
 from proofs that they have cached (RFC 8198), and none serves what has run out."""
+import contextlib
+
+import dns.exception
 import dns.flags
 import dns.rcode
 
@@ -26,7 +29,11 @@ class Validator(Server):
         self.wait(lambda: secure(try_ask(self.address, "com.", "SOA", tcp=self.needs_tcp())), f"{self.name} validates")
 
     def ask(self, name, rtype="A", **kw):
-        return ask(self.address, name, rtype, **{"timeout": 20.0, "tcp": self.needs_tcp(), **kw})
+        """Again and again, as a stub does: a resolver that has run into a dead server may drop the question."""
+        for _ in range(4):
+            with contextlib.suppress(dns.exception.Timeout):
+                return ask(self.address, name, rtype, **{"timeout": 10.0, "tcp": self.needs_tcp(), **kw})
+        raise AssertionError(f"{self.name} does not answer {name} {rtype}")
 
     def needs_tcp(self):
         return False
