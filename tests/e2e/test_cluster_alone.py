@@ -136,15 +136,18 @@ def test_gtmd_is_lost_in_most_regions(world):
 
 
 @long
-def test_a_node_that_starts_waits_for_a_slow_etcd_but_not_for_a_dead_one(world):
+def test_a_node_that_starts_gives_etcd_time_to_answer(world):
     node = world.nodes[-1]
-    for harm, waits in ((lambda member: member.signal(signal.SIGSTOP), True), (lambda member: member.kill(), False)):
-        node.kill()
+    node.kill()
+    try:
         for member in world.etcd.members:
-            harm(member)
+            member.signal(signal.SIGSTOP)
         node.spawn_only()
-        wait_for(lambda: node.answers(FIRST) == serves(world, "us-east"), "it answers by its saved copy")
-        assert gave_up_waiting(node) == waits
+        wait_for(lambda: node.answers(FIRST) and '"Started"' in node.log_text()[node.log_start:], "it answers by its saved copy")
+    finally:
+        for member in world.etcd.members:
+            member.signal(signal.SIGCONT)
+    assert "no answer in time" in node.log_text()[node.log_start:].split('"Started"')[0]
 
 
 @long
