@@ -3124,7 +3124,7 @@ components:
         owner: {type: string}
         note: {type: string}
         changed: {$ref: "#/components/schemas/Time"}
-        hidden: {type: [string, "null"], description: "in lists: why it is kept and not answered"}
+        hidden: {type: string, description: "in lists, of one that is kept and not answered: why"}
     RecordStep:
       type: object
       additionalProperties: false

@@ -57,7 +57,7 @@ bool dns__text_plain(struct gtm_buf *buf, uint16_t type, const uint8_t *rdata, u
         p = strchr(p, '\t');
         p = p ? p + 1 : NULL;
     }
-    if (p && type != DNS_TYPE_TXT && strchr(p, '"')) /* not escaped in names */
+    if (p && plain_type(type) && type != DNS_TYPE_TXT && strchr(p, '"')) /* not escaped in names */
         p = NULL;
     if (p)
         gtm_buf_add(buf, p, strcspn(p, "\n"));

@@ -126,7 +126,9 @@ void gtm_api_get_sets(struct gtm_api_req *req)
             !gtm_api_items_want(&items))
             continue;
         struct gtm_json *one = set_json(set);
-        gtm_json_add_str(one, "hidden", gtm_records_hidden(d->records, zone.name, set));
+        const char *hidden = gtm_records_hidden(d->records, zone.name, set);
+        if (hidden)
+            gtm_json_add_str(one, "hidden", hidden);
         gtm_api_items_add(&items, one);
         if (items.out.len > PAGE_BYTES)
             items.page.limit = items.taken;

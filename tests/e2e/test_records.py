@@ -100,6 +100,8 @@ def test_set_list_unset_and_a_restart():
         assert at(node, "www") == ["192.0.2.1"] and node.addresses(NAME) == ["192.0.2.99"]
 
         assert "192.0.2.7" in ctl(node, "record", "list", NAME, "shop") and "shop" not in ctl(node, "record", "list", NAME, "--owner", "mail")
+        assert "NOT ANSWERED" not in ctl(node, "record", "list", NAME)
+        assert '0 issue "ca.example"' in ctl(node, "record", "set", NAME, "@", "CAA", '0 issue "ca.example"', "--dry-run")
         assert "192.0.2.7" in ctl(node, "zone", "records", NAME)
         for name, source in (("shop", "the records that were written into the zone"), ("plain", "the zone file")):
             assert "answered from " + source in ctl(node, "explain", f"{name}.{NAME}", "--client", "203.0.113.1")
