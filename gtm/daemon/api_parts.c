@@ -36,6 +36,7 @@ static void add_life(struct gtm_api_parts *parts, const struct gtmd *d)
     parts->started_mono_ms = d->started_mono_ms;
     parts->queries_per_s = gtmd_qps(d);
     parts->rate_limited_per_s = gtmd_limited_per_s(d);
+    parts->traces = d->traces;
 }
 
 static void renew(struct gtm_api_parts *parts)
@@ -52,7 +53,6 @@ static void renew(struct gtm_api_parts *parts)
         .events = d->events,
         .lost = &d->lost,
         .alerts = d->alerts,
-        .traces = d->traces,
         .state = d->state,
         .history = d->history,
         .operations = d->operations,
