@@ -148,6 +148,11 @@ uint64_t health_silence_ms(const struct gtm_monitor *monitor, const struct healt
  * gtm_health_exec_running, gtm_health_exec_waiting and gtm_health_stalled_seconds_total. */
 void health_engine_metrics(struct health_engine *engine, struct gtm_metrics *metrics);
 
+/* The files that a monitor's checks read for TLS when their targets are made; NULL for each that
+ * they do not. Borrowed. While changed ones cannot be used, what was read before stays. */
+void health_monitor_files(const struct gtm_monitor *monitor, const char **ret_ca,
+                          const char **ret_cert, const char **ret_key);
+
 /* Certificates that end soon, and checks that this node cannot make. */
 void health_engine_problems(struct health_engine *engine, struct gtm_problem_list *list);
 

@@ -116,7 +116,7 @@ void gtm_cluster__poke(struct gtm_cluster *cluster)
 static bool candidate(const struct gtm_cluster *c)
 {
     return (c->opts.now->node->roles & GTM_ROLE_CONTROLLER) && !c->drained && !c->yields &&
-           gtm_registry_name(c->registry) != GTM_NAME_TAKEN;
+           !c->leaves && gtm_registry_name(c->registry) != GTM_NAME_TAKEN;
 }
 
 struct ahead {
@@ -160,6 +160,15 @@ void gtm_cluster__yield(struct gtm_cluster *cluster)
                     : "this node may lead again");
     if (cluster->leader)
         gtm_leader_stand(cluster->leader, candidate(cluster));
+}
+
+void gtm_cluster_leave(struct gtm_cluster *cluster)
+{
+    if (!cluster)
+        return;
+    cluster->leaves = true;
+    if (cluster->leader)
+        gtm_leader_stand(cluster->leader, false);
 }
 
 static void on_link(void *arg, enum gtm_store_link link)

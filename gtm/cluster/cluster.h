@@ -87,6 +87,8 @@ void gtm_cluster_serve(struct gtm_cluster *cluster);
 /* Another process is taking over: this one writes its entry no more. false: it goes on after all.
  */
 void gtm_cluster_pause(struct gtm_cluster *cluster, bool paused);
+/* This node will end soon: it leads no more, and does all else as before. NULL is fine. */
+void gtm_cluster_leave(struct gtm_cluster *cluster);
 /* Every second while answers are served. engine: NULL without the role health. */
 void gtm_cluster_second(struct gtm_cluster *cluster, struct health_engine *engine);
 /* What this node sees of the pool has changed (gtm_state_opts.observed). */

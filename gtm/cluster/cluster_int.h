@@ -43,6 +43,7 @@ struct gtm_cluster {
     uint64_t rejoin_ms; /* until when own checks may remove, though no more isolated; monotonic */
     int64_t lease, intent_told; /* as told to the parts */
     bool drained;
+    bool leaves; /* it will end soon */
     bool yields; /* it has stepped back from a revision that another controller serves */
 };
 

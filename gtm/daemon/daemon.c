@@ -71,13 +71,6 @@ static void on_copied(void *ctx, size_t zone)
     gtm_reload_zone(d->reload, zone);
 }
 
-static void on_stop_signal(void *arg, int signum)
-{
-    struct gtmd *d = arg;
-    gtm_log(GTM_LOG_INFO, "daemon", "stopping", gtm_kv_str("signal", strsignal(signum)));
-    gtmd_stop(d, GTMD_OK);
-}
-
 static void on_hup(void *arg, int signum)
 {
     (void)signum;
@@ -356,8 +349,8 @@ static int make_parts(struct gtmd *d)
         .ctx = d});
     if (!d->operations)
         return gtmd__say(GTMD_FAILED, "out of memory");
-    if (gtm_loop_signal(d->loop, SIGTERM, on_stop_signal, d) ||
-        gtm_loop_signal(d->loop, SIGINT, on_stop_signal, d) ||
+    if (gtm_loop_signal(d->loop, SIGTERM, gtmd__on_stop_signal, d) ||
+        gtm_loop_signal(d->loop, SIGINT, gtmd__on_stop_signal, d) ||
         gtm_loop_signal(d->loop, SIGHUP, on_hup, d) ||
         gtm_loop_signal(d->loop, SIGUSR2, on_usr2, d))
         return gtmd__say(GTMD_FAILED, "cannot catch signals");
@@ -446,6 +439,7 @@ void gtmd__free_parts(struct gtmd *d)
     gtm_timer_free(d->second);
     gtm_timer_free(d->watchdog);
     gtm_timer_free(d->catch_up);
+    gtm_timer_free(d->stop_delay);
     gtm_loop_free(d->loop);
     gtm_keyring_free(d->keyring);
     gtm_compiled_unref(d->now.compiled);

@@ -126,6 +126,7 @@ struct gtmd {
     struct gtm_cookie_secrets shared_cookies; /* what it said last */
     struct gtm_peers *peers;                  /* NULL without api.listen */
     struct gtm_certificates certificates;
+    struct gtm_map *client_files; /* client_files.h; NULL: none was looked at */
     struct gtm_addresses addresses;
     struct gtm_tracking tracking;
 
@@ -138,8 +139,9 @@ struct gtmd {
     int64_t started_ms; /* Unix time */
     uint64_t started_mono_ms;
     struct gtm_timer *second, *watchdog;
-    struct gtm_timer *catch_up; /* NULL: nothing is waited for */
-    uint64_t catch_up_until_ms; /* monotonic */
+    struct gtm_timer *catch_up;   /* NULL: nothing is waited for */
+    struct gtm_timer *stop_delay; /* not NULL: it was told to stop, and answers until then */
+    uint64_t catch_up_until_ms;   /* monotonic */
     uint64_t watchdog_ms;
     uint64_t queries[GTMD_QPS_SECONDS + 1]; /* totals of the last seconds, a ring */
     uint64_t limited[GTMD_QPS_SECONDS + 1]; /* answers over the rate limit, the same ring */
@@ -240,6 +242,8 @@ const char *gtmd__said(void);
 void gtmd__tell_failure(struct gtmd *d, bool replace);
 /* Ends the loop; code is the program's exit code. */
 void gtmd_stop(struct gtmd *d, int code);
+/* stopping.c: SIGTERM and SIGINT; arg is a struct gtmd. */
+void gtmd__on_stop_signal(void *arg, int signum);
 /* The first compile is in force: serves, in a cluster as soon as this node knows what is down, but
  * within two seconds. */
 void gtmd__serve_soon(struct gtmd *d);

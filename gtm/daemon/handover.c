@@ -105,7 +105,7 @@ static int freeze(struct gtm_handover *h)
 {
     struct gtm__handover_msg msg = {.type = GTM__LOCK, .fds_count = 1};
     int64_t since_ms;
-    if (h->d->phase != GTMD_SERVING) {
+    if (h->d->phase != GTMD_SERVING || h->d->stop_delay) {
         refuse(h->fd, "it is starting or stopping");
         return GTM_ESTATE;
     }
@@ -222,8 +222,9 @@ static void on_connection(evutil_socket_t listener, short what, void *arg)
         return;
     const char *why = !gtm__handover_same_user(fd, &pid) ? "another user's process"
                       : h->fd >= 0                       ? "another process is taking over"
-                      : h->d->phase != GTMD_SERVING      ? "it is starting or stopping"
-                                                         : NULL;
+                      : h->d->phase != GTMD_SERVING || h->d->stop_delay
+                          ? "it is starting or stopping"
+                          : NULL;
     struct event *ev =
         why ? NULL : event_new(gtm_loop_base(h->d->loop), fd, EV_READ | EV_PERSIST, on_readable, h);
     if (!ev || event_add(ev, NULL)) {
@@ -383,6 +384,8 @@ int gtm_handover_upgrade(struct gtm_handover *h, pid_t *ret_pid, struct gtm_erro
 {
     if (h->child || h->fd >= 0)
         return gtm_error_set(err, GTM_ESTATE, "another process is taking over");
+    if (h->d->stop_delay)
+        return gtm_error_set(err, GTM_ESTATE, "this process is stopping");
     if (!h->listen_ev) {
         *err = h->closed;
         return h->closed.code;

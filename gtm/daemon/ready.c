@@ -89,7 +89,7 @@ void gtmd_ready(const struct gtmd *d, struct gtm_ready *ret)
                    gtm_orders_get(&facts->orders, key);
     if (d->phase == GTMD_STARTING)
         snprintf(ret->text, sizeof(ret->text), "starting: compiling the configuration");
-    else if (d->phase == GTMD_STOPPING)
+    else if (d->phase == GTMD_STOPPING || d->stop_delay)
         snprintf(ret->text, sizeof(ret->text), "stopping");
     else if (d->cluster && gtm_intent_source_empty(d->now.intent))
         say_missing(d, ret);
@@ -109,7 +109,7 @@ void gtmd_tell_ready(struct gtmd *d)
     struct gtm_ready now;
     const char *failed = gtm_handover_failed(d->handover);
     char status[GTM_READY_STATUS_BYTES], text[GTM_READY_STATUS_BYTES + 64];
-    if (d->phase != GTMD_STARTING && d->phase != GTMD_SERVING)
+    if ((d->phase != GTMD_STARTING && d->phase != GTMD_SERVING) || d->stop_delay)
         return;
     if (!told->in_force_ms && d->phase == GTMD_SERVING &&
         !(d->cluster && gtm_intent_source_empty(d->now.intent)))
@@ -139,6 +139,8 @@ void gtmd_tell_took_over(struct gtmd *d)
 
 void gtmd_tell_reload(const struct gtmd *d, bool ended)
 {
+    if (d->stop_delay)
+        return;
     if (d->ready_told.ready && ended)
         gtm_sdnotify("READY=1");
     else if (d->ready_told.ready)

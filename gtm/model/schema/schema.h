@@ -95,6 +95,7 @@ struct gtm_table {
     unsigned fields_count;
     size_t pos_offset;         /* of a struct gtm_srcpos, 0 = none */
     const char *const *one_of; /* exactly one of these keys, NULL-terminated; or NULL */
+    bool vars;                 /* of a whole file: it may use variables (schema_vars.h) */
     /* Further checks of one object, called when it has no fault so far. obj may be NULL. */
     void (*check)(struct gtm_parse *p, const struct gtm_yaml_node *node, void *obj);
 };

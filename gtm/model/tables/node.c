@@ -135,6 +135,13 @@ static const struct gtm_field node_fields[] = {
             "encrypted with it; without it the node keeps and reads nothing secret there",
      .type = GTM_T_SECRET,
      GTM_AT(struct gtm_node, secret_key)},
+    {.key = "stop_delay",
+     .doc = "how long after SIGTERM it is not ready but answers on, so that load balancers let go "
+            "first",
+     .type = GTM_T_DURATION,
+     GTM_AT(struct gtm_node, stop_delay_ms),
+     .max = 600000,
+     .def = "0s"},
     SECTION("dns", GTM_F_DEFAULTS, gtm_node_dns_table, "where and how DNS is answered"),
     SECTION("dnssec", GTM_F_DEFAULTS, dnssec_table, "its part in signed zones"),
     SECTION("push", 0, push_table, "where heartbeats of push monitors come in"),

@@ -173,6 +173,7 @@ struct gtm_node {
     bool has_metrics;
     struct gtm_listen metrics_listen;
     unsigned trial_time_ms, trial_memory_mb; /* 0 = by the size of what is tried */
+    unsigned stop_delay_ms;                  /* not ready, but answering, after SIGTERM */
     int log_level;                           /* enum gtm_log_level */
     char *path;                              /* of the file */
 };
