@@ -7,6 +7,7 @@
 #include "gtm/base/fs.h"
 
 #include "gtm/base/buf.h"
+#include "gtm/base/fs_env.h"
 #include "gtm/base/fs_parts.h"
 #include "gtm/base/fs_witness.h"
 #include "gtm/base/mem.h"
@@ -101,6 +102,24 @@ static int read_all(int fd, size_t max_bytes, struct gtm_buf *buf)
     }
 }
 
+const char *gtm_fs_env_name(const char *path)
+{
+    return strncmp(path, GTM_FS_ENV, strlen(GTM_FS_ENV)) == 0 ? path + strlen(GTM_FS_ENV) : NULL;
+}
+
+static int read_variable(const char *path, size_t max_bytes, char **ret_data, size_t *ret_len,
+                         struct gtm_error *err)
+{
+    const char *value = getenv(gtm_fs_env_name(path));
+    if (!value)
+        return gtm_error_at(err, GTM_ENOTFOUND, path, 0, 0, "the environment variable is not set");
+    if (strlen(value) > max_bytes)
+        return gtm_error_at(err, GTM_ELIMIT, path, 0, 0, "larger than %zu bytes", max_bytes);
+    *ret_data = gtm_strdup(value);
+    *ret_len = strlen(value);
+    return *ret_data ? GTM_OK : fail_path(err, ENOMEM, "cannot read", path);
+}
+
 static int read_file(const char *path, size_t max_bytes, char **ret_data, size_t *ret_len,
                      struct gtm_error *err)
 {
@@ -151,7 +170,8 @@ int gtm_fs_read(const char *path, size_t max_bytes, char **ret_data, size_t *ret
 {
     struct gtm_fs_seen seen = {.path = path, .err = err};
     gtm_fs_witness_fn *fn = witness;
-    seen.code = read_file(path, max_bytes, &seen.data, &seen.len, err);
+    seen.code = gtm_fs_env_name(path) ? read_variable(path, max_bytes, &seen.data, &seen.len, err)
+                                      : read_file(path, max_bytes, &seen.data, &seen.len, err);
     if (fn) {
         witness = NULL;
         fn(witness_ctx, &seen);

@@ -5,6 +5,7 @@
 #include "gtm/coord/secret.h"
 
 #include "gtm/base/fs.h"
+#include "gtm/base/fs_env.h"
 #include "gtm/base/hex.h"
 #include "gtm/base/json.h"
 #include "gtm/base/mem.h"
@@ -45,11 +46,11 @@ static bool parse_key(char *text, struct gtm_secret_key *key)
 
 int gtm_secret_key_load(const char *path, struct gtm_secret_key *ret_key, struct gtm_error *err)
 {
-    struct stat st;
+    struct stat st = {0};
     char *text = NULL;
     size_t len = 0;
     *ret_key = (struct gtm_secret_key){0};
-    if (stat(path, &st) != 0)
+    if (!gtm_fs_env_name(path) && stat(path, &st) != 0)
         return gtm_error_set(err, gtm_err_from_errno(errno), "secret_key %s: %s", path,
                              strerror(errno));
     if (st.st_mode & (S_IWGRP | S_IXGRP | S_IRWXO))

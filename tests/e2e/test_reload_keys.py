@@ -163,6 +163,8 @@ TAKEN = [
      lambda w: flood(w.node) == (60, 0) and b"three" in asked(w.node, options=[dns.edns.GenericOption(3, b"")]).to_wire()),
     (lambda w: {"dns.proxy": CLIENT}, lambda w: silent(w.node)),
     (lambda w: {"geo.databases": "nowhere.mmdb"}, lambda w: "GeoDatabaseMissing" in problem_names(w.node)),
+    (lambda w: {"vars": {"id": {"file": "cookies.two"}}, "dns.chaos.hostname": "$(id)"},
+     lambda w: chaos(w.node, "hostname.bind") == text_of(w.node.dir / "cookies.two").split()),
     (lambda w: {"ui.actions": True}, lambda w: w.node.get("/session").item["actions"]),
     (lambda w: {"log.level": "error"}, lambda w: quiet(w.node)),
 ]

@@ -5,6 +5,7 @@
  */
 #include "gtm/model/schema/schema.h"
 #include "gtm/model/schema/schema_forms.h"
+#include "gtm/model/schema/schema_vars.h"
 
 #include <string.h>
 
@@ -14,7 +15,7 @@
 #define ENDPOINT_PATTERN "^[a-z0-9][a-z0-9._-]*/[a-z0-9][a-z0-9._-]*$"
 #define LISTEN_PATTERN   "^.+:[0-9]{1,5}$"
 
-static void export_type(const struct gtm_field *field, struct gtm_json *out);
+static void export_type(const struct gtm_field *field, struct gtm_json *out, bool vars);
 
 static void add_type(struct gtm_json *out, const char *type)
 {
@@ -67,7 +68,7 @@ static void add_default(const struct gtm_field *field, struct gtm_json *out)
         gtm_json_add_str(out, "default", field->def);
 }
 
-static void export_table(const struct gtm_table *table, struct gtm_json *out)
+static void export_table(const struct gtm_table *table, struct gtm_json *out, bool vars)
 {
     add_type(out, "object");
     gtm_json_add_bool(out, "additionalProperties", false);
@@ -77,7 +78,7 @@ static void export_table(const struct gtm_table *table, struct gtm_json *out)
         const struct gtm_field *field = &table->fields[i];
         struct gtm_json *property = gtm_json_add_object(properties, field->key);
         gtm_json_add_str(property, "description", field->doc);
-        export_type(field, property);
+        export_type(field, property, vars);
         if (field->def)
             add_default(field, property);
         if (field->flags & GTM_F_REQUIRED) {
@@ -89,16 +90,16 @@ static void export_table(const struct gtm_table *table, struct gtm_json *out)
         add_one_of(out, table->one_of);
 }
 
-static void export_list(const struct gtm_field *field, struct gtm_json *out)
+static void export_list(const struct gtm_field *field, struct gtm_json *out, bool vars)
 {
     struct gtm_json *list = out;
     if (field->flags & GTM_F_SINGLE) {
         struct gtm_json *either = gtm_json_add_array(out, "anyOf");
-        export_type(field->item, gtm_json_append_object(either));
+        export_type(field->item, gtm_json_append_object(either), vars);
         list = gtm_json_append_object(either);
     }
     add_type(list, "array");
-    export_type(field->item, gtm_json_add_object(list, "items"));
+    export_type(field->item, gtm_json_add_object(list, "items"), vars);
     if (field->min > 0)
         gtm_json_add_num(list, "minItems", field->min);
     if (field->max > 0)
@@ -144,17 +145,25 @@ static void export_point(struct gtm_json *out)
     gtm_json_add_num(out, "maxItems", 2);
 }
 
-static void export_listen(struct gtm_json *out)
+static void export_listen(struct gtm_json *out, bool vars)
 {
     struct gtm_json *either = gtm_json_add_array(out, "anyOf");
     add_text(gtm_json_append_object(either), LISTEN_PATTERN);
-    export_table(&gtm_listen_table, gtm_json_append_object(either));
+    export_table(&gtm_listen_table, gtm_json_append_object(either), vars);
 }
 
-static void export_secret(const struct gtm_field *field, struct gtm_json *out)
+static void export_secret(const struct gtm_field *field, struct gtm_json *out, bool vars)
 {
+    if (vars) { /* not by `required`: see below */
+        struct gtm_table either = *gtm_var_item.table;
+        either.one_of = NULL;
+        export_table(&either, out, vars);
+        gtm_json_add_num(out, "minProperties", 1);
+        gtm_json_add_num(out, "maxProperties", 1);
+        return;
+    }
     if (!field->form) {
-        export_table(&gtm_secret_table, out);
+        export_table(&gtm_secret_table, out, vars);
         return;
     }
     /* Its one key is needed only by who chooses this form. Said by `required`, tools that compare
@@ -165,14 +174,14 @@ static void export_secret(const struct gtm_field *field, struct gtm_json *out)
     add_text(gtm_json_append_object(either), field->form->pattern);
     struct gtm_json *object = gtm_json_append_object(either);
     export_table(&(struct gtm_table){.title = "secret", .fields = &optional, .fields_count = 1},
-                 object);
+                 object, vars);
     gtm_json_add_num(object, "minProperties", 1);
 }
 
-static void export_map(const struct gtm_field *field, struct gtm_json *out)
+static void export_map(const struct gtm_field *field, struct gtm_json *out, bool vars)
 {
     add_type(out, "object");
-    export_type(field->item, gtm_json_add_object(out, "additionalProperties"));
+    export_type(field->item, gtm_json_add_object(out, "additionalProperties"), vars);
     if (field->max > 0)
         gtm_json_add_num(out, "maxProperties", field->max);
 }
@@ -191,8 +200,14 @@ static void export_text(const struct gtm_field *field, struct gtm_json *out)
     add_text(gtm_json_append_object(either), pattern);
 }
 
-static void export_type(const struct gtm_field *field, struct gtm_json *out)
+static void export_type(const struct gtm_field *field, struct gtm_json *out, bool vars)
 {
+    if (vars && field->type != GTM_T_OBJECT && field->type != GTM_T_LIST &&
+        field->type != GTM_T_MAP && field->type != GTM_T_SECRET) {
+        struct gtm_json *either = gtm_json_add_array(out, "anyOf");
+        out = gtm_json_append_object(either);
+        add_text(gtm_json_append_object(either), GTM_VAR_USE_PATTERN);
+    }
     switch (field->type) {
     case GTM_T_STRING:
         export_string(field, out);
@@ -216,22 +231,22 @@ static void export_type(const struct gtm_field *field, struct gtm_json *out)
         export_text(field, out);
         break;
     case GTM_T_SECRET:
-        export_secret(field, out);
+        export_secret(field, out, vars);
         break;
     case GTM_T_LISTEN:
-        export_listen(out);
+        export_listen(out, vars);
         break;
     case GTM_T_POINT:
         export_point(out);
         break;
     case GTM_T_OBJECT:
-        export_table(field->table, out);
+        export_table(field->table, out, vars);
         break;
     case GTM_T_LIST:
-        export_list(field, out);
+        export_list(field, out, vars);
         break;
     case GTM_T_MAP:
-        export_map(field, out);
+        export_map(field, out, vars);
         break;
     }
 }
@@ -243,6 +258,6 @@ struct gtm_json *gtm_schema_export(const struct gtm_table *table, const char *ti
         return NULL;
     gtm_json_add_str(root, "$schema", "https://json-schema.org/draft/2020-12/schema");
     gtm_json_add_str(root, "title", title);
-    export_table(table, root);
+    export_table(table, root, table->vars);
     return root;
 }

@@ -8,6 +8,7 @@
 #include "gtm/base/log.h"
 #include "gtm/base/mem.h"
 #include "gtm/model/schema/config_file.h"
+#include "gtm/model/schema/schema_vars.h"
 #include "gtm/model/tables/node_tables.h"
 
 #include <string.h>
@@ -114,6 +115,12 @@ static const struct gtm_field log_fields[] = {
 static const struct gtm_table log_table = {.title = "log", GTM_FIELDS(log_fields)};
 
 static const struct gtm_field node_fields[] = {
+    {.key = "vars",
+     .doc = "names for what differs between nodes that share this file, each {env: NAME} or "
+            "{file: PATH}; $(name) stands for it in any value",
+     .type = GTM_T_MAP,
+     .item = &gtm_var_item,
+     .max = GTM_VARS_MAX},
     SECTION("node", GTM_F_REQUIRED, self_table, "who this node is"),
     LIST(
         "roles", GTM_F_SINGLE | GTM_F_UNIQUE, role_item, 1, 5,
@@ -157,7 +164,8 @@ static const struct gtm_field node_fields[] = {
             "where each operation goes as an OpenTelemetry trace"),
     SECTION("log", GTM_F_DEFAULTS, log_table, "what is logged"),
 };
-const struct gtm_table gtm_node_table = {.title = "node file", GTM_FIELDS(node_fields)};
+const struct gtm_table gtm_node_table = {
+    .title = "node file", GTM_FIELDS(node_fields), .vars = true};
 
 /* --- defaults and checks --- */
 
@@ -346,7 +354,11 @@ static void *build(struct gtm_parse *p, const struct gtm_config_text *text)
         return NULL;
     }
     node->path = path;
-    parse_root(p, text->root, node);
+    struct gtm_expanded expanded = {0};
+    const struct gtm_yaml_node *root = gtm_schema_expand(p, &gtm_node_table, text->root, &expanded);
+    if (root)
+        parse_root(p, root, node);
+    gtm_expanded_fini(&expanded);
     return node;
 }
 

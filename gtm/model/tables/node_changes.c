@@ -16,6 +16,7 @@ static const struct {
     const char *key;
     enum gtm_node_key what;
 } keys[] = {
+    {"vars", GTM_NODE_KEY_TAKEN}, /* what counts is where they are used */
     {"node.name", GTM_NODE_KEY_RESTART},
     {"node.region", GTM_NODE_KEY_RESTART},
     {"roles", GTM_NODE_KEY_RESTART},

@@ -6,6 +6,7 @@
 #include "gtm/base/fs.h"
 #include "gtm/base/mem.h"
 #include "gtm/model/schema/config_file.h"
+#include "gtm/model/schema/schema_vars.h"
 #include "gtm/model/tables/node_tables.h"
 
 #include <string.h>
@@ -113,6 +114,24 @@ struct gtm_node *gtm_node_load_on(const char *path, struct gtm_diags *diags,
     return node;
 }
 
+/* Variables that it does not need may be missing: who asks is not in gtmd's environment. */
+static char *socket_in(const char *path, const char *dir, const struct gtm_yaml_node *root)
+{
+    struct gtm_diags others = {0};
+    struct gtm_parse p = {.file = path, .diags = &others};
+    struct gtm_expanded expanded = {0};
+    root = root ? gtm_schema_expand(&p, &gtm_node_table, root, &expanded) : NULL;
+    const struct gtm_yaml_node *api = gtm_yaml_get(root, "api"),
+                               *said = gtm_yaml_get(api, "socket");
+    char *socket = p.nomem || (said && said->kind == GTM_YAML_BAD)
+                       ? NULL
+                       : gtm_fs_join(dir, gtm_parse_text(api, "socket", GTM_NODE_DEFAULT_SOCKET));
+    gtm_expanded_fini(&expanded);
+    gtm_parse_fini(&p);
+    gtm_diags_fini(&others);
+    return socket;
+}
+
 char *gtm_node_socket(const char *path, struct gtm_diags *diags)
 {
     struct gtm_diags first = {0};
@@ -126,9 +145,8 @@ char *gtm_node_socket(const char *path, struct gtm_diags *diags)
         return NULL;
     }
     struct gtm_yaml *yaml = gtm_yaml_parse(path, text, len, &first, &root);
-    const char *said = gtm_parse_text(gtm_yaml_get(root, "api"), "socket", GTM_NODE_DEFAULT_SOCKET);
     if (yaml && dir)
-        socket = gtm_fs_join(dir, said);
+        socket = socket_in(path, dir, root);
     gtm_yaml_free(yaml);
     gtm_free(gtm_diags_move(&first, diags));
     gtm_free(text);

@@ -32,6 +32,8 @@
 static const struct {
     const char *key, *now, *next;
 } changes[] = {
+    {"vars", STANDALONE, STANDALONE "vars: {path: {env: PATH}}\n"},
+    {"stop_delay", STANDALONE, STANDALONE "stop_delay: 5s\n"},
     {"node.name", STANDALONE, "node: {name: m, region: r}\ncluster_file: c.yaml\n"},
     {"node.region", STANDALONE, "node: {name: n, region: s}\ncluster_file: c.yaml\n"},
     {"roles", STANDALONE, STANDALONE "roles: [dns]\n"},
