@@ -18,8 +18,9 @@
 
 /* True when the program may be run: in dir (the node file's exec_dir, or NULL) and nowhere else, a
  * regular file, executable, and neither it nor dir can be written by group or others, so that
- * nobody but its owner can put another file in its place before its start. Else `why` gets a
- * sentence. */
+ * nobody but its owner can put another file in its place before its start. Links are followed while
+ * they stay inside dir; the mode of a dir that is a read-only mount of its own does not count. Else
+ * `why` gets a sentence. */
 bool gtm_spawn_allowed(const char *dir, const char *name, char why[GTM_SPAWN_WHY_BYTES]);
 
 /* The descriptors are the caller's to close, and do not block. in is -1 without input. */
