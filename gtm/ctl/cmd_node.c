@@ -12,6 +12,12 @@ int ctl_node_show(struct ctl *ctl)
     return ctl_get_and_show(ctl, ctl_path("/api/v1/node"), NULL, 0);
 }
 
+/* For the health checks of container engines, 1 is the only exit code that means no. */
+int ctl_node_ready(struct ctl *ctl)
+{
+    return ctl_get_probe(ctl, ctl_path("/readyz")) == CTL_OK ? CTL_OK : CTL_FAILED;
+}
+
 static const struct ctl_column peer_columns[] = {
     {"NODE", "name", CTL_COL_TEXT, false, false},
     {"REGION", "region", CTL_COL_TEXT, false, false},

@@ -231,6 +231,7 @@ int ctl_config_schema(struct ctl *ctl);
 int ctl_config_docs(struct ctl *ctl);
 int ctl_config_check(struct ctl *ctl);
 int ctl_node_show(struct ctl *ctl);
+int ctl_node_ready(struct ctl *ctl);
 int ctl_node_peers(struct ctl *ctl);
 int ctl_reload(struct ctl *ctl);
 int ctl_metrics(struct ctl *ctl);
