@@ -12,6 +12,7 @@
 
 #include "gtm/base/buf.h"
 #include "gtm/base/clock.h"
+#include "gtm/base/http_files.h"
 #include "gtm/base/http_int.h"
 #include "gtm/base/loop.h"
 #include "gtm/base/mem.h"
@@ -58,6 +59,7 @@ struct gtm_http_request {
 struct gtm_http {
     struct gtm_loop *loop;
     char *ca, *cert, *key, *uri;
+    struct http__files *files;    /* the first three; NULL without any */
     struct gtm_tls_expect expect; /* of uri */
     unsigned connections, connect_ms;
     bool http1_only;
@@ -382,8 +384,6 @@ static bool set_tls(struct gtm_http *http, CURL *easy)
     if (http->ca) { /* read anew for each connection: it may have been replaced */
         curl_easy_setopt(easy, CURLOPT_CA_CACHE_TIMEOUT, 0L);
         curl_easy_setopt(easy, CURLOPT_CAPATH, NULL);
-        if (curl_easy_setopt(easy, CURLOPT_CAINFO, http->ca) != CURLE_OK)
-            return false;
     }
     if (http->uri) {
         curl_easy_setopt(easy, CURLOPT_SSL_VERIFYHOST, 0L);
@@ -392,8 +392,7 @@ static bool set_tls(struct gtm_http *http, CURL *easy)
         if (curl_easy_setopt(easy, CURLOPT_SSL_CTX_FUNCTION, on_ssl_ctx) != CURLE_OK)
             return false;
     }
-    return (!http->cert || curl_easy_setopt(easy, CURLOPT_SSLCERT, http->cert) == CURLE_OK) &&
-           (!http->key || curl_easy_setopt(easy, CURLOPT_SSLKEY, http->key) == CURLE_OK);
+    return !http->files || http__files_use(http->files, easy);
 }
 
 static bool set_up(struct gtm_http_request *r, const struct gtm_http_ask *ask)
@@ -557,7 +556,9 @@ struct gtm_http *gtm_http_new(const struct gtm_http_opts *opts, struct gtm_error
         gtm_http_free(http);
         return NULL;
     }
-    if (!add_pool(http)) {
+    bool any = tls->ca || tls->cert || tls->key;
+    if ((any && !(http->files = http__files_get(tls->ca, tls->cert, tls->key))) ||
+        !add_pool(http)) {
         gtm_error_set(err, GTM_ENOMEM, "out of memory");
         gtm_http_free(http);
         return NULL;
@@ -580,6 +581,7 @@ void gtm_http_free(struct gtm_http *http)
         gtm_free(pool);
     }
     gtm_tls_crl_free(http->expect.revoked);
+    http__files_put(http->files);
     gtm_free(http->ca);
     gtm_free(http->cert);
     gtm_free(http->key);

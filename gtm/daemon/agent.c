@@ -11,7 +11,6 @@
 #include "replication/agent/agent.h"
 
 #include <signal.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #define STATUS_MS        1000u
@@ -43,10 +42,6 @@ static void on_beat(void *arg)
 {
     struct service *s = arg;
     struct gtm_buf status = {0};
-    /* As process 1 of a container this thread inherits orphans; the drivers' children are theirs.
-     */
-    while (getpid() == 1 && waitpid(-1, NULL, WNOHANG | __WNOTHREAD) > 0)
-        continue;
     open_checks(s);
     if (s->watchdog_ms)
         gtm_sdnotify("WATCHDOG=1");

@@ -5,16 +5,14 @@
 #include "gtm/daemon/certificates.h"
 
 #include "dns/server/server.h"
+#include "gtm/base/fs_look.h"
 #include "gtm/base/tls.h"
 #include "gtm/daemon/daemon.h"
 
-#include <errno.h>
 #include <stdio.h>
-#include <sys/stat.h>
 
 #define FAULT    "CertificateWrong"
 #define AGAIN_MS 60000
-#define PRIME    0x100000001b3u
 
 static const struct {
     const char *section;
@@ -174,27 +172,13 @@ void gtm_certificates_use(struct gtmd *d, struct gtm_certificate_files *files)
         d->now.settings->tls_expires_ms = d->certificates.until_ms[GTM_CERTIFICATE_DNS];
 }
 
-/* Reading takes milliseconds, a look microseconds. */
-static uint64_t look_at(const char *path, uint64_t look)
-{
-    struct stat st;
-    if (stat(path, &st)) /* no inode has such a number */
-        st = (struct stat){.st_ino = ~(ino_t)errno};
-    look = look * PRIME + st.st_ino;
-    look = look * PRIME + (uint64_t)st.st_ctim.tv_sec;
-    return look * PRIME + (uint64_t)st.st_ctim.tv_nsec;
-}
-
 static uint64_t look_of(const struct gtm_node *node, unsigned i)
 {
     const char *const paths[GTM_CERTIFICATES][3] = {
         [GTM_CERTIFICATE_API] = {node->api.cert, node->api.key, node->api.ca},
         [GTM_CERTIFICATE_DNS] = {node->dns.tls_cert, node->dns.tls_key},
         [GTM_CERTIFICATE_PUSH] = {node->push.tls_cert, node->push.tls_key}};
-    uint64_t look = 1;
-    for (unsigned k = 0; k < 3 && paths[i][k]; k++)
-        look = look_at(paths[i][k], look);
-    return look;
+    return gtm_fs_look(paths[i], 3);
 }
 
 /* Now and then without a change too: the time of day may have been wrong, or the disk. */
@@ -230,7 +214,8 @@ static bool replaced(struct gtmd *d, unsigned i)
 /* Whoever revokes a certificate wants it to be so at once. */
 static bool revoked_more(struct gtmd *d)
 {
-    uint64_t look = d->now.node->api.crl ? look_at(d->now.node->api.crl, 1) : 0;
+    const char *crl = d->now.node->api.crl;
+    uint64_t look = crl ? gtm_fs_look(&crl, 1) : 0;
     bool more = look != d->certificates.seen_crl;
     d->certificates.seen_crl = look;
     return more;

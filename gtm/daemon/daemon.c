@@ -10,6 +10,8 @@
 #include "gtm/base/rand.h"
 #include "gtm/config/config.h"
 #include "gtm/coord/store_file.h"
+#include "gtm/daemon/client_files.h"
+#include "gtm/daemon/init.h"
 #include "gtm/daemon/sdnotify.h"
 #include "gtm/keyring/keyring.h"
 #include "gtm/operations/operations.h"
@@ -100,6 +102,7 @@ static void on_second(void *arg)
     if (d->phase == GTMD_STARTING || d->phase == GTMD_SERVING)
         gtmd__open_listeners(d);
     gtm_addresses_look(d);
+    gtm_client_files_look(d);
     gtmd_probe_again(d);
     if (d->dns)
         dns_server_counters(d->dns, &counters);
@@ -435,6 +438,7 @@ void gtmd__free_parts(struct gtmd *d)
     gtm_events_free(d->events);
     gtm_told_fini(&d->told);
     gtm_lost_fini(&d->lost);
+    gtm_client_files_free(d);
     gtm_faults_free(d->faults);
     gtm_timer_free(d->second);
     gtm_timer_free(d->watchdog);
@@ -562,6 +566,7 @@ int gtmd_run(const char *node_path, bool replace)
     if (d.exit_code != GTMD_OK && !d.served)
         gtmd__tell_failure(&d, replace);
     gtmd__kept_ends(&d);
+    gtmd_init_ends(d.exit_code);
     stop_parts(&d);
     gtmd__free_parts(&d);
     return d.exit_code;

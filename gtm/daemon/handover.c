@@ -7,6 +7,7 @@
 #include "gtm/daemon/daemon.h"
 #include "gtm/daemon/handover_int.h"
 #include "gtm/daemon/handover_wire.h"
+#include "gtm/daemon/init.h"
 #include "gtm/daemon/sdnotify.h"
 
 #include "dns/server/server.h"
@@ -131,7 +132,10 @@ static int freeze(struct gtm_handover *h)
 static int leave(struct gtm_handover *h)
 {
     char text[96];
-    int rc = gtm__handover_send(h->fd, &(struct gtm__handover_msg){.type = GTM__YOURS});
+    int line = h->peer > 0 ? gtmd_init_line() : -1; /* 0: it is not in this container */
+    int rc = gtm__handover_send(
+        h->fd,
+        &(struct gtm__handover_msg){.type = GTM__YOURS, .fds = {line}, .fds_count = line >= 0});
     if (rc != GTM_OK)
         return rc;
     snprintf(text, sizeof(text), "MAINPID=%ld\nSTATUS=handing over", (long)h->peer);

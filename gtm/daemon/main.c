@@ -3,10 +3,23 @@
  * gtmd: options, then daemon.h.
  */
 #include "gtm/daemon/daemon.h"
+#include "gtm/daemon/init.h"
 #include "gtm/daemon/options.h"
 #include "gtm/trial/trial.h"
 
 #include <stdio.h>
+#include <string.h>
+
+static int run(const struct gtmd_options *options)
+{
+    int errnum = gtmd_init_begin();
+    if (errnum) {
+        fprintf(stderr, "gtmd: process 1 cannot start the one that serves: %s\n", strerror(errnum));
+        return GTMD_FAILED;
+    }
+    gtm_trial_setup(GTM_TRIAL_SELF);
+    return gtmd_run(options->config, options->replace);
+}
 
 int main(int argc, char **argv)
 {
@@ -25,8 +38,7 @@ int main(int argc, char **argv)
     case GTMD_ACTION_TRIAL:
         return gtm_trial_main();
     case GTMD_ACTION_RUN:
-        gtm_trial_setup(GTM_TRIAL_SELF);
-        return gtmd_run(options.config, options.replace);
+        return run(&options);
     }
     return fflush(stdout) ? GTMD_FAILED : GTMD_OK;
 }

@@ -6,6 +6,7 @@
  */
 #include "gtm/base/mem.h"
 #include "gtm/base/turn.h"
+#include "gtm/daemon/client_files.h"
 #include "gtm/daemon/daemon.h"
 
 #include <stdio.h>
@@ -157,6 +158,7 @@ void gtmd_probe(struct gtmd *d)
     if (!d->health)
         return;
     drop(d);
+    gtm_client_files_look(d); /* before they are read: no change after that goes unseen */
     take_place(d);
     gtm_faults_begin(d->faults, FAULT);
     if (begin(d))

@@ -4,6 +4,7 @@
  */
 #include "gtm/base/mem.h"
 #include "gtm/daemon/handover_wire.h"
+#include "gtm/daemon/init.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -169,7 +170,12 @@ int gtm_takeover_serving(struct gtm_takeover *t, struct gtm_error *err)
 {
     struct gtm__handover_msg msg;
     int rc = say(t, GTM__SERVING, err);
-    return rc == GTM_OK ? expect(t, GTM__YOURS, &msg, err) : rc;
+    if (rc != GTM_OK || (rc = expect(t, GTM__YOURS, &msg, err)) != GTM_OK)
+        return rc;
+    if (msg.fds_count)
+        gtmd_init_took_over(msg.fds[--msg.fds_count]);
+    gtm__handover_close_fds(&msg);
+    return GTM_OK;
 }
 
 void gtm_takeover_failed(struct gtm_takeover *t, const char *data_dir, const char *why)

@@ -5,6 +5,7 @@
 #include "health/probe/spec_int.h"
 
 #include "gtm/base/mem.h"
+#include "health/health.h"
 #include "health/probe/dns_message.h"
 #include "health/probe/prometheus.h"
 #include "health/probe/trust.h"
@@ -20,6 +21,15 @@ static bool uses_tls(const struct gtm_monitor *m)
 {
     return m->kind == GTM_MONITOR_HTTPS || m->kind == GTM_MONITOR_TLS ||
            ((m->kind == GTM_MONITOR_GRPC || m->kind == GTM_MONITOR_PROMETHEUS) && m->tls);
+}
+
+void health_monitor_files(const struct gtm_monitor *monitor, const char **ret_ca,
+                          const char **ret_cert, const char **ret_key)
+{
+    bool tls = uses_tls(monitor);
+    *ret_ca = tls ? health_trust_ca(monitor) : NULL;
+    *ret_cert = tls ? monitor->tls_cert : NULL;
+    *ret_key = *ret_cert && monitor->tls_key ? monitor->tls_key : *ret_cert;
 }
 
 struct health_target health__spec_peer(const struct health_target *target)

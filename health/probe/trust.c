@@ -33,6 +33,11 @@ static const char *system_bundle(void)
     return named && named[0] ? named : SYSTEM_BUNDLE;
 }
 
+const char *health_trust_ca(const struct gtm_monitor *monitor)
+{
+    return monitor->tls_insecure ? NULL : monitor->tls_ca ? monitor->tls_ca : system_bundle();
+}
+
 /* A file as it stands; "" for none. */
 static char *identity(const char *path)
 {
@@ -174,6 +179,8 @@ static void trust_free(struct health_trust *trust)
     sk_X509_pop_free(trust->chain, X509_free);
     EVP_PKEY_free(trust->key);
     gtm_free(trust->id);
+    gtm_free(trust->paths);
+    gtm_free(trust->refused);
     gtm_free(trust->error);
     gtm_free(trust);
 }
@@ -185,7 +192,7 @@ static struct health_trust *trust_load(const struct gtm_monitor *m)
         return NULL;
     ERR_clear_error();
     if (!m->tls_insecure)
-        load_store(trust, m->tls_ca ? m->tls_ca : system_bundle());
+        load_store(trust, health_trust_ca(m));
     if (m->tls_cert && !trust->error)
         load_cert(trust, m->tls_cert);
     if (m->tls_cert && !trust->error) /* a file may hold both */
@@ -204,7 +211,7 @@ static struct health_trust *trust_load(const struct gtm_monitor *m)
 
 static char *trust_id(const struct gtm_monitor *m)
 {
-    char *ca = identity(m->tls_insecure ? NULL : m->tls_ca ? m->tls_ca : system_bundle());
+    char *ca = identity(health_trust_ca(m));
     char *cert = identity(m->tls_cert), *key = identity(m->tls_key), *id = NULL;
     if (ca && cert && key)
         id = gtm_asprintf("%s\n%s\n%s\n%s", m->tls_insecure ? "insecure" : "verified", ca, cert,
@@ -215,6 +222,40 @@ static char *trust_id(const struct gtm_monitor *m)
     return id;
 }
 
+static bool usable(const struct health_trust *trust)
+{
+    return trust->ctx && !trust->error &&
+           !(trust->cert && X509_cmp_current_time(X509_get0_notAfter(trust->cert)) < 0);
+}
+
+/* Under the lock. What is to be used of files that nobody has read so; may take *id. */
+static struct health_trust *trust_add(const struct gtm_monitor *m, char **id)
+{
+    const char *ca = health_trust_ca(m);
+    struct health_trust *trust = trust_load(m), *before = all;
+    if (trust)
+        trust->paths = gtm_asprintf("%s\n%s\n%s", ca ? ca : "", m->tls_cert ? m->tls_cert : "",
+                                    m->tls_key ? m->tls_key : "");
+    if (!trust || !trust->paths) {
+        trust_free(trust);
+        return NULL;
+    }
+    while (before && !(strcmp(before->paths, trust->paths) == 0 && usable(before)))
+        before = before->next;
+    if (before && !usable(trust)) {
+        trust_free(trust);
+        trust = before;
+        gtm_free(trust->refused);
+        trust->refused = *id;
+    } else {
+        trust->id = *id;
+        trust->next = all;
+        all = trust;
+    }
+    *id = NULL;
+    return trust;
+}
+
 struct health_trust *health_trust_get(const struct gtm_monitor *monitor)
 {
     char *id = trust_id(monitor);
@@ -222,14 +263,11 @@ struct health_trust *health_trust_get(const struct gtm_monitor *monitor)
         return NULL;
     pthread_mutex_lock(&lock);
     struct health_trust *trust = all;
-    while (trust && strcmp(trust->id, id) != 0)
+    while (trust && strcmp(trust->id, id) != 0 &&
+           !(trust->refused && strcmp(trust->refused, id) == 0))
         trust = trust->next;
-    if (!trust && (trust = trust_load(monitor)) != NULL) {
-        trust->id = id;
-        id = NULL;
-        trust->next = all;
-        all = trust;
-    }
+    if (!trust)
+        trust = trust_add(monitor, &id);
     if (trust)
         trust->refs++;
     pthread_mutex_unlock(&lock);

@@ -9,7 +9,7 @@ import subprocess
 import tempfile
 
 import pytest
-from harness import address, gtmd, wait_for
+from harness import address, gtmd, problems_of, wait_for
 
 from check_peers import Authority, checks_intent, expect_told, listens, nginx, told
 
@@ -167,7 +167,8 @@ def test_changed_files_are_seen_by_a_reload(pki):
             expect_told(node, {"web": ("down", "the issuer of the certificate is neither sent nor trusted here: CN=ca")})
             trusted.unlink()
             node.process.send_signal(signal.SIGHUP)
-            wait_for(lambda: "trusted.pem" in told(node)["web"][1], "the lost file is told")
+            wait_for(lambda: any(p["name"] == "CertificateWrong" and "trusted.pem" in p["detail"] for p in problems_of(node)),
+                     "the lost file is told")
             assert told(node)["web"][0] == "down", "what was known stays"
             trusted.write_text(pki.path.read_text())
             node.process.send_signal(signal.SIGHUP)
