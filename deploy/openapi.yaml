@@ -1368,6 +1368,7 @@ components:
         region: {type: string}
         version: {type: string}
         state: {enum: [starting, serving, stopping]}
+        not_ready: {type: [string, "null"], description: "why /readyz says 503; null while it says 200"}
         started_at: {$ref: "#/components/schemas/Time"}
         uptime_seconds: {type: number}
         cluster: {$ref: "#/components/schemas/ClusterStatus"}

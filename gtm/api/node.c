@@ -192,6 +192,12 @@ struct gtm_json *gtm_api_status_json(const struct gtm_api_parts *d,
     gtm_json_add_str(item, "region", d->now->node->region);
     gtm_json_add_str(item, "version", GTM_VERSION);
     gtm_json_add_str(item, "state", d->phase);
+    struct gtm_ready ready;
+    d->ready(d->ctx, &ready);
+    gtm_json_add_str(item, "not_ready",
+                     !ready.serves   ? ready.text
+                     : ready.drained ? "drained"
+                                     : NULL);
     gtm_json_add_time(item, "started_at", d->started_ms);
     gtm_json_add_num(item, "uptime_seconds",
                      (double)(gtm_mono_ms(d->clock) - d->started_mono_ms) / 1000.0);

@@ -32,7 +32,6 @@ struct reply {
     long status;
     bool too_large;
     bool may_refuse;             /* HTTP 400 is no fault: nothing is said */
-    bool may_be_unready;         /* HTTP 503 is an answer: nothing is said */
     struct ctl_sending *sending; /* or NULL */
     struct gtm_buf body;
 };
@@ -346,8 +345,6 @@ static int exchange(struct ctl *ctl, const char *method, char *path, const char 
     ctl_note(ctl, "HTTP %ld, %zu bytes", ret->status, ret->body.len);
     if (ret->may_refuse && ret->status == 400)
         return CTL_USAGE;
-    if (ret->may_be_unready && ret->status == 503)
-        return CTL_FAILED;
     return ret->status >= 200 && ret->status <= 299 ? CTL_OK : tell_problem(ctl, ret);
 }
 
@@ -435,23 +432,13 @@ int ctl_get_buf(struct ctl *ctl, char *path, struct gtm_buf *out)
     return rc;
 }
 
-static int put_text(struct ctl *ctl, char *path, bool may_be_unready)
+int ctl_get_text(struct ctl *ctl, char *path)
 {
-    struct reply r = {.may_be_unready = may_be_unready};
+    struct reply r = {0};
     int rc = exchange(ctl, "GET", path, NULL, &r);
 
-    if ((rc == CTL_OK || (may_be_unready && r.status == 503)) && r.body.len > 0)
+    if (rc == CTL_OK && r.body.len > 0)
         ctl_put_text(&r.body);
     gtm_buf_fini(&r.body);
     return rc;
-}
-
-int ctl_get_text(struct ctl *ctl, char *path)
-{
-    return put_text(ctl, path, false);
-}
-
-int ctl_get_probe(struct ctl *ctl, char *path)
-{
-    return put_text(ctl, path, true);
 }

@@ -42,8 +42,6 @@ int ctl_try_request(struct ctl *ctl, const char *method, char *path, const char 
 int ctl_get_buf(struct ctl *ctl, char *path, struct gtm_buf *out) GTM_MUST_CHECK;
 /* GET of text (metrics) to standard output. */
 int ctl_get_text(struct ctl *ctl, char *path) GTM_MUST_CHECK;
-/* The same where HTTP 503 is an answer, too: it is shown, and CTL_FAILED. */
-int ctl_get_probe(struct ctl *ctl, char *path) GTM_MUST_CHECK;
 
 /* A new path: format with every %s percent-encoded (RFC 3986 2.1); NULL when out of memory. */
 char *ctl_path(const char *format, ...);

@@ -15,7 +15,21 @@ int ctl_node_show(struct ctl *ctl)
 /* For the health checks of container engines, 1 is the only exit code that means no. */
 int ctl_node_ready(struct ctl *ctl)
 {
-    return ctl_get_probe(ctl, ctl_path("/readyz")) == CTL_OK ? CTL_OK : CTL_FAILED;
+    struct gtm_json *root = NULL;
+    struct gtm_buf out = {0};
+
+    if (ctl_get(ctl, ctl_path("/api/v1/status"), &root) != CTL_OK)
+        return CTL_FAILED;
+    const struct gtm_json *item = gtm_json_get(root, "item");
+    const char *why = gtm_json_str(item, "not_ready", NULL);
+    if (gtm_json_get(item, "not_ready") == NULL)
+        why = "this gtmd is too old to say: ask /readyz of its metrics.listen";
+    int rc = why != NULL ? CTL_FAILED : CTL_OK;
+    gtm_buf_addf(&out, "%s\n", why != NULL ? why : "ok");
+    ctl_put_text(&out);
+    gtm_buf_fini(&out);
+    gtm_json_free(root);
+    return rc;
 }
 
 static const struct ctl_column peer_columns[] = {

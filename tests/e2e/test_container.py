@@ -52,6 +52,9 @@ def container(node):
         print(node.log_text()[-8000:])
         raise
     finally:
+        for init in children(node.process.pid) if node.process else []:  # one that has changed its user outlives unshare
+            with contextlib.suppress(ProcessLookupError):
+                os.kill(init, signal.SIGKILL)
         node.close()
 
 
@@ -244,7 +247,7 @@ def test_a_pod_with_volumes_and_nothing_else_to_write_to():
         wait_for(lambda: first not in children(node.init), "a successor serves")
         swap(node.dir / "exec", {"check": "#!/bin/sh\nexit 1\n"}, 0o555)
         swap(node.dir / "config", {**config, "example.com.zone": ZONE + "new IN A 192.0.2.7\n"})
-        wait_for(lambda: set(health_of(node).values()) == {"down"}, "the new program is run")
+        wait_for(lambda: told(node)["web"][1] == "exit 1", "the new program is run")
         wait_for(lambda: node.addresses("new.example.com") == ["192.0.2.7"], "the new zone is served")
         swap(node.dir / "config", {**config, "cluster.yaml": intent.replace("name: first, types", "name: second, types")})
         ctl = ("--config", str(node.dir / "config" / "node.yaml"))  # without its environment
