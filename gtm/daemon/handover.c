@@ -226,9 +226,8 @@ static void on_connection(evutil_socket_t listener, short what, void *arg)
         return;
     const char *why = !gtm__handover_same_user(fd, &pid) ? "another user's process"
                       : h->fd >= 0                       ? "another process is taking over"
-                      : h->d->phase != GTMD_SERVING || h->d->stop_delay
-                          ? "it is starting or stopping"
-                          : NULL;
+                      : h->d->phase != GTMD_SERVING      ? "it is starting or stopping"
+                                                         : NULL;
     struct event *ev =
         why ? NULL : event_new(gtm_loop_base(h->d->loop), fd, EV_READ | EV_PERSIST, on_readable, h);
     if (!ev || event_add(ev, NULL)) {
