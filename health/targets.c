@@ -11,6 +11,7 @@
  */
 #include "gtm/base/mem.h"
 #include "health/engine.h"
+#include "health/probe/trust.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -282,4 +283,13 @@ void health__targets_free(struct health_engine *engine)
     gtm_free(engine->members);
     gtm_map_free(engine->by_key, NULL);
     gtm_map_free(engine->by_probe, NULL);
+}
+
+void health_monitor_files(const struct gtm_monitor *monitor, const char **ret_ca,
+                          const char **ret_cert, const char **ret_key)
+{
+    bool tls = health_trust_needed(monitor);
+    *ret_ca = tls ? health_trust_ca(monitor) : NULL;
+    *ret_cert = tls ? monitor->tls_cert : NULL;
+    *ret_key = *ret_cert && monitor->tls_key ? monitor->tls_key : *ret_cert;
 }

@@ -5,7 +5,6 @@
 #include "health/probe/spec_int.h"
 
 #include "gtm/base/mem.h"
-#include "health/health.h"
 #include "health/probe/dns_message.h"
 #include "health/probe/prometheus.h"
 #include "health/probe/trust.h"
@@ -16,21 +15,6 @@
 
 #define HOST_MAX    253 /* octets of a name (RFC 1035 2.3.4), without the final dot */
 #define SERVICE_MAX 1024
-
-static bool uses_tls(const struct gtm_monitor *m)
-{
-    return m->kind == GTM_MONITOR_HTTPS || m->kind == GTM_MONITOR_TLS ||
-           ((m->kind == GTM_MONITOR_GRPC || m->kind == GTM_MONITOR_PROMETHEUS) && m->tls);
-}
-
-void health_monitor_files(const struct gtm_monitor *monitor, const char **ret_ca,
-                          const char **ret_cert, const char **ret_key)
-{
-    bool tls = uses_tls(monitor);
-    *ret_ca = tls ? health_trust_ca(monitor) : NULL;
-    *ret_cert = tls ? monitor->tls_cert : NULL;
-    *ret_key = *ret_cert && monitor->tls_key ? monitor->tls_key : *ret_cert;
-}
 
 struct health_target health__spec_peer(const struct health_target *target)
 {
@@ -67,7 +51,8 @@ bool health__spec_same_text(const char *a, const char *b)
 
 int health__spec_check_kind(const char *key, const struct gtm_monitor *m, struct gtm_error *err)
 {
-    if (uses_tls(m) && m->tls_name && !is_address(m->tls_name) && !is_host_name(m->tls_name))
+    if (health_trust_needed(m) && m->tls_name && !is_address(m->tls_name) &&
+        !is_host_name(m->tls_name))
         return gtm_error_set(err, GTM_EINVAL, "%s: '%.80s' is no host name or address", key,
                              m->tls_name);
     if (m->kind == GTM_MONITOR_GRPC && m->grpc_service &&
@@ -132,7 +117,7 @@ int health__spec_copy_kind(struct health_spec *spec, const struct health_target 
     int rc = GTM_OK;
     spec->http_version = m->http_version;
     struct health_target peer = health__spec_peer(target);
-    if (uses_tls(m))
+    if (health_trust_needed(m))
         rc = copy_tls(spec, &peer);
     if (rc == GTM_OK && m->kind == GTM_MONITOR_PROMETHEUS)
         rc = health_prometheus_new(spec, target);

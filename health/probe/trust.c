@@ -33,6 +33,12 @@ static const char *system_bundle(void)
     return named && named[0] ? named : SYSTEM_BUNDLE;
 }
 
+bool health_trust_needed(const struct gtm_monitor *m)
+{
+    return m->kind == GTM_MONITOR_HTTPS || m->kind == GTM_MONITOR_TLS ||
+           ((m->kind == GTM_MONITOR_GRPC || m->kind == GTM_MONITOR_PROMETHEUS) && m->tls);
+}
+
 const char *health_trust_ca(const struct gtm_monitor *monitor)
 {
     return monitor->tls_insecure ? NULL : monitor->tls_ca ? monitor->tls_ca : system_bundle();

@@ -38,6 +38,8 @@ struct health_trust {
 struct health_trust *health_trust_get(const struct gtm_monitor *monitor);
 void health_trust_put(struct health_trust *trust); /* NULL is fine */
 
+/* Do its checks speak TLS? */
+bool health_trust_needed(const struct gtm_monitor *m);
 /* The file of the authorities that it trusts; NULL: nothing is verified. */
 const char *health_trust_ca(const struct gtm_monitor *monitor);
 
