@@ -215,12 +215,13 @@ static void add_transfers(struct bind *b, struct zone *zone, const struct node *
     struct allowed a = allowed(b, list);
     struct gtm_buf *rules = import__buf(d);
 
+    a.unclear |= list != NULL && behind(list, "transport", NULL) != NULL;
     if (list == NULL)
         import__once(
             d, statement->at,
             "without allow-transfer BIND before 9.20 lets anybody transfer a zone, and gtm "
             "nobody: name your secondaries in 'secondaries'");
-    else if (a.unclear || behind(list, "transport", NULL) != NULL)
+    else if (a.unclear)
         import__say(d, IMPORT_HAND, list->at,
                     "allow-transfer with '!', localnets, geoip or a transport is left out: write "
                     "who may in 'transfer'");
@@ -320,6 +321,10 @@ static void add_updates(struct bind *b, struct zone *zone, const struct node *st
                     "zone %s: updates change only records that updates have made. Take those that "
                     "your programs own out of the zone file, and let them write them again",
                     statement->text);
+    if (rules->len > 0)
+        import__once(
+            b->d, statement->at,
+            "a rule of 'updates' without names and types lets its key transfer the zone, too");
     add_list(b->d, zone, "updates", rules);
 }
 

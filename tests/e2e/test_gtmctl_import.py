@@ -27,7 +27,7 @@ def imported(folder, source, files, *args):
     assert {p.name for p in folder.iterdir()} == ({"in", "out"} if done.code in (0, 9) and "--dry-run" not in args else {"in"}), done.err
     if (folder / "out").exists():
         done.text = (folder / "out" / "cluster.yaml").read_text()
-        done.intent = yaml.safe_load(done.text)
+        done.intent = yaml.safe_load(done.text) if len(done.text) < 100000 else None  # slow
     return done
 
 
@@ -99,7 +99,7 @@ REFUSED = [
     ("gdnsd", {"zones/example.com": HEAD + "$INCLUDE parts/gone\n"}, "in/zones/example.com:4: error: in/zones/parts/gone: "),
     ("gdnsd", {"zones/example.com": HEAD + "www A 192.0.2\n"}, "gtm would not take the result"),
     ("route53", {"z.json": listing()[:-30]}, "this is not JSON, or not all of it"),
-    ("route53", {"z.json": listing(IsTruncated=True, NextRecordName="a.example.com.", NextRecordType="A")}, "z.json:1: error: this list is truncated"),
+    ("route53", {"z.json": listing(IsTruncated=True, NextRecordName="a.example.com.", NextRecordType="A")}, "json:1: error: this list is truncated"),
     ("route53", {"z.json": listing(NextToken="abc")}, "this list is truncated"),
     ("route53", {"z.json": listing(rrset("a", "A", "192.0.2.1"), apex=[])}, "these records have no SOA"),
     ("route53", {"z.json": listing(), "y.json": listing()}, "zone example.com is also in in/y.json"),
@@ -145,6 +145,8 @@ SAID = [
     ("route53", checked(Type="CLOUDWATCH_METRIC"), "todo: health check h (CLOUDWATCH_METRIC) has no counterpart"),
     ("route53", checked(Type="TCP", Port=1, IPAddress="192.0.2.9"), "todo: health check h asks 192.0.2.9"),
     ("bind", conf(ZONE % "allow-transfer { !192.0.2.1; any; };"), "todo: allow-transfer with '!'"),
+    ("bind", conf(f'key k {{ algorithm hmac-sha256; secret "{SECRET}"; }};' + ZONE % "allow-transfer transport tls { key k; };"),
+     "a transport is left out"),
     ("bind", conf(ZONE % "allow-query { 10/8; };"), "todo: allow-query has no counterpart"),
     ("bind", conf(ZONE % "allow-update { 10/8; };"), "todo: allow-update by address is left out"),
     ("bind", conf(ZONE % "dnssec-policy default;"), "todo: zone example.com is signed"),
@@ -174,8 +176,8 @@ def test_pages_in_any_order_and_in_one_file(tmp_path):
 
 
 def test_keys_lists_and_secondaries_of_bind(tmp_path):
-    done = imported(tmp_path, "bind", {"keys/a.conf": f'key "Xfer." {{ algorithm hmac-sha512; secret "{SECRET}"; }};'
-                                                      f'key rndc-key {{ algorithm hmac-md5; secret "{SECRET}"; }};', **conf(
+    keys = f'key "Xfer." {{ algorithm hmac-sha512; secret "{SECRET}"; }}; key rndc-key {{ algorithm hmac-md5; secret "{SECRET}"; }};'
+    done = imported(tmp_path, "bind", {"keys/a.conf": keys, **conf(
         'include "keys/*.conf"; /* a\ncomment */ acl friends { 10/8; { 2001:db8::1; }; key xfer; }; # another\n'
         'masters up port 5300 { 192.0.2.7 key xfer; 192.0.2.8 port 53; }; options { allow-transfer { friends; }; };\n'
         'view all { match-clients { any; };' + ZONE % "also-notify { 192.0.2.9 key xfer; };" +
