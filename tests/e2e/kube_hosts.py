@@ -154,21 +154,23 @@ class Pod(Loop):
         return issue(self.kubelets.certs, {"uris": said["uri-sans"], "dnsNames": said["dns-names"], "usages": said["key-usages"]})
 
     def volume(self, volume):
-        """Root's, and open to fsGroup; files stand behind the link ..data."""
+        """Root's, and open to fsGroup; files stand behind the link ..data, which is turned when this is called again."""
         (kind, source), = ((key, value) for key, value in volume.items() if key != "name")
         folder = self.kube.dir / f"{self.namespace}-{source['claimName']}" if kind == "persistentVolumeClaim" else self.dir / volume["name"]
         folder.mkdir(parents=True, exist_ok=True)
         os.chown(folder, 0, self.security["fsGroup"])
         folder.chmod(0o2775)
         if kind not in ("persistentVolumeClaim", "emptyDir"):
-            (folder / "..data").symlink_to("..1")
+            version = f"..{time.monotonic_ns()}"
             for name, content in self.files(kind, source).items():
-                path, top = folder / "..1" / name, name.split("/")[0]
+                path, top = folder / version / name, name.split("/")[0]
                 path.parent.mkdir(parents=True, exist_ok=True)
                 path.write_bytes(content)
                 path.chmod(source.get("defaultMode", 0) | 0o440)
                 if not (folder / top).is_symlink():
                     (folder / top).symlink_to(f"..data/{top}")
+            (folder / "..next").symlink_to(version)
+            (folder / "..next").replace(folder / "..data")
         return folder
 
     def begin(self):

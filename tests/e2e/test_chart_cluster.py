@@ -5,6 +5,8 @@ import contextlib
 import json
 import os
 import random
+import socket
+import ssl
 import types
 
 import dns.exception
@@ -19,7 +21,7 @@ from cluster_harness import Etcd
 from harness import ZONE, wait_for
 from container import ip
 from kube_clusters import real
-from kube_hosts import CONTROLLERS, WORLD, Balancer, Kubelets, Loop, missing
+from kube_hosts import CONTROLLERS, WORLD, Balancer, Kubelets, Loop, issue, missing
 from lengths import long
 from netns_harness import CLONE_NEWNET, LIBC
 
@@ -29,6 +31,7 @@ CLIENT, FOR_CLIENT = "198.51.100.7", "192.0.2.2"
 LAG_S, DELAY_S = 5, 12
 INTENT = {"example.com.zone": ZONE, "cluster.yaml": f"""
 regions: [{{name: us-east}}, {{name: eu-west}}]
+health: {{vantages: [us-east]}}
 pools:
   - name: www
     endpoints: [{{name: us, region: us-east, addresses: [192.0.2.1]}}, {{name: eu, region: eu-west, addresses: [{FOR_CLIENT}]}}]
@@ -192,8 +195,24 @@ def are_one_cluster(pods):
     for pod in pods:
         wait_for(lambda: "\ngtm_peer_up{" in (text := pod.box.run("gtmctl", "metrics").stdout) and
                  all(line.endswith(" 1") for line in text.splitlines() if line.startswith("gtm_peer_up{")), "it reaches the other", every_s=0.5)
-        wait_for(lambda: {p["name"] for p in gtmctl(pod, "problems")["items"] if p["severity"] != "info"} <= {"GeoDatabaseMissing"},
+        wait_for(lambda: all(p["severity"] == "note" for p in gtmctl(pod, "problems")["items"]),
                  f"no problem: {pod.box.run('gtmctl', 'problems').stdout}", every_s=0.5)
+
+
+def test_a_renewed_certificate_is_shown_without_a_restart(region):
+    kube, certs, pod = region.kube, region.kubelets.certs, region.pods()[0]
+    spec = kube.must("GET", f"/apis/cert-manager.io/v1/namespaces/{region.namespace}/certificates/{pod.name}")["spec"]
+    files = {name: content.decode() for name, content in issue(certs, spec).items()}
+    kube.change("secrets", region.namespace, spec["secretName"], {"stringData": files})
+    pod.volume(next(volume for volume in pod.spec["spec"]["volumes"] if volume["name"] == "tls"))
+    tls = ssl.create_default_context(cafile=certs.ca)
+    tls.load_cert_chain(*certs.user("viewer", "alice"))
+
+    def shown():
+        with tls.wrap_socket(socket.create_connection((pod.address, 8443), 30), server_hostname=f"{pod.name}.gtm-nodes.region.svc") as connection:
+            return connection.getpeercert(binary_form=True)
+
+    wait_for(lambda: shown() == ssl.PEM_cert_to_DER_cert(files["tls.crt"]), "the new certificate", every_s=0.5)
 
 
 def test_an_upgrade_loses_no_query(region):
