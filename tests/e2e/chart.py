@@ -9,7 +9,8 @@ import pytest
 import yaml
 
 from docs_pages import DOCS, blocks
-from harness import ROOT
+from harness import ROOT, address
+from kube import Access
 
 CHART = ROOT / "deploy" / "helm" / "gtm"
 DEFAULTS = yaml.safe_load((CHART / "values.yaml").read_text())
@@ -29,6 +30,8 @@ def merged(values, *others):
 
 def helm(folder, *words, values=None):
     """It knows no cluster but that of a kubeconfig in the folder, and nothing of the caller's own configuration."""
+    if not (folder / "kubeconfig").exists():  # without one it would know a default
+        Access(folder, address(203)).listens(6443)
     return subprocess.run(["helm", *map(str, words), *(["-f", "-"] if values else [])], input=json.dumps(values), text=True,
                           env={"PATH": os.environ["PATH"], "HOME": str(folder), "KUBECONFIG": str(folder / "kubeconfig")},
                           capture_output=True, timeout=600, check=False)

@@ -57,8 +57,8 @@ def test_gtmd_takes_the_node_file(tmp_path, values):
         files |= {f"intent/{name}": text for name, text in objects["ConfigMap", "gtm-intent"]["data"].items()}
     else:
         region, name = objects["Certificate", "gtm-1"]["spec"]["uris"][0].split("/")[1:]
-        Certs(tmp_path).node(region, name)
-        files |= {f"tls/gtm-1/{to}": (tmp_path / source).read_text()
+        Certs(tmp_path / "certs").node(region, name)
+        files |= {f"tls/gtm-1/{to}": (tmp_path / "certs" / source).read_text()
                   for to, source in (("ca.crt", "ca.pem"), ("tls.crt", f"{name}.pem"), ("tls.key", f"{name}.key"))}
         files["secrets/secret.key"] = "5a" * 32
     for name, text in files.items():
@@ -91,6 +91,8 @@ def test_refused(tmp_path, values, said):
 
 @needs_helm
 def test_one_replica_is_said_and_holds_up_no_drain(tmp_path):
+    if must(helm(tmp_path, "version", "--short")).startswith("v3."):
+        pytest.skip("helm 3 shows notes only with a cluster")
     said = must(helm(tmp_path, "install", "gtm", CHART, "--dry-run=client", values=merged(SIGNED, {"replicas": 1})))
     assert "WARNING: one replica. While it is upgraded, moved or lost, nobody answers at this address." in said
     assert "kind: StatefulSet" in said and "kind: PodDisruptionBudget" not in said

@@ -68,4 +68,4 @@ podLabels: {}
 extraEnv: []                # of gtmd
 extraVolumeMounts: []       # of gtmd
 extraVolumes: []
-extraContainers: []         # the volume `run` has gtmd's socket
+extraContainers: []         # each with a securityContext of its own; the volume `run` has gtmd's socket
