@@ -120,7 +120,7 @@ def test_a_node_that_stands_alone_has_its_file(ctl, tmp_path):
 
 def test_every_command_of_the_table_is_tried(ctl):
     """A command that is added to the table must come into these files."""
-    told = {re.match(r"  (\S+(?: [a-z]+(?:-[a-z]+)?)?)", line).group(1) for line in ctl("help").out.splitlines()[2:]
+    told = {re.match(r"  (\S+(?: [a-z][a-z0-9]*(?:-[a-z]+)?)?)", line).group(1) for line in ctl("help").out.splitlines()[2:]
             if re.match(r"  [a-z]", line)}
     folder = pathlib.Path(__file__).parent
     text = "".join(p.read_text() for p in [*folder.glob("test_gtmctl*.py"), *folder.glob("test_groups*.py"), *folder.glob("test_fleets*.py"),
