@@ -3101,6 +3101,8 @@ components:
         records: {type: integer}
         dynamics: {type: integer}
         bytes: {type: integer}
+        sets: {type: integer, description: record sets that were written beside its file}
+        takes_sets: {type: boolean, description: "false = it has primaries, another signer's signatures, or no good file yet"}
         dnssec: {enum: [signed, incomplete, unsigned], description: "on this node; only of a zone that has dnssec or is signed, as the next two. incomplete = signatures are missing or have ended; unsigned = it has no keys here"}
         signatures: {type: integer}
         signatures_end: {$ref: "#/components/schemas/Time"}

@@ -13,6 +13,7 @@
 #include "gtm/model/schema/schema_zone.h"
 #include "gtm/moves/moves.h"
 #include "gtm/publish/publish.h"
+#include "gtm/records/records.h"
 #include "gtm/signer/signer.h"
 
 #include <ldns/ldns.h>
@@ -56,6 +57,7 @@ static void add_name(struct gtm_json *list, const struct gtm_intent *intent,
 
 /* What is known of a zone's copy and signatures when it was asked for; error is the job's. */
 struct copy {
+    size_t sets; /* written beside the file */
     bool secondary;
     struct gtm_secondary_status status;
     char *error;
@@ -115,6 +117,8 @@ static struct gtm_json *zone_json(const struct gtm_intent *intent,
     gtm_json_add_i64(one, "records", (int64_t)info.records);
     gtm_json_add_i64(one, "dynamics", (int64_t)info.dynamics);
     gtm_json_add_i64(one, "bytes", (int64_t)info.bytes);
+    gtm_json_add_i64(one, "sets", (int64_t)copy->sets);
+    gtm_json_add_bool(one, "takes_sets", compiled && gtm_compiled_takes_overlay(compiled, index));
     add_copy(one, copy, compiled && gtm_compiled_placeholder(compiled, index));
     add_dnssec(one, conf, copy);
     if (with_names) {
@@ -172,6 +176,7 @@ static struct zones_job *zones_job(struct gtm_api_req *req, int zone)
         copy->is_signed = gtm_publisher_signed_of(d->publisher, z) &&
                           gtm_signer_serves(d->signer, job->intent->zones[z].name, &copy->serves);
         copy->serial_add = gtm_publisher_serial_add(d->publisher, z);
+        copy->sets = gtm_records_count(d->records, job->intent->zones[z].name);
     }
     if (!job->copies) {
         zones_fini(job);

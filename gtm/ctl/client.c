@@ -7,6 +7,7 @@
 #include "gtm/base/buf.h"
 #include "gtm/base/mem.h"
 #include "gtm/base/tls.h"
+#include "gtm/ctl/cmd_external_dns.h"
 #include "gtm/ctl/say.h"
 #include "gtm/ctl/show.h"
 #include "gtm/model/tables/identity.h"
@@ -32,6 +33,7 @@ struct reply {
     long status;
     bool too_large;
     bool may_refuse;             /* HTTP 400 is no fault: nothing is said */
+    bool quiet;                  /* the same of any status */
     struct ctl_sending *sending; /* or NULL */
     struct gtm_buf body;
 };
@@ -343,6 +345,8 @@ static int exchange(struct ctl *ctl, const char *method, char *path, const char 
     if (rc != CURLE_OK)
         return tell_unreachable(ctl, ret, rc, os);
     ctl_note(ctl, "HTTP %ld, %zu bytes", ret->status, ret->body.len);
+    if (ret->quiet)
+        return CTL_OK;
     if (ret->may_refuse && ret->status == 400)
         return CTL_USAGE;
     return ret->status >= 200 && ret->status <= 299 ? CTL_OK : tell_problem(ctl, ret);
@@ -379,6 +383,18 @@ int ctl_request(struct ctl *ctl, const char *method, char *path, const char *bod
                 struct gtm_json **ret_json)
 {
     return request(ctl, method, path, body, NULL, NULL, ret_json);
+}
+
+long ctl_request_quietly(struct ctl *ctl, const char *method, char *path, const char *body,
+                         struct gtm_json **ret_json)
+{
+    struct reply r = {.quiet = true};
+    struct gtm_error err = {0};
+    bool came = exchange(ctl, method, path, body, &r) == CTL_OK;
+
+    *ret_json = came && r.body.len > 0 ? gtm_json_parse(r.body.data, r.body.len, &err) : NULL;
+    gtm_buf_fini(&r.body);
+    return came ? r.status : 0;
 }
 
 int ctl_send(struct ctl *ctl, const char *method, char *path, struct ctl_sending *sending,

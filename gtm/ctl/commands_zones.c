@@ -2,6 +2,7 @@
  *
  * The commands for zones, geography and policies.
  */
+#include "gtm/ctl/cmd_external_dns.h"
 #include "gtm/ctl/cmd_keys.h"
 #include "gtm/ctl/cmd_record.h"
 #include "gtm/ctl/commands_int.h"
@@ -81,6 +82,15 @@ static const struct ctl_command rows[] = {
      "remove records that were written into a zone",
      "  These records, the set, or all sets of the name. The zone file's stay.\n",
      ctl_record_unset},
+    {"external-dns", NULL, "", 0, 0, CTL_OPT_WEBHOOK | CTL_OPT_RECORD_OWNER,
+     "be the webhook provider of external-dns",
+     "  Runs beside external-dns until SIGTERM, and writes its records as record sets, with your\n"
+     "  rights: whoever reaches the port has them. A name that is refused holds up no other; the\n"
+     "  log says why. --timeout is for a whole request of external-dns, by default 12 seconds.\n"
+     "  When a node that is asked over TLS is lost, it goes on through another, unless --node is\n"
+     "  given. Example:\n"
+     "    gtmctl external-dns --health 0.0.0.0:8080\n",
+     ctl_external_dns},
     {"geo", "status", "", 0, 0, OUT, "geography databases and class maps", NULL, ctl_geo_status},
     {"geo", "lookup", "ADDRESS", 1, 1, OUT, "where the databases place an address", NULL,
      ctl_geo_lookup},

@@ -2,6 +2,7 @@
  *
  * Options. See options.h. An option's row says where its value goes, so that a new one is a row.
  */
+#include "gtm/ctl/cmd_external_dns.h"
 #include "gtm/ctl/cmd_keys.h"
 #include "gtm/ctl/cmd_record.h"
 #include "gtm/ctl/options_int.h"
@@ -374,6 +375,16 @@ static const struct option options[] = {
      AT(port),
      1,
      65535},
+    {{"--port", "N", "on this port of 127.0.0.1 (default 8888)", 0, CTL_OPT_WEBHOOK},
+     COUNT,
+     AT(port),
+     1,
+     65535},
+    {{"--health", "ADDRESS:PORT", "answer /healthz and /metrics there", 0, CTL_OPT_WEBHOOK},
+     TEXT,
+     AT(target),
+     0,
+     0},
     {{"--link", NULL, "only print a link to the node's api.listen", 0, CTL_OPT_UI},
      SWITCH,
      AT(link),
