@@ -7,6 +7,7 @@
 #include "dns/zone/zone_text.h"
 #include "dns/zone/zonefile.h"
 #include "dns/zone/zonefile_rdata.h"
+#include "gtm/base/hex.h"
 
 #include <string.h>
 
@@ -46,8 +47,9 @@ static void add_generic(const struct dns_rdata *rdata, struct gtm_buf *out)
 {
     gtm_buf_addf(out, "\\# %u%s", rdata->len, rdata->len ? " " : "");
     for (size_t i = 0; i < rdata->len; i++) {
-        gtm_buf_addc(out, "0123456789abcdef"[rdata->data[i] >> 4]);
-        gtm_buf_addc(out, "0123456789abcdef"[rdata->data[i] & 15]);
+        char digits[3];
+        gtm_hex(&rdata->data[i], 1, digits);
+        gtm_buf_add(out, digits, 2);
     }
 }
 

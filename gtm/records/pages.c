@@ -4,6 +4,7 @@
  */
 #include "gtm/records/table_int.h"
 
+#include "gtm/base/hex.h"
 #include "gtm/base/json.h"
 #include "gtm/base/mem.h"
 
@@ -11,7 +12,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define HEX           "0123456789abcdef"
 #define NUMBER_MAX    INT64_C(999999999999) /* of a page or a version */
 #define SMALL_BYTES   (16u << 10)           /* the last page grows until it has as much */
 #define SPARE_BYTES   (64u << 10)           /* of what is outdated, beside a quarter of the sets */
@@ -40,8 +40,11 @@ void records__entry_print(const struct gtm_record_set *set, struct gtm_buf *out)
     for (size_t r = 0; r < set->dns.count; r++) {
         const struct dns_rdata *rdata = &set->dns.rdatas[r];
         gtm_buf_adds(out, r ? ",\"" : ",[\"");
-        for (size_t i = 0; i < rdata->len; i++)
-            gtm_buf_add(out, (char[]){HEX[rdata->data[i] >> 4], HEX[rdata->data[i] & 15]}, 2);
+        for (size_t i = 0; i < rdata->len; i++) {
+            char digits[3];
+            gtm_hex(&rdata->data[i], 1, digits);
+            gtm_buf_add(out, digits, 2);
+        }
         gtm_buf_addc(out, '"');
     }
     gtm_buf_adds(out, set->dns.count ? "]]" : "]");
@@ -80,7 +83,8 @@ int records__head_parse(const char *text, size_t len, struct records__head *ret,
                 number(gtm_json_get(json, "first"), NUMBER_MAX, &ret->first) &&
                 number(gtm_json_get(json, "last"), NUMBER_MAX, &ret->last) &&
                 number(gtm_json_get(json, "sets"), GTM_RECORDS_SETS_MAX, &ret->sets) &&
-                ret->first <= ret->last + 1 && strlen(sum) == 16 && strspn(sum, HEX) == 16;
+                ret->first <= ret->last + 1 && strlen(sum) == 16 &&
+                strspn(sum, "0123456789abcdef") == 16;
     ret->sum = strtoull(sum, NULL, 16);
     gtm_json_free(json);
     return fine ? GTM_OK : gtm_error_set(err, GTM_ECORRUPT, "it is not what gtmd writes");
@@ -98,15 +102,13 @@ static bool parse_rdatas(const struct gtm_json *list, struct rdatas *room,
     set->rdatas = room->each;
     for (const struct gtm_json *one = gtm_json_first(list); one; one = gtm_json_next(one)) {
         const char *hex = gtm_json_as_str(one);
-        size_t digits = hex ? strlen(hex) : 1;
-        if (digits % 2 || strspn(hex, HEX) != digits || digits / 2 > sizeof(room->octets) - used ||
-            set->count == GTM_RECORDS_SET_RECORDS)
+        size_t len = 0;
+        if (!hex || set->count == GTM_RECORDS_SET_RECORDS ||
+            !gtm_hex_read(hex, room->octets + used, sizeof(room->octets) - used, &len))
             return false;
         struct dns_rdata *rdata = &room->each[set->count++];
-        *rdata = (struct dns_rdata){room->octets + used, (uint16_t)(digits / 2)};
-        for (; *hex; hex += 2)
-            room->octets[used++] =
-                (uint8_t)((strchr(HEX, hex[0]) - HEX) << 4 | (strchr(HEX, hex[1]) - HEX));
+        *rdata = (struct dns_rdata){room->octets + used, (uint16_t)len};
+        used += len;
         if (dns_rdata_check(set->type, rdata, err) != GTM_OK)
             return false;
     }
