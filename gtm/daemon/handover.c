@@ -11,6 +11,7 @@
 #include "gtm/daemon/sdnotify.h"
 
 #include "dns/server/server.h"
+#include "gtm/updates/updates.h"
 
 #include <errno.h>
 #include <event2/event.h>
@@ -144,6 +145,7 @@ static int leave(struct gtm_handover *h)
             gtm_kv_int("pid", h->peer));
     h->stage = GTM__LEAVING;
     h->leave_until_ms = gtm_mono_ms(h->d->clock) + DRAIN_MS + 1000;
+    gtm_updates_leave(h->d->updates);
     if (h->d->dns)
         dns_server_drain(h->d->dns, DRAIN_MS);
     gtm_timer_start(h->timer, DRAIN_POLL_MS);

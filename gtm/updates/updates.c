@@ -19,8 +19,12 @@ struct updates__pending {
     struct gtm_updates *u;
     struct updates__who who;
     const struct dns_update_request *requests[DNS_INBOX_PLACES]; /* it, and its repetitions */
-    size_t count;
+    size_t count;                                                /* 0: answered ahead of its end */
 };
+
+static const struct dns_update_result handed_over = {
+    DNS_RCODE_SERVFAIL,
+    "another gtmd has taken over, and this may be stored or not: send it again"};
 
 static void reply(struct gtm_updates *u, const struct dns_update_request *request,
                   const struct dns_update_result *result)
@@ -54,7 +58,8 @@ static bool repeats(struct gtm_updates *u, const struct dns_update_request *requ
     if (!is_datagram(request))
         return false;
     for (struct updates__pending *p = u->pending; p; p = p->next) {
-        if (memcmp(p->requests[0]->tsig.mac, request->tsig.mac, UPDATES__MAC) == 0) {
+        if (p->count > 0 &&
+            memcmp(p->requests[0]->tsig.mac, request->tsig.mac, UPDATES__MAC) == 0) {
             p->requests[p->count++] = request;
             return true;
         }
@@ -106,6 +111,15 @@ static unsigned rcode_of(enum gtm_records_end end)
     }
 }
 
+static void finish_pending(struct updates__pending *p, const struct dns_update_result *result)
+{
+    if (p->count > 0)
+        finish(p->u, &p->who, p->requests[0], result);
+    for (size_t i = 1; i < p->count; i++)
+        reply(p->u, p->requests[i], result);
+    p->count = 0;
+}
+
 static void on_changed(void *arg, const struct gtm_records_result *changed)
 {
     struct updates__pending *p = arg, **at = &p->u->pending;
@@ -116,9 +130,7 @@ static void on_changed(void *arg, const struct gtm_records_result *changed)
     while (*at != p)
         at = &(*at)->next;
     *at = p->next;
-    finish(p->u, &p->who, p->requests[0], &result);
-    for (size_t i = 1; i < p->count; i++)
-        reply(p->u, p->requests[i], &result);
+    finish_pending(p, &result);
     gtm_free(p);
 }
 
@@ -202,8 +214,10 @@ static void take(struct gtm_updates *u, const struct dns_update_request *request
     }
     bool read = dns_update_read(request->msg, request->len, &update, &why);
     updates__name(&who, update.zone, request->tsig.key->name, &request->client);
-    if (!read || !allowed(u->opts.now->intent, &who, request, &update, &why) ||
-        !change(u, &who, request, &update, &why))
+    if (u->left)
+        finish(u, &who, request, &handed_over);
+    else if (!read || !allowed(u->opts.now->intent, &who, request, &update, &why) ||
+             !change(u, &who, request, &update, &why))
         finish(u, &who, request, &why);
     dns_update_fini(&update);
 }
@@ -234,6 +248,15 @@ struct gtm_updates *gtm_updates_new(const struct gtm_updates_opts *opts)
         return u;
     gtm_updates_free(u);
     return NULL;
+}
+
+void gtm_updates_leave(struct gtm_updates *updates)
+{
+    if (!updates)
+        return;
+    updates->left = true;
+    for (struct updates__pending *p = updates->pending; p; p = p->next)
+        finish_pending(p, &handed_over);
 }
 
 void gtm_updates_stop(struct gtm_updates *updates)

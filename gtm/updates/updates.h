@@ -5,8 +5,8 @@
  *
  *   the server's inbox ► read ► rules of the zone ► gtm_records_change ► reply
  *
- * Failure modes: every update that is taken gets a reply; when its fate is not known, SERVFAIL. A
- * datagram that comes again gets the reply of the first, and changes nothing.
+ * Failure modes: when an update's fate is not known, it gets SERVFAIL; at a stop its stream is
+ * closed. A datagram that comes again gets the reply of the first, and changes nothing.
  */
 #ifndef GTM_UPDATES_UPDATES_H
 #define GTM_UPDATES_UPDATES_H
@@ -30,6 +30,9 @@ struct gtm_updates *gtm_updates_new(const struct gtm_updates_opts *opts); /* NUL
 void gtm_updates_second(struct gtm_updates *updates);
 void gtm_updates_problems(const struct gtm_updates *updates, struct gtm_problem_list *list);
 void gtm_updates_metrics(const struct gtm_updates *updates, struct gtm_metrics *m);
+/* Another process serves now. No change can end here any more, so all that wait, and all that still
+ * come, get SERVFAIL at once. */
+void gtm_updates_leave(struct gtm_updates *updates);
 /* Takes no more. Free comes when the store is closed: then every change has ended. */
 void gtm_updates_stop(struct gtm_updates *updates);
 void gtm_updates_free(struct gtm_updates *updates);

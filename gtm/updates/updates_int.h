@@ -43,6 +43,7 @@ struct gtm_updates {
     struct dns_inbox *inbox;
     struct event *readable;
     struct updates__pending *pending;
+    bool left;
     struct updates__seen {
         uint8_t mac[UPDATES__MAC];
         uint8_t rcode;

@@ -6,7 +6,9 @@ import signal
 import socket
 import ssl
 import subprocess
+import threading
 
+import dns.dnssec
 import dns.message
 import dns.query
 import dns.tsig
@@ -14,10 +16,12 @@ import dns.xfr
 import dns.zone
 import pytest
 
+import gtmctl
 from cluster_harness import Etcd, gtm_cluster
 from harness import DNS_PORT, Gtmd, address, gtmd, problems_of, wait_for
 from lengths import long
 from test_dot import TLS_PORT, make_pair
+from test_handover import replace
 from update_world import FILES, SECRET, counted, data, intent, logged, message, outcome, send
 
 DONE = ("NOERROR", "")
@@ -159,6 +163,39 @@ def test_what_was_acknowledged_outlives_a_kill_and_a_reload_closes_the_zone():
         node.process.send_signal(signal.SIGHUP)
         wait_for(lambda: send(node)[0] == "NOTIMP", "the zone takes no updates")
         assert data(node, "kept") == ["192.0.2.5"]
+
+
+@long
+def test_a_hand_over_loses_nothing_that_was_acknowledged():
+    ends, over = [], threading.Event()
+
+    def write(name, how):
+        while not over.is_set():
+            mine = f"{name}{len(ends)}"
+            ends.append((mine, send(node, ("add", mine, 60, "A", "192.0.2.5"), how=how)[0]))
+
+    with gtmd(intent(), zones=FILES) as node, concurrent.futures.ThreadPoolExecutor(2) as pool:
+        writers = [pool.submit(write, "u", dns.query.udp), pool.submit(write, "t", dns.query.tcp)]
+        try:
+            for _ in range(3):
+                replace(node)
+        finally:
+            over.set()
+        for writer in writers:
+            writer.result()
+        assert {rcode for _, rcode in ends} - {"SERVFAIL"} == {"NOERROR"}
+        assert [name for name, rcode in ends if rcode == "NOERROR" and not data(node, name)] == []
+
+
+@long
+def test_in_a_signed_zone_it_is_signed_when_the_reply_comes():
+    with gtmd(intent(zone="    dnssec: {sign: true}\n"), zones=FILES) as node:
+        assert gtmctl.run("--socket", str(node.socket), "zone", "sign", "example.com").code == 0
+        keys, = wait_for(lambda: node.ask("example.com", "DNSKEY", tcp=True).answer, "it has keys")
+        assert send(node, ("add", "_acme-challenge.www", 60, "TXT", "token"), key="acme") == DONE
+        query = dns.message.make_query("_acme-challenge.www.example.com", "TXT", want_dnssec=True)
+        records, signatures = dns.query.tcp(query, node.address, port=DNS_PORT, timeout=30).answer
+        dns.dnssec.validate(records, signatures, {keys.name: keys})
 
 
 @long
