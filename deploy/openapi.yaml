@@ -3333,10 +3333,20 @@ components:
         expect_rev: {type: [integer, "null"], minimum: 0, description: "the revision that it was compared with; 0 = none yet"}
         allow_mass_delete: {type: [boolean, "null"]}
         reason: {type: [string, "null"], maxLength: 1024}
+        claimed: {anyOf: [{$ref: "#/components/schemas/IntentClaim"}, {type: "null"}], description: "with another repository or commit than the revision in force has, the same files make a revision too"}
+    IntentClaim:
+      type: object
+      description: "what a pipeline says of a revision; not verified, unlike who. The audit entry has it as claimed in its after"
+      required: [repository, commit]
+      additionalProperties: false
+      properties:
+        repository: {type: string, minLength: 1, maxLength: 255, description: "one line; no address with a user or a token"}
+        commit: {type: string, pattern: "^[0-9a-f]{7,64}$"}
+        signed_off_by: {type: [string, "null"], minLength: 1, maxLength: 255}
     IntentSummary:
       type: object
       required: [rev, parent, time, who, reason, bytes, files_count, summary]
-      properties: {rev: {type: integer}, parent: {type: [integer, "null"]}, time: {$ref: "#/components/schemas/Time"}, who: {type: [string, "null"]}, reason: {type: [string, "null"]}, taken_back: {type: [string, "null"], description: why it never came into force}, bytes: {type: integer}, files_count: {type: integer}, summary: {type: object, description: objects by kind, additionalProperties: {type: integer}}, current: {type: boolean}, served: {type: boolean, description: by this node}, here: {enum: [good, probation, kept, suspect, null], description: "what this node keeps it as; see kept of the status"}}
+      properties: {rev: {type: integer}, parent: {type: [integer, "null"]}, time: {$ref: "#/components/schemas/Time"}, who: {type: [string, "null"]}, reason: {type: [string, "null"]}, claimed: {$ref: "#/components/schemas/IntentClaim"}, taken_back: {type: [string, "null"], description: why it never came into force}, bytes: {type: integer}, files_count: {type: integer}, summary: {type: object, description: objects by kind, additionalProperties: {type: integer}}, current: {type: boolean}, served: {type: boolean, description: by this node}, here: {enum: [good, probation, kept, suspect, null], description: "what this node keeps it as; see kept of the status"}}
     IntentRevision:
       type: object
       required: [rev, files, current_rev, served_rev, served_since, problem, problem_since]
@@ -3351,6 +3361,7 @@ components:
         summary: {type: object, additionalProperties: {type: integer}}
         files: {type: array, items: {$ref: "#/components/schemas/IntentFile"}}
         taken_back: {type: [string, "null"], description: why it never came into force}
+        claimed: {$ref: "#/components/schemas/IntentClaim"}
         damage: {type: [string, "null"], description: why the manifest cannot be read}
         current_rev: {type: integer}
         served_rev: {type: integer, description: by this node}
@@ -3401,6 +3412,16 @@ components:
         summary: {type: object, additionalProperties: {type: integer}}
         warnings: {type: integer}
         diagnostics: {type: array, items: {$ref: "#/components/schemas/Diagnostic"}}
+    IntentPlan:
+      description: "the item of what gtmctl diff --plan writes and gtmctl apply --plan reads: the answer to a dry run, and what gtmctl adds"
+      allOf: [{$ref: "#/components/schemas/IntentChange"}]
+      required: [base_sha256, files_sha256, undoes, refused]
+      properties:
+        base_sha256: {type: string, description: "as files_sha256, of base_rev"}
+        files_sha256: {type: string, description: "SHA-256 of the lines that sha256sum prints for the files, sorted by name"}
+        claimed: {$ref: "#/components/schemas/IntentClaim"}
+        undoes: {type: array, description: "revisions that the commit does not come from, newest first", items: {type: object, required: [rev, from, who, time, reason], properties: {rev: {type: integer}, from: {enum: [hand, other_commit, other_repository]}, who: {type: [string, "null"]}, time: {$ref: "#/components/schemas/Time"}, reason: {type: [string, "null"]}, claimed: {$ref: "#/components/schemas/IntentClaim"}}}}
+        refused: {type: boolean, description: "apply would be, for the sake of undoes"}
     Reload:
       type: object
       required: [dry_run, changed, sha256, warnings, diagnostics]

@@ -14,6 +14,7 @@
 #include "gtm/base/loop.h"
 #include "gtm/base/mem.h"
 #include "gtm/config/config.h"
+#include "gtm/model/revision/claim.h"
 #include "gtm/model/revision/intent_diff.h"
 
 #include <inttypes.h>
@@ -269,7 +270,7 @@ static int read_files(struct request *r, const struct gtm_json *files)
 static void work_apply(void *arg)
 {
     struct request *r = arg;
-    struct gtm_json *root = parse_body(r, "files expect_rev allow_mass_delete reason");
+    struct gtm_json *root = parse_body(r, "files expect_rev allow_mass_delete reason claimed");
     gtm_free(r->body);
     r->body = NULL;
     if (!root)
@@ -277,6 +278,9 @@ static void work_apply(void *arg)
     r->code = read_common(r, root);
     if (!r->code)
         r->code = read_files(r, gtm_json_get(root, "files"));
+    const struct gtm_json *claim = gtm_json_get(root, GTM_CLAIM_KEY);
+    if (!r->code && gtm_json_type(claim) != GTM_JSON_NULL)
+        r->code = gtm_claim_set(r->proposal.files, claim, &r->err);
     gtm_json_free(root);
 }
 

@@ -6,6 +6,7 @@
 #include "gtm/api/handlers.h"
 #include "gtm/base/mem.h"
 #include "gtm/config/config.h"
+#include "gtm/model/revision/claim.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -63,7 +64,10 @@ static void fill(struct gtm_json *item, const struct gtm_manifest *m)
     gtm_json_add_str(item, "taken_back", m->taken_back);
     gtm_json_add_i64(item, "bytes", (int64_t)bytes);
     gtm_json_add_i64(item, "files_count", (int64_t)m->files_count);
-    gtm_json_add(item, "summary", m->summary ? gtm_json_copy(m->summary) : gtm_json_object());
+    struct gtm_json *summary = m->summary ? gtm_json_copy(m->summary) : gtm_json_object();
+    gtm_json_add(item, "summary", gtm_json_without(summary, GTM_CLAIM_KEY));
+    if (gtm_claim_of(m))
+        gtm_json_add(item, GTM_CLAIM_KEY, gtm_json_copy(gtm_claim_of(m)));
 }
 
 static void add_status(struct gtm_json *item, const struct read_job *job)

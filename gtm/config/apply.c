@@ -12,6 +12,7 @@
 #include "gtm/config/apply_int.h"
 #include "gtm/config/begun.h"
 #include "gtm/coord/audit.h"
+#include "gtm/model/revision/claim.h"
 #include "replication/store/table.h"
 
 #include <stdio.h>
@@ -144,8 +145,11 @@ static int commit_audited(struct apply *a, const struct gtm_store_change *change
     snprintf(subject, sizeof(subject), "intent/%lld", (long long)a->next->rev);
     snprintf(before, sizeof(before), "{\"rev\":%lld}", (long long)a->base_rev);
     char *summary = gtm_json_print(a->summary, false);
-    char *after = gtm_asprintf("{\"rev\":%lld,\"sha256\":\"%s\",\"objects\":%s}",
-                               (long long)a->next->rev, a->sha256, summary ? summary : "{}");
+    const struct gtm_json *claim = gtm_claim_of(a->next);
+    char *claimed = claim ? gtm_json_print(claim, false) : NULL;
+    char *after = gtm_asprintf("{\"rev\":%lld,\"sha256\":\"%s\",\"objects\":%s%s%s}",
+                               (long long)a->next->rev, a->sha256, summary ? summary : "{}",
+                               claimed ? ",\"" GTM_CLAIM_KEY "\":" : "", claimed ? claimed : "");
     struct gtm_audit_entry entry = {.time_ms = a->next->time_ms,
                                     .who = a->want.who,
                                     .role = a->want.role,
@@ -155,10 +159,11 @@ static int commit_audited(struct apply *a, const struct gtm_store_change *change
                                     .why = a->want.why,
                                     .before = a->base_rev ? before : NULL,
                                     .after = after};
-    int rc = summary && after
+    int rc = summary && after && (claimed || !claim)
                  ? gtm_audit_commit(a->opts.store, &entry, changes, count, committed, a)
                  : GTM_ENOMEM;
     gtm_free(summary);
+    gtm_free(claimed);
     gtm_free(after);
     return rc;
 }

@@ -6,6 +6,7 @@
 #include "gtm/base/mem.h"
 #include "gtm/config/apply_int.h"
 #include "gtm/config/disk.h"
+#include "gtm/model/revision/claim.h"
 #include "gtm/model/revision/intent_diff.h"
 #include "gtm/model/revision/intent_edit.h"
 #include "gtm/trial/trial.h"
@@ -384,6 +385,14 @@ static void find_again(struct apply *a)
     }
 }
 
+/* Then the same files are a revision, too: it tells later runs which commit is in force. */
+static bool has_new_source(const struct apply *a)
+{
+    const struct gtm_json *now = gtm_claim_of(a->next), *before = gtm_claim_of(a->base);
+    return now &&
+           !(gtm_claim_same(now, before, "repository") && gtm_claim_same(now, before, "commit"));
+}
+
 static int print_manifest(struct apply *a)
 {
     struct gtm_manifest *m = a->next;
@@ -392,8 +401,12 @@ static int print_manifest(struct apply *a)
     m->time_ms = gtm_wall_ms(gtm_clock_system());
     m->who = gtm_strdup(a->want.who);
     m->why = a->want.why ? gtm_strdup(a->want.why) : NULL;
-    m->summary = gtm_json_copy(a->summary);
-    a->manifest_text = gtm_manifest_print(m);
+    struct gtm_json *summary = gtm_json_copy(a->summary);
+    if (gtm_claim_of(m))
+        gtm_json_add(summary, GTM_CLAIM_KEY, gtm_json_copy(gtm_claim_of(m)));
+    gtm_json_free(m->summary);
+    m->summary = summary;
+    a->manifest_text = summary ? gtm_manifest_print(m) : NULL;
     if (!a->manifest_text || !m->who || (a->want.why && !m->why) ||
         !gtm_sha256_hex(a->manifest_text, strlen(a->manifest_text), a->sha256))
         return nomem(a);
@@ -430,7 +443,7 @@ void apply__work_compare(void *arg)
     a->changed = gtm_json_bool(a->diff, "changed", true) || a->base_fails;
     if (a->changed)
         find_again(a);
-    a->changed = a->changed || a->sections_begin ||
+    a->changed = a->changed || a->sections_begin || has_new_source(a) ||
                  (a->overtakes && policy_rollout_runs(&a->last)) ||
                  (a->base_groups < a->next_groups && gtm_json_count(a->begins) > 0);
     a->mass = gtm_intent_diff_mass(a->diff);

@@ -16,7 +16,9 @@
 void ctl_add_changes(struct gtm_buf *out, const struct gtm_json *item, const char *seen_by);
 /* The same on standard error. */
 void ctl_tell_changes(const struct gtm_json *item, const char *seen_by);
-/* What its trial in a child process showed, on standard error; nothing when it has none. */
+/* Appends what its trial in a child process showed; nothing when it has none. */
+void ctl_add_trial(struct gtm_buf *out, const struct gtm_json *item);
+/* The same on standard error. */
 void ctl_tell_trial(const struct gtm_json *item);
 /* What is held because it removes so much; CTL_BLOCKED. */
 int ctl_tell_mass(const struct gtm_json *item);

@@ -32,14 +32,19 @@ static void add_passed(struct gtm_buf *out, const struct gtm_json *trial)
              gtm_json_str(worst, "before", "?"), gtm_json_str(worst, "after", "?"));
 }
 
-void ctl_tell_trial(const struct gtm_json *item)
+void ctl_add_trial(struct gtm_buf *out, const struct gtm_json *item)
 {
     const struct gtm_json *trial = gtm_json_get(item, "trial");
-    struct gtm_buf out = {0};
     if (strcmp(gtm_json_str(trial, "outcome", ""), "passed") == 0)
-        add_passed(&out, trial);
+        add_passed(out, trial);
     else if (trial != NULL)
-        ctl_addf(&out, "trial: none: %s\n", gtm_json_str(trial, "reason", "?"));
+        ctl_addf(out, "trial: none: %s\n", gtm_json_str(trial, "reason", "?"));
+}
+
+void ctl_tell_trial(const struct gtm_json *item)
+{
+    struct gtm_buf out = {0};
+    ctl_add_trial(&out, item);
     fputs(out.data != NULL ? out.data : "", stderr);
     gtm_buf_fini(&out);
 }

@@ -10,9 +10,11 @@
 #include "gtm/ctl/cmd_rollout.h"
 #include "gtm/ctl/commands.h"
 #include "gtm/ctl/follow.h"
+#include "gtm/ctl/pipeline.h"
 #include "gtm/ctl/say.h"
 #include "gtm/ctl/show.h"
 #include "gtm/ctl/upload.h"
+#include "gtm/model/revision/claim.h"
 #include "gtm/model/revision/intent_diff.h"
 
 #include <inttypes.h>
@@ -29,10 +31,11 @@ struct change {
     int (*ask)(struct ctl *ctl, struct change *c, bool dry_run, struct gtm_json **ret_root);
     const char *path; /* NULL: the arguments name it */
     struct ctl_intent_files files;
-    struct gtm_json *list; /* of files, kept for the second request */
-    int64_t base_rev;      /* of --expect-rev or the preview; negative = neither */
-    bool shown;            /* the differences were */
-    const char *done;      /* "applied" */
+    struct gtm_json *list;        /* of files, kept for the second request */
+    int64_t base_rev;             /* of --expect-rev or the preview; negative = neither */
+    bool shown;                   /* the differences were */
+    const char *done;             /* "applied" */
+    const struct gtm_json *claim; /* of a pipeline, or NULL */
 };
 
 /* ---- requests ---- */
@@ -75,6 +78,8 @@ static int ask_apply(struct ctl *ctl, struct change *c, bool dry_run, struct gtm
 {
     struct gtm_json *body = gtm_json_object();
     gtm_json_add(body, "files", gtm_json_copy(c->list));
+    if (c->claim != NULL)
+        gtm_json_add(body, GTM_CLAIM_KEY, gtm_json_copy(c->claim));
     add_common(ctl, c, body);
     char path[64] = "/api/v1/intent";
     if (ctl->limit > 0)
@@ -252,12 +257,36 @@ static int read_and_upload(struct ctl *ctl, struct change *c)
     return rc;
 }
 
+/* What is judged holds for one revision in force, so the change is bound to that one. */
+static int admit(struct ctl *ctl, struct change *c, struct ctl_pipeline *p)
+{
+    int rc = ctl_pipeline_begin(ctl, c->files.manifest, p);
+    if (rc == CTL_OK && ctl->expect_rev != CTL_NO_REV && (int64_t)ctl->expect_rev != p->base_rev) {
+        ctl_error("revision %" PRId64 " is in force, and this was based on revision %" PRIu64
+                  ": nothing was changed; see what came since (gtmctl history)",
+                  p->base_rev, ctl->expect_rev);
+        rc = CTL_CONFLICT;
+    }
+    if (rc == CTL_OK && ctl->plan != NULL)
+        rc = ctl_pipeline_check_plan(ctl, p);
+    c->base_rev = p->base_rev;
+    c->claim = p->claims ? p->claim : NULL;
+    return rc == CTL_OK ? ctl_pipeline_guard(ctl, p) : rc;
+}
+
 int ctl_apply(struct ctl *ctl)
 {
     struct change c = {.ask = ask_apply, .base_rev = -1, .done = "applied"};
+    struct ctl_pipeline pipeline = {0};
     int rc = read_and_upload(ctl, &c);
-    if (rc == CTL_OK)
+    if (rc == CTL_OK && ctl_pipeline_wanted(ctl))
+        rc = admit(ctl, &c, &pipeline);
+    if (rc == CTL_OK) {
         rc = carry_out(ctl, &c);
+        if (rc == CTL_USAGE && c.claim != NULL && ctl->yes)
+            ctl_hint("An older gtmd does not know '" GTM_CLAIM_KEY "': ask an upgraded node.");
+    }
+    ctl_pipeline_fini(&pipeline);
     ctl_files_fini(&c.files);
     gtm_json_free(c.list);
     return rc;
@@ -302,15 +331,31 @@ int ctl_apply_if(struct ctl *ctl, int (*check)(struct ctl *ctl, const struct ctl
 int ctl_diff(struct ctl *ctl)
 {
     struct change c = {.ask = ask_apply, .base_rev = -1};
+    struct ctl_pipeline pipeline = {0};
     struct gtm_json *root = NULL;
+    bool plans = ctl_pipeline_wanted(ctl);
     if (ctl->timeout_ms == DEFAULT_MS)
         ctl->timeout_ms = PATIENCE_MS;
     ctl->dry_run = true;
+    if (ctl->output == CTL_HTML) {
+        ctl_error("differences come as table, json, yaml and md");
+        return CTL_USAGE;
+    }
     int rc = read_and_upload(ctl, &c);
+    if (rc == CTL_OK && plans) {
+        rc = ctl_pipeline_begin(ctl, c.files.manifest, &pipeline);
+        c.base_rev = pipeline.base_rev;
+    }
     if (rc == CTL_OK)
         rc = ask_apply(ctl, &c, true, &root);
+    if (rc == CTL_OK && plans)
+        rc = ctl_pipeline_plan(ctl, &pipeline, root);
     if (rc == CTL_OK)
-        rc = show(ctl, &c, root);
+        rc = ctl->output == CTL_MARKDOWN ? ctl_pipeline_markdown(gtm_json_get(root, "item"))
+                                         : show(ctl, &c, root);
+    if (rc == CTL_OK)
+        rc = ctl_pipeline_guard(ctl, &pipeline);
+    ctl_pipeline_fini(&pipeline);
     if (rc == CTL_OK && gtm_json_bool(gtm_json_get(root, "item"), "changed", false))
         rc = CTL_DIFFERENCES;
     gtm_json_free(root);

@@ -6,9 +6,11 @@
 #include "gtm/base/mem.h"
 #include "gtm/ctl/client.h"
 #include "gtm/ctl/commands.h"
+#include "gtm/ctl/pipeline.h"
 #include "gtm/ctl/say.h"
 #include "gtm/ctl/show.h"
 #include "gtm/model/audit.h"
+#include "gtm/model/revision/claim.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -25,16 +27,28 @@ static const struct ctl_column audit_columns[] = {
     {"NODE", "node", CTL_COL_TEXT, true, false},
     {"WHAT", "verb", CTL_COL_TEXT, false, false},
     {"SUBJECT", "subject", CTL_COL_TEXT, false, false},
+    {"CLAIMED", "claim", CTL_COL_RARE, false, false},
     {"WHY", "why", CTL_COL_LINE, false, false},
 };
 
 int ctl_audit_list(struct ctl *ctl)
 {
     char limit[32];
+    struct gtm_json *root = NULL;
 
     snprintf(limit, sizeof(limit), "%" PRIu64, ctl->limit > 0 ? ctl->limit : 100);
-    return ctl_get_and_show(ctl, ctl_path("/api/v1/audit?limit=%s", limit), audit_columns,
-                            COUNT(audit_columns));
+    int rc = ctl_get(ctl, ctl_path("/api/v1/audit?limit=%s", limit), &root);
+    struct gtm_json *one = gtm_json_first(gtm_json_get(root, "items"));
+    for (; one != NULL && !ctl_machine(ctl); one = gtm_json_next(one)) {
+        const char *text = gtm_json_str(one, "after", "");
+        struct gtm_json *after = gtm_json_parse(text, strlen(text), NULL);
+        ctl_add_claim_cell(one, gtm_json_get(after, GTM_CLAIM_KEY));
+        gtm_json_free(after);
+    }
+    if (rc == CTL_OK)
+        rc = ctl_show(ctl, root, audit_columns, COUNT(audit_columns));
+    gtm_json_free(root);
+    return rc;
 }
 
 /* ---- export ---- */

@@ -7,9 +7,10 @@
 #include "gtm/ctl/client.h"
 #include "gtm/ctl/commands.h"
 #include "gtm/ctl/options.h"
+#include "gtm/ctl/pipeline.h"
 #include "gtm/ctl/say.h"
 #include "gtm/ctl/show.h"
-#include "gtm/model/revision/manifest.h"
+#include "gtm/model/revision/claim.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -58,6 +59,7 @@ int ctl_history(struct ctl *ctl)
         {"CURRENT", "current", CTL_COL_TEXT, false, false},
         {"SERVED", "served", CTL_COL_TEXT, true, false},
         {"HERE", "here", CTL_COL_TEXT, false, false},
+        {"CLAIMED", "claim", CTL_COL_RARE, false, false},
         {"REASON", "reason", CTL_COL_LINE, false, false},
         {"TAKEN BACK", "taken_back", CTL_COL_LINE, false, false},
     };
@@ -66,9 +68,12 @@ int ctl_history(struct ctl *ctl)
     struct gtm_json *root = NULL;
     bool any_back = false;
     int rc = ctl_get(ctl, path, &root);
-    const struct gtm_json *one = gtm_json_first(gtm_json_get(root, "items"));
-    for (; one != NULL; one = gtm_json_next(one))
+    struct gtm_json *one = gtm_json_first(gtm_json_get(root, "items"));
+    for (; one != NULL; one = gtm_json_next(one)) {
         any_back = any_back || gtm_json_str(one, "taken_back", NULL) != NULL;
+        if (!ctl_machine(ctl))
+            ctl_add_claim_cell(one, gtm_json_get(one, GTM_CLAIM_KEY));
+    }
     if (rc == CTL_OK)
         rc =
             ctl_show(ctl, root, columns, sizeof(columns) / sizeof(columns[0]) - (any_back ? 0 : 1));

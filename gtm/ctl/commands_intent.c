@@ -4,6 +4,7 @@
  */
 #include "gtm/ctl/cmd_rollout.h"
 #include "gtm/ctl/commands_int.h"
+#include "gtm/ctl/pipeline.h"
 
 #define CHANGE                                                                            \
     (OUT | CTL_OPT_DRY_RUN | CTL_OPT_YES | CTL_OPT_REASON | CTL_OPT_WAIT | CTL_OPT_MASS | \
@@ -47,17 +48,22 @@ static const struct ctl_command rows[] = {
     {"validate", NULL, "[FILE]", 0, 1, OUT | CTL_OPT_FILE | CTL_OPT_SIGNED,
      "check an intent and its zones, without gtmd",
      "  All errors at once, each with file:line:column; exit 1 when there is any.\n", ctl_validate},
-    {"apply", NULL, "[FILE]", 0, 1, CHANGE | CTL_OPT_FILE,
+    {"apply", NULL, "[FILE]", 0, 1, CHANGE | CTL_OPT_FILE | CTL_OPT_PIPELINE | CTL_OPT_SIGN_OFF,
      "put an intent in force in the whole cluster: whole or not at all",
      "  The file and the zone files and tables that it names travel; secrets, certificates and\n"
      "  absolute paths stay each node's own. It is checked as a node would load it.\n" CHANGE_HELP
+     "  With --plan: exit 6 when the files or the cluster have changed since the plan. With\n"
+     "  --repository: exit 6 when it would undo a newer commit, another repository's, or a\n"
+     "  change by hand.\n"
      "  Example:\n"
      "    gtmctl apply -f cluster.yaml --reason \"new region\"\n",
      ctl_apply},
-    {"diff", NULL, "[FILE]", 0, 1, OUT | CTL_OPT_FILE | CTL_OPT_LIMIT,
+    {"diff", NULL, "[FILE]", 0, 1,
+     OUT | CTL_OPT_FILE | CTL_OPT_LIMIT | CTL_OPT_PIPELINE | CTL_OPT_PAPER,
      "what apply would change; exit 8 when there is anything",
      "  At most 500 objects and 10 lines a file are shown, and the others counted, unless --limit\n"
-     "  says otherwise (up to 100000).\n",
+     "  says otherwise (up to 100000). --plan writes the plan for apply; -o md prints it for a\n"
+     "  merge request. With --repository: exit 6 when apply would be refused.\n",
      ctl_diff},
     {"rollback", NULL, "", 0, 0, CHANGE | CTL_OPT_TO,
      "put an earlier revision in force again, as a new one", CHANGE_HELP, ctl_rollback},

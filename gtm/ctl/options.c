@@ -6,6 +6,7 @@
 #include "gtm/ctl/cmd_keys.h"
 #include "gtm/ctl/cmd_record.h"
 #include "gtm/ctl/options_int.h"
+#include "gtm/ctl/pipeline.h"
 
 #define DAY_MS (24u * 3600u * SECOND_MS)
 
@@ -319,6 +320,33 @@ static const struct option options[] = {
     {{"--plan", "HASH", "only if the plan is still this one, as it was shown", 0, CTL_OPT_PLAN},
      TEXT,
      AT(plan),
+     0,
+     0},
+    {{"--plan", "FILE", "the plan as JSON: diff writes it, apply applies just that", 0,
+      CTL_OPT_PIPELINE},
+     TEXT,
+     AT(plan),
+     0,
+     0},
+    {{"--repository", "NAME", "where the files come from; needs --commits", 0, CTL_OPT_PIPELINE},
+     TEXT,
+     AT(origin),
+     0,
+     0},
+    {{"--commits", "FILE", "their commit, then its ancestors, one a line", 0, CTL_OPT_PIPELINE},
+     TEXT,
+     AT(from),
+     0,
+     0},
+    {{"--replaces", "REV", "although the commit does not come from this revision in force", 0,
+      CTL_OPT_PIPELINE},
+     COUNT,
+     AT(rev),
+     1,
+     9999999999},
+    {{"--signed-off-by", "WHO", "who approved it, as the pipeline claims", 0, CTL_OPT_SIGN_OFF},
+     TEXT,
+     AT(whose),
      0,
      0},
     {{"--local", NULL, "from this region, perhaps old", 0, CTL_OPT_KV_READ},

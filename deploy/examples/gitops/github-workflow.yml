@@ -1,0 +1,105 @@
+# Copy this to .github/workflows/gtm.yml, and gtm-pipeline to the top of the repository.
+# The runners need gtmctl, git and gh, and but for check a way to the node. Make three environments, each only for the branch
+# main and with the secrets GTM_CERT and GTM_KEY: gtm-plan (admin), gtm-apply (admin; with required reviewers), gtm-drift (viewer).
+name: gtm
+
+on:
+  pull_request:
+  push:
+    branches: [main]
+  schedule:
+    - cron: "17 3 * * *"
+  workflow_dispatch:
+    inputs:
+      replaces:
+        description: The revision in force, to replace what this commit does not come from
+      allow_mass_delete:
+        description: Also when very much is removed
+        type: boolean
+
+permissions:
+  contents: read
+
+env:
+  GTM_FILE: gtm/cluster.yaml
+  GTM_REPOSITORY: github.com/${{ github.repository }}
+  GTM_SERVER: ${{ vars.GTM_SERVER }}
+  GTM_CA: ${{ vars.GTM_CA }}
+  GTM_REPLACES: ${{ inputs.replaces }}
+  GTM_ALLOW_MASS_DELETE: ${{ inputs.allow_mass_delete }}
+
+jobs:
+  # Runs what nobody has reviewed yet: it gets no certificate, and should not share a machine with the jobs that do.
+  check:
+    if: github.event_name == 'pull_request'
+    runs-on: [self-hosted, linux]
+    steps:
+      - uses: actions/checkout@v4
+      - run: ./gtm-pipeline check
+
+  plan:
+    if: github.event_name == 'push' || github.event_name == 'workflow_dispatch'
+    runs-on: [self-hosted, linux]
+    environment: gtm-plan
+    permissions:
+      contents: read
+      pull-requests: write
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0
+      - run: ./gtm-pipeline plan
+        env:
+          GTM_CERT: ${{ secrets.GTM_CERT }}
+          GTM_KEY: ${{ secrets.GTM_KEY }}
+      - name: Show the plan in the run, and in the pull request that was merged
+        if: ${{ !cancelled() }}
+        env:
+          GH_TOKEN: ${{ github.token }}
+        run: |
+          [ -s gtm-plan/plan.md ] || exit 0
+          cat gtm-plan/plan.md >>"$GITHUB_STEP_SUMMARY"
+          number=$(gh api "repos/$GITHUB_REPOSITORY/commits/$GITHUB_SHA/pulls" --jq '.[0].number // empty')
+          [ -z "$number" ] || gh pr comment "$number" --body-file gtm-plan/plan.md
+      - uses: actions/upload-artifact@v4
+        with:
+          name: gtm-plan
+          path: gtm-plan
+          overwrite: true
+
+  apply:
+    needs: plan
+    runs-on: [self-hosted, linux]
+    environment: gtm-apply
+    permissions:
+      actions: read
+      contents: read
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0
+      - uses: actions/download-artifact@v4
+        with:
+          name: gtm-plan
+          path: gtm-plan
+      - name: Apply what was approved
+        env:
+          GH_TOKEN: ${{ github.token }}
+          GTM_CERT: ${{ secrets.GTM_CERT }}
+          GTM_KEY: ${{ secrets.GTM_KEY }}
+        run: |
+          GTM_SIGNED_OFF_BY=$(gh api "repos/$GITHUB_REPOSITORY/actions/runs/$GITHUB_RUN_ID/approvals" \
+            --jq '[.[] | select(.state == "approved") | .user.login] | unique | join(", ")')
+          export GTM_SIGNED_OFF_BY
+          ./gtm-pipeline apply
+
+  drift:
+    if: github.event_name == 'schedule'
+    runs-on: [self-hosted, linux]
+    environment: gtm-drift
+    steps:
+      - uses: actions/checkout@v4
+      - run: ./gtm-pipeline drift
+        env:
+          GTM_CERT: ${{ secrets.GTM_CERT }}
+          GTM_KEY: ${{ secrets.GTM_KEY }}

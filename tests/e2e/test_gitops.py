@@ -1,0 +1,269 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The example pipeline, with real git against a real cluster, each job with the certificate of its least role."""
+import hashlib
+import json
+import pathlib
+import shutil
+import subprocess
+
+import jsonschema
+import pytest
+
+import gtmctl
+from certs import API_PORT, Certs
+from cluster_harness import Cluster
+from harness import BUILD, ROOT, wait_for
+from lengths import long
+from openapi import COMPONENTS
+
+EXAMPLE = ROOT / "deploy" / "examples" / "gitops"
+INTENT = """regions: [{name: us-east}]
+pools: [{name: www, endpoints: [{name: a, region: us-east, addresses: [127.0.0.11]}, {name: b, region: us-east, addresses: [127.0.0.12]}]}]
+zones: [{name: example.com, file: example.com.zone}]
+"""
+ZONE = "$ORIGIN example.com.\n$TTL 60\n@ IN SOA ns1 admin 1 3600 600 86400 60\n@ IN NS ns1\nns1 IN A 192.0.2.53\nplain IN A 192.0.2.{}\n"
+GIT = {"GIT_CONFIG_GLOBAL": "/dev/null", "GIT_CONFIG_NOSYSTEM": "1", "GIT_AUTHOR_NAME": "t", "GIT_COMMITTER_NAME": "t",
+       "GIT_AUTHOR_EMAIL": "t@example.com", "GIT_COMMITTER_EMAIL": "t@example.com", "PATH": f"{BUILD}/bin:/usr/bin:/bin"}
+
+pytestmark = pytest.mark.skipif(not shutil.which("git"), reason="needs git (Debian: git)")
+
+
+@pytest.fixture(scope="module")
+def world(tmp_path_factory):
+    c = Cluster(nodes=1, regions=("us-east",))
+    c.node, c.certs = c.nodes[0], Certs(str(tmp_path_factory.mktemp("certs")))
+    c.certs.node("us-east", c.node.name)
+    c.certs.user("admin", "ci")
+    c.certs.user("viewer", "nightly")
+    pem, key = c.certs.pair(c.node.name)
+    c.server = f"{c.node.address}:{API_PORT}"
+    c.node.write("node.yaml", c.node.node_text.replace(
+        "api: {", f'api: {{listen: "{c.server}", tls: {{ca: {c.certs.ca}, cert: {pem}, key: {key}}}, '))
+    with c:
+        yield c
+
+
+class Repo:
+    def __init__(self, c, path, name="git.example.com/sre/dns"):
+        self.c, self.path, self.name = c, path, name
+        (path / "gtm").mkdir(parents=True)
+        (path / "gtm" / "main.yaml").write_text(INTENT)
+        self.git("init", "-q", "-b", "main")
+
+    def git(self, *args):
+        return subprocess.run(["git", *args], cwd=self.path, env=GIT, check=True, capture_output=True, text=True).stdout.strip()
+
+    def commit(self, host, subject=None):
+        (self.path / "gtm" / "example.com.zone").write_text(ZONE.format(host))
+        self.git("add", "gtm")
+        self.git("commit", "-q", "--allow-empty", "-m", subject or f"plain is {host} in {self.path.name}")
+        return self.git("rev-parse", "HEAD")
+
+    def job(self, job, **more):
+        pem, key = self.c.certs.pair("nightly" if job == "drift" else "ci")
+        env = {**GIT, "GTM_FILE": "gtm/main.yaml", "GTM_REPOSITORY": self.name}
+        if job != "check":
+            env.update(GTM_SERVER=self.c.server, GTM_CA=str(self.c.certs.ca), GTM_CERT=str(pem), GTM_KEY=pathlib.Path(key).read_text())
+        return gtmctl.Ran(subprocess.run([EXAMPLE / "gtm-pipeline", job], cwd=self.path, env={**env, **more}, capture_output=True,
+                                         text=True, timeout=60, check=False, stdin=subprocess.DEVNULL))
+
+    def run(self, **more):
+        for job in ("plan", "apply"):
+            ran = self.job(job, **more)
+            assert ran.code == 0, ran.err
+        return ran
+
+    def refused(self, **more):
+        """By the plan, and by the apply of a pipeline that goes on all the same. What that says."""
+        before = history(self.c)[0]["rev"]
+        plan, ran = self.job("plan", **more), self.job("apply", **more)
+        assert (plan.code, ran.code) == (6, 6) and f"### gtm: refused on top of revision {before}\n" in plan.out, plan.err + ran.err
+        assert self.plan()["refused"] and f"--replaces {before}." in ran.err and history(self.c)[0]["rev"] == before
+        return ran.err
+
+    def plan(self):
+        root = json.loads((self.path / "gtm-plan" / "plan.json").read_text())
+        jsonschema.validate(root["item"], {"$ref": "#/components/schemas/IntentPlan", "components": COMPONENTS})
+        assert root["kind"] == "IntentPlan"
+        return root["item"]
+
+
+def history(c):
+    return json.loads(c.node.ctl("history", "-o", "json").out)["items"]
+
+
+def serves(c, host):
+    wait_for(lambda: c.node.answers("plain.example.com") == [f"192.0.2.{host}"], f"plain is {host}")
+
+
+def by_hand(c, host):
+    c.apply(INTENT, {"example.com.zone": ZONE.format(host)}, args=("--reason", "INC-7"))
+    return history(c)[0]
+
+
+@pytest.fixture
+def repo(world, tmp_path):
+    """Its first commit is in force."""
+    made = Repo(world, tmp_path / "dns")
+    made.first = made.commit(1, f"begin {tmp_path.name}")
+    before = history(world)
+    made.run(**({"GTM_REPLACES": str(before[0]["rev"])} if before else {}))
+    return made
+
+
+def test_from_a_commit_to_the_audit_and_a_late_run(world, repo):
+    base = history(world)[0]["rev"]
+    commit = repo.commit(2, "--the server moved")
+    assert repo.job("check").code == 0
+    ran = repo.job("plan")
+    assert ran.code == 0 and f"### gtm: changes to revision {base}\n" in ran.out and "+ plain IN A 192.0.2.2" in ran.out, ran.err + ran.out
+    plan = repo.plan()
+    lines = "".join(f"{hashlib.sha256(text.encode()).hexdigest()}  {name}\n"
+                    for name, text in (("cluster.yaml", INTENT), ("example.com.zone", ZONE.format(2))))
+    assert plan["files_sha256"] == hashlib.sha256(lines.encode()).hexdigest()
+    assert plan["base_rev"] == base and plan["trial"]["changed"] > 0 and "trial: " in ran.out
+    ran = repo.job("apply", GTM_SIGNED_OFF_BY="Ann Lee")
+    assert ran.code == 0, ran.err
+    serves(world, 2)
+
+    claim = {"repository": "git.example.com/sre/dns:gtm/main.yaml", "commit": commit, "signed_off_by": "Ann Lee"}
+    newest = history(world)[0]
+    jsonschema.validate(newest, {"$ref": "#/components/schemas/IntentSummary", "components": COMPONENTS})
+    assert newest["claimed"] == claim and "ci" in newest["who"] and newest["reason"] == "--the server moved"
+    audit = json.loads(world.node.ctl("audit", "list", "-o", "json").out)["items"]
+    entry = next(e for e in audit if e["subject"] == f"intent/{newest['rev']}")
+    assert json.loads(entry["after"])["claimed"] == claim and entry["who"] == newest["who"]
+    told = f"commit {commit[:12]} of {claim['repository']}, signed off by Ann Lee"
+    for command in (["history"], ["audit", "list"]):
+        out = world.node.ctl(*command).out
+        assert "CLAIMED" in out and told in out, out
+    # What an older gtmd keeps of a manifest when it writes it anew:
+    stored = json.loads(world.etcd.get(f"intent/rev/{newest['rev']:010}"))
+    assert set(stored) == {"v", "rev", "parent", "time", "who", "why", "files", "summary"} and stored["v"] == 1
+    assert repo.job("drift").code == 0
+
+    repo.git("checkout", "-q", repo.first)
+    said = repo.refused()
+    assert f"commit {repo.first[:12]} would undo what it does not come from; nothing was changed:\n" in said
+    assert f"revision {newest['rev']} by {newest['who']}, {newest['time']}, claims {told}: --the server moved\n" in said
+    assert "This run is late" in said
+
+
+@long
+def test_a_late_run_between_a_change_and_its_revert(world, repo):
+    """The revert changes no file, and the first commit's run must not make the cluster forget it."""
+    hung = repo.commit(2)
+    revert = repo.commit(1)
+    repo.run()
+    repo.git("checkout", "-q", repo.first)
+    assert "nothing to do" in repo.run().out and history(world)[0]["claimed"]["commit"] == revert
+    repo.git("checkout", "-q", hung)
+    assert "This run is late" in repo.refused()
+    repo.git("checkout", "-q", "main")
+    repo.commit(1, "elsewhere in the repository")
+    assert "nothing to do" in repo.run().out
+
+
+@long
+def test_a_second_repository(world, repo, tmp_path):
+    other = Repo(world, tmp_path / "other", "git.example.com/web/dns")
+    other.commit(9)
+    said = other.refused()
+    assert "of git.example.com/sre/dns:gtm/main.yaml" in said and "from one repository" in said
+    assert other.plan()["undoes"][0]["from"] == "other_repository"
+    rev = history(world)[0]["rev"]
+    assert "which is not the one in force" in other.refused(GTM_REPLACES=str(rev + 1))
+    assert f"It replaces, as --replaces allows:\n  revision {rev} by " in other.run(GTM_REPLACES=str(rev)).err
+    serves(world, 9)
+    assert "of git.example.com/web/dns" in repo.refused()
+
+
+@long
+def test_a_person_at_night(world, repo):
+    night = by_hand(world, 7)
+    drift = repo.job("drift")
+    assert drift.code == 8 and "+plain IN A 192.0.2.7" in drift.out and "INC-7" in drift.out, drift.err
+    repo.commit(2)
+    said = repo.refused()
+    assert f"revision {night['rev']} by {night['who']}, {night['time']}, by hand: INC-7\n" in said and "gtmctl export" in said
+    repo.commit(7)
+    repo.run()
+    repo.commit(3)
+    repo.run()
+    serves(world, 3)
+
+    assert world.node.ctl("rollback", "--to", str(night["rev"] + 1), "--yes").code == 0
+    assert "claimed" not in history(world)[0] and "by hand" in repo.refused()
+    repo.git("checkout", "-q", "HEAD~")  # has the files of the rollback, and must not clear the way for main
+    assert "nothing to do" in repo.run().out
+    repo.git("checkout", "-q", "main")
+    assert "by hand" in repo.refused()
+    serves(world, 7)
+
+
+@long
+def test_only_the_reviewed_plan(world, repo):
+    repo.commit(2)
+    assert repo.job("plan").code == 0
+    path, base = repo.path / "gtm-plan" / "plan.json", repo.plan()
+    good = path.read_text()
+    ran = world.node.ctl("apply", "-f", str(repo.path / "gtm" / "main.yaml"), "--plan", str(path), "--yes")
+    assert ran.code == 6 and "was made with --repository git.example.com/sre/dns" in ran.err
+    for text, code, said in ((good.replace(base["base_sha256"], "0" * 64), 6, "of another cluster, or before a restore"),
+                             (good[:200], 2, "a plan is what gtmctl diff --plan writes"), ("{}", 2, "is no plan")):
+        path.write_text(text)
+        ran = repo.job("apply")
+        assert ran.code == code and said in ran.err, ran.err
+    path.write_text(good)
+    repo.commit(3)
+    ran = repo.job("apply")
+    assert ran.code == 6 and "the files are not those of the plan" in ran.err
+    repo.git("checkout", "-q", "HEAD~")
+    night = by_hand(world, 7)
+    ran = repo.job("apply", GTM_REPLACES=str(night["rev"]))
+    assert ran.code == 6 and f"made against revision {base['base_rev']}, and revision {night['rev']} is in force" in ran.err
+    assert "by hand: INC-7" in ran.err and history(world)[0]["rev"] == night["rev"] == base["base_rev"] + 1
+
+
+@long
+def test_orders_and_records_stay(world, repo):
+    for args in (("endpoint", "drain", "www/a", "--reason", "INC-8", "--yes"), ("record", "set", "example.com", "made", "A", "192.0.2.200")):
+        ran = world.node.ctl(*args)
+        assert ran.code == 0, ran.err
+    assert repo.job("drift").code == 0
+    repo.commit(2)
+    repo.run()
+    serves(world, 2)
+    wait_for(lambda: world.node.answers("made.example.com") == ["192.0.2.200"], "the record is served")
+    assert "INC-8" in json.dumps(world.node.get("/overrides").json)
+
+
+@long
+def test_bad_input(world, repo, tmp_path):
+    before = history(world)[0]["rev"]
+    repo.commit("2\nnote IN TXT \"```\"")
+    assert "\n````diff\n" in repo.job("plan").out
+    for more, said in (({"GTM_REPOSITORY": "https://ci:s3cret@git.example.com/dns"}, "has a user or a token"),
+                       ({"GTM_REPOSITORY": ""}, "GTM_REPOSITORY is not set"), ({"GTM_SIGNED_OFF_BY": "a\nb"}, "must be one line")):
+        ran = repo.job("apply", **more)
+        assert ran.code == 2 and said in ran.err and "s3cret" not in ran.err, ran.err
+    main, commits = repo.path / "gtm" / "main.yaml", tmp_path / "commits"
+    source = ("--repository", "r", "--commits", str(commits))
+    for text, args, said in (("", source, "commits:1: no commit"), (repo.first + "\nmain\n", source, "commits:2: no commit"),
+                             (repo.first, (*source, "--now"), "--now would overtake"), ("", ("--signed-off-by", "ann"), "give both")):
+        commits.write_text(text)
+        ran = world.node.ctl("apply", "-f", str(main), "--yes", *args, steps=True)
+        assert ran.code == 2 and said in ran.err, ran.err
+    for claim in ("x", {}, {"repository": "r", "commit": "main"}, {"repository": "r", "commit": repo.first, "more": 1}):
+        assert world.node.post("/intent", {"files": [{"name": "cluster.yaml", "text": INTENT}], "claimed": claim}).status == 400
+    main.write_text(INTENT + "# not committed\n")
+    assert "differ from the commit" in repo.job("plan").err
+    repo.git("clone", "-q", "--depth", "1", f"file://{repo.path}", str(tmp_path / "shallow"))
+    repo.path = tmp_path / "shallow"
+    assert "the clone is shallow" in repo.job("plan").err and history(world)[0]["rev"] == before
+
+
+@pytest.mark.skipif(not shutil.which("actionlint"), reason="needs actionlint (deploy/install-deps --tools)")
+def test_the_workflow():
+    done = subprocess.run(["actionlint", EXAMPLE / "github-workflow.yml"], capture_output=True, text=True, check=False)
+    assert done.returncode == 0, done.stdout + done.stderr
