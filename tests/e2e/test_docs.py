@@ -78,7 +78,7 @@ def verbs():
     """Noun → verbs of gtmctl; a noun that stands alone has None."""
     found = {}
     for line in output("gtmctl", "help").split("\nOptions of every command")[0].splitlines():
-        words = re.match(r"  ([a-z]+)(?: ([a-z]+(?:-[a-z]+)?)(?![\w|\]]))?", line)
+        words = re.match(r"  ([a-z][a-z-]*)(?: ([a-z]+(?:-[a-z]+)?)(?![\w|\]]))?", line)
         if words:
             found.setdefault(words[1], set()).add(words[2])
     return found
@@ -150,7 +150,7 @@ def test_sections_are_right(page):
 def test_names_exist(page):
     docs = output("gtmctl", "config", "docs", "intent") + output("gtmctl", "config", "docs", "node")
     keys = ["." + line.split()[0].replace("[]", "") for line in docs.splitlines() if line and not line.startswith(" ")]
-    manual = (ROOT / "deploy" / "man" / "gtmd.8").read_text()
+    manual = "".join((ROOT / "deploy" / "man" / name).read_text() for name in ("gtmd.8", "gtmctl.1"))
     found = []
     for code in code_of(page):
         if KEY.fullmatch(code) and not NO_KEY.fullmatch(code) and not any(k.endswith("." + code) for k in keys):
