@@ -15,6 +15,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <pthread.h>
 #include <stdatomic.h>
 #include <stdbool.h>
 #include <stdint.h>
@@ -28,6 +29,9 @@ static atomic_uint fail_countdown; /* 0 = off, 1 = the next call fails */
 static atomic_int fail_errno;
 static _Thread_local gtm_fs_witness_fn *witness;
 static _Thread_local void *witness_ctx;
+static pthread_mutex_t secrets_lock = PTHREAD_MUTEX_INITIALIZER;
+static char secrets[16384]; /* names of variables, each with its NUL */
+static size_t secrets_len;
 
 void gtm_fs_fail_at(unsigned n, int errnum)
 {
@@ -107,9 +111,42 @@ const char *gtm_fs_env_name(const char *path)
     return strncmp(path, GTM_FS_ENV, strlen(GTM_FS_ENV)) == 0 ? path + strlen(GTM_FS_ENV) : NULL;
 }
 
+static bool has_secret(const char *variable)
+{
+    size_t len = strcspn(variable, "=");
+    for (const char *name = secrets; name < secrets + secrets_len; name += strlen(name) + 1)
+        if (strncmp(name, variable, len) == 0 && !name[len])
+            return true;
+    return false;
+}
+
+bool gtm_fs_env_is_secret(const char *variable)
+{
+    pthread_mutex_lock(&secrets_lock);
+    bool is = has_secret(variable);
+    pthread_mutex_unlock(&secrets_lock);
+    return is;
+}
+
+bool gtm_fs_env_add_secret(const char *name)
+{
+    size_t bytes = strlen(name) + 1;
+    pthread_mutex_lock(&secrets_lock);
+    if (!has_secret(name) && bytes <= sizeof(secrets) - secrets_len) {
+        memcpy(secrets + secrets_len, name, bytes);
+        secrets_len += bytes;
+    }
+    bool is = has_secret(name);
+    pthread_mutex_unlock(&secrets_lock);
+    return is;
+}
+
 static int read_variable(const char *path, size_t max_bytes, char **ret_data, size_t *ret_len,
                          struct gtm_error *err)
 {
+    if (!gtm_fs_env_is_secret(gtm_fs_env_name(path)))
+        return gtm_error_at(err, GTM_EDENIED, path, 0, 0,
+                            "only the node file can name the environment: use a file");
     const char *value = getenv(gtm_fs_env_name(path));
     if (!value)
         return gtm_error_at(err, GTM_ENOTFOUND, path, 0, 0, "the environment variable is not set");

@@ -5,6 +5,7 @@
  */
 #include "replication/driver/postgresql_int.h"
 
+#include "gtm/base/fs_env.h"
 #include "gtm/base/guard_link.h"
 #include "gtm/base/mem.h"
 
@@ -169,6 +170,8 @@ static bool is_inherited(const char *variable, bool tool)
     for (size_t i = 0; i < sizeof(withheld) / sizeof(withheld[0]); i++)
         if (pg_begins(variable, withheld[i]))
             return false;
+    if (gtm_fs_env_is_secret(variable))
+        return false;
     if (tool && pg_begins(variable, "PG_OOM_ADJUST_")) /* a copy's sessions are to go first */
         return false;
     if (pg_begins(variable, "PG")) /* libpq's would change where replication connects */

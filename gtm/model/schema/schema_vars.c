@@ -196,6 +196,12 @@ static void replace(struct work *w, const struct gtm_field *field, struct gtm_ya
     gtm_buf_fini(&out);
 }
 
+static void add_secret(struct gtm_parse *p, const struct gtm_yaml_node *env)
+{
+    if (from_environment(p, env) && !gtm_fs_env_add_secret(env->text))
+        gtm_parse_error(p, env, "too many secrets are in the environment: use {file: PATH}");
+}
+
 /* {env: NAME} becomes {file: PATH}. */
 static void name_secret(struct work *w, struct gtm_yaml_node *secret)
 {
@@ -206,7 +212,7 @@ static void name_secret(struct work *w, struct gtm_yaml_node *secret)
     if (secret->count > 1)
         gtm_parse_key_error(w->p, env, "a secret is {env: NAME} or {file: PATH}, and nothing else");
     else if (is_text(env) && is_name(env->text))
-        (void)from_environment(w->p, env);
+        add_secret(w->p, env);
     else if (env->kind != GTM_YAML_BAD) /* not shown: it may be the secret itself */
         gtm_parse_key_error(w->p, env, "'env' wants " NAME_WORDS);
     if (w->p->diags->errors != errors || !is_text(env)) {

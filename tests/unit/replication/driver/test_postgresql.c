@@ -4,6 +4,8 @@
  */
 #include "tests/unit/replication/driver/servers.h"
 
+#include "gtm/base/fs_env.h"
+
 #define ROWS     "SELECT count(*) FROM orders"
 #define BULK(mb) "SELECT pg_logical_emit_message(true, 'x', repeat('x', " #mb " << 20))"
 
@@ -255,13 +257,15 @@ STEP(starts)
     assert_int_equal(look(B)->role, REPL_STANDBY);
     SH("sed -i /no_such/d etc/postgresql.conf");
     setenv("NOTIFY_SOCKET", pg_path("%s/notify", root).s, 1);
+    setenv("T_SECRET", "hush", 1);
+    assert_true(gtm_fs_env_add_secret("T_SECRET"));
     DO(A, START_SEALED);
     UNTIL(look(A)->still);
     assert_int_equal(
         sql(A, "SELECT count(*) WHERE current_setting('synchronous_standby_names') = '" PG_DEPOSED
                "'"),
         1);
-    sql(A, "COPY (SELECT WHERE false) TO PROGRAM 'test -z \"$NOTIFY_SOCKET\"'");
+    sql(A, "COPY (SELECT WHERE false) TO PROGRAM 'test -z \"$NOTIFY_SOCKET$T_SECRET\"'");
     DO(A, STOP);
     assert_true(look(A)->role == REPL_STOPPED && !db[A].clean);
     DO(A, START_PRIMARY, .quorum = others(A));

@@ -5,6 +5,7 @@
 #include "gtm/model/tables/node.h"
 
 #include "gtm/base/fs.h"
+#include "gtm/base/fs_env.h"
 #include "gtm/base/mem.h"
 #include "tests/support/temp_dir.h"
 
@@ -177,8 +178,13 @@ static void test_a_secret_from_the_environment_is_read_as_a_file_is(void **state
     size_t len = 0;
     (void)state;
     setenv("T_SECRET", "hush", 1);
+    assert_int_equal(gtm_fs_read(GTM_FS_ENV "T_SECRET", 4, &value, &len, NULL), GTM_EDENIED);
+    assert_false(gtm_fs_env_is_secret("T_SECRET=hush"));
     struct gtm_node *node = good(text);
     assert_null(strstr(node->secret_key, "hush"));
+    assert_true(gtm_fs_env_is_secret("T_SECRET=hush"));
+    assert_false(gtm_fs_env_is_secret("T_SECRE=T") || gtm_fs_env_is_secret("T_SECRETS=hush"));
+    assert_int_equal(gtm_fs_read(GTM_FS_ENV "T_POD", 4, &value, &len, NULL), GTM_EDENIED);
     assert_int_equal(gtm_fs_read(node->secret_key, 3, &value, &len, NULL), GTM_ELIMIT);
     assert_int_equal(gtm_fs_read(node->secret_key, 4, &value, &len, NULL), GTM_OK);
     assert_string_equal(value, "hush");
