@@ -27,6 +27,7 @@
 #define CONNECT_MS_DEFAULT  2000u
 #define BODY_MAX_DEFAULT    (1u << 20)
 #define CONN_LIFE_S         300L /* a balancer, a name or a certificate may have changed since */
+#define NAME_LIFE_S         2L   /* a pod that starts again has its name at a new address */
 #define ADDRESS_BYTES       80
 #define USER_AGENT          "gtm/" GTM_VERSION
 
@@ -413,6 +414,7 @@ static bool set_up(struct gtm_http_request *r, const struct gtm_http_ask *ask)
     curl_easy_setopt(easy, CURLOPT_CONNECTTIMEOUT_MS, (long)http->connect_ms);
     curl_easy_setopt(easy, CURLOPT_TIMEOUT_MS, (long)ask->timeout_ms);
     curl_easy_setopt(easy, CURLOPT_MAXLIFETIME_CONN, CONN_LIFE_S);
+    curl_easy_setopt(easy, CURLOPT_DNS_CACHE_TIMEOUT, NAME_LIFE_S);
     curl_easy_setopt(easy, CURLOPT_TCP_KEEPALIVE, 1L);
     curl_easy_setopt(easy, CURLOPT_TCP_KEEPIDLE, 5L);
     curl_easy_setopt(easy, CURLOPT_TCP_KEEPINTVL, 2L);

@@ -6,10 +6,13 @@
 
 #include "gtm/base/fs.h"
 #include "gtm/base/fs_look.h"
+#include "gtm/base/http_own.h"
 #include "gtm/base/mem.h"
 #include "gtm/base/tls.h"
 
+#include <limits.h>
 #include <pthread.h>
+#include <stdio.h>
 #include <string.h>
 #include <time.h>
 
@@ -35,6 +38,27 @@ struct http__files {
 
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER; /* of the list and all in it */
 static struct http__files *all;
+static char own_path[PATH_MAX], own_uri[GTM_TLS_URI_MAX];
+
+void gtm_http_own_certificate(const char *path, const char *uri)
+{
+    pthread_mutex_lock(&lock);
+    snprintf(own_path, sizeof(own_path), "%s", path);
+    snprintf(own_uri, sizeof(own_uri), "%s", uri);
+    pthread_mutex_unlock(&lock);
+}
+
+static bool is_anothers(const char *path)
+{
+    char uri[GTM_TLS_URI_MAX];
+    struct gtm_error err = {0};
+    if (!path || strcmp(path, own_path) != 0)
+        return false;
+    X509 *cert = gtm_tls_cert_load(path, &err);
+    bool own = cert && gtm_tls_cert_uri(cert, uri, &err) == GTM_OK && strcmp(uri, own_uri) == 0;
+    X509_free(cert);
+    return !own;
+}
 
 static void texts_fini(struct texts *texts)
 {
@@ -69,9 +93,10 @@ static void renew(struct http__files *files)
                                   next.len[i] > 0);
     const char *cert = files->paths[CERT], *key = files->paths[KEY] ? files->paths[KEY] : cert;
     if (ok && files->has_good)
-        ok = gtm_tls_client_check(
+        ok = !is_anothers(cert) &&
+             gtm_tls_client_check(
                  &(struct gtm_tls_files){.ca = files->paths[CA], .cert = cert, .key = key}, &err) ==
-             GTM_OK;
+                 GTM_OK;
     ok = ok && look_at(files) == look; /* else it is a mixture, or not what was tried */
     files->look = look;
     files->failed_s = ok ? 0 : now_s;

@@ -146,6 +146,8 @@ const char *gtm_tls_claimed(const SSL *ssl)
 static int use_files(SSL_CTX *ctx, const struct gtm_tls_files *files, const char **ret_key,
                      const char **ret_file)
 {
+    static char no_passphrase[] = ""; /* without any OpenSSL waits for a terminal */
+    SSL_CTX_set_default_passwd_cb_userdata(ctx, no_passphrase);
     *ret_key = "cert", *ret_file = files->cert;
     if (files->cert && SSL_CTX_use_certificate_chain_file(ctx, files->cert) != 1)
         return GTM_EIO;

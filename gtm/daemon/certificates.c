@@ -6,6 +6,7 @@
 
 #include "dns/server/server.h"
 #include "gtm/base/fs_look.h"
+#include "gtm/base/http_own.h"
 #include "gtm/base/tls.h"
 #include "gtm/daemon/daemon.h"
 
@@ -121,6 +122,9 @@ static int put(struct gtmd *d, unsigned i, struct gtm_certificate_files *files)
         gtm_push_set_tls(d->push, files->push);
         return GTM_OK;
     }
+    char uri[GTM_TLS_URI_MAX];
+    snprintf(uri, sizeof(uri), "gtm:node/%s/%s", node->region, node->name);
+    gtm_http_own_certificate(node->api.cert, uri);
     gtm_api_set_tls(d->api, files->api);
     files->api = NULL;
     gtm_peers_renew(d->peers, node->api.ca, node->api.cert, node->api.key, node->api.crl);

@@ -44,7 +44,7 @@ const char *health_trust_ca(const struct gtm_monitor *monitor)
     return monitor->tls_insecure ? NULL : monitor->tls_ca ? monitor->tls_ca : system_bundle();
 }
 
-/* A file as it stands; "" for none. */
+/* A file as it stands, with owner and mode, which may be all that is mended; "" for none. */
 static char *identity(const char *path)
 {
     struct stat st;
@@ -54,7 +54,7 @@ static char *identity(const char *path)
         return gtm_asprintf("%s?", path);
     return gtm_asprintf("%s %llx:%llx:%llx:%lld.%09ld", path, (unsigned long long)st.st_dev,
                         (unsigned long long)st.st_ino, (unsigned long long)st.st_size,
-                        (long long)st.st_mtim.tv_sec, st.st_mtim.tv_nsec);
+                        (long long)st.st_ctim.tv_sec, st.st_ctim.tv_nsec);
 }
 
 static void fail(struct health_trust *trust, const char *what, const char *path, const char *why)

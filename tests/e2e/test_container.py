@@ -12,7 +12,7 @@ import tempfile
 import time
 
 import pytest
-from certs import API_PORT, Certs
+from certs import API_PORT, Certs, openssl
 from cluster_harness import Etcd, Node, gtm_cluster
 from gtmctl import run
 from harness import BUILD, DEADLINE_S, METRICS_PORT, ZONE, Gtmd, address, cluster, gtmd, health_of, problems_of, wait_for
@@ -199,6 +199,31 @@ def test_who_stops_leads_no_more_and_answers_by_new_verdicts():
             assert [node.stop(signal.SIGINT) for node in c.nodes] == [0, 0, 0]
 
 
+def test_an_intent_cannot_read_the_environment(monkeypatch):
+    monkeypatch.setenv("OTHERS", "@ IN CANARY x")
+    with contextlib.closing(Gtmd(cluster().replace("example.com.zone", "/proc/self/environ/OTHERS"))) as node:
+        code, said = node.run("--check", "--config", "node.yaml")
+        assert code and "CANARY" not in said and "only the node file can name the environment" in said, said
+
+
+@long
+def test_the_name_of_etcd_comes_late_and_then_moves(tmp_path):
+    hosts, switch = tmp_path / "hosts", tmp_path / "nsswitch.conf"
+    hosts.write_text("")
+    switch.write_text("hosts: files\n")
+    mounts = f'mount --bind {hosts} /etc/hosts && mount --bind {switch} /etc/nsswitch.conf && exec "$@"'
+    with Etcd(1) as etcd:
+        member = etcd.members[0]
+        node = Node(address(1), "a", "us-east", [member.url.replace(member.address, "etcd-0.test")], prefix=["sh", "-c", mounts, "sh"])
+        with container(node):
+            start(node)
+            wait_for(lambda: "resolve" in node.get("/problems").body, "it says that the name is unknown", every_s=0.1)
+            hosts.write_text(f"{address(102)} etcd-0.test\n")
+            wait_for(lambda: "onnect to" in node.get("/problems").body, "it tries where nobody is", every_s=0.1)
+            hosts.write_text(f"{member.address} etcd-0.test\n")
+            wait_for(lambda: node.mode() == "lead", "it has found etcd", 40, every_s=0.1)  # curl would keep the address for 60 s
+
+
 POD = """vars: {pod: {env: POD_NAME}, ip: {env: POD_IP}, region: {file: region}}
 node: {name: $(pod), region: $(region)}
 data_dir: ../data
@@ -293,6 +318,10 @@ def test_certificates_for_etcd_peers_and_dns_are_renewed_and_wrong_ones_left_asi
         all_connect_anew()
         assert ssl.get_server_certificate((a.address, 8853)) == files["a"]["cert"]
 
+        swap(tmp_path / "a", {**files["a"], **texts(**dict(zip(("cert", "key"), certs.odd("nameless"))))})
+        wait_for(lambda: wrong_certificates(a) == ["api.tls"], "it says that this one does not name it")
+        all_connect_anew()
+
         other = Certs(tmp_path / "other")  # after which the old ones are worth nothing
         other.make("etcd", "e1", address(101))
         for name in ("ca.pem", "e1.pem", "e1.key"):
@@ -336,3 +365,17 @@ def test_a_monitor_takes_new_certificates_and_leaves_wrong_ones_aside(tmp_path):
             assert told(node)["mutual"][1] == "HTTP 200"
             swap(volume, good)
             wait_for(lambda: not wrong_certificates(node), "that is over")
+
+            # Mended as by chown: the same inode, size and time of modification.
+            swap(volume, {**unknown, "key": unknown["key"].replace("PRIVATE", "XXXXXXX")}, 0o640)
+            wait_for(lambda: wrong_certificates(node), "it says so")
+            assert node.post("/reload").status == 200
+            was = (volume / "key").stat()
+            (volume / "key").write_text(unknown["key"])
+            os.utime(volume / "key", ns=(was.st_atime_ns, was.st_mtime_ns))
+            expect_told(node, {"mutual": ("down", "")})
+
+            openssl("pkey", "-in", str(tmp_path / "me.key"), "-aes128", "-passout", "pass:secret", "-out", str(tmp_path / "locked"))
+            swap(volume, {**good, **texts(key=tmp_path / "locked")})
+            wait_for(lambda: wrong_certificates(node), "it says so")
+            assert "pass phrase" not in node.log_text(), "it would wait for a terminal"
