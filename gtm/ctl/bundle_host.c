@@ -8,6 +8,7 @@
 #include "gtm/base/fs.h"
 #include "gtm/base/loop.h"
 #include "gtm/base/mem.h"
+#include "gtm/model/schema/schema_vars.h"
 #include "gtm/model/tables/intent_tables.h"
 
 #include <inttypes.h>
@@ -74,9 +75,26 @@ bool ctl_bundle_run(const char *const *argv, unsigned timeout_ms, struct gtm_buf
 
 /* --- configuration --- */
 
-/* The text of a file that is no YAML is not given away, and neither is what was found in it. */
-static const struct gtm_json *add_file(struct ctl_bundle *b, const char *name, const char *path,
-                                       const struct gtm_table *table)
+/* With the variables that can be had here: paths and hidden values may be made of them. New. */
+static struct gtm_json *as_gtmd_reads_it(struct ctl_bundle *b, const char *path,
+                                         const struct gtm_table *table,
+                                         const struct gtm_yaml_node *root)
+{
+    struct gtm_diags unheard = {0};
+    struct gtm_parse p = {.file = path, .diags = &unheard};
+    struct gtm_expanded expanded = {0};
+    struct gtm_json *json =
+        gtm_redact_yaml(b->secrets, table, gtm_schema_expand(&p, table, root, &expanded));
+    gtm_expanded_fini(&expanded);
+    gtm_parse_fini(&p);
+    gtm_diags_fini(&unheard);
+    return json;
+}
+
+/* The text of a file that is no YAML is not given away, and neither is what was found in it.
+ * Returns one that may have variables as gtmd reads it, new; else NULL. */
+static struct gtm_json *add_file(struct ctl_bundle *b, const char *name, const char *path,
+                                 const struct gtm_table *table)
 {
     struct ctl_part *part = ctl_bundle_part(b, name);
     const struct gtm_yaml_node *root = NULL;
@@ -96,10 +114,12 @@ static const struct gtm_json *add_file(struct ctl_bundle *b, const char *name, c
         snprintf(part->why, WHY_BYTES,
                  "%.400s is no YAML at line %u, so its secrets cannot be told", path,
                  diags.count ? diags.items[0].line : 0);
+    struct gtm_json *read =
+        yaml && root && table->vars ? as_gtmd_reads_it(b, path, table, root) : NULL;
     gtm_yaml_free(yaml);
     gtm_diags_fini(&diags);
     gtm_free(text);
-    return part->json;
+    return read;
 }
 
 /* Only to find them again where a program has repeated them. What cannot be read is left. */
@@ -123,7 +143,7 @@ static void learn_secrets(struct ctl_bundle *b, const char *dir)
 
 void ctl_bundle_files(struct ctl_bundle *b, const char *node_path)
 {
-    const struct gtm_json *node = add_file(b, "node-file.json", node_path, &gtm_node_table);
+    struct gtm_json *node = add_file(b, "node-file.json", node_path, &gtm_node_table);
     const char *cluster_file = gtm_json_str(node, "cluster_file", NULL);
     char *dir = gtm_fs_dirname(node_path ? node_path : "/");
     char *path = dir && cluster_file ? gtm_fs_join(dir, cluster_file) : NULL;
@@ -134,6 +154,7 @@ void ctl_bundle_files(struct ctl_bundle *b, const char *node_path)
         learn_secrets(b, dir);
     if (dir && cluster_dir && strcmp(dir, cluster_dir) != 0)
         learn_secrets(b, cluster_dir);
+    gtm_json_free(node);
     gtm_free(cluster_dir);
     gtm_free(path);
     gtm_free(dir);

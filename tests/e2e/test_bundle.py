@@ -118,6 +118,23 @@ def test_it_has_what_a_report_needs_and_no_secret(tmp_path, env):
             node.close()
 
 
+def test_secrets_are_found_by_vars_and_in_the_environment(tmp_path, env):
+    (tmp_path / "pod-0").mkdir()
+    (tmp_path / "pod-0/token").write_text("CANARY-file\n")
+    (tmp_path / "pod-0/cluster.yaml").write_text(INTENT)
+    (tmp_path / "node.yaml").write_text("""vars: {pod: {env: POD}, word: {env: WORD}, unset: {env: UNSET}}
+node: {name: $(pod), region: $(unset)}
+cluster_file: $(pod)/cluster.yaml
+api: {socket: api.sock}
+aws: {credentials: {program: /bin/false, args: [$(word)]}}
+traces: {url: "https://otel.test", token: {file: $(pod)/token}, headers: {env: HEADERS}}
+""")
+    (tmp_path / "bin/journalctl").write_text("#!/bin/sh\necho 'gtmd: refused CANARY-file CANARY-var CANARY-header'\n")
+    files = bundle(tmp_path, {**env, "POD": "pod-0", "WORD": "CANARY-var", "HEADERS": "X-Key: CANARY-header"}, "--config", "node.yaml")
+    assert "refused *** *** ***" in files["journal.jsonl"] and "www-us-east" in files["cluster-file.json"]
+    assert json.loads(files["node-file.json"])["traces"]["headers"] == {"env": "HEADERS"}
+
+
 @long
 def test_without_etcd_and_from_elsewhere(tmp_path, env):
     made = certs.Certs(tmp_path / "certs")

@@ -6,6 +6,7 @@ import signal
 import ssl
 
 import certs
+import drill_world
 from cluster_harness import Etcd, gtm_cluster
 from group_harness import MANUAL, gtm_group
 from harness import ZONE, Gtmd, address, cluster, gtmd, wait_for
@@ -137,6 +138,20 @@ def test_a_restart_sends_nothing_twice():
         collector.whole(shift(node)["id"])
         ids = [s["spanId"] for s in collector.spans(first["id"])]
         assert len(ids) == len(set(ids))
+
+
+@long
+def test_a_drill_is_a_trace_and_the_token_may_be_in_the_environment(monkeypatch):
+    monkeypatch.setenv("OTEL_TOKEN", "CANARY-token")
+    with Collector() as collector:
+        with drill_world.standalone(drill_world.intent(), node=f"traces: {{url: {collector.url}, token: {{env: OTEL_TOKEN}}}}\n") as node:
+            run = drill_world.begin(node)
+            done = wait_for(lambda: (r := drill_world.report(node, run)).get("ended") and r, "the report", 120, 0.1)
+            spans = collector.whole(run)
+            assert [s["name"] for s in spans] == [*drill_world.steps(done).split(), "drill drill/any"]
+            assert spans[-1]["attributes"]["gtm.from"] == drill_world.EU
+            assert {headers["Authorization"] for _, headers, _ in collector.requests} == {"Bearer CANARY-token"}
+            assert "CANARY" not in node.log_text() + node.get("/node").body
 
 
 def test_a_wrong_section_is_said():
