@@ -260,6 +260,10 @@ static void resolve_paths(struct gtm_parse *p, struct gtm_node *node)
         gtm_config_resolve(p, dir, &node->members[i].guard);
         gtm_config_resolve(p, dir, &node->members[i].config);
         gtm_config_resolve(p, dir, &node->members[i].password);
+        gtm_config_resolve(p, dir, &node->members[i].api_password);
+        gtm_config_resolve(p, dir, &node->members[i].api_ca);
+        gtm_config_resolve(p, dir, &node->members[i].api_cert);
+        gtm_config_resolve(p, dir, &node->members[i].api_key);
         gtm_config_resolve(p, dir, &node->members[i].copy_dir);
     }
     for (size_t i = 0; i < node->poolers_count; i++)

@@ -200,6 +200,20 @@ static void test_a_secret_from_the_environment_is_read_as_a_file_is(void **state
           "PATH}");
 }
 
+static void test_the_files_for_patroni_lie_beside_the_node_file(void **state)
+{
+    (void)state;
+    struct gtm_node *node =
+        good("node: {name: n, region: r}\nroles: [agent]\netcd: {endpoints: [\"https://e:2379\"]}\n"
+             "agent: {members: [{group: g, member: m, driver: patroni, api: [\"https://p:8008\"], "
+             "api_user: u, api_password: {file: f}, api_tls: {ca: f, cert: f, key: f}}]}\n");
+    const struct gtm_node_member *m = &node->members[0];
+    const char *const paths[] = {m->api_password, m->api_ca, m->api_cert, m->api_key};
+    for (size_t i = 0; i < 4; i++)
+        assert_string_equal(paths[i], path_of("f"));
+    gtm_node_free(node);
+}
+
 static void test_the_socket_needs_only_its_own_variables(void **state)
 {
     struct gtm_diags diags = {0};
@@ -224,6 +238,7 @@ int main(void)
         TEST(test_without_the_section_text_stays_text),
         TEST(test_what_cannot_be_had_is_one_error_in_its_place),
         TEST(test_a_secret_from_the_environment_is_read_as_a_file_is),
+        TEST(test_the_files_for_patroni_lie_beside_the_node_file),
         TEST(test_the_socket_needs_only_its_own_variables),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
