@@ -3413,7 +3413,7 @@ components:
         warnings: {type: integer}
         diagnostics: {type: array, items: {$ref: "#/components/schemas/Diagnostic"}}
     IntentPlan:
-      description: "the item of what gtmctl diff --plan writes and gtmctl apply --plan reads: the answer to a dry run, and what gtmctl adds"
+      description: "the item of what gtmctl diff --plan writes and gtmctl apply --plan reads: the answer to a dry run, with these members more"
       allOf: [{$ref: "#/components/schemas/IntentChange"}]
       required: [base_sha256, files_sha256, undoes, refused]
       properties:
