@@ -15,6 +15,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <glob.h>
+#include <signal.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -98,6 +99,19 @@ static bool put_in_place(const char *draft, int folder, const char *dir)
     return false;
 }
 
+/* Signals that end gtmctl wait while there is a draft, which may hold secrets. */
+static void hold_signals(sigset_t *ret_before)
+{
+    sigset_t held;
+
+    sigemptyset(&held);
+    sigaddset(&held, SIGINT);
+    sigaddset(&held, SIGTERM);
+    sigaddset(&held, SIGHUP);
+    sigaddset(&held, SIGPIPE);
+    pthread_sigmask(SIG_BLOCK, &held, ret_before);
+}
+
 static bool write_folder(const struct ctl *ctl, const struct import_result *result,
                          size_t *ret_warnings)
 {
@@ -115,7 +129,8 @@ static bool write_folder(const struct ctl *ctl, const struct import_result *resu
         valid = is_valid(draft, ret_warnings);
     ok = ok && valid && (ctl->dry_run || put_in_place(draft, folder, ctl->dir));
     if (!ok && valid)
-        ctl_error("%s cannot be written: %s", ctl->dir, strerror(errno));
+        ctl_error("%s cannot be written: %s", !made && errno == EEXIST ? draft : ctl->dir,
+                  strerror(errno));
     if (made && (!ok || ctl->dry_run)) {
         remove_outputs(folder, result);
         (void)rmdir(draft);
@@ -168,9 +183,12 @@ static int conclude(const struct ctl *ctl, const struct import_result *result)
 {
     size_t lost = result->counts[IMPORT_LOST], hand = result->counts[IMPORT_HAND], warnings = 0;
     struct gtm_buf out = {0};
+    sigset_t signals;
 
     tell_findings(result, ctl->verbose);
+    hold_signals(&signals);
     bool ok = result->counts[IMPORT_ERROR] == 0 && write_folder(ctl, result, &warnings);
+    pthread_sigmask(SIG_SETMASK, &signals, NULL);
     if (!ok)
         ctl_error("nothing was written");
     else if (warnings > 0)

@@ -1,13 +1,18 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Reads named.conf and its zones. A permission that cannot be said exactly is left out, never made
- * wider without a word. See draft_int.h.
+ * Reads named.conf and its zones. A permission that cannot be said exactly is made narrower or left
+ * out, never wider. See draft_int.h.
  */
 #include "gtm/import/syntax_int.h"
 
 #include <ctype.h>
+#include <stdio.h>
 
 #define STEPS_MAX 100000 /* through the lists that one statement refers to */
+/* For a grant without types, which in BIND allows all but NS and those that gtm keeps anyway. */
+#define USUAL_TYPES "A, AAAA, CAA, CNAME, HTTPS, MX, NAPTR, PTR, SRV, SSHFP, SVCB, TLSA, TXT"
+/* A rule without names would let its key transfer the zone, too. */
+#define ALL_NAMES ", names: [\"@\", \"*\"]"
 #define INHERITED                                                                           \
     "allow-transfer allow-update also-notify notify allow-query dnssec-policy auto-dnssec " \
     "masterfile-format"
@@ -23,8 +28,9 @@ struct bind {
 /* Whom a list of addresses and keys lets in. */
 struct allowed {
     struct gtm_buf *networks;
+    struct gtm_map *has; /* the networks, as import__network writes them */
     struct node keys;
-    bool any, unclear;
+    bool any, none, unclear;
 };
 
 static const struct node *block_of(const struct node *statement)
@@ -43,11 +49,11 @@ static const struct node *inside(const struct node *statement)
     return block != NULL ? block->first : NULL;
 }
 
-/* The word behind a word of a statement: port 53. */
+/* The word behind one of these words of a statement: port 53. */
 static const char *behind(const struct node *statement, const char *word, const char *otherwise)
 {
     for (const struct node *n = statement->first; n != NULL && n->next != NULL; n = n->next)
-        if (same(n->text, word))
+        if (import__among(n->text, word))
             return n->next->text;
     return otherwise;
 }
@@ -68,7 +74,7 @@ static const char *id_of(struct draft *d, const char *kind, const char *name)
 {
     const char *domain = same(kind, "key") ? import__domain(d, name, ".") : NULL;
 
-    return import__textf(d, "%s %s", kind, domain != NULL ? domain : name);
+    return import__textf(d, "%s %s", kind, domain != NULL ? domain : import__lower(d, name));
 }
 
 static const struct node *named(struct bind *b, const char *kind, const char *name)
@@ -121,19 +127,30 @@ static bool may_go_on(struct bind *b, struct place at, unsigned depth)
     return !import__failed(b->d);
 }
 
+static void add_network(struct draft *d, struct allowed *a, const char *network)
+{
+    gtm_buf_addf(a->networks, "%s%s", a->networks->len > 0 ? ", " : "", network);
+    a->has = a->has != NULL ? a->has : import__map(d);
+    import__put(d, a->has, network, d);
+}
+
 static void collect(struct bind *b, const struct node *list, struct allowed *a, unsigned depth)
 {
     for (const struct node *n = inside(list); n != NULL && may_go_on(b, n->at, depth);
          n = n->next) {
         unsigned bits;
-        const char *network = same(n->key, "localhost") ? "127.0.0.0/8, \"::1/128\""
-                                                        : import__network(b->d, n->key, &bits);
+        const char *network = import__network(b->d, n->key, &bits);
         const char *name = same(n->key, "key") ? key(b, n->at, n->text) : NULL;
-        if (same(n->key, "localhost"))
+        a->unclear |= a->none && !same(n->key, "none"); /* it is !any, and the first match counts */
+        a->none |= same(n->key, "none");
+        if (same(n->key, "localhost")) {
             import__once(b->d, n->at,
                          "localhost stands for loopback, not for the host's addresses");
+            add_network(b->d, a, "127.0.0.1/32");
+            network = "\"::1/128\"";
+        }
         if (network != NULL)
-            gtm_buf_addf(a->networks, "%s%s", a->networks->len > 0 ? ", " : "", network);
+            add_network(b->d, a, network);
         else if (name != NULL)
             import__node(b->d, &a->keys, NODE_TEXT, n->at)->text = name;
         else if (same(n->key, "any"))
@@ -159,8 +176,27 @@ static struct allowed allowed(struct bind *b, const struct node *list)
     return a;
 }
 
+/* signer: as key() returns it, or NULL. */
+static bool lets_in(struct draft *d, const struct allowed *a, const char *address,
+                    const char *signer)
+{
+    unsigned all = import__family(address) == HAS_V4 ? 32 : 128, unused;
+    bool in = a->any;
+
+    for (const struct node *n = a->keys.first; n != NULL && !in; n = n->next)
+        in = same(n->text, signer);
+    for (unsigned bits = 0; bits <= all && a->has != NULL && !in; bits++) {
+        char text[64];
+        snprintf(text, sizeof(text), "%s/%u", address, bits);
+        in = gtm_map_get(a->has, import__network(d, text, &unused)) != NULL;
+    }
+    return in && !a->unclear;
+}
+
+/* only: NULL, or who may transfer the zone, which all 'secondaries' may. */
 static void add_peers(struct bind *b, struct gtm_buf *out, const struct node *list,
-                      const char *port, const char *signer, unsigned depth)
+                      const struct allowed *only, const char *port, const char *signer,
+                      unsigned depth)
 {
     port = behind(list, "port", port);
     for (const struct node *n = inside(list); n != NULL && may_go_on(b, n->at, depth);
@@ -173,12 +209,19 @@ static void add_peers(struct bind *b, struct gtm_buf *out, const struct node *li
             import__say(b->d, IMPORT_HAND, n->at, "gtm reaches %s without TLS: see to its port",
                         n->key);
         if (named(b, "list", n->key) != NULL) {
-            add_peers(b, out, named(b, "list", n->key), port, name, depth + 1);
+            add_peers(b, out, named(b, "list", n->key), only, port, name, depth + 1);
         } else if (import__family(n->key) == 0 ||
                    !import__number(behind(n, "port", port), UINT16_MAX, &number)) {
             import__say(b->d, IMPORT_ERROR, n->at, "'%s' is no server with a port, and no list",
                         n->key);
-        } else if (name == NULL || (name = key(b, n->at, name)) != NULL) {
+        } else if (name != NULL && (name = key(b, n->at, name)) == NULL) {
+            continue;
+        } else if (only != NULL && !lets_in(b->d, only, n->key, name)) {
+            import__say(b->d, IMPORT_HAND, n->at,
+                        "%s is not notified: as one of 'secondaries' it could transfer in a way "
+                        "that allow-transfer does not name. Add it there, with its key",
+                        n->key);
+        } else {
             gtm_buf_addf(out, "      - {address: %s%s%s%s}\n", import__yaml(b->d, n->key),
                          number != 53 ? import__textf(b->d, ", port: %u", number) : "",
                          name != NULL ? ", key: " : "", name != NULL ? name : "");
@@ -186,14 +229,14 @@ static void add_peers(struct bind *b, struct gtm_buf *out, const struct node *li
     }
 }
 
-static struct gtm_buf *peers(struct bind *b, const struct node *list)
+static struct gtm_buf *peers(struct bind *b, const struct node *list, const struct allowed *only)
 {
     const struct node *port = gtm_map_get(b->inherited, "port");
     struct gtm_buf *out = import__buf(b->d);
 
     b->steps = 0;
     if (list != NULL)
-        add_peers(b, out, list, port != NULL ? port->text : "53", NULL, 0);
+        add_peers(b, out, list, only, port != NULL ? port->text : "53", NULL, 0);
     return out;
 }
 
@@ -215,7 +258,7 @@ static void add_transfers(struct bind *b, struct zone *zone, const struct node *
     struct allowed a = allowed(b, list);
     struct gtm_buf *rules = import__buf(d);
 
-    a.unclear |= list != NULL && behind(list, "transport", NULL) != NULL;
+    a.unclear |= list != NULL && behind(list, "transport port", NULL) != NULL;
     if (list == NULL)
         import__once(
             d, statement->at,
@@ -223,8 +266,8 @@ static void add_transfers(struct bind *b, struct zone *zone, const struct node *
             "nobody: name your secondaries in 'secondaries'");
     else if (a.unclear)
         import__say(d, IMPORT_HAND, list->at,
-                    "allow-transfer with '!', localnets, geoip or a transport is left out: write "
-                    "who may in 'transfer'");
+                    "allow-transfer with '!', a 'none' before others, localnets, geoip, a port or "
+                    "a transport is left out: write who may in 'transfer'");
     else if (a.any || a.networks->len > 0)
         gtm_buf_addf(rules, "      - {networks: [%s]}\n",
                      a.any ? "0.0.0.0/0, \"::/0\"" : import__str(d, a.networks));
@@ -234,14 +277,12 @@ static void add_transfers(struct bind *b, struct zone *zone, const struct node *
         import__once(d, statement->at,
                      "BIND also notifies the servers of a zone's NS records, gtm only "
                      "'secondaries': add those that should hear of changes at once");
-    if (also != NULL && !import__among(notify, "no false")) {
-        import__once(d, also->at, "those of also-notify become 'secondaries', which may transfer");
-        add_list(d, zone, "secondaries", peers(b, also));
-    }
+    if (also != NULL && !import__among(notify, "no false"))
+        add_list(d, zone, "secondaries", peers(b, also, list != NULL ? &a : NULL));
     add_list(d, zone, "transfer", rules);
 }
 
-/* Which names a rule grants, as YAML: "" for all. NULL: it has no counterpart. */
+/* Which names a rule grants, as YAML. NULL: it has no counterpart. */
 static const char *granted(struct draft *d, const struct zone *zone, const char *kind,
                            const char *name)
 {
@@ -249,7 +290,7 @@ static const char *granted(struct draft *d, const struct zone *zone, const char 
     const char *own = domain != NULL ? import__relative(d, domain, zone->name) : NULL;
 
     if (same(kind, "zonesub") || (same(kind, "subdomain") && same(own, "@")))
-        return "";
+        return ALL_NAMES;
     if (own == NULL || (strchr(own, '*') != NULL) != same(kind, "wildcard"))
         return NULL;
     if (import__among(kind, "name self wildcard"))
@@ -270,12 +311,19 @@ static bool add_grant(struct bind *b, struct gtm_buf *out, const struct zone *zo
 
     if (kind == NULL || named(b, "key", rule->text) == NULL)
         return false;
-    if (!same(kind->text, "zonesub") && types != NULL) {
-        name = strncmp(kind->text, "self", 4) == 0 ? name : types->text;
+    const char *how = import__lower(b->d, kind->text);
+    if (!same(how, "zonesub") && types != NULL) {
+        name = strncmp(how, "self", 4) == 0 ? name : types->text;
         types = types->next;
     }
-    const char *names = granted(b->d, zone, kind->text, name);
+    const char *names = granted(b->d, zone, how, name);
     const char *signer = names != NULL ? key(b, rule->at, rule->text) : NULL;
+    if (types == NULL && signer != NULL) {
+        list = USUAL_TYPES;
+        import__say(b->d, IMPORT_HAND, rule->at,
+                    "a grant without types forbids NS, so it gets a list of the usual types, and "
+                    "cannot delete all types of a name at once: change 'types' if it must");
+    }
     for (; types != NULL && !import__among(types->text, "ANY"); types = types->next) {
         if (strchr(types->text, '(') != NULL)
             return false;
@@ -301,7 +349,7 @@ static void add_updates(struct bind *b, struct zone *zone, const struct node *st
                     "allow-update by address is left out: gtm takes only signed updates. Give the "
                     "clients a key, and name it in 'updates'");
     for (const struct node *n = a.keys.first; n != NULL && !a.unclear; n = n->next)
-        gtm_buf_addf(rules, "      - {key: %s}\n", n->text);
+        gtm_buf_addf(rules, "      - {key: %s" ALL_NAMES "}\n", n->text);
     if (policy != NULL && inside(policy) == NULL)
         import__say(b->d, IMPORT_HAND, policy->at,
                     "update-policy local has no counterpart: name a key in 'updates'");
@@ -321,10 +369,6 @@ static void add_updates(struct bind *b, struct zone *zone, const struct node *st
                     "zone %s: updates change only records that updates have made. Take those that "
                     "your programs own out of the zone file, and let them write them again",
                     statement->text);
-    if (rules->len > 0)
-        import__once(
-            b->d, statement->at,
-            "a rule of 'updates' without names and types lets its key transfer the zone, too");
     add_list(b->d, zone, "updates", rules);
 }
 
@@ -368,7 +412,7 @@ static bool read_secondary(struct bind *b, struct zone *zone, const struct node 
     const struct node *list = import__get(block_of(statement), "primaries");
     const struct node *policy = setting(b, statement, "dnssec-policy");
     struct gtm_buf *lines =
-        peers(b, list != NULL ? list : import__get(block_of(statement), "masters"));
+        peers(b, list != NULL ? list : import__get(block_of(statement), "masters"), NULL);
 
     if (lines->len == 0) {
         import__say(b->d, IMPORT_LOST, statement->at,

@@ -137,6 +137,7 @@ void import__output(struct draft *d, const char *path, const struct gtm_buf *tex
 /* words.c */
 const char *import__yaml(struct draft *d, const char *text);
 const char *import__printable(struct draft *d, const char *text);
+const char *import__lower(struct draft *d, const char *text);
 /* A name of an object that no other of this kind has. */
 const char *import__unique(struct draft *d, const char *kind, const char *wish);
 bool import__among(const char *word, const char *words); /* words: between blanks */

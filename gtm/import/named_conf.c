@@ -110,7 +110,7 @@ static void statements(struct parser *s, struct node *block, char end, unsigned 
         s->p += *s->p == ';';
         if (all.first == NULL || import__failed(s->d))
             continue;
-        all.key = all.first->text;
+        all.key = import__lower(s->d, all.first->text); /* BIND reads keywords in any case */
         all.text = all.first->next != NULL ? all.first->next->text : "";
         if (same(all.key, "directory"))
             *s->folder = import__join(s->d, *s->folder, all.text);

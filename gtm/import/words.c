@@ -55,6 +55,15 @@ const char *import__printable(struct draft *d, const char *text)
     return out;
 }
 
+const char *import__lower(struct draft *d, const char *text)
+{
+    char *out = import__copy(d, text, strlen(text));
+
+    for (char *p = out; *p != 0; p++)
+        *p = (char)tolower((unsigned char)*p);
+    return out;
+}
+
 const char *import__unique(struct draft *d, const char *kind, const char *wish)
 {
     char base[GTM_NAME_MAX + 1];

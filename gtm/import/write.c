@@ -78,7 +78,10 @@ static void add_regions(const struct draft *d, struct gtm_buf *out)
     void *value;
 
     gtm_buf_adds(out,
-                 gtm_map_count(d->regions) > 0 ? "\nregions:\n" : "\nregions:\n  - {name: main}\n");
+                 "\n# For a cluster: add the regions of your nodes, and name those alone in\n"
+                 "# health.vantages. Else regions without a node count as voters.\nregions:\n");
+    if (gtm_map_count(d->regions) == 0)
+        gtm_buf_adds(out, "  - {name: main}\n");
     while (gtm_map_next(d->regions, &it, &key, &value)) {
         const struct region *r = value;
         gtm_buf_addf(out, "  - {name: %s%s}\n", r->name, r->location != NULL ? r->location : "");

@@ -2,11 +2,14 @@
 """gtmctl import, without servers: what it writes, says and refuses. test_import_peers.py compares answers."""
 import json
 import os
+import signal
+import subprocess
 
 import pytest
 import yaml
 
-from gtmctl import run
+from gtmctl import GTMCTL, run
+from harness import wait_for
 from lengths import long
 
 SECRET = "c2VjcmV0IG9mIGEgdGVzdCwgbm8gb3RoZXI="
@@ -108,6 +111,8 @@ REFUSED = [
     ("route53", {"z.json": listing(alias("a", "A", "b.example.com."), alias("b", "A", "a.example.com."))}, "form a loop"),
     ("route53", {"z.json": "[]"}, "expected what aws route53"),
     ("bind", conf('include "keys.conf";'), "in/named.conf:1: error: in/keys.conf: "),
+    ("bind", conf('include "*.conf";'), "does a file include itself?"),
+    ("bind", {**conf(ZONE % ""), "z": HEAD + "$INCLUDE z\n" * 2}, "in/z includes itself"),
     ("bind", conf(ZONE.replace('"z"', '"gone"') % ""), "in/named.conf:1: error: in/gone: "),
     ("bind", conf(f'key k {{ secret "{SECRET}'), "expected a closing quote"),
     ("bind", conf(ZONE % "allow-transfer { key k; };"), "there is no key 'k'"),
@@ -147,6 +152,10 @@ SAID = [
     ("bind", conf(ZONE % "allow-transfer { !192.0.2.1; any; };"), "todo: allow-transfer with '!'"),
     ("bind", conf(f'key k {{ algorithm hmac-sha256; secret "{SECRET}"; }};' + ZONE % "allow-transfer transport tls { key k; };"),
      "a transport is left out"),
+    ("bind", conf(ZONE % "Allow-Transfer { none; 10/8; };"), "a 'none' before others"),
+    ("bind", conf(ZONE % "allow-transfer { none; }; also-notify { 192.0.2.9; };"), "todo: 192.0.2.9 is not notified"),
+    ("bind", conf(f'key k {{ algorithm hmac-sha256; secret "{SECRET}"; }};' + ZONE % "update-policy { grant k zonesub; };"),
+     "todo: a grant without types forbids NS"),
     ("bind", conf(ZONE % "allow-query { 10/8; };"), "todo: allow-query has no counterpart"),
     ("bind", conf(ZONE % "allow-update { 10/8; };"), "todo: allow-update by address is left out"),
     ("bind", conf(ZONE % "dnssec-policy default;"), "todo: zone example.com is signed"),
@@ -198,7 +207,16 @@ def test_update_policy_of_bind(tmp_path):
     done = imported(tmp_path, "bind", conf(f'key k {{ algorithm hmac-sha256; secret "{SECRET}"; }};' + ZONE % rules), "in/named.conf")
     assert done.code == 9 and "'deny' has no counterpart" in done.err, done.err
     assert done.intent["zones"][0]["updates"] == [{"key": "k", "names": ["_acme-challenge"], "types": ["TXT"]},
-                                                  {"key": "k", "names": ["k8s", "*.k8s"]}, {"key": "k", "types": ["A"]}]
+                                                  {"key": "k", "names": ["k8s", "*.k8s"]}, {"key": "k", "names": ["@", "*"], "types": ["A"]}]
+
+
+@long
+def test_an_interrupted_import_leaves_no_draft(tmp_path):
+    write(tmp_path / "in", conf("".join(ZONE.replace("example.com", f"z{i}.example") % "" for i in range(3000))))
+    with subprocess.Popen([GTMCTL, "import", "bind", "in/named.conf", "-d", "out", "--dry-run"], cwd=tmp_path) as process:
+        wait_for(lambda: list(tmp_path.glob("out.draft-*")), "there is a draft", every_s=0.001)
+        process.terminate()
+    assert (process.returncode, os.listdir(tmp_path)) == (-signal.SIGTERM, ["in"])
 
 
 @long

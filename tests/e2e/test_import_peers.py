@@ -12,12 +12,15 @@ import dns.edns
 import dns.exception
 import dns.message
 import dns.query
+import dns.rcode
+import dns.tsig
+import dns.update
 import pytest
 
 from gtmctl import run
 from harness import DNS_PORT, WEB_PORT, Gtmd, address, wait_for, webs
 from lengths import long
-from test_gtmctl_import import HEAD, alias, check, listing, rrset, write
+from test_gtmctl_import import HEAD, SECRET, alias, check, listing, rrset, write
 import mmdb  # harness knows where it is
 
 
@@ -171,6 +174,54 @@ def test_bind(folder):
         "data/db/more": '$TTL 55\n@ TXT "a;b" c\n* MX 5 www.example.com.\n'})
     with peer(folder, program("named"), "-g", "-n", "1", "-c", folder / "in/named.conf"), on_import(folder, "bind", folder / "in/named.conf") as node:
         agree(node, [(name, rtype) for name in ("", "ns1", "www", "in", "x.in", "last", "h2", "none") for rtype in ("SOA", "A", "AAAA", "TXT", "MX")])
+
+
+def permitted(server, port, zone):
+    """What clients with and without the key, from three addresses, get done."""
+    done = set()
+    for source in (A, B, C):
+        for key in (None, dns.tsig.Key("k", SECRET)):
+            query = dns.message.make_query(zone, "AXFR")
+            if key:
+                query.use_tsig(key)
+            if dns.query.tcp(query, server, timeout=30, port=port, source=source).answer:
+                done.add(("transfer", source, bool(key)))
+    for name in ("@", "a", "x.a", "k8s", "x.k8s", "y.x.k8s"):
+        for rtype, data in (("TXT", "a"), ("A", "192.0.2.1"), *[("NS", "ns.example.net.")] * (name == "a")):
+            for key in (None, dns.tsig.Key("k", SECRET)):
+                for step, args in (("add", (60, rtype, data)), ("delete", (rtype,))):
+                    update = dns.update.UpdateMessage(zone, keyring=key)
+                    getattr(update, step)(name, *args)
+                    if dns.query.tcp(update, server, timeout=30, port=port).rcode() != dns.rcode.NOERROR:
+                        break
+                    done.add((step, name, rtype, bool(key)))
+    return done
+
+
+@long
+def test_nobody_may_more_than_in_bind(folder):
+    none, notify = "allow-transfer { none; };", f"also-notify port {DNS_PORT} {{ {A}; {B} key k; }};"
+    same = ["", none, "Allow-Transfer { none; };", f"allow-transfer {{ {A}; key k; }}; {notify}", f"allow-transfer {{ key k; }}; {notify}",
+            f"{none} {notify}", "allow-transfer { localhost; };", f"{none} allow-update {{ key k; }};",
+            *(f"{none} update-policy {{ grant k {rule}; }};" for rule in (
+                "zonesub ANY", "zonesub TXT", "name a.ZONE A", "subdomain k8s.ZONE ANY", "wildcard *.k8s.ZONE TXT"))]
+    less = [f"allow-transfer {{ none; {A}; }};", f"allow-transfer {{ !{A}; any; }}; {notify}", "allow-transfer port 1 { any; };",
+            f"{none} update-policy {{ grant k zonesub; }};", f"{none} update-policy {{ deny k name a.ZONE ANY; grant k zonesub ANY; }};"]
+    zones = {f"z{i}.example." if i else "example.com.": rules for i, rules in enumerate(same + less)}
+    write(folder / "in", {**{f"{zone}db": HEAD for zone in zones}, "named.conf": (
+        f'options {{ directory "{folder}/in"; listen-on port {PEER_PORT} {{ {PEER}; }}; listen-on-v6 {{ none; }}; pid-file none;\n'
+        "session-keyfile none; recursion no; dnssec-validation no; notify explicit; allow-transfer { any; }; };\ncontrols { };\n"
+        f'key k {{ algorithm hmac-sha256; secret "{SECRET}"; }};\n' +
+        "".join(f'zone "{zone}" {{ type primary; file "{zone}db"; {rules.replace("ZONE", zone)} }};\n' for zone, rules in zones.items()))})
+    conf = folder / "in/named.conf"
+    with on_import(folder, "bind", conf, 9) as node, peer(folder, program("named"), "-g", "-n", "1", "-c", conf):
+        wait_for(lambda: "all zones loaded" in (folder / "log").read_text(), "named has its zones")
+        wrong = []
+        for zone, rules in zones.items():
+            ours, theirs = permitted(node.address, DNS_PORT, zone), permitted(PEER, PEER_PORT, zone)
+            if ours - theirs or (rules in same and theirs - ours):
+                wrong.append(f"{rules}: more {sorted(ours - theirs)}, less {sorted(theirs - ours)}")
+        assert not wrong, "\n".join(wrong)
 
 
 @long
