@@ -20,13 +20,19 @@ static struct gtm_overlay *wanted(const struct gtm_reload *reload,
                : NULL;
 }
 
-/* In force, for the zone of the job's intent; or NULL. */
-static struct gtm_overlay *shown_overlay(const struct gtm__job *job, size_t z)
+/* The place of a zone of the job's intent in what is in force, or -1. */
+static int shown_at(const struct gtm__job *job, size_t z)
 {
     const struct gtm_intent *was = job->shown ? gtm_compiled_intent(job->shown) : NULL;
-    int at = was == job->intent ? (int)z
-             : was              ? gtm_intent_zone(was, job->intent->zones[z].name)
-                                : -1;
+    if (was == job->intent)
+        return (int)z;
+    return was ? gtm_intent_zone(was, job->intent->zones[z].name) : -1;
+}
+
+/* In force, for that zone; or NULL. */
+static struct gtm_overlay *shown_overlay(const struct gtm__job *job, size_t z)
+{
+    int at = shown_at(job, z);
     return at >= 0 && gtm_compiled_takes_overlay(job->compiled, z)
                ? gtm_compiled_overlay(job->shown, (size_t)at).overlay
                : NULL;
@@ -73,9 +79,9 @@ void gtm__job_drop_overlays(struct gtm__job *job)
     job->overlays_count = 0;
 }
 
-/* A job of some zones leaves the others as they are: an overlay that cannot be signed holds up no
- * other zone. */
-static bool concerns(struct gtm__job *job, size_t z, size_t *next)
+/* A zone whose text stays keeps its overlay, unless the job is one of overlays: what cannot be
+ * signed now holds up no reload and no canary. */
+static bool concerns(struct gtm__job *job, size_t z)
 {
     if (job->overlays_only) {
         bool due = z < job->reload->zones_count && job->reload->zones[z].overlay_due;
@@ -83,9 +89,9 @@ static bool concerns(struct gtm__job *job, size_t z, size_t *next)
             job->reload->zones[z].overlay_due = false;
         return due;
     }
-    if (*next < job->zones_count && job->zones[*next] == z)
-        return ++*next > 0;
-    return !job->zones_count;
+    int at = shown_at(job, z);
+    return at < 0 || gtm_compiled_zone(job->previous, (size_t)at) !=
+                         gtm_compiled_zone(gtm_compiled_under(job->compiled), z);
 }
 
 bool gtm__job_spare_overlays(struct gtm__job *job)
@@ -107,10 +113,11 @@ bool gtm__job_spare_overlays(struct gtm__job *job)
 
 bool gtm__job_lay_due(struct gtm__job *job)
 {
-    bool again = job->signing && gtm_signing_gave_up(job->signing);
+    /* A job of overlays ends instead, and the next comes after those who wait. */
+    bool again = !job->overlays_only && job->signing && gtm_signing_gave_up(job->signing);
     if ((job->laid && !again) || !gtm__job_goes_on(job))
         return false;
-    size_t count = job->intent->zones_count, next = 0;
+    size_t count = job->intent->zones_count;
     bool due = again;
     job->laid = true;
     job->spared = false;
@@ -122,9 +129,8 @@ bool gtm__job_lay_due(struct gtm__job *job)
     }
     job->overlays_count = count;
     for (size_t z = 0; z < count; z++) {
-        job->overlays[z] =
-            gtm_overlay_ref(concerns(job, z, &next) ? wanted(job->reload, job->compiled, z)
-                                                    : shown_overlay(job, z));
+        job->overlays[z] = gtm_overlay_ref(concerns(job, z) ? wanted(job->reload, job->compiled, z)
+                                                            : shown_overlay(job, z));
         due |= job->overlays[z] != gtm_compiled_overlay(job->compiled, z).overlay;
     }
     if (due) { /* it was of others: overtaken, or prepared for a hand-over */
@@ -229,6 +235,12 @@ void gtm__overlays_done(struct gtm__job *job)
     struct gtm_reload *reload = job->reload;
     struct gtm_error err = {0};
     bool any = false;
+    if (job->signing && gtm_signing_gave_up(job->signing)) {
+        for (size_t z = 0; z < reload->zones_count; z++)
+            reload->zones[z].overlay_due |= asked_for(job, z);
+        reload->overlays_due = true;
+        return;
+    }
     if (!gtm__job_signed(job) || !job->compiled) {
         gtm_diags_first(&job->diags, &err);
         note_refusal(job, err.text);

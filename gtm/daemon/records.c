@@ -29,6 +29,7 @@ int gtmd__make_records(struct gtmd *d)
     d->records = gtm_records_new(&(struct gtm_records_opts){.loop = d->loop,
                                                             .clock = &d->common,
                                                             .now = &d->now,
+                                                            .signer = d->signer,
                                                             .acts = gtmd__serves,
                                                             .changed = changed,
                                                             .fault = fault,

@@ -16,6 +16,8 @@
 #include "gtm/base/map.h"
 #include "gtm/base/mem.h"
 #include "gtm/cluster/cluster.h"
+#include "gtm/model/schema/schema_zone.h"
+#include "gtm/signer/signing.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -23,6 +25,8 @@
 #define INPUT_BYTES_MAX (4u << 20) /* of the names, data and notes of one change */
 #define AUDIT_BYTES     3500u      /* of the sets that an audit entry spells out */
 #define CANARY_LOOK_MS  20
+#define RUN_MS          500 /* of each second; see rest_ms */
+#define RUN_COMMITS     32u /* fewer than an audit entry has tries */
 
 struct records__job {
     struct records__job *next;
@@ -329,6 +333,31 @@ static bool is_open(struct records__job *job, const struct records__zone *z)
     return true;
 }
 
+/* A zone below answers for its names, also without a delegation in this one. */
+static void refuse_of_zones_below(struct records__job *job)
+{
+    char zone[DNS_NAME_TEXT_MAX], label[RECORDS__LABEL_BYTES];
+    struct records__decision *d = &job->decision;
+    for (size_t i = 0; d->end == GTM_RECORDS_DONE && i < d->count; i++) {
+        const struct dns_overlay_set *set = d->edits[i].after ? &d->edits[i].after->is.dns : NULL;
+        const uint8_t *at = set ? set->name : job->apex;
+        if (set && set->type == DNS_TYPE_NS) /* which may be that delegation */
+            at += at[0] + 1;
+        for (; !dns_name_equal(at, job->apex); at += at[0] + 1) {
+            dns_name_text(at, zone);
+            gtm_zone_name_settle(zone);
+            if (gtm_intent_zone(job->r->opts.now->intent, zone) < 0)
+                continue;
+            d->step = d->edits[i].step;
+            records__refuse(
+                d, GTM_RECORDS_CLASH, "%.200s: zone %.200s answers for it; write it into that zone",
+                records__label(d->edits[i].key->is.dns.name, d->edits[i].key->is.dns.type, label),
+                zone);
+            break;
+        }
+    }
+}
+
 static void decide(struct records__job *job, const struct records__zone *z)
 {
     const struct gtm_records *r = job->r;
@@ -339,7 +368,10 @@ static void decide(struct records__job *job, const struct records__zone *z)
                     ? NULL
                     : gtm_compiled_zone(gtm_compiled_under(r->opts.now->compiled), (size_t)place),
         .table = z ? z->table : NULL,
-        .now_ms = gtm_wall_ms(r->opts.clock)};
+        .now_ms = gtm_wall_ms(r->opts.clock),
+        .signatures_most =
+            place < 0 ? UINT64_MAX
+                      : gtm_signing_room(r->opts.signer, r->opts.now->compiled, (size_t)place)};
     const char *name = NULL;
     void *value = NULL;
     for (size_t it = 0; gtm_map_next(r->zones, &it, &name, &value);) {
@@ -347,6 +379,8 @@ static void decide(struct records__job *job, const struct records__zone *z)
         ground.other_bytes += other != z && other->table ? other->table->bytes : 0;
     }
     records__decide(&ground, &job->change, &job->decision);
+    if (!only_removes(&job->change))
+        refuse_of_zones_below(job);
 }
 
 /* Could what another node has written a moment ago make it end otherwise? */
@@ -354,6 +388,19 @@ static bool depends_on_store(enum gtm_records_end end)
 {
     return end == GTM_RECORDS_DONE || (end >= GTM_RECORDS_NO_NAME && end <= GTM_RECORDS_HAS_SET) ||
            end == GTM_RECORDS_OF_OTHER || end == GTM_RECORDS_CLASH;
+}
+
+/* Each commit moves the head of the audit chain. While that never stands still, a node further from
+ * etcd writes no entry: no drain, no step of a failover. So in a run of changes all nodes rest at
+ * the same time, until the next second. A change that another node's has overtaken does not. */
+static uint64_t rest_ms(const struct records__job *job)
+{
+    const struct gtm_records *r = job->r;
+    int64_t now_ms = gtm_wall_ms(r->opts.clock), into_ms = now_ms % 1000;
+    if (!r->opts.now->node->has_etcd || job->change.dry_run || job->tries ||
+        now_ms / 1000 != r->run_s || r->run_commits < (into_ms < RUN_MS ? RUN_COMMITS : 2))
+        return 0;
+    return (uint64_t)(1000 - into_ms);
 }
 
 static void run(struct records__job *job)
@@ -366,6 +413,11 @@ static void run(struct records__job *job)
     int rc = GTM_OK;
     if (!r->opts.acts(r->opts.ctx) || (z && z->dirty)) {
         try_again(job);
+        return;
+    }
+    uint64_t wait_ms = rest_ms(job);
+    if (wait_ms) {
+        job->not_before_ms = gtm_mono_ms(r->opts.clock) + wait_ms;
         return;
     }
     records__decision_fini(d);

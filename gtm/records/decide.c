@@ -8,6 +8,7 @@
 #include "dns/wire/rr.h"
 #include "gtm/base/mem.h"
 
+#include <inttypes.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
@@ -373,19 +374,32 @@ static bool stands_beside(void *arg, struct records__set *other)
     return refuse(b->w, GTM_RECORDS_CLASH, b->set->name, type, why);
 }
 
-/* A name that others end in is there, and no wildcard answers for it any more (RFC 4592 2.2.2): a
- * challenge for a certificate would take its host off the net. */
-static bool hides_nothing(struct work *w, const struct dns_overlay_set *set, const uint8_t *above)
+static bool leads_nowhere(void *arg, struct records__set *set)
+{
+    uint16_t type = set->is.dns.type;
+    (void)arg;
+    return type != DNS_TYPE_A && type != DNS_TYPE_AAAA && type != DNS_TYPE_CNAME &&
+           type != DNS_TYPE_NS;
+}
+
+/* A name that has any set, or that others end in, is there, and no wildcard answers at or below it
+ * any more (RFC 4592 2.2.2): a challenge for a certificate would take its host off the net. */
+static bool hides_nothing(struct work *w, const struct dns_overlay_set *set)
 {
     char name[DNS_NAME_TEXT_MAX], why[400];
-    struct records__set *own = NULL;
-    if (above[1] == '_' || !dns_overlay_covered(w->ground->zone, above) ||
-        !each(w, above, false, is_first, &own))
+    const struct records__table *table = w->ground->table;
+    const uint8_t *host = NULL; /* the highest name that comes with the set */
+    for (const uint8_t *at = set->name; dns_overlay_covered(w->ground->zone, at); at += at[0] + 1)
+        host = at;
+    if (!host || host[1] == '_' || !each(w, host, false, leads_nowhere, NULL))
         return true;
+    size_t next = records__seek(table, host, 0);
+    if (next < records__count(table) && dns_name_under(records__at(table, next)->is.dns.name, host))
+        return true; /* it is there already */
     snprintf(why, sizeof(why),
              "with it, the wildcard that gtm steers would no longer answer for %.120s; give that "
-             "name a policy or records of its own first",
-             dns_name_text(above, name));
+             "name a policy or addresses of its own first",
+             dns_name_text(host, name));
     return refuse(w, GTM_RECORDS_STEERED, set->name, set->type, why);
 }
 
@@ -400,10 +414,8 @@ static bool fits(struct work *w, const struct dns_overlay_set *set)
         struct records__set *cut = current(w, above, DNS_TYPE_NS);
         if (is_answered(w, cut))
             return refuse_clash(w, set->name, set->type, DNS_OVERLAY_DELEGATED);
-        if (dns_name_len(above) > top && !hides_nothing(w, set, above))
-            return false;
     }
-    return true;
+    return hides_nothing(w, set);
 }
 
 static bool differs(const struct records__edit *edit)
@@ -464,6 +476,46 @@ static bool within_bounds(struct work *w)
     return true;
 }
 
+struct signatures {
+    const uint8_t *last;
+    uint64_t count;
+};
+
+/* One for each record, and one for each name that the set before does not end in. */
+static bool count_signatures(void *arg, struct records__set *set)
+{
+    struct signatures *s = arg;
+    s->count += set->is.dns.count;
+    for (const uint8_t *at = set->is.dns.name; !dns_name_under(s->last, at); at += at[0] + 1)
+        s->count++;
+    s->last = set->is.dns.name;
+    return true;
+}
+
+/* Stored, what cannot be signed would hold up every later change, and a node that starts would
+ * answer none of the sets. */
+static bool can_be_signed(struct work *w)
+{
+    const struct records__ground *ground = w->ground;
+    struct dns_zone_info file;
+    bool grows = false;
+    for (size_t i = 0; i < w->d->count; i++) {
+        const struct records__edit *e = &w->d->edits[i];
+        grows |= e->after && (!e->before || e->after->is.dns.count > e->before->is.dns.count);
+    }
+    if (!grows || ground->signatures_most == UINT64_MAX)
+        return true;
+    dns_zone_info(ground->zone, &file);
+    struct signatures needed = {ground->apex, file.records + file.names};
+    (void)each(w, ground->apex, true, count_signatures, &needed);
+    return needed.count <= ground->signatures_most ||
+           records__refuse(w->d, GTM_RECORDS_TOO_MUCH,
+                           "the zone's records and names would need up to %" PRIu64
+                           " signatures, and its RSA key makes %" PRIu64
+                           ": remove some, or sign the zone with an ECDSA key",
+                           needed.count, ground->signatures_most);
+}
+
 static bool each_step(struct work *w, bool (*fn)(struct work *, const struct gtm_records_step *))
 {
     for (w->d->step = 0; w->d->step < w->change->count; w->d->step++)
@@ -495,7 +547,7 @@ void records__decide(const struct records__ground *ground, const struct gtm_reco
             return;
     }
     ret->step = SIZE_MAX;
-    (void)within_bounds(&w);
+    (void)(within_bounds(&w) && can_be_signed(&w));
 }
 
 void records__decision_fini(struct records__decision *d)

@@ -9,6 +9,8 @@
 #include "gtm/base/mem.h"
 #include "gtm/cluster/cluster.h"
 
+#include <string.h>
+
 #define RETRY_S   5     /* between tries of an overlay that did not come into force */
 #define BEHIND_MS 30000 /* without progress, until that is a problem by itself */
 
@@ -89,6 +91,11 @@ static void on_look(void *arg)
 static void on_entry(void *arg, const struct gtm_store_entry *entry)
 {
     struct gtm_records *r = arg;
+    int64_t now_s = gtm_wall_ms(r->opts.clock) / 1000;
+    if (now_s != r->run_s)
+        r->run_commits = 0;
+    r->run_s = now_s;
+    r->run_commits += strcmp(strrchr(entry->key, '/') + 1, RECORDS__HEAD) == 0;
     r->missed |= records__note(r, entry) != GTM_OK;
     gtm_timer_soon(r->look, 0);
 }

@@ -36,6 +36,7 @@
 #define GTM_RECORDS_WAIT_MS      10000u /* for a change's turn; as long again for its answers */
 
 struct gtm_records;
+struct gtm_signer;
 
 /* --- the room --- */
 
@@ -44,8 +45,9 @@ struct gtm_records_opts {
     struct gtm_loop *loop;
     const struct gtm_clock *clock;
     const struct gtm_in_force *now; /* has its node file */
-    bool (*acts)(void *ctx);        /* it serves, and is not being replaced */
-    void (*changed)(void *ctx);     /* gtm_records_overlay says something else than is in force */
+    const struct gtm_signer *signer;
+    bool (*acts)(void *ctx);    /* it serves, and is not being replaced */
+    void (*changed)(void *ctx); /* gtm_records_overlay says something else than is in force */
     const char *(*fault)(void *ctx, size_t zone); /* why that did not come into force, or NULL */
     /* What a canary answers from instead of `now`, or NULL. May be NULL. */
     const struct gtm_compiled *(*tried)(void *ctx);

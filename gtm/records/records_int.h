@@ -36,6 +36,8 @@ struct gtm_records {
     bool news;   /* opts.changed is owed */
     bool missed; /* a change of the store, for want of memory */
     unsigned seconds;
+    int64_t run_s; /* a second by the time of day, and the commits of all nodes in it */
+    unsigned run_commits;
     struct records__job *queue;  /* in their order; the first is worked on */
     struct records__job *stored; /* they wait for this node's answers */
     size_t waiting;              /* both together */

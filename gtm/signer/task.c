@@ -5,6 +5,7 @@
 #include "dns/sign/sign.h"
 #include "gtm/base/mem.h"
 #include "gtm/signer/signer_int.h"
+#include "gtm/signer/signing.h"
 
 #include <stdio.h>
 
@@ -39,6 +40,21 @@ static bool signs_by_rsa(const struct dns_keyset *keys)
             dns_key_info(keys->keys[i].key)->algorithm == DNS_ALG_RSASHA256)
             return true;
     return false;
+}
+
+uint64_t gtm_signing_room(const struct gtm_signer *signer, const struct gtm_compiled *compiled,
+                          size_t zone)
+{
+    const struct dns_keyset *keys =
+        gtm_signer_keys_served(signer, gtm_compiled_intent(compiled)->zones[zone].name);
+    struct gtm_variants_count count = {0};
+    bool rsa = signs_by_rsa(keys);
+    dns_keyset_unref(keys);
+    if (!rsa)
+        return UINT64_MAX;
+    if (gtm_compiled_variants_count(compiled, zone, &count) || count.sets > DNS_SIGN_RSA_SETS_MAX)
+        return 0;
+    return DNS_SIGN_RSA_SETS_MAX - count.sets;
 }
 
 /* Before anything is made of it. Each record counts as a set. */

@@ -2,9 +2,12 @@
 """Records that are written into a zone beside its file: gtmctl record and /zones/ZONE/sets, standalone and in a cluster."""
 import concurrent.futures
 import contextlib
+import itertools
 import json
 import signal
 import socket
+import threading
+import time
 
 import dns.dnssec
 import dns.message
@@ -20,6 +23,7 @@ import test_keyless
 from bad_store import problem
 from certs import API_PORT
 from cluster_harness import REGIONS, Cluster, Etcd
+from etcd_gateway import Gateway
 from harness import DNS_PORT, ZONE, address, gtmd, wait_for
 from lengths import long
 from openapi import fits_openapi
@@ -195,22 +199,24 @@ def test_a_signed_zone_is_never_without_signatures():
 
 
 @long
-def test_what_cannot_be_signed_leaves_the_zone_as_it_was():
+def test_what_cannot_be_signed_is_refused():
     """RSA signs 100,000 sets at most, and each name between counts."""
     deep = [step("set", ".".join("x" * 100) + f".h{i}", "A", "192.0.2.7") for i in range(1100)]
     with gtmd(SIGNED, zones=FILES) as node:
         ctl(node, "zone", "sign", NAME, "--algorithm", "rsasha256")
         wait_for(lambda: node.get(f"/zones/{NAME}").item["dnssec"] == "signed", "it is signed")
         change(node, step("set", "shop", "A", "192.0.2.7"))
-        assert "it needs up to" in change(node, *deep, status=504).json["detail"]
-        assert "it needs up to" in problem(node, "RecordsBehind")["detail"]
-        ctl(node, "reload")
-        assert validate(node, "shop." + NAME).answer
+        refused = change(node, *deep, status=409).json
+        assert refused["refusal"] == "too_much" and "sign the zone with an ECDSA key" in refused["detail"]
         node.stop()
-        assert validate(node.start(), "plain." + NAME).answer
-        change(node, *({"op": "remove", "name": s["name"]} for s in deep))
-        assert validate(node, "shop." + NAME).answer
-        wait_for(lambda: not problem(node, "RecordsBehind"), "it has caught up")
+        assert validate(node.start(), "shop." + NAME).answer and serial(node) == SERIAL + 1
+
+
+def test_a_name_of_a_zone_below_is_refused():
+    with gtmd(INTENT + "  - {name: sub.example.com, file: example.com.zone}\n", zones=FILES) as node:
+        for name in ("sub", "a.b.sub"):
+            assert "zone sub.example.com answers for it" in change(node, step("set", name, "TXT", "x"), status=409).json["detail"]
+        change(node, step("set", "sub", "NS", "ns1"))
 
 
 # ---- a cluster ----
@@ -299,6 +305,54 @@ def test_a_node_without_keys_answers_them_signed(tmp_path):
         assert validate(c.keyless, "burst." + NAME).answer and "changed records are not answered" not in c.keyless.log_text()
         replace(c.keyless)
         assert validate(c.keyless, f"h1.{NAME}").answer
+
+
+@long
+def test_what_a_node_cannot_sign_holds_up_no_reload(tmp_path):
+    with test_keyless.world(tmp_path, short=True) as c:
+        c.nodes[0].stop()
+        change(c.keyless, step("set", "shop", "A", "192.0.2.7"), status=504)
+        assert "holds no keys" in wait_for(lambda: problem(c.keyless, "RecordsBehind"), "it is said", 60)["detail"]
+        ctl(c.keyless, "reload")
+        assert validate(c.keyless, "shop." + NAME).rcode() == dns.rcode.NXDOMAIN
+        c.nodes[0].start()
+        wait_for(lambda: at(c.keyless, "shop") and not problem(c.keyless, "RecordsBehind"), "it has caught up", 60)
+        assert validate(c.keyless, "shop." + NAME).answer
+
+
+class Far(Gateway):
+    """An etcd in another region."""
+
+    def pass_on(self, con, request):
+        time.sleep(0.08)
+        super().pass_on(con, request)
+
+
+@long
+def test_a_flood_leaves_room_for_a_node_that_is_further_from_etcd():
+    enough = threading.Event()
+
+    def flood(node, name):
+        for i in itertools.takewhile(lambda _: not enough.is_set(), itertools.count()):
+            change(node, step("set", name, "TXT", str(i)))
+
+    with Etcd(1) as etcd, Far(etcd.members[0].address) as way:
+        c = Cluster(nodes=1, regions=REGIONS[:2], etcd=etcd)
+        near, far = c.nodes
+        far.write("node.yaml", far.node_text.replace(etcd.urls[0], way.url))
+        with c, concurrent.futures.ThreadPoolExecutor(8) as pool:
+            c.apply(INTENT, FILES)
+            floods = [pool.submit(flood, near, f"n{i}") for i in range(8)]
+            try:
+                wait_for(lambda: serial(near) > SERIAL + 10, "it runs")
+                for _ in range(2):
+                    ctl(far, "automation", "pause", "--reason", "a flood", "--yes")
+                    ctl(far, "automation", "resume", "--yes")
+                change(far, step("set", "shop", "A", "192.0.2.7"))
+            finally:
+                enough.set()
+            for one in floods:
+                one.result()
 
 
 @long

@@ -31,6 +31,7 @@ struct world {
     struct records__decision d;
     const char *owner;
     bool take_over;
+    uint64_t signatures_most;
 };
 
 static struct dns_zone *zone_of(const char *text)
@@ -57,6 +58,7 @@ static int set_up(void **state)
     struct world *w = *state = gtm_calloc(1, sizeof(*w));
     w->zone = zone_of(ZONE);
     w->owner = "me";
+    w->signatures_most = UINT64_MAX;
     w->stored = (struct records__stored){.apex = APEX, .head.first = 1, .pages = w->pages};
     return 0;
 }
@@ -145,7 +147,7 @@ static enum gtm_records_end take(struct world *w, const struct gtm_records_step 
     struct records__list entries = {0};
     records__decision_fini(&w->d);
     records__decide(
-        &(struct records__ground){APEX, w->zone, w->table, 0, 1},
+        &(struct records__ground){APEX, w->zone, w->table, 0, 1, w->signatures_most},
         &(struct gtm_records_change){
             .owner = w->owner, .take_over = w->take_over, .steps = steps, .count = count},
         &w->d);
@@ -212,6 +214,27 @@ static void the_file_and_the_policies_come_first(void **state)
     EXPECT(w, {"add www TXT x|add plain AAAA ::1|add @ MX 1 x|add ent CNAME x", "done"},
            {"add _acme-challenge.w TXT x|add _sip._tcp.w SRV 1 1 1 x", "done"},
            {"add _acme-challenge.shop.w TXT x|add shop.w A 192.0.2.9", "done"});
+}
+
+static void no_host_is_taken_from_a_steered_wildcard(void **state)
+{
+    struct world *w = *state;
+    EXPECT(w, {"add shop.w TXT x", "steered"}, {"add shop.w MX 1 x|add _a.shop.w TXT x", "steered"},
+           {"add a.eu.w A 192.0.2.9", "steered"}, {"add key._domainkey.w TXT x", "done"},
+           {"add _owner.a.shop.w TXT x|add shop.w TXT x|add shop.w A 192.0.2.9", "done"},
+           {"remove shop.w", "done"}, {"add _b.shop.w TXT x", "done"});
+}
+
+static void what_its_key_cannot_sign_is_refused(void **state)
+{
+    struct world *w = *state;
+    struct dns_zone_info info;
+    dns_zone_info(w->zone, &info);
+    w->signatures_most = info.records + info.names + 6;
+    EXPECT(w, {"add a.b.x A 192.0.2.1|add c.b.x A 192.0.2.1", "done"},
+           {"add c.b.x A 192.0.2.2", "too_much"}, {"add y A 192.0.2.1", "too_much"});
+    w->signatures_most = 0;
+    EXPECT(w, {"set c.b.x A 192.0.2.2", "done"}, {"remove a.b.x", "done"});
 }
 
 static void sets_beside_each_other(void **state)
@@ -393,6 +416,8 @@ static void the_sum_stays_what_it_is(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {TEST(the_file_and_the_policies_come_first),
+                                       TEST(no_host_is_taken_from_a_steered_wildcard),
+                                       TEST(what_its_key_cannot_sign_is_refused),
                                        TEST(sets_beside_each_other),
                                        TEST(prerequisites_see_the_zone_as_it_is_answered),
                                        TEST(a_set_has_one_owner),
