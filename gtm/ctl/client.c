@@ -7,7 +7,6 @@
 #include "gtm/base/buf.h"
 #include "gtm/base/mem.h"
 #include "gtm/base/tls.h"
-#include "gtm/ctl/cmd_external_dns.h"
 #include "gtm/ctl/say.h"
 #include "gtm/ctl/show.h"
 #include "gtm/model/tables/identity.h"

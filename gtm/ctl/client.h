@@ -46,6 +46,11 @@ int ctl_get_text(struct ctl *ctl, char *path) GTM_MUST_CHECK;
 /* A new path: format with every %s percent-encoded (RFC 3986 2.1); NULL when out of memory. */
 char *ctl_path(const char *format, ...);
 
+/* As ctl_request, but a refusal is not said. The HTTP status, with the document in
+ * *ret_json (the caller's; NULL when it is none); 0: no answer came, and that was said. */
+long ctl_request_quietly(struct ctl *ctl, const char *method, char *path, const char *body,
+                         struct gtm_json **ret_json);
+
 /* The exit code for a problem document; detail not needed. Pure. */
 int ctl_exit_of(long http_status, const struct gtm_json *problem);
 

@@ -298,7 +298,7 @@ int ctl_external_dns(struct ctl *ctl)
         return CTL_USAGE;
     }
     snprintf(address, sizeof(address), "127.0.0.1:%u", ctl->port != 0 ? (unsigned)ctl->port : PORT);
-    int rc = ctl->target != NULL ? open_door(&p, &p.health, ctl->target) : CTL_OK;
+    int rc = ctl->health_listen != NULL ? open_door(&p, &p.health, ctl->health_listen) : CTL_OK;
     if (rc == CTL_OK)
         rc = open_door(&p, &p.webhook, address);
     if (rc == CTL_OK)

@@ -20,11 +20,6 @@
 
 int ctl_external_dns(struct ctl *ctl);
 
-/* client.c: as ctl_request, but a refusal is not said. The HTTP status, with the document in
- * *ret_json (the caller's; NULL when it is none); 0: no answer came, and that was said. */
-long ctl_request_quietly(struct ctl *ctl, const char *method, char *path, const char *body,
-                         struct gtm_json **ret_json);
-
 /* --- webhook_sync.c --- */
 
 #define CTL_SYNC_NODES_MAX 11

@@ -95,8 +95,13 @@ struct ctl {
         uint64_t ttl_ms;
         bool add, all, hidden, take_over;
     } record;
-    const char *whose; /* sessions are ended */
-    uint64_t port;     /* 0 = any */
+    struct {
+        const char *repository, *commits, *signed_off_by;
+        uint64_t replaces; /* a revision; 0 = not given */
+    } pipeline;
+    const char *health_listen; /* of the webhook */
+    const char *whose;         /* sessions are ended */
+    uint64_t port;             /* 0 = any */
     uint64_t pause_ms, batch;
     uint64_t timeout_ms, watch_ms, for_ms, over_ms,
         limit; /* 0: watch once, no end, no limit given */

@@ -21,8 +21,9 @@
 
 bool ctl_pipeline_wanted(const struct ctl *ctl)
 {
-    return ctl->plan != NULL || ctl->origin != NULL || ctl->from != NULL || ctl->whose != NULL ||
-           ctl->rev != 0 || ctl->output >= CTL_MARKDOWN;
+    return ctl->plan != NULL || ctl->pipeline.repository != NULL || ctl->pipeline.commits != NULL ||
+           ctl->pipeline.signed_off_by != NULL || ctl->pipeline.replaces != 0 ||
+           ctl->output >= CTL_MARKDOWN;
 }
 
 void ctl_pipeline_fini(struct ctl_pipeline *p)
@@ -69,9 +70,10 @@ static int read_source(const struct ctl *ctl, struct ctl_pipeline *p)
 {
     struct gtm_error err = {0};
     char commit[GTM_CLAIM_COMMIT_MAX + 1];
-    if (ctl->origin == NULL && ctl->from == NULL && ctl->whose == NULL && ctl->rev == 0)
+    if (ctl->pipeline.repository == NULL && ctl->pipeline.commits == NULL &&
+        ctl->pipeline.signed_off_by == NULL && ctl->pipeline.replaces == 0)
         return CTL_OK;
-    if (ctl->origin == NULL || ctl->from == NULL) {
+    if (ctl->pipeline.repository == NULL || ctl->pipeline.commits == NULL) {
         ctl_error(
             "a pipeline says where its files come from: give both --repository and --commits");
         return CTL_USAGE;
@@ -81,14 +83,14 @@ static int read_source(const struct ctl *ctl, struct ctl_pipeline *p)
                   "--repository; in an emergency apply by hand");
         return CTL_USAGE;
     }
-    int rc = read_commits(ctl->from, p);
+    int rc = read_commits(ctl->pipeline.commits, p);
     if (rc != CTL_OK)
         return rc;
     snprintf(commit, sizeof(commit), "%.*s", (int)strcspn(p->commits, "\n"), p->commits);
     p->claim = gtm_json_object();
-    gtm_json_add_str(p->claim, "repository", ctl->origin);
+    gtm_json_add_str(p->claim, "repository", ctl->pipeline.repository);
     gtm_json_add_str(p->claim, "commit", commit);
-    gtm_json_add_str(p->claim, "signed_off_by", ctl->whose);
+    gtm_json_add_str(p->claim, "signed_off_by", ctl->pipeline.signed_off_by);
     if (gtm_claim_check(p->claim, &err) == GTM_OK)
         return CTL_OK;
     ctl_error("%s", err.text);
@@ -206,7 +208,8 @@ static bool walk(struct ctl_pipeline *p)
 
 static void judge(const struct ctl *ctl, struct ctl_pipeline *p)
 {
-    bool piped = walk(p), replaces = ctl->rev != 0 && (int64_t)ctl->rev == p->base_rev;
+    bool piped = walk(p),
+         replaces = ctl->pipeline.replaces != 0 && (int64_t)ctl->pipeline.replaces == p->base_rev;
     if (strcmp(p->files_sha256, p->base_sha256) != 0) {
         p->refused = gtm_json_count(p->undoes) > 0 && !replaces;
         p->claims = true;
@@ -285,8 +288,9 @@ static void tell_way_on(const struct ctl *ctl, const struct ctl_pipeline *p)
         ctl_hint("A cluster takes its whole intent from one repository: make the change there.");
     else
         ctl_hint("To keep it: gtmctl export -d FOLDER --yes, and commit that.");
-    if (ctl->rev != 0)
-        ctl_hint("--replaces names revision %" PRIu64 ", which is not the one in force.", ctl->rev);
+    if (ctl->pipeline.replaces != 0)
+        ctl_hint("--replaces names revision %" PRIu64 ", which is not the one in force.",
+                 ctl->pipeline.replaces);
     ctl_hint("To replace it all the same: --replaces %" PRId64
              ". What that takes away: gtmctl diff.",
              p->base_rev);

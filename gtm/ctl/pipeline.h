@@ -13,7 +13,6 @@
 #include "gtm/ctl/ctl.h"
 #include "gtm/model/revision/manifest.h"
 
-/* In struct ctl: plan, origin (--repository), from (--commits), rev (--replaces); whose. */
 #define CTL_OPT_PIPELINE (UINT64_C(1) << 51)
 #define CTL_OPT_SIGN_OFF (UINT64_C(1) << 52)
 

@@ -126,7 +126,7 @@ def test_every_command_of_the_table_is_tried(ctl):
     text = "".join(p.read_text() for p in [*folder.glob("test_gtmctl*.py"), *folder.glob("test_groups*.py"), *folder.glob("test_fleets*.py"),
                                            *(folder / f"test_{n}.py" for n in ("alerts", "capacity_table", "costs", "forecasts", "promise", "records")),
                                            *(folder / f"test_{n}.py" for n in ("bundle", "emergency", "fate", "store_recover", "keyring", "dnssec_fit")),
-                                           folder / "test_external_dns.py",
+                                           folder / "test_external_dns.py", folder / "test_container.py",
                                            *(folder / f"test_{n}.py" for n in ("kv", "operate", "plans", "rollout", "rules", "traffic", "mtls_cluster"))])
     text = text.replace('.say("', '.ctl("fleet", "')  # of fleet_world.py
     tried = {c for c in told if re.search(rf'"{c}\b', text) or re.search('"' + '",\\s*"'.join(c.split()) + '"', text)}
