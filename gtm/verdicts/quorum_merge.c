@@ -321,7 +321,7 @@ bool gtm_quorum_table_answers(struct gtm_quorum_table *table,
         return false;
     quorum__merge_due(table);
     struct gtm_quorum_view view = view_of(table, target->pool, t);
-    return view.result.state != POLICY_STALE && view.result.health != GTM_HEALTH_DOWN;
+    return view.known && view.result.state != POLICY_STALE && view.result.health != GTM_HEALTH_DOWN;
 }
 
 void gtm_quorum_table_before(struct gtm_quorum_table *table, const struct gtm_quorum_target *target,

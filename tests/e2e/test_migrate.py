@@ -15,13 +15,13 @@ from cluster_harness import Cluster, Etcd
 from docs_pages import DOCS
 from group_harness import READER, WHOLE_S, Writer, check_writers
 from group_world import wait_named
-from gtmctl import ENV, GTMCTL
-from harness import DNS_PORT, WEB_PORT, address, problem_names, wait_for
+from gtmctl import ENV, GTMCTL, run
+from harness import DNS_PORT, WEB_PORT, address, problem_names, wait_for, webs
 from lengths import long
 from patroni_harness import patroni_group
 from signed_net import Internet, Server, place, tool, try_ask
 from test_dnssec_fit import ZONE, Users, serial_at
-from test_gtmctl_import import check, listing, rrset, write
+from test_gtmctl_import import HEAD, check, listing, rrset, write
 from test_import_peers import program
 
 pytestmark = long
@@ -245,6 +245,18 @@ def test_a_zone_moves_in_back_and_in_again(kind):
             assert not users.wrong, users.wrong[:3]
             assert users.addresses == [A, B]
             assert not {"VantageMissing", "VantageQuorumLost"} & set(problem_names(move.node))
+
+
+def test_an_import_whose_vantages_were_forgotten_still_fails_over(tmp_path):
+    """No node is in any of its regions, so nobody ever votes."""
+    write(tmp_path, {f"{ZONE}.zone": f"{HEAD}{PowerDns.www}\n"})
+    assert run("import", "powerdns", f"{ZONE}.zone", "-d", "imported", cwd=tmp_path).code == 0
+    with Etcd(1) as etcd, Cluster(nodes=1, regions=REGIONS[:1], etcd=etcd) as c, webs(B):
+        node, = c.nodes
+        assert node.ctl("apply", "-f", str(tmp_path / "imported/cluster.yaml"), "--yes").code == 0
+        wait_for(lambda: node.answers() == [A] and "VantageQuorumLost" in problem_names(node), "it answers, and says what is missing")
+        c.webs[REGIONS[0]].set("stopped")
+        wait_for(lambda: node.answers() == [B], "its own checks take the dead server out", every_s=0.2)
 
 
 def test_patroni_alone():
