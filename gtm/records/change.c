@@ -17,7 +17,7 @@
 #include "gtm/base/mem.h"
 #include "gtm/cluster/cluster.h"
 #include "gtm/model/schema/schema_zone.h"
-#include "gtm/signer/signing.h"
+#include "gtm/signer/signer.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -371,7 +371,7 @@ static void decide(struct records__job *job, const struct records__zone *z)
         .now_ms = gtm_wall_ms(r->opts.clock),
         .signatures_most =
             place < 0 ? UINT64_MAX
-                      : gtm_signing_room(r->opts.signer, r->opts.now->compiled, (size_t)place)};
+                      : gtm_signer_room(r->opts.signer, r->opts.now->compiled, (size_t)place)};
     const char *name = NULL;
     void *value = NULL;
     for (size_t it = 0; gtm_map_next(r->zones, &it, &name, &value);) {

@@ -123,7 +123,7 @@ struct records__ground {
     const struct records__table *table;
     size_t other_bytes; /* of all other zones */
     int64_t now_ms;
-    uint64_t signatures_most; /* see gtm_signing_room */
+    uint64_t signatures_most; /* see gtm_signer_room */
 };
 struct records__edit {
     struct records__set *before, *after; /* references; one may be NULL */

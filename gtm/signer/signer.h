@@ -94,6 +94,10 @@ bool gtm_signer_lent_wrong(struct gtm_signer *signer);
 
 /* The keys that the zone is answered with here: one reference, or NULL. */
 const struct dns_keyset *gtm_signer_keys_served(const struct gtm_signer *signer, const char *zone);
+/* How many records and names, together, the zone of what is in force may have with its RSA key.
+ * UINT64_MAX: it has none. */
+uint64_t gtm_signer_room(const struct gtm_signer *signer, const struct gtm_compiled *compiled,
+                         size_t zone);
 
 /* This node's own. NULL is fine. */
 void gtm_signer_problems(const struct gtm_signer *signer, struct gtm_problem_list *list);

@@ -28,11 +28,6 @@ enum gtm_signing_for {
 struct gtm_map *gtm_signer_in_use(const struct gtm_signer *signer, const struct gtm_intent *intent,
                                   bool all);
 
-/* How many records and names, together, the zone of what is in force may have with its RSA key.
- * UINT64_MAX: it has none. */
-uint64_t gtm_signing_room(const struct gtm_signer *signer, const struct gtm_compiled *compiled,
-                          size_t zone);
-
 /* Takes a reference on compiled. One at a time. NULL: out of memory. */
 struct gtm_signing *gtm_signing_new(struct gtm_signer *signer, struct gtm_compiled *compiled,
                                     enum gtm_signing_for purpose);

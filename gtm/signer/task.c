@@ -5,7 +5,6 @@
 #include "dns/sign/sign.h"
 #include "gtm/base/mem.h"
 #include "gtm/signer/signer_int.h"
-#include "gtm/signer/signing.h"
 
 #include <stdio.h>
 
@@ -42,8 +41,8 @@ static bool signs_by_rsa(const struct dns_keyset *keys)
     return false;
 }
 
-uint64_t gtm_signing_room(const struct gtm_signer *signer, const struct gtm_compiled *compiled,
-                          size_t zone)
+uint64_t gtm_signer_room(const struct gtm_signer *signer, const struct gtm_compiled *compiled,
+                         size_t zone)
 {
     const struct dns_keyset *keys =
         gtm_signer_keys_served(signer, gtm_compiled_intent(compiled)->zones[zone].name);
