@@ -330,7 +330,8 @@ def test_a_kept_zone_has_the_primarys_signatures_and_ours(net):
         node.stop()
         node.start()
         assert [len(ask(node.place[0], f"{name}.{ZONE}").answer) for name in ("plain", "www")] == [2, 2]
-        assert serial_at(node.place[0]) == 10 and "is not in its DNSKEY set" in str(problems_of(node))
+        wait_for(lambda: "is not in its DNSKEY set" in str(problems_of(node)), "it is refused again")
+        assert serial_at(node.place[0]) == primary.serial - 10, "the version before"
 
 
 @long
@@ -441,7 +442,8 @@ class Users(threading.Thread):
         while not self.over.wait(0.005):
             for name, rtype in (("www", "A"), ("plain", "A"), (f"n{self.asked}.wild", "TXT"), (f"n{self.asked}", "A")):
                 with self.lock:
-                    reply = try_ask(self.resolver.address, f"{name}.{ZONE}", rtype, timeout=20)
+                    tries = (try_ask(self.resolver.address, f"{name}.{ZONE}", rtype, timeout=10) for _ in range(3))
+                    reply = next((one for one in tries if one is not None), None)  # Unbound drops what took it two seconds
                 if not validators.secure(reply):
                     self.wrong.append(f"{self.net.ahead_s} s, {name}: {reply}")
                 elif name == "www" and self.addresses[-1:] != [reply.answer[0][0].address]:
