@@ -260,7 +260,7 @@ paths:
         - {$ref: "#/components/parameters/after"}
       responses: {"200": {$ref: "#/components/responses/RecordSetList"}, "400": {$ref: "#/components/responses/Problem"}, "404": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
     post:
-      summary: "Change such sets: all steps or none. 200 comes when the change is stored and this node answers by it. A refusal has `refusal`, and mostly `step`; 504: it is stored, and not answered here yet"
+      summary: "Change such sets: all steps or none. 200 comes when the change is stored and this node answers by it. A refusal has `refusal`, and mostly `step`; 504: it is stored, and not answered here yet. An operator's `set` and `add` need a rule in the zone's `updates`, else 403 with `no_rule`"
       parameters: [{$ref: "#/components/parameters/dryRun"}]
       requestBody:
         required: true
@@ -1253,7 +1253,7 @@ components:
         code: {type: string, description: "stable word: notfound, badrequest, method, mediatype, toolarge, conflict, blocked, denied, readonly, session, invalid, takenback, standalone, starting, busy, unavailable, internal; of keys and values also indeterminate, idused, nospace, compacted, deadletter"}
         errors: {type: array, items: {$ref: "#/components/schemas/Diagnostic"}}
         hint: {type: string, description: what to do}
-        refusal: {enum: [late, unavailable, malformed, no_zone, outside, no_name, has_name, no_set, has_set, steered, of_file, other_owner, clash, reserved, closed, too_much], description: of a change of record sets}
+        refusal: {enum: [no_rule, late, unavailable, malformed, no_zone, outside, no_name, has_name, no_set, has_set, steered, of_file, other_owner, clash, reserved, closed, too_much], description: of a change of record sets}
         step: {type: integer, description: "with refusal: its place in `changes`, from 0"}
         plan: {type: object, description: "of a move that is blocked: its plan as it is now"}
         blockedBy: {type: array, items: {type: string}, description: "with code blocked: the safety rules, or gates, that refuse"}
@@ -3103,6 +3103,7 @@ components:
         bytes: {type: integer}
         sets: {type: integer, description: record sets that were written beside its file}
         takes_sets: {type: boolean, description: "false = it has primaries, another signer's signatures, or no good file yet"}
+        may_write: {type: boolean, description: "who asks is an admin, or an operator with a rule in its `updates`"}
         dnssec: {enum: [signed, incomplete, unsigned], description: "on this node; only of a zone that has dnssec or is signed, as the next two. incomplete = signatures are missing or have ended; unsigned = it has no keys here"}
         signatures: {type: integer}
         signatures_end: {$ref: "#/components/schemas/Time"}

@@ -49,16 +49,16 @@ static bool name_fits(const char *pattern, const uint8_t *name, unsigned labels)
     return false;
 }
 
-static bool covers(const struct gtm_update_rule *rule, const struct dns_update_item *item,
-                   unsigned labels)
+static bool covers(const struct gtm_update_rule *rule, const uint8_t *name, unsigned labels,
+                   uint16_t type)
 {
-    bool type = rule->types_count == 0, name = rule->names_count == 0;
+    bool has_type = rule->types_count == 0, has_name = rule->names_count == 0;
 
     for (size_t i = 0; i < rule->types_count; i++)
-        type |= rule->types[i] == item->type && item->type != DNS_TYPE_ANY;
-    for (size_t i = 0; type && !name && i < rule->names_count; i++)
-        name = name_fits(rule->names[i], item->name, labels);
-    return type && name;
+        has_type |= rule->types[i] == type && type != DNS_TYPE_ANY;
+    for (size_t i = 0; has_type && !has_name && i < rule->names_count; i++)
+        has_name = name_fits(rule->names[i], name, labels);
+    return has_type && has_name;
 }
 
 static bool reaches(const struct gtm_update_rule *rule, const struct dns_client *client)
@@ -90,8 +90,10 @@ bool dns_update_allowed(const struct gtm_zone_conf *zone, unsigned key,
     bool named = false;
 
     for (size_t i = 0; i < zone->updates_count && i < GTM_UPDATE_RULES_MAX; i++) {
-        named |= zone->updates[i].key == key;
-        if (zone->updates[i].key == key && reaches(&zone->updates[i], client))
+        if (zone->updates[i].operator_name || zone->updates[i].key != key)
+            continue;
+        named = true;
+        if (reaches(&zone->updates[i], client))
             rules[count++] = &zone->updates[i];
     }
     if (count == 0)
@@ -102,9 +104,32 @@ bool dns_update_allowed(const struct gtm_zone_conf *zone, unsigned key,
         unsigned labels = dns_name_labels(item->name) - zone_labels;
         bool may = item->op < DNS_UPDATE_ADD;
         for (size_t r = 0; !may && r < count; r++)
-            may = covers(rules[r], item, labels);
+            may = covers(rules[r], item->name, labels, item->type);
         if (!may)
             return refuse_item(item, why);
     }
     return true;
+}
+
+static bool is_for(const struct gtm_update_rule *rule, const char *who)
+{
+    return rule->operator_name &&
+           (strcmp(rule->operator_name, "*") == 0 || strcmp(rule->operator_name, who) == 0);
+}
+
+bool dns_update_has_operator(const struct gtm_zone_conf *zone, const char *who)
+{
+    for (size_t i = 0; i < zone->updates_count; i++)
+        if (is_for(&zone->updates[i], who))
+            return true;
+    return false;
+}
+
+bool dns_update_operator_may(const struct gtm_zone_conf *zone, const char *who, const uint8_t *name,
+                             unsigned labels, uint16_t type)
+{
+    for (size_t i = 0; i < zone->updates_count; i++)
+        if (is_for(&zone->updates[i], who) && covers(&zone->updates[i], name, labels, type))
+            return true;
+    return false;
 }

@@ -4,6 +4,7 @@
  */
 #include "gtm/api/sets.h"
 
+#include "dns/update/rules.h"
 #include "dns/wire/rr.h"
 #include "dns/zone/zonefile.h"
 #include "gtm/api/objects.h"
@@ -338,12 +339,63 @@ static bool read_who(struct gtm_api_req *req, const struct gtm_json *body,
     return false;
 }
 
+static void refuse_no_rule(struct call *c, const struct gtm_records_change *change, size_t at)
+{
+    const struct gtm_records_step *step = &change->steps[at];
+    char name[DNS_NAME_TEXT_MAX], top[DNS_NAME_TEXT_MAX], type[DNS_TYPE_TEXT_MAX];
+    char text[2 * DNS_NAME_TEXT_MAX + 512];
+    size_t len = strlen(dns_name_text(step->name, name));
+    size_t top_len = c->zone.apex[0] ? strlen(dns_name_text(c->zone.apex, top)) : 0;
+    bool below = !dns_name_equal(step->name, c->zone.apex);
+    const char *word = dns_type_text(step->type, type);
+    snprintf(text, sizeof(text),
+             "%s %s: no rule lets operator %s write it; an admin can add to the zone's updates: "
+             "- {operator: '%s', names: '%.*s', types: %s}",
+             name, word, change->who, change->who, below ? (int)(len - top_len - 1) : 1,
+             below ? name : "@", word);
+    struct gtm_json *more = gtm_json_object();
+    gtm_json_add_str(more, "refusal", "no_rule");
+    gtm_json_add_i64(more, "step", (int64_t)at);
+    gtm_api_problem_with(c->req, 403, "denied", text, more);
+}
+
+/* Who writes records can prove the domain to a CA, so below an admin it takes the zone's consent.
+ * Removing needs none: it reaches only the caller's own sets. False: that was answered. */
+static bool zone_consents(struct call *c, const struct gtm_records_change *change)
+{
+    const struct gtm_api_parts *d = gtm_api_parts(c->req);
+    int z = gtm_intent_zone(d->now->intent, c->zone.name);
+    struct gtm_error err = {0};
+    for (size_t i = 0; gtm_api_role(c->req) < GTM_API_ADMIN && i < change->count; i++) {
+        const struct gtm_records_step *s = &change->steps[i];
+        if ((s->op != GTM_RECORDS_ADD && s->op != GTM_RECORDS_SET) ||
+            !dns_name_under(s->name, c->zone.apex)) /* refused for everybody */
+            continue;
+        unsigned labels = dns_name_labels(s->name) - dns_name_labels(c->zone.apex);
+        if (z >= 0 && dns_update_operator_may(&d->now->intent->zones[z], change->who, s->name,
+                                              labels, s->type))
+            continue;
+        int rc = gtm_records_takes(d->records, c->zone.name, &err);
+        if (rc == GTM_OK)
+            refuse_no_rule(c, change, i);
+        else /* no rule would help */
+            refuse(c->req,
+                   &(struct gtm_records_result){.end = rc == GTM_ENOTFOUND ? GTM_RECORDS_NO_ZONE
+                                                                           : GTM_RECORDS_CLOSED,
+                                                .err = &err,
+                                                .step = SIZE_MAX});
+        return false;
+    }
+    return true;
+}
+
 void gtm_api_post_sets(struct gtm_api_req *req)
 {
     char who[GTM_API_OWNER_MAX];
     struct gtm_records_change change = {.who = who};
     struct gtm_json *body = NULL;
     struct steps steps = {0};
+    bool allowed = false;
     struct call *c = gtm_calloc(1, sizeof(*c));
     if (!c) {
         gtm_api_json(req, 200, NULL);
@@ -359,6 +411,9 @@ void gtm_api_post_sets(struct gtm_api_req *req)
         change.dry_run = c->dry_run;
         change.steps = steps.each;
         change.count = steps.count;
+        allowed = zone_consents(c, &change);
+    }
+    if (allowed) {
         if (!c->dry_run)
             gtm_api_in_doubt(req);
         gtm_records_change(gtm_api_parts(req)->records, &change, on_done, c);

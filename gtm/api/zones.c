@@ -2,6 +2,7 @@
  *
  * /zones: what is served, with the records as text (rdata by ldns). See deploy/openapi.yaml.
  */
+#include "dns/update/rules.h"
 #include "dns/wire/name.h"
 #include "dns/wire/rr.h"
 #include "dns/zone/zone.h"
@@ -57,7 +58,8 @@ static void add_name(struct gtm_json *list, const struct gtm_intent *intent,
 
 /* What is known of a zone's copy and signatures when it was asked for; error is the job's. */
 struct copy {
-    size_t sets; /* written beside the file */
+    size_t sets;    /* written beside the file */
+    bool may_write; /* who asks may, some or all */
     bool secondary;
     struct gtm_secondary_status status;
     char *error;
@@ -119,6 +121,7 @@ static struct gtm_json *zone_json(const struct gtm_intent *intent,
     gtm_json_add_i64(one, "bytes", (int64_t)info.bytes);
     gtm_json_add_i64(one, "sets", (int64_t)copy->sets);
     gtm_json_add_bool(one, "takes_sets", compiled && gtm_compiled_takes_overlay(compiled, index));
+    gtm_json_add_bool(one, "may_write", copy->may_write);
     add_copy(one, copy, compiled && gtm_compiled_placeholder(compiled, index));
     add_dnssec(one, conf, copy);
     if (with_names) {
@@ -167,6 +170,10 @@ static struct zones_job *zones_job(struct gtm_api_req *req, int zone)
                   "the zones served are those of the intent in force");
     job->revision = gtm_publisher_revision(d->publisher);
     job->zone = zone;
+    enum gtm_api_role role = gtm_api_role(req);
+    char who[GTM_API_OWNER_MAX] = "";
+    if (role == GTM_API_OPERATOR)
+        gtm_api_owner(req, who);
     job->copies = gtm_calloc(job->intent->zones_count + 1, sizeof(*job->copies));
     for (size_t z = 0; job->copies && z < job->intent->zones_count; z++) {
         struct copy *copy = &job->copies[z];
@@ -177,6 +184,9 @@ static struct zones_job *zones_job(struct gtm_api_req *req, int zone)
                           gtm_signer_serves(d->signer, job->intent->zones[z].name, &copy->serves);
         copy->serial_add = gtm_publisher_serial_add(d->publisher, z);
         copy->sets = gtm_records_count(d->records, job->intent->zones[z].name);
+        copy->may_write =
+            role >= GTM_API_ADMIN ||
+            (role == GTM_API_OPERATOR && dns_update_has_operator(&job->intent->zones[z], who));
     }
     if (!job->copies) {
         zones_fini(job);

@@ -131,16 +131,18 @@ char *ctl_webhook_filter(const struct ctl_held *held, struct gtm_error *err)
     bool any = false;
 
     for (size_t it = 0; gtm_map_next(held->zones, &it, &name, &zone);)
-        if (is_open(zone)) {
+        if (is_open(zone) && gtm_json_bool(zone, "may_write", true)) {
             gtm_json_append_str(include, name);
             any = true;
         }
-    return print(root,
-                 any ? GTM_OK
-                     : gtm_error_set(err, GTM_ENOTFOUND,
-                                     "no zone of gtmd takes records; for the reason: gtmctl record "
-                                     "set ZONE test TXT test --dry-run"),
-                 err);
+    return print(
+        root,
+        any ? GTM_OK
+            : gtm_error_set(
+                  err, GTM_ENOTFOUND,
+                  "no zone of gtmd takes records from this caller; for the reason: gtmctl record "
+                  "set ZONE test TXT test --dry-run"),
+        err);
 }
 
 char *ctl_webhook_records(const struct ctl_held *held, struct gtm_error *err)

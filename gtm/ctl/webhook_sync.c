@@ -308,7 +308,8 @@ static size_t try_batch(struct ctl_sync *s, const struct batch *b, size_t most,
     struct gtm_json *root = NULL;
     struct gtm_error err = {0};
     long status = send_batch(s, b, &root, &err);
-    bool refused = status == 400 || status == 409 || status == 413;
+    bool refused = status == 400 || status == 409 || status == 413 ||
+                   (status == 403 && gtm_json_get(root, "refusal") != NULL);
     bool closed = status == 404 || strcmp(gtm_json_str(root, "refusal", ""), "closed") == 0;
     struct ctl_name_change *faulty = name_of_step(b, gtm_json_i64(root, "step", -1));
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Who may change a zone's records by DNS updates (RFC 2136): zones[].updates. Part of the intent,
- * and immutable with it. dns/update/rules.h applies them.
+ * Who may change a zone's records, a key by DNS updates (RFC 2136) or an operator through the API:
+ * zones[].updates. Part of the intent, and immutable with it. dns/update/rules.h applies them.
  */
 #ifndef GTM_MODEL_UPDATE_H
 #define GTM_MODEL_UPDATE_H
@@ -16,8 +16,9 @@
 
 /* A list that was left out has the count 0, and allows all. */
 struct gtm_update_rule {
-    unsigned key; /* index into keys */
-    char **names; /* relative to the zone: "www", "@", "*", "*.k8s", "_acme-challenge.*" */
+    char *operator_name; /* "*" = every one; NULL: the rule is for the key */
+    unsigned key;        /* index into keys */
+    char **names;        /* relative to the zone: "www", "@", "*", "*.k8s", "_acme-challenge.*" */
     size_t names_count;
     uint16_t *types;
     size_t types_count;

@@ -271,7 +271,7 @@ static size_t transfer_peers(const struct gtm_settings *s, const struct gtm_zone
     /* Tools that manage a whole zone read it by a transfer. A key for a few records may not. */
     for (size_t i = 0; i < zone->updates_count; i++) {
         const struct gtm_update_rule *rule = &zone->updates[i];
-        if (rule->names_count == 0 && rule->types_count == 0)
+        if (!rule->operator_name && rule->names_count == 0 && rule->types_count == 0)
             n = add_rule(list, n, s,
                          &(struct gtm_transfer_rule){.networks = rule->networks,
                                                      .networks_count = rule->networks_count,
@@ -286,8 +286,12 @@ static bool zone_peers(struct gtm_settings *s, const struct gtm_zone_conf *zone,
     size_t room = zone->secondaries_count + zone->primaries_count;
     for (size_t i = 0; i < zone->transfer_count; i++)
         room += zone->transfer[i].networks_count + 2;
+    bool updates = false;
     for (size_t i = 0; i < zone->updates_count; i++)
-        room += zone->updates[i].networks_count + 2;
+        if (!zone->updates[i].operator_name) {
+            room += zone->updates[i].networks_count + 2;
+            updates = true;
+        }
     if (room == 0)
         return true;
     struct dns_peer *list = gtm_calloc(room, sizeof(*list));
@@ -300,7 +304,7 @@ static bool zone_peers(struct gtm_settings *s, const struct gtm_zone_conf *zone,
     s->peers[at] = dns_zone_peers_new(list, transfer, list + transfer, n - transfer);
     gtm_free(list);
     if (s->peers[at])
-        s->peers[at]->updates = zone->updates_count > 0;
+        s->peers[at]->updates = updates;
     return s->peers[at] != NULL;
 }
 

@@ -17,7 +17,7 @@ from gtmctl import ENV, GTMCTL, run
 from harness import DEADLINE_S, ROOT, ZONE, Gtmd, Reply, address, gtmd, wait_for
 from lengths import long
 from openapi import fits_openapi
-from test_records import FILES, INTENT, at, change, ctl, serial, step
+from test_records import FILES, INTENT, at, change, ctl, serial, step, with_certificates
 
 MEDIA = "application/external.dns.webhook+json;version=1"
 MORE = (INTENT + "  - {name: eu.example.com, file: eu.zone}\n"
@@ -215,6 +215,17 @@ def test_two_of_them(both):
     assert "east.example.com" in ctl(node, "record", "list", "example.com", "--owner", "east")
 
 
+def test_an_operator_gets_the_zones_and_names_that_allow_him(tmp_path):
+    intent = INTENT + "    updates: {operator: dns, names: '*.k8s'}\n  - {name: eu.example.com, file: eu.zone, updates: {operator: other}}\n"
+    with with_certificates(tmp_path, intent, ZONES) as (node, certs):
+        pem, key = certs.user("operator", "dns")
+        with webhook("--server", f"{node.address}:{API_PORT}", "--ca", certs.ca, "--cert", pem, "--key", key) as hook:
+            assert hook.read("GET", "/")["include"] == ["example.com"]
+            reply = Sync(hook)(*(ep(name, "A", "192.0.2.7") for name in ("a.k8s", "shop", "app.eu", "z.k8s")))
+            assert reply.status == 500 and "2 done, 2 refused, 0 put off" in reply.body and "{operator: 'dns', names: " in reply.body, reply.body
+            assert sets(node) == ["a-a.k8s TXT", "a-z.k8s TXT", "a.k8s A", "z.k8s A"]
+
+
 def test_forms_of_requests(both):
     node, hook = both
     shop = ep("shop", "A", "192.0.2.7")
@@ -280,7 +291,7 @@ def test_more_than_one_change_takes(both):
 @long
 def test_by_certificate_through_another_node_and_without_etcd(tmp_path):
     certs = Certs(tmp_path)
-    (tmp_path / "cluster.yaml").write_text(INTENT)
+    (tmp_path / "cluster.yaml").write_text(INTENT + "    updates: {operator: operator-dns}\n")
     (tmp_path / "example.com.zone").write_text(ZONE)
     with Etcd(members=1) as etcd, contextlib.ExitStack() as stack:
         nodes = [stack.enter_context(contextlib.closing(Node(address(4 + i), f"n{i}", "us-east", etcd.urls))) for i in (1, 2)]

@@ -16,15 +16,17 @@ import dns.opcode
 import dns.query
 import dns.rcode
 import dns.rdatatype
+import dns.tsig
 
 import gtmctl
 import recover_world
 import test_keyless
+import update_world
 from bad_store import problem
-from certs import API_PORT
+from certs import API_PORT, Certs, Client, context
 from cluster_harness import REGIONS, Cluster, Etcd
 from etcd_gateway import Gateway
-from harness import DNS_PORT, ZONE, address, gtmd, wait_for
+from harness import DNS_PORT, ZONE, Gtmd, address, gtmd, wait_for
 from lengths import long
 from openapi import fits_openapi
 
@@ -90,7 +92,58 @@ def cluster_of(regions):
         yield c
 
 
+@contextlib.contextmanager
+def with_certificates(folder, intent, files):
+    """A standalone node that listens with TLS, beside the usual one."""
+    certs, node = Certs(folder), Gtmd(intent, zones=files)
+    pem, key = certs.node("us-east", "test-1")
+    node.write("node.yaml", node.node_text.replace(node.address, address(2)).replace(
+        f"socket: {node.socket}", f'socket: {node.socket}, listen: "{address(2)}:{API_PORT}", tls: {{ca: {certs.ca}, cert: {pem}, key: {key}}}'))
+    node.address = address(2)
+    with contextlib.closing(node):
+        yield node.start(), certs
+
+
 # ---- a standalone node ----
+
+def test_an_operator_writes_only_what_the_zone_allows(tmp_path):
+    keyed = INTENT.replace("zones:", "keys: [{name: all, secret: {file: update.key}}]\nzones:")
+    with with_certificates(tmp_path, keyed, update_world.FILES) as (node, certs):
+        pairs = {name: certs.user("operator", name) for name in ("ci", "ann")}
+
+        def ask(who, *steps):
+            with contextlib.closing(Client(node.address, context(certs.ca, pairs[who]))) as client:
+                return client.ask("POST", SETS, json.dumps({"changes": steps}), {"Content-Type": "application/json"})
+
+        def allow(rules):
+            node.write("cluster.yaml", keyed + f"    updates: [{rules}]\n")
+            ctl(node, "reload")
+        shop, proof = step("set", "a.shop", "A", "192.0.2.7"), step("add", "_acme-challenge", "TXT", "x")
+        reply = ask("ci", step("if_absent", "a.shop"), shop)
+        assert (reply.status, reply.json.get("refusal"), reply.json.get("step")) == (403, "no_rule", 1), reply.body
+        line = "{operator: 'ci', names: 'a.shop', types: A}"
+        assert reply.json["detail"] == f"a.shop.example.com. A: no rule lets operator ci write it; an admin can add to the zone's updates: - {line}"
+        assert "names: '@', types: TXT}" in ask("ci", step("set", "@", "TXT", "x")).json["detail"]
+        assert ask("ci", step("set", "example.org.", "TXT", "x")).status == 400
+
+        allow(line)
+        assert [ask("ci", shop, proof).status, ask("ann", shop).status, ask("ci", step("set", "a.shop", "TXT", "x")).status] == [403] * 3
+        assert not at(node, "a.shop") and ask("ci", shop).status == 200 and at(node, "a.shop")
+
+        # A rule for operators gives a key nothing, and lets nobody transfer.
+        for rules, rcode in (("{operator: '*'}", "NOTIMP"), ("{operator: '*'}, {key: all, names: other}", "REFUSED")):
+            allow(rules)
+            assert ask("ann", proof).status == 200
+            assert update_world.send(node, ("add", "k", 60, "A", "192.0.2.9"))[0] == rcode
+            transfer = dns.message.make_query(NAME, "AXFR")
+            transfer.use_tsig(dns.tsig.Key("all", update_world.SECRET))
+            assert dns.query.tcp(transfer, node.address, timeout=5, port=DNS_PORT).rcode() != dns.rcode.NOERROR
+
+        allow("{key: all}")
+        assert [ask("ci", shop).status, ask("ann", step("remove", "a.shop")).status] == [403, 409]
+        assert [ask("ci", step("remove", "a.shop", "A")).status, ask("ann", {"op": "clear"}).status] == [200, 200]
+        assert node.get(SETS).items == []
+
 
 def test_set_list_unset_and_a_restart():
     with gtmd(INTENT, zones=FILES) as node:
@@ -361,9 +414,10 @@ def test_roles_and_a_recovered_store():
         def remote(role, *args):
             cert, key = c.certs.user(role, "the-" + role)
             return gtmctl.run("--server", f"{c.nodes[0].address}:{API_PORT}", "--ca", c.certs.ca, "--cert", cert, "--key", key, "record", *args).code
-        c.apply(INTENT, FILES)
+        c.apply(INTENT + "    updates: {operator: the-operator, names: shop}\n", FILES)
         shop = ("set", NAME, "shop", "A", "192.0.2.7")
         assert [remote("viewer", *shop), remote("operator", *shop, "--owner", "x"), remote("operator", *shop, "--take-over")] == [10, 10, 10]
+        assert remote("operator", "set", NAME, "more", "A", "192.0.2.7") == 10
         assert [remote("operator", *shop), remote("viewer", "list", NAME), remote("admin", *shop)] == [0, 0, 5]
         assert remote("admin", *shop, "--take-over", "--owner", "key:ci") == 0
         wait_for(lambda: all(serial(n) == SERIAL + 2 for n in c.nodes), "all have it")

@@ -244,6 +244,9 @@ def ask_as(who):
         for body in (None, usual_text(route)):
             reply = asked.ask(who, route, filled(route) + dry, body)
             no_person = who == "node" and body and key_of(route) == "POST /session/links"
+            if who == "operator" and key_of(route) == "POST /zones/{zone}/sets" and body:  # here the zone decides, and it has no rule
+                assert reply.status != 200 and (reply.status != 403 or reply.json["refusal"] == "no_rule"), reply.body
+                continue
             assert (reply.status == 403) == bool(rank < ROLES.index(route["role"]) or no_person or is_no_node(who, route)), (who, route, reply.body)
 
     return ask

@@ -29,5 +29,6 @@ zones:
       - {key: acme, names: "_acme-challenge.*", types: TXT}
       - {key: terraform, names: [app, "*.app"], networks: 10.0.0.0/8}
       - {key: octodns, networks: 10.0.0.0/8}   # any name and type, so it may transfer the zone, too
+      - {operator: external-dns, names: "*.k8s"}   # no key: a certificate, through the API
     names:
       - {name: www, types: [A], policy: nearest-www}

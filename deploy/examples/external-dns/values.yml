@@ -1,6 +1,9 @@
 # Values for the Helm chart of external-dns, with gtm as its provider. See docs/records.md.
 #   gtm-make-certs user operator external-dns
 #   kubectl create secret generic gtm-client --from-file=ca.pem --from-file=external-dns.pem --from-file=external-dns.key
+# Each zone that it writes to must allow that, in gtm's configuration. The ownership records (TXT) count, too:
+#   updates:
+#     - {operator: external-dns, names: "*.k8s"}
 provider:
   name: webhook
   webhook:

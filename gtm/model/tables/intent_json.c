@@ -268,7 +268,10 @@ static void add_updates(struct gtm_json *out, const struct gtm_intent *intent,
     for (size_t i = 0; i < zone->updates_count; i++) {
         const struct gtm_update_rule *rule = &zone->updates[i];
         struct gtm_json *one = gtm_json_append_object(list);
-        gtm_json_add_str(one, "key", intent->keys[rule->key].name);
+        if (rule->operator_name)
+            gtm_json_add_str(one, "operator", rule->operator_name);
+        else
+            gtm_json_add_str(one, "key", intent->keys[rule->key].name);
         struct gtm_json *names = rule->names_count > 0 ? gtm_json_add_array(one, "names") : NULL;
         for (size_t n = 0; n < rule->names_count; n++)
             gtm_json_append_str(names, rule->names[n]);

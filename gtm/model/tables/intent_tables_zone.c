@@ -4,8 +4,12 @@
  * gtm/model/schema/schema.h for what a table drives.
  */
 #include "gtm/model/schema/schema_forms.h"
+#include "gtm/model/tables/identity.h"
 #include "gtm/model/tables/intent_tables.h"
 #include "gtm/model/update.h"
+
+#include <stdio.h>
+#include <string.h>
 
 #define SECOND 1000.0
 #define DAY    (86400 * SECOND)
@@ -152,16 +156,43 @@ static const struct gtm_field transfer_item = {.type = GTM_T_OBJECT, .table = &t
 
 /* --- updates --- */
 
+static void check_update_rule(struct gtm_parse *p, const struct gtm_yaml_node *node, void *obj)
+{
+    const struct gtm_yaml_node *name = gtm_yaml_get(node, "operator");
+    const struct gtm_yaml_node *networks = gtm_yaml_get(node, "networks");
+    struct gtm_identity identity;
+    char uri[GTM_NAME_MAX + 32];
+    (void)obj;
+    if (!name)
+        return;
+    if (networks)
+        gtm_parse_key_error(p, networks, "update rule: 'networks' is only used with a key");
+    snprintf(uri, sizeof(uri), "gtm:user/operator/%s", name->text);
+    if (strcmp(name->text, "*") != 0 &&
+        gtm_identity_parse(uri, &identity, &(struct gtm_error){0}) != GTM_OK)
+        gtm_parse_error(p, name,
+                        "update rule: 'operator' needs the NAME of gtm:user/operator/NAME, or '*' "
+                        "for all, not '%s'",
+                        name->text);
+}
+
+static const char *const updater_keys[] = {"key", "operator", NULL};
 static const struct gtm_field update_name_item = {
     .type = GTM_T_FORM, .size = sizeof(char *), .form = &gtm_form_owners};
 static const struct gtm_field update_type_item = {.type = GTM_T_FORM, .form = &gtm_form_query_type};
 static const struct gtm_field update_fields[] = {
     {.key = "key",
-     .doc = "the key that signs them; its name is the owner of the records that it adds",
+     .doc = "the key that signs DNS updates; its name is the owner of the records that it adds",
      .type = GTM_T_REF,
-     .flags = GTM_F_REQUIRED,
      GTM_AT(struct gtm_update_rule, key),
      .ref = GTM_REF_KEY},
+    {.key = "operator",
+     .doc = "instead of a key: who may write through the API with the role operator, by the name "
+            "in the certificate; '*' for every operator",
+     .type = GTM_T_STRING,
+     GTM_AT(struct gtm_update_rule, operator_name),
+     .min = 1,
+     .max = GTM_NAME_MAX},
     {.key = "names",
      .doc = "the names that it may change, relative to the zone: www, '@', '*.k8s' for all below "
             "k8s, '_acme-challenge.*' for all that begin so; default: any",
@@ -180,7 +211,7 @@ static const struct gtm_field update_fields[] = {
      .min = 1,
      .max = 32},
     {.key = "networks",
-     .doc = "from these networks; default: from anywhere",
+     .doc = "only with a key: from these networks; default: from anywhere",
      .type = GTM_T_LIST,
      .flags = GTM_F_SINGLE | GTM_F_UNIQUE,
      GTM_LIST_AT(struct gtm_update_rule, networks, networks_count),
@@ -190,7 +221,9 @@ static const struct gtm_field update_fields[] = {
 };
 static const struct gtm_table update_table = {.title = "update rule",
                                               GTM_FIELDS(update_fields),
-                                              .pos_offset = offsetof(struct gtm_update_rule, pos)};
+                                              .pos_offset = offsetof(struct gtm_update_rule, pos),
+                                              .one_of = updater_keys,
+                                              .check = check_update_rule};
 static const struct gtm_field update_item = {.type = GTM_T_OBJECT, .table = &update_table};
 
 /* --- DNSSEC --- */
@@ -268,8 +301,9 @@ static const struct gtm_field zone_fields[] = {
      .item = &transfer_item,
      .max = GTM_ZONE_PEERS_MAX},
     {.key = "updates",
-     .doc = "who may add and delete records by DNS updates (RFC 2136); a rule without names and "
-            "types lets its key transfer the zone, too; default: nobody",
+     .doc =
+         "who may write records: keys by DNS updates (RFC 2136), operators through the API; a "
+         "rule without names and types lets its key transfer the zone, too; default: none of them",
      .type = GTM_T_LIST,
      .flags = GTM_F_SINGLE,
      GTM_LIST_AT(struct gtm_zone_conf, updates, updates_count),

@@ -181,6 +181,7 @@ static void keys_types_and_networks(void **state)
     assert_false(may("", "a", DNS_TYPE_A));
     assert_false(may("{key: l}", "a", DNS_TYPE_A));
     assert_string_equal(why.text, "no rule in the zone's updates has this key");
+    assert_false(may("{operator: '*'}, {operator: k}", "a", DNS_TYPE_A));
     assert_true(may("{key: k, networks: 198.51.100.0/29}", "a", DNS_TYPE_A));
     assert_false(may("{key: k, networks: [198.51.100.8/29, '::/0']}", "a", DNS_TYPE_A));
     assert_string_equal(why.text,
@@ -197,7 +198,11 @@ static void what_a_configuration_is_told(void **state)
     static const struct {
         const char *zone, *says;
     } cases[] = {
-        {"file: z, updates: [{names: a}]", "key"},
+        {"file: z, updates: [{names: a}]", "needs one of 'key' or 'operator'"},
+        {"file: z, updates: [{key: k, operator: ci}]", "has both 'key' and 'operator'"},
+        {"file: z, updates: [{operator: ci, networks: 10.0.0.0/8}]", "is only used with a key"},
+        {"file: z, updates: [{operator: 'ci-*'}]", "not 'ci-*'"},
+        {"file: z, updates: [{operator: operator/ci}]", "not 'operator/ci'"},
         {"file: z, updates: [{key: m}]", "'m'"},
         {"file: z, updates: [{key: k, names: []}]", "names"},
         {"file: z, updates: [{key: k, names: '*.a.*'}]", "'_acme-challenge.*'"},
