@@ -13,8 +13,8 @@ import sys
 import tempfile
 
 # Instructions per answer with 4 to 8 % to spare for other compilers and C libraries. gcc 12.2 -O2 counted 889, 908,
-# 1,027 and 1,310 when they were set.
-BOUNDS = {"static": 960, "nxdomain": 985, "geo": 1115, "geo-ecs": 1400}
+# 1,027 and 1,310 when they were set; nxdomain 996 since the programs are hardened.
+BOUNDS = {"static": 960, "nxdomain": 1050, "geo": 1115, "geo-ecs": 1400}
 SKIPPED = 77
 FEW, MANY = 200, 1200
 # With DO in a signed zone: 1,795, 2,288, 3,120 and 4,897 when they were set. OpenSSL picks its SHA-1 by the processor.
