@@ -279,8 +279,11 @@ static void work_apply(void *arg)
     if (!r->code)
         r->code = read_files(r, gtm_json_get(root, "files"));
     const struct gtm_json *claim = gtm_json_get(root, GTM_CLAIM_KEY);
-    if (!r->code && gtm_json_type(claim) != GTM_JSON_NULL)
+    if (!r->code && gtm_json_type(claim) != GTM_JSON_NULL) {
         r->code = gtm_claim_set(r->proposal.files, claim, &r->err);
+        if (r->code)
+            gtm_error_wrap(&r->err, GTM_CLAIM_KEY);
+    }
     gtm_json_free(root);
 }
 
