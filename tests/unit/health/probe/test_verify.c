@@ -449,6 +449,13 @@ static void a_changed_file_is_another_trust(void **state)
     fputs("-----BEGIN CERTIFICATE-----\nbm8=\n-----END CERTIFICATE-----\n", f);
     fclose(f);
     struct health_trust *d = health_trust_get(&m);
+    assert_ptr_equal(d, c); /* a wrong file does not take the place of a good one in use */
+    health_trust_put(a);
+    health_trust_put(b);
+    health_trust_put(c);
+    health_trust_put(d);
+    d = health_trust_get(&m);
+    assert_non_null(d->error);
     assert_non_null(strstr(d->error, "there is no PEM certificate in it"));
     m = (struct gtm_monitor){.tls_insecure = true};
     struct health_trust *e = health_trust_get(&m);
@@ -459,9 +466,6 @@ static void a_changed_file_is_another_trust(void **state)
     struct health_trust *g = health_trust_get(&m);
     assert_null(g->error);
     unsetenv("SSL_CERT_FILE");
-    health_trust_put(a);
-    health_trust_put(b);
-    health_trust_put(c);
     health_trust_put(d);
     health_trust_put(e);
     health_trust_put(g);
