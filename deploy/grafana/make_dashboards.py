@@ -12,6 +12,7 @@ from panels import Json, Panel, States, dashboard, graph, stat, steps, table, ti
 HERE = 'region=~"$region"'
 NODES = 'node_region=~"$region",node_name=~"$nodes"'
 NODE = 'node_name="$node"'
+ANY = 'node_name!=""'
 REGION = variable("region", "Region", 'label_values(gtm_region_state{job="$job"}, region)', multi=True)
 SOME_NODES = variable("nodes", "Nodes", 'label_values(gtm_node_info{job="$job",node_region=~"$region"}, node_name)', multi=True)
 
@@ -30,12 +31,21 @@ def series(metric: str, *matchers: str) -> str:
     return metric + "{" + ",".join(['job="$job"', *matchers]) + "}"
 
 
-def on_nodes(expr: str, nodes: str) -> str:
-    return f"{expr} * on (job, instance) group_left (node_name, node_region) {series('gtm_node_info', nodes)}"
+def labels(*lists: str) -> str:
+    return ", ".join(dict.fromkeys(label for some in lists for label in some.split(", ") if label))
+
+
+def on_nodes(expr: str, nodes: str, how: str = "group") -> str:
+    """A target may be scraped twice, and a join fails unless its right side has one series for each. `count` divides by the copies."""
+    info = f"{how} by (job, instance, node_name, node_region) ({series('gtm_node_info', nodes)})"
+    return f"{expr} / on (job, instance) group_left (node_name, node_region) topk by (job, instance) (1, {info})"
 
 
 def rate(by: str, metric: str, *matchers: str, nodes: str = NODES) -> str:
-    return f"sum by ({by}) ({on_nodes(f'rate({series(metric, *matchers)}[$__rate_interval])', nodes)})"
+    """Each node once, under however many addresses it is scraped."""
+    counted = ", ".join(label for label in by.split(", ") if not label.startswith("node_"))
+    targets = f"sum by ({labels('job, instance', counted)}) (rate({series(metric, *matchers)}[$__rate_interval]))"
+    return f"sum by ({by}) (max by ({labels(by, 'node_name')}) ({on_nodes(targets, nodes, 'count')}))"
 
 
 def own(by: str, metric: str, *matchers: str, nodes: str = NODE) -> str:
@@ -66,7 +76,7 @@ def slowest(by: str, metric: str, nodes: str = NODES) -> str:
 def problems(nodes: str) -> Panel:
     columns = ["severity", "title", "name", "subject", "because_of"]
     return table("Problems", "gtmctl problems has the detail and the next step of each.",
-                 f"count by ({', '.join(columns)}) ({on_nodes(series('gtm_problem_info'), nodes)})", columns, "nodes", "none")
+                 f"count by ({labels(*columns)}) ({own(labels(*columns, 'node_name'), 'gtm_problem_info', nodes=nodes)})", columns, "nodes", "none")
 
 
 def traffic() -> Json:
@@ -109,10 +119,12 @@ def health() -> Json:
     unwell = agreed("pool, endpoint, state", "gtm_endpoint_state", 'state!="up"')
     serving, every = (agreed("pool", "gtm_pool_endpoints", f'state="{word}"', how="min") for word in ("serving", "all"))
     return dashboard("gtm-health", "Health", [REGION, SOME_NODES], [
-        [stat("Nodes that do not answer", "none", "Targets of the job that cannot be scraped.", {"nodes": f"sum(1 - {series('up')})"}, NONE_IS_GOOD),
-         stat("Leader", "none", "Nodes of a cluster that say that they lead.", {"{{node_name}}": own("node_name", "gtm_leader", nodes='node_name!=""')
-                                                                                + " == 1"}, text="name"),
-         stat("Nodes without etcd", "none", "They answer from what they knew.", {"nodes": f"sum(1 - {series('gtm_etcd_up')})"}, NONE_IS_GOOD),
+        [stat("Nodes that do not answer", "none", "Targets of the job that cannot be scraped.",
+              {"nodes": f"sum(1 - max by (instance) ({series('up')}))"}, NONE_IS_GOOD),
+         stat("Leader", "none", "Nodes of a cluster that say that they lead.", {"{{node_name}}": own("node_name", "gtm_leader", nodes=ANY) + " == 1"},
+              text="name"),
+         stat("Nodes without etcd", "none", "They answer from what they knew.",
+              {"nodes": f"sum(1 - {own('node_name', 'gtm_etcd_up', nodes=ANY)})"}, NONE_IS_GOOD),
          stat("Policies with nothing that serves", "none", "Counted for each TTL; they answer all the same, or with SERVFAIL.",
               {"policies": f"{agreed('', 'gtm_dns_fail_open_tables')} + {agreed('', 'gtm_dns_fail_closed_tables')}"}, NONE_IS_GOOD)],
         [problems(NODES)],

@@ -4,19 +4,24 @@ groups:
   # One group: the alerts read what was recorded in the same turn.
   - name: gtm
     rules:
-      # up, with the name and region that the node gave within a day.
+      # The name and region that a target gave within a day. Exactly one series for each, also when it is scraped twice or its
+      # labels change: a second one would fail every rule that joins with it.
+      - record: gtm:node:info
+        expr: |
+          topk by (job, instance) (1, group by (job, instance, node_name, node_region) (
+            gtm_node_info or on (job, instance) last_over_time(gtm_node_info[1d])
+          ))
+
       - record: gtm:node:up
         expr: |
-          up{job=~"(.*[-/])?gtmd?"} * on (job, instance) group_left (node_name, node_region) (
-            gtm_node_info or on (job, instance) topk by (job, instance) (1, last_over_time(gtm_node_info[1d]))
-          )
+          up{job=~"(.*[-/])?gtmd?"} * on (job, instance) group_left (node_name, node_region) gtm:node:info
           or on (job, instance) up{job=~"(.*[-/])?gtmd?"}
 
       # Problems that follow from no other. Older nodes only give names; these count unless a newer node says more.
       - record: gtm:problem:node
         expr: |
-          max by (job, instance, node_name, name, severity, subject, title) (
-            gtm_problem_info{because_of=""} * on (job, instance) group_left (node_name) gtm_node_info
+          max by (job, node_name, name, severity, subject, title) (
+            gtm_problem_info{because_of=""} * on (job, instance) group_left (node_name) gtm:node:info
           )
           or max by (job, instance, name, severity) (
             gtm_problem unless on (job, instance) gtm_node_info unless on (job, name, severity) gtm_problem_info
@@ -39,7 +44,7 @@ groups:
             {{ with query (printf "gtm:problem:node{job=%q,name=%q,subject=%q}" $labels.job $labels.name $labels.subject) }}{{ or (. | first | label "title") $labels.name }}{{ end }}
           description: >-
             {{ $labels.name }}{{ with $labels.subject }} of {{ . }}{{ end }}, said by
-            {{- range query (printf "gtm:problem:node{job=%q,name=%q,subject=%q}" $labels.job $labels.name $labels.subject) | sortByLabel "instance" }}
+            {{- range query (printf "gtm:problem:node{job=%q,name=%q,subject=%q}" $labels.job $labels.name $labels.subject) | sortByLabel "instance" | sortByLabel "node_name" }}
             {{ or .Labels.node_name .Labels.instance }}{{ end }}.
             "gtmctl problems" on any node has the detail and the next step.
           runbook_url: >-
@@ -56,7 +61,7 @@ groups:
             {{ with query (printf "gtm:problem:node{job=%q,name=%q,subject=%q}" $labels.job $labels.name $labels.subject) }}{{ or (. | first | label "title") $labels.name }}{{ end }}
           description: >-
             {{ $labels.name }}{{ with $labels.subject }} of {{ . }}{{ end }}, said by
-            {{- range query (printf "gtm:problem:node{job=%q,name=%q,subject=%q}" $labels.job $labels.name $labels.subject) | sortByLabel "instance" }}
+            {{- range query (printf "gtm:problem:node{job=%q,name=%q,subject=%q}" $labels.job $labels.name $labels.subject) | sortByLabel "instance" | sortByLabel "node_name" }}
             {{ or .Labels.node_name .Labels.instance }}{{ end }}.
             "gtmctl problems" on any node has the detail and the next step.
           runbook_url: >-
@@ -149,15 +154,17 @@ groups:
           runbook_url: >-
             {{ with query "gtm:docs:info" }}{{ . | first | label "url" }}{{ else }}file:///usr/share/doc/gtmd/docs{{ end }}/monitoring.md#gtmservfailhigh
 
+      # The hours before may have been counted under another address: pods get a new one with every start.
       - alert: GTMQueriesStopped
         expr: |
           sum by (job, node_region) (
-            rate(gtm_dns_requests_total[5m]) * on (job, instance) group_left (node_region) gtm_node_info
+            rate(gtm_dns_requests_total[5m]) * on (job, instance) group_left (node_region) gtm:node:info
+            and on (job, instance) gtm_node_info
             unless on (job, instance) gtm_node_drained == 1
           ) < 0.02 * (
             sum by (job, node_region) (
-              rate(gtm_dns_requests_total[6h] offset 10m) * on (job, instance) group_left (node_region) gtm_node_info
-              unless on (job, instance) gtm_node_drained == 1
+              rate(gtm_dns_requests_total[6h] offset 10m) * on (job, instance) group_left (node_name, node_region) gtm:node:info
+              unless on (job, node_name) (gtm:node:info and on (job, instance) gtm_node_drained == 1)
             ) > 1
           )
         for: 5m

@@ -19,6 +19,7 @@ class Case(NamedTuple):
     alerts: list
     minute: int = 20
     step_min: int = 1
+    short: bool = False  # in the short run, though it is not the first case of an alert
 
 
 def of(metric, values, nodes=NODES, job="gtm", **labels):
@@ -56,11 +57,33 @@ def versions(last):
     return of("gtm_build_info", ALWAYS, US, version="0.1.0") | of("gtm_build_info", ALWAYS, EU, version=last)
 
 
+def twice(series):
+    """Also through a second Service, or by a second Prometheus that writes into the same store."""
+    return series | {name.replace("{", '{copy="2",'): values for name, values in series.items()}
+
+
+def elsewhere(series):
+    """The same nodes under other addresses."""
+    return {name.replace(":9153", ":9154"): values for name, values in series.items()}
+
+
+def moved(after):
+    """After half an hour the pods of eu come back under other addresses."""
+    def pods(there, queries):
+        return ({name: there for name in world() if "eu-" in name} | of("gtm_dns_requests_total", queries, EU))
+    return world() | asked("") | pods("1x29 stale", "0+60000x29 stale") | elsewhere(pods("_x30 1x30", f"_x30 0+{after}x30"))
+
+
 US, EU, JOB = ["us-1", "us-2"], ["eu-1", "eu-2"], {"job": "gtm"}
 CASES = [
     Case("all is well", world() | answers(0, 600) | asked("0+6000x60") | versions("0.1.0") | of("gtm_region_state", ALWAYS, region="us")
          | of("process_open_fds", "80x60") | of("process_max_fds", "100x60") | of("process_start_time_seconds", "5x60"), [], 50),
     Case("four nodes see one problem", world() | problem("PoolDown", "critical", "pool/www"), [told("PoolDown", "pool/www")]),
+    Case("nodes are scraped twice", twice(world() | problem("PoolDown", "critical", "pool/www") | asked("0+60000x30 1800000x30")),
+         [told("PoolDown", "pool/www"), Alert("GTMQueriesStopped", {**JOB, "node_region": "eu"})], 45, short=True),
+    Case("nodes have two addresses", (one := world() | problem("PoolDown", "critical", "pool/www")) | elsewhere(one), [told("PoolDown", "pool/www")]),
+    Case("two clusters have one address", world() | of("gtm_node_info", ALWAYS, ["us-1"], cluster="b", node_name="ap-1", node_region="ap")
+         | problem("PoolDown", "critical", "pool/www", nodes=EU), [told("PoolDown", "pool/www", "eu-1 eu-2")]),
     Case("two subjects", world() | problem("PoolDown", "critical", "pool/a") | problem("PoolDown", "critical", "pool/b"),
          [told("PoolDown", "pool/a"), told("PoolDown", "pool/b")]),
     Case("two installations", world() | world(job="prod-gtm") | problem("PoolDown", "critical", "pool/a", job="prod-gtm"),
@@ -94,6 +117,8 @@ CASES = [
     Case("SERVFAIL of hardly anything", world() | answers(1, 1), []),
     Case("queries stop", world() | asked("0+60000x30 1800000x30"), [Alert("GTMQueriesStopped", {**JOB, "node_region": "eu"})], 45),
     Case("queries stop at drained nodes", world() | asked("0+60000x30 1800000x30") | of("gtm_node_drained", "0x29 1x30", EU), [], 45),
+    Case("queries stop at new pods", moved(0), [Alert("GTMQueriesStopped", {**JOB, "node_region": "eu"})], 45),
+    Case("queries go on at new pods", moved(60000), [], 45),
     Case("there never were many", world() | asked("0+6x30 180x30"), [], 45),
     Case("files", world() | of("process_open_fds", "95x60", ["us-1"]) | of("process_max_fds", "100x60"),
          [Alert("GTMFilesRunOut", {**JOB, "instance": "us-1:9153"}, says="95%")]),

@@ -10,7 +10,7 @@ import pytest
 from harness import ROOT, ZONE, address, cluster, gtmd, wait_for, webs
 from lengths import LONG, long
 from monitoring import ALERTS, BOARDS, GRAFANA, INSTALLED, PROMETHEUS, RULE_FILE, RULES, filled, labels_of, queries, targets, unknown
-from monitoring_cases import ALWAYS, CASES, EU, US, Alert, of, problem, world
+from monitoring_cases import ALWAYS, CASES, EU, US, Alert, elsewhere, of, problem, twice, world
 
 DOCS = ROOT / "deploy" / "docs"
 DEAD_MAN = Alert("GTMDeadMan", {})
@@ -64,7 +64,7 @@ def test_alerts_fire_and_do_not(tmp_path, step_min):
     """The short run has the first case of each alert; in every case all others must be quiet."""
     first = {alert.name: case for case in reversed(CASES) for alert in case.alerts}
     assert first.keys() == ALERTS.keys() - {DEAD_MAN.name}
-    cases = CASES if LONG else first.values()
+    cases = CASES if LONG else [case for case in CASES if case.short or case in first.values()]
     promtool_test(tmp_path, [as_test(case) for case in cases if case.step_min == step_min], step_min=step_min)
 
 
@@ -108,7 +108,8 @@ def test_what_panels_show(tmp_path):
     def shows(where, series, *samples):
         query = next(query for at, query, _ in targets() if at.startswith(where))
         return {"name": where, **seen(world() | series), "promql_expr_test": [
-            {"expr": filled(query, __rate_interval="5m"), "eval_time": "10m", "exp_samples": [{"labels": k, "value": v} for k, v in samples]}]}
+            {"expr": filled(query, __rate_interval="5m", node="us-1"), "eval_time": "10m",
+             "exp_samples": [{"labels": k, "value": v} for k, v in samples]}]}
 
     def banner(series, says, value, more=""):
         return shows("gtm-node: : {{says}}", series, (f'{{says="{says}"{more}}}', value))
@@ -127,6 +128,11 @@ def test_what_panels_show(tmp_path):
                "The targets' label region hides that of gtm: set honor_labels in Prometheus", 2),
         banner({}, "No gtmd is scraped in this job of this data source", 1),
         shows("gtm-traffic: Queries:", of("gtm_dns_requests_total", "0+60x60", proto="udp"), ("{}", 4)),
+        *(shows(where, copies(world() | problem("PoolDown", "critical", "pool/www") | of("gtm_ready", ALWAYS) | of("gtm_etcd_up", "0x60")
+                              | of("gtm_dns_requests_total", "0+30x60", proto="udp") | of("gtm_dns_requests_total", "0+30x60", proto="tcp")), sample)
+          for copies in (twice, lambda series: series | elsewhere(series))
+          for where, sample in (("gtm-traffic: Queries:", ("{}", 4)), ("gtm-node: Serves", ("{}", 1)), ("gtm-health: Nodes without etcd", ("{}", 4)),
+                                ("gtm-health: Problems", ('{name="PoolDown",severity="critical",subject="pool/www",title="pool/www ails"}', 4)))),
         shows("gtm-capacity: A month of all", of("gtm_fleet_cost_per_month", "5x60", fleet="a") | of("gtm_fleet_cost_per_month", "7x60", fleet="b"),
               ("{}", 12)),
         shows("gtm-health: Pools", of("gtm_pool_state", ALWAYS, US, pool="p", state="up") | of("gtm_pool_state", "0x60", US, pool="p", state="down")
