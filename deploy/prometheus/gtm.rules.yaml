@@ -67,16 +67,20 @@ groups:
           runbook_url: >-
             {{ with query "gtm:docs:info" }}{{ . | first | label "url" }}{{ else }}file:///usr/share/doc/gtmd/docs{{ end }}/problems.md#{{ $labels.name | toLower }}
 
+      # For each job that had nodes within a day: another installation must not stand in for it. Else once, without a job; a
+      # neighbour such as etcd-gtm, which answers and is no gtmd, does not count.
       - alert: GTMAbsent
         expr: |
-          absent(up{job=~"(.*[-/])?gtmd?"})
+          group by (job) (last_over_time(gtm_build_info[1d]) unless on (job) gtm:node:up unless on (instance) gtm:node:up)
+          or on () absent(gtm:node:up == 0 or gtm_build_info)
         for: 5m
         labels: {severity: critical}
         annotations:
           summary: >-
-            Prometheus has no target of gtm
+            Prometheus does not watch gtm
           description: >-
-            No job is named gtm or ends in -gtm, or its discovery finds nothing. Whatever happens to gtm goes unseen.
+            The job is missing, its discovery finds nothing, or its name neither is gtm nor ends in -gtm or /gtm. Nodes that fail
+            go unseen.
           runbook_url: >-
             {{ with query "gtm:docs:info" }}{{ . | first | label "url" }}{{ else }}file:///usr/share/doc/gtmd/docs{{ end }}/monitoring.md#gtmabsent
 
@@ -93,11 +97,16 @@ groups:
           runbook_url: >-
             {{ with query "gtm:docs:info" }}{{ . | first | label "url" }}{{ else }}file:///usr/share/doc/gtmd/docs{{ end }}/monitoring.md#gtmdown
 
-      # Not while gtm itself says that the region is out: that is the same incident.
+      # Not while gtm itself says that the region is out: that is the same incident. A region whose targets are gone
+      # has none that is down: it counts while the intent has it.
       - alert: GTMRegionSilent
         expr: |
-          max by (job, node_region) (gtm:node:up{node_region!=""}) == 0
+          group by (job, node_region) (
+            gtm:node:up{node_region!=""}
+            or gtm:node:info and on (job, node_region) label_replace(gtm_region_state, "node_region", "$1", "region", "(.*)")
+          )
           and on (job) max by (job) (gtm:node:up) == 1
+          unless on (job, node_region) gtm:node:up == 1
           unless on (job, node_region) label_replace(gtm_problem_info{name="RegionDown"}, "node_region", "$1", "subject", "region/(.*)")
         for: 2m
         labels: {severity: critical}

@@ -27,10 +27,11 @@ def of(metric, values, nodes=NODES, job="gtm", **labels):
     return {f'{metric}{{job="{job}",instance="{node}:9153"{more}}}': values for node in nodes}
 
 
-def world(down=(), old=(), job="gtm"):
+def world(down=(), old=(), job="gtm", built=True):
     series = {}
     for node, region in NODES.items():
         series |= of("up", GONE if node in down else ALWAYS, [node], job)
+        series |= of("gtm_build_info", ENDS if node in down else ALWAYS, [node], job, version="0.1.0") if built else {}
         if node not in old:
             series |= of("gtm_node_info", ENDS if node in down else ALWAYS, [node], job, node_name=node, node_region=region)
     return series
@@ -55,6 +56,15 @@ def asked(eu):
 
 def versions(last):
     return of("gtm_build_info", ALWAYS, US, version="0.1.0") | of("gtm_build_info", ALWAYS, EU, version=last)
+
+
+def installed(job, values):
+    return of("up", values, ["far"], job) | of("gtm_build_info", values, ["far"], job, version="0.1.0")
+
+
+def without_eu():
+    """As when the release of the chart in that region, or its ServiceMonitor, is deleted: no target is left to be down."""
+    return world(down=EU) | of("up", ENDS, EU)
 
 
 def twice(series):
@@ -102,8 +112,16 @@ CASES = [
     Case("older and newer nodes", world(old=EU) | of("gtm_problem", ALWAYS, EU, name="PoolDown", severity="critical")
          | problem("PoolDown", "critical", "pool/www", nodes=US), [told("PoolDown", "pool/www", "us-1 us-2")]),
     Case("no job", of("up", "0x60", job="gtm-postgres"), [Alert("GTMAbsent", {})]),
+    Case("only a neighbour has such a name", of("up", ALWAYS, ["etcd"], "etcd-gtm"), [Alert("GTMAbsent", {})]),
+    Case("one of two installations has lost its targets", world() | installed("prod-gtm", ENDS), [Alert("GTMAbsent", {"job": "prod-gtm"})]),
+    Case("the only one has", installed("gtm", ENDS), [Alert("GTMAbsent", JOB)]),
+    Case("a second job has another name", world() | installed("gtm-nodes", ALWAYS), [Alert("GTMAbsent", {"job": "gtm-nodes"})]),
+    Case("that job was renamed", world() | installed("gtm-nodes", ENDS) | installed("prod-gtm", "_x10 1x50"), []),
     Case("all are down", world(down=NODES), [Alert("GTMDown", JOB)]),
     Case("a region is silent", world(down=EU), [Alert("GTMRegionSilent", {**JOB, "node_region": "eu"})]),
+    Case("a region has lost its targets", without_eu() | of("gtm_region_state", ALWAYS, US, region="eu"),
+         [Alert("GTMRegionSilent", {**JOB, "node_region": "eu"})]),
+    Case("a region was given up", without_eu() | of("gtm_region_state", ALWAYS, US, region="us"), []),
     Case("a node is down", world(down=["eu-1"]),
          [Alert("GTMNodeDown", {**JOB, "instance": "eu-1:9153", "node_name": "eu-1", "node_region": "eu"}, says="eu-1")]),
     Case("a node restarts once", world(down=["eu-1"]), [], 13),
@@ -122,7 +140,7 @@ CASES = [
     Case("there never were many", world() | asked("0+6x30 180x30"), [], 45),
     Case("files", world() | of("process_open_fds", "95x60", ["us-1"]) | of("process_max_fds", "100x60"),
          [Alert("GTMFilesRunOut", {**JOB, "instance": "us-1:9153"}, says="95%")]),
-    Case("an upgrade is under way", world() | versions("0.2.0"), []),
+    Case("an upgrade is under way", world(built=False) | versions("0.2.0"), []),
     Case("an upgrade was forgotten", {name: "1x400" for name in of("up", "") | versions("0.2.0")}, [Alert("GTMVersionsDiffer", JOB)], 1460, 4),
     Case("renamed labels", world() | of("gtm_region_state", ALWAYS, region="us", exported_region="eu"), [Alert("GTMLabelsRenamed", JOB)]),
 ]

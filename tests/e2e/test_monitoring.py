@@ -42,7 +42,7 @@ def expected(alert, base=INSTALLED):
         texts = {"runbook_url": f"{base}/monitoring.md#{alert.name.lower()}"}
         for key in ("summary", "description"):
             text = re.sub(r"\{\{- range.*\{\{ end \}\}", alert.who, rule["annotations"][key])
-            texts[key] = re.sub(r"\{\{.*?\}\}", alert.says, re.sub(r"\{\{ \$labels\.(\w+) \}\}", lambda m: labels[m[1]], text))
+            texts[key] = re.sub(r"\{\{.*?\}\}", alert.says, re.sub(r"\{\{ \$labels\.(\w+) \}\}", lambda m: labels.get(m[1], ""), text))
     return {"exp_labels": {**labels, **rule["labels"]}, "exp_annotations": texts}
 
 
@@ -107,7 +107,7 @@ def test_counters_are_rates_and_variables_exist():
 def test_what_panels_show(tmp_path):
     def shows(where, series, *samples):
         query = next(query for at, query, _ in targets() if at.startswith(where))
-        return {"name": where, **seen(world() | series), "promql_expr_test": [
+        return {"name": where, **seen(world(built=False) | series), "promql_expr_test": [
             {"expr": filled(query, __rate_interval="5m", node="us-1"), "eval_time": "10m",
              "exp_samples": [{"labels": k, "value": v} for k, v in samples]}]}
 
@@ -129,7 +129,8 @@ def test_what_panels_show(tmp_path):
         banner({}, "No gtmd is scraped in this job of this data source", 1),
         shows("gtm-traffic: Queries:", of("gtm_dns_requests_total", "0+60x60", proto="udp"), ("{}", 4)),
         *(shows(where, copies(world() | problem("PoolDown", "critical", "pool/www") | of("gtm_ready", ALWAYS) | of("gtm_etcd_up", "0x60")
-                              | of("gtm_dns_requests_total", "0+30x60", proto="udp") | of("gtm_dns_requests_total", "0+30x60", proto="tcp")), sample)
+                              | of("gtm_dns_requests_total", "0+30x60", proto="udp")
+                              | of("gtm_dns_requests_total", "0+30x60", proto="tcp")), sample)
           for copies in (twice, lambda series: series | elsewhere(series))
           for where, sample in (("gtm-traffic: Queries:", ("{}", 4)), ("gtm-node: Serves", ("{}", 1)), ("gtm-health: Nodes without etcd", ("{}", 4)),
                                 ("gtm-health: Problems", ('{name="PoolDown",severity="critical",subject="pool/www",title="pool/www ails"}', 4)))),
