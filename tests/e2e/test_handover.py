@@ -352,6 +352,19 @@ def test_heartbeats_come_in_again_though_their_port_was_taken():
         wait_for(lambda: socket.socket().connect_ex((address(1), 9180)) == 0, "heartbeats come in")
 
 
+def test_a_successor_that_fails_gives_its_ports_back_before_it_says_so():
+    """Else the one that goes on finds them taken, and is deaf until it tries again."""
+    text = cluster().replace("monitors:", "monitors:\n  - {name: beat, kind: push, token: {file: beat.token}}", 1)
+    with gtmd(text, zones={"example.com.zone": ZONE, "beat.token": "x"},
+              node=f"push: {{listen: \"{address(1)}:9180\"}}\n") as node, socket.create_server((address(9), 9153)):
+        node.write("other.yaml", node.node_text.replace(f'"{address(1)}:9153"', f'"{address(9)}:9153"'))
+        for _ in range(8):
+            assert node.spawn("--config", "other.yaml", "--replace").wait(timeout=60) == 1
+            wait_for(node.ready, "the old one goes on")
+            socket.create_connection((address(1), 9180)).close()
+        assert "push.listen" not in node.log_text()
+
+
 def test_reloads_under_load_lose_no_query(world):
     node, _ = world
     with load() as threads:
