@@ -74,7 +74,7 @@ def test_a_missing_file_keeps_the_old_zone(node):
     assert problem_names(node).count("ZoneFileWrong") == 0
     node.write("example.com.zone", zone(1))
     wait_for(lambda: plain(node) == ["192.0.2.1"], "the file that came back is loaded")
-    assert loaded(node) > before
+    wait_for(lambda: loaded(node) > before, "the log says so, after the answers have changed")
 
 
 def test_included_files_are_watched(node):
