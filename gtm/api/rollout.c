@@ -7,10 +7,12 @@
 #include "gtm/api/handlers.h"
 #include "gtm/base/mem.h"
 
+#include <stdio.h>
 #include <string.h>
 
 #define PATIENCE_MS 540000u /* an older gtmctl waits ten minutes for the answer */
 #define REASON_MAX  256u
+#define ABORT_TRIES 16u /* each a round trip to etcd, in which this node may hear of the step */
 
 /* --- the answer to a change --- */
 
@@ -69,38 +71,72 @@ void gtm_api_get_rollout(struct gtm_api_req *req)
 struct abort_wait {
     struct gtm_api_req *req;
     struct policy_rollout rollout;
+    char reason[REASON_MAX + 1];
+    unsigned tries;
 };
 
-static void on_aborted(void *arg, const struct gtm_store_result *result)
+/* The roll-out that runs, as it is when taken back; false: none runs. */
+static bool taken_back(struct gtm_api_req *req, const char *reason, struct policy_rollout *ret,
+                       int64_t *ret_revision)
 {
-    struct abort_wait *wait = arg;
-    if (result->code == GTM_ECONFLICT)
+    char who[GTM_API_OWNER_MAX];
+    *ret_revision = gtm_intent_next_read(gtm_api_parts(req)->store, ret);
+    if (!policy_rollout_runs(ret))
+        return false;
+    gtm_api_owner(req, who);
+    policy_rollout_take_back(ret, "%s aborted it%s%s", who, reason[0] ? ": " : "", reason);
+    ret->ordered = true;
+    return true;
+}
+
+static void answer_abort(struct abort_wait *wait, int code, const struct gtm_error *err)
+{
+    if (code == GTM_ECONFLICT)
         gtm_api_problem(
             wait->req, 409, "conflict",
             "the roll-out has moved meanwhile: see gtmctl rollout status, and try again");
-    else if (result->code)
-        gtm_api_problem(wait->req, 503, gtm_err_word(result->code), "%s",
-                        result->err && result->err->text[0] ? result->err->text
-                                                            : gtm_err_text(result->code));
+    else if (code)
+        gtm_api_problem(wait->req, 503, gtm_err_word(code), "%s",
+                        err && err->text[0] ? err->text : gtm_err_text(code));
     else
         gtm_api_item(wait->req, 200, "Rollout", policy_rollout_json(&wait->rollout));
     gtm_free(wait);
 }
 
+static void on_aborted(void *arg, const struct gtm_store_result *result);
+
+static void commit_abort(struct abort_wait *wait, int64_t revision)
+{
+    char who[GTM_API_OWNER_MAX];
+    gtm_api_owner(wait->req, who);
+    int rc = gtm_rollouts_commit(gtm_api_parts(wait->req)->rollouts, &wait->rollout, revision, who,
+                                 gtm_api_role_word(gtm_api_role(wait->req)), on_aborted, wait);
+    if (rc)
+        answer_abort(wait, rc, NULL);
+}
+
+/* A step that came first must not beat the operator. Another revision is not the one meant. */
+static void on_aborted(void *arg, const struct gtm_store_result *result)
+{
+    struct abort_wait *wait = arg;
+    int64_t meant = wait->rollout.rev, revision = 0;
+    if (result->code == GTM_ECONFLICT && ++wait->tries < ABORT_TRIES &&
+        taken_back(wait->req, wait->reason, &wait->rollout, &revision) &&
+        wait->rollout.rev == meant)
+        commit_abort(wait, revision);
+    else
+        answer_abort(wait, result->code, result->err);
+}
+
 static void take_back(struct gtm_api_req *req, const char *reason, bool dry_run)
 {
-    const struct gtm_api_parts *d = gtm_api_parts(req);
-    char who[GTM_API_OWNER_MAX];
     struct policy_rollout rollout;
-    int64_t revision = gtm_intent_next_read(d->store, &rollout);
-    if (!policy_rollout_runs(&rollout)) {
+    int64_t revision = 0;
+    if (!taken_back(req, reason, &rollout, &revision)) {
         gtm_api_problem(req, 404, "notfound",
                         "no revision is on its way; gtmctl rollback undoes one that is in force");
         return;
     }
-    gtm_api_owner(req, who);
-    policy_rollout_take_back(&rollout, "%s aborted it%s%s", who, reason[0] ? ": " : "", reason);
-    rollout.ordered = true;
     if (dry_run) {
         gtm_api_item(req, 200, "Rollout", policy_rollout_json(&rollout));
         return;
@@ -110,11 +146,9 @@ static void take_back(struct gtm_api_req *req, const char *reason, bool dry_run)
         gtm_api_problem(req, 500, "internal", "out of memory");
         return;
     }
-    *wait = (struct abort_wait){req, rollout};
-    int rc = gtm_rollouts_commit(d->rollouts, &wait->rollout, revision, who,
-                                 gtm_api_role_word(gtm_api_role(req)), on_aborted, wait);
-    if (rc)
-        on_aborted(wait, &(struct gtm_store_result){.code = rc});
+    *wait = (struct abort_wait){.req = req, .rollout = rollout};
+    snprintf(wait->reason, sizeof(wait->reason), "%s", reason);
+    commit_abort(wait, revision);
 }
 
 void gtm_api_post_rollout_abort(struct gtm_api_req *req)

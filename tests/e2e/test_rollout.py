@@ -7,6 +7,7 @@ import contextlib
 import hashlib
 import json
 import os
+import pathlib
 import signal
 import socket
 import threading
@@ -20,7 +21,7 @@ import pytest
 
 from bad_store import problem
 from cluster_harness import Cluster, Etcd, Loopback
-from harness import BUILD, DNS_PORT, WEB_PORT, ZONE, address, cluster, wait_for
+from harness import BUILD, DNS_PORT, WEB_PORT, ZONE, UnixConnection, address, cluster, wait_for
 from lengths import long
 
 REGIONS = ("us-east", "eu-west")
@@ -178,6 +179,25 @@ def test_one_on_its_way_changes_one_nodes_answers_and_nothing_else(s):
     assert s.nodes[2].ctl("rollout", "abort").code == 4 and problem(s.nodes[2], "RevisionTakenBack") is None
     assert "second thoughts" in s.nodes[2].ctl("history").out
     assert f"revision {rev + 1} (was {base})" in apply(s, text(s), "--now").out, "its number is not given again"
+
+
+def test_an_abort_that_meets_a_step_still_takes_it_back(s):
+    rev, _ = begin(s, text(s, SLOWLY))
+    node = s.nodes[0]
+    with contextlib.closing(UnixConnection(node.socket, PATIENCE_S)) as con:
+        con.request("GET", "/api/v1/intent/rollout")
+        con.getresponse().read()
+        node.signal(signal.SIGSTOP)
+        try:  # it reads the request before it hears that the record was written again
+            wait_for(lambda: pathlib.Path(f"/proc/{node.process.pid}/stat").read_text().split()[2] == "T", "it stands still")
+            con.request("POST", "/api/v1/intent/rollout/abort", "{}", {"Content-Type": "application/json"})
+            s.etcd.ctl("put", "/gtm/v1/intent/next", s.etcd.get("intent/next"))
+        finally:
+            node.signal(signal.SIGCONT)
+        reply = con.getresponse()
+        status, item = reply.status, json.loads(reply.read()).get("item")
+    assert status == 200 and (item["rev"], item["state"]) == (rev, "taken_back")
+    all_answer(s, OLD)
 
 
 def test_now_and_a_rollback_overtake(s):
