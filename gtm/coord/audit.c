@@ -16,7 +16,7 @@
 #define WAIT_MS   60000u /* for its turn; a node that was frozen does not say it later */
 #define OWN_MAX   (GTM_STORE_CHANGES_MAX - 4)
 #define PRUNE_MAX 100 /* entries in one commit of the leader */
-#define FILE_DROP 2   /* with one commit of a standalone store */
+#define DROP_MAX  2   /* with one new entry */
 
 struct coord__audit {
     struct coord__audit *next;
@@ -31,7 +31,7 @@ struct coord__audit {
 struct steps {
     struct gtm_store_change list[GTM_STORE_CHANGES_MAX];
     size_t count;
-    char keys[FILE_DROP + 1][GTM_AUDIT_KEY_BYTES];
+    char keys[DROP_MAX + 1][GTM_AUDIT_KEY_BYTES];
 };
 
 static void free_audit(struct coord__audit *a)
@@ -53,16 +53,17 @@ int gtm_audit_read_head(const struct gtm_store *store, struct gtm_audit_head *re
     return gtm_audit_head_parse(entry.value, entry.value_len, ret_head, err);
 }
 
-/* Where all keys are in memory nobody else prunes. */
+/* A full chain loses what it gains in the same commit, so no rate of entries outruns this. Only a
+ * standalone store sees the oldest entry, and it has them all in memory: it keeps fewer. */
 /* lint: late — goes with the head of the chain, over its revision. */
 static void drop_oldest(const struct gtm_store *store, struct gtm_audit_head *head,
                         struct steps *steps)
 {
-    for (unsigned i = 1; i <= FILE_DROP && head->seq - head->first >= GTM_AUDIT_KEEP_FILE; i++) {
+    for (unsigned i = 1; i <= DROP_MAX && head->seq - head->first >= GTM_AUDIT_KEEP_FILE; i++) {
         struct gtm_store_entry entry;
         char *key = steps->keys[i];
         gtm_audit_key(head->first, key);
-        if (gtm_store_get(store, key, &entry) != GTM_OK)
+        if (head->seq - head->first < GTM_AUDIT_KEEP && gtm_store_get(store, key, &entry) != GTM_OK)
             return;
         steps->list[steps->count++] = (struct gtm_store_change){
             .kind = GTM_STORE_DELETE, .key = key, .expect = GTM_STORE_ANY};

@@ -2,7 +2,7 @@
  *
  * Writing the audit chain (gtm/model/audit.h), and checking it where it is kept: every mutation is
  * committed together with an entry "audit/<seq>" and with "head/audit", which only one of two
- * writers at a time can move. The leader keeps the newest GTM_AUDIT_KEEP entries. Loop's thread.
+ * writers at a time can move. The newest GTM_AUDIT_KEEP entries are kept. Loop's thread.
  */
 #ifndef GTM_COORD_AUDIT_H
 #define GTM_COORD_AUDIT_H
@@ -15,16 +15,17 @@
 
 /* Commits changes (at most GTM_STORE_CHANGES_MAX - 4) with an entry. A conflict about the head
  * alone (somebody else's entry came first) is tried again; a conflict about one of the caller's own
- * guards ends with GTM_ECONFLICT. Entries of one node go one after the other. In a standalone store
- * the oldest entries beyond GTM_AUDIT_KEEP_FILE go with it. Everything is copied. done comes once;
+ * guards ends with GTM_ECONFLICT. Entries of one node go one after the other. The oldest entries
+ * beyond those that are kept go with it. Everything is copied. done comes once;
  * errors as in gtm_store_commit. */
 int gtm_audit_commit(struct gtm_store *store, const struct gtm_audit_entry *entry,
                      const struct gtm_store_change *changes, size_t count, gtm_store_done_fn *done,
                      void *arg) GTM_MUST_CHECK;
 
-/* The leader's: deletes some of the oldest entries beyond the newest `keep` (0 = GTM_AUDIT_KEEP)
- * with one commit, which also holds `guard` (of gtm_leader_guard; may be NULL). GTM_ENOTFOUND:
- * there is nothing to prune; done (may be NULL) is not called then. */
+/* The leader's, for what older nodes have left: deletes some of the oldest entries beyond the
+ * newest `keep` (0 = GTM_AUDIT_KEEP) with one commit, which also holds `guard` (of
+ * gtm_leader_guard; may be NULL). GTM_ENOTFOUND: there is nothing to prune; done (may be NULL) is
+ * not called then. */
 int gtm_audit_prune(struct gtm_store *store, int64_t keep, const struct gtm_store_change *guard,
                     gtm_store_done_fn *done, void *arg) GTM_MUST_CHECK;
 

@@ -12,7 +12,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#define PRUNE_EVERY_MS 600000
+#define PRUNE_AGAIN_MS 600000 /* after a failure, which is logged */
 
 /* --- old audit entries --- */
 
@@ -20,15 +20,14 @@ void conductor__prune(struct gtm_conductor *c)
 {
     uint64_t now = gtm_mono_ms(c->clock);
     struct gtm_store_change guard;
-    if (now < c->pruned_ms + PRUNE_EVERY_MS && c->pruned_ms)
+    if (now < c->prune_from_ms || c->opts.lead.guard(c->opts.lead.ctx, &guard))
         return;
-    c->pruned_ms = now + 1;
-    if (!c->opts.lead.guard(c->opts.lead.ctx, &guard)) {
-        int rc = gtm_audit_prune(c->opts.store, 0, &guard, NULL, NULL);
-        if (rc && rc != GTM_ENOTFOUND)
-            gtm_log(GTM_LOG_WARN, "conductor", "old audit entries stay for now",
-                    gtm_kv_str("error", gtm_err_text(rc)));
-    }
+    int rc = gtm_audit_prune(c->opts.store, 0, &guard, NULL, NULL);
+    if (!rc || rc == GTM_ENOTFOUND)
+        return;
+    c->prune_from_ms = now + PRUNE_AGAIN_MS;
+    gtm_log(GTM_LOG_WARN, "conductor", "old audit entries stay for now",
+            gtm_kv_str("error", gtm_err_text(rc)));
 }
 
 /* --- endpoints that operators let go on --- */

@@ -97,7 +97,7 @@ struct gtm_conductor {
     struct gtm_timer *timer; /* writes */
     unsigned refused;        /* transactions in a row */
     struct gtm_store_watch *resumes;
-    uint64_t pruned_ms, second_ms; /* monotonic */
+    uint64_t prune_from_ms, second_ms; /* monotonic */
     struct gtm_conductor_info info;
 };
 

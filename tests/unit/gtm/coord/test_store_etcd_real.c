@@ -258,6 +258,32 @@ static void two_nodes_write_one_chain(void **state)
     assert_int_equal(audit_code, 0);
 }
 
+/* Nobody leads. Of the long chain only the head and the three oldest entries are there. */
+static void a_full_chain_does_not_grow(void **state)
+{
+    NEED_ETCD();
+    open_all(1);
+    char head[160];
+    snprintf(head, sizeof(head), "{\"v\":1,\"seq\":%u,\"hash\":\"%064d\",\"first\":1}",
+             GTM_AUDIT_KEEP - 1, 0);
+    must_put(&nodes[0], "audit/000000000001", "1");
+    must_put(&nodes[0], "audit/000000000002", "2");
+    must_put(&nodes[0], "audit/000000000003", "3");
+    must_put(&nodes[0], GTM_AUDIT_HEAD, head);
+    for (int i = 0; i < 3; i++) {
+        struct gtm_audit_entry entry = {.time_ms = i, .verb = "v", .subject = "s", .who = "w"};
+        struct outcome o = {0};
+        assert_int_equal(gtm_audit_commit(nodes[0].store, &entry, NULL, 0, done, &o), 0);
+        WAIT(o.calls);
+        assert_string_equal(o.text, "");
+    }
+    struct got left = fetch("audit/", "audit0", 10);
+    assert_string_equal(
+        left.keys.data,
+        "audit/000000000003 audit/000000100000 audit/000000100001 audit/000000100002 ");
+    gtm_buf_fini(&left.keys);
+}
+
 /* --- snapshots --- */
 
 static struct outcome save(struct node *node, const char *path)
@@ -463,6 +489,7 @@ int main(void)
         ONE(one_leads_and_guards_hold),
         ONE(leased_keys_go_with_their_node),
         ONE(two_nodes_write_one_chain),
+        ONE(a_full_chain_does_not_grow),
         ONE(saved_changed_and_restored),
         ONE(killed_in_the_middle_holds_all_nodes),
         ONE(another_cluster_waits_for_a_word),

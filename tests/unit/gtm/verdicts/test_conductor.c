@@ -13,6 +13,7 @@
 #include "gtm/base/json.h"
 #include "gtm/base/log.h"
 #include "gtm/base/mem.h"
+#include "gtm/coord/audit.h"
 #include "gtm/operations/operations.h"
 #include "gtm/state/state_int.h"
 #include "gtm/verdicts/conductor_int.h"
@@ -386,6 +387,22 @@ static void a_drain_over_time_is_the_leaders_shares(void **state)
     assert_int_equal(cluster_share(w, 2, "a", "a2"), 1000);
 }
 
+static void audit_entries_beyond_the_bound_go_each_second(void **state)
+{
+    struct cluster *w = *state;
+    char head[160];
+    snprintf(head, sizeof(head), "{\"v\":1,\"seq\":%u,\"hash\":\"%064d\",\"first\":1}",
+             GTM_AUDIT_KEEP + 250, 0);
+    cluster_lead(w, 0);
+    cluster_put(w, GTM_AUDIT_HEAD, head);
+    for (int second = 0; second < 4; second++) {
+        cluster_pass(w, 1000);
+        gtm_conductor_second(w->nodes[0].conductor, NULL);
+        cluster_settle(w);
+    }
+    assert_non_null(strstr(cluster_get(w, GTM_AUDIT_HEAD), "\"first\":251}"));
+}
+
 static void a_pool_that_is_gone_loses_its_verdict(void **state)
 {
     struct cluster *w = *state;
@@ -567,6 +584,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(an_order_takes_effect_everywhere_and_so_does_its_end, setup,
                                         teardown),
         cmocka_unit_test_setup_teardown(a_drain_over_time_is_the_leaders_shares, setup, teardown),
+        cmocka_unit_test_setup_teardown(audit_entries_beyond_the_bound_go_each_second, setup,
+                                        teardown),
         cmocka_unit_test_setup_teardown(a_pool_that_is_gone_loses_its_verdict, setup, teardown),
         cmocka_unit_test_setup_teardown(a_leader_that_does_not_act_is_noticed, setup, teardown),
         cmocka_unit_test_setup_teardown(what_isolation_hid_is_disputed, setup, teardown),
