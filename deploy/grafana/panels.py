@@ -8,6 +8,9 @@ States = dict[int, tuple[str, str]]  # value → word, colour
 
 VERSION = "0.1"  # of the gtmd that these are made for; patch releases change no metric
 SOURCE = {"type": "prometheus", "uid": "${datasource}"}
+# The labels of gtm that a panel or a rule reads.
+LABELS = ("action ahead because_of code drill endpoint fleet gate group kind lost member mode monitor name node_name node_region peer plan "
+          "pool proto qtype rcode region result severity state subject tier title version").split()
 WIDTH, HEIGHT = 24, 8
 TO_NODE = {"title": "This node", "url": "/d/gtm-node?${datasource:queryparam}&${job:queryparam}&${__url_time_range}"
                                         "&var-node=${__field.labels.node_name}"}
@@ -78,12 +81,12 @@ def banner() -> Panel:
     """Why panels may be empty or wrong. It has data whatever Prometheus holds."""
     info = 'gtm_build_info{job="$job"}'
     other = f'count by (version) (gtm_build_info{{job="$job",version!~"{VERSION.replace(".", "[.]")}[.].*"}})'
+    renamed = " or ".join(f'{{__name__=~"gtm_.+",job="$job",exported_{label}!=""}}' for label in LABELS)
     cases = [
         f'label_replace({other}, "says", "Made for gtm {VERSION}, but nodes run $1: import the dashboards of that version", "version", "(.*)")',
         f'label_replace(count({info} unless on (job, instance) gtm_node_info), "says", '
         '"Nodes with an older gtmd are left out of these panels: upgrade them", "", "")',
-        'label_replace(count(gtm_region_state{job="$job",exported_region!=""}), "says", '
-        '"The targets\' label region hides that of gtm: set honor_labels in Prometheus", "", "")',
+        f'label_replace(count({renamed}), "says", "Labels of the targets hide those of gtm: set honor_labels in Prometheus", "", "")',
         f'label_replace(count(absent({info})), "says", "No gtmd is scraped in this job of this data source", "", "")']
     fine = f'label_replace(vector(0), "says", "These dashboards fit the nodes: gtm {VERSION}", "", "")'
     panel = stat("", "none", "", {"{{says}}": f"({' or '.join(cases)}) or on () {fine}"}, steps("transparent", (1, "red")), text="name")

@@ -213,11 +213,21 @@ groups:
           runbook_url: >-
             {{ with query "gtm:docs:info" }}{{ . | first | label "url" }}{{ else }}file:///usr/share/doc/gtmd/docs{{ end }}/monitoring.md#gtmversionsdiffer
 
+      # Every label that a rule or a dashboard reads; PromQL has no pattern for the names of labels.
       - alert: GTMLabelsRenamed
         expr: |
           count by (job) (
-            gtm_region_state{exported_region!=""} or gtm_pool_state{exported_pool!=""} or gtm_problems{exported_severity!=""}
-            or gtm_problem{exported_name!=""} or gtm_build_info{exported_version!=""}
+            {__name__=~"gtm_.+",exported_action!=""} or {__name__=~"gtm_.+",exported_ahead!=""} or {__name__=~"gtm_.+",exported_because_of!=""}
+            or {__name__=~"gtm_.+",exported_code!=""} or {__name__=~"gtm_.+",exported_drill!=""} or {__name__=~"gtm_.+",exported_endpoint!=""}
+            or {__name__=~"gtm_.+",exported_fleet!=""} or {__name__=~"gtm_.+",exported_gate!=""} or {__name__=~"gtm_.+",exported_group!=""}
+            or {__name__=~"gtm_.+",exported_kind!=""} or {__name__=~"gtm_.+",exported_lost!=""} or {__name__=~"gtm_.+",exported_member!=""}
+            or {__name__=~"gtm_.+",exported_mode!=""} or {__name__=~"gtm_.+",exported_monitor!=""} or {__name__=~"gtm_.+",exported_name!=""}
+            or {__name__=~"gtm_.+",exported_node_name!=""} or {__name__=~"gtm_.+",exported_node_region!=""} or {__name__=~"gtm_.+",exported_peer!=""}
+            or {__name__=~"gtm_.+",exported_plan!=""} or {__name__=~"gtm_.+",exported_pool!=""} or {__name__=~"gtm_.+",exported_proto!=""}
+            or {__name__=~"gtm_.+",exported_qtype!=""} or {__name__=~"gtm_.+",exported_rcode!=""} or {__name__=~"gtm_.+",exported_region!=""}
+            or {__name__=~"gtm_.+",exported_result!=""} or {__name__=~"gtm_.+",exported_severity!=""} or {__name__=~"gtm_.+",exported_state!=""}
+            or {__name__=~"gtm_.+",exported_subject!=""} or {__name__=~"gtm_.+",exported_tier!=""} or {__name__=~"gtm_.+",exported_title!=""}
+            or {__name__=~"gtm_.+",exported_version!=""}
           )
         for: 5m
         labels: {severity: warning}
@@ -225,7 +235,7 @@ groups:
           summary: >-
             Labels of the targets of {{ $labels.job }} hide those of gtm
           description: >-
-            Dashboards and alerts show wrong regions, pools or problems. Set honor_labels: true in the job.
+            Dashboards and alerts show wrong nodes, regions, pools or problems. Set honor_labels: true in the job.
           runbook_url: >-
             {{ with query "gtm:docs:info" }}{{ . | first | label "url" }}{{ else }}file:///usr/share/doc/gtmd/docs{{ end }}/monitoring.md#gtmlabelsrenamed
 

@@ -44,6 +44,18 @@ def queries():
     return found + [(rule.get("alert") or rule["record"], rule["expr"], []) for rule in RULES]
 
 
+def grouped_by(query):
+    return re.findall(r"\w+", " ".join(re.findall(r"\b(?:by|on|group_left) \(([^)]*)\)", STRING.sub("", query))))
+
+
+def labels_read():
+    """Those of gtm that a rule or a panel depends on."""
+    found = set()
+    for _, query, read in queries():
+        found |= {*read, *grouped_by(query), *(label for _, matchers in SELECTOR.findall(query) for label, _, _ in MATCHER.findall(matchers))}
+    return found - {"job", "instance", "le", "says"}
+
+
 def labels_of(lines):
     """Of series as gtmd writes them: metric → label → values."""
     known = {}
@@ -65,10 +77,8 @@ def unknown(query, read, known):
             continue
         there |= known[metric].keys()
         for label, how, value in MATCHER.findall(matchers):
-            label = label.removeprefix("exported_")
             if label != "job" and label not in known[metric]:
                 found.append(f"{metric} has no label {label}")
             elif label not in ("job", "name") and "~" not in how and value and "$" not in value and value not in (known[metric][label] or [value]):
                 found.append(f"{metric} has no {label} {value}")
-    grouped = re.findall(r"\w+", " ".join(re.findall(r"\b(?:by|on|group_left) \(([^)]*)\)", STRING.sub("", query))))
-    return found + [f"no label {label}" for label in (*grouped, *read) if label not in there]
+    return found + [f"no label {label}" for label in (*grouped_by(query), *read) if label not in there]

@@ -143,4 +143,9 @@ CASES = [
     Case("an upgrade is under way", world(built=False) | versions("0.2.0"), []),
     Case("an upgrade was forgotten", {name: "1x400" for name in of("up", "") | versions("0.2.0")}, [Alert("GTMVersionsDiffer", JOB)], 1460, 4),
     Case("renamed labels", world() | of("gtm_region_state", ALWAYS, region="us", exported_region="eu"), [Alert("GTMLabelsRenamed", JOB)]),
+    Case("the host of a pod hides the node's name", world() | of("gtm_node_info", ALWAYS, ["x"], node_name="host-7", exported_node_name="us-3"),
+         [Alert("GTMLabelsRenamed", JOB)]),
+    Case("a port's name hides the endpoint's", world() | of("gtm_endpoint_state", ALWAYS, endpoint="metrics", exported_endpoint="a"),
+         [Alert("GTMLabelsRenamed", JOB)]),
+    Case("others' labels are renamed", world() | of("kube_pod_info", ALWAYS, job="kube", exported_name="a"), []),
 ]

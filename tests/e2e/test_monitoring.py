@@ -9,7 +9,7 @@ import pytest
 
 from harness import ROOT, ZONE, address, cluster, gtmd, wait_for, webs
 from lengths import LONG, long
-from monitoring import ALERTS, BOARDS, GRAFANA, INSTALLED, PROMETHEUS, RULE_FILE, RULES, filled, labels_of, queries, targets, unknown
+from monitoring import ALERTS, BOARDS, GRAFANA, INSTALLED, PROMETHEUS, RULE_FILE, RULES, filled, labels_of, labels_read, queries, targets, unknown
 from monitoring_cases import ALWAYS, CASES, EU, US, Alert, elsewhere, of, problem, twice, world
 
 DOCS = ROOT / "deploy" / "docs"
@@ -104,6 +104,12 @@ def test_counters_are_rates_and_variables_exist():
         assert set(re.findall(r"/d/([\w-]+)", text)) <= BOARDS.keys()
 
 
+def test_every_label_that_is_read_is_missed_when_renamed():
+    banner = next(query for _, query, legend in targets() if legend == "{{says}}")
+    for query in (ALERTS["GTMLabelsRenamed"]["expr"], banner):
+        assert set(re.findall(r"exported_(\w+)", query)) == labels_read()
+
+
 def test_what_panels_show(tmp_path):
     def shows(where, series, *samples):
         query = next(query for at, query, _ in targets() if at.startswith(where))
@@ -117,6 +123,7 @@ def test_what_panels_show(tmp_path):
     def primary(nodes, member):
         return {k: v for m in "ab" for k, v in of("gtm_group_member_active", f"{int(m == member)}x60", nodes, group="g", member=m).items()}
     version = re.search(r"gtm (\S+)\.$", BOARDS["gtm-node"]["description"])[1]
+    hidden = "Labels of the targets hide those of gtm: set honor_labels in Prometheus"
     fits = of("gtm_build_info", ALWAYS, version=f"{version}.7")
     promtool_test(tmp_path, [
         banner(fits, f"These dashboards fit the nodes: gtm {version}", 0),
@@ -124,8 +131,8 @@ def test_what_panels_show(tmp_path):
                f"Made for gtm {version}, but nodes run {version}0.0: import the dashboards of that version", 2, f',version="{version}0.0"'),
         banner(fits | of("gtm_build_info", ALWAYS, ["old"], version=f"{version}.0"),
                "Nodes with an older gtmd are left out of these panels: upgrade them", 1),
-        banner(fits | of("gtm_region_state", ALWAYS, EU, exported_region="us"),
-               "The targets' label region hides that of gtm: set honor_labels in Prometheus", 2),
+        banner(fits | of("gtm_region_state", ALWAYS, EU, exported_region="us"), hidden, 2),
+        banner(fits | of("gtm_group_voters", ALWAYS, EU, group="production", exported_group="orders"), hidden, 2),
         banner({}, "No gtmd is scraped in this job of this data source", 1),
         shows("gtm-traffic: Queries:", of("gtm_dns_requests_total", "0+60x60", proto="udp"), ("{}", 4)),
         *(shows(where, copies(world() | problem("PoolDown", "critical", "pool/www") | of("gtm_ready", ALWAYS) | of("gtm_etcd_up", "0x60")
