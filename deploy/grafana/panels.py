@@ -9,7 +9,7 @@ States = dict[int, tuple[str, str]]  # value → word, colour
 VERSION = "0.1"  # of the gtmd that these are made for; patch releases change no metric
 SOURCE = {"type": "prometheus", "uid": "${datasource}"}
 # The labels of gtm that a panel or a rule reads.
-LABELS = ("action ahead because_of code drill endpoint fleet gate group kind lost member mode monitor name node_name node_region peer plan "
+LABELS = ("action ahead because_of call code drill endpoint fleet gate group kind lost member mode monitor name node_name node_region peer plan "
           "pool proto qtype rcode region result severity state subject tier title version").split()
 WIDTH, HEIGHT = 24, 8
 TO_NODE = {"title": "This node", "url": "/d/gtm-node?${datasource:queryparam}&${job:queryparam}&${__url_time_range}"

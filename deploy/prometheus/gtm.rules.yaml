@@ -227,7 +227,7 @@ groups:
             or {__name__=~"gtm_.+",exported_qtype!=""} or {__name__=~"gtm_.+",exported_rcode!=""} or {__name__=~"gtm_.+",exported_region!=""}
             or {__name__=~"gtm_.+",exported_result!=""} or {__name__=~"gtm_.+",exported_severity!=""} or {__name__=~"gtm_.+",exported_state!=""}
             or {__name__=~"gtm_.+",exported_subject!=""} or {__name__=~"gtm_.+",exported_tier!=""} or {__name__=~"gtm_.+",exported_title!=""}
-            or {__name__=~"gtm_.+",exported_version!=""}
+            or {__name__=~"gtm_.+",exported_version!=""} or {__name__=~"gtm_.+",exported_call!=""}
           )
         for: 5m
         labels: {severity: warning}
@@ -238,6 +238,38 @@ groups:
             Dashboards and alerts show wrong nodes, regions, pools or problems. Set honor_labels: true in the job.
           runbook_url: >-
             {{ with query "gtm:docs:info" }}{{ . | first | label "url" }}{{ else }}file:///usr/share/doc/gtmd/docs{{ end }}/monitoring.md#gtmlabelsrenamed
+
+      # These two are of the sidecar, gtmctl external-dns, in whatever job it is scraped.
+      - alert: GTMExternalDNSRefused
+        expr: |
+          max by (job, instance) (gtm_external_dns_names_refused) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            gtm refuses {{ $value }} of the names that external-dns asks for
+          description: >-
+            Their records are missing or out of date. The log of the sidecar {{ $labels.instance }} says which, and why.
+          runbook_url: >-
+            {{ with query "gtm:docs:info" }}{{ . | first | label "url" }}{{ else }}file:///usr/share/doc/gtmd/docs{{ end }}/monitoring.md#gtmexternaldnsrefused
+
+      # A refused name fails its apply, too. The wait is longer than the window, so that one failure is no alert.
+      - alert: GTMExternalDNSFailing
+        expr: |
+          group by (job, instance) (
+            rate(gtm_external_dns_requests_total{result="failed"}[10m]) > 0
+            unless on (job, instance, call) rate(gtm_external_dns_requests_total{result="ok"}[10m]) > 0
+            unless on (job, instance, call) label_replace(gtm_external_dns_names_refused > 0, "call", "apply", "", "")
+          )
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            external-dns cannot read or write the records in gtm
+          description: >-
+            The sidecar {{ $labels.instance }} answers it only with errors, so records no longer follow Kubernetes. Its log says why.
+          runbook_url: >-
+            {{ with query "gtm:docs:info" }}{{ . | first | label "url" }}{{ else }}file:///usr/share/doc/gtmd/docs{{ end }}/monitoring.md#gtmexternaldnsfailing
 
       - alert: GTMDeadMan
         expr: |

@@ -66,6 +66,12 @@ def labels_of(lines):
     return known
 
 
+def of_the_sidecar():
+    """Its metrics as its manual has them, like labels_of."""
+    found = re.findall(r"^\.It Li (gtm_external_dns_\w+)(?:\{(.*)\})?$", (ROOT / "deploy" / "man" / "gtmctl.1").read_text(), re.M)
+    return {metric: dict.fromkeys(re.findall(r"\w+", labels)) for metric, labels in found}
+
+
 def unknown(query, read, known):
     """What the query names that is not in `known`; of a label whose values are None, any value will do."""
     found, there = [], {"job", "instance", *re.findall(r', "(\w+)", "[^"]*", "\w*", "[^"]*"\)', query)}

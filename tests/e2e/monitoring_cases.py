@@ -67,6 +67,15 @@ def without_eu():
     return world(down=EU) | of("up", ENDS, EU)
 
 
+def sidecar(refused=0, **calls):
+    """calls: how many a minute go well, and fail."""
+    series = of("gtm_external_dns_names_refused", f"{refused}x60", ["dns"], "external-dns")
+    for call in ("records", "apply"):
+        for result, count in zip(("ok", "failed"), calls.get(call, (0, 0))):
+            series |= of("gtm_external_dns_requests_total", f"0+{count}x60", ["dns"], "external-dns", call=call, result=result)
+    return series
+
+
 def twice(series):
     """Also through a second Service, or by a second Prometheus that writes into the same store."""
     return series | {name.replace("{", '{copy="2",'): values for name, values in series.items()}
@@ -85,6 +94,7 @@ def moved(after):
 
 
 US, EU, JOB = ["us-1", "us-2"], ["eu-1", "eu-2"], {"job": "gtm"}
+SIDECAR = {"job": "external-dns", "instance": "dns:9153"}
 CASES = [
     Case("all is well", world() | answers(0, 600) | asked("0+6000x60") | versions("0.1.0") | of("gtm_region_state", ALWAYS, region="us")
          | of("process_open_fds", "80x60") | of("process_max_fds", "100x60") | of("process_start_time_seconds", "5x60"), [], 50),
@@ -147,5 +157,12 @@ CASES = [
          [Alert("GTMLabelsRenamed", JOB)]),
     Case("a port's name hides the endpoint's", world() | of("gtm_endpoint_state", ALWAYS, endpoint="metrics", exported_endpoint="a"),
          [Alert("GTMLabelsRenamed", JOB)]),
+    Case("external-dns is refused", world() | sidecar(refused=2, records=(1, 0), apply=(0, 1)), [Alert("GTMExternalDNSRefused", SIDECAR, says="2")]),
+    Case("it was for a while", world() | sidecar(records=(1, 0)) | of("gtm_external_dns_names_refused", "2x9 0x50", ["dns"], "external-dns"), []),
+    Case("its sidecar has no gtmd", world() | sidecar(records=(0, 1)), [Alert("GTMExternalDNSFailing", SIDECAR)]),
+    Case("it reads, and cannot write", world() | sidecar(records=(1, 0), apply=(0, 1)), [Alert("GTMExternalDNSFailing", SIDECAR)]),
+    Case("it was refused, and then lost gtmd", world() | sidecar(refused=2, records=(0, 1)),
+         [Alert("GTMExternalDNSRefused", SIDECAR, says="2"), Alert("GTMExternalDNSFailing", SIDECAR)]),
+    Case("some of its requests fail", world() | sidecar(records=(1, 1), apply=(1, 1)), []),
     Case("others' labels are renamed", world() | of("kube_pod_info", ALWAYS, job="kube", exported_name="a"), []),
 ]

@@ -9,7 +9,8 @@ import pytest
 
 from harness import ROOT, ZONE, address, cluster, gtmd, wait_for, webs
 from lengths import LONG, long
-from monitoring import ALERTS, BOARDS, GRAFANA, INSTALLED, PROMETHEUS, RULE_FILE, RULES, filled, labels_of, labels_read, queries, targets, unknown
+from monitoring import (ALERTS, BOARDS, GRAFANA, INSTALLED, PROMETHEUS, RULE_FILE, RULES, filled, labels_of, labels_read, of_the_sidecar, queries,
+                        targets, unknown)
 from monitoring_cases import ALWAYS, CASES, EU, US, Alert, elsewhere, of, problem, twice, world
 
 DOCS = ROOT / "deploy" / "docs"
@@ -174,7 +175,7 @@ def test_problems_have_series(node):
 
 def test_queries_name_what_exists(node):
     """What a node alone does not expose is taken from the manual here, and from real nodes in the long run."""
-    known = labels_of(node.metrics())
+    known = labels_of(node.metrics()) | of_the_sidecar()
     assert BOARDS["gtm-node"]["description"] == "Made for gtm %s." % min(known["gtm_build_info"]["version"]).rpartition(".")[0]
     for metric, text in re.findall(r"^\.It Li (gtm_\w+)\n((?:[^.].*\n)*)", (ROOT / "deploy" / "man" / "gtmd.8").read_text(), re.M):
         known.setdefault(metric, dict.fromkeys(re.findall(r"\w+", "".join(re.findall(r"^By ([\w, ]+)\.$", text, re.M)))))

@@ -14,7 +14,7 @@ import yaml
 
 from harness import BUILD, ROOT, address, wait_for
 from lengths import long
-from monitoring import INSTALLED, PROMETHEUS, RULE_FILE, filled, labels_of, queries, targets, unknown, variables
+from monitoring import INSTALLED, PROMETHEUS, RULE_FILE, filled, labels_of, of_the_sidecar, queries, targets, unknown, variables
 from page_demo import FAR, Demo, base
 from prometheus import serving
 
@@ -150,4 +150,4 @@ def test_every_panel_has_data(world):
 def test_queries_name_what_was_scraped(world):
     series = world.api("series", **{"match[]": '{job="gtm"}', "start": world.begun})
     known = labels_of(s["__name__"] + " " + ",".join(f'{k}="{v}"' for k, v in s.items() if (k, v) != ("region", "x")) for s in series)
-    assert [f"{where}: {what}" for where, query, read in queries() for what in unknown(query, read, known)] == []
+    assert [f"{where}: {what}" for where, query, read in queries() for what in unknown(query, read, known | of_the_sidecar())] == []
