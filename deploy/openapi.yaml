@@ -3421,7 +3421,7 @@ components:
         base_sha256: {type: string, description: "as files_sha256, of base_rev"}
         files_sha256: {type: string, description: "SHA-256 of the lines that sha256sum prints for the files, sorted by name"}
         claimed: {$ref: "#/components/schemas/IntentClaim"}
-        undoes: {type: array, description: "revisions that the commit does not come from, newest first", items: {type: object, required: [rev, from, who, time, reason], properties: {rev: {type: integer}, from: {enum: [hand, other_commit, other_repository]}, who: {type: [string, "null"]}, time: {$ref: "#/components/schemas/Time"}, reason: {type: [string, "null"]}, claimed: {$ref: "#/components/schemas/IntentClaim"}}}}
+        undoes: {type: array, description: "revisions that the commit does not come from, newest first", items: {type: object, required: [rev, from, who, time, reason], properties: {rev: {type: integer}, from: {enum: [hand, other_commit, other_repository, same_commit], description: "same_commit: the commit itself, with other files"}, who: {type: [string, "null"]}, time: {$ref: "#/components/schemas/Time"}, reason: {type: [string, "null"]}, claimed: {$ref: "#/components/schemas/IntentClaim"}}}}
         refused: {type: boolean, description: "apply would be, for the sake of undoes"}
     Reload:
       type: object

@@ -173,15 +173,26 @@ static bool is_ancestor(const struct ctl_pipeline *p, const struct gtm_json *cla
     return false;
 }
 
+static const char *origin_of(const struct ctl_pipeline *p, const struct gtm_json *claim)
+{
+    if (claim == NULL)
+        return "hand";
+    if (!gtm_claim_same(claim, p->claim, "repository"))
+        return "other_repository";
+    return gtm_claim_same(claim, p->claim, "commit") ? "same_commit" : "other_commit";
+}
+
+static bool first_is_from(const struct ctl_pipeline *p, const char *origin)
+{
+    return strcmp(gtm_json_str(gtm_json_first(p->undoes), "from", ""), origin) == 0;
+}
+
 static void note_undone(struct ctl_pipeline *p, int64_t rev, const struct gtm_json *one)
 {
     const struct gtm_json *claim = claim_of(one);
     struct gtm_json *undone = gtm_json_append_object(p->undoes);
     gtm_json_add_i64(undone, "rev", rev);
-    gtm_json_add_str(undone, "from",
-                     claim == NULL                                   ? "hand"
-                     : gtm_claim_same(claim, p->claim, "repository") ? "other_commit"
-                                                                     : "other_repository");
+    gtm_json_add_str(undone, "from", origin_of(p, claim));
     gtm_json_add_str(undone, "who", gtm_json_str(one, "who", NULL));
     gtm_json_add_str(undone, "time", gtm_json_str(one, "time", NULL));
     gtm_json_add_str(undone, "reason", gtm_json_str(one, "reason", NULL));
@@ -211,6 +222,10 @@ static void judge(const struct ctl *ctl, struct ctl_pipeline *p)
     bool piped = walk(p),
          replaces = ctl->pipeline.replaces != 0 && (int64_t)ctl->pipeline.replaces == p->base_rev;
     if (strcmp(p->files_sha256, p->base_sha256) != 0) {
+        /* One of the two is not what the commit holds, and nothing tells which is newer. */
+        const struct gtm_json *base = revision(p, p->base_rev);
+        if (strcmp(origin_of(p, claim_of(base)), "same_commit") == 0)
+            note_undone(p, p->base_rev, base);
         p->refused = gtm_json_count(p->undoes) > 0 && !replaces;
         p->claims = true;
         return;
@@ -280,11 +295,13 @@ void ctl_add_revisions(struct gtm_buf *out, const struct gtm_json *list)
 
 static void tell_way_on(const struct ctl *ctl, const struct ctl_pipeline *p)
 {
-    const char *from = gtm_json_str(gtm_json_first(p->undoes), "from", "");
-    if (strcmp(from, "other_commit") == 0)
+    if (first_is_from(p, "same_commit"))
+        ctl_hint("These files or those were not committed, or generated, or of another folder: "
+                 "commit what is to be in force, and run the pipeline for that commit.");
+    else if (first_is_from(p, "other_commit"))
         ctl_hint("This run is late, or of another branch, or its clone is shallow: run the "
                  "pipeline for the newest commit, with the whole history.");
-    else if (strcmp(from, "other_repository") == 0)
+    else if (first_is_from(p, "other_repository"))
         ctl_hint("A cluster takes its whole intent from one repository: make the change there.");
     else
         ctl_hint("To keep it: gtmctl export -d FOLDER --yes, and commit that.");
@@ -302,8 +319,9 @@ int ctl_pipeline_guard(const struct ctl *ctl, const struct ctl_pipeline *p)
     if (gtm_json_count(p->undoes) == 0)
         return CTL_OK;
     if (p->refused)
-        ctl_error("commit %.12s would undo what it does not come from; nothing was changed:",
-                  gtm_json_str(p->claim, "commit", "?"));
+        ctl_error("commit %.12s %s; nothing was changed:", gtm_json_str(p->claim, "commit", "?"),
+                  first_is_from(p, "same_commit") ? "is in force with other files"
+                                                  : "would undo what it does not come from");
     else
         gtm_buf_adds(&out, "It replaces, as --replaces allows:\n");
     ctl_add_revisions(&out, p->undoes);

@@ -164,6 +164,53 @@ def test_a_late_run_between_a_change_and_its_revert(world, repo):
     assert "nothing to do" in repo.run().out
 
 
+def direct(repo, verb, *more, name=None):
+    """Without the script, which would refuse a tree that differs from its commit."""
+    commits = repo.path.parent / "commits"
+    commits.write_text(repo.git("rev-list", "HEAD"))
+    return repo.c.node.ctl(verb, "-f", str(repo.path / "gtm" / "main.yaml"), "--repository", name or f"{repo.name}:gtm/main.yaml",
+                           "--commits", str(commits), *more, steps=True)
+
+
+@long
+def test_one_commit_with_other_files(world, repo):
+    """Two pipelines of one commit would take turns for ever."""
+    rev = history(world)[0]["rev"]
+    (repo.path / "gtm" / "example.com.zone").write_text(ZONE.format(5))
+    for ran in (direct(repo, "diff"), direct(repo, "apply", "--yes")):
+        assert ran.code == 6 and "is in force with other files" in ran.err and f"  revision {rev} by " in ran.err, ran.err
+    assert direct(repo, "apply", "--yes", "--replaces", str(rev)).code == 0
+    serves(world, 5)
+    repo.git("checkout", "-q", ".")
+    assert "not committed, or generated" in repo.refused() and repo.plan()["undoes"][0]["from"] == "same_commit"
+
+
+@long
+@pytest.mark.parametrize("how", ["linked", "generated"])
+def test_files_from_outside_the_folder(world, repo, how):
+    """Then commits that do not touch the folder change the intent, too."""
+    zone, source = repo.path / "gtm" / "example.com.zone", repo.path / "zone.source"
+    repo.git("rm", "-q", str(zone))
+    if how == "linked":
+        zone.symlink_to("../zone.source")
+    else:
+        (repo.path / ".gitignore").write_text("*.zone\n")
+
+    def generate():
+        if how == "generated":
+            zone.write_text(source.read_text())
+    for host in (2, 3):
+        source.write_text(ZONE.format(host))
+        repo.git("add", "--all", ":!gtm-plan")
+        repo.git("commit", "-q", "-m", f"plain is {host}")
+        generate()
+        repo.run()
+        serves(world, host)
+    repo.git("checkout", "-q", "HEAD~")
+    generate()
+    assert "This run is late" in repo.refused()
+
+
 @long
 def test_a_second_repository(world, repo, tmp_path):
     other = Repo(world, tmp_path / "other", "git.example.com/web/dns")
