@@ -3341,7 +3341,7 @@ components:
       required: [repository, commit]
       additionalProperties: false
       properties:
-        repository: {type: string, minLength: 1, maxLength: 255, description: "one line; no address with a user or a token"}
+        repository: {type: string, minLength: 1, maxLength: 255, description: "one line; no address with a user, a token or a query"}
         commit: {type: string, pattern: "^[0-9a-f]{7,64}$"}
         signed_off_by: {type: [string, "null"], minLength: 1, maxLength: 255}
     IntentSummary:

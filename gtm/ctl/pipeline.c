@@ -66,6 +66,13 @@ static int read_commits(const char *path, struct ctl_pipeline *p)
     return CTL_OK;
 }
 
+/* Such tokens change with every job, and the name must stay the same. */
+static char *without_login(const char *repository)
+{
+    size_t start = 0, len = gtm_claim_login(repository, &start);
+    return gtm_asprintf("%.*s%s", (int)start, repository, repository + start + len);
+}
+
 static int read_source(const struct ctl *ctl, struct ctl_pipeline *p)
 {
     struct gtm_error err = {0};
@@ -87,8 +94,12 @@ static int read_source(const struct ctl *ctl, struct ctl_pipeline *p)
     if (rc != CTL_OK)
         return rc;
     snprintf(commit, sizeof(commit), "%.*s", (int)strcspn(p->commits, "\n"), p->commits);
+    char *repository = without_login(ctl->pipeline.repository);
+    if (repository == NULL)
+        return no_memory();
     p->claim = gtm_json_object();
-    gtm_json_add_str(p->claim, "repository", ctl->pipeline.repository);
+    gtm_json_add_str(p->claim, "repository", repository);
+    gtm_free(repository);
     gtm_json_add_str(p->claim, "commit", commit);
     gtm_json_add_str(p->claim, "signed_off_by", ctl->pipeline.signed_off_by);
     if (gtm_claim_check(p->claim, &err) == GTM_OK)

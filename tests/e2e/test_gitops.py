@@ -212,6 +212,31 @@ def test_files_from_outside_the_folder(world, repo, how):
 
 
 @long
+def test_no_token_is_kept(world, repo):
+    def claimed(name):
+        ran = direct(repo, "diff", "-o", "json", name=name)
+        assert ran.code == 0 and "s3" not in (ran.out + ran.err).replace(str(repo.path), ""), ran.err + ran.out
+        return json.loads(ran.out)["item"]["claimed"]["repository"]
+    for secret in ("ci:s3cret@", "s3cret@", "ci@example.com:s3cret@", f"ci:{'s3' * 400}@"):
+        for scheme in ("", "https://"):
+            name = f"{scheme}{secret}git.example.com/dns:a.yaml"
+            assert claimed(name) == f"{scheme}git.example.com/dns:a.yaml"
+            assert world.node.post("/intent", {"files": [{"name": "cluster.yaml", "text": INTENT}],
+                                               "claimed": {"repository": name, "commit": repo.first}}).status == 400
+    assert claimed("https://ci:s3/cret@git.example.com/dns") == "https://git.example.com/dns"
+    assert claimed("ssh://ci:s3cret@git.example.com/dns") == "ssh://git.example.com/dns"
+    for name in ("git@git.example.com:sre/dns", "ssh://git@git.example.com:22/dns", "https://git.example.com:8443/dns@v1",
+                 "https://[2001:db8::1]/dns@v1", "sre/dns@main", "dns@prod", "dns:gtm/a@b.yaml"):
+        assert claimed(name) == name
+
+    for host in (2, 3):  # each job has a token of its own
+        repo.commit(host)
+        repo.run(GTM_REPOSITORY=f"ci:s3cret{host}@{repo.name}")
+    assert history(world)[0]["claimed"]["repository"] == f"{repo.name}:gtm/main.yaml"
+    assert "s3cret" not in json.dumps([history(world), repo.plan()]) + world.node.ctl("audit", "list", "-o", "json").out
+
+
+@long
 def test_a_second_repository(world, repo, tmp_path):
     other = Repo(world, tmp_path / "other", "git.example.com/web/dns")
     other.commit(9)
@@ -290,7 +315,7 @@ def test_bad_input(world, repo, tmp_path):
     before = history(world)[0]["rev"]
     repo.commit("2\nnote IN TXT \"```\"")
     assert "\n````diff\n" in repo.job("plan").out
-    for more, said in (({"GTM_REPOSITORY": "https://ci:s3cret@git.example.com/dns"}, "has a user or a token"),
+    for more, said in (({"GTM_REPOSITORY": "https://git.example.com/dns?private_token=s3cret"}, "has a query"),
                        ({"GTM_REPOSITORY": ""}, "GTM_REPOSITORY is not set"), ({"GTM_SIGNED_OFF_BY": "a\nb"}, "must be one line")):
         ran = repo.job("apply", **more)
         assert ran.code == 2 and said in ran.err and "s3cret" not in ran.err, ran.err

@@ -23,16 +23,35 @@ static bool is_line(const char *text)
     return len > 0 && len <= GTM_CLAIM_TEXT_MAX;
 }
 
-/* CI systems hand out addresses such as https://user:token@host/path, and every viewer reads the
- * history. ssh://git@host/path has no secret. */
-static bool has_secret(const char *repository)
+/* The bytes up to the last @ among the first len, and with it. */
+static size_t through_at(const char *text, size_t len)
 {
-    const char *host = strstr(repository, "://");
-    if (!host)
-        return false;
-    host += 3;
-    const char *at = memchr(host, '@', strcspn(host, "/"));
-    return at && (strncmp(repository, "ssh:", 4) != 0 || memchr(host, ':', (size_t)(at - host)));
+    while (len > 0 && text[len - 1] != '@')
+        len--;
+    return len;
+}
+
+/* What follows the colon is no port, so it is a password with a slash in it. */
+static bool ends_in_password(const char *host, size_t len)
+{
+    const char *colon = memchr(host, ':', len);
+    return colon && *host != '[' && colon + 1 + strspn(colon + 1, "0123456789") != host + len;
+}
+
+size_t gtm_claim_login(const char *repository, size_t *ret_start)
+{
+    const char *scheme = strstr(repository, "://");
+    const char *host = scheme ? scheme + 3 : repository;
+    size_t host_len = strcspn(host, "/"), len = through_at(host, host_len);
+    *ret_start = (size_t)(host - repository);
+    if (len == 0)
+        return scheme && ends_in_password(host, host_len) ? through_at(host, strlen(host)) : 0;
+    if (memchr(host, ':', len))
+        return len;
+    /* A name alone is a token, too, but not for ssh: ssh://git@host/path, git@host:path. */
+    bool ssh =
+        scheme ? strncmp(repository, "ssh:", 4) == 0 : host[len + strcspn(host + len, ":/")] != '/';
+    return ssh ? 0 : len;
 }
 
 int gtm_claim_check(const struct gtm_json *claim, struct gtm_error *err)
@@ -40,10 +59,16 @@ int gtm_claim_check(const struct gtm_json *claim, struct gtm_error *err)
     const char *repository = gtm_json_str(claim, "repository", NULL);
     const char *commit = gtm_json_str(claim, "commit", "");
     const struct gtm_json *signer = gtm_json_get(claim, "signed_off_by");
+    size_t start = 0;
     if (!is_line(repository))
         return gtm_error_set(err, GTM_EINVAL, "the repository must be one line of 1 to %u bytes",
                              GTM_CLAIM_TEXT_MAX);
-    if (has_secret(repository))
+    const char *query = strchr(repository, '?');
+    if (query && strchr(query, '='))
+        return gtm_error_set(err, GTM_EINVAL,
+                             "the repository's address has a query, which may hold a token that "
+                             "every viewer would see: leave out the ? and what follows it");
+    if (gtm_claim_login(repository, &start) > 0)
         return gtm_error_set(err, GTM_EINVAL,
                              "the repository's address has a user or a token, which every viewer "
                              "would see: leave out what stands before the @");

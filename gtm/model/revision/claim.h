@@ -19,7 +19,10 @@
 
 /* 7 to 64 lower-case hexadecimal digits. */
 bool gtm_claim_commit_ok(const char *text, size_t len);
-/* GTM_EINVAL with what is wrong. */
+/* CI systems hand out addresses such as https://user:token@host/path, and every viewer reads the
+ * history. How many bytes from *ret_start on are such a login, with its @; 0: there is none. */
+size_t gtm_claim_login(const char *repository, size_t *ret_start);
+/* GTM_EINVAL with what is wrong; a login is. */
 int gtm_claim_check(const struct gtm_json *claim, struct gtm_error *err) GTM_MUST_CHECK;
 /* Borrowed; NULL: it has none, or the manifest is NULL. */
 const struct gtm_json *gtm_claim_of(const struct gtm_manifest *manifest);
