@@ -8,6 +8,7 @@ import subprocess
 
 import jsonschema
 import pytest
+import yaml
 
 import gtmctl
 from certs import API_PORT, Certs
@@ -333,6 +334,13 @@ def test_bad_input(world, repo, tmp_path):
     repo.git("clone", "-q", "--depth", "1", f"file://{repo.path}", str(tmp_path / "shallow"))
     repo.path = tmp_path / "shallow"
     assert "the clone is shallow" in repo.job("plan").err and history(world)[0]["rev"] == before
+
+
+def test_pull_requests_run_apart_from_certificates():
+    """A label is no barrier: a pull request brings its own workflow, and may ask for any."""
+    jobs = yaml.safe_load((EXAMPLE / "github-workflow.yml").read_text())["jobs"]
+    assert {name: (job["runs-on"], "secrets." in json.dumps(job)) for name, job in jobs.items()} == {
+        "check": ({"group": "gtm-check"}, False), **dict.fromkeys(("plan", "apply", "drift"), ({"group": "gtm-deploy"}, True))}
 
 
 @pytest.mark.skipif(not shutil.which("actionlint"), reason="needs actionlint (deploy/install-deps --tools)")

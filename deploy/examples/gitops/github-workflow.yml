@@ -1,6 +1,9 @@
 # Copy this to .github/workflows/gtm.yml, and gtm-pipeline to the top of the repository.
 # The runners need gtmctl, git and gh, and but for check a way to the node. Make three environments, each only for the branch
 # main and with the secrets GTM_CERT and GTM_KEY: gtm-plan (admin), gtm-apply (admin; with required reviewers), gtm-drift (viewer).
+# Make two runner groups that share no machine, gtm-check and gtm-deploy, and allow gtm-deploy only for the workflow
+# OWNER/REPOSITORY/.github/workflows/gtm.yml@refs/heads/main. Without that a pull request can change this file, run on a machine
+# that gets the admin's key, and wait there for it. See gitops.md in the documentation.
 name: gtm
 
 on:
@@ -29,17 +32,17 @@ env:
   GTM_ALLOW_MASS_DELETE: ${{ inputs.allow_mass_delete }}
 
 jobs:
-  # Runs what nobody has reviewed yet: it gets no certificate, and should not share a machine with the jobs that do.
+  # Runs what nobody has reviewed yet: it gets no certificate, and no machine of the jobs that do.
   check:
     if: github.event_name == 'pull_request'
-    runs-on: [self-hosted, linux]
+    runs-on: {group: gtm-check}
     steps:
       - uses: actions/checkout@v4
       - run: ./gtm-pipeline check
 
   plan:
     if: github.event_name == 'push' || github.event_name == 'workflow_dispatch'
-    runs-on: [self-hosted, linux]
+    runs-on: {group: gtm-deploy}
     environment: gtm-plan
     permissions:
       contents: read
@@ -69,7 +72,7 @@ jobs:
 
   apply:
     needs: plan
-    runs-on: [self-hosted, linux]
+    runs-on: {group: gtm-deploy}
     environment: gtm-apply
     permissions:
       actions: read
@@ -95,7 +98,7 @@ jobs:
 
   drift:
     if: github.event_name == 'schedule'
-    runs-on: [self-hosted, linux]
+    runs-on: {group: gtm-deploy}
     environment: gtm-drift
     steps:
       - uses: actions/checkout@v4
