@@ -20,6 +20,7 @@
 
 #define REPLY_MAX_BYTES GTM_JSON_MAX_BYTES
 #define URL_MAX_BYTES   8192
+#define TLS_REUSE_S     60L /* of a connection */
 
 struct ctl_client {
     CURL *curl;
@@ -233,6 +234,9 @@ void ctl_client_tls(const struct ctl *ctl, void *curl, const char *node,
     curl_easy_setopt(curl, CURLOPT_SSLVERSION, (long)CURL_SSLVERSION_TLSv1_2);
     curl_easy_setopt(curl, CURLOPT_SSL_SESSIONID_CACHE, 0L);
     curl_easy_setopt(curl, CURLOPT_SSL_VERIFYHOST, 0L); /* but see check_identity */
+    /* The files may be replaced while a webhook or a page runs; each connection reads them. */
+    curl_easy_setopt(curl, CURLOPT_CA_CACHE_TIMEOUT, 0L);
+    curl_easy_setopt(curl, CURLOPT_MAXLIFETIME_CONN, TLS_REUSE_S);
     curl_easy_setopt(curl, CURLOPT_CAINFO, ctl->ca);
     curl_easy_setopt(curl, CURLOPT_CAPATH, NULL);
     curl_easy_setopt(curl, CURLOPT_SSLCERT, ctl->cert);

@@ -3,6 +3,7 @@
 import contextlib
 import http.client
 import json
+import shutil
 import signal
 import socket
 import subprocess
@@ -17,6 +18,7 @@ from gtmctl import ENV, GTMCTL, run
 from harness import DEADLINE_S, ROOT, ZONE, Gtmd, Reply, address, gtmd, wait_for
 from lengths import long
 from openapi import fits_openapi
+from test_gtmctl_ui import ui
 from test_records import FILES, INTENT, at, change, ctl, serial, step, with_certificates
 
 MEDIA = "application/external.dns.webhook+json;version=1"
@@ -224,6 +226,23 @@ def test_an_operator_gets_the_zones_and_names_that_allow_him(tmp_path):
             reply = Sync(hook)(*(ep(name, "A", "192.0.2.7") for name in ("a.k8s", "shop", "app.eu", "z.k8s")))
             assert reply.status == 500 and "2 done, 2 refused, 0 put off" in reply.body and "{operator: 'dns', names: " in reply.body, reply.body
             assert sets(node) == ["a-a.k8s TXT", "a-z.k8s TXT", "a.k8s A", "z.k8s A"]
+
+
+def test_a_new_ca_needs_no_restart_of_gtmctl(tmp_path):
+    for folder in ("old", "new"):
+        (tmp_path / folder).mkdir()
+    with with_certificates(tmp_path / "old", INTENT, FILES) as (node, old):
+        pem, key = old.user("admin", "dns")
+        flags = "--server", f"{node.address}:{API_PORT}", "--ca", old.ca, "--cert", pem, "--key", key
+        with webhook(*flags) as hook, ui(*flags) as page:
+            page.first.enter()
+            assert [hook.ask("GET", "/").status, page.first.ask("GET", "/version").status] == [200, 200]
+            new = Certs(tmp_path / "new")
+            assert node.stop() == 0
+            for path in (new.ca, *new.node("us-east", "test-1"), *new.user("admin", "dns")):
+                shutil.copy(path, old.dir)
+            node.start()
+            assert [hook.ask("GET", "/").status, page.first.ask("GET", "/version").status] == [200, 200]
 
 
 def test_forms_of_requests(both):
