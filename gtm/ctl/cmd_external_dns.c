@@ -9,25 +9,24 @@
 #include "gtm/base/metrics.h"
 #include "gtm/base/thread.h"
 #include "gtm/ctl/say.h"
+#include "gtm/ctl/server.h"
 #include "gtm/ctl/webhook.h"
 
 #include <errno.h>
 #include <event2/buffer.h>
 #include <event2/http.h>
-#include <event2/listener.h>
 #include <netinet/in.h>
 #include <stdio.h>
 #include <string.h>
 
-#define MEDIA           "application/external.dns.webhook+json"
-#define MEDIA_V1        MEDIA ";version=1" /* external-dns compares it octet by octet */
-#define PLAIN           "text/plain; charset=utf-8"
-#define PORT            8888
-#define LIMIT_MS        12000
-#define BODY_MAX        (32 << 20) /* as much as external-dns reads */
-#define HEADER_MAX      16384
-#define TIMEOUT_S       15
-#define ACCEPT_AGAIN_MS 1000
+#define MEDIA      "application/external.dns.webhook+json"
+#define MEDIA_V1   MEDIA ";version=1" /* external-dns compares it octet by octet */
+#define PLAIN      "text/plain; charset=utf-8"
+#define PORT       8888
+#define LIMIT_MS   12000
+#define BODY_MAX   (32 << 20) /* as much as external-dns reads */
+#define HEADER_MAX 16384
+#define TIMEOUT_S  15
 
 enum call { NEGOTIATE, RECORDS, ADJUST, APPLY, CALLS };
 static const struct {
@@ -40,9 +39,7 @@ static const struct {
 
 struct door {
     struct gtm_loop *loop;
-    struct evhttp *http;
-    struct evconnlistener *listener; /* http's */
-    struct gtm_timer *accept_again;
+    struct ctl_server server;
 };
 
 struct provider {
@@ -195,21 +192,6 @@ static void *run_health(void *arg)
 
 /* --- the process --- */
 
-/* Out of descriptors: the listener rests until the timer comes. */
-static void on_accept_error(struct evconnlistener *listener, void *arg)
-{
-    (void)arg;
-    evconnlistener_disable(listener);
-}
-
-static void on_accept_again(void *arg)
-{
-    const struct door *door = arg;
-
-    evconnlistener_enable(door->listener);
-    gtm_timer_start(door->accept_again, ACCEPT_AGAIN_MS);
-}
-
 static int open_door(struct provider *p, struct door *door, const char *address)
 {
     struct sockaddr_storage at;
@@ -222,37 +204,24 @@ static int open_door(struct provider *p, struct door *door, const char *address)
         return CTL_USAGE;
     }
     door->loop = gtm_loop_new();
-    door->http = door->loop != NULL ? evhttp_new(gtm_loop_base(door->loop)) : NULL;
-    door->accept_again =
-        door->http != NULL ? gtm_timer_new(door->loop, on_accept_again, door) : NULL;
-    errno = ENOMEM;
-    if (door->accept_again != NULL)
-        door->listener = evconnlistener_new_bind(gtm_loop_base(door->loop), NULL, NULL,
-                                                 LEV_OPT_CLOSE_ON_FREE | LEV_OPT_CLOSE_ON_EXEC |
-                                                     LEV_OPT_REUSEABLE,
-                                                 SOMAXCONN, (struct sockaddr *)&at, len);
-    if (door->listener == NULL || evhttp_bind_listener(door->http, door->listener) == NULL) {
-        ctl_error("cannot listen on %s: %s", address, strerror(errno));
-        if (door->listener != NULL)
-            evconnlistener_free(door->listener);
-        return CTL_FAILED;
-    }
-    evconnlistener_set_error_cb(door->listener, on_accept_error);
-    gtm_timer_start(door->accept_again, ACCEPT_AGAIN_MS);
-    evhttp_set_max_headers_size(door->http, HEADER_MAX);
-    evhttp_set_max_body_size(door->http, webhook ? BODY_MAX : 0);
-    evhttp_set_timeout(door->http, TIMEOUT_S);
-    evhttp_set_default_content_type(door->http, NULL);
-    evhttp_set_allowed_methods(door->http, EVHTTP_REQ_GET | EVHTTP_REQ_POST);
-    evhttp_set_gencb(door->http, webhook ? on_webhook : on_health, p);
-    return CTL_OK;
+    const struct ctl_server_opts opts = {.loop = door->loop,
+                                         .at = (struct sockaddr *)&at,
+                                         .at_len = len,
+                                         .header_max = HEADER_MAX,
+                                         .body_max = webhook ? BODY_MAX : 0,
+                                         .timeout_s = TIMEOUT_S,
+                                         .methods = EVHTTP_REQ_GET | EVHTTP_REQ_POST,
+                                         .on_request = webhook ? on_webhook : on_health,
+                                         .arg = p};
+    int error = door->loop != NULL ? ctl_server_open(&door->server, &opts) : ENOMEM;
+    if (error != 0)
+        ctl_error("cannot listen on %s: %s", address, strerror(error));
+    return error != 0 ? CTL_FAILED : CTL_OK;
 }
 
-static void close_door(const struct door *door)
+static void close_door(struct door *door)
 {
-    if (door->http != NULL)
-        evhttp_free(door->http);
-    gtm_timer_free(door->accept_again);
+    ctl_server_close(&door->server);
     gtm_loop_free(door->loop);
 }
 

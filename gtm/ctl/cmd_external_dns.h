@@ -15,6 +15,7 @@
 #include "gtm/base/json.h"
 #include "gtm/base/map.h"
 #include "gtm/ctl/commands.h"
+#include "gtm/ctl/elsewhere.h"
 
 #define CTL_OPT_WEBHOOK (UINT64_C(1) << 46)
 
@@ -22,16 +23,12 @@ int ctl_external_dns(struct ctl *ctl);
 
 /* --- webhook_sync.c --- */
 
-#define CTL_SYNC_NODES_MAX 11
-
 /* Zero-initialise, and set ctl and limit_ms. */
 struct ctl_sync {
     struct ctl *ctl;
     uint64_t limit_ms, ends_ms; /* of each request; of this one */
-    struct {
-        char *server, *name; /* name NULL: any node */
-    } nodes[CTL_SYNC_NODES_MAX];
-    size_t nodes_count, node;
+    struct ctl_elsewhere nodes;
+    size_t node;             /* the one of them that is asked */
     uint64_t learn_ms;       /* when to ask again who else there is */
     struct gtm_map *refused; /* why, by name, as of the last sync; or NULL */
     bool applied;            /* changes have come since the records were read */

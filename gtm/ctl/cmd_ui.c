@@ -98,7 +98,7 @@ static int give_link(struct ctl_ui *ui)
         ctl_error("cannot make a link: %s", err.text);
         return CTL_FAILED;
     }
-    snprintf(url, sizeof(url), "http://127.0.0.1:%u/#link=%s", ui->port, token);
+    snprintf(url, sizeof(url), "http://127.0.0.1:%u/#link=%s", ui->server.port, token);
     return print_link(ui->ctl, url, gtm_time_format(link->ends_ms, ends));
 }
 

@@ -111,7 +111,7 @@ bool ctl_call_header(struct ctl_call *call, const char *name, const char *value)
     return more != NULL;
 }
 
-bool ctl_call_prepare(struct ctl_call *call, struct ctl_ui *ui, const struct ctl_ui_node *node,
+bool ctl_call_prepare(struct ctl_call *call, struct ctl_ui *ui, const struct ctl_node *node,
                       const char *path)
 {
     *call = (struct ctl_call){.ui = ui, .node = *node, .done = call->done};

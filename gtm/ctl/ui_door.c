@@ -5,27 +5,21 @@
  * passes without a session, and a session comes only of a link. See ui_int.h.
  */
 #include "gtm/base/browser.h"
-#include "gtm/base/loop.h"
 #include "gtm/ctl/say.h"
 #include "gtm/ctl/ui_int.h"
 
-#include <errno.h>
 #include <event2/buffer.h>
-#include <event2/bufferevent.h>
-#include <event2/listener.h>
 #include <netinet/in.h>
-#include <netinet/tcp.h>
 #include <stdio.h>
 #include <string.h>
 
 #define API_PREFIX        "/api/v1/"
-#define HEADER_MAX        (32 * 1024) /* with the cookies of all else that runs on this host */
-#define BODY_MAX          (64 * 1024)
+#define HEADER_MAX        (32u << 10) /* with the cookies of all else that runs on this host */
+#define BODY_MAX          (64u << 10)
 #define LINK_BODY_MAX     1024
 #define FILE_PATH_BYTES   64
 #define COOKIE_NAME_BYTES 16
 #define TIMEOUT_S         60
-#define ACCEPT_AGAIN_MS   500
 #define NEW_LINK          "get a new link: press Enter where gtmctl ui runs, or start it again"
 
 static const char *header_of(struct evhttp_request *http, const char *name)
@@ -38,7 +32,7 @@ static const char *header_of(struct evhttp_request *http, const char *name)
 /* A browser keeps one cookie of a name for all ports of a host. */
 static const char *cookie_name(const struct ctl_ui *ui, char out[COOKIE_NAME_BYTES])
 {
-    snprintf(out, COOKIE_NAME_BYTES, "gtm-%u", ui->port);
+    snprintf(out, COOKIE_NAME_BYTES, "gtm-%u", ui->server.port);
     return out;
 }
 
@@ -156,91 +150,34 @@ static void on_request(struct evhttp_request *http, void *arg)
     }
 }
 
-/* --- connections --- */
+/* --- the port --- */
 
-/* evhttp bounds neither the line that begins a chunk nor what comes while it answers. */
-static void on_bytes(struct evbuffer *in, const struct evbuffer_cb_info *info, void *arg)
-{
-    const struct linger reset = {.l_onoff = 1};
-    if (info->n_added == 0 || evbuffer_get_length(in) <= 2 * (size_t)(HEADER_MAX + BODY_MAX))
-        return;
-    setsockopt(bufferevent_getfd(arg), SOL_SOCKET, SO_LINGER, &reset, sizeof(reset));
-    shutdown(bufferevent_getfd(arg), SHUT_RDWR);
-}
-
-static struct bufferevent *on_accept(struct event_base *base, void *arg)
-{
-    (void)arg;
-    struct bufferevent *bev = bufferevent_socket_new(base, -1, 0);
-    if (bev != NULL)
-        evbuffer_add_cb(bufferevent_get_input(bev), on_bytes, bev);
-    return bev;
-}
-
-/* Out of descriptors: without a pause the loop would spin on the waiting connection. */
-static void on_accept_error(struct evconnlistener *listener, void *arg)
-{
-    (void)arg; /* evhttp's */
-    evconnlistener_disable(listener);
-}
-
-static void on_accept_again(void *arg)
-{
-    struct ctl_ui *ui = arg;
-    evconnlistener_enable(ui->listener);
-    gtm_timer_start(ui->accept_again, ACCEPT_AGAIN_MS);
-}
-
-static int listen_on(struct ctl_ui *ui)
+int ctl_door_open(struct ctl_ui *ui)
 {
     struct sockaddr_in at = {.sin_family = AF_INET,
                              .sin_port = htons((uint16_t)ui->ctl->port),
                              .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
-    socklen_t len = sizeof(at);
-    int one = 1;
-    ui->listener =
-        evconnlistener_new_bind(gtm_loop_base(ui->loop), NULL, NULL,
-                                LEV_OPT_CLOSE_ON_FREE | LEV_OPT_CLOSE_ON_EXEC | LEV_OPT_REUSEABLE,
-                                SOMAXCONN, (struct sockaddr *)&at, sizeof(at));
-    int fd = ui->listener != NULL ? evconnlistener_get_fd(ui->listener) : -1;
-    if (fd < 0 || getsockname(fd, (struct sockaddr *)&at, &len) != 0 ||
-        evhttp_bind_listener(ui->http, ui->listener) == NULL) {
-        ctl_error("cannot listen on 127.0.0.1:%u: %s", (unsigned)ui->ctl->port, strerror(errno));
-        ctl_hint("Without --port a free one is taken.");
-        if (ui->listener != NULL)
-            evconnlistener_free(ui->listener);
-        return CTL_FAILED;
-    }
-    setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &one, sizeof(one)); /* inherited: events go at once */
-    evconnlistener_set_error_cb(ui->listener, on_accept_error);
-    gtm_timer_start(ui->accept_again, ACCEPT_AGAIN_MS);
-    ui->port = ntohs(at.sin_port);
-    return CTL_OK;
-}
-
-int ctl_door_open(struct ctl_ui *ui)
-{
-    ui->http = evhttp_new(gtm_loop_base(ui->loop));
-    ui->accept_again = gtm_timer_new(ui->loop, on_accept_again, ui);
-    if (ui->http == NULL || ui->accept_again == NULL) {
-        ctl_error("out of memory");
-        return CTL_FAILED;
-    }
-    evhttp_set_max_headers_size(ui->http, HEADER_MAX);
-    evhttp_set_max_body_size(ui->http, BODY_MAX);
-    evhttp_set_timeout(ui->http, TIMEOUT_S);
-    evhttp_set_default_content_type(ui->http, NULL);
-    evhttp_set_allowed_methods(ui->http, EVHTTP_REQ_GET | EVHTTP_REQ_HEAD | EVHTTP_REQ_PUT |
-                                             EVHTTP_REQ_POST | EVHTTP_REQ_DELETE);
-    evhttp_set_bevcb(ui->http, on_accept, ui);
-    evhttp_set_gencb(ui->http, on_request, ui);
-    return listen_on(ui);
+    const struct ctl_server_opts opts = {.loop = ui->loop,
+                                         .at = (struct sockaddr *)&at,
+                                         .at_len = sizeof(at),
+                                         .header_max = HEADER_MAX,
+                                         .body_max = BODY_MAX,
+                                         .timeout_s = TIMEOUT_S,
+                                         .methods = EVHTTP_REQ_GET | EVHTTP_REQ_HEAD |
+                                                    EVHTTP_REQ_PUT | EVHTTP_REQ_POST |
+                                                    EVHTTP_REQ_DELETE,
+                                         .on_request = on_request,
+                                         .arg = ui};
+    int error = ctl_server_open(&ui->server, &opts);
+    if (error == 0)
+        return CTL_OK;
+    ctl_error("cannot listen on 127.0.0.1:%u: %s", (unsigned)ui->ctl->port, strerror(error));
+    ctl_hint("Without --port a free one is taken.");
+    return CTL_FAILED;
 }
 
 void ctl_door_close(struct ctl_ui *ui)
 {
-    if (ui->http != NULL)
-        evhttp_free(ui->http); /* and with its connections the relays */
-    gtm_timer_free(ui->accept_again);
+    ctl_server_close(&ui->server); /* and with its connections the relays */
     gtm_passes_clear(&ui->passes);
 }

@@ -15,29 +15,23 @@
 #include "gtm/base/passes.h"
 #include "gtm/base/tls.h"
 #include "gtm/ctl/ctl.h"
-#include "gtm/model/intent.h"
+#include "gtm/ctl/elsewhere.h"
+#include "gtm/ctl/server.h"
 
 #include <curl/curl.h>
 #include <event2/http.h>
 
 #define CTL_UI_SESSION_PATH "/api/v1/session"
-#define CTL_UI_NODES_MAX    11 /* the first, and those that it names */
-#define CTL_UI_SERVER_BYTES 272
 
 struct ctl_ui;
 struct ctl_relay;
-
-struct ctl_ui_node {
-    char server[CTL_UI_SERVER_BYTES]; /* "HOST:PORT"; "" = the socket */
-    char name[GTM_NAME_MAX + 1];      /* that its certificate must have; "" = any node's */
-};
 
 /* One request to gtmd. Zero-initialise. */
 struct ctl_call {
     struct ctl_ui *ui;
     CURL *curl; /* NULL: not under way */
     struct curl_slist *headers;
-    struct ctl_ui_node node;
+    struct ctl_node node;
     struct gtm_tls_expect expect;
     struct gtm_buf body; /* of the answer, unless its owner takes the pieces itself */
     char why[CURL_ERROR_SIZE];
@@ -48,12 +42,9 @@ struct ctl_ui {
     struct ctl *ctl;
     struct gtm_loop *loop;
     struct gtm_json *session; /* gtmd's Session, as it was last heard */
-    struct ctl_ui_node node;  /* who is asked now */
+    struct ctl_node node;     /* who is asked now */
 
-    struct evhttp *http; /* ui_door.c */
-    struct gtm_timer *accept_again;
-    struct evconnlistener *listener; /* http's */
-    uint16_t port;
+    struct ctl_server server; /* ui_door.c */
     struct gtm_passes passes;
 
     struct ctl_relay *relays; /* ui_relay.c */
@@ -62,8 +53,8 @@ struct ctl_ui {
     struct gtm_timer *curl_timer;
 
     struct { /* ui_nodes.c */
-        struct ctl_ui_node list[CTL_UI_NODES_MAX];
-        size_t count, next; /* next: whom to try while `node` does not answer */
+        struct ctl_elsewhere nodes;
+        size_t next; /* whom to try while `node` does not answer */
         struct ctl_call call;
         struct gtm_timer *timer;
     } others;
@@ -74,7 +65,7 @@ bool ctl_calls_init(struct ctl_ui *ui);
 void ctl_calls_fini(struct ctl_ui *ui); /* after all calls have ended */
 /* A GET of path within --timeout, marked as the page's; its owner may set more options before the
  * start. ctl_call_end follows in any case. */
-bool ctl_call_prepare(struct ctl_call *call, struct ctl_ui *ui, const struct ctl_ui_node *node,
+bool ctl_call_prepare(struct ctl_call *call, struct ctl_ui *ui, const struct ctl_node *node,
                       const char *path);
 bool ctl_call_header(struct ctl_call *call, const char *name, const char *value);
 bool ctl_call_start(struct ctl_call *call);

@@ -2,50 +2,29 @@
  *
  * Which node `gtmctl ui` asks. The page is needed most when a region is lost, and that may be the
  * region of its node. So the node is asked every few seconds who else there is; when it does not
- * answer, the first of those that does takes its place. Other contexts of the user's file are never
- * tried: they may be of other clusters. A node of the list must show a certificate of the same CA
- * with the name that the cluster gave. No request of the page is ever repeated. See ui_int.h.
+ * answer, the first of those that does takes its place. A node of the list must show a certificate
+ * of the same CA with the name that the cluster gave. No request of the page is ever repeated. See
+ * ui_int.h.
  */
 #include "gtm/base/loop.h"
 #include "gtm/ctl/say.h"
 #include "gtm/ctl/ui_int.h"
-#include "gtm/model/schema/schema_forms.h"
 
-#include <stdio.h>
 #include <string.h>
 
 #define EVERY_MS  3000
 #define DOUBT_MS  100
 #define ANSWER_MS 3000L
 
-static bool is_same(const struct ctl_ui_node *a, const struct ctl_ui_node *b)
+static bool is_same(const struct ctl_node *a, const struct ctl_node *b)
 {
     return strcmp(a->server, b->server) == 0;
 }
 
-/* A node that has just started may know nobody yet: then those that were known stay. */
-static void learn(struct ctl_ui *ui, const struct gtm_json *elsewhere)
-{
-    if (gtm_json_first(elsewhere) == NULL)
-        return;
-    ui->others.count = 1;
-    for (const struct gtm_json *one = gtm_json_first(elsewhere);
-         one != NULL && ui->others.count < CTL_UI_NODES_MAX; one = gtm_json_next(one)) {
-        const char *api = gtm_json_str(one, "api", ""), *name = gtm_json_str(one, "name", "");
-        struct ctl_ui_node *node = &ui->others.list[ui->others.count];
-        if (name[0] == 0 || strlen(name) >= sizeof(node->name) ||
-            strlen(api) >= sizeof(node->server) || !gtm_host_port_ok(api))
-            continue;
-        snprintf(node->server, sizeof(node->server), "%s", api);
-        snprintf(node->name, sizeof(node->name), "%s", name);
-        ui->others.count++;
-    }
-}
-
-static void ask(struct ctl_ui *ui, const struct ctl_ui_node *node)
+static void ask(struct ctl_ui *ui, const struct ctl_node *node)
 {
     struct ctl_call *call = &ui->others.call;
-    if (ctl_call_prepare(call, ui, node, "/api/v1/overview")) {
+    if (ctl_call_prepare(call, ui, node, CTL_ELSEWHERE_PATH)) {
         curl_easy_setopt(call->curl, CURLOPT_TIMEOUT_MS, ANSWER_MS);
         if (ctl_call_start(call))
             return;
@@ -58,7 +37,7 @@ static void ask(struct ctl_ui *ui, const struct ctl_ui_node *node)
 static void on_answer(struct ctl_call *call, CURLcode rc)
 {
     struct ctl_ui *ui = call->ui;
-    struct ctl_ui_node asked = call->node;
+    struct ctl_node asked = call->node;
     struct gtm_json *root = ctl_call_json(call, rc);
     bool own = is_same(&asked, &ui->node), found = own ? rc == CURLE_OK : root != NULL;
     ctl_call_end(call);
@@ -67,10 +46,10 @@ static void on_answer(struct ctl_call *call, CURLcode rc)
         ui->node = asked;
         ctl_relay_end_streams(ui);
     }
-    learn(ui, gtm_json_pointer(root, "/item/elsewhere"));
+    ctl_elsewhere_learn(&ui->others.nodes, root);
     gtm_json_free(root);
-    while (!found && ui->others.next < ui->others.count) {
-        const struct ctl_ui_node *next = &ui->others.list[ui->others.next++];
+    while (!found && ui->others.next < ui->others.nodes.count) {
+        const struct ctl_node *next = &ui->others.nodes.list[ui->others.next++];
         if (!is_same(next, &ui->node)) {
             ask(ui, next);
             return;
@@ -88,14 +67,10 @@ static void on_time(void *arg)
 
 bool ctl_nodes_init(struct ctl_ui *ui)
 {
-    const struct ctl *ctl = ui->ctl;
-    if (ctl->server == NULL) /* there is no certificate for anybody else */
+    bool others = ctl_elsewhere_init(&ui->others.nodes, ui->ctl);
+    ui->node = ui->others.nodes.list[0];
+    if (!others)
         return true;
-    snprintf(ui->node.server, sizeof(ui->node.server), "%s", ctl->server);
-    snprintf(ui->node.name, sizeof(ui->node.name), "%s", ctl->node != NULL ? ctl->node : "");
-    if (ctl->node != NULL && ctl->contexts == NULL) /* --node: that one, and no other */
-        return true;
-    ui->others.list[ui->others.count++] = ui->node;
     ui->others.call.done = on_answer;
     ui->others.timer = gtm_timer_new(ui->loop, on_time, ui);
     if (ui->others.timer != NULL)

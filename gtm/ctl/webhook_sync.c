@@ -9,7 +9,6 @@
 #include "gtm/ctl/client.h"
 #include "gtm/ctl/cmd_external_dns.h"
 #include "gtm/ctl/webhook.h"
-#include "gtm/model/schema/schema_forms.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -26,32 +25,13 @@ static uint64_t now_ms(void)
 
 /* --- which node --- */
 
-static void forget_nodes(struct ctl_sync *s, size_t from)
-{
-    for (; s->nodes_count > from; s->nodes_count--) {
-        gtm_free(s->nodes[s->nodes_count - 1].server);
-        gtm_free(s->nodes[s->nodes_count - 1].name);
-    }
-}
-
-static void add_node(struct ctl_sync *s, const char *server, const char *name)
-{
-    if (s->nodes_count == CTL_SYNC_NODES_MAX)
-        return;
-    size_t at = s->nodes_count++;
-    s->nodes[at].server = gtm_strdup(server);
-    s->nodes[at].name = name != NULL ? gtm_strdup(name) : NULL;
-    if (s->nodes[at].server == NULL || (name != NULL && s->nodes[at].name == NULL))
-        forget_nodes(s, at);
-}
-
 static void next_node(struct ctl_sync *s)
 {
-    if (s->nodes_count < 2)
+    if (s->nodes.count < 2)
         return;
-    s->node = (s->node + 1) % s->nodes_count;
+    s->node = (s->node + 1) % s->nodes.count;
     gtm_log(GTM_LOG_WARN, "external-dns", "going on through another node",
-            gtm_kv_str("server", s->nodes[s->node].server));
+            gtm_kv_str("server", s->nodes.list[s->node].server));
 }
 
 /* One request within the time that is left. Takes path. Without success err says why. */
@@ -70,8 +50,8 @@ static long ask(struct ctl_sync *s, char *path, const char *body, struct gtm_jso
     }
     ctl->timeout_ms = s->ends_ms - now;
     if (s->node > 0) {
-        ctl->server = s->nodes[s->node].server;
-        ctl->node = s->nodes[s->node].name;
+        ctl->server = s->nodes.list[s->node].server;
+        ctl->node = s->nodes.list[s->node].name;
     }
     long status = ctl_request_quietly(ctl, body != NULL ? "POST" : "GET", path, body, ret);
     const char *where = ctl->server != NULL ? ctl->server : ctl->socket;
@@ -89,25 +69,17 @@ static long ask(struct ctl_sync *s, char *path, const char *body, struct gtm_jso
     return status;
 }
 
-/* The node that was named stays first; the others must have the names that the cluster gives. */
 static void learn_nodes(struct ctl_sync *s)
 {
-    const struct ctl *ctl = s->ctl;
     struct gtm_json *root = NULL;
     struct gtm_error err = {0};
 
-    if (ctl->server == NULL || (ctl->node != NULL && ctl->contexts == NULL) || s->node > 0 ||
-        now_ms() < s->learn_ms)
+    if (s->node > 0 || now_ms() < s->learn_ms ||
+        (s->nodes.count < 2 && !ctl_elsewhere_init(&s->nodes, s->ctl)))
         return;
-    (void)ask(s, ctl_path("/api/v1/overview"), NULL, &root, &err);
-    const struct gtm_json *one = gtm_json_first(gtm_json_pointer(root, "/item/elsewhere"));
-    if (one != NULL) {
-        forget_nodes(s, 0);
-        add_node(s, ctl->server, ctl->node);
-    }
-    for (; one != NULL && s->nodes_count > 0; one = gtm_json_next(one))
-        if (gtm_host_port_ok(gtm_json_str(one, "api", "")))
-            add_node(s, gtm_json_str(one, "api", ""), gtm_json_str(one, "name", ""));
+    (void)ask(s, ctl_path(CTL_ELSEWHERE_PATH), NULL, &root, &err);
+    if (s->node == 0) /* else it was lost just now, and the list must keep the next one */
+        ctl_elsewhere_learn(&s->nodes, root);
     s->learn_ms = now_ms() + LEARN_MS;
     gtm_json_free(root);
 }
@@ -173,7 +145,7 @@ static int read_held(struct ctl_sync *s, bool with_sets, struct ctl_held *held,
         int rc = read_list(s, NULL, NULL, held, err);
         if (rc == GTM_OK && with_sets)
             rc = read_sets(s, held, err);
-        if (rc == GTM_OK || s->node == asked || tries >= s->nodes_count || now_ms() >= s->ends_ms)
+        if (rc == GTM_OK || s->node == asked || tries >= s->nodes.count || now_ms() >= s->ends_ms)
             return rc;
         ctl_held_fini(held);
     }
@@ -388,6 +360,5 @@ int ctl_sync_apply(struct ctl_sync *s, const struct gtm_json *changes, struct gt
 
 void ctl_sync_fini(struct ctl_sync *s)
 {
-    forget_nodes(s, 0);
     remember(s, NULL);
 }

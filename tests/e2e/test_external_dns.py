@@ -3,6 +3,7 @@
 import contextlib
 import http.client
 import json
+import os
 import shutil
 import signal
 import socket
@@ -55,6 +56,9 @@ class Webhook:
         reply = self.ask(method, path, body)
         assert (reply.status, reply.headers["Content-Type"]) == (200, MEDIA), reply.body
         return json.loads(reply.body)
+
+    def descriptors(self):
+        return len(os.listdir(f"/proc/{self.process.pid}/fd"))
 
     def metric(self, name):
         text = self.ask("GET", "/metrics", to=self.health).body
@@ -267,6 +271,15 @@ def test_forms_of_requests(both):
                               (2, "--owner is empty", ("--owner", ""))):
         ran = run("external-dns", "--socket", str(node.socket), "--port", str(hook.port), *args)
         assert ran.code == code and words in ran.err, ran.err
+
+
+def test_a_line_without_an_end_is_cut_off(tmp_path):
+    with webhook("--socket", tmp_path / "s") as hook:
+        before = hook.descriptors()
+        with socket.create_connection(hook.health, DEADLINE_S) as con, pytest.raises(ConnectionError):
+            con.sendall(b"POST /healthz HTTP/1.1\r\nHost: h\r\nTransfer-Encoding: chunked\r\n\r\n" + b"0" * (16 << 20))
+        wait_for(lambda: hook.descriptors() == before, "the connection is gone")
+        assert hook.ask("GET", "/healthz", to=hook.health).status == 200
 
 
 def test_a_gtmd_that_is_away_or_silent_does_not_end_external_dns(tmp_path):
