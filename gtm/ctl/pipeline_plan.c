@@ -14,6 +14,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
 
 #define KIND         "IntentPlan"
 #define FINDINGS_MAX 20 /* in Markdown */
@@ -23,6 +24,21 @@ static int tell_file(const struct gtm_error *err, int code)
     char why[GTM_ERROR_TEXT_BYTES + GTM_ERROR_FILE_BYTES + 32];
     ctl_error("%s", gtm_error_format(err, why, sizeof(why)));
     return code;
+}
+
+/* A slip of the hand must not put the plan in the place of the intent or of a zone's file. */
+static bool is_another_file(const char *path)
+{
+    struct gtm_error err = {0};
+    struct stat st;
+    char *text = NULL;
+    size_t len = 0;
+    if (stat(path, &st) != 0 || !S_ISREG(st.st_mode) || st.st_size == 0)
+        return false;
+    bool plan = gtm_fs_read_text(path, GTM_JSON_MAX_BYTES, &text, &len, &err) == GTM_OK &&
+                strstr(text, "\"" KIND "\"") != NULL;
+    gtm_free(text);
+    return !plan;
 }
 
 int ctl_pipeline_plan(const struct ctl *ctl, const struct ctl_pipeline *p, struct gtm_json *root)
@@ -38,6 +54,10 @@ int ctl_pipeline_plan(const struct ctl *ctl, const struct ctl_pipeline *p, struc
     gtm_json_add_bool(item, "refused", p->refused);
     if (ctl->plan == NULL)
         return CTL_OK;
+    if (is_another_file(ctl->plan)) {
+        ctl_error("%s is no plan, and stays as it is: give --plan another name", ctl->plan);
+        return CTL_USAGE;
+    }
     char *text = gtm_json_print(root, true);
     int rc = text != NULL ? gtm_fs_write_atomic(ctl->plan, text, strlen(text), 0644, &err)
                           : gtm_error_set(&err, GTM_ENOMEM, "out of memory");

@@ -274,6 +274,18 @@ def test_a_person_at_night(world, repo):
     serves(world, 7)
 
 
+def test_a_plan_replaces_only_a_plan(world, repo):
+    repo.commit(2)
+    intent, plan = repo.path / "gtm" / "main.yaml", repo.path / "plan.json"
+    before = intent.read_text()
+    ran = world.node.ctl("diff", "-f", str(intent), "--plan", str(intent))
+    assert ran.code == 2 and "is no plan, and stays as it is" in ran.err and intent.read_text() == before
+    plan.touch()  # as mktemp leaves it
+    for _ in range(2):
+        assert world.node.ctl("diff", "-f", str(intent), "--plan", str(plan)).code == 8
+        assert json.loads(plan.read_text())["kind"] == "IntentPlan"
+
+
 @long
 def test_only_the_reviewed_plan(world, repo):
     repo.commit(2)
