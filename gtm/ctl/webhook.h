@@ -13,6 +13,11 @@
 #define CTL_WEBHOOK_TARGETS_MAX 100 /* as a set has */
 #define CTL_WEBHOOK_TTL_S       300 /* of an endpoint that names none */
 
+/* Of one request: enough to change all sets of a full zone, each as it was and as it is to be. */
+#define CTL_WEBHOOK_ENDPOINTS_MAX   200000u
+#define CTL_WEBHOOK_ALL_TARGETS_MAX 400000u
+#define CTL_WEBHOOK_VALUES_MAX      2000000u /* of JSON: each takes some 100 bytes, however short */
+
 /* --- one endpoint (webhook_endpoint.c) --- */
 
 /* In its one spelling, whether it came from external-dns or from gtmd: external-dns compares
@@ -56,7 +61,7 @@ int ctl_held_add_set(struct ctl_held *held, const char *zone,
                      const struct gtm_json *set) GTM_MUST_CHECK;
 void ctl_held_fini(struct ctl_held *held);
 
-/* A request's body, which is changed. NULL: err says why. */
+/* A request's body, which is changed. NULL: GTM_EPARSE, GTM_ELIMIT, GTM_ENOMEM. */
 struct gtm_json *ctl_webhook_parse(char *body, size_t len, struct gtm_error *err);
 
 /* These give the answer's text, new. NULL: err says why. */

@@ -103,16 +103,71 @@ int ctl_held_add_set(struct ctl_held *held, const char *zone, const struct gtm_j
 
 /* --- what is read --- */
 
+static bool is_within(size_t count, unsigned most, const char *what, struct gtm_error *err)
+{
+    if (count > most)
+        gtm_error_set(err, GTM_ELIMIT,
+                      "the request has more than %u %s; part the names among several external-dns "
+                      "by --domain-filter",
+                      most, what);
+    return count <= most;
+}
+
+/* Without building them. An empty list or object counts twice. */
+static size_t count_values(const char *body, size_t len)
+{
+    size_t count = 1;
+    bool quoted = false;
+
+    for (size_t i = 0; i < len; i++) {
+        if (body[i] == '\\')
+            i++;
+        else if (body[i] == '"')
+            quoted = !quoted;
+        else if (!quoted && (body[i] == ',' || body[i] == '[' || body[i] == '{'))
+            count++;
+    }
+    return count;
+}
+
+static void count_list(const struct gtm_json *list, size_t *endpoints, size_t *targets)
+{
+    for (const struct gtm_json *one = gtm_json_first(list); one != NULL; one = gtm_json_next(one)) {
+        (*endpoints)++;
+        *targets += gtm_json_count(gtm_json_get(one, "targets"));
+    }
+}
+
+/* root is a list of endpoints, or an object of such lists. */
+static bool lists_are_within(const struct gtm_json *root, struct gtm_error *err)
+{
+    size_t endpoints = 0, targets = 0;
+
+    if (gtm_json_type(root) == GTM_JSON_ARRAY)
+        count_list(root, &endpoints, &targets);
+    else
+        for (const struct gtm_json *m = gtm_json_first(root); m != NULL; m = gtm_json_next(m))
+            count_list(m, &endpoints, &targets);
+    return is_within(endpoints, CTL_WEBHOOK_ENDPOINTS_MAX, "endpoints", err) &&
+           is_within(targets, CTL_WEBHOOK_ALL_TARGETS_MAX, "targets", err);
+}
+
 /* Our JSON has no NUL, and one resource with one must not make the whole body unreadable. It
  * becomes what external-dns sends for bytes that are not UTF-8, and is refused with those. */
 struct gtm_json *ctl_webhook_parse(char *body, size_t len, struct gtm_error *err)
 {
     static const char nul[] = {'u', '0', '0', '0', '0'}, replaced[] = {'u', 'f', 'f', 'f', 'd'};
 
+    if (!is_within(count_values(body, len), CTL_WEBHOOK_VALUES_MAX, "values of JSON", err))
+        return NULL;
     for (size_t i = 0; i + sizeof(nul) < len; i++)
         if (body[i] == '\\' && memcmp(&body[++i], nul, sizeof(nul)) == 0)
             memcpy(&body[i], replaced, sizeof(replaced));
-    return gtm_json_parse(len > 0 ? body : "", len, err);
+    struct gtm_json *root = gtm_json_parse(len > 0 ? body : "", len, err);
+    if (lists_are_within(root, err))
+        return root;
+    gtm_json_free(root);
+    return NULL;
 }
 
 /* external-dns asks once, at its start: a zone that only waits for its file counts. */

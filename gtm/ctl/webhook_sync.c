@@ -15,8 +15,10 @@
 
 #define BATCH_STEPS 1000 /* a refusal costs a batch's parsing once more */
 #define BATCH_BYTES (256u << 10)
+#define BATCH_WORTH 64 /* names that are worth a change of their own */
 #define LEARN_MS    60000
 #define LINES_MAX   100 /* of an answer; the log has all */
+#define TIME_OVER   "the time for one request is over (--timeout)"
 
 static uint64_t now_ms(void)
 {
@@ -45,7 +47,7 @@ static long ask(struct ctl_sync *s, char *path, const char *body, struct gtm_jso
     *ret = NULL;
     if (now >= s->ends_ms) {
         gtm_free(path);
-        gtm_error_set(err, GTM_ETIMEOUT, "the time for one request is over (--timeout)");
+        gtm_error_set(err, GTM_ETIMEOUT, TIME_OVER);
         return 0;
     }
     ctl->timeout_ms = s->ends_ms - now;
@@ -57,7 +59,8 @@ static long ask(struct ctl_sync *s, char *path, const char *body, struct gtm_jso
     const char *where = ctl->server != NULL ? ctl->server : ctl->socket;
     if (status == 0 || (status == 200 && *ret == NULL)) {
         status = 0;
-        gtm_error_set(err, GTM_EUNREACHABLE, "no answer from gtmd at %s", where);
+        gtm_error_set(err, GTM_EUNREACHABLE, "no answer from gtmd at %s%s", where,
+                      now_ms() >= s->ends_ms ? ": " TIME_OVER : "");
     } else if (status != 200) {
         gtm_error_set(err, GTM_EBLOCKED, "%s",
                       gtm_json_str(*ret, "detail", "gtmd gives no reason"));
@@ -203,6 +206,7 @@ int ctl_sync_records(struct ctl_sync *s, struct gtm_buf *out)
 struct batch {
     struct ctl_name_change *each[BATCH_STEPS];
     size_t count;
+    size_t from; /* in the plan: no name before it is left for this round */
 };
 
 static const char *refused_before(const struct ctl_sync *s, const char *name)
@@ -220,13 +224,12 @@ static bool gather(const struct ctl_sync *s, const struct gtm_map *plan, bool ag
     void *value;
 
     b->count = 0;
-    for (size_t it = 0; b->count < most && gtm_map_next(plan, &it, &name, &value);) {
+    for (size_t it = b->from; b->count < most && gtm_map_next(plan, &it, &name, &value);) {
         struct ctl_name_change *one = value;
-        if (one->state != CTL_NAME_WAITS || (refused_before(s, name) != NULL) != again ||
-            (b->count > 0 && one->zone != b->each[0]->zone))
-            continue;
-        if (one->count == 0) {
-            one->state = CTL_NAME_DONE;
+        if (one->state != CTL_NAME_WAITS || one->count == 0 ||
+            (b->count > 0 && one->zone != b->each[0]->zone) ||
+            (refused_before(s, name) != NULL) != again) {
+            b->from = b->count == 0 ? it : b->from;
             continue;
         }
         steps += one->count;
@@ -273,6 +276,20 @@ static struct ctl_name_change *name_of_step(const struct batch *b, int64_t step)
     return b->count == 1 ? b->each[0] : NULL;
 }
 
+/* How many names the next batch may have. gtmd refuses one name at a time and reads the whole batch
+ * for it, so among many refusals batches shrink; not to single names, as each change builds a zone.
+ */
+static size_t after_refusal(const struct batch *b, const struct ctl_name_change *faulty)
+{
+    size_t passed = 0;
+
+    while (passed < b->count && b->each[passed] != faulty)
+        passed++;
+    if (passed >= BATCH_WORTH)
+        return passed;
+    return b->count / 2 > 2 * (passed + 1) ? b->count / 2 : 2 * (passed + 1);
+}
+
 /* Gives how many names the next batch may have: half, when it is unknown which one is at fault. */
 static size_t try_batch(struct ctl_sync *s, const struct batch *b, size_t most,
                         struct gtm_error *ret_put_off)
@@ -297,7 +314,29 @@ static size_t try_batch(struct ctl_sync *s, const struct batch *b, size_t most,
     }
     if (status != 200 && !refused && !closed && ret_put_off->code == GTM_OK)
         *ret_put_off = err;
-    return !refused && most <= BATCH_STEPS / 2 ? most * 2 : most;
+    if (refused)
+        return closed ? most : after_refusal(b, faulty);
+    return most <= BATCH_STEPS / 2 ? most * 2 : most;
+}
+
+/* Afterwards no name waits. */
+static void send_all(struct ctl_sync *s, const struct gtm_map *plan, struct gtm_error *ret_put_off)
+{
+    void *value;
+
+    for (int again = 0; again <= 1; again++) {
+        struct batch batch = {0};
+        for (size_t most = BATCH_STEPS;
+             now_ms() < s->ends_ms && gather(s, plan, again, most, &batch);)
+            most = try_batch(s, &batch, most, ret_put_off);
+    }
+    for (size_t it = 0; gtm_map_next(plan, &it, NULL, &value);) {
+        struct ctl_name_change *one = value;
+        if (one->state == CTL_NAME_WAITS)
+            one->state = one->count == 0 ? CTL_NAME_DONE : CTL_NAME_PUT_OFF;
+    }
+    if (ret_put_off->code == GTM_OK)
+        gtm_error_set(ret_put_off, GTM_ETIMEOUT, TIME_OVER);
 }
 
 /* Counts, logs what is new, and gives the status. */
@@ -344,14 +383,12 @@ int ctl_sync_apply(struct ctl_sync *s, const struct gtm_json *changes, struct gt
     struct gtm_error err = {0}, put_off = {0};
     struct gtm_map *plan = NULL;
     struct ctl_held held;
-    struct batch batch;
 
     s->applied = true;
     if (read_held(s, true, &held, &err) == GTM_OK)
         plan = ctl_webhook_plan(&held, changes, &err);
-    for (int again = 0; plan != NULL && again <= 1; again++)
-        for (size_t most = BATCH_STEPS; gather(s, plan, again, most, &batch);)
-            most = try_batch(s, &batch, most, &put_off);
+    if (plan != NULL)
+        send_all(s, plan, &put_off);
     int status = plan != NULL ? report(s, plan, &put_off, out) : ctl_sync_answer(NULL, &err, out);
     ctl_webhook_plan_free(plan);
     ctl_held_fini(&held);

@@ -273,6 +273,20 @@ def test_forms_of_requests(both):
         assert ran.code == code and words in ran.err, ran.err
 
 
+def test_too_much_is_refused_before_any_work_and_does_not_end_external_dns(tmp_path):
+    def many(count, one):
+        return b"[" + b",".join([one] * count) + b"]"
+    with webhook("--socket", tmp_path / "s") as hook:
+        for path, body, words in (
+                ("/adjustendpoints", b'[{"labels":' + many(2_000_000, b"0") + b"}]", "more than 2000000 values"),
+                ("/adjustendpoints", many(200_001, b"{}"), "more than 200000 endpoints"),
+                ("/records", b'{"create":%s,"delete":[{}]}' % many(200_000, b"{}"), "more than 200000 endpoints"),
+                ("/records", b'{"create":[{"targets":%s},{"targets":[0]}]}' % many(400_000, b"0"), "more than 400000 targets")):
+            reply = hook.ask("POST", path, body)
+            assert reply.status == 503 and words in reply.body and "--domain-filter" in reply.body, reply.body[:200]
+        assert len(hook.read("POST", "/adjustendpoints", [{"dnsName": '"' + "," * 2_000_001}])) == 1
+
+
 def test_a_line_without_an_end_is_cut_off(tmp_path):
     with webhook("--socket", tmp_path / "s") as hook:
         before = hook.descriptors()
@@ -318,6 +332,21 @@ def test_more_than_one_change_takes(both):
     assert reply.status == 500 and "names: 3080 done, 2 refused, 0 put off" in reply.body
     assert sync(*wanted) is None and at(node, "h2999") == ["192.0.2.7"]
     assert sync().status == 204 and sets(node) == []
+
+
+@long
+@pytest.mark.parametrize("every", (1, 2))
+def test_a_refusal_does_not_cost_a_whole_batch(both, every):
+    node, hook = both
+
+    def read_by_gtmd():
+        with open(f"/proc/{node.process.pid}/io") as io:
+            return int(io.readline().split()[1])
+    change(node, *(step("set", f"h{i}", "A", "192.0.2.2") for i in range(0, 1000, every)), owner="terraform")
+    body, before = {"create": Sync(hook).with_ownership([ep(f"h{i}", "A", "192.0.2.7") for i in range(1100)])}, read_by_gtmd()
+    reply = hook.ask("POST", "/records", body)
+    assert f"{1100 - 1000 // every} done, {1000 // every} refused, 0 put off" in reply.body
+    assert 1 < (read_by_gtmd() - before) / len(json.dumps(body)) < 100
 
 
 @long
