@@ -10,6 +10,7 @@
 #include "gtm/api/objects.h"
 #include "gtm/api/orders.h"
 #include "gtm/base/mem.h"
+#include "gtm/model/schema/schema_forms.h"
 #include "gtm/model/schema/schema_zone.h"
 #include "gtm/records/records.h"
 
@@ -21,6 +22,8 @@
 #define PAGE_MAX    1000 /* sets; they are printed on the control thread */
 #define PAGE_BYTES  (1u << 20)
 #define RECORDS_MAX 20000 /* of one request */
+
+#define PATTERN_BYTES (DNS_NAME_TEXT_MAX + 2)
 
 struct zone {
     char name[DNS_NAME_TEXT_MAX];
@@ -339,22 +342,34 @@ static bool read_who(struct gtm_api_req *req, const struct gtm_json *body,
     return false;
 }
 
+/* What a rule's `names` must have to allow the name. No rule can spell one like _owner.*.apps or
+ * 7.0/25: then it is all below the nearest name above that can be spelled. */
+static const char *pattern_for(const uint8_t *name, const uint8_t *apex, char out[PATTERN_BYTES])
+{
+    char text[DNS_NAME_TEXT_MAX];
+    size_t top_len = apex[0] ? strlen(dns_name_text(apex, text)) : 0;
+    for (const uint8_t *at = name; !dns_name_equal(at, apex); at += at[0] + 1) {
+        size_t len = strlen(dns_name_text(at, text)) - top_len - 1;
+        snprintf(out, PATTERN_BYTES, "%s%.*s", at == name ? "" : "*.", (int)len, text);
+        if (gtm_form_owners.parse(out, NULL, &(struct gtm_error){0}) == GTM_OK)
+            return out;
+    }
+    return dns_name_equal(name, apex) ? "@" : "*";
+}
+
 static void refuse_no_rule(struct call *c, const struct gtm_records_change *change, size_t at)
 {
     const struct gtm_records_step *step = &change->steps[at];
-    char name[DNS_NAME_TEXT_MAX], top[DNS_NAME_TEXT_MAX], type[DNS_TYPE_TEXT_MAX];
+    char name[DNS_NAME_TEXT_MAX], pattern[PATTERN_BYTES], type[DNS_TYPE_TEXT_MAX];
     char text[2 * DNS_NAME_TEXT_MAX + 512];
-    size_t len = strlen(dns_name_text(step->name, name));
-    size_t top_len = c->zone.apex[0] ? strlen(dns_name_text(c->zone.apex, top)) : 0;
-    bool below = !dns_name_equal(step->name, c->zone.apex);
     const char *word = dns_type_text(step->type, type);
     snprintf(text, sizeof(text),
              "%s %s: no rule lets operator %s write it; an admin can add to the zone's updates: "
-             "- {operator: '%s', names: '%.*s', types: %s}",
-             name, word, change->who, change->who, below ? (int)(len - top_len - 1) : 1,
-             below ? name : "@", word);
+             "- {operator: '%s', names: '%s', types: %s}",
+             dns_name_text(step->name, name), word, change->who, change->who,
+             pattern_for(step->name, c->zone.apex, pattern), word);
     struct gtm_json *more = gtm_json_object();
-    gtm_json_add_str(more, "refusal", "no_rule");
+    gtm_json_add_str(more, "refusal", gtm_records_end_word(GTM_RECORDS_NO_RULE));
     gtm_json_add_i64(more, "step", (int64_t)at);
     gtm_api_problem_with(c->req, 403, "denied", text, more);
 }
@@ -376,14 +391,15 @@ static bool zone_consents(struct call *c, const struct gtm_records_change *chang
                                               labels, s->type))
             continue;
         int rc = gtm_records_takes(d->records, c->zone.name, &err);
+        enum gtm_records_end end = rc == GTM_OK          ? GTM_RECORDS_NO_RULE
+                                   : rc == GTM_ENOTFOUND ? GTM_RECORDS_NO_ZONE
+                                                         : GTM_RECORDS_CLOSED;
+        if (!change->dry_run)
+            gtm_records_note_refusal(d->records, end);
         if (rc == GTM_OK)
             refuse_no_rule(c, change, i);
         else /* no rule would help */
-            refuse(c->req,
-                   &(struct gtm_records_result){.end = rc == GTM_ENOTFOUND ? GTM_RECORDS_NO_ZONE
-                                                                           : GTM_RECORDS_CLOSED,
-                                                .err = &err,
-                                                .step = SIZE_MAX});
+            refuse(c->req, &(struct gtm_records_result){.end = end, .err = &err, .step = SIZE_MAX});
         return false;
     }
     return true;

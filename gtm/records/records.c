@@ -310,6 +310,11 @@ static void by_zone(const struct gtm_records *r, struct gtm_metrics *m, bool hid
     }
 }
 
+void gtm_records_note_refusal(struct gtm_records *r, enum gtm_records_end end)
+{
+    r->ends[end]++;
+}
+
 void gtm_records_metrics(const struct gtm_records *r, struct gtm_metrics *m)
 {
     const char *name = NULL;

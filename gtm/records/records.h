@@ -150,6 +150,7 @@ enum gtm_records_end {
     GTM_RECORDS_RESERVED, /* SOA, NS at the top, DNAME, types of DNSSEC */
     GTM_RECORDS_CLOSED,   /* the zone takes none; an older node; what is stored is damaged */
     GTM_RECORDS_TOO_MUCH,
+    GTM_RECORDS_NO_RULE, /* never the room's own word */
     GTM_RECORDS_ENDS
 };
 const char *gtm_records_end_word(enum gtm_records_end end); /* "done", "steered", "other_owner" … */
@@ -171,6 +172,9 @@ typedef void gtm_records_done_fn(void *arg, const struct gtm_records_result *res
 /* Whole or not at all. Copies everything. done comes once, perhaps from inside. */
 void gtm_records_change(struct gtm_records *records, const struct gtm_records_change *change,
                         gtm_records_done_fn *done, void *arg);
+
+/* Counts a change that the caller has refused by itself. */
+void gtm_records_note_refusal(struct gtm_records *records, enum gtm_records_end end);
 
 /* --- texts; any thread --- */
 

@@ -64,7 +64,8 @@ const char *gtm_records_end_word(enum gtm_records_end end)
                                                         [GTM_RECORDS_CLASH] = "clash",
                                                         [GTM_RECORDS_RESERVED] = "reserved",
                                                         [GTM_RECORDS_CLOSED] = "closed",
-                                                        [GTM_RECORDS_TOO_MUCH] = "too_much"};
+                                                        [GTM_RECORDS_TOO_MUCH] = "too_much",
+                                                        [GTM_RECORDS_NO_RULE] = "no_rule"};
     return words[end];
 }
 

@@ -125,6 +125,14 @@ def test_an_operator_writes_only_what_the_zone_allows(tmp_path):
         assert reply.json["detail"] == f"a.shop.example.com. A: no rule lets operator ci write it; an admin can add to the zone's updates: - {line}"
         assert "names: '@', types: TXT}" in ask("ci", step("set", "@", "TXT", "x")).json["detail"]
         assert ask("ci", step("set", "example.org.", "TXT", "x")).status == 400
+        assert node.metrics().get('gtm_record_changes_total{result="no_rule"}') == 2
+
+        # A name that no rule can spell gets the nearest pattern that covers it.
+        odd = {"_owner-a.*.apps": "*.apps", "7.0/25.in": "*.in", "a\\.b.c": "*.c", "*.any": "*.any"}
+        for name, names in (*odd.items(), ("it's", "*")):
+            assert f"names: '{names}', types: TXT}}" in ask("ci", step("set", name, "TXT", "x")).json["detail"]
+        allow(f"{{operator: ci, names: {list(odd.values())}}}")
+        assert [ask("ci", *(step("set", name, "TXT", "x") for name in odd)).status, ask("ci", {"op": "clear"}).status] == [200, 200]
 
         allow(line)
         assert [ask("ci", shop, proof).status, ask("ann", shop).status, ask("ci", step("set", "a.shop", "TXT", "x")).status] == [403] * 3
