@@ -332,6 +332,15 @@ def test_damage_replaces_nothing_and_a_store_that_goes_back_takes_no_serial_alon
         wait_for(lambda: not at(node, "later") and json.loads(c.etcd.get(prefix + "head"))["version"] == 3, "it is followed")
         assert at(node, "shop") and serial(node) == SERIAL + 3 and not problem(node, "RecordsDamaged")
 
+        change(node, step("set", "later", "A", "192.0.2.8"))
+        node.stop()  # the same by its disk alone
+        c.etcd.ctl("del", "--prefix", "/gtm/v1/" + prefix)
+        for key, value in before.items():
+            c.etcd.ctl("put", "/gtm/v1/" + key, value)
+        node.start()
+        wait_for(lambda: not at(node, "later"), "it is followed")
+        assert serial(node) == SERIAL + 5
+
         c.etcd.ctl("del", f"/gtm/v1/{prefix}head")
         wait_for(lambda: problem(node, "RecordsDamaged"), "it is seen")
         node.stop()
