@@ -15,6 +15,7 @@ from netns_harness import in_netns
 HERE = ROOT / "tests" / "install"
 CACHE = pathlib.Path(os.environ.get("GTM_TESTS_CACHE", "/var/cache/gtm-tests"))
 ENV = {"PATH": "/usr/sbin:/usr/bin:/sbin:/bin", "LC_ALL": "C.UTF-8", "DEBIAN_FRONTEND": "noninteractive"}
+OWN_NETWORK = ["unshare", "--net", "sh", "-c", 'ip link set lo up && exec "$@"', "sh"]
 # Nobody is there to say yes; and what was fetched is kept for the next run.
 APT = 'APT::Get::Assume-Yes "true";\nBinary::apt::APT::Keep-Downloaded-Packages "true";\nDPkg::Options {"--force-unsafe-io";};\n'
 
@@ -62,7 +63,7 @@ class System:
         run("mount", *args)
         self.undo.callback(run, "umount", "-l", args[-1])
 
-    def make(self):
+    def make(self, packages="systemd"):
         base, fetched = run(HERE / "base").strip(), CACHE / "fetched"
         for path in (self.root, self.folder / "upper", self.folder / "spare", fetched):
             path.mkdir(exist_ok=True)
@@ -70,7 +71,7 @@ class System:
         self.mount("--rbind", fetched, self.root / "var/cache/apt/archives")
         (self.root / "etc/apt/apt.conf.d/90tests").write_text(APT)
         run("chroot", self.root, "apt-get", "update", env=ENV)
-        run("chroot", self.root, "apt-get", "install", "--no-install-recommends", "systemd", env=ENV)
+        run("chroot", self.root, "apt-get", "install", "--no-install-recommends", *packages.split(), env=ENV)
 
     def fetch(self, words):
         run("chroot", self.root, "sh", "-c", f"cd /srv && apt-get install --download-only {words}", env=ENV)

@@ -7,7 +7,7 @@ import shutil
 
 import pytest
 
-from fresh import ENV, Terminal, build_from_git, run
+from fresh import ENV, OWN_NETWORK, Terminal, build_from_git, run
 from harness import BUILD
 
 
@@ -25,8 +25,7 @@ def fixture_prefix(tmp_path_factory):
 
 
 def test_a_server_dies_and_the_answer_moves(prefix, tmp_path):
-    own_network = ["unshare", "--net", "sh", "-c", 'ip link set lo up && exec "$@"', "sh"]
-    with contextlib.closing(Terminal(own_network, tmp_path, {**ENV, "PATH": f"{prefix}/bin:{ENV['PATH']}", "HOME": str(tmp_path)})) as terminal:
+    with contextlib.closing(Terminal(OWN_NETWORK, tmp_path, {**ENV, "PATH": f"{prefix}/bin:{ENV['PATH']}", "HOME": str(tmp_path)})) as terminal:
         assert terminal.run("command -v gtmd") == (0, f"{prefix}/bin/gtmd\n")
         terminal.follow(prefix / "share/doc/gtmd/README.md")
 
