@@ -50,8 +50,9 @@ add_library(etcdc::etcdc ALIAS etcdc)
 add_library(etcdc::static ALIAS etcdc_static)
 set_target_properties(etcdc PROPERTIES VERSION ${version} SOVERSION ${abi} LINK_DEPENDS ${CMAKE_CURRENT_LIST_DIR}/libetcdc.map)
 set_target_properties(etcdc_static PROPERTIES OUTPUT_NAME etcdc EXPORT_NAME static)
+# nodelete: cJSON keeps our allocator and OpenSSL our destructors, and both call them after a dlclose.
 target_link_options(etcdc PRIVATE LINKER:--version-script=${CMAKE_CURRENT_LIST_DIR}/libetcdc.map LINKER:--gc-sections
-                    LINKER:--as-needed)
+                    LINKER:--as-needed LINKER:-z,nodelete)
 foreach(target etcdc etcdc_static)
   target_link_libraries(${target} PRIVATE ${ETCDC_NEEDS_LDFLAGS} -pthread m)
   target_include_directories(${target} INTERFACE $<BUILD_INTERFACE:${include}>)

@@ -124,6 +124,28 @@ def test_it_exports_what_its_headers_declare_and_nothing_else(prefix):
     assert inside and not [name for name in inside if not name.startswith(("etcdc_", "gtm_", "base__", "http__"))]
 
 
+# A host of plug-ins that uses cJSON itself, which keeps the allocator that etcdc gave it.
+HOST = r"""#include <cjson/cJSON.h>
+#include <dlfcn.h>
+int main(int argc, char **argv)
+{
+    void *plugin = dlopen("./plugin.so", RTLD_NOW);
+    int (*greet)(int, char **) = plugin ? dlsym(plugin, "main") : 0;
+    if (!greet || greet(argc, argv) || dlclose(plugin))
+        return 1;
+    cJSON_Delete(cJSON_CreateObject());
+    return 0;
+}
+"""
+
+
+def test_a_program_goes_on_after_it_has_unloaded_the_library(etcd, prefix, tmp_path):
+    (tmp_path / "greet.c").write_text(re.search("```c\n(.*?)```", (prefix / "share/doc/libetcdc-dev/README.md").read_text(), re.S)[1])
+    (tmp_path / "host.c").write_text(HOST)
+    sh("cc -shared -fPIC greet.c -o plugin.so $(pkg-config --cflags --libs etcdc) && cc host.c -o host -lcjson -ldl", tmp_path, prefix)
+    assert greets("./host", etcd, tmp_path, prefix)
+
+
 def test_each_header_stands_alone_in_c_and_cpp(prefix):
     headers = " ".join(map(str, prefix.rglob("*.h")))
     for compiler in ("cc -x c -std=c99", "c++ -x c++ -std=c++11"):
