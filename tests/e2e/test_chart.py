@@ -21,6 +21,12 @@ def wrong_in(values):
     return [".".join(map(str, e.absolute_path)) for e in jsonschema.Draft7Validator(SCHEMA).iter_errors(merged(DEFAULTS, values))]
 
 
+def intent_of(objects):
+    """The ConfigMap that the pods mount."""
+    volumes = objects["StatefulSet", "gtm"]["spec"]["template"]["spec"]["volumes"]
+    return objects["ConfigMap", next(volume["configMap"]["name"] for volume in volumes if volume["name"] == "intent")]
+
+
 def test_the_schema_takes_the_defaults_and_the_manual():
     jsonschema.Draft7Validator.check_schema(SCHEMA)
     assert ADDITIONS and not [place for values in ({}, CLUSTER, STANDALONE, *ADDITIONS) for place in wrong_in(values)]
@@ -54,7 +60,7 @@ def test_gtmd_takes_the_node_file(tmp_path, values):
     files = {"node.yaml": objects["StatefulSet", "gtm"]["spec"]["template"]["metadata"]["annotations"]["gtm/node-file"]}
     files["node.yaml"] = files["node.yaml"].replace("/etc/gtm/", "") + "data_dir: data\n"
     if "intent" in values:
-        files |= {f"intent/{name}": text for name, text in objects["ConfigMap", "gtm-intent"]["data"].items()}
+        files |= {f"intent/{name}": text for name, text in intent_of(objects)["data"].items()}
     else:
         region, name = objects["Certificate", "gtm-1"]["spec"]["uris"][0].split("/")[1:]
         Certs(tmp_path / "certs").node(region, name)
@@ -68,6 +74,13 @@ def test_gtmd_takes_the_node_file(tmp_path, values):
     done = subprocess.run([BUILD / "bin" / "gtmd", "--check", "--config", tmp_path / "node.yaml"], env={"POD_NAME": "gtm-1", "POD_IP": "::1"},
                           capture_output=True, text=True, timeout=60, check=False)
     assert "warning" not in must(done) + done.stderr
+
+
+@needs_helm
+def test_another_intent_is_another_config_map(tmp_path):
+    first, same, other = (intent_of(render(tmp_path, merged(STANDALONE, more)))
+                          for more in ({}, {"replicas": 3}, {"intent": {"example.com.zone": ZONE + "new IN A 192.0.2.7\n"}}))
+    assert first["metadata"]["name"] == same["metadata"]["name"] != other["metadata"]["name"] and first["immutable"]
 
 
 @needs_helm

@@ -260,3 +260,24 @@ def test_standalone_and_queries_are_lost_without_the_stop_delay(kube, kubelets):
     assert users.lost
     for pod in release.pods():
         assert dns.query.udp(dns.message.make_query("new.example.com", "A"), pod.address, timeout=10).answer
+
+
+def test_a_pod_that_an_upgrade_has_not_reached_keeps_its_intent(kube, kubelets):
+    release = Release(kubelets, restricted(kube, "halted"), merged(STANDALONE, {"stopDelaySeconds": 0, "persistence": {"enabled": False}}))
+    release.wait()
+    old = release.pods()[0]
+    source = next(volume["configMap"] for volume in old.spec["spec"]["volumes"] if volume["name"] == "intent")
+
+    def intents():
+        return [found["data"] for found in kube.must("GET", kube.path("configmaps", release.namespace))["items"]]
+
+    for wrong in ("regions: [", "regions: {"):  # no host takes the new pod, so neither upgrade gets further
+        release.values = merged(release.values, {"intent": {"cluster.yaml": wrong}, "nodeSelector": {"no": "host"}})
+        release.helm("upgrade")
+        wait_for(lambda: release.pods() == [old], "the other pod has gone", 60, 0.2)
+        assert old.files("configMap", source) == {name: text.encode() for name, text in INTENT.items()}, "what it would start with again"
+    must(helm(kube.dir, "rollback", "gtm", 1, "--namespace", release.namespace))
+    wait_for(lambda: len(release.pods()) == 2, "the other pod is back", 120, 0.2)
+    assert old in release.pods() and intents() == [INTENT]
+    must(helm(kube.dir, "uninstall", "gtm", "--namespace", release.namespace))
+    assert not intents()

@@ -21,6 +21,11 @@ helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version | replace "+" "_" }}
 {{ range $i := until (int .Values.replicas) }}{{ if $i }} {{ end }}{{ include "gtm.name" $ }}-{{ $i }}{{ end }}
 {{- end }}
 
+{{/* The ConfigMap of a standalone release, named after its content. */}}
+{{- define "gtm.intentName" -}}
+{{ include "gtm.name" . }}-intent-{{ toJson .Values.intent | sha256sum | trunc 12 }}
+{{- end }}
+
 {{/* Empty for a witness. */}}
 {{- define "gtm.answersDns" -}}
 {{ $roles := dig "roles" "dns" (.Values.node | default dict) }}

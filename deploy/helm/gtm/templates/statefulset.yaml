@@ -24,9 +24,6 @@ spec:
         kubectl.kubernetes.io/default-container: gtmd
         {{- /* Not in a ConfigMap: a pod that an upgrade has not reached keeps the file that it is known to start with. */}}
         gtm/node-file: | {{- include "gtm.nodeFile" . | nindent 10 }}
-        {{- with $v.intent }}
-        gtm/intent-sha256: {{ toJson . | sha256sum | quote }}
-        {{- end }}
         {{- with $v.podAnnotations }}{{ toYaml . | nindent 8 }}{{ end }}
     spec:
       terminationGracePeriodSeconds: {{ add $delay 10 }}
@@ -140,7 +137,7 @@ spec:
                 fieldRef: {fieldPath: "metadata.annotations['gtm/node-file']"}
         {{- if not $v.etcd.endpoints }}
         - name: intent
-          configMap: {name: {{ $name }}-intent}
+          configMap: {name: {{ include "gtm.intentName" . }}}
         {{- else if $v.certificates.csi }}
         - name: tls
           csi:
