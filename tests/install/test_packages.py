@@ -54,7 +54,7 @@ def fixture_booted(tmp_path_factory):
 def fixture_system(booted):
     """Without gtm. The first test has it as it was made."""
     yield booted
-    booted.sh("dpkg --purge gtmd gtmctl && rm -rf /etc/gtm")
+    booted.sh("dpkg --purge gtmd gtmctl && rm -rf /etc/gtm /var/lib/gtm")
 
 
 def ask(sock):
@@ -113,10 +113,27 @@ def test_the_service_from_the_skeleton_to_the_purge(system):
     system.sh(f"apt install {FILES} && systemctl is-enabled gtmd && systemctl start gtmd")
 
     assert "/etc/gtm stays" in system.sh("apt purge gtmd gtmctl")
-    assert system.sh("ls /etc/gtm") == "example.com.zone\n"
+    assert system.sh("ls /etc/gtm") == "cluster.yaml\nexample.com.zone\n"
     assert system.sh(OURS) == "/etc/gtm\n"
     system.sh(f"rm /etc/gtm/* && apt install {FILES} && apt purge gtmd gtmctl")
     assert system.sh(OURS) == ""
+
+
+def test_a_purge_keeps_what_cannot_be_made_again(system):
+    system.sh(f"apt install {FILES} && cp /usr/share/gtm/skeleton/* /etc/gtm/ && touch /etc/gtm/db.yaml /etc/gtm/redis-db.yaml")
+    system.sh("echo '    dnssec: {sign: true}' >>/etc/gtm/cluster.yaml && systemctl start gtmd && gtmctl zone sign example.com")
+    system.sh("gtmctl zone backup example.com && mkdir -p /var/lib/gtm/snapshots && echo all >/var/lib/gtm/snapshots/monday")
+    precious = "find /etc/gtm/cluster.yaml /var/lib/gtm/keys /var/lib/gtm/snapshots -type f -printf '%m %u ' -exec md5sum {} \\; | sort"
+    before = system.sh(f"systemctl stop gtmd && {precious}")
+    assert ".private" in before
+    said = system.sh("apt purge gtmd gtmctl")
+    assert system.sh(precious) == before
+    assert system.sh("ls -A /var/lib/gtm") == "keys\nsnapshots\n" and system.sh("ls -A /etc/gtm") == "cluster.yaml\nexample.com.zone\n"
+    assert re.findall(r"gtmd: (\S+) stays.*: (.*)", said) == [("/etc/gtm", "cluster.yaml example.com.zone"), ("/var/lib/gtm", "keys snapshots")]
+
+    system.sh(f"apt install {FILES} && cp /usr/share/gtm/skeleton/node.yaml /etc/gtm/ && systemctl start gtmd")
+    tag = int(re.search(r"\+(\d+)\.private", before)[1])
+    wait_for(lambda: re.search(rf"\b{tag}\b", system.sh("gtmctl zone keys example.com", check=False)), "it signs with the same key", every_s=0.2)
 
 
 def test_an_upgrade_from_the_release_loses_no_query(system, tmp_path):
