@@ -4,6 +4,7 @@ import contextlib
 import os
 import pathlib
 import re
+import shlex
 import shutil
 import socket
 import threading
@@ -167,6 +168,22 @@ def test_an_upgrade_from_the_release_loses_no_query(system, tmp_path):
     assert "before the upgrade" in system.sh("gtmctl endpoint list -o json")
     assert system.sh("dpkg --verify gtmd gtmctl; find /usr/share/doc/gtmd -xtype l") == ""
     system.sh("systemctl restart gtmd && gtmctl status")
+
+
+def test_the_first_of_the_real_hosts(system):
+    """As first-cluster.md has it, but that etcd has no other members."""
+    system.fetch("etcd-server")
+    system.sh(f"apt install {FILES} etcd-server && mkdir host && cp /usr/share/gtm/skeleton/[ce]* host/")
+    system.on_its_network(lambda: [run("ip", "addr", "add", address, "dev", "lo") for address in ("192.0.2.1", "192.0.2.5")])
+    page = system.root / MANUAL / "first-cluster.md"
+    _, certificates, etcd, start, first_intent = typed(page)
+    (system.root / "etc/gtm/node.yaml").write_text([block.text for block in blocks(page) if block.kind == "yaml"][-1])
+    for commands in (certificates, re.sub(r",etcd-\w+=[\w:/.]+", "", etcd), start, first_intent):
+        said = system.sh(f"cd host && timeout 300 sh -ec {shlex.quote(commands)}")
+    assert "applied: revision 1" in said and "gtm-us-1" in said
+    system.sh("systemctl restart etcd gtmd")
+    with client(system) as sock:
+        assert ask(sock).startswith("192.0.2.")
 
 
 def test_the_library_installs_and_is_found(system):
