@@ -44,6 +44,7 @@ struct pt {
 
     struct pt_status status;
     uint64_t beat_ms, woken_ms, streamed_ms, knocked_ms;
+    uint32_t streaming;              /* the members that streamed from it at the last look */
     uint64_t away_ms;                /* when its address last led to no leader */
     char rewinding[REPL_NAME_BYTES]; /* `began` of the server that a rewind is awaited of */
     char astray[REPL_TEXT_BYTES];    /* why its address does not lead to its leader; "" = it does */

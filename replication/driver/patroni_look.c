@@ -11,6 +11,7 @@
 #define SURVEY_SOON_MS 100u /* while its leader does not answer */
 #define LET_IN_MS      10000u
 #define KNOCK_MS       3000u
+#define KNOCK_ALONE_MS 500u /* less than regions take to find it down */
 #define BEAT_MS        250u
 #define WOKEN_MS       200u
 #define NO_STREAM_MS   20000u /* Patroni's loop takes ten seconds */
@@ -179,15 +180,25 @@ static bool knock(struct pt *pt, bool *ret_is_leader, bool *ret_writes)
     return answers;
 }
 
+/* A primary that tells of no standby and no trouble is failed over on the regions' word. So the
+ * look that tells of a standby less has tried the address, which may be all that is gone. */
+static bool knock_is_due(struct pt *pt)
+{
+    const struct repl_call *call = pt->pg.call;
+    if (call->moving || (pt->streaming & ~call->streaming))
+        pt->knocked_ms = 0;
+    pt->streaming = call->streaming;
+    bool alone = call->leads && !call->streaming && !pt->astray[0];
+    return is_due(pt->knocked_ms, alone ? KNOCK_ALONE_MS : KNOCK_MS);
+}
+
 /* Names answer the address, and the other clusters stream from it. A proxy that asks for /primary
  * leads nowhere in a standby cluster, which is as it should be. */
 static void check_address(struct pt *pt)
 {
     const struct repl_member *me = &pt->pg.call->spec->members[pt->pg.call->me];
     bool is_leader, writes;
-    if (pt->pg.call->moving)
-        pt->knocked_ms = 0;
-    if (!is_due(pt->knocked_ms, KNOCK_MS))
+    if (!knock_is_due(pt))
         return;
     pt->astray[0] = '\0';
     if ((pg_same(me->host, pt->cluster.host) && me->port == pt->cluster.port) ||

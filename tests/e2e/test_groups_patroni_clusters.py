@@ -42,9 +42,24 @@ def test_the_agent_follows_a_leader_that_patroni_moves():
         second.kill_patroni()
         assert group.wait_whole() is home and len(group.operations()) == moves
 
-        home.proxy.kill()
-        wait_trouble(group, home, "does not lead to its leader")
-        says(group, "Patroni has 60 s", "failover", "why", GROUP)
+
+def test_a_proxy_that_dies_gets_its_time_whenever_the_address_was_last_tried():
+    with patroni_group((2, 1)) as group:
+        home = group.hosts[0]
+        group.found(failover=AUTO, more=WITHIN_RPO)
+        moves = len(group.operations())
+        for _ in range(3):
+            group.wait_whole()
+            # The benefit of the doubt ends about when the address is tried again: the next try is as far as can be.
+            wait_for(lambda: "Patroni has" not in group.ctl("failover", "why", GROUP).out, "all is well", WHOLE_S)
+            home.proxy.kill()
+            home.proxy.wait()
+            shown = group.wait(lambda g: g["writer"] != home.name or "does not lead to" in (g["members"][home.name]["trouble"] or ""),
+                               "it is noticed", deadline_s=WHOLE_S)
+            assert shown["writer"] == home.name and len(group.operations()) == moves
+            says(group, "Patroni has 60 s", "failover", "why", GROUP)
+            home.start_proxy()
+        assert group.wait_whole() is home and len(group.operations()) == moves
 
 
 def test_a_third_cluster_follows_the_writer_and_a_cluster_without_a_primary_is_left():
