@@ -489,7 +489,7 @@ int main(void)
         ONE(one_leads_and_guards_hold),
         ONE(leased_keys_go_with_their_node),
         ONE(two_nodes_write_one_chain),
-        ONE(a_full_chain_does_not_grow),
+        cmocka_unit_test_setup_teardown(a_full_chain_does_not_grow, setup_one, teardown),
         ONE(saved_changed_and_restored),
         ONE(killed_in_the_middle_holds_all_nodes),
         ONE(another_cluster_waits_for_a_word),
