@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Zone files are loaded by themselves when they change, each for itself, whole or not at all."""
+import os
+import re
 import time
 
 import dns.exception
@@ -107,12 +109,14 @@ def test_one_of_a_thousand_zones(node):
     names = [f"z{i}.test" for i in range(count)]
     for name in names:
         (node.dir / name).write_text(zone(9))
+        os.utime(node.dir / name, (time.time() - 3600,) * 2)  # what was written a moment before it is first watched is loaded once more
     node.write("cluster.yaml", cluster() + "".join(f"  - {{name: {n}, file: {n}}}\n" for n in names))
     assert node.post("/reload").status == 200
-    # Files written a moment before they are first watched are looked at once more.
-    time.sleep(1)
-    wait_for(lambda: loaded(node) == loaded(node), "quiet")
-    before = loaded(node)
+    # A zone that was due during the reload makes all of them due; that is over when a later change is served.
+    node.write("z2.test", zone(22))
+    wait_for(lambda: node.addresses("plain.z2.test") == ["192.0.2.22"], "a later change is loaded")
+    assert node.ready()  # answered by the thread that logs what it has loaded
+    before = len(node.log_text())
     node.write("z1.test", "no zone at all\n")
     node.write("z500.test", zone(77, 2026112005))
     started = time.monotonic()
@@ -120,7 +124,8 @@ def test_one_of_a_thousand_zones(node):
     took = time.monotonic() - started
     wait_for(lambda: "ZoneFileWrong" in problem_names(node), "the wrong one is told")
     assert node.addresses("plain.z1.test") == ["192.0.2.9"]
-    assert loaded(node) == before + 1
+    assert node.ready()
+    assert set(re.findall(r'"msg":"loaded","zone":"(z\d+)', node.log_text()[before:])) - {"z2"} == {"z500"}
     print(f"one of {count} zones: {took * 1000:.0f} ms, 200 of them waited for the file to be whole")
     assert took < 5
 
