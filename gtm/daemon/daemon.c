@@ -169,9 +169,7 @@ int gtmd_freeze(struct gtmd *d)
     gtmd__pause_cluster(d, true);
     gtm_secondary_pause(d->secondary, true);
     gtm_state_flush(d->state);
-    gtm_api_close(d->api);
-    if (d->push)
-        gtm_push_close(d->push);
+    gtmd__close_listeners(d);
     return d->cluster ? gtm_store_etcd_pause(d->store) : gtm_store_file_pause(d->store);
 }
 

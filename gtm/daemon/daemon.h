@@ -223,6 +223,8 @@ int gtmd__make_feed(struct gtmd *d);
 int gtmd__open_sockets(struct gtmd *d);
 /* All that is closed and can be opened now; the rest are faults. */
 void gtmd__open_listeners(struct gtmd *d);
+/* Those that the other process of a hand-over opens anew: all but the sockets of DNS. */
+void gtmd__close_listeners(struct gtmd *d);
 /* What a start and a check share. Files: GTMD_OK or GTMD_USAGE, findings printed. taken: see struct
  * gtm_intent_reading. *ret_why (may be NULL): the first error, new. */
 void gtmd__prepare_process(void);

@@ -24,6 +24,14 @@ void gtmd__open_listeners(struct gtmd *d)
     gtm_api_open(d->api);
 }
 
+void gtmd__close_listeners(struct gtmd *d)
+{
+    if (d->api)
+        gtm_api_close(d->api);
+    if (d->push)
+        gtm_push_close(d->push);
+}
+
 static size_t listeners(const struct gtm_listen *from, size_t count, struct dns_listen *to)
 {
     size_t n = count < GTM_LISTEN_MAX ? count : GTM_LISTEN_MAX;

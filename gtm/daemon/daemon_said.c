@@ -58,10 +58,7 @@ void gtmd__tell_failure(struct gtmd *d, bool replace)
     char text[GTM_ERROR_TEXT_BYTES + GTM_ERROR_FILE_BYTES + 64];
     if (replace) {
         /* First: the one that goes on opens these ports again as soon as it hears of it. */
-        if (d->api)
-            gtm_api_close(d->api);
-        if (d->push)
-            gtm_push_close(d->push);
+        gtmd__close_listeners(d);
         gtm_takeover_failed(d->takeover, d->now.node ? d->now.node->data_dir : NULL, gtmd__said());
         return;
     }
