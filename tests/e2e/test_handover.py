@@ -341,10 +341,13 @@ def test_clients_that_connect_while_it_freezes(world):
     wait_for(node.ready, "it goes on")
 
 
-def test_heartbeats_come_in_again_though_their_port_was_taken():
+def takes_heartbeats():
     text = cluster().replace("monitors:", "monitors:\n  - {name: beat, kind: push, token: {file: beat.token}}", 1)
-    with gtmd(text, zones={"example.com.zone": ZONE, "beat.token": "x"},
-              node=f"push: {{listen: \"{address(1)}:9180\"}}\n") as node:
+    return gtmd(text, zones={"example.com.zone": ZONE, "beat.token": "x"}, node=f"push: {{listen: \"{address(1)}:9180\"}}\n")
+
+
+def test_heartbeats_come_in_again_though_their_port_was_taken():
+    with takes_heartbeats() as node:
         with freezing(node):
             taken = socket.create_server((address(1), 9180))
         with taken:
@@ -354,9 +357,7 @@ def test_heartbeats_come_in_again_though_their_port_was_taken():
 
 def test_a_successor_that_fails_gives_its_ports_back_before_it_says_so():
     """Else the one that goes on finds them taken, and is deaf until it tries again."""
-    text = cluster().replace("monitors:", "monitors:\n  - {name: beat, kind: push, token: {file: beat.token}}", 1)
-    with gtmd(text, zones={"example.com.zone": ZONE, "beat.token": "x"},
-              node=f"push: {{listen: \"{address(1)}:9180\"}}\n") as node, socket.create_server((address(9), 9153)):
+    with takes_heartbeats() as node, socket.create_server((address(9), 9153)):
         node.write("other.yaml", node.node_text.replace(f'"{address(1)}:9153"', f'"{address(9)}:9153"'))
         for _ in range(8):
             assert node.spawn("--config", "other.yaml", "--replace").wait(timeout=60) == 1
