@@ -195,6 +195,15 @@ static char *kv(const struct gtm_json *item, bool *ret_matters)
     return *ret_matters ? gtm_json_print(item, false) : NULL;
 }
 
+static char *timeouts(const struct gtm_json *item, bool *ret_matters)
+{
+    const struct gtm_json *failover = gtm_json_get(item, "failover");
+    *ret_matters = gtm_json_get(failover, "after") || gtm_json_get(failover, "recovery_timeout") ||
+                   gtm_json_get(failover, "busy_timeout") ||
+                   gtm_json_get(failover, "commit_timeout");
+    return *ret_matters ? gtm_json_print(item, false) : NULL;
+}
+
 static char *counting(const struct gtm_json *item, bool *ret_matters)
 {
     *ret_matters = gtm_json_get(item, "at_least") != NULL;
@@ -288,6 +297,8 @@ const char *gtm_begun_beyond_older(const struct gtm_intent *base, const struct g
         {GTM_BEGUN_FAIL_SMALL, "regions", "the fate or etcd_members of a region", fate},
         {GTM_BEGUN_FAIL_SMALL, "accepted_fates", "accepted_fates", whole},
         {GTM_BEGUN_CAPACITY, "monitors", "a monitor of kind prometheus", prometheus},
+        {GTM_BEGUN_DB_SAFETY, "groups",
+         "a group with failover.after, recovery_timeout, busy_timeout or commit_timeout", timeouts},
     };
     for (size_t i = 0; i < sizeof(beyond) / sizeof(beyond[0]); i++)
         if (beyond[i].level == level &&

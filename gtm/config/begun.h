@@ -26,6 +26,7 @@ enum gtm_begun_level {
     GTM_BEGUN_FAIL_SMALL,
     GTM_BEGUN_DNSSEC,
     GTM_BEGUN_RECORDS,
+    GTM_BEGUN_DB_SAFETY,
     GTM_BEGUN_LEVELS
 };
 

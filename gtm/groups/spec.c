@@ -233,6 +233,10 @@ int gtm_groups__spec(const struct gtm__spec_source *source, struct repl_spec *re
                               .asks = group->failover_mode != GTM_FAILOVER_MANUAL,
                               .rpo_ms = group->rpo_ms,
                               .cooldown_ms = group->cooldown_ms,
+                              .after_ms = (uint32_t)group->after_ms,
+                              .recovery_timeout_ms = (uint32_t)group->recovery_timeout_ms,
+                              .busy_timeout_ms = (uint32_t)group->busy_timeout_ms,
+                              .commit_timeout_ms = (uint32_t)group->commit_timeout_ms,
                               .vantages = (unsigned)source->intent->vantages_count};
     snprintf(ret->name, sizeof(ret->name), "%s", group->name);
     int rc = check_driver(source, ret, err);

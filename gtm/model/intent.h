@@ -399,6 +399,7 @@ struct gtm_group {
     uint64_t rpo_ms, rto_ms;
     enum gtm_failover_mode failover_mode; /* auto is refused where the placement forbids it */
     uint64_t cooldown_ms;
+    uint64_t after_ms, recovery_timeout_ms, busy_timeout_ms, commit_timeout_ms; /* 0 = default */
     bool strict;
     bool has_pairs;       /* else the writer may move between all regions */
     unsigned (*pairs)[2]; /* regions; either way */

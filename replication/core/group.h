@@ -87,6 +87,8 @@ struct repl_spec {
     enum repl_store_loss on_store_loss;
     uint64_t rpo_ms; /* of writes that may be lost without an operator's word */
     uint64_t cooldown_ms;
+    /* Keys of `failover`; 0 = the default. Read them through the functions below. */
+    uint32_t after_ms, recovery_timeout_ms, busy_timeout_ms, commit_timeout_ms;
     unsigned vantages; /* how many regions judge */
     int members_count;
     struct repl_member members[REPL_MEMBERS_MAX];
@@ -95,6 +97,23 @@ struct repl_spec {
 static inline const struct repl_traits *repl_traits(const struct repl_spec *spec)
 {
     return &repl_kind_traits[spec->driver];
+}
+
+static inline uint32_t repl_after_ms(const struct repl_spec *spec)
+{
+    return spec->after_ms ? spec->after_ms : 3000;
+}
+static inline uint32_t repl_recovery_timeout_ms(const struct repl_spec *spec)
+{
+    return spec->recovery_timeout_ms ? spec->recovery_timeout_ms : 300000;
+}
+static inline uint32_t repl_busy_timeout_ms(const struct repl_spec *spec)
+{
+    return spec->busy_timeout_ms ? spec->busy_timeout_ms : 30000;
+}
+static inline uint32_t repl_commit_timeout_ms(const struct repl_spec *spec)
+{
+    return spec->commit_timeout_ms ? spec->commit_timeout_ms : 15000;
 }
 
 /* --- positions --- */

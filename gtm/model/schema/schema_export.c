@@ -10,6 +10,7 @@
 #include <string.h>
 
 #define DURATION_PATTERN "^[0-9]{1,12}(ms|s|m|h|d)$"
+#define FRACTION_PATTERN "^([0-9]{1,12}(ms|s|m|h|d)|[0-9]{1,9}\\.[0-9]{1,3}s)$"
 #define PERCENT_PATTERN  "^[0-9.]+%$"
 #define PARAM_PATTERN    "^\\$"
 #define ENDPOINT_PATTERN "^[a-z0-9][a-z0-9._-]*/[a-z0-9][a-z0-9._-]*$"
@@ -221,7 +222,7 @@ static void export_type(const struct gtm_field *field, struct gtm_json *out, boo
         export_number(field, out);
         break;
     case GTM_T_DURATION:
-        add_text(out, DURATION_PATTERN);
+        add_text(out, field->flags & GTM_F_FRACTION ? FRACTION_PATTERN : DURATION_PATTERN);
         break;
     case GTM_T_ENUM:
         add_words(out, field->words, field->words_count);

@@ -222,12 +222,30 @@ const char *gtm_duration_format(uint64_t ms, char out[32])
     return out;
 }
 
+/* "1.2s", with at most three decimals. */
+static bool parse_fraction(const char *text, uint64_t *ret_ms)
+{
+    size_t whole = strspn(text, "0123456789");
+    if (whole == 0 || whole > 9 || text[whole] != '.')
+        return false;
+    const char *part = text + whole + 1;
+    size_t decimals = strspn(part, "0123456789");
+    if (decimals == 0 || decimals > 3 || strcmp(part + decimals, "s") != 0)
+        return false;
+    uint64_t ms = strtoull(part, NULL, 10);
+    for (size_t i = decimals; i < 3; i++)
+        ms *= 10;
+    *ret_ms = strtoull(text, NULL, 10) * 1000 + ms;
+    return true;
+}
+
 static void parse_duration(struct gtm_parse *p, const struct gtm_field *field, const char *label,
                            const struct gtm_yaml_node *node, struct gtm_dest dest)
 {
     uint64_t ms;
     char low[32], high[32];
-    if (gtm_duration_parse(node->text, &ms) != GTM_OK) {
+    if (gtm_duration_parse(node->text, &ms) != GTM_OK &&
+        !((field->flags & GTM_F_FRACTION) && parse_fraction(node->text, &ms))) {
         gtm_parse_error(p, node,
                         "'%s' wants a duration with a unit, such as 800ms, 30s, 5m, 1h or 30d, "
                         "not '%.*s'",

@@ -65,6 +65,23 @@ static const struct gtm_field failover_fields[] = {
          GTM_AT(struct gtm_group, failover_mode)),
     DURATION("cooldown", 0, 0, 30 * DAY, "1h", "the time between two automatic failovers",
              GTM_AT(struct gtm_group, cooldown_ms)),
+    /* The table has no defaults for these four, so a group without them keeps its bytes. */
+    DURATION("after", GTM_F_FRACTION, 1000, DAY, NULL,
+             "how long a primary may be silent before it counts as lost; one that its agent "
+             "reports as stopped does not wait for this; default: 3s",
+             GTM_AT(struct gtm_group, after_ms)),
+    DURATION("recovery_timeout", GTM_F_FRACTION, 1000, DAY, NULL,
+             "how long gtm waits for a primary whose start or crash recovery makes progress; "
+             "default: 5m",
+             GTM_AT(struct gtm_group, recovery_timeout_ms)),
+    DURATION("busy_timeout", GTM_F_FRACTION, 1000, DAY, NULL,
+             "how long gtm waits for a Redis primary that its agent sees busy with a command; "
+             "default: 30s",
+             GTM_AT(struct gtm_group, busy_timeout_ms)),
+    DURATION("commit_timeout", GTM_F_FRACTION, 1000, DAY, NULL,
+             "how long a primary may accept connections without being able to commit before it "
+             "counts as lost; default: 15s",
+             GTM_AT(struct gtm_group, commit_timeout_ms)),
     {.key = "strict",
      .doc = "no promotion until the old primary is known to have stopped; default: only when "
             "asynchronous, and there always, except for Redis and exec with on_store_loss: promise",

@@ -134,9 +134,37 @@ static void updates_that_an_older_node_cannot_read(void **state)
     gtm_diags_fini(&diags);
 }
 
+static void failover_timeouts_that_an_older_node_cannot_read(void **state)
+{
+    static const char *const keys[] = {"cooldown: 1m", "after: 5s", "recovery_timeout: 1m",
+                                       "busy_timeout: 1m", "commit_timeout: 1m"};
+    struct gtm_intent *all[5];
+    struct gtm_diags diags = {0};
+    char text[320];
+    (void)state;
+    for (size_t i = 0; i < 5; i++) {
+        snprintf(text, sizeof(text),
+                 "regions: [{name: eu}]\ngroups: [{name: g, driver: postgresql, mode: synchronous, "
+                 "failover: {%s}, members: [{name: a, region: eu, addresses: 192.0.2.1}, "
+                 "{name: b, region: eu, addresses: 192.0.2.2}]}]",
+                 keys[i]);
+        all[i] = gtm_intent_parse("cluster.yaml", text, strlen(text), &diags);
+        assert_non_null(all[i]);
+    }
+    for (size_t from = 0; from < 5; from++)
+        for (size_t to = 0; to < 5; to++)
+            assert_int_equal(gtm_begun_beyond_older(all[from], all[to], GTM_BEGUN_DB_SAFETY) !=
+                                 NULL,
+                             to > 0 && to != from);
+    for (size_t i = 0; i < 5; i++)
+        gtm_intent_unref(all[i]);
+    gtm_diags_fini(&diags);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(failover_timeouts_that_an_older_node_cannot_read),
         cmocka_unit_test(fates_that_an_older_node_cannot_read),
         cmocka_unit_test(updates_that_an_older_node_cannot_read),
         cmocka_unit_test(dnssec_that_an_older_node_cannot_read),

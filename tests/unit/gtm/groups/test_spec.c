@@ -83,6 +83,24 @@ static void defaults_and_keys(void **state)
     assert_int_equal(spec.cooldown_ms, 30 * 86400000ull);
 }
 
+static void timeouts_reach_the_document_only_when_set(void **state)
+{
+    assert_int_equal(make_new(HEAD "members: [" A ", " B ", " D "]}]"), 0);
+    char *stored = repl_spec_print(&spec);
+    assert_true(!strstr(stored, "after") && !strstr(stored, "timeout"));
+    gtm_free(stored);
+    assert_true(repl_after_ms(&spec) == 3000 && repl_recovery_timeout_ms(&spec) == 300000);
+    assert_true(repl_busy_timeout_ms(&spec) == 30000 && repl_commit_timeout_ms(&spec) == 15000);
+    assert_int_equal(make_new(HEAD "failover: {after: 1.2s, recovery_timeout: 1d, busy_timeout: "
+                                   "5s, commit_timeout: 1m}, members: [" A ", " B ", " D "]}]"),
+                     0);
+    stored = repl_spec_print(&spec);
+    assert_int_equal(repl_spec_parse(stored, strlen(stored), &spec, &err), 0);
+    gtm_free(stored);
+    assert_true(repl_after_ms(&spec) == 1200 && repl_recovery_timeout_ms(&spec) == 86400000);
+    assert_true(repl_busy_timeout_ms(&spec) == 5000 && repl_commit_timeout_ms(&spec) == 60000);
+}
+
 static void kin_share_a_fate_that_not_all_have(void **state)
 {
 #define FATES(us, eu, ap)                                                     \
@@ -249,6 +267,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(each_group_has_its_level),
         cmocka_unit_test(defaults_and_keys),
+        cmocka_unit_test(timeouts_reach_the_document_only_when_set),
         cmocka_unit_test(kin_share_a_fate_that_not_all_have),
         cmocka_unit_test(redis_has_its_own_port_and_is_never_synchronous),
         cmocka_unit_test(a_store_of_ones_own_needs_a_port_and_is_never_synchronous),
