@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * What a driver finds unsafe or costly about its database: kinds, each with a short detail, and the
- * sentences for each kind. A new kind is a name here and a row in flaws.c. Plain data; pure.
+ * sentences for each kind. A new kind is a name here and a row in flaw_kinds.c. Plain data; pure.
  */
 #ifndef GTM_REPLICATION_CORE_FLAWS_H
 #define GTM_REPLICATION_CORE_FLAWS_H
@@ -58,7 +58,7 @@ enum repl_flaw {
 
 #define REPL_DETAIL_BYTES 128
 struct repl_flaws {
-    uint64_t kinds;         /* none is ever left out */
+    uint64_t kinds[2];      /* none is ever left out */
     char details[384];      /* packed; cut when the room runs out */
     char accepted[48];      /* words of kinds that its owner lets gtm fail over with */
     uint32_t archive_holes; /* files that the archive may lack */
@@ -85,7 +85,16 @@ void repl_flaws_add_all(struct repl_flaws *flaws, const struct repl_flaws *more)
 enum repl_flaw repl_flaw_find(const char *word);
 static inline bool repl_flaw_has(const struct repl_flaws *flaws, enum repl_flaw kind)
 {
-    return flaws->kinds >> kind & 1;
+    return flaws->kinds[kind / 64] >> kind % 64 & 1;
+}
+static inline bool repl_flaws_any(const struct repl_flaws *flaws)
+{
+    return flaws->kinds[0] || flaws->kinds[1];
+}
+/* Its detail stays behind, unseen. */
+static inline void repl_flaw_remove(struct repl_flaws *flaws, enum repl_flaw kind)
+{
+    flaws->kinds[kind / 64] &= ~(UINT64_C(1) << kind % 64);
 }
 bool repl_flaw_accepted(const struct repl_flaws *flaws, enum repl_flaw kind);
 /* "synchronous_commit is below on for role x". Returns out. */

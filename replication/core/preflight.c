@@ -149,8 +149,7 @@ static enum repl_verdict prove_settings(const struct repl_view *view, char out[R
 {
     char found[REPL_FOUND_BYTES];
     for (int m = 0; m < view->spec->members_count; m++)
-        for (enum repl_flaw kind = 0; view->reports[m] && view->reports[m]->flaws.kinds >> kind;
-             kind++)
+        for (enum repl_flaw kind = 0; view->reports[m] && kind < REPL_FLAWS; kind++)
             if (voids(view, m, kind)) {
                 repl__say(out, "%s: %s: %s", view->spec->members[m].name,
                           repl_flaw_found(&view->reports[m]->flaws, kind, found),
@@ -382,21 +381,21 @@ enum repl_gate_word repl_preflight_gate(const struct repl_view *view,
     const struct repl_report *primary = view->reports[view->own->member];
     struct repl_flaws left = primary ? primary->flaws : (struct repl_flaws){0};
     char why[REPL_TEXT_BYTES], list[REPL_TEXT_BYTES];
-    for (enum repl_flaw kind = 0; left.kinds >> kind; kind++)
+    for (enum repl_flaw kind = 0; kind < REPL_FLAWS; kind++)
         if (!repl_flaw_kinds[kind].in_move)
-            left.kinds &= ~(UINT64_C(1) << kind);
+            repl_flaw_remove(&left, kind);
     bool unsafe = prove_settings(view, why) != REPL_CHECK_OK;
     /* A switchover hands all over, where that can be seen. */
     *ret_void = unsafe && (request->machine == &repl_failover || repl_traits(view->spec)->managed);
-    if (!unsafe && !left.kinds) {
+    if (!unsafe && !repl_flaws_any(&left)) {
         repl__say(out, "%s", why);
         return REPL_GATE_OK;
     }
     repl_flaws_advise(&left, list, sizeof(list));
     repl__say(out, "%s%s%s%s%s: gtmctl replication preflight %s", unsafe ? why : "",
-              unsafe && left.kinds ? "; " : "",
-              left.kinds ? repl_member_name(view->spec, view->own->member) : "",
-              left.kinds ? ": " : "", list, view->spec->name);
+              unsafe && repl_flaws_any(&left) ? "; " : "",
+              repl_flaws_any(&left) ? repl_member_name(view->spec, view->own->member) : "",
+              repl_flaws_any(&left) ? ": " : "", list, view->spec->name);
     return *ret_void && (request->automatic || request->practice) ? REPL_GATE_BLOCKED
                                                                   : REPL_GATE_WARNED;
 }

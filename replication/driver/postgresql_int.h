@@ -268,6 +268,8 @@ bool pg_apply_settings(struct pg *pg, const struct pg_setting *settings);
  * acknowledge nothing if it were promoted by hand. */
 bool pg_lay_signal(struct pg *pg);
 bool pg_depose(struct pg *pg);
+
+/* --- configuration.c --- */
 bool pg_save_configuration(struct pg *pg);
 bool pg_restore_configuration(struct pg *pg);
 
@@ -364,10 +366,18 @@ void pg_tool_end(struct pg_tool *tool);
 /* To its end. GTM_ESTATE: it ran, and failed. */
 bool pg_tool_run(struct pg *pg, struct pg_tool *tool, const char *const *argv);
 
-/* --- server.c --- */
+/* --- launch.c --- */
+#define PG_LOG_NAME "postgresql.log" /* in the state folder */
 bool pg_program(struct pg *pg, const char *name, struct pg_path *ret);
 /* Where pg_createcluster has put its configuration, or "". */
 struct pg_path pg_debian_folder(struct pg *pg);
+bool pg_spawn_server(struct pg *pg);
+
+/* --- stop.c --- */
+/* Returns when the last record is written. */
+bool pg_stop_fast(struct pg *pg);
+
+/* --- server.c --- */
 void pg_reap(struct pg *pg);
 void pg_trim_log(struct pg *pg);
 /* It has stopped, though it may still send WAL. */

@@ -51,7 +51,7 @@ bool pg_note_doomed_slots(struct pg *pg)
     struct repl_flaws doomed = {0};
     if (!pg_each_file(pg, pg_in_data(pg, "pg_replslot").s, note_doomed, &doomed))
         return false;
-    if (doomed.kinds) { /* a second try finds none */
+    if (repl_flaws_any(&doomed)) { /* a second try finds none */
         pg->slots.gone = doomed;
         pg->slots.gone_ms = pg_now_ms();
     }
