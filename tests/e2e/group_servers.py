@@ -14,10 +14,11 @@ import tempfile
 import threading
 
 import psycopg2
+import pytest
 
-from harness import wait_for
+from harness import TOOLS, wait_for
 
-PG_BIN = pathlib.Path("/usr/lib/postgresql/15/bin")
+PG_BIN = pathlib.Path(os.environ.get("GTM_PG_BIN", "/usr/lib/postgresql/15/bin"))
 PG_PORT = 15432
 OWNER = pwd.getpwnam("postgres") if os.geteuid() == 0 else pwd.getpwuid(os.geteuid())
 AS_OWNER = ["setpriv", f"--reuid={OWNER.pw_uid}", f"--regid={OWNER.pw_gid}", "--clear-groups"] if os.geteuid() == 0 else []
@@ -51,6 +52,13 @@ GRANT ALL ON orders TO app
 """
 
 
+def tool_bin(name):
+    """The programs of a server that Debian lacks, such as "postgresql-18". The test skips without them."""
+    if not (TOOLS / name / "bin").is_dir():
+        pytest.skip(f"{name} is missing: run deploy/install-deps --tools")
+    return TOOLS / name / "bin"
+
+
 def give(path):
     """To the databases' owner."""
     if AS_OWNER:
@@ -75,7 +83,7 @@ def as_owner(*args, prefix=(), stdin=""):
 
 def initdb(data):
     """A database with a system identifier of its own."""
-    assert (PG_BIN / "initdb").exists(), "PostgreSQL 15 is missing: run deploy/install-deps"
+    assert (PG_BIN / "initdb").exists(), f"{PG_BIN} is missing: run deploy/install-deps"
     as_owner(PG_BIN / "initdb", "-D", data, "--no-sync", "--data-checksums", f"--wal-segsize={WAL_SEGMENT_MB}",
              "--no-locale", "-E", "UTF8")
     (data / "pg_hba.conf").write_text(HBA)

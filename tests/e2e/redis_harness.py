@@ -2,6 +2,7 @@
 """A group of real Redis servers on a cluster of cluster_harness.py, as group_harness.py has one of PostgreSQL."""
 import contextlib
 import json
+import os
 import secrets
 import shutil
 import signal
@@ -16,6 +17,7 @@ from group_harness import AUTO, GROUP, NAMES, WHOLE_S, Agent, Group
 from group_servers import AS_OWNER, ENV, give, owned_folder
 from harness import DEADLINE_S, address, cluster, wait_for
 
+SERVER = os.environ.get("GTM_REDIS_SERVER", "redis-server")
 PORT = 16379
 PASSWORD = "of-its-owner"
 APPENDS = "appendonly yes\nappendfsync always\n"
@@ -87,7 +89,7 @@ class Server:
         """Unless it runs."""
         if self.process is None or self.process.poll() is not None:
             with open(self.log, "ab") as log:
-                self.process = subprocess.Popen([*self.prefix, *AS_OWNER, "redis-server", str(self.config), *args], env=ENV, cwd="/",
+                self.process = subprocess.Popen([*self.prefix, *AS_OWNER, SERVER, str(self.config), *args], env=ENV, cwd="/",
                                                 stdin=subprocess.DEVNULL, stdout=log, stderr=log)
             wait_for(lambda: self.info() or self.process.poll() is not None, f"Redis on {self.address} answers", every_s=0.02)
             assert self.process.poll() is None, self.log.read_text(errors="replace")[-2000:]
