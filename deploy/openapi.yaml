@@ -1713,7 +1713,9 @@ components:
       required: [outage_seconds, lossless, loss_bytes]
       properties:
         outage_seconds: {type: [number, "null"], description: "from the claim until writes are acknowledged"}
-        lossless: {type: boolean}
+        lossless: {type: boolean, description: "no acknowledged write can be lost"}
+        loses: {type: [string, "null"], description: "what is lost although the new primary has all acknowledged WAL, such as unlogged tables or logical slots"}
+        keeps_all_else: {type: boolean, description: "no acknowledged write can be lost apart from what `loses` names"}
         loss_bytes: {type: [number, "null"], description: "at the primary's last report; null = unknown"}
         may_use_rpo: {type: boolean, description: "if its proof fails, it may lose up to targets.rpo without asking again"}
         loss_seconds: {type: [number, "null"], description: "at most the writes of so long; null = unknown"}
@@ -1752,6 +1754,7 @@ components:
         reason: {type: [string, "null"]}
         automatic: {type: boolean}
         accept_loss: {type: boolean, description: "it may go on without its proof; false again once a promotion has used that, which `with` then says"}
+        loses: {type: [string, "null"], description: "what a move left behind, as in its forecast"}
         with: {type: [string, "null"], description: "the steps and pause of a shift; a loss that was accepted"}
         owner: {type: [string, "null"], description: "the node that moved it last"}
         from: {type: [string, "null"]}

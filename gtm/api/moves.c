@@ -181,11 +181,14 @@ static struct gtm_json *plan_json(const struct repl_view *view, const struct gtm
     struct gtm_json *forecast = gtm_json_add_object(item, "forecast");
     gtm_api_add_figure(forecast, "outage_seconds", plan->to >= 0 && plan->outage_ms,
                        plan->outage_ms / 1000.0);
-    gtm_json_add_bool(forecast, "lossless", plan->lossless);
+    bool lossless = plan->lossless && !plan->loses_writes;
+    gtm_json_add_bool(forecast, "lossless", lossless);
+    gtm_api_add_text(forecast, "loses", plan->loses);
+    gtm_json_add_bool(forecast, "keeps_all_else", plan->lossless);
     gtm_api_add_figure(forecast, "loss_bytes",
-                       plan->lossless || (plan->to >= 0 && plan->loss_bytes >= 0),
+                       plan->lossless ? lossless : plan->to >= 0 && plan->loss_bytes >= 0,
                        plan->lossless ? 0 : (double)plan->loss_bytes);
-    gtm_api_add_seconds(forecast, "loss_seconds", plan->loss_ms);
+    gtm_api_add_seconds(forecast, "loss_seconds", lossless == plan->lossless ? plan->loss_ms : -1);
     gtm_json_add_bool(forecast, "may_use_rpo", machine == &repl_failover && view->spec->rpo_ms);
     gtm_api_add_seconds(item, "outage_so_far_seconds", gtm_group_outage_ms(view));
     gtm_json_add_bool(item, "accepts_loss", plan->accepts_loss);

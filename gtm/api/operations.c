@@ -158,6 +158,7 @@ static struct gtm_json *head_json(const struct gtm_operation *op, int64_t now_ms
     gtm_api_add_text(item, "from", op->from);
     gtm_api_add_text(item, "to", op->to);
     gtm_api_add_text(item, "with", op->with);
+    gtm_api_add_text(item, "loses", op->loses);
     gtm_api_add_text(item, "parent", op->parent);
     gtm_api_add_text(item, "why", op->why);
     add_times(item, op->began_ms, op->ended_ms, now_ms);

@@ -126,8 +126,8 @@ static void add_last_failover(struct gtm_json *item, const struct gtm_api_parts 
     gtm_api_add_seconds(one, "outage_seconds", own->outage_ms ? (int64_t)own->outage_ms : -1);
     gtm_api_add_seconds(one, "rto_seconds", g && g->has_rto ? (int64_t)g->rto_ms : -1);
     gtm_json_add_bool(one, "lossless",
-                      strcmp(own->loss.operation, op.id) != 0 ||
-                          (own->loss.counted && own->loss.transactions == 0));
+                      !op.loses_writes && (strcmp(own->loss.operation, op.id) != 0 ||
+                                           (own->loss.counted && own->loss.transactions == 0)));
 }
 
 /* --- the cluster --- */

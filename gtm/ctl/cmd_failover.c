@@ -55,7 +55,9 @@ static int send_move(struct ctl *ctl, const struct gtm_json *seen, struct gtm_js
     if (ctl->force)
         gtm_json_add_bool(body, "force", true);
     /* Who said yes to "loss: none" has accepted none. */
-    if (ctl->accept_loss && !gtm_json_bool(gtm_json_get(seen, "forecast"), "lossless", false))
+    const struct gtm_json *forecast = gtm_json_get(seen, "forecast");
+    if (ctl->accept_loss &&
+        !gtm_json_bool(forecast, "keeps_all_else", gtm_json_bool(forecast, "lossless", false)))
         gtm_json_add_bool(body, "accept_loss", true);
     if (seen != NULL)
         gtm_json_add_i64(body, "epoch", gtm_json_i64(seen, "epoch", 0));

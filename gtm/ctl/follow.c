@@ -165,6 +165,8 @@ static void add_costs(const struct ctl *ctl, struct gtm_buf *out, const struct g
 
     if (loss != NULL)
         ctl_line(out, 4, "  %s", loss);
+    if (gtm_json_str(op, "loses", NULL) != NULL)
+        ctl_line(out, 8, "  loss: %s", gtm_json_str(op, "loses", ""));
     if (plan == NULL)
         return;
     gtm_buf_addc(out, '\n');

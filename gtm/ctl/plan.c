@@ -22,6 +22,7 @@ void ctl_plan_forecast(struct gtm_buf *out, const struct gtm_json *plan)
 {
     const struct gtm_json *forecast = gtm_json_get(plan, "forecast");
     const char *to = gtm_json_str(plan, "to", NULL);
+    const char *loses = gtm_json_str(forecast, "loses", NULL);
     double bytes = gtm_json_num(forecast, "loss_bytes", -1);
     double loss_s = gtm_json_num(forecast, "loss_seconds", -1);
     double outage_s = gtm_json_num(plan, "outage_so_far_seconds", -1);
@@ -36,7 +37,17 @@ void ctl_plan_forecast(struct gtm_buf *out, const struct gtm_json *plan)
         return;
     ctl_line(out, 8, "  time: about %s until %s takes writes",
              ctl_took(gtm_json_num(forecast, "outage_seconds", -1), text), to);
-    if (gtm_json_bool(forecast, "lossless", false))
+    if (loses != NULL)
+        ctl_line(out, 8, "  loss: %s", loses);
+    if (loses != NULL && gtm_json_bool(forecast, "keeps_all_else", false))
+        ctl_line(
+            out, 8, "        %s",
+            gtm_json_bool(forecast, "may_use_rpo", false)
+                ? "Up to targets.rpo of writes is lost too, unless all that it needs can be read."
+            : gtm_json_bool(forecast, "lossless", false)
+                ? "Every acknowledged write is kept."
+                : "Every other acknowledged write is kept.");
+    else if (gtm_json_bool(forecast, "lossless", false))
         ctl_line(out, 8, "  loss: none, %s",
                  gtm_json_bool(forecast, "may_use_rpo", false)
                      ? "if all that it needs can be read; else up to targets.rpo"

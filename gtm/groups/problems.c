@@ -93,9 +93,10 @@ static void check_approval(struct check *c, const struct repl_world *world)
                 c->name, c->name, plan.accepts_loss ? " --accept-loss" : "");
     waits->since_ms = world->op->began_ms;
     gtm_problem_add(c->list, waits, "a failover waits for an approval, and %s: %s",
-                    plan.blocked    ? "cannot begin just now"
-                    : plan.lossless ? "would lose nothing"
-                                    : "may lose acknowledged writes",
+                    plan.blocked                          ? "cannot begin just now"
+                    : !plan.lossless || plan.loses_writes ? "may lose acknowledged writes"
+                    : plan.loses[0] ? "would lose no write, but what its plan names"
+                                    : "would lose nothing",
                     evidence);
 }
 

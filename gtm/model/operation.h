@@ -55,8 +55,10 @@ struct gtm_operation {
     bool accept_loss;                     /* an operator allowed it to go on without its proof */
     char owner[GTM_OPERATION_NAME_BYTES]; /* the node that moved it last: others give it time */
     char from[GTM_OPERATION_NAME_BYTES], to[GTM_OPERATION_NAME_BYTES]; /* "" = none, or open */
-    char with[GTM_OPERATION_TEXT_BYTES]; /* further parameters, as its kind writes them */
-    char why[GTM_OPERATION_TEXT_BYTES];  /* of PARKED and ABORTED */
+    char with[GTM_OPERATION_TEXT_BYTES];  /* further parameters, as its kind writes them */
+    char why[GTM_OPERATION_TEXT_BYTES];   /* of PARKED and ABORTED */
+    char loses[GTM_OPERATION_TEXT_BYTES]; /* what a move left behind, such as unlogged tables */
+    bool loses_writes;                    /* acknowledged writes may be among that */
     int64_t began_ms, ended_ms;
     unsigned steps_dropped, steps_count;
     struct gtm_step steps[GTM_OPERATION_STEPS_MAX]; /* the last is the present one */

@@ -24,6 +24,8 @@ static const struct gtm_codec_field operation_fields[] = {
     {GTM_CODEC(gtm_operation, reason, gtm_codec_text)},
     {GTM_CODEC(gtm_operation, automatic, gtm_codec_bool)},
     {GTM_CODEC(gtm_operation, accept_loss, gtm_codec_bool)},
+    {GTM_CODEC(gtm_operation, loses, gtm_codec_text)},
+    {GTM_CODEC(gtm_operation, loses_writes, gtm_codec_bool)},
     {GTM_CODEC(gtm_operation, owner, gtm_codec_text)},
     {GTM_CODEC(gtm_operation, from, gtm_codec_text)},
     {GTM_CODEC(gtm_operation, to, gtm_codec_text)},

@@ -62,6 +62,8 @@ bool repl__would_prove(const struct repl_view *view, uint32_t members);
 void repl__say_missed(const struct repl_view *view, uint32_t members, char out[REPL_TEXT_BYTES]);
 /* By which its last report says that it would be of no use as a primary; REPL_FLAWS: by none. */
 enum repl_flaw repl__useless(const struct repl_view *view, int member);
+/* The standbys that have a finding with `no_target`. */
+uint32_t repl__barred(const struct repl_view *view);
 /* How long that standby needs for what it has not replayed, by the primary's last report. */
 uint32_t repl__replay_ms(const struct repl_view *view, int member);
 /* The same for the slowest of the voters that a seal must wait for. */
@@ -70,6 +72,11 @@ uint32_t repl__seal_ms(const struct repl_view *view);
 uint32_t repl__candidates(const struct repl_view *view, int from);
 /* Of members that have reports; REPL_NOBODY of none. */
 int repl__furthest(const struct repl_view *view, uint32_t members);
+
+/* preflight.c. Names what a move to that member loses by the members' findings (flaws.h); "" is
+ * nothing. True: acknowledged writes are among it. */
+bool repl__say_losses(const struct repl_view *view, int to, bool planned,
+                      char out[REPL_TEXT_BYTES]);
 
 /* fence.c. members: the standbys that are there to go on with. */
 /* Can the primary's agent be counted on to stop it? */

@@ -28,7 +28,7 @@ static size_t place_of(const struct repl_flaws *flaws, enum repl_flaw kind)
     return at;
 }
 
-static const char *detail_of(const struct repl_flaws *flaws, enum repl_flaw kind)
+const char *repl_flaw_detail(const struct repl_flaws *flaws, enum repl_flaw kind)
 {
     const char *at = flaws->details + place_of(flaws, kind);
     return *at ? at + 1 : at;
@@ -46,7 +46,7 @@ static void cut(char *text, size_t bytes)
 void repl_flaw_add(struct repl_flaws *flaws, enum repl_flaw kind, const char *detail)
 {
     char text[REPL_DETAIL_BYTES];
-    const char *old = detail_of(flaws, kind);
+    const char *old = repl_flaw_detail(flaws, kind);
     flaws->kinds[kind / 64] |= UINT64_C(1) << kind % 64;
     size_t at = place_of(flaws, kind), end = place_of(flaws, REPL_FLAWS);
     size_t old_bytes = *old ? strlen(old) + 2 : 0, left = sizeof(flaws->details) - end + old_bytes;
@@ -69,7 +69,7 @@ void repl_flaws_add_all(struct repl_flaws *flaws, const struct repl_flaws *more)
 {
     for (enum repl_flaw kind = 0; kind < REPL_FLAWS; kind++)
         if (repl_flaw_has(more, kind))
-            repl_flaw_add(flaws, kind, detail_of(more, kind));
+            repl_flaw_add(flaws, kind, repl_flaw_detail(more, kind));
 }
 
 bool repl_flaw_accepted(const struct repl_flaws *flaws, enum repl_flaw kind)
@@ -87,7 +87,7 @@ bool repl_flaw_accepted(const struct repl_flaws *flaws, enum repl_flaw kind)
 const char *repl_flaw_found(const struct repl_flaws *flaws, enum repl_flaw kind,
                             char out[REPL_FOUND_BYTES])
 {
-    const char *detail = detail_of(flaws, kind);
+    const char *detail = repl_flaw_detail(flaws, kind);
     snprintf(out, REPL_FOUND_BYTES, "%.90s%s%.*s", repl_flaw_kinds[kind].found, *detail ? " " : "",
              REPL_DETAIL_BYTES, detail);
     return out;
@@ -107,6 +107,25 @@ void repl_flaws_advise(const struct repl_flaws *flaws, char *out, size_t bytes)
         cut(out, bytes);
 }
 
+void repl_flaws_name_losses(const struct repl_flaws *flaws, char *out, size_t bytes)
+{
+    size_t len = bytes;
+    for (size_t most = REPL_DETAIL_BYTES; len >= bytes && most >= sizeof(CUT); most /= 2) {
+        out[len = 0] = '\0';
+        for (enum repl_flaw kind = 0; kind < REPL_FLAWS && len < bytes; kind++) {
+            char detail[REPL_DETAIL_BYTES];
+            if (!repl_flaw_has(flaws, kind))
+                continue;
+            if ((size_t)snprintf(detail, most, "%s", repl_flaw_detail(flaws, kind)) >= most)
+                cut(detail, most);
+            len += (size_t)snprintf(out + len, bytes - len, "%s%s%s%s", len ? "; " : "",
+                                    repl_flaw_kinds[kind].lost, *detail ? " " : "", detail);
+        }
+    }
+    if (len >= bytes)
+        cut(out, bytes);
+}
+
 /* --- in a report: {"fsync": "", "cascade": "pg-x"} --- */
 
 _Static_assert(offsetof(struct repl_flaws, kinds) == 0, "its codec takes it for the whole");
@@ -118,7 +137,7 @@ static void print_kinds(struct gtm_json *object, const struct gtm_codec_field *f
     struct gtm_json *all = gtm_json_add_object(object, field->key);
     for (enum repl_flaw kind = 0; kind < REPL_FLAWS; kind++)
         if (repl_flaw_has(at, kind))
-            gtm_json_add_str(all, repl_flaw_kinds[kind].word, detail_of(at, kind));
+            gtm_json_add_str(all, repl_flaw_kinds[kind].word, repl_flaw_detail(at, kind));
 }
 
 static int parse_kinds(const struct gtm_json *value, const struct gtm_codec_field *field, void *at,

@@ -59,8 +59,8 @@ enum repl_flaw {
 #define REPL_DETAIL_BYTES 128
 struct repl_flaws {
     uint64_t kinds[2];      /* none is ever left out */
-    char details[384];      /* packed; cut when the room runs out */
-    char accepted[48];      /* words of kinds that its owner lets gtm fail over with */
+    char details[1024];     /* packed; cut when the room runs out */
+    char accepted[160];     /* words of kinds that its owner lets gtm fail over with */
     uint32_t archive_holes; /* files that the archive may lack */
     uint16_t version;       /* the major one; 0 = unknown */
     bool archives;
@@ -68,6 +68,11 @@ struct repl_flaws {
 };
 
 enum repl_takes { REPL_TAKES_NOTHING = 0, REPL_TAKES_RELOAD, REPL_TAKES_RESTART };
+enum repl_loses {
+    REPL_LOSES_NOTHING = 0,
+    REPL_LOSES_IN_FAILOVER, /* a switchover hands it over */
+    REPL_LOSES_IN_MOVE
+};
 struct repl_flaw_kind {
     const char *word;
     const char *found; /* the detail follows it */
@@ -75,6 +80,15 @@ struct repl_flaw_kind {
     enum repl_takes takes;
     bool note;    /* it endangers neither data nor a failover */
     bool in_move; /* of a primary: who moves it should know */
+    /* A standby that has it is refused for a switchover, and no automatic failover chooses it. An
+     * operator's failover may, and gtm.accept on that standby lifts all of this. */
+    bool no_target;
+    /* What a move loses although the new primary has all acknowledged WAL. gtm.accept does not
+     * hide it. `lost` names it, and the detail follows: "the rows of the unlogged tables". */
+    enum repl_loses loses;
+    const char *lost;
+    bool lost_writes; /* these are acknowledged writes */
+    bool of_target;   /* the target's finding counts, not the primary's */
 };
 extern const struct repl_flaw_kind repl_flaw_kinds[REPL_FLAWS];
 
@@ -97,12 +111,17 @@ static inline void repl_flaw_remove(struct repl_flaws *flaws, enum repl_flaw kin
     flaws->kinds[kind / 64] &= ~(UINT64_C(1) << kind % 64);
 }
 bool repl_flaw_accepted(const struct repl_flaws *flaws, enum repl_flaw kind);
+/* Borrowed; "" if it has none. */
+const char *repl_flaw_detail(const struct repl_flaws *flaws, enum repl_flaw kind);
 /* "synchronous_commit is below on for role x". Returns out. */
 #define REPL_FOUND_BYTES (REPL_DETAIL_BYTES + 96)
 const char *repl_flaw_found(const struct repl_flaws *flaws, enum repl_flaw kind,
                             char out[REPL_FOUND_BYTES]);
 /* All in one line, as far as it goes. */
 void repl_flaws_advise(const struct repl_flaws *flaws, char *out, size_t bytes);
+/* The same of their `lost`, which each must have. Details are shortened before a kind is left out.
+ */
+void repl_flaws_name_losses(const struct repl_flaws *flaws, char *out, size_t bytes);
 
 /* Kinds of a later version are passed over. */
 extern const struct gtm_codec_field repl_flaws_fields[];

@@ -244,6 +244,22 @@ static uint32_t meant(const struct repl_view *view, const char *to)
     return set | repl_bit(named);
 }
 
+/* Only an operator may fail over to it. */
+static void gate_barred(const struct repl_view *view, bool refused, struct repl_plan *plan)
+{
+    const char *name = view->spec->members[plan->to].name;
+    enum repl_flaw flaw = repl__useless(view, plan->to);
+    char found[REPL_FOUND_BYTES];
+    repl_flaw_found(&view->reports[plan->to]->flaws, flaw, found);
+    if (refused)
+        gate(plan, "target", REPL_GATE_BLOCKED,
+             "%s is no target, since %s. Fix that, or decide yourself: gtmctl failover run %s",
+             name, found, view->spec->name);
+    else
+        gate(plan, "target", REPL_GATE_WARNED, "%s can take over, but %s: %s", name, found,
+             repl_flaw_kinds[flaw].cost);
+}
+
 static void gate_target(const struct repl_view *view, const struct repl_request *request,
                         struct repl_plan *plan)
 {
@@ -258,8 +274,11 @@ static void gate_target(const struct repl_view *view, const struct repl_request 
         !spec->members[named].leaving)
         fit |= asked & (spec->members[plan->from].successors | repl_bit(plan->from));
     uint32_t usual = fit & repl__candidates(view, plan->from);
-    plan->to = repl__furthest(view, usual ? usual : fit);
-    if (plan->to >= 0)
+    uint32_t best = usual ? usual : fit, barred = repl__barred(view);
+    plan->to = repl__furthest(view, best & ~barred ? best & ~barred : best);
+    if (barred & repl_bit(plan->to))
+        gate_barred(view, request->automatic || request->practice, plan);
+    else if (plan->to >= 0)
         gate(plan, "target", REPL_GATE_OK, "%s in %s can take over", spec->members[plan->to].name,
              spec->members[plan->to].region);
     else if (asked)
@@ -362,6 +381,7 @@ static void gate_preflight(const struct repl_view *view, const struct repl_reque
     bool is_void;
     enum repl_gate_word word = repl_preflight_gate(view, request, &is_void, text);
     gate(plan, "preflight", word, "%s", text);
+    plan->loses_writes = repl__say_losses(view, plan->to, !plan->seals, plan->loses);
     if (is_void) {
         plan->lossless = false;
         plan->loss_bytes = plan->loss_ms = -1;

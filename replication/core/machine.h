@@ -110,8 +110,11 @@ struct repl_plan {
     bool counted; /* as in struct repl_limits */
     size_t gates_count;
     struct repl_gate gates[REPL_GATES_MAX];
-    int from, to;  /* `to` as things stand; either may be REPL_NOBODY */
-    bool lossless; /* no acknowledged write can be lost */
+    int from, to; /* `to` as things stand; either may be REPL_NOBODY */
+    /* What it loses by the members' findings, whatever `lossless` says; "" = nothing. */
+    char loses[REPL_TEXT_BYTES];
+    bool loses_writes; /* acknowledged writes are among that */
+    bool lossless;     /* no write that waited for its standbys can be lost */
     /* Else what `to` lacked at the primary's last report; more may have come since. -1 = unknown */
     int64_t loss_bytes;
     int64_t

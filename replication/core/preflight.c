@@ -189,8 +189,13 @@ static enum repl_verdict prove_voters(const struct repl_view *view, char out[REP
 static enum repl_verdict prove_successor(const struct repl_view *view, char out[REPL_TEXT_BYTES])
 {
     char set[REPL_SET_BYTES];
-    repl__say(out, "%s can take over", repl_set_text(view->spec, successors(view), set));
-    return there(successors(view) != 0);
+    uint32_t fit = successors(view) & ~repl__barred(view);
+    if (!fit && successors(view))
+        repl__say(out, "only an operator can fail over to %s: see the findings there",
+                  repl_set_text(view->spec, successors(view), set));
+    else
+        repl__say(out, "%s can take over", repl_set_text(view->spec, fit, set));
+    return there(fit != 0);
 }
 
 static enum repl_verdict prove_spread(const struct repl_view *view, char out[REPL_TEXT_BYTES])
@@ -373,6 +378,29 @@ bool repl_preflight_asks(const struct repl_view *view, struct repl_check *ret)
 }
 
 /* --- at the time of need --- */
+
+static bool is_lost(const struct repl_report *report, enum repl_flaw kind, bool planned)
+{
+    return report && repl_flaw_has(&report->flaws, kind) &&
+           repl_flaw_kinds[kind].loses >= (planned ? REPL_LOSES_IN_MOVE : REPL_LOSES_IN_FAILOVER);
+}
+
+bool repl__say_losses(const struct repl_view *view, int to, bool planned, char out[REPL_TEXT_BYTES])
+{
+    const struct repl_report *primary = view->reports[view->own->member];
+    const struct repl_report *target = to < 0 ? NULL : view->reports[to];
+    struct repl_flaws lost = {0};
+    bool writes = false;
+    for (enum repl_flaw kind = 0; kind < REPL_FLAWS; kind++) {
+        const struct repl_report *report = repl_flaw_kinds[kind].of_target ? target : primary;
+        if (!is_lost(report, kind, planned))
+            continue;
+        repl_flaw_add(&lost, kind, repl_flaw_detail(&report->flaws, kind));
+        writes |= repl_flaw_kinds[kind].lost_writes;
+    }
+    repl_flaws_name_losses(&lost, out, REPL_TEXT_BYTES);
+    return writes;
+}
 
 enum repl_gate_word repl_preflight_gate(const struct repl_view *view,
                                         const struct repl_request *request, bool *ret_void,

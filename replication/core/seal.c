@@ -117,8 +117,28 @@ static bool has_flaw(const struct repl_view *view, int member, enum repl_flaw ki
            !repl_flaw_accepted(&report->flaws, kind);
 }
 
+static enum repl_flaw bar_of(const struct repl_view *view, int member)
+{
+    for (enum repl_flaw kind = 0; member != view->own->member && kind < REPL_FLAWS; kind++)
+        if (repl_flaw_kinds[kind].no_target && has_flaw(view, member, kind))
+            return kind;
+    return REPL_FLAWS;
+}
+
+uint32_t repl__barred(const struct repl_view *view)
+{
+    uint32_t barred = 0;
+    for (int m = 0; m < view->spec->members_count; m++)
+        if (bar_of(view, m) != REPL_FLAWS)
+            barred |= repl_bit(m);
+    return barred;
+}
+
 enum repl_flaw repl__useless(const struct repl_view *view, int member)
 {
+    enum repl_flaw bar = bar_of(view, member);
+    if (bar != REPL_FLAWS)
+        return bar;
     if (has_flaw(view, member, REPL_FLAW_UNWRITABLE))
         return REPL_FLAW_UNWRITABLE;
     /* Where the primary is so too, it is meant, and the clients know. */

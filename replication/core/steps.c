@@ -319,7 +319,8 @@ static enum gtm_look_word look_elect(void *ctx, const struct gtm_operation *op,
     uint32_t whole = complete(t, op, &proof, ready);
     uint32_t former = repl_bit(own->member) | repl_bit(own->named);
     /* Who was asked for, else a standby, else whoever wrote before. */
-    const uint32_t ranks[] = {repl_bit(own->next), repl__candidates(t->view, own->named) & ~former,
+    uint32_t shunned = former | (op->automatic ? repl__barred(t->view) : 0);
+    const uint32_t ranks[] = {repl_bit(own->next), repl__candidates(t->view, own->named) & ~shunned,
                               former};
     char set[REPL_SET_BYTES], at[REPL_POSITION_BYTES];
     for (size_t i = 0; whole && i < sizeof(ranks) / sizeof(ranks[0]); i++) {
@@ -411,6 +412,9 @@ static void act_promote(void *ctx, struct gtm_operation *op)
     struct repl__turn *t = ctx;
     const struct repl_view *view = t->view;
     repl__note_loss(t, op);
+    if (!op->loses[0])
+        op->loses_writes =
+            repl__say_losses(view, t->chosen, t->change->own.state == REPL_HANDING, op->loses);
     struct repl_own *own = enter(t, REPL_PROMOTING);
     /* The last word of a primary that was lost a moment ago still looks fresh. */
     uint32_t well = repl__present(view) & ~(current(t, own->member) ? 0 : repl_bit(own->member));

@@ -114,6 +114,18 @@ static void a_read_only_target_is_refused_unless_the_primary_is_so_too(void **st
     assert_false(plan_of(&repl_switchover, "b")->blocked);
 }
 
+static void a_plan_names_what_its_kind_of_move_loses(void **state)
+{
+    assert_string_equal(plan_of(&repl_failover, "b")->loses, "");
+    repl_flaw_add(&reports[A].flaws, REPL_FLAW_COMMIT_OVERRIDE, "role batch");
+    assert_string_equal(plan_of(&repl_switchover, "b")->loses, "");
+    assert_non_null(strstr(plan_of(&repl_failover, "b")->loses, "role batch"));
+    assert_true(plan.loses_writes);
+    repl_flaw_add(&reports[A].flaws, REPL_FLAW_LOGICAL_SLOTS, "cdc");
+    assert_string_equal(plan_of(&repl_switchover, "b")->loses, "the logical slots cdc");
+    assert_false(plan.loses_writes);
+}
+
 static void a_target_that_has_diverged_or_is_in_an_old_epoch_is_refused(void **state)
 {
     reports[C].epoch = 1;
@@ -168,6 +180,7 @@ int main(void)
         TEST(forecast_hides_an_hour_of_replay),
         TEST(a_failover_takes_a_member_that_cannot_write_only_for_want_of_another),
         TEST(a_read_only_target_is_refused_unless_the_primary_is_so_too),
+        TEST(a_plan_names_what_its_kind_of_move_loses),
         TEST(of_equals_the_one_that_shares_no_fate_takes_over),
         TEST(a_target_that_has_diverged_or_is_in_an_old_epoch_is_refused),
         cmocka_unit_test_setup(a_rule_that_closes_before_the_claim_stops_a_switchover, setup),
