@@ -79,6 +79,8 @@ static void run(struct agent__member *m, const struct repl_group *group, int me,
     job->call.history_timeline = memory->tainted ? 0 : own->history_timeline;
     job->call.history = own->history;
     job->call.moving = own->state != REPL_ACTIVE || (own->operation[0] && !own->asks);
+    job->call.changing = own->epoch && own->state != REPL_ACTIVE;
+    repl_slot_sync_of(&group->view, &job->call.slot_sync);
     job->call.timeline = own->timeline;
     job->call.floor = own->floor.lsn;
     job->call.primary = own->epoch && own->state != REPL_SEALING ? own->member : REPL_NOBODY;

@@ -73,7 +73,17 @@ uint32_t repl__candidates(const struct repl_view *view, int from);
 /* Of members that have reports; REPL_NOBODY of none. */
 int repl__furthest(const struct repl_view *view, uint32_t members);
 
-/* preflight.c. Names what a move to that member loses by the members' findings (flaws.h); "" is
+/* machine.c. Is that name, of len bytes, in a list with commas? */
+bool repl__is_listed(const char *list, const char *name, size_t len);
+
+/* parity.c. True, with the reason: a switchover that has waited so long goes on waiting for the
+ * failover slots of its target. */
+bool repl__awaits_slots(const struct repl_view *view, int to, uint64_t waited_ms,
+                        char out[REPL_TEXT_BYTES]);
+
+/* preflight.c. Names the findings of a target that its new role would bring out. False: none. */
+bool repl__say_takeover(const struct repl_view *view, int to, char out[REPL_TEXT_BYTES]);
+/* Names what a move to that member loses by the members' findings (flaws.h); "" is
  * nothing. True: acknowledged writes are among it. */
 bool repl__say_losses(const struct repl_view *view, int to, bool planned,
                       char out[REPL_TEXT_BYTES]);

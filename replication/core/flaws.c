@@ -7,7 +7,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#define CUT "..."
+#define CUT              "..."
+#define DETAIL_MIN_BYTES 32
 
 _Static_assert(REPL_FLAWS < 127, "a kind plus one must fit into a char of `details`");
 
@@ -93,37 +94,44 @@ const char *repl_flaw_found(const struct repl_flaws *flaws, enum repl_flaw kind,
     return out;
 }
 
-void repl_flaws_advise(const struct repl_flaws *flaws, char *out, size_t bytes)
+/* Each kind is named before any says its cost, or all of its detail. */
+static size_t list_kinds(const struct repl_flaws *flaws, bool losses, size_t most, char *out,
+                         size_t bytes)
 {
-    char found[REPL_FOUND_BYTES];
     size_t len = 0;
     out[0] = '\0';
-    for (enum repl_flaw kind = 0; kind < REPL_FLAWS && len < bytes; kind++)
-        if (repl_flaw_has(flaws, kind))
-            len +=
-                (size_t)snprintf(out + len, bytes - len, "%s%s: %s", len ? "; " : "",
-                                 repl_flaw_found(flaws, kind, found), repl_flaw_kinds[kind].cost);
-    if (len >= bytes)
-        cut(out, bytes);
+    for (enum repl_flaw kind = 0; kind < REPL_FLAWS && len < bytes; kind++) {
+        const struct repl_flaw_kind *row = &repl_flaw_kinds[kind];
+        char detail[REPL_DETAIL_BYTES];
+        size_t fits = most < sizeof(detail) ? most : sizeof(detail);
+        bool costs = !losses && most > sizeof(detail);
+        if (!repl_flaw_has(flaws, kind))
+            continue;
+        if ((size_t)snprintf(detail, fits, "%s", repl_flaw_detail(flaws, kind)) >= fits)
+            cut(detail, fits);
+        len += (size_t)snprintf(out + len, bytes - len, "%s%s%s%s%s%s", len ? "; " : "",
+                                losses ? row->lost : row->found, *detail ? " " : "", detail,
+                                costs ? ": " : "", costs ? row->cost : "");
+    }
+    return len;
+}
+
+static void fit_kinds(const struct repl_flaws *flaws, bool losses, char *out, size_t bytes)
+{
+    for (size_t most = (size_t)2 * REPL_DETAIL_BYTES; most >= DETAIL_MIN_BYTES; most /= 2)
+        if (list_kinds(flaws, losses, most, out, bytes) < bytes)
+            return;
+    cut(out, bytes);
+}
+
+void repl_flaws_advise(const struct repl_flaws *flaws, char *out, size_t bytes)
+{
+    fit_kinds(flaws, false, out, bytes);
 }
 
 void repl_flaws_name_losses(const struct repl_flaws *flaws, char *out, size_t bytes)
 {
-    size_t len = bytes;
-    for (size_t most = REPL_DETAIL_BYTES; len >= bytes && most >= sizeof(CUT); most /= 2) {
-        out[len = 0] = '\0';
-        for (enum repl_flaw kind = 0; kind < REPL_FLAWS && len < bytes; kind++) {
-            char detail[REPL_DETAIL_BYTES];
-            if (!repl_flaw_has(flaws, kind))
-                continue;
-            if ((size_t)snprintf(detail, most, "%s", repl_flaw_detail(flaws, kind)) >= most)
-                cut(detail, most);
-            len += (size_t)snprintf(out + len, bytes - len, "%s%s%s%s", len ? "; " : "",
-                                    repl_flaw_kinds[kind].lost, *detail ? " " : "", detail);
-        }
-    }
-    if (len >= bytes)
-        cut(out, bytes);
+    fit_kinds(flaws, true, out, bytes);
 }
 
 /* --- in a report: {"fsync": "", "cascade": "pg-x"} --- */
@@ -164,5 +172,6 @@ const struct gtm_codec_field repl_flaws_fields[] = {
     {GTM_CODEC(repl_flaws, version, gtm_codec_number)},
     {GTM_CODEC(repl_flaws, archives, gtm_codec_bool)},
     {GTM_CODEC(repl_flaws, checked, gtm_codec_bool)},
+    {GTM_CODEC_OBJECT(repl_flaws, parity, repl_parity_fields)},
     {0},
 };

@@ -7,6 +7,7 @@
 #define GTM_REPLICATION_CORE_FLAWS_H
 
 #include "gtm/model/codec.h"
+#include "replication/core/parity.h"
 
 /* The gravest first. Documents have their words, not their numbers. */
 enum repl_flaw {
@@ -14,6 +15,11 @@ enum repl_flaw {
     REPL_FLAW_COMMIT,
     REPL_FLAW_TWIN_NAME,
     REPL_FLAW_COMMIT_OVERRIDE,
+    REPL_FLAW_SUBSCRIPTION,
+    REPL_FLAW_UNLOGGED,
+    REPL_FLAW_LIBRARIES,
+    REPL_FLAW_COLLATION,
+    REPL_FLAW_RECOVERY_TARGET,
     REPL_FLAW_UNWRITABLE,
     REPL_FLAW_READ_ONLY,
     REPL_FLAW_ARCHIVE_HOLE,
@@ -22,6 +28,8 @@ enum repl_flaw {
     REPL_FLAW_WAL_LEVEL,
     REPL_FLAW_HOT_STANDBY,
     REPL_FLAW_LOGICAL_SLOTS,
+    REPL_FLAW_PUBLISHED,
+    REPL_FLAW_UNSCANNED,
     REPL_FLAW_IDLE_SLOTS,
     REPL_FLAW_PHYSICAL_SLOTS,
     REPL_FLAW_SLOTS_GONE,
@@ -50,7 +58,13 @@ enum repl_flaw {
     /* These follow from the rest of the reports: no driver adds them. */
     REPL_FLAW_TROUBLE,
     REPL_FLAW_VERSION,
+    REPL_FLAW_SLOTS_UNSYNCED,
+    REPL_FLAW_SETTINGS_LOW,
+    REPL_FLAW_PRELOADS,
     REPL_FLAW_NO_ARCHIVE,
+    REPL_FLAW_OTHER_ARCHIVE,
+    REPL_FLAW_BASE_BACKUP,
+    REPL_FLAW_READERS,
     REPL_FLAW_NO_BRAKE,
     REPL_FLAW_DELAYED,
     REPL_FLAWS
@@ -64,7 +78,8 @@ struct repl_flaws {
     uint32_t archive_holes; /* files that the archive may lack */
     uint16_t version;       /* the major one; 0 = unknown */
     bool archives;
-    bool checked; /* the server has answered: else nothing is known */
+    bool checked;              /* the server has answered: else nothing is known */
+    struct repl_parity parity; /* repl_flaws_add_all leaves it alone */
 };
 
 enum repl_takes { REPL_TAKES_NOTHING = 0, REPL_TAKES_RELOAD, REPL_TAKES_RESTART };
@@ -78,10 +93,12 @@ struct repl_flaw_kind {
     const char *found; /* the detail follows it */
     const char *cost, *mend;
     enum repl_takes takes;
-    bool note;    /* it endangers neither data nor a failover */
-    bool in_move; /* of a primary: who moves it should know */
+    bool note;        /* it endangers neither data nor a failover */
+    bool in_move;     /* of a primary: who moves it should know */
+    bool in_takeover; /* of a standby: who moves the primary to it should know */
     /* A standby that has it is refused for a switchover, and no automatic failover chooses it. An
-     * operator's failover may, and gtm.accept on that standby lifts all of this. */
+     * operator's failover may, and gtm.accept on that standby lifts all of this. So does the
+     * same finding with the same detail on the primary. */
     bool no_target;
     /* What a move loses although the new primary has all acknowledged WAL. gtm.accept does not
      * hide it. `lost` names it, and the detail follows: "the rows of the unlogged tables". */

@@ -381,6 +381,8 @@ static void gate_preflight(const struct repl_view *view, const struct repl_reque
     bool is_void;
     enum repl_gate_word word = repl_preflight_gate(view, request, &is_void, text);
     gate(plan, "preflight", word, "%s", text);
+    if (repl__say_takeover(view, plan->to, text))
+        gate(plan, "takeover", REPL_GATE_WARNED, "%s", text);
     plan->loses_writes = repl__say_losses(view, plan->to, !plan->seals, plan->loses);
     if (is_void) {
         plan->lossless = false;

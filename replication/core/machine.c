@@ -122,7 +122,7 @@ static void take_request(const struct repl_world *world, const struct repl_reque
 
 #define OVERRIDDEN "rules overridden: "
 
-static bool is_listed(const char *list, const char *name, size_t len)
+bool repl__is_listed(const char *list, const char *name, size_t len)
 {
     for (size_t n = 0; *list; list += n + (list[n] == ',')) {
         n = strcspn(list, ",");
@@ -140,7 +140,7 @@ bool repl__refused_since(const struct repl__turn *t, const struct gtm_operation 
     t->change->gated = true;
     for (const char *name = t->world->closed; name && *name; name += n + (name[n] == ',')) {
         n = strcspn(name, ",");
-        if (is_listed(overridden, name, n))
+        if (repl__is_listed(overridden, name, n))
             continue;
         repl__say(look->text,
                   "rule %.*s has come to refuse it; nothing was changed: gtmctl rule list",

@@ -62,6 +62,7 @@ static void compare(const struct repl_view *view, int m, struct repl_flaws *flaw
         repl__say(text, "%u, the primary's %u", flaws->version, first->flaws.version);
         repl_flaw_add(flaws, REPL_FLAW_VERSION, text);
     }
+    repl_compare_parity(view, m, primary, flaws);
     uint32_t archiving = 0;
     for (int other = 0; other < view->spec->members_count; other++)
         if (view->reports[other] && view->reports[other]->flaws.archives)
@@ -379,36 +380,55 @@ bool repl_preflight_asks(const struct repl_view *view, struct repl_check *ret)
 
 /* --- at the time of need --- */
 
-static bool is_lost(const struct repl_report *report, enum repl_flaw kind, bool planned)
+/* All of them; none of a member without a report. */
+static void findings_of(const struct repl_view *view, int m, struct repl_flaws *ret)
 {
-    return report && repl_flaw_has(&report->flaws, kind) &&
-           repl_flaw_kinds[kind].loses >= (planned ? REPL_LOSES_IN_MOVE : REPL_LOSES_IN_FAILOVER);
+    const struct repl_report *report = m < 0 ? NULL : view->reports[m];
+    *ret = report ? report->flaws : (struct repl_flaws){0};
+    if (report)
+        compare(view, m, ret);
 }
 
 bool repl__say_losses(const struct repl_view *view, int to, bool planned, char out[REPL_TEXT_BYTES])
 {
-    const struct repl_report *primary = view->reports[view->own->member];
-    const struct repl_report *target = to < 0 ? NULL : view->reports[to];
-    struct repl_flaws lost = {0};
+    struct repl_flaws primary, target, lost = {0};
     bool writes = false;
+    findings_of(view, view->own->member, &primary);
+    findings_of(view, to, &target);
     for (enum repl_flaw kind = 0; kind < REPL_FLAWS; kind++) {
-        const struct repl_report *report = repl_flaw_kinds[kind].of_target ? target : primary;
-        if (!is_lost(report, kind, planned))
+        const struct repl_flaw_kind *row = &repl_flaw_kinds[kind];
+        const struct repl_flaws *flaws = row->of_target ? &target : &primary;
+        if (!repl_flaw_has(flaws, kind) ||
+            row->loses < (planned ? REPL_LOSES_IN_MOVE : REPL_LOSES_IN_FAILOVER))
             continue;
-        repl_flaw_add(&lost, kind, repl_flaw_detail(&report->flaws, kind));
-        writes |= repl_flaw_kinds[kind].lost_writes;
+        repl_flaw_add(&lost, kind, repl_flaw_detail(flaws, kind));
+        writes |= row->lost_writes;
     }
     repl_flaws_name_losses(&lost, out, REPL_TEXT_BYTES);
     return writes;
+}
+
+bool repl__say_takeover(const struct repl_view *view, int to, char out[REPL_TEXT_BYTES])
+{
+    struct repl_flaws flaws;
+    char list[REPL_TEXT_BYTES];
+    findings_of(view, to, &flaws);
+    for (enum repl_flaw kind = 0; kind < REPL_FLAWS; kind++)
+        if (!repl_flaw_kinds[kind].in_takeover || repl_flaw_accepted(&flaws, kind))
+            repl_flaw_remove(&flaws, kind);
+    repl_flaws_advise(&flaws, list, sizeof(list));
+    repl__say(out, "%s: %s: gtmctl replication preflight %s", repl_member_name(view->spec, to),
+              list, view->spec->name);
+    return repl_flaws_any(&flaws);
 }
 
 enum repl_gate_word repl_preflight_gate(const struct repl_view *view,
                                         const struct repl_request *request, bool *ret_void,
                                         char out[REPL_TEXT_BYTES])
 {
-    const struct repl_report *primary = view->reports[view->own->member];
-    struct repl_flaws left = primary ? primary->flaws : (struct repl_flaws){0};
+    struct repl_flaws left;
     char why[REPL_TEXT_BYTES], list[REPL_TEXT_BYTES];
+    findings_of(view, view->own->member, &left);
     for (enum repl_flaw kind = 0; kind < REPL_FLAWS; kind++)
         if (!repl_flaw_kinds[kind].in_move)
             repl_flaw_remove(&left, kind);

@@ -5,6 +5,7 @@
 #include "replication/core/core_int.h"
 
 #include <inttypes.h>
+#include <string.h>
 
 #define FORECAST_MAX_MS 86400000u
 
@@ -117,10 +118,20 @@ static bool has_flaw(const struct repl_view *view, int member, enum repl_flaw ki
            !repl_flaw_accepted(&report->flaws, kind);
 }
 
+static bool primary_has_too(const struct repl_view *view, int member, enum repl_flaw kind)
+{
+    const struct repl_report *primary =
+        view->own->member < 0 ? NULL : view->reports[view->own->member];
+    return primary && repl_flaw_has(&primary->flaws, kind) &&
+           strcmp(repl_flaw_detail(&primary->flaws, kind),
+                  repl_flaw_detail(&view->reports[member]->flaws, kind)) == 0;
+}
+
 static enum repl_flaw bar_of(const struct repl_view *view, int member)
 {
     for (enum repl_flaw kind = 0; member != view->own->member && kind < REPL_FLAWS; kind++)
-        if (repl_flaw_kinds[kind].no_target && has_flaw(view, member, kind))
+        if (repl_flaw_kinds[kind].no_target && has_flaw(view, member, kind) &&
+            !primary_has_too(view, member, kind))
             return kind;
     return REPL_FLAWS;
 }
@@ -187,6 +198,12 @@ uint32_t repl__candidates(const struct repl_view *view, int from)
     uint32_t good = candidates;
     for (uint32_t set = candidates; set; set &= set - 1)
         if (repl__useless(view, __builtin_ctz(set)) != REPL_FLAWS)
+            good &= ~repl_bit(__builtin_ctz(set));
+    if (good != candidates && (good & repl__present(view)))
+        candidates = good;
+    good = candidates;
+    for (uint32_t set = candidates; set; set &= set - 1)
+        if (repl_lacks_slots(view, __builtin_ctz(set)))
             good &= ~repl_bit(__builtin_ctz(set));
     return good != candidates && (good & repl__present(view)) ? good : candidates;
 }

@@ -139,6 +139,8 @@ static enum gtm_look_word look_prepare(void *ctx, const struct gtm_operation *op
                   in_place(t) ? "is not ready" : "has not finished its checkpoint");
         return look->waited_ms > PREPARE_MS ? GTM_LOOK_GIVE_UP : GTM_LOOK_WAIT;
     }
+    if (repl__awaits_slots(t->view, own->next, look->waited_ms, look->text))
+        return GTM_LOOK_WAIT;
     const struct repl_follower *follower = &old->db.followers[own->next];
     repl__say(look->text, "%s %s; %s is %" PRIu32 " ms behind", from,
               in_place(t) ? "is ready" : "has made a checkpoint", to, follower->replay_lag_ms);

@@ -65,16 +65,18 @@ struct repl_call {
     const char *password; /* of replication; NULL = not known yet */
     bool leads;  /* it is the primary by right: looks write the heartbeat. Else they write no row */
     bool moving; /* the primary changes, or is about to: looks put off what can wait */
-    bool trial;  /* looks also say what would be changed */
+    bool changing; /* ... and clients cannot write meanwhile */
+    bool trial;    /* looks also say what would be changed */
     /* Of the group's timeline, for a member that has lost its own record of it; 0 = none. */
     uint32_t history_timeline;
     struct repl_history history;
     /* How far each member is known to be; looks keep the log from there. Unknown during a copy. */
     struct repl_position positions[REPL_MEMBERS_MAX];
-    uint32_t streaming;        /* standbys that say so of this member, for a store that does not */
-    int primary;               /* who writes `timeline`, or is about to; or REPL_NOBODY */
-    uint32_t timeline;         /* the group's */
-    uint64_t floor;            /* where that one began */
+    uint32_t streaming; /* standbys that say so of this member, for a store that does not */
+    int primary;        /* who writes `timeline`, or is about to; or REPL_NOBODY */
+    uint32_t timeline;  /* the group's */
+    uint64_t floor;     /* where that one began */
+    struct repl_slot_sync slot_sync;
     const atomic_bool *cancel; /* set by another thread: end soon, as a failure */
     atomic_uint *percent;      /* of a long action, for that thread */
 };

@@ -5,6 +5,7 @@
 #include "replication/driver/postgresql_int.h"
 
 #include "gtm/base/mem.h"
+#include "replication/driver/tables_int.h"
 
 #include <errno.h>
 #include <stdarg.h>
@@ -14,7 +15,7 @@
 /* Beside one for each other member: a copy takes two, and the agent one for its questions. */
 #define SPARE_SENDERS 3
 
-#define ON "('on', 'true', 'yes', '1', 't', 'y', 'remote_apply')"
+#define ON PG_COMMIT_ON
 
 /* Rows of a kind's word and a detail. `next` is what the next start would have, by the command line
  * ($1) and the files; this session's own settings hide the server's. A walsender whose
@@ -73,11 +74,7 @@ static bool check_settings(struct pg *pg, const char *options, struct repl_flaws
     PGresult *r = pg_ask(pg, flaws_sql, options), *facts = r ? pg_ask(pg, facts_sql, NULL) : NULL;
     unsigned senders = (unsigned)pg->call->spec->members_count - 1 + SPARE_SENDERS;
     bool ok = facts != NULL;
-    for (int row = 0; row < PQntuples(r); row++) {
-        enum repl_flaw kind = repl_flaw_find(pg_text(r, row, "kind"));
-        if (kind < REPL_FLAWS)
-            pg_flaw(flaws, kind, "%s", pg_text(r, row, "detail"));
-    }
+    pg_add_flaws(flaws, r);
     if (pg_number(facts, 0, "senders") < senders)
         pg_flaw(flaws, REPL_FLAW_SENDERS, "%u", senders);
     pg_remark(flaws->accepted, sizeof(flaws->accepted), "%s", pg_text(facts, 0, "accepted"));
@@ -107,7 +104,8 @@ bool pg_find_flaws(struct pg *pg)
     gtm_free(options);
     if (!ok)
         return false;
-    if (!pg_each_file(pg, pg->data, check_file, &flaws) || !pg_check_archive(pg, &flaws))
+    if (!pg_each_file(pg, pg->data, check_file, &flaws) || !pg_check_tables(pg, &flaws) ||
+        !pg_check_archive(pg, &flaws))
         pg_flaw(&flaws, REPL_FLAW_UNCHECKED, "%s", pg->err.text);
     if (pg->lookup.failed && !pg->status.standby)
         repl_flaw_add(&flaws, REPL_FLAW_NO_LOOKUP, "");

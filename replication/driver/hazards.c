@@ -71,6 +71,14 @@ static void check_room(struct pg *pg, const char *folder, const char *who)
     pg_flaw(&pg->session.flaws, REPL_FLAW_UNWRITABLE, "%s", folder);
 }
 
+/* The link leads nowhere while its volume is not mounted. */
+static bool check_tablespace(struct pg *pg, const char *path, const char *name, void *ctx)
+{
+    (void)name, (void)ctx;
+    check_room(pg, path, "a server");
+    return true;
+}
+
 struct backlog {
     uint32_t last_timeline;
     unsigned segments;
@@ -113,5 +121,6 @@ void pg_check_hazards(struct pg *pg)
     check_room(pg, pg->state, "an agent");
     check_room(pg, pg->data, "a server");
     check_room(pg, pg_in_data(pg, "pg_wal").s, "a server");
+    pg_each_file(pg, pg_in_data(pg, "pg_tblspc").s, check_tablespace, NULL);
     check_archive(pg);
 }

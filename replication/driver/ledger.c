@@ -2,7 +2,7 @@
  *
  * The ledger of a drill in PostgreSQL: the table gtm.ledger, which is there only meanwhile.
  */
-#include "replication/driver/postgresql_int.h"
+#include "replication/driver/tables_int.h"
 
 #include <stdio.h>
 

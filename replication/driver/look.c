@@ -348,8 +348,10 @@ static bool look_inside(struct pg *pg, struct repl_database *db, struct repl_fin
         pg_remark(findings->trouble, REPL_TEXT_BYTES, "%s", pg->session.hazards);
     db->newest_timeline = pg->heard_timeline;
     ok = ok && (!pg->call->trial || pg_foresee(pg, &findings->outlook));
-    if (ok)
+    if (ok) {
         pg_tend_slots(pg, db, findings);
+        pg_look_at_features(pg, db, &findings->flaws);
+    }
     if (ok && pg->saved_for != pg->postmaster) { /* for the day when the folder is found empty */
         if (pg_save_configuration(pg))
             pg->saved_for = pg->postmaster;
@@ -418,6 +420,7 @@ static bool look_outside(struct pg *pg, struct repl_database *db, struct repl_fi
     if (db->role != REPL_UNKNOWN) {
         pg_disconnect(pg); /* a smart shutdown waits for all sessions */
         pg_leave_slots(pg);
+        pg_pause_scan(pg);
         pg_end_inquiry(pg);
         snprintf(findings->trouble, REPL_TEXT_BYTES, "%s",
                  pg_same(status, "standby")

@@ -4,6 +4,8 @@
  */
 #include "replication/driver/patroni_int.h"
 
+#include "replication/driver/tables_int.h"
+
 #include "gtm/base/http.h"
 #include "gtm/base/loop.h"
 #include "gtm/base/mem.h"

@@ -139,6 +139,7 @@ static int act(struct repl_driver *driver, const struct repl_call *call,
     struct pg *pg = enter(driver, call, PG_ACT_MS);
     char text[REPL_TEXT_BYTES] = "";
     pg_end_inquiry(pg);
+    pg_pause_scan(pg);
     pg->epoch = action->epoch;
     if (action->kind != REPL_DO_START_SEALED)
         pg->started_sealed = false;
@@ -166,6 +167,7 @@ static void close_driver(struct repl_driver *driver)
 {
     struct pg *pg = (struct pg *)driver;
     pg_end_inquiry(pg);
+    pg_pause_scan(pg);
     pg_end_lookup(pg);
     pg_leave_slots(pg);
     pg_disconnect(pg);

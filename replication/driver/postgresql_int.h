@@ -8,6 +8,7 @@
 
 #include "gtm/base/sha.h"
 #include "replication/driver/driver.h"
+#include "replication/driver/features_int.h"
 #include "replication/driver/formats.h"
 
 #include <libpq-fe.h>
@@ -205,6 +206,7 @@ struct pg {
     struct pg_lookup lookup;
     struct pg_lags lags;
     struct pg_slots slots;
+    struct pg_features features;
     struct pg_inquiry inquiry;
 };
 
@@ -289,6 +291,7 @@ void pg_make_slots_last(struct pg *pg);
 /* Ends their session, and so the temporary ones. */
 void pg_leave_slots(struct pg *pg);
 bool pg_drop_slots(struct pg *pg);
+struct pg_path pg_slot_name(const char *prefix, const char *member, const char *suffix);
 /* Before a rewind or rebuild, which no slot survives. */
 bool pg_note_doomed_slots(struct pg *pg);
 bool pg_name_foreign_slots(struct pg *pg, struct repl_flaws *flaws);
@@ -330,6 +333,7 @@ PGconn *pg_connect_by(struct pg *pg, const struct repl_member *member,
                       const struct pg_login *login);
 /* Is it idle, with that server, and has that not ended it meanwhile? NULL is fine. */
 bool pg_leads_to(PGconn *conn, const char *host, unsigned port);
+void pg_ignore_notice(void *ctx, const char *text);
 /* Makes pg->session.conn, unless it stands. */
 bool pg_connect(struct pg *pg);
 void pg_disconnect(struct pg *pg);
@@ -448,15 +452,8 @@ bool pg_has_new_address(struct pg *pg, const struct repl_database *db);
 void pg_end_lookup(struct pg *pg);
 
 /* --- ledger.c --- */
-/* The owner may have had a schema and a table of these names. */
-#define PG_LEDGER_DROP                                                                        \
-    "DO $$BEGIN IF (SELECT array_agg(attname::text ORDER BY attnum) = '{book,n}' FROM "       \
-    "pg_attribute"                                                                            \
-    " WHERE attrelid = to_regclass('gtm.ledger') AND attnum > 0) THEN DROP TABLE gtm.ledger;" \
-    " END IF; END$$;"
 /* A row that waits for a lock would keep its session after we have given it up. */
 #define PG_LEDGER_OPTIONS "-c search_path=pg_catalog,pg_temp -c lock_timeout=1000"
-#define PG_LEDGER_TABLE   "CREATE TABLE gtm.ledger (book text, n bigint, PRIMARY KEY (book, n));"
 bool pg_ledger(struct pg *pg, struct repl_ledger_task *task);
 /* WRITE and READ, in pg->session.conn, which ends if they fail. */
 bool pg_ledger_rows(struct pg *pg, struct repl_ledger_task *task);

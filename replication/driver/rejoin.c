@@ -31,7 +31,8 @@ static const char source_sql[] =
     " AS free_slot,"
     " (pg_stat_file('postgresql.conf', true)).size IS NOT NULL AS configuration,"
     " (SELECT oid FROM pg_database WHERE datname = 'postgres') AS database,"
-    " pg_relation_filenode(to_regclass('gtm.heartbeat')) AS heartbeat,"
+    " pg_relation_filenode(coalesce(to_regclass('gtm.beat'), to_regclass('gtm.heartbeat')))"
+    "  AS heartbeat,"
     " encode(pg_read_binary_file('pg_wal/' || timeline || '.history', 0, 1048576, true), 'escape')"
     " AS history FROM (SELECT CASE WHEN NOT pg_is_in_recovery()"
     " THEN left(pg_walfile_name(pg_current_wal_lsn()), 8) END) t (timeline)";

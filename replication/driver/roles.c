@@ -156,6 +156,8 @@ bool pg_point_at(struct pg *pg, const struct repl_action *action, bool running)
         return write_at_once(pg, settings, false);
     if (*pg->status.slot && has_slot(pg, member, pg->status.slot))
         memcpy(slot, pg->status.slot, sizeof(slot));
+    else
+        pg_offered_slot(pg, member, slot);
     pid_t old = pg_same(conninfo, pg->status.conninfo) ? 0 : pg->status.receiver;
     pg->session.woken_lsn = pg->session.still_lsn = 0;
     if (!write_at_once(pg, settings, action->timeline > pg->status.position.timeline) ||
@@ -208,6 +210,7 @@ bool pg_checkpoint(struct pg *pg)
 static bool end_recovery(struct pg *pg)
 {
     pg_allow(pg, PG_STOP_MS);
+    pg_end_slot_sync(pg);
     if (!pg_in_time(pg, "the promotion") || !pg_do(pg, "SELECT pg_promote(false)"))
         return false;
     for (bool standby = true; standby;) {

@@ -82,7 +82,7 @@ static bool broken(struct pg *pg, PGconn *conn)
     return pg_fail(pg, GTM_EUNREACHABLE, "%s", conn ? PQerrorMessage(conn) : "out of memory");
 }
 
-static void ignore_notice(void *ctx, const char *text)
+void pg_ignore_notice(void *ctx, const char *text)
 {
     (void)ctx, (void)text;
 }
@@ -101,7 +101,7 @@ PGconn *pg_open(struct pg *pg, struct gtm_buf *conninfo)
     gtm_buf_adds(conninfo, " target_session_attrs=any client_encoding=UTF8");
     PGconn *conn = conninfo->failed ? NULL : PQconnectStart(conninfo->data);
     gtm_buf_fini(conninfo);
-    PQsetNoticeProcessor(conn, ignore_notice, NULL);
+    PQsetNoticeProcessor(conn, pg_ignore_notice, NULL);
     PostgresPollingStatusType step =
         PQstatus(conn) == CONNECTION_BAD ? PGRES_POLLING_FAILED : PGRES_POLLING_WRITING;
     while (step != PGRES_POLLING_OK) {

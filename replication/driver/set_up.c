@@ -6,6 +6,7 @@
 
 #include "gtm/base/mem.h"
 #include "gtm/base/sha.h"
+#include "replication/driver/tables_int.h"
 
 #include <arpa/inet.h>
 #include <inttypes.h>
@@ -363,7 +364,7 @@ bool pg_set_up(struct pg *pg, const struct repl_action *action)
     PGresult *r = pg_read_status(pg) ? pg_ask(pg, objects_sql, NULL) : NULL;
     bool ok = r && (!pg->call->password || pg_write_passfile(pg)) && set_wanted(pg);
     if (ok && !pg->status.standby)
-        ok = pg_do(pg, tables_sql) && (!lacks_role(pg, r) || make_role(pg)) &&
+        ok = pg_make_tables(pg, tables_sql) && (!lacks_role(pg, r) || make_role(pg)) &&
              (!action->untouched || pg_widen_standby_names(pg));
     ok = ok && (!pg_wants_hints(pg) || pg_write_settings(pg, hints));
     ok = ok && let_members_in(pg, pg_text(r, 0, "hba"));
@@ -376,7 +377,7 @@ bool pg_set_up(struct pg *pg, const struct repl_action *action)
 bool pg_stamp(struct pg *pg, const struct repl_action *action)
 {
     char sql[256];
-    if (!pg_forget_restore(pg) || (!pg->session.has_tables && !pg_do(pg, tables_sql)))
+    if (!pg_forget_restore(pg) || (!pg->session.has_tables && !pg_make_tables(pg, tables_sql)))
         return false;
     snprintf(sql, sizeof(sql),
              "INSERT INTO gtm.epoch VALUES (%" PRId64 ", %u, $1, now()) ON CONFLICT DO NOTHING",

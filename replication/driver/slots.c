@@ -45,7 +45,7 @@ struct plan {
 };
 
 /* A slot's name has fewer letters to choose from than a member's, so a hash tells them apart. */
-static struct pg_path slot_name(const char *member, bool lasting)
+struct pg_path pg_slot_name(const char *prefix, const char *member, const char *suffix)
 {
     char plain[41] = "";
     uint64_t hash = 2166136261u;
@@ -55,7 +55,12 @@ static struct pg_path slot_name(const char *member, bool lasting)
         if (i + 1 < sizeof(plain))
             plain[i] = c < 0x80 && isalnum(c) ? (char)tolower(c) : '_';
     }
-    return pg_path(PG_SLOT_PREFIX "%s_%08" PRIx64 "%s", plain, hash, lasting ? "" : "_t");
+    return pg_path("%s%s_%08" PRIx64 "%s", prefix, plain, hash, suffix);
+}
+
+static struct pg_path slot_name(const char *member, bool lasting)
+{
+    return pg_slot_name(PG_SLOT_PREFIX, member, lasting ? "" : "_t");
 }
 
 /* -1: there is none. */

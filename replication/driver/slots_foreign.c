@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Slots that are not gtm's: named, with what they hold back, and never touched.
+ * Slots that are not gtm's: named, with what they hold back, and never touched. The copies
+ * of failover slots on a standby are PostgreSQL's own affair.
  */
 #include "replication/driver/postgresql_int.h"
 
@@ -9,9 +10,10 @@ static const char foreign_sql[] =
     "SELECT slot_name AS name, slot_type = 'logical' AS logical, active,"
     " wal_status = 'lost' AS lost, concat(pg_size_pretty(greatest(0, CASE WHEN pg_is_in_recovery()"
     "  THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_lsn() END - restart_lsn)), ' of WAL',"
-    "  ', vacuum by ' || greatest(age(xmin), age(catalog_xmin)) || ' transactions') AS holds"
-    " FROM pg_replication_slots WHERE NOT temporary AND NOT " PG_OWN_SLOT
-    " ORDER BY restart_lsn LIMIT 1000";
+    "  ', vacuum by ' || greatest(age(xmin), age(catalog_xmin)) || ' transactions') AS holds,"
+    " to_jsonb(s)->'failover' AS failover FROM pg_replication_slots s WHERE NOT temporary"
+    " AND NOT (pg_is_in_recovery() AND to_jsonb(s) @> '{\"synced\": true}')"
+    " AND NOT " PG_SYNC_SLOT " AND NOT " PG_OWN_SLOT " ORDER BY restart_lsn LIMIT 1000";
 
 bool pg_name_foreign_slots(struct pg *pg, struct repl_flaws *flaws)
 {
@@ -22,7 +24,11 @@ bool pg_name_foreign_slots(struct pg *pg, struct repl_flaws *flaws)
         const char *name = pg_text(r, row, "name");
         const char *holds = pg_flag(r, row, "lost") ? "invalidated" : pg_text(r, row, "holds");
         bool logical = pg_flag(r, row, "logical"), active = pg_flag(r, row, "active");
-        if (logical || active)
+        bool failover = pg_flag(r, row, "failover");
+        if (failover && pg->status.standby && pg->features.flaws.parity.syncs_slots &&
+            repl_slot_is_synced(&pg->call->slot_sync, name))
+            continue; /* it is about to be replaced by a copy */
+        if (logical ? !failover : active)
             repl_flaw_add(flaws, logical ? REPL_FLAW_LOGICAL_SLOTS : REPL_FLAW_PHYSICAL_SLOTS,
                           name);
         if (!active)
@@ -39,9 +45,10 @@ bool pg_name_foreign_slots(struct pg *pg, struct repl_flaws *flaws)
 static bool note_doomed(struct pg *pg, const char *path, const char *name, void *flaws)
 {
     char clean[REPL_DETAIL_BYTES] = "";
-    (void)pg, (void)path;
+    (void)path;
     pg_remark(clean, sizeof(clean), "%s", name);
-    if (!pg_begins(name, PG_SLOT_PREFIX))
+    if (!pg_begins(name, PG_SLOT_PREFIX) && !pg_begins(name, PG_SYNC_PREFIX) &&
+        !(pg->call->slot_sync.members && repl_slot_is_synced(&pg->call->slot_sync, name)))
         repl_flaw_add(flaws, REPL_FLAW_SLOTS_GONE, clean);
     return true;
 }

@@ -126,6 +126,76 @@ static void a_plan_names_what_its_kind_of_move_loses(void **state)
     assert_false(plan.loses_writes);
 }
 
+static const struct repl_gate *gate_named(const char *name)
+{
+    for (size_t i = 0; i < plan.gates_count; i++)
+        if (strcmp(plan.gates[i].name, name) == 0)
+            return &plan.gates[i];
+    return NULL;
+}
+
+static void only_an_operator_fails_over_to_a_standby_that_is_no_target(void **state)
+{
+    static const struct repl_request by_itself = {.machine = &repl_failover, .automatic = true};
+    repl_flaw_add(&reports[B].flaws, REPL_FLAW_LIBRARIES, "postgis-3");
+    is_refused("b", "postgis-3");
+    repl_plan(&world, &by_itself, &plan);
+    assert_int_equal(plan.to, C);
+    repl_flaw_add(&reports[C].flaws, REPL_FLAW_LIBRARIES, "vector");
+    repl_plan(&world, &by_itself, &plan);
+    assert_int_equal(gate_named("target")->word, REPL_GATE_BLOCKED);
+    assert_false(plan_of(&repl_failover, NULL)->blocked);
+    assert_int_equal(gate_named("target")->word, REPL_GATE_WARNED);
+
+    strcpy(reports[B].flaws.accepted, "fsync, libraries");
+    assert_false(plan_of(&repl_switchover, "b")->blocked);
+    repl_flaw_add(&reports[A].flaws, REPL_FLAW_LIBRARIES, "vector");
+    assert_false(plan_of(&repl_switchover, "c")->blocked);
+}
+
+static void a_standby_that_has_the_failover_slots_is_preferred_and_waited_for(void **state)
+{
+    char why[REPL_TEXT_BYTES];
+    for (int m = 0; m < MEMBERS; m++)
+        reports[m].flaws.parity = (struct repl_parity){.known = true,
+                                                       .logical = true,
+                                                       .syncs_slots = true,
+                                                       .feedback = true,
+                                                       .failover_slots = "cdc,cdc2"};
+    assert_string_equal(plan_of(&repl_failover, NULL)->loses, "");
+    assert_null(gate_named("takeover"));
+    strcpy(reports[B].flaws.parity.failover_slots, "cdc2");
+    assert_int_equal(plan_of(&repl_failover, NULL)->to, C);
+    assert_string_equal(plan_of(&repl_switchover, "b")->loses,
+                        "the failover slots that are not synchronized: cdc");
+    assert_true(repl__awaits_slots(&view, B, 0, why));
+    assert_false(repl__awaits_slots(&view, B, 2 * MINUTE_MS, why));
+    reports[B].flaws.parity = (struct repl_parity){0}; /* an older agent */
+    assert_non_null(strstr(plan_of(&repl_switchover, "b")->loses, "cdc, cdc2"));
+    assert_false(repl__awaits_slots(&view, B, 0, why));
+}
+
+static void a_lower_limit_counts_only_if_the_primary_needs_more(void **state)
+{
+    struct repl_parity *first = &reports[A].flaws.parity, *its = &reports[B].flaws.parity;
+    *first = (struct repl_parity){
+        .known = true, .slots_max = 20, .senders_max = 10, .workers_max = 8, .origins_max = 9};
+    *its = (struct repl_parity){
+        .known = true, .slots_max = 5, .senders_max = 10, .workers_max = 1, .origins_max = 9};
+    plan_of(&repl_switchover, "b");
+    assert_null(gate_named("takeover"));
+    first->slots = 4;
+    first->subscriptions = 2;
+    first->summarizes = true;
+    strcpy(first->preloads, "pg_cron,pgaudit");
+    strcpy(its->preloads, "pgaudit");
+    assert_false(plan_of(&repl_switchover, "b")->blocked);
+    assert_non_null(
+        strstr(gate_named("takeover")->text,
+               "summarize_wal=on, max_replication_slots=20, max_logical_replication_workers=8"));
+    assert_non_null(strstr(gate_named("takeover")->text, "preload pg_cron"));
+}
+
 static void a_target_that_has_diverged_or_is_in_an_old_epoch_is_refused(void **state)
 {
     reports[C].epoch = 1;
@@ -181,6 +251,9 @@ int main(void)
         TEST(a_failover_takes_a_member_that_cannot_write_only_for_want_of_another),
         TEST(a_read_only_target_is_refused_unless_the_primary_is_so_too),
         TEST(a_plan_names_what_its_kind_of_move_loses),
+        TEST(only_an_operator_fails_over_to_a_standby_that_is_no_target),
+        TEST(a_standby_that_has_the_failover_slots_is_preferred_and_waited_for),
+        TEST(a_lower_limit_counts_only_if_the_primary_needs_more),
         TEST(of_equals_the_one_that_shares_no_fate_takes_over),
         TEST(a_target_that_has_diverged_or_is_in_an_old_epoch_is_refused),
         cmocka_unit_test_setup(a_rule_that_closes_before_the_claim_stops_a_switchover, setup),

@@ -1,0 +1,54 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * What a PostgreSQL server uses and is able to do, so that a standby can be compared with its
+ * primary: would the same things work once it has taken over? Plain data; pure.
+ */
+#ifndef GTM_REPLICATION_CORE_PARITY_H
+#define GTM_REPLICATION_CORE_PARITY_H
+
+#include "gtm/model/codec.h"
+
+#define REPL_SLOTS_BYTES 512
+
+/* Part of a report's findings. Lists have a comma between their names. */
+struct repl_parity {
+    bool known;        /* else its agent is older, or it is another kind of database */
+    bool logical;      /* wal_level */
+    bool commit_times; /* track_commit_timestamp */
+    bool summarizes;   /* summarize_wal */
+    bool syncs_slots;  /* sync_replication_slots */
+    bool feedback;     /* hot_standby_feedback */
+    bool offers_slots; /* it has a physical slot for the stream of each other member */
+    uint32_t slots_max, senders_max, workers_max, origins_max;
+    uint32_t slots, subscriptions; /* logical slots; enabled subscriptions */
+    uint32_t streams;              /* physical ones that do not use gtm's role */
+    uint32_t archiver;             /* a hash of archive_command and archive_library */
+    char readers[128];             /* of those streams, for people */
+    char backups[64];              /* who makes a base backup now */
+    char preloads[256];            /* shared_preload_libraries */
+    /* Those that would work after its promotion. "others #HASH" stands for what does not fit. */
+    char failover_slots[REPL_SLOTS_BYTES];
+};
+extern const struct gtm_codec_field repl_parity_fields[];
+
+struct repl_view;
+struct repl_flaws;
+/* Adds the findings of that member which follow from its parity and the primary's. primary may be
+ * REPL_NOBODY. */
+void repl_compare_parity(const struct repl_view *view, int member, int primary,
+                         struct repl_flaws *flaws);
+/* Does that standby lack a failover slot of the primary? */
+bool repl_lacks_slots(const struct repl_view *view, int member);
+
+/* What an agent needs to know of the others to keep failover slots working. */
+struct repl_slot_sync {
+    uint32_t members; /* whose agents would stream through a slot; 0 = nobody synchronises slots */
+    uint32_t lagging; /* standbys that are set to synchronise slots, and lack one */
+    bool offered;     /* the primary's offers_slots */
+    char slots[REPL_SLOTS_BYTES]; /* the primary's failover_slots */
+};
+void repl_slot_sync_of(const struct repl_view *view, struct repl_slot_sync *ret);
+/* Has the primary a failover slot of that name? Where its list is cut, it is taken to. */
+bool repl_slot_is_synced(const struct repl_slot_sync *sync, const char *slot);
+
+#endif

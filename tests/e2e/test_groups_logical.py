@@ -1,0 +1,200 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A group with wal_level = logical: publications and readers beside gtm, and what a move would lose or break."""
+import contextlib
+import shutil
+import signal
+import subprocess
+
+import psycopg2
+import psycopg2.extras
+import pytest
+
+from cluster_harness import Cluster
+from group_harness import GROUP, Group
+from group_readers import Consumer, findings, plan, wait_found, wait_nothing_found
+from group_servers import ENV, PG_BIN, as_owner, give
+from group_world import fixture_group, long, operation  # noqa: F401
+from harness import wait_for
+
+# As release 4bed80c1 has made them.
+PLAIN_TABLES = """
+CREATE TEMP TABLE epochs AS TABLE gtm.epoch;
+DROP VIEW gtm.epoch, gtm.heartbeat, gtm.archive_hole, gtm.archive_listed; DROP TABLE gtm.pulse, gtm.pending; DROP SEQUENCE gtm.beat;
+CREATE TABLE gtm.epoch (epoch bigint PRIMARY KEY, timeline bigint NOT NULL, member text NOT NULL, at timestamptz NOT NULL);
+CREATE TABLE gtm.heartbeat (one boolean PRIMARY KEY, at timestamptz NOT NULL);
+INSERT INTO gtm.epoch TABLE epochs;
+"""
+
+
+@pytest.fixture(scope="module", name="shared")
+def fixture_shared():
+    with Cluster(nodes=1) as world, Group(world, settings="wal_level = logical") as group:
+        group.hosts[0].sql("CREATE PUBLICATION everything FOR ALL TABLES")
+        group.hosts[0].sql("SELECT pg_create_logical_replication_slot('before', 'test_decoding')")
+        group.found()
+        yield group
+
+
+def published(host):
+    return {row[0] for row in host.sql("SELECT schemaname || '.' || tablename FROM pg_publication_tables")}
+
+
+def wait_heartbeats(group, count=3):
+    """They reach a standby."""
+    standby, seen = group.standbys()[0], set()
+    wait_for(lambda: seen.add(standby.value("SELECT last_value FROM gtm.beat")) or len(seen) > count, "heartbeats arrive", every_s=0.1)
+
+
+def drop_slots(host):
+    wait_for(lambda: not host.sql("SELECT pg_terminate_backend(active_pid) FROM pg_replication_slots WHERE active AND database IS NOT NULL"),
+             "nobody reads")
+    host.sql("SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots WHERE slot_type = 'logical'")
+
+
+@contextlib.contextmanager
+def configured(host, lines):
+    conf = host.data / "postgresql.conf"
+    before = conf.read_text()
+    conf.write_text(f"{before}{lines}\n")
+    host.sql("SELECT pg_reload_conf()")
+    try:
+        yield
+    finally:
+        conf.write_text(before)
+        host.value("SELECT pg_reload_conf()")
+
+
+def test_readers_hear_nothing_of_gtm(group):
+    primary = group.primary()
+    changes = "SELECT data FROM pg_logical_slot_get_changes('before', NULL, NULL)"
+    assert published(primary) == {"public.orders"}
+    wait_heartbeats(group)
+    assert not [row for row in primary.sql(changes) if not row[0].startswith(("BEGIN", "COMMIT"))]
+    wait_heartbeats(group)
+    assert not primary.sql(changes), "a heartbeat is not even an empty transaction"
+    drop_slots(primary)
+    wait_nothing_found(group)
+    assert "loss: none" in plan(group, "switchover", group.standbys()[0])
+
+
+def test_hidden_tables_take_the_statements_of_plain_ones(group):
+    primary, standby = group.primary(), group.standbys()[0]
+    primary.sql("INSERT INTO gtm.archive_hole SELECT n FROM generate_series(1, 10000) n ON CONFLICT DO NOTHING")
+    primary.sql("UPDATE gtm.archive_hole SET why = 'it''s \"gone\"' WHERE file = '7'")
+    primary.sql("INSERT INTO gtm.archive_hole VALUES ('7') ON CONFLICT DO NOTHING")
+    primary.sql("DELETE FROM gtm.archive_hole WHERE why IS NULL")
+    wait_for(lambda: standby.sql("TABLE gtm.archive_hole") == [("7", None, "it's \"gone\"")], "the standby has that row")
+    primary.sql("DELETE FROM gtm.archive_hole")
+    primary.sql("UPDATE gtm.heartbeat SET unarchived = '00000001.history'")
+    assert primary.value("SELECT unarchived FROM gtm.heartbeat") == "00000001.history"
+
+
+def test_a_late_reader_does_not_hold_up_a_switchover(group):
+    old, new = group.primary(), group.standbys()[0]
+    for slot in "late", "quick":
+        old.sql("SELECT pg_create_logical_replication_slot(%s, 'test_decoding')", slot)
+    (wal := old.dir / "wal").mkdir()
+    with contextlib.closing(psycopg2.connect(host=str(old.dir), port=old.port, user="tester", dbname="postgres",
+                                             connection_factory=psycopg2.extras.LogicalReplicationConnection)) as late, \
+            subprocess.Popen([PG_BIN / "pg_receivewal", "-h", old.address, "-p", str(old.port), "-U", "copier", "-D", wal, "--no-loop"],
+                             env=ENV, stderr=subprocess.DEVNULL) as stuck, Consumer(group, "quick") as quick:
+        try:
+            (cursor := late.cursor()).start_replication("late")  # it reads nothing, and confirms nothing
+            assert "pg_receivewal" in wait_found(group, old, "other_standbys", "logical_slots")["other_standbys"]
+            assert "loss: the logical slots" in plan(group, "switchover", new)
+            stuck.send_signal(signal.SIGSTOP)
+            with group.writer() as writer:
+                writer.wait()
+                group.run("switchover", "--to", new.name)
+            done = operation(group)
+        finally:
+            stuck.kill()
+        del cursor
+        steps = {step["name"]: step["seconds"] for step in done["steps"]}
+        assert "seal" not in steps and steps["handover"] < 5, steps
+        assert "late" in done["loses"] and "quick" in done["loses"]
+        handed_over = new.sql("SELECT * FROM orders WHERE xmin::text::int8 < (SELECT xmin::text::int8 FROM pg_description"
+                              " WHERE objoid = 'gtm.epoch'::regclass)")
+        assert handed_over and set(handed_over) <= quick.rows, "a reader that keeps up gets all that the old primary wrote"
+    assert group.wait_whole() is new
+    drop_slots(old)
+    assert old.value("SELECT member FROM gtm.epoch ORDER BY epoch DESC") == new.name
+
+
+def test_a_plan_names_what_it_loses(group):
+    primary, standby = group.primary(), group.standbys()[0]
+    name = "host=x 'é"  # a database's name is no connection string
+    primary.sql(f'CREATE DATABASE "{name}"')
+    with contextlib.closing(psycopg2.connect(host=str(primary.dir), port=primary.port, user="tester", dbname=name)) as con, con:
+        con.cursor().execute("CREATE UNLOGGED TABLE cache (n int); CREATE UNLOGGED SEQUENCE tickets;"
+                             "CREATE FUNCTION hurry() RETURNS void LANGUAGE plpgsql AS 'BEGIN SET LOCAL synchronous_commit TO OFF; END'")
+    primary.sql("CREATE SUBSCRIPTION feed CONNECTION '' PUBLICATION feed WITH (connect = false, slot_name = NONE)")
+    found = wait_found(group, primary, "unlogged", "commit_override", "subscription_commit")
+    assert f"{name}.public.cache" in found["unlogged"] and "tickets" in found["unlogged"] and "hurry" in found["commit_override"]
+    assert "unlogged" not in findings(group, standby)
+    planned, forced = (plan(group, kind, standby).partition("loss: ")[2] for kind in ("switchover", "failover"))
+    assert "cache" in planned and "feed" not in planned and "Every other acknowledged write is kept" in planned
+    assert all(word in forced for word in ("cache", "hurry", "subscriptions feed")), forced
+    primary.sql("ALTER SUBSCRIPTION feed SET (synchronous_commit = on)")
+    primary.sql(f'DROP DATABASE "{name}"')
+    wait_nothing_found(group)
+    primary.sql("DROP SUBSCRIPTION feed")
+
+
+@long
+def test_tables_of_an_earlier_release_are_hidden_and_dropped_ones_come_back(group):
+    primary = group.primary()
+    epochs = primary.sql("TABLE gtm.epoch ORDER BY 1")
+    primary.sql(PLAIN_TABLES + "CREATE VIEW public.lag AS TABLE gtm.heartbeat")
+    assert "depend" in wait_found(group, primary, "published_tables")["published_tables"]
+    primary.sql("DROP VIEW public.lag")
+    wait_for(lambda: published(primary) == {"public.orders"}, "they are hidden", every_s=0.2)
+    assert primary.sql("TABLE gtm.epoch ORDER BY 1") == epochs
+    for damage in "DROP SEQUENCE gtm.beat", "DROP FUNCTION gtm.store CASCADE", "DROP SCHEMA gtm CASCADE":
+        primary.sql(damage)
+        wait_for(lambda: primary.value("SELECT count(to_regclass('gtm.beat')) = 9 FROM pg_trigger"), f"{damage} is repaired", every_s=0.2)
+        wait_for(lambda: primary.value("SELECT max(epoch) FROM gtm.epoch") == epochs[-1][0], "the epoch is there")
+        assert published(primary) == {"public.orders"}
+    group.run("switchover", "--to", group.standbys()[0].name)
+    wait_heartbeats(group)
+
+
+@long
+def test_a_standby_without_a_library_is_no_target(group):
+    primary, (lacking, other) = group.primary(), group.standbys()
+    folder = give(primary.dir)
+    shutil.copy(as_owner(PG_BIN / "pg_config", "--pkglibdir").strip() + "/autoinc.so", folder / "special.so")
+    path = f"dynamic_library_path = '$libdir:{folder}'"
+    with configured(primary, path), configured(other, path):
+        wait_for(lambda: str(folder) in primary.value("SHOW dynamic_library_path"), "it has read that")
+        primary.sql("CREATE FUNCTION special() RETURNS trigger LANGUAGE c AS 'special', 'autoinc'")
+        assert "special" in wait_found(group, lacking, "libraries")["libraries"]
+        refused = group.ctl("switchover", "run", GROUP, "--to", lacking.name, "--yes")
+        assert refused.code == 5 and "special" in refused.out + refused.err
+        assert "can take over, but its host lacks" in plan(group, "failover", lacking)
+        primary.kill_host()
+        assert group.primary(but=primary) is other
+        other.sql("DROP FUNCTION special")
+    group.heal()
+
+
+@long
+def test_what_a_target_does_differently_is_in_the_plan(group):
+    primary, standby = group.primary(), group.standbys()[0]
+    primary.sql("CREATE COLLATION aged (provider = icu, locale = 'de', version = '1.0'); CREATE TABLE names (t text COLLATE aged)")
+    assert "aged" in wait_found(group, standby, "collation")["collation"]
+    wait_found(group, primary, "collation")
+    assert "blocked" not in plan(group, "switchover", standby).lower(), "the primary is no better"
+    primary.sql("DROP TABLE names; DROP COLLATION aged")
+    with configured(standby, "wal_level = replica\npromote_trigger_file = 'now'"):
+        standby.stop()
+        wait_found(group, standby, "settings_low", "recovery_target")
+        group.wait_whole()
+        said = plan(group, "switchover", standby)
+        assert "wal_level=logical" in said and "promote_trigger_file" in said, said
+    standby.stop()
+    with contextlib.closing(psycopg2.connect(host=str(primary.dir), port=primary.port, user="tester", dbname="postgres",
+                                             application_name="nightly")) as con:
+        con.cursor().execute("SELECT pg_backup_start('x', true)")
+        wait_for(lambda: "being made by nightly" in plan(group, "switchover", standby), "the plan names the backup", every_s=0.3)
+    wait_nothing_found(group)
