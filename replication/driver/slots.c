@@ -314,6 +314,7 @@ static bool await_idle(struct pg *pg)
 /* Else the stop would drop them, and remove their WAL, while nobody can write. */
 void pg_make_slots_last(struct pg *pg)
 {
+    pg->features.checked_ms = 1; /* the report that lets the move go on has the newest slots */
     if (await_idle(pg))
         tend(pg, NULL);
     if (!await_idle(pg))

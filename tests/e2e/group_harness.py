@@ -34,6 +34,7 @@ AUTO, MANUAL = "{mode: auto, cooldown: 0s}", "{mode: manual}"
 STRICT = "{mode: auto, cooldown: 0s, strict: true}"
 WHOLE_S = 3 * DEADLINE_S  # a rebuild on a busy machine
 PARKED_S = 10  # for an operator's word to arrive
+STREAMS = "SELECT count(*) FROM pg_stat_replication r JOIN pg_stat_activity USING (pid) WHERE r.state = 'streaming' AND datid IS NULL"
 SANITIZER = re.compile(r"(ERROR|WARNING): \w+Sanitizer|: runtime error: ")
 
 
@@ -262,7 +263,7 @@ class Group:
                 moved = time.monotonic()
             assert time.monotonic() - moved < PARKED_S, f"{g['operation']} is PARKED, and nobody resumes it"
             return (g["health"] == "up" and g["settled"] and not g["operation"] and len(g["voters"]) == self.voters and
-                    self[g["writer"]].value("SELECT count(*) FROM pg_stat_replication WHERE state = 'streaming'") == len(self.hosts) - 1)
+                    self[g["writer"]].value(STREAMS) == len(self.hosts) - 1)
         for node in self.world.running():
             shown = self.wait(whole, f"{node.name} says that the group is whole", node, deadline_s)
         return self[shown["writer"]]
