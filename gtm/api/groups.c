@@ -329,7 +329,7 @@ static enum health judge(const struct gtm_api_parts *d, const struct repl_group 
         add_awaited(d, view->spec->name, why);
         return DOWN;
     }
-    if (repl_lost(view, text)) {
+    if (repl_still_lost(view, text)) {
         gtm_buf_adds(why, name);
         add_awaited(d, view->spec->name, why);
         gtm_buf_addf(why, " (%s)", text);

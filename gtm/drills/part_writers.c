@@ -168,7 +168,7 @@ static void note_end(struct writers__turn *t, struct writers__move *move,
     move->claimed = listed || move->done;
     if (listed && op->ended_ms > claim->began_ms)
         move->took_ms = (uint32_t)(op->ended_ms - claim->began_ms);
-    if (strcmp(writer_of(t), move->done ? op->to : op->from) == 0)
+    if (strcmp(writer_of(t), move->done || repl_ended_elsewhere(op) ? op->to : op->from) == 0)
         t->w.epoch = own->epoch;
     else
         yield(t, "somebody else has made %s the writer", writer_of(t));
@@ -285,9 +285,10 @@ static enum gtm_look_word move_out(struct writers__turn *t)
         const char *region = t->view->spec->members[t->view->own->member].region;
         if (w->out.done && strcmp(region, t->run->conf.region) != 0)
             return enter(t, WRITERS_ARRIVES);
-        drills__stop(t->run, GTM_DRILL_FAIL,
-                     "%s: its writer is still in %s: gtmctl operation show %s", w->group, region,
-                     w->out.operation);
+        drills__stop(
+            t->run, GTM_DRILL_FAIL, "%s: its writer is %s %s: gtmctl operation show %s", w->group,
+            strcmp(region, t->run->conf.region) == 0 ? "still in" : "not at its target, but in",
+            region, w->out.operation);
         return GTM_LOOK_WAIT;
     }
     const struct repl_gate *gate = begin(t, &w->out, w->to, &plan);

@@ -77,7 +77,7 @@ int64_t gtm_group_outage_ms(const struct repl_view *view)
 {
     const struct repl_own *own = view->own;
     bool active = own->state == REPL_ACTIVE;
-    if (!view->linked_ms || !own->epoch || (active ? !repl_lost(view, NULL) : !own->lost_ms))
+    if (!view->linked_ms || !own->epoch || (active ? !repl_still_lost(view, NULL) : !own->lost_ms))
         return -1;
     int64_t ms = view->wall_ms - (own->lost_ms ? own->lost_ms : repl_lost_since_ms(view));
     return ms > 0 ? ms : 0;

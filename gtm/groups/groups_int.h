@@ -85,6 +85,11 @@ void gtm_groups__commit(struct gtm_groups *groups, const char *group,
                         const struct gtm_store_change *changes, size_t count);
 void gtm_groups__forget_commit(struct gtm_groups *groups);
 
+/* problems.c. The report that a problem rests on, or NULL. A problem ends when a report says so,
+ * not when reports stop; but a member that fell silent before the last move has said nothing of the
+ * present.
+ */
+const struct repl_report *gtm_groups__last_known(const struct repl_view *view, int member);
 /* preflight.c: adds problems. */
 void gtm_groups__preflight(const struct repl_view *view, struct gtm_problem_list *list);
 

@@ -254,6 +254,8 @@ int gtm_groups_now(const struct gtm_groups *groups, const char *group, bool plan
     if (rc)
         return rc;
     const struct repl_view *view = &ret->group.view;
+    if (groups->executor)
+        gtm_executor_probe(groups->executor, &ret->group.view);
     ask_gates(groups, planned, overridden, ret->forbidden);
     closed_gates(groups, ret->closed);
     gtm_rand_seed_os(&rand);

@@ -13,7 +13,7 @@
 static void check_flaw(const struct repl_view *view, int m, enum repl_flaw kind,
                        struct gtm_problem problem, struct gtm_problem_list *list)
 {
-    const struct repl_report *report = repl_fresh(view, m);
+    const struct repl_report *report = gtm_groups__last_known(view, m);
     char subject[SUBJECT_BYTES], found[REPL_FOUND_BYTES];
     if (!report || !repl_flaw_has(&report->flaws, kind))
         return;

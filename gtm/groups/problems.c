@@ -85,7 +85,7 @@ static void check_approval(struct check *c, const struct repl_world *world)
 {
     char evidence[REPL_TEXT_BYTES];
     struct repl_plan plan;
-    repl_lost(c->view, evidence);
+    repl_still_lost(c->view, evidence);
     gtm_group_offer(world, NULL, &plan);
     struct gtm_problem *waits =
         problem(c, GTM_PROBLEM_CRITICAL, "ApprovalWaits",
@@ -104,7 +104,7 @@ static void check_lost(struct check *c, const struct repl_world *world)
 {
     char evidence[REPL_TEXT_BYTES];
     struct gtm_buf why = {0};
-    repl_lost(c->view, evidence);
+    repl_still_lost(c->view, evidence);
     gtm_group_held_by(world, &why);
     gtm_problem_add(
         c->list,
@@ -123,7 +123,7 @@ static bool check_writer(struct check *c)
     bool founded = own->epoch > 0 && repl_ahead(c->view) < 0;
     struct gtm_error err = {0};
     struct gtm_group_now now;
-    if (founded && !own->operation[0] && !repl_lost(c->view, NULL))
+    if (founded && !own->operation[0] && !repl_still_lost(c->view, NULL))
         return true;
     if (gtm_groups_now(c->groups, c->name, false, NULL, &now, &err) != GTM_OK)
         return false;
@@ -138,13 +138,21 @@ static bool check_writer(struct check *c)
     return false;
 }
 
+const struct repl_report *gtm_groups__last_known(const struct repl_view *view, int member)
+{
+    const struct repl_report *last = view->reports[member];
+    return last && last->epoch == view->own->epoch && last->state == view->own->state
+               ? last
+               : repl_fresh(view, member);
+}
+
 /* --- voters --- */
 
 /* What is missed only because an operator has put members to rest is no alarm. */
 static enum gtm_problem_severity unless_meant(const struct repl_view *view,
                                               enum gtm_problem_severity severity)
 {
-    const struct repl_report *primary = repl_fresh(view, view->own->member);
+    const struct repl_report *primary = gtm_groups__last_known(view, view->own->member);
     uint32_t meant = (view->own->resting | view->own->rebuilding) & ~repl_bit(view->own->member);
     for (int m = 0; m < view->spec->members_count; m++)
         if (m != view->own->member && !(meant & repl_bit(m)) &&
@@ -156,7 +164,7 @@ static enum gtm_problem_severity unless_meant(const struct repl_view *view,
 static void check_standbys(struct check *c)
 {
     const struct repl_view *view = c->view;
-    const struct repl_report *primary = repl_fresh(view, view->own->member);
+    const struct repl_report *primary = gtm_groups__last_known(view, view->own->member);
     const char *name = repl_member_name(view->spec, view->own->member);
     /* Standbys have a moment to find a new primary. */
     if (!primary || primary->db.role != REPL_PRIMARY ||
@@ -203,7 +211,7 @@ static void check_voters(struct check *c)
 static void check_commits(struct check *c, bool moving)
 {
     const struct repl_view *view = c->view;
-    const struct repl_report *primary = repl_fresh(view, view->own->member);
+    const struct repl_report *primary = gtm_groups__last_known(view, view->own->member);
     char set[REPL_SET_BYTES];
     if (!primary || primary->db.role != REPL_PRIMARY || !primary->db.quorum_known)
         return;
@@ -250,16 +258,17 @@ static void check_silent(struct check *c, int m)
 static bool check_care(struct check *c, int m)
 {
     const struct repl_own *own = c->view->own;
-    const struct repl_report *report = repl_fresh(c->view, m);
+    const struct repl_report *report = gtm_groups__last_known(c->view, m);
     if (own->resting & repl_bit(m)) {
         gtm_problem_add(
             c->list,
             problem(c, GTM_PROBLEM_NOTE, "InMaintenance",
                     "end it when the work is done: gtmctl replication maintenance --help"),
             "gtm neither starts nor promotes it%s",
-            m != own->member           ? ""
-            : repl_lost(c->view, NULL) ? "; it is the primary and is down, so nobody can write"
-                                       : "; it is the primary, so nothing fails over by itself");
+            m != own->member ? ""
+            : repl_still_lost(c->view, NULL)
+                ? "; it is the primary and is down, so nobody can write"
+                : "; it is the primary, so nothing fails over by itself");
         return false;
     }
     if (own->rebuilding & repl_bit(m))
@@ -281,7 +290,7 @@ static bool check_care(struct check *c, int m)
 static void check_second_primary(struct check *c, int m)
 {
     const struct repl_own *own = c->view->own;
-    const struct repl_report *report = repl_fresh(c->view, m);
+    const struct repl_report *report = gtm_groups__last_known(c->view, m);
     if (!report || report->db.role != REPL_PRIMARY || m == own->member || !own->epoch ||
         own->state != REPL_ACTIVE || report->db.system_id != own->system_id ||
         repl_ahead(c->view) >= 0)
@@ -299,7 +308,7 @@ static void check_second_primary(struct check *c, int m)
 static void check_member(struct check *c, int m)
 {
     const struct repl_member *member = &c->view->spec->members[m];
-    const struct repl_report *report = repl_fresh(c->view, m);
+    const struct repl_report *report = gtm_groups__last_known(c->view, m);
     snprintf(c->subject, sizeof(c->subject), REPL_PREFIX "%s/%s", c->name, member->name);
     if (member->leaving && m == c->view->own->member)
         gtm_problem_add(
@@ -311,7 +320,7 @@ static void check_member(struct check *c, int m)
     /* ApprovalWaits tells what became of the primary. */
     if (!check_care(c, m) || (c->view->own->asks && m == c->view->own->member))
         return;
-    if (!report && c->listened && c->view->own->epoch > 0)
+    if (!repl_fresh(c->view, m) && c->listened && c->view->own->epoch > 0)
         check_silent(c, m);
     if (!report)
         return;

@@ -35,6 +35,8 @@ struct charge {
     uint64_t op_heard_ms;
     char text[REPL_TEXT_BYTES];             /* of the commit under way */
     char operation[GTM_OPERATION_ID_BYTES]; /* the same; "" = none */
+    struct repl_probe probe;                /* for the control thread, under the mutex; both */
+    int64_t probed_epoch;
 };
 
 struct gtm_executor {
@@ -44,7 +46,7 @@ struct gtm_executor {
     struct gtm_store *store;
     struct repl_table *table;
     struct gtm_timer *tick;
-    struct gtm_map *charges; /* by name */
+    struct gtm_map *charges; /* by name; changed, and read by the control thread, under `mutex` */
     struct gtm_rand rand;
     struct gtm_log_limit failures;
     struct gtm_operation op; /* scratch, both */
@@ -81,19 +83,24 @@ static void on_sighted(void *arg, const struct gtm_store_result *result)
         failed(charge, NULL, result->err->text);
 }
 
-static void sight(struct charge *charge, const struct repl_view *view)
+static void sight(struct charge *charge, struct repl_view *view, bool votes)
 {
-    const struct gtm_executor *x = charge->executor;
+    struct gtm_executor *x = charge->executor;
     struct repl_sighting seen;
     char key[REPL_KEY_BYTES];
-    if (!gtm_vantage_look(charge->vantage, view, &seen) || charge->sighting)
+    bool due = gtm_vantage_look(charge->vantage, view, votes, &seen);
+    pthread_mutex_lock(&x->mutex);
+    charge->probe = view->probe;
+    charge->probed_epoch = view->own->epoch;
+    pthread_mutex_unlock(&x->mutex);
+    if (!due || charge->sighting)
         return;
     char *text = repl_sighting_print(&seen);
     struct gtm_store_entry before;
     if (gtm_store_get(x->store, repl_key(charge->name, "seen", x->region, key), &before))
         before.revision = GTM_STORE_ABSENT;
-    /* lint: late — a vote counts from its arrival, so it goes only over what was seen. What the
-     * copy does not show is no JSON, and is written over. */
+    /* lint: late — older nodes count a vote from its arrival, so it goes only over what was seen.
+     * What the copy does not show is no JSON, and is written over. */
     bool junk = charge->sighting_lost && charge->sighted_over == before.revision;
     charge->sighted_over = before.revision;
     const struct gtm_store_change put = {.key = key,
@@ -211,16 +218,18 @@ static void attend(struct charge *charge)
     struct gtm_executor *x = charge->executor;
     struct repl_group group;
     int rc = repl_table_get(x->table, charge->name, &group, NULL);
-    if (rc == GTM_ENOTFOUND && !charge->committing && !charge->sighting)
+    if (rc == GTM_ENOTFOUND && !charge->committing && !charge->sighting) {
+        pthread_mutex_lock(&x->mutex);
         free_charge(gtm_map_remove(x->charges, charge->name));
+        pthread_mutex_unlock(&x->mutex);
+    }
     if (rc)
         return;
     pthread_mutex_lock(&x->mutex);
     const struct gtm_executor_orders orders = x->orders;
     int64_t named_epoch = (intptr_t)gtm_map_get(x->named, charge->name);
     pthread_mutex_unlock(&x->mutex);
-    if (orders.vantage)
-        sight(charge, &group.view);
+    sight(charge, &group.view, orders.vantage);
     if (orders.decides && !charge->committing)
         decide(charge, &group, &orders, named_epoch);
 }
@@ -236,7 +245,10 @@ static void on_group(void *ctx, const char *name)
         if (charge)
             *charge =
                 (struct charge){.executor = x, .vantage = gtm_vantage_new(x->loop, x->region)};
-        if (!charge || !charge->vantage || gtm_map_put(x->charges, name, charge, NULL)) {
+        pthread_mutex_lock(&x->mutex);
+        bool kept = charge && charge->vantage && !gtm_map_put(x->charges, name, charge, NULL);
+        pthread_mutex_unlock(&x->mutex);
+        if (!kept) {
             gtm_log(GTM_LOG_ERROR, "groups", "out of memory; trying again with the next report",
                     gtm_kv_str("group", name));
             free_charge(charge);
@@ -286,6 +298,15 @@ void gtm_executor_named(struct gtm_executor *executor, const char *group, int64_
     pthread_mutex_unlock(&executor->mutex);
     if (!rc && was != is)
         gtm_loop_post(executor->loop, poke, executor);
+}
+
+void gtm_executor_probe(struct gtm_executor *executor, struct repl_view *view)
+{
+    pthread_mutex_lock(&executor->mutex);
+    const struct charge *charge = gtm_map_get(executor->charges, view->spec->name);
+    if (charge && charge->probed_epoch == view->own->epoch)
+        view->probe = charge->probe;
+    pthread_mutex_unlock(&executor->mutex);
 }
 
 static void *run(void *arg)

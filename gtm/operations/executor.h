@@ -34,6 +34,8 @@ struct gtm_executor *gtm_executor_new(const struct gtm_node *node,
 void gtm_executor_orders(struct gtm_executor *executor, const struct gtm_executor_orders *orders);
 /* This node's names of that group answer by this ACTIVE epoch now. */
 void gtm_executor_named(struct gtm_executor *executor, const char *group, int64_t epoch);
+/* Fills in view->probe: what this node saw of that group's primary a tenth of a second ago. */
+void gtm_executor_probe(struct gtm_executor *executor, struct repl_view *view);
 void gtm_executor_free(struct gtm_executor *executor); /* NULL is fine */
 
 /* A change of a group, with its operation and audit entry, into any store, on that store's thread:

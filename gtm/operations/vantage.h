@@ -16,8 +16,9 @@ struct gtm_vantage;
 /* region is copied. NULL: out of memory. */
 struct gtm_vantage *gtm_vantage_new(struct gtm_loop *loop, const char *region);
 void gtm_vantage_free(struct gtm_vantage *vantage); /* NULL is fine */
-/* Ten times a second: starts and ends probes. True: *ret is to be written under seen/<region>. */
-bool gtm_vantage_look(struct gtm_vantage *vantage, const struct repl_view *view,
+/* Ten times a second: starts and ends probes, and fills in view->probe. A node without a vote
+ * probes only while a region votes "down". True: *ret is to be written under seen/<region>. */
+bool gtm_vantage_look(struct gtm_vantage *vantage, struct repl_view *view, bool votes,
                       struct repl_sighting *ret);
 
 #endif

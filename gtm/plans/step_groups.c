@@ -237,7 +237,8 @@ static enum policy_plan_found is_back(const struct plans__run *r, unsigned i,
     const char *primary = repl_member_name(view->spec, view->own->member);
     struct gtm_operation child;
     policy_plan_say(text, "%s is the primary of %s", primary, view->spec->name);
-    bool moved = at->epoch || (child_is(r, at->child, &child) && child.state == GTM_OPERATION_DONE);
+    bool moved = at->epoch || (child_is(r, at->child, &child) &&
+                               (child.state == GTM_OPERATION_DONE || repl_ended_elsewhere(&child)));
     if (strcmp(primary, at->before) == 0 || !moved)
         return POLICY_PLAN_THERE;
     if (r->record.yields)

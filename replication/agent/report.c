@@ -36,7 +36,7 @@ static void know_nothing(const struct agent__member *m, struct repl_report *repo
     report->epoch = m->mind.memory.epoch;
     report->state = m->mind.memory.state;
     report->sync_version = m->mind.memory.sync_version;
-    report->sealed = report->fenced = report->armed = false;
+    report->sealed = report->fenced = report->armed = report->stays = false;
     report->down_ms = 0;
     report->outlook.trial = m->trial;
     report->db = (struct repl_database){.upstream = REPL_NOBODY,
@@ -53,7 +53,8 @@ static bool compose(const struct agent__member *m, const struct repl_view *view,
     enum repl_action_kind kind = m->busy ? m->job.action.kind : REPL_DO_NOTHING;
     uint64_t busy_ms = m->busy ? view->now_ms - m->began_ms : 0;
     *ret = m->reporter.latest;
-    if (view->now_ms - m->looked_ms >= HUNG_MS)
+    uint64_t look_ms = view->now_ms - m->looked_ms;
+    if (look_ms >= HUNG_MS)
         ret->db.streaming = false;
     if (kind == REPL_DO_NOTHING && busy_ms >= HUNG_MS) {
         know_nothing(m, ret);
@@ -70,6 +71,7 @@ static bool compose(const struct agent__member *m, const struct repl_view *view,
     snprintf(ret->node, sizeof(ret->node), "%s", m->agent->opts.node->name);
     memcpy(ret->host, m->agent->host, sizeof(ret->host));
     ret->at_ms = view->wall_ms;
+    ret->age_ms = look_ms < UINT32_MAX ? (uint32_t)look_ms : UINT32_MAX;
     agent__copier_report(m, ret);
     ret->guarded = repl_grant_guarded(&m->mind.grant);
     if (m->mind.grant.wanted != REPL_KEEP && repl_traits(view->spec)->guardable)

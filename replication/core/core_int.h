@@ -38,6 +38,14 @@ struct repl__turn {
     int chosen, source;           /* from a look to the next step's act */
 };
 
+/* steps_begin.c */
+enum gtm_look_word repl__look_confirm(void *ctx, const struct gtm_operation *op,
+                                      struct gtm_look *look);
+enum gtm_look_word repl__look_approve(void *ctx, const struct gtm_operation *op,
+                                      struct gtm_look *look);
+enum gtm_look_word repl__look_gate(void *ctx, const struct gtm_operation *op,
+                                   struct gtm_look *look);
+
 /* forecasts.c: of a struct repl__turn with a plan. */
 uint32_t repl__forecast_commit(const void *ctx);
 uint32_t repl__forecast_server(const void *ctx);
@@ -197,5 +205,14 @@ void repl__note_failover(struct repl_own *own, int64_t wall_ms);
 /* lost.c. A primary with a standby: the last word of a host that has just gone, or of an agent
  * whose look hangs, is fresh too. report may be NULL. */
 bool repl__knows_no_trouble(const struct repl_view *view, const struct repl_report *report);
+/* Most regions cannot reach it, and it is neither lost yet nor seen healthy. */
+bool repl__in_doubt(const struct repl_view *view, char out[REPL_TEXT_BYTES]);
+
+/* recall.c. own.revocable for an operation that begins now. */
+bool repl__is_revocable(const struct repl_view *view, const struct repl_request *request);
+/* Does the old primary's agent leave it running for now, instead of killing it? */
+bool repl__stays(const struct repl__round *r, const struct repl_memory *memory);
+/* Before each step of an operation. DONE: go on. GIVE_UP: call it off. out says why not DONE. */
+enum gtm_look_word repl__look_back(const struct repl_view *view, char out[REPL_TEXT_BYTES]);
 
 #endif

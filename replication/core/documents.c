@@ -267,6 +267,8 @@ static const struct gtm_codec_field own_fields[] = {
     {GTM_CODEC(repl_own, practice, gtm_codec_bool)},
     {GTM_CODEC(repl_own, unfenced, gtm_codec_bool)},
     {GTM_CODEC(repl_own, pausing, gtm_codec_bool)},
+    {GTM_CODEC(repl_own, revocable, gtm_codec_bool)},
+    {GTM_CODEC(repl_own, wanted, gtm_codec_name)},
     {GTM_CODEC(repl_own, accepted_ms, gtm_codec_number)},
     {GTM_CODEC(repl_own, resting, loose_set_kind)},
     {GTM_CODEC(repl_own, rebuilding, loose_set_kind)},
@@ -457,6 +459,8 @@ static const struct gtm_codec_field report_fields[] = {
     {GTM_CODEC(repl_report, sealed, gtm_codec_bool)},
     {GTM_CODEC(repl_report, armed, gtm_codec_bool)},
     {GTM_CODEC(repl_report, fenced, gtm_codec_bool)},
+    {GTM_CODEC(repl_report, stays, gtm_codec_bool)},
+    {GTM_CODEC(repl_report, age_ms, gtm_codec_number)},
     {GTM_CODEC(repl_report, rebuilds, gtm_codec_number)},
     {GTM_CODEC(repl_report, run, gtm_codec_number)},
     {GTM_CODEC(repl_report, sent_ms, gtm_codec_number)},
@@ -503,6 +507,9 @@ static const struct gtm_codec_field sighting_fields[] = {
     {GTM_CODEC(repl_sighting, epoch, gtm_codec_number), .required = true},
     {GTM_CODEC(repl_sighting, down, gtm_codec_bool), .required = true},
     {GTM_CODEC(repl_sighting, why, gtm_codec_text)},
+    {GTM_CODEC(repl_sighting, silent_ms, gtm_codec_number)},
+    {GTM_CODEC(repl_sighting, clock_run, gtm_codec_number)},
+    {GTM_CODEC(repl_sighting, clock_ms, gtm_codec_number)},
     {0},
 };
 

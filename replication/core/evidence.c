@@ -31,6 +31,7 @@ static char *print_spec(const struct repl_spec *spec)
                             .acks = spec->acks,
                             .strict = spec->strict,
                             .rpo_ms = spec->rpo_ms,
+                            .after_ms = spec->after_ms,
                             .vantages = spec->vantages,
                             .members_count = spec->members_count};
     memcpy(cut.name, spec->name, sizeof(cut.name));

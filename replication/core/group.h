@@ -43,6 +43,7 @@
 #define REPL_REPORT_MS 1000u /* an agent reports, and a region repeats "down", so often */
 #define REPL_FRESH_MS  3000u /* an older word is that of somebody who is silent */
 #define REPL_SILENT_MS 1200u /* a stream without a message for so long does not move */
+#define REPL_DOUBT_MS  500u  /* a region votes "down" when its probes have had no answer so long */
 
 static inline uint32_t repl_bit(int member)
 {
@@ -182,12 +183,16 @@ struct repl_own {
     bool practice;         /* `operation` is a drill's: it gives way, and waits for no operator */
     bool unfenced;         /* an operator began `operation` without a proof that `member` stops */
     bool pausing;          /* poolers are to hold their clients back */
-    uint64_t accepted_ms;  /* the loss_ms of the plan that `operation` accepted; 0 = any */
-    uint32_t resting;      /* members in maintenance */
-    uint32_t rebuilding;   /* the one that an operator wants copied anew */
-    uint32_t rebuilds;     /* counts those words */
+    bool revocable;        /* `operation` is called off if `member` answers again (recall.c) */
+    char wanted[REPL_NAME_BYTES]; /* the member on which a switchover must end; "" = not known */
+    uint64_t accepted_ms;         /* the loss_ms of the plan that `operation` accepted; 0 = any */
+    uint32_t resting;             /* members in maintenance */
+    uint32_t rebuilding;          /* the one that an operator wants copied anew */
+    uint32_t rebuilds;            /* counts those words */
     struct repl_loss loss;
-    int64_t lost_ms;    /* for people: repl_lost_since_ms as `operation` began */
+    /* repl_lost_since_ms as `operation` began. Without an operation: the primary was found lost,
+     * and nobody has seen it healthy since; 0 = it was not. */
+    int64_t lost_ms;
     uint64_t outage_ms; /* from then to the end of the last failover; 0 = unknown */
     /* Automatic failovers since a person last moved it, the newest first. */
     struct repl_moment failovers[REPL_FAILOVERS_KEPT];
@@ -326,6 +331,8 @@ struct repl_report {
     uint32_t known_timeline; /* the last on which it surely held the group's records */
     bool set_back;           /* it may hold less than it has acknowledged: no proof rests on it */
     bool fenced;             /* it is no writer, and becomes none in this epoch and state */
+    bool stays;              /* it still serves, so that a revocable failover can be called off */
+    uint32_t age_ms;         /* of the look that `db` comes from, when this was sent */
     uint32_t rebuilds;       /* own.rebuilds at its last rebuild */
     struct repl_database db;
     char trouble[REPL_TEXT_BYTES]; /* what fails or is refused, and what to do; "" = nothing */
@@ -361,7 +368,17 @@ struct repl_sighting {
     int64_t epoch;
     bool down; /* the primary of that epoch does not answer, and another member does */
     char why[REPL_NAME_BYTES];
+    uint32_t silent_ms; /* for so long it had not answered; 0 = an older node does not say */
+    uint32_t clock_run; /* when that was, by the clock of the agent with this `run` (age.h) */
+    uint64_t clock_ms;
     uint64_t heard_ms; /* not in the document: as in struct repl_view */
+};
+
+/* What a node has seen of the primary first-hand. In no document. */
+struct repl_probe {
+    bool runs;          /* else this node does not probe it, and the rest is zero */
+    uint32_t silent_ms; /* for so long an answer is overdue */
+    uint64_t back_ms;   /* when it last answered after REPL_DOUBT_MS of silence; 0 = never */
 };
 
 /* --- pooler --- */
@@ -387,6 +404,8 @@ struct repl_view {
     /* When each was seen to change; 0 = it was not: it is of unknown age. This, and all times here
      * but the last two, by the process's own monotonic clock, which is never 0. */
     uint64_t heard_ms[REPL_MEMBERS_MAX];
+    uint32_t late_ms[REPL_MEMBERS_MAX]; /* how much longer than usual each was in transit (age.h) */
+    struct repl_probe probe;
     const struct repl_sighting *sightings;
     size_t sightings_count;
     const struct repl_pooler_report *poolers;

@@ -1,36 +1,65 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Is a primary lost? See machine.h.
+ * Is a primary lost, has somebody seen it healthy, or is neither known? See machine.h.
+ *
+ * It is lost at once when its own agent says that it is down, and after failover.after when it is
+ * merely silent. It is healthy only by fresh evidence that it serves: evidence of a loss that has
+ * grown old says nothing either way.
  */
+#include "replication/core/age.h"
 #include "replication/core/core_int.h"
 
 #define VETO_MS (2 * REPL_REPORT_MS) /* a standby that was lost with it vetoes no longer */
 
+static const char *primary_name(const struct repl_view *view)
+{
+    return repl_member_name(view->spec, view->own->member);
+}
+
+static uint64_t since_ms(const struct repl_view *view, uint64_t then_ms)
+{
+    return !then_ms ? REPL_AGE_UNKNOWN : view->now_ms > then_ms ? view->now_ms - then_ms : 0;
+}
+
+/* --- signs of life --- */
+
+static bool streams(const struct repl_view *view, int member)
+{
+    const struct repl_report *report = view->reports[member];
+    return report && report->db.role == REPL_STANDBY && report->db.streaming &&
+           report->db.upstream == view->own->member;
+}
+
+/* When etcd has just come back, a standby has not had the time to repeat itself. */
 static uint32_t still_streaming(const struct repl_view *view)
 {
+    bool early = since_ms(view, view->linked_ms) < REPL_REPORT_MS;
     uint32_t set = 0;
-    for (int m = 0; m < view->spec->members_count; m++) {
-        const struct repl_report *report = repl_fresh(view, m);
-        if (report && view->now_ms - view->heard_ms[m] <= VETO_MS &&
-            report->db.role == REPL_STANDBY && report->db.streaming &&
-            report->db.upstream == view->own->member)
+    for (int m = 0; m < view->spec->members_count; m++)
+        if (streams(view, m) && (early || since_ms(view, view->heard_ms[m]) <= VETO_MS))
             set |= repl_bit(m);
-    }
     return set;
 }
 
-static unsigned regions_down(const struct repl_view *view, const char **ret_why)
+static bool says_it_serves(const struct repl_view *view)
 {
-    unsigned down = 0;
-    for (size_t i = 0; i < view->sightings_count; i++) {
-        const struct repl_sighting *seen = &view->sightings[i];
-        if (!seen->down || seen->epoch != view->own->epoch || !seen->heard_ms ||
-            view->now_ms - seen->heard_ms > REPL_FRESH_MS)
-            continue;
-        *ret_why = seen->why;
-        down++;
+    const struct repl_report *report = view->reports[view->own->member];
+    return report && report->epoch == view->own->epoch && report->db.role == REPL_PRIMARY &&
+           report->sound && !report->down_ms;
+}
+
+/* The standbys that confirmed its writes within that time, by its own report. A connection alone
+ * would not do: it outlives a cut by the server's timeout. */
+static uint32_t confirming(const struct repl_view *view, uint64_t within_ms)
+{
+    uint64_t age_ms = repl_report_age_ms(view, view->own->member);
+    uint32_t set = 0;
+    for (int m = 0; says_it_serves(view) && m < view->spec->members_count; m++) {
+        const struct repl_follower *follower = &view->reports[view->own->member]->db.followers[m];
+        if (follower->connected && age_ms + follower->flush_lag_ms < within_ms)
+            set |= repl_bit(m);
     }
-    return down;
+    return set;
 }
 
 bool repl__knows_no_trouble(const struct repl_view *view, const struct repl_report *report)
@@ -41,16 +70,98 @@ bool repl__knows_no_trouble(const struct repl_view *view, const struct repl_repo
     return false;
 }
 
-bool repl_lost(const struct repl_view *view, char out[REPL_TEXT_BYTES])
+/* --- the regions --- */
+
+struct votes {
+    unsigned standing;    /* not withdrawn, however old */
+    unsigned fresh;       /* … and observed lately */
+    unsigned long_enough; /* … of a silence that has lasted as long as it must */
+    const char *why;
+};
+
+/* Was it observed lately, and not before this node heard the primary answer again? */
+static bool still_holds(const struct repl_view *view, uint64_t age_ms)
+{
+    return age_ms <= REPL_FRESH_MS && age_ms < since_ms(view, view->probe.back_ms);
+}
+
+/* A node that has itself had no answer for failover.after needs only the regions' agreement. One
+ * that has had an answer believes them only when their silence has outlasted any vote in transit:
+ * then it is on the primary's side of a partition. */
+static bool is_long_enough(const struct repl_view *view, const struct repl_sighting *seen)
+{
+    uint32_t after_ms = repl_after_ms(view->spec);
+    if (!view->probe.runs)
+        return !seen->silent_ms || seen->silent_ms >= after_ms;
+    return view->probe.silent_ms >= after_ms || seen->silent_ms >= after_ms + REPL_FRESH_MS;
+}
+
+static struct votes count_votes(const struct repl_view *view)
+{
+    struct votes votes = {.why = ""};
+    for (size_t i = 0; i < view->sightings_count; i++) {
+        const struct repl_sighting *seen = &view->sightings[i];
+        if (!seen->down || seen->epoch != view->own->epoch)
+            continue;
+        votes.standing++;
+        if (!still_holds(view, repl_sighting_age_ms(view, seen)))
+            continue;
+        votes.why = seen->why;
+        votes.fresh++;
+        votes.long_enough += is_long_enough(view, seen);
+    }
+    return votes;
+}
+
+static bool most(const struct repl_view *view, unsigned regions)
+{
+    return regions * 2 > view->spec->vantages;
+}
+
+/* --- lost --- */
+
+static bool lost_by_silence(const struct repl_view *view, const struct votes *votes,
+                            char out[REPL_TEXT_BYTES])
 {
     const struct repl_report *report = repl_fresh(view, view->own->member);
-    const char *name = repl_member_name(view->spec, view->own->member), *why = "";
+    const struct repl_traits *traits = repl_traits(view->spec);
+    const char *name = primary_name(view);
+    unsigned vantages = view->spec->vantages;
+    uint32_t after_ms = repl_after_ms(view->spec), confirm = confirming(view, after_ms);
+    char set[REPL_SET_BYTES];
+    if (!most(view, votes->fresh)) {
+        repl__say(out, "%u of %u regions cannot reach %s; it takes %u", votes->fresh, vantages,
+                  name, vantages / 2 + 1);
+    } else if (traits->mends_ms && repl__knows_no_trouble(view, report) && !report->down_ms) {
+        repl__say(out, "the agent of %s has not said yet whether %s brings it back", name,
+                  traits->product);
+    } else if (confirm) {
+        repl__say(out, "%s reports that its writes still reach %s", name,
+                  repl_set_text(view->spec, confirm, set));
+    } else if (!most(view, votes->long_enough)) {
+        repl__say(out, "%u of %u regions cannot reach %s, but %s (failover.after is %g s)",
+                  votes->fresh, vantages, name,
+                  view->probe.runs && !view->probe.silent_ms ? "this node still does"
+                                                             : "not for long enough yet",
+                  after_ms / 1000.0);
+    } else {
+        repl__say(out, "%u of %u regions cannot reach %s (%s), and no standby hears from it",
+                  votes->fresh, vantages, name, votes->why);
+        return true;
+    }
+    return false;
+}
+
+bool repl_lost(const struct repl_view *view, char out[REPL_TEXT_BYTES])
+{
+    int primary = view->own->member;
+    const struct repl_report *report = repl_fresh(view, primary);
+    const char *name = primary_name(view);
     uint32_t down_ms = report && report->epoch == view->own->epoch ? report->down_ms : 0;
-    unsigned down = regions_down(view, &why), vantages = view->spec->vantages;
     char set[REPL_SET_BYTES];
     unsigned mends_ms = repl_traits(view->spec)->mends_ms;
     uint32_t restart_ms = repl__has_ended(view, report) ? 1 : mends_ms ? mends_ms : REPL_RESTART_MS;
-    if (down_ms && view->now_ms - view->heard_ms[view->own->member] + down_ms < restart_ms) {
+    if (down_ms && view->now_ms - view->heard_ms[primary] + down_ms < restart_ms) {
         if (mends_ms)
             repl__say(out, "%s has %u s to bring %s back", repl_traits(view->spec)->product,
                       mends_ms / 1000, name);
@@ -62,24 +173,67 @@ bool repl_lost(const struct repl_view *view, char out[REPL_TEXT_BYTES])
         repl__say(out, "etcd was away, and %s has a moment to start again", name);
         return false;
     }
-    if (down_ms < restart_ms && down * 2 <= vantages) {
-        repl__say(out, "%u of %u regions cannot reach %s; it takes %u", down, vantages, name,
-                  vantages / 2 + 1);
-        return false;
-    }
-    if (mends_ms && !down_ms && repl__knows_no_trouble(view, report)) {
-        repl__say(out, "the agent of %s has not said yet whether %s brings it back", name,
-                  repl_traits(view->spec)->product);
-        return false;
-    }
+    struct votes votes = count_votes(view);
+    bool dead = down_ms && still_holds(view, repl_report_age_ms(view, primary)) &&
+                (down_ms >= restart_ms || most(view, votes.fresh));
     uint32_t streaming = still_streaming(view);
-    if (streaming)
+    if (streaming && (dead || most(view, votes.fresh))) {
         repl__say(out, "%s still sends to %s", name, repl_set_text(view->spec, streaming, set));
-    else if (down_ms >= restart_ms)
+        return false;
+    }
+    if (!dead)
+        return lost_by_silence(view, &votes, out);
+    if (down_ms >= restart_ms)
         repl__say(out, "%s has not served for %.1f s, says its agent (%s)", name, down_ms / 1000.0,
                   report->trouble[0] ? report->trouble : repl_role_words[report->db.role]);
     else
-        repl__say(out, "%u of %u regions cannot reach %s (%s), and no standby hears from it", down,
-                  vantages, name, why);
-    return !streaming;
+        repl__say(out, "%u of %u regions cannot reach %s (%s), and its agent says that it is %s",
+                  votes.fresh, view->spec->vantages, name, votes.why,
+                  repl_role_words[report->db.role]);
+    return true;
+}
+
+/* --- healthy --- */
+
+bool repl_seen_healthy(const struct repl_view *view)
+{
+    int primary = view->own->member;
+    const struct repl_report *last = view->reports[primary];
+    if (!view->linked_ms || repl_lost(view, NULL))
+        return false;
+    /* Its agent also sees a primary serve that nobody else reaches. */
+    if (confirming(view, VETO_MS) ||
+        (says_it_serves(view) && repl_report_age_ms(view, primary) <= VETO_MS &&
+         !most(view, count_votes(view).standing)))
+        return true;
+    /* A standby streams from another standby too, so it cannot overrule the agent. */
+    if (last && (last->down_ms || (last->db.role != REPL_PRIMARY && repl_fresh(view, primary))))
+        return false;
+    for (int m = 0; m < view->spec->members_count; m++)
+        if (streams(view, m) && repl_report_age_ms(view, m) <= REPL_REPORT_MS)
+            return true;
+    return false;
+}
+
+bool repl_still_lost(const struct repl_view *view, char out[REPL_TEXT_BYTES])
+{
+    const struct repl_own *own = view->own;
+    char why[REPL_TEXT_BYTES];
+    if (repl_lost(view, why)) {
+        repl__say(out, "%s", why);
+        return true;
+    }
+    bool was = own->asks || own->declined || (own->lost_ms && !own->operation[0]);
+    bool is = was && !repl_seen_healthy(view);
+    if (is)
+        repl__say(out, "%s was lost, and nobody has seen it healthy since; now %s",
+                  primary_name(view), why);
+    else
+        repl__say(out, "%s", why);
+    return is;
+}
+
+bool repl__in_doubt(const struct repl_view *view, char out[REPL_TEXT_BYTES])
+{
+    return most(view, count_votes(view).fresh) && !repl_lost(view, out) && !repl_seen_healthy(view);
 }

@@ -53,10 +53,17 @@ static void close_turn(const struct repl_world *world, struct repl_change *chang
         own->outage_ms = own->lost_ms && change->op.ended_ms > own->lost_ms
                              ? (uint64_t)(change->op.ended_ms - own->lost_ms)
                              : 0;
-    own->lost_ms = 0;
+    own->lost_ms = own->declined ? own->lost_ms : 0;
     own->promotions = 0;
-    own->asks = own->unfenced = own->pausing = own->practice = false;
+    own->asks = own->unfenced = own->pausing = own->practice = own->revocable = false;
+    own->wanted[0] = '\0';
     own->accepted_ms = 0;
+}
+
+bool repl_ended_elsewhere(const struct gtm_operation *op)
+{
+    return machine_of(op) == &repl_switchover && op->state == GTM_OPERATION_ABORTED &&
+           strcmp(gtm_operation_step(op), "verify") == 0 && strcmp(op->from, op->to) != 0;
 }
 
 static const struct repl_request by_itself = {
@@ -66,7 +73,11 @@ int64_t repl_lost_since_ms(const struct repl_view *view)
 {
     const struct repl_report *last = view->reports[view->own->member];
     uint64_t heard_ms = view->heard_ms[view->own->member];
-    if (!last || !repl_lost(view, NULL))
+    if (!repl_still_lost(view, NULL))
+        return view->wall_ms;
+    if (view->own->lost_ms && (view->own->asks || !view->own->operation[0]))
+        return view->own->lost_ms;
+    if (!last)
         return view->wall_ms;
     int64_t ms = (heard_ms ? view->wall_ms - (int64_t)(view->now_ms - heard_ms) : last->at_ms) -
                  last->down_ms;
@@ -168,12 +179,14 @@ bool repl_begin(const struct repl_world *world, const struct repl_request *reque
         repl__say(op->with, OVERRIDDEN "%s", world->closed);
     op->accept_loss = ret_plan->accepts_loss; /* only a loss that the plan has shown */
     ret->own.unfenced = ret_plan->unfenced;
+    ret->own.revocable = repl__is_revocable(world->view, request);
     ret->own.accepted_ms =
         op->accept_loss && ret_plan->loss_ms > 0 ? (uint64_t)ret_plan->loss_ms : 0;
     if (planned || (request->to && request->to[0])) {
         ret->own.next = ret_plan->to;
         snprintf(op->to, sizeof(op->to), "%s", repl_member_name(world->view->spec, ret_plan->to));
     }
+    snprintf(ret->own.wanted, sizeof(ret->own.wanted), "%s", planned ? op->to : "");
     if (ret->begins)
         gtm_operation_begin(op, &turn);
     else
@@ -203,7 +216,14 @@ static bool advance(const struct repl_world *world, struct repl_change *ret)
         return false;
     }
     struct gtm_operation_turn turn = open_turn(world, machine_of(op), ret, &ctx);
-    if (!gtm_operation_advance(op, &turn, &ret->op)) {
+    enum gtm_look_word word = repl__look_back(world->view, ret->text);
+    if (word == GTM_LOOK_WAIT)
+        return false;
+    if (word == GTM_LOOK_GIVE_UP) {
+        gtm_operation_copy(&ret->op, op);
+        if (gtm_operation_abort(&ret->op, &turn, ret->text, NULL))
+            return false;
+    } else if (!gtm_operation_advance(op, &turn, &ret->op)) {
         memcpy(ret->text, ret->op.why, sizeof(ret->text));
         return false;
     }
@@ -255,19 +275,20 @@ static bool ask(const struct repl_world *world, struct repl_change *ret)
     return true;
 }
 
-/* The primary is not lost. A node that has only begun to listen does not know that. */
-static bool stop_asking(const struct repl_world *world, struct repl_change *ret)
+/* An approval, a refusal and the note of a loss all stand until the primary is seen healthy. */
+static bool note_return(const struct repl_world *world, struct repl_change *ret)
 {
     const struct repl_view *view = world->view;
     struct repl__turn ctx;
-    if (!(view->own->asks ? world->op != NULL : view->own->declined) ||
-        view->now_ms - view->linked_ms <= REPL_FRESH_MS)
+    if (!(view->own->asks ? world->op != NULL : view->own->declined || view->own->lost_ms) ||
+        view->now_ms - view->linked_ms <= REPL_FRESH_MS || !repl_seen_healthy(view))
         return false;
     struct gtm_operation_turn turn = open_turn(world, &repl_failover, ret, &ctx);
     repl__say(ret->text, "%s is not lost any more",
               repl_member_name(view->spec, view->own->member));
     if (!view->own->asks) {
         ret->own.declined = false;
+        ret->own.lost_ms = 0;
         ret->has_own = true;
         return true;
     }
@@ -287,7 +308,21 @@ static bool fail_over(const struct repl_world *world, struct repl_change *ret)
     for (size_t i = 0; i < plan.gates_count && !ret->text[0]; i++)
         if (plan.gates[i].word == REPL_GATE_BLOCKED)
             repl__say(ret->text, "the primary is lost, but %s", plan.gates[i].text);
-    return ask(world, ret);
+    if (ask(world, ret))
+        return true;
+    /* Nothing begins. The loss is noted, so that it is still known when its evidence is old; but
+     * not while a gate may only be waiting for a report, since the claim would queue behind this.
+     */
+    const struct repl_view *view = world->view;
+    int64_t since_ms = repl_lost_since_ms(view);
+    bool early = view->spec->automatic && since_ms <= view->wall_ms &&
+                 view->wall_ms - since_ms < repl_after_ms(view->spec) + REPL_FRESH_MS;
+    if (early || view->own->lost_ms || view->own->asks || world->unwritable)
+        return false;
+    ret->own = *view->own;
+    ret->own.lost_ms = since_ms;
+    ret->has_own = true;
+    return true;
 }
 
 static bool keep_voters(const struct repl_view *view, struct repl_change *ret)
@@ -326,7 +361,7 @@ bool repl_decide(const struct repl_world *world, struct repl_change *ret)
         return advance(world, ret) || keep_voters(view, ret);
     if (repl_lost(view, NULL))
         return fail_over(world, ret);
-    return stop_asking(world, ret) || keep_voters(view, ret) || repl__count_loss(view, ret) ||
+    return note_return(world, ret) || keep_voters(view, ret) || repl__count_loss(view, ret) ||
            repl__end_rebuild(view, ret);
 }
 

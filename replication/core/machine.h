@@ -169,6 +169,9 @@ static inline bool repl_gives_way(const struct repl_own *own)
     return own->practice && own->operation[0] && own->state == REPL_ACTIVE && !own->promotions;
 }
 
+/* A switchover that has ended with another primary than the one it was to reach: op->to. */
+bool repl_ended_elsewhere(const struct gtm_operation *op);
+
 /* Is it in flight? From its beginning until the new primary writes, or it stands. */
 static inline bool repl_moves(const struct repl_own *own)
 {
@@ -180,6 +183,11 @@ static inline bool repl_moves(const struct repl_own *own)
 
 /* Is the primary of an ACTIVE group confirmed lost? The evidence either way; out may be NULL. */
 bool repl_lost(const struct repl_view *view, char out[REPL_TEXT_BYTES]);
+/* Is there fresh evidence that it serves? When neither this nor repl_lost holds, nobody knows. */
+bool repl_seen_healthy(const struct repl_view *view);
+/* It is lost, or it was and nobody has seen it healthy since. For problems and alerts, which must
+ * not end for lack of evidence; nothing may begin on this. out as for repl_lost. */
+bool repl_still_lost(const struct repl_view *view, char out[REPL_TEXT_BYTES]);
 /* Unix time of the last sign that it served; now, if it is not lost. */
 int64_t repl_lost_since_ms(const struct repl_view *view);
 /* "pg-eu and pg-ap", "2 of a, b and c": whom a failover needs now. False: nobody can vouch for the

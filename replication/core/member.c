@@ -395,6 +395,8 @@ static enum repl_action_kind obey(const struct repl__round *r)
     enum repl_action_kind kind = repl_traits(r->view->spec)->in_place
                                      ? repl__choose_in_memory(r, memory)
                                      : choose(r, memory);
+    if (kind == REPL_DO_KILL && repl__stays(r, memory))
+        kind = REPL_DO_NOTHING;
     if (rests(r) &&
         (kind == REPL_DO_START_SEALED || kind == REPL_DO_REWIND || kind == REPL_DO_REBUILD)) {
         repl__say(r->trouble, "it is in maintenance, and left as it is until that ends");
@@ -486,6 +488,7 @@ static void describe(const struct repl__round *r, bool told, bool sound, struct 
                   db->still && db->position.timeline <= r->own->timeline;
     ret->armed =
         told && sound && leads(r) && db->role == REPL_PRIMARY && set_as_wanted(r) && db->settled;
+    ret->stays = told && sound && repl__stays(r, memory);
     ret->down_ms = down_ms(r, sound);
     ret->rebuilds = mind->rebuilds;
     memcpy(ret->prepared, mind->prepared, sizeof(mind->prepared));

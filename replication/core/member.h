@@ -48,6 +48,8 @@ struct repl_mind {
     bool recalled;                /* that, from the report of the agent before */
     struct repl_grant grant;
     uint64_t down_since_ms;
+    int64_t stays_epoch; /* in which it was last left running for a recall, and since when */
+    uint64_t stays_ms;
     uint64_t named_ms; /* when the writer's name last answered it */
     uint32_t rebuilds; /* as in its report */
     char prepared[GTM_OPERATION_ID_BYTES];

@@ -181,6 +181,11 @@ void repl_move_look(const struct repl_move_case *c, struct repl_move_look *ret)
         ret->state = REPL_MOVE_RUNS;
         repl__say(ret->text, "operation %s is at %s", own->operation,
                   op ? gtm_operation_step(op) : "its beginning");
+    } else if (c->tried && repl_ended_elsewhere(c->tried) && there) {
+        repl__say(ret->text,
+                  "its switchover has ended on %s, which was not its target (gtmctl operation show "
+                  "%s): move it yourself, or resume to leave it there",
+                  c->tried->to, c->tried->id);
     } else if (there) {
         ret->state = REPL_MOVE_DONE;
         repl__say(ret->text, "%s is the primary", repl_member_name(spec, own->member));
@@ -188,6 +193,8 @@ void repl_move_look(const struct repl_move_case *c, struct repl_move_look *ret)
         repl__say(ret->text, "its %s is %s, and %s is the primary: gtmctl operation show %s",
                   c->tried->kind, gtm_operation_state_words[c->tried->state],
                   repl_member_name(spec, own->member), c->tried->id);
+    } else if (c->parent && !c->roster->force && repl__in_doubt(c->world->view, ret->text)) {
+        ret->state = REPL_MOVE_RUNS; /* whether by a switchover or a failover is not known yet */
     } else if (begin_move(c, ret)) {
         ret->state = REPL_MOVE_DUE;
     } else {

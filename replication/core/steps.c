@@ -12,6 +12,7 @@
 
 #define PREPARE_MS     600000u /* a checkpoint; nothing is closed meanwhile */
 #define HANDOVER_MS    10000u
+#define TARGET_MS      10000u  /* for the silent agent of a switchover's target */
 #define MISSED_MS      15000u  /* for somebody who is not there */
 #define REPLAY_MS      600000u /* for somebody who is, and works */
 #define LATECOMER_MS   5000u   /* for somebody who is wished for, but not needed */
@@ -74,51 +75,6 @@ static bool in_place(const struct repl__turn *t)
 }
 
 /* --- before anything is closed --- */
-
-static enum gtm_look_word look_confirm(void *ctx, const struct gtm_operation *op,
-                                       struct gtm_look *look)
-{
-    const struct repl__turn *t = ctx;
-    char why[REPL_TEXT_BYTES];
-    if (repl_lost(t->view, why))
-        repl__say(look->text, "%s", why);
-    else
-        repl__say(look->text, "forced by %s: %s", op->by, why);
-    return done(look, t->change->own.asks ? "approve" : "gate");
-}
-
-/* machine.c brings the plan: an approval and the claim that rests on it are one commit. */
-static enum gtm_look_word look_approve(void *ctx, const struct gtm_operation *op,
-                                       struct gtm_look *look)
-{
-    const struct repl__turn *t = ctx;
-    if (t->change->own.asks) {
-        repl__say(look->text, "it waits for an approval: gtmctl operation approve %s", op->id);
-        return GTM_LOOK_STUCK;
-    }
-    if (op->automatic)
-        repl__say(look->text, "none is needed any more");
-    else
-        repl__say(look->text, "%s approved plan %s", op->by, t->plan ? t->plan->hash : "");
-    return t->plan ? done(look, "gate") : GTM_LOOK_GIVE_UP;
-}
-
-static enum gtm_look_word look_gate(void *ctx, const struct gtm_operation *op,
-                                    struct gtm_look *look)
-{
-    const struct repl__turn *t = ctx;
-    enum repl_gate_word worst = REPL_GATE_OK;
-    repl__say(look->text, "every gate is open");
-    for (size_t i = 0; t->plan && i < t->plan->gates_count; i++) {
-        const struct repl_gate *gate = &t->plan->gates[i];
-        if (gate->word == REPL_GATE_OK || gate->word < worst)
-            continue;
-        worst = gate->word;
-        repl__say(look->text, "%s, %s: %s", gate->name,
-                  worst == REPL_GATE_WARNED ? "a warning" : "overridden", gate->text);
-    }
-    return done(look, planned(op) ? "prepare" : "claim");
-}
 
 static enum gtm_look_word look_prepare(void *ctx, const struct gtm_operation *op,
                                        struct gtm_look *look)
@@ -215,9 +171,12 @@ static enum gtm_look_word look_handover(void *ctx, const struct gtm_operation *o
     else
         repl__say(look->text, "%s has not reported a clean stop%s%s", from,
                   old->trouble[0] ? ": " : "", old->trouble);
-    if ((!closed || clean) && !gone(t, own->member) && !gone(t, own->next) &&
-        look->waited_ms <= HANDOVER_MS)
+    if ((!closed || clean) && !gone(t, own->member) && look->waited_ms <= HANDOVER_MS)
         return GTM_LOOK_WAIT;
+    if (clean && gone(t, own->next)) {
+        repl__say(look->text, "the agent of %s is silent, so %s stays the primary", to, from);
+        return GTM_LOOK_GIVE_UP;
+    }
     /* No seal could prove what only its process holds: it stays, or a failover says what is lost.
      */
     bool stays = repl_traits(t->view->spec)->in_memory ||
@@ -306,6 +265,17 @@ static enum gtm_look_word elect_as_it_is(struct repl__turn *t, struct gtm_look *
     return read ? done(look, "promote") : GTM_LOOK_WAIT;
 }
 
+/* The primary that a switchover began with, unless another has been ACTIVE since, or its own
+ * promotion has just failed. */
+static uint32_t way_back(const struct repl__turn *t, const struct gtm_operation *op)
+{
+    const struct repl_own *own = &t->change->own;
+    bool failed = own->promotions && own->member == own->named;
+    return planned(op) && !failed && strcmp(name_of(t, own->named), op->from) == 0
+               ? repl_bit(own->named)
+               : 0;
+}
+
 static enum gtm_look_word look_elect(void *ctx, const struct gtm_operation *op,
                                      struct gtm_look *look)
 {
@@ -320,10 +290,10 @@ static enum gtm_look_word look_elect(void *ctx, const struct gtm_operation *op,
         ready = repl__electable(t->view, own->next, ready);
     uint32_t whole = complete(t, op, &proof, ready);
     uint32_t former = repl_bit(own->member) | repl_bit(own->named);
-    /* Who was asked for, else a standby, else whoever wrote before. */
+    /* Who was asked for, else the way back, else a standby, else whoever wrote before. */
     uint32_t shunned = former | (op->automatic ? repl__barred(t->view) : 0);
-    const uint32_t ranks[] = {repl_bit(own->next), repl__candidates(t->view, own->named) & ~shunned,
-                              former};
+    const uint32_t ranks[] = {repl_bit(own->next), way_back(t, op),
+                              repl__candidates(t->view, own->named) & ~shunned, former};
     char set[REPL_SET_BYTES], at[REPL_POSITION_BYTES];
     for (size_t i = 0; whole && i < sizeof(ranks) / sizeof(ranks[0]); i++) {
         t->chosen = repl__furthest(t->view, ranks[i] & ready);
@@ -477,7 +447,9 @@ static enum gtm_look_word look_promote(void *ctx, const struct gtm_operation *op
               !report ? "its agent is silent"
               : fails ? report->trouble
                       : "not a primary yet");
-    if (gone(t, own->member) || look->waited_ms > (fails ? LATECOMER_MS : PROMOTE_MS))
+    uint32_t silent_ms = strcmp(name, own->wanted) == 0 ? TARGET_MS : REPL_FRESH_MS;
+    if (repl__silent(t->view, own->member, silent_ms) ||
+        look->waited_ms > (fails ? LATECOMER_MS : PROMOTE_MS))
         return once_more(t, op, look);
     return GTM_LOOK_WAIT;
 }
@@ -528,6 +500,13 @@ static enum gtm_look_word look_verify(void *ctx, const struct gtm_operation *op,
         repl__say(look->text, "nobody could take over: %s is the primary again", op->to);
         return GTM_LOOK_GIVE_UP;
     }
+    if (armed && t->change->own.wanted[0] && strcmp(t->change->own.wanted, op->to) != 0) {
+        repl__say(look->text,
+                  "neither %s nor %s could take the writes, so %s is the primary now: gtmctl "
+                  "replication show %s",
+                  t->change->own.wanted, op->from, op->to, t->view->spec->name);
+        return GTM_LOOK_GIVE_UP;
+    }
     if (!report)
         repl__say(look->text, "the agent of %s is silent", op->to);
     else if (!quorum.acks)
@@ -546,7 +525,7 @@ static enum gtm_look_word look_verify(void *ctx, const struct gtm_operation *op,
      "elect fence", REPLAY_MS, act_seal, look_seal, undo, repl__forecast_replay}, \
     {"fence", "Where the seal is not enough: the old primary's agent says that it has stopped, or its grant is waited out.", \
      "elect seal", MISSED_MS, NULL, repl__look_fence, undo, repl__forecast_fence}, \
-    {"elect", "Chooses a member that holds every acknowledged write: the one asked for, else the furthest.", \
+    {"elect", "Chooses a member that holds every acknowledged write: the one asked for, else the old primary of a switchover, else the furthest.", \
      "promote catchup", MISSED_MS, NULL, look_elect, undo, NULL}, \
     {"catchup", "The chosen member fetches what it lacks from a sealed one, for a minute at most.", \
      "seal", 0, act_catch_up, look_catch_up, undo, NULL}, \
@@ -562,26 +541,26 @@ static enum gtm_look_word look_verify(void *ctx, const struct gtm_operation *op,
      "end claim", VERIFY_MS, NULL, look_verify, NULL, repl__forecast_server}
 
 static const struct gtm_step_kind failover_steps[] = {
-    {"confirm", "Most regions, or its own agent, find the primary down, and no standby hears from it.",
-     "gate approve", 0, NULL, look_confirm, undo, NULL},
-    {"approve", "It may not begin by itself, and waits for an operator. Ends when the primary is back.",
-     "gate", 0, NULL, look_approve, undo, NULL},
+    {"confirm", "Its own agent finds the primary down, or most regions have had no answer for failover.after; and no standby hears from it.",
+     "gate approve", 0, NULL, repl__look_confirm, undo, NULL},
+    {"approve", "It may not begin by itself, and waits for an operator. Ends when the primary is seen healthy.",
+     "gate", 0, NULL, repl__look_approve, undo, NULL},
     {"gate", "Rules, mode and cool-down allow it; a target is there, and the voters that the seal needs.",
-     "claim", 0, NULL, look_gate, undo, NULL},
+     "claim", 0, NULL, repl__look_gate, undo, NULL},
     {"claim", "Takes the next epoch, if all that the gate read still stands.",
      "seal", 0, act_claim, look_claim, undo, repl__forecast_commit},
     SHARED_STEPS,
 };
 static const struct gtm_step_kind switchover_steps[] = {
     {"gate", "The rules allow it, the primary works, and the target streams from it.",
-     "prepare", 0, NULL, look_gate, undo, NULL},
+     "prepare", 0, NULL, repl__look_gate, undo, NULL},
     {"prepare", "The primary makes a checkpoint and the target catches up, while writes go on. Gives up after ten minutes.",
      "claim pause", 0, NULL, look_prepare, undo, repl__forecast_replay},
     {"pause", "Poolers hold new transactions back, and open ones end. After two seconds it goes on anyway.",
      "claim", 0, repl__act_pause, repl__look_pause, undo, repl__forecast_commit},
     {"claim", "Takes the next epoch.",
      "handover seal", 0, act_claim, look_claim, undo, repl__forecast_commit},
-    {"handover", "The primary ends its sessions and stops, and the target gets its last record. After ten seconds the seal does it instead.",
+    {"handover", "The primary ends its sessions and stops, and the target gets its last record. After ten seconds the seal does it instead; if the target is silent, the primary starts again.",
      "promote seal", 0, NULL, look_handover, undo, repl__forecast_server},
     SHARED_STEPS,
 };

@@ -8,6 +8,7 @@
 #include "gtm/base/map.h"
 #include "gtm/base/mem.h"
 #include "gtm/coord/store_etcd.h"
+#include "replication/core/age.h"
 #include "replication/core/documents.h"
 #include "replication/core/ledger.h"
 
@@ -24,6 +25,7 @@ struct doc {
     uint64_t serial;  /* of that parsing */
     uint64_t under;   /* the serial of the spec or trial whose indexes it has */
     uint64_t heard_ms;
+    struct repl_transit transit; /* a report's */
     void *parsed;
     char *unread;                       /* key and why; NULL = it parses */
     struct repl_sighting *sightings;    /* a spec's: room for the view */
@@ -215,12 +217,13 @@ static void read_words(struct reading *r)
     struct repl_view *view = &r->group->view;
     char prefix[REPL_KEY_BYTES];
     for (int m = 0; m < view->spec->members_count; m++) {
-        const struct doc *doc = read_key(r, REPORT, "member", view->spec->members[m].name);
+        struct doc *doc = read_key(r, REPORT, "member", view->spec->members[m].name);
         if (doc && doc->unread) {
             r->group->unread = doc->unread;
         } else if (doc) {
             view->reports[m] = doc->parsed;
             view->heard_ms[m] = doc->heard_ms;
+            view->late_ms[m] = repl_transit_note(&doc->transit, doc->parsed, doc->heard_ms);
         }
     }
     if (gtm_store_list(r->table->opts.store, repl_key(r->name, "seen", "", prefix), read_sighting,

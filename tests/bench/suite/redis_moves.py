@@ -28,7 +28,7 @@ PLANNED_BAR_S, LOST_BAR_S = 0.15, 2.0
 PAUSE_S, GIVE_UP_S, AFTER_S = 0.002, 0.25, 0.3
 METHOD = """Three Redis in each system, without persistence; where the master is killed, with appendfsync always, since nothing else
 outlasts it to be counted. No delay between regions. gtm has three gtmd and three etcd members (election 500 ms), on_store_loss:
-promise, and loses the region's with the master; Sentinel has three, down-after 1000 ms, and loses one. To shorten the rounds its
+promise, failover.after: 1s, and loses the region's with the master; Sentinel has three, down-after 1000 ms, and loses one. To shorten the rounds its
 Sentinels ask for INFO every second, and its old master is sent to the new one afterwards. A client writes every 2 ms. It finds the
 master by gtm's name, without a cache; by asking a Sentinel every 10 ms; after plain FAILOVER by trying all in turn. In a cut it
 gives a write 0.25 s. Without writes: the longest time between two acknowledgements outside the lost region. Lost: acknowledged to
@@ -46,7 +46,7 @@ def living_in(wan, region, writer):
 class Gtm:
     def __init__(self, stack, wan, settings):
         self.group = stack.enter_context(redis_group(wan and OverWan(wan), settings))
-        self.group.world.apply(self.group.intent())
+        self.group.world.apply(self.group.intent("{mode: auto, cooldown: 0s, after: 1s}"))
 
     def master(self):
         return self.group.wait_whole()

@@ -74,11 +74,12 @@ static void age_report(struct agent *agent)
     bool copies = agent->begun &&
                   (agent->action.kind == REPL_DO_REWIND || agent->action.kind == REPL_DO_REBUILD);
     bool hung = sim.now - agent->looked_at >= HUNG_MS;
+    r->age_ms = sim.now - agent->looked_at;
     r->db.streaming &= !hung;
     if (!copies && !(hung && agent->looks))
         return;
     r->sound &= !copies;
-    r->sealed = r->fenced = r->armed = false;
+    r->sealed = r->fenced = r->armed = r->stays = false;
     r->down_ms = 0;
     r->db = (struct repl_database){.upstream = REPL_NOBODY,
                                    .system_id = r->db.system_id,
@@ -126,6 +127,7 @@ static void look(int m, const struct repl_view *view)
     struct agent *agent = &agents[m];
     if (!agent->looks) {
         driver_look(m, &agent->found);
+        check_served();
         agent->due_at =
             sim.now + (suffers(m, F_SLOW_LOOK) ? sim_between(0, one_in(4) ? 9000 : 900) : 0);
     }

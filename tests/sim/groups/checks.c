@@ -11,13 +11,15 @@
 #define STEP_MS  125000u /* the longest bound of a step in which nobody works */
 
 const char *const invariant_words[RUNAWAY + 1] = {
-    "sound",         "one-writer", "no-overlap",     "epochs-rise",   "nothing-lost",
-    "one-promotion", "majority",   "proof",          "lineage",       "names",
-    "bounded",       "cool-down",  "no-false-alarm", "recovery-time", "seal-meets",
-    "key-first",     "fenced",     "last-copies",    "take-over",     "storm",
-    "one-operation", "allowed",    "whole",          "braked",        "strict",
-    "loss",          "store-loss", "grant-ends",     "grant-lasts",   "approval",
-    "strict-time",   "pooled",     "story",          "runaway"};
+    "sound",         "one-writer", "no-overlap",     "epochs-rise",    "nothing-lost",
+    "one-promotion", "majority",   "proof",          "lineage",        "names",
+    "bounded",       "cool-down",  "no-false-alarm", "recovery-time",  "seal-meets",
+    "key-first",     "fenced",     "last-copies",    "take-over",      "storm",
+    "one-operation", "allowed",    "whole",          "braked",         "strict",
+    "loss",          "store-loss", "grant-ends",     "grant-lasts",    "approval",
+    "strict-time",   "pooled",     "sits-out",       "fresh-evidence", "veto",
+    "kept",          "stays-lost", "on-target",      "goes-back",      "story",
+    "runaway"};
 
 /* What one member has acknowledged in one epoch: its log up to `index`. */
 struct reign {
@@ -49,6 +51,7 @@ void check_begin(void)
 {
     memset(&seen, 0, sizeof(seen));
     check_fence_begin();
+    check_silence_begin();
 }
 
 static bool holds(int m, const struct reign *reign)
@@ -186,7 +189,7 @@ static void check_beginning(const struct revision *before)
     if (!has(sim.disturbed, before->own->member) && repl_count(sim.disturbed >> MEMBERS) < 2)
         sim_fail(NO_FALSE_ALARM, "nothing has happened to %s", sim_name(before->own->member));
     /* It counts by the wall clock, from the decision, which may have been long on its way. */
-    uint32_t way_ms = struck(F_COMMITS_LATE) ? 5000 : 40;
+    uint32_t way_ms = struck(F_STORE_STALL) ? 10000 : struck(F_COMMITS_LATE) ? 5000 : 40;
     if (seen.promoted_at && sim.now - seen.promoted_at + way_ms < sim.spec.cooldown_ms &&
         !struck(F_CLOCK_JUMP))
         sim_fail(COOL_DOWN, "a failover begins %u ms after the last", sim.now - seen.promoted_at);
@@ -231,6 +234,7 @@ void check_commit(const struct revision *before, bool lineage)
     if (!sync->untouched)
         seen.keyed[sync->database.acks] |= UINT64_C(1) << sync->database.voters;
     check_seal_meets();
+    check_silence(before);
 }
 
 void check_restore(void)
@@ -290,7 +294,7 @@ void check_names(int host, const struct repl_names *names)
 static bool able(int host)
 {
     return !has(sim.dead | sim.paused, host) && talks(host, STORE) && !suffers(host, F_COPY_LATE) &&
-           !suffers(host, F_ACTIONS_FAIL) && !agent_looks(host);
+           !suffers(host, F_ACTIONS_FAIL) && !agent_looks(host) && !fault_holds_ms(host);
 }
 
 void check_now(void)

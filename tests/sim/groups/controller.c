@@ -9,10 +9,11 @@
 
 #define TICK_MS 100u
 #define IDLE_MS 400u /* while nothing is amiss; news wakes it all the same */
-#define DOWN_MS 500u
 
 static struct controller {
-    int64_t named_epoch, watched_epoch;
+    int64_t named_epoch;
+    uint32_t watched_timeline, said_ms, sighting_until;
+    uint64_t back_ms;
     const struct repl_own *named_own;
     uint32_t failing_since, said_down_at, due_since, busy_until;
     char traced[REPL_TEXT_BYTES];
@@ -39,25 +40,43 @@ static bool answers(int host, int m)
     return talks(host, m) && database_answers(m);
 }
 
-static void watch(int host, const struct repl_own *own)
+/* As gtm/operations/vantage.c. */
+static void probe(int host, const struct repl_own *own)
 {
     struct controller *c = &controllers[host];
-    bool fails = own->epoch && own->state == REPL_ACTIVE && !answers(host, own->member);
-    if (!fails || c->watched_epoch != own->epoch)
-        c->failing_since = 0;
-    if (fails && !c->failing_since)
-        c->failing_since = sim.now;
-    c->watched_epoch = own->epoch;
-    bool down = false;
-    for (int m = 0; fails && m < sim.members; m++)
-        down |= sim.now - c->failing_since >= DOWN_MS && answers(host, m);
-    bool due = down ? sim.now - c->said_down_at >= REPL_REPORT_MS : c->said_down_at != 0;
-    if (!due || !reaches(host, STORE))
+    bool runs = own->epoch && (own->state == REPL_ACTIVE || (own->revocable && !own->promotions));
+    if (!runs || c->watched_timeline != own->timeline)
+        c->back_ms = c->failing_since = 0;
+    c->watched_timeline = own->timeline;
+    bool fails = runs && !answers(host, own->member);
+    if (!fails && c->failing_since && sim.now - c->failing_since >= REPL_DOUBT_MS)
+        c->back_ms = clock_now_ms(host);
+    c->failing_since = !fails ? 0 : c->failing_since ? c->failing_since : sim.now;
+    sim.copies[host].view.probe =
+        (struct repl_probe){runs, fails ? sim.now - c->failing_since : 0, c->back_ms};
+}
+
+static void vote(int host, const struct repl_view *view)
+{
+    struct controller *c = &controllers[host];
+    const struct repl_sighting *seen = &view->sightings[sim.region[host]];
+    uint32_t silent_ms = view->probe.silent_ms, after_ms = repl_after_ms(view->spec);
+    bool down = false, stands = seen->down && seen->epoch == view->own->epoch;
+    for (int m = 0; m < sim.members; m++)
+        down |= silent_ms >= REPL_DOUBT_MS && answers(host, m);
+    bool due = down ? sim.now - c->said_down_at >= REPL_REPORT_MS ||
+                          (c->said_ms < after_ms && silent_ms >= after_ms)
+                    : !c->failing_since && (c->said_down_at || stands);
+    if (!due || !view->own->epoch || view->own->state != REPL_ACTIVE ||
+        sim.now < c->sighting_until || !reaches(host, STORE))
         return;
     if (!down || !c->said_down_at)
         TRACE("%s: %s", sim_name(host), down ? "says down" : "withdraws its word");
-    store_sighting(host, own->epoch, down);
+    struct repl_sighting said = {.epoch = view->own->epoch, .down = down, .silent_ms = silent_ms};
+    repl_sighting_date(view, &said);
+    c->sighting_until = sim.now + store_sighting(host, &said) + (down ? 0 : TICK_MS);
     c->said_down_at = down ? sim.now : 0;
+    c->said_ms = silent_ms;
 }
 
 static void publish(int host, const struct repl_view *view)
@@ -121,7 +140,8 @@ void controller_turn(int host)
         return;
     if (sim.pooled)
         pooler_turn(host);
-    watch(host, view->own);
+    probe(host, view->own);
+    vote(host, view);
     publish(host, view);
     wake(T_PROCESS + host, c->failing_since || view->own->operation[0] ? TICK_MS : IDLE_MS);
     if (sim.now >= c->busy_until)

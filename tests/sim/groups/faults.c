@@ -7,24 +7,20 @@
 
 #include <string.h>
 
+#define STALL_MS  5000u
 #define EVERYBODY ((UINT32_C(1) << (HOSTS + 1)) - 1)
 
-const char *const fault_words[FAULTS] = {"host lost",       "region lost",     "process dead",
-                                         "process paused",  "host paused",     "database hung",
-                                         "database broken", "region cut",      "host cut",
-                                         "link cut",        "one way",         "store unheard",
-                                         "store unreached", "store down",      "copy late",
-                                         "journal late",    "commits late",    "answers lost",
-                                         "storm",           "clock jump",      "slow stream",
-                                         "slow replay",     "slow reload",     "actions fail",
-                                         "rewinds fail",    "rewinds refused", "promotes late",
-                                         "slow look",       "guard dead",      "guard late",
-                                         "database killed", "restart by hand", "promotion by hand",
-                                         "WAL gone",        "restore",         "switchover",
-                                         "failover",        "force",           "accept loss",
-                                         "two operators",   "settings",        "approve",
-                                         "maintenance",     "rebuild",         "resume",
-                                         "abort",           "resolve"};
+const char *const fault_words[FAULTS] = {
+    "host lost",     "region lost",     "process dead",    "process paused",  "host paused",
+    "database hung", "database broken", "region cut",      "host cut",        "link cut",
+    "one way",       "store unheard",   "store unreached", "store down",      "stall",
+    "store stall",   "copy late",       "journal late",    "commits late",    "answers lost",
+    "storm",         "clock jump",      "slow stream",     "slow replay",     "slow reload",
+    "actions fail",  "rewinds fail",    "rewinds refused", "promotes late",   "slow look",
+    "guard dead",    "guard late",      "database killed", "restart by hand", "promotion by hand",
+    "WAL gone",      "restore",         "switchover",      "failover",        "force",
+    "accept loss",   "two operators",   "settings",        "approve",         "maintenance",
+    "rebuild",       "resume",          "abort",           "resolve"};
 
 static struct lasting {
     enum fault kind;
@@ -50,7 +46,7 @@ static void isolate(uint32_t side)
 
 static void apply(const struct lasting *f)
 {
-    bool region = f->kind == F_REGION_LOST || f->kind == F_REGION_CUT;
+    bool region = f->kind == F_REGION_LOST || f->kind == F_REGION_CUT || f->kind == F_STALL;
     uint32_t hosts = region ? region_of(f->host) : repl_bit(f->host);
     sim.suffers[f->kind] |= hosts;
     switch (f->kind) {
@@ -58,6 +54,7 @@ static void apply(const struct lasting *f)
     case F_REGION_LOST:
     case F_REGION_CUT:
     case F_HOST_CUT:
+    case F_STALL:
         isolate(hosts);
         sim.disturbed |= hosts;
         break;
@@ -88,7 +85,8 @@ static void work_out_links(void)
         wake(T_FAULTS, lasting[n].until - sim.now);
     }
     /* Each region has a member of etcd. */
-    uint32_t regions = (sim.suffers[F_REGION_LOST] | sim.suffers[F_REGION_CUT]) >> MEMBERS;
+    uint32_t regions =
+        (sim.suffers[F_REGION_LOST] | sim.suffers[F_REGION_CUT] | sim.suffers[F_STALL]) >> MEMBERS;
     if (sim.suffers[F_STORE_DOWN] || 2 * repl_count(regions) > REGIONS) {
         isolate(repl_bit(STORE));
         sim.reach[STORE] = 0;
@@ -128,6 +126,16 @@ static void work_out(void)
     }
     store_links();
     database_stir();
+}
+
+uint32_t fault_holds_ms(int host)
+{
+    uint32_t until = sim.now;
+    for (const struct lasting *f = lasting; f < lasting + lasting_count; f++)
+        if (f->until > until && (f->kind == F_STORE_STALL ||
+                                 (f->kind == F_STALL && sim.region[f->host] == sim.region[host])))
+            until = f->until;
+    return until - sim.now <= STALL_MS ? until - sim.now : 0; /* a connection lasts no longer */
 }
 
 void faults_begin(void)
@@ -275,6 +283,8 @@ void fault_by_chance(int near)
     int host = victim(kind, near);
     int other = kind == F_LINK_CUT || kind == F_ONE_WAY ? any_host() : REPL_NOBODY;
     uint32_t longest_ms = one_in(3) ? 1000 : one_in(2) ? 8000 : 60000;
+    if (kind == F_STALL || kind == F_STORE_STALL)
+        longest_ms = STALL_MS;
     fault_between(kind, host, other, sim_between(10, longest_ms));
 }
 

@@ -5,6 +5,8 @@
  */
 #include "tests/sim/groups/world.h"
 
+#include <string.h>
+
 const struct mutant_kind mutant_kinds[] = {
     {"promotes-unasked", M_PROMOTES_UNASKED, ONE_WRITER},
     {"deposed-goes-on", M_GOES_ON_ALONE, NO_OVERLAP},
@@ -45,10 +47,65 @@ const struct mutant_kind mutant_kinds[] = {
     {"long-wait", M_LONG_WAIT, STRICT_TIME},
     {"no-tether", M_NO_TETHER, LOSS},
     {"all-watched", M_ALL_WATCHED, LOSS},
+    {"hasty", M_HASTY, SITS_OUT},
+    {"ages-from-arrival", M_AGES_FROM_ARRIVAL, FRESH_EVIDENCE},
+    {"no-veto", M_NO_VETO, VETO},
+    {"no-recall", M_NO_RECALL, KEPT},
+    {"unknown-is-back", M_UNKNOWN_IS_BACK, STAYS_LOST},
+    {"any-target", M_ANY_TARGET, ON_TARGET},
+    {"no-way-back", M_NO_WAY_BACK, GOES_BACK},
 };
 const int mutant_kinds_count = LENGTH(mutant_kinds);
 
 static struct repl_spec spec;
+
+/* It neither looks for itself, nor asks when anything was observed. */
+static void age_from_arrival(struct repl_view *view)
+{
+    static struct repl_sighting sightings[REGIONS];
+    for (int r = 0; r < REGIONS; r++) {
+        sightings[r] = view->sightings[r];
+        sightings[r].clock_run = 0;
+    }
+    view->sightings = sightings;
+    view->probe = (struct repl_probe){0};
+    memset(view->late_ms, 0, sizeof(view->late_ms));
+}
+
+static void mislead_on_silence(struct repl_world *world, struct repl_view *view)
+{
+    static struct repl_report report;
+    static struct repl_own own;
+    static struct gtm_operation op;
+    int primary = view->own->member;
+    bool unknown = view->own->epoch && !repl_lost(view, NULL) && !repl_fresh(view, primary);
+    if (sim.mutant == M_HASTY) {
+        spec = sim.spec;
+        spec.after_ms = REPL_SILENT_MS;
+        view->spec = &spec;
+    }
+    if (sim.mutant == M_AGES_FROM_ARRIVAL)
+        age_from_arrival(view);
+    if (sim.mutant == M_NO_VETO && primary >= 0)
+        view->heard_ms[primary] = 0;
+    if (sim.mutant == M_UNKNOWN_IS_BACK && unknown) {
+        report =
+            (struct repl_report){.epoch = view->own->epoch, .sound = true, .db.role = REPL_PRIMARY};
+        view->reports[primary] = &report;
+        view->heard_ms[primary] = view->now_ms;
+        view->sightings_count = 0;
+    }
+    own = *view->own;
+    own.revocable &= sim.mutant != M_NO_RECALL;
+    if (sim.mutant == M_ANY_TARGET)
+        own.wanted[0] = '\0';
+    view->own = &own;
+    if (sim.mutant == M_NO_WAY_BACK && world->op) {
+        gtm_operation_copy(&op, world->op);
+        op.from[0] = '\0';
+        world->op = &op;
+    }
+}
 
 static void mislead(struct repl_world *world, struct repl_view *view)
 {
@@ -86,6 +143,8 @@ static void mislead(struct repl_world *world, struct repl_view *view)
         view->spec = &spec;
         break;
     default:
+        if (sim.mutant >= M_HASTY)
+            mislead_on_silence(world, view);
         break;
     }
 }

@@ -81,15 +81,15 @@ static bool is_meant(const char *asked, const char *name)
 
 static int run_mutants(const char *name)
 {
-    uint32_t tried = 0;
+    uint64_t tried = 0;
     bool failed = false;
     for (int n = 0; n < mutant_kinds_count; n++)
         if (is_meant(name, mutant_kinds[n].name)) {
-            tried |= repl_bit((int)mutant_kinds[n].caught_by);
+            tried |= UINT64_C(1) << mutant_kinds[n].caught_by;
             failed |= !caught(&mutant_kinds[n]);
         }
     for (int which = SOUND + 1; strcmp(name, "all") == 0 && which < INVARIANTS; which++)
-        if (!has(tried, which)) {
+        if (!(tried >> which & 1)) {
             printf("%s has no mutant\n", invariant_words[which]);
             failed = true;
         }

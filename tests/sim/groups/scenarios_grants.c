@@ -201,5 +201,11 @@ const struct scenario grant_scenarios[] = {
     SCENARIO(second_rebuild_on_the_report_of_the_first),
     SCENARIO(last_copy_cannot_be_taken_twice),
     SCENARIO(schedule_in_memory),
+    SCENARIO(schedule_short_stalls),
+    SCENARIO(schedule_late_votes),
+    SCENARIO(schedule_only_its_own_word),
+    SCENARIO(schedule_back_before_promotion),
+    SCENARIO(schedule_lost_and_unheard),
+    SCENARIO(schedule_silent_target),
 };
 const int grant_scenarios_count = LENGTH(grant_scenarios);

@@ -5,7 +5,7 @@
  */
 #include "tests/sim/groups/world.h"
 
-#define RECOVERY_MS  4000u
+#define RECOVERY_MS  2800u /* beyond failover.after */
 #define STRICT_MS    10000u
 #define TAKE_OVER_MS 2000u
 #define SET(fault)   (UINT64_C(1) << (fault))
@@ -41,6 +41,7 @@ static struct shape any_shape(void)
     shape.acks = shape.members > 2 && one_in(3) ? 2 : 1;
     shape.go_on_alone = one_in(3);
     shape.shuffled = one_in(2);
+    shape.after_ms = one_in(2) ? 3000 : 0;
     shape.cooldown_ms = one_in(4) ? 20000 : 0;
     for (int m = (int)shape.acks + 1; m < shape.members; m++)
         shape.async |= one_in(6) ? repl_bit(m) : 0;
@@ -124,14 +125,17 @@ bool another_acknowledges(void)
 static void region_lost(void)
 {
     bool storm = one_in(2);
-    schedule_found(
-        &(struct shape){.members = 3 + any_of(4), .acks = 1, .on_store_loss = REPL_PROMISE});
+    schedule_found(&(struct shape){.members = 3 + any_of(4),
+                                   .acks = 1,
+                                   .on_store_loss = REPL_PROMISE,
+                                   .after_ms = one_in(2) ? 3000 : 0});
+    uint32_t ms = repl_after_ms(&sim.spec) + RECOVERY_MS;
     sim_run(sim_between(0, 1000));
     for (int host = MEMBERS; storm && host < HOSTS; host++)
         fault(F_STORM, host, 10000);
     fault(one_in(2) ? F_REGION_LOST : F_REGION_CUT, 0, FOR_GOOD);
-    if (!sim_until(another_acknowledges, RECOVERY_MS))
-        sim_fail(storm ? STORM : RECOVERY_TIME, "no write within %u ms", RECOVERY_MS);
+    if (!sim_until(another_acknowledges, ms))
+        sim_fail(storm ? STORM : RECOVERY_TIME, "no write within %u ms", ms);
 }
 
 bool operation_has_ended(void)
@@ -237,9 +241,19 @@ static void loss_approved(void)
 
 void schedule_by_chance(void)
 {
-    static void (*const timed[])(void) = {region_lost,     owner_dies,  store_lost,
-                                          primary_cut_off, storm_alone, strict_region_lost,
-                                          loss_approved};
+    static void (*const timed[])(void) = {region_lost,
+                                          owner_dies,
+                                          store_lost,
+                                          primary_cut_off,
+                                          storm_alone,
+                                          strict_region_lost,
+                                          loss_approved,
+                                          schedule_short_stalls,
+                                          schedule_late_votes,
+                                          schedule_only_its_own_word,
+                                          schedule_back_before_promotion,
+                                          schedule_lost_and_unheard,
+                                          schedule_silent_target};
     int kind = any_of(80);
     if (kind >= 60)
         pooler_begin();

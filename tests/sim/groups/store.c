@@ -28,6 +28,7 @@ struct parcel {
     const struct repl_report *report, *read_report;
     const struct repl_spec *read_spec;
     const struct gtm_json *evidence;
+    struct repl_sighting sighting; /* epoch 0: it is none */
 };
 
 static struct revision revisions[REVISIONS];
@@ -75,11 +76,14 @@ static void take(struct copy *copy, int number, uint64_t heard_ms)
         if (copy->view.reports[m] != new->reports[m]) {
             copy->view.reports[m] = new->reports[m];
             copy->view.heard_ms[m] = heard_ms;
+            if (new->reports[m])
+                copy->view.late_ms[m] =
+                    repl_transit_note(&copy->transits[m], new->reports[m], heard_ms);
         }
     for (int r = 0; r < REGIONS; r++)
         if (old->seen[r].at != new->seen[r].at) {
-            copy->sightings[r].epoch = new->seen[r].epoch;
-            copy->sightings[r].down = new->seen[r].down;
+            copy->sightings[r] = new->seen[r].said;
+            memcpy(copy->sightings[r].region, sim_name(MEMBERS + r), sizeof("us"));
             copy->sightings[r].heard_ms = heard_ms;
         }
 }
@@ -134,7 +138,7 @@ const struct repl_view *store_view(int host)
         copy->op_heard_ms = copy->view.now_ms;
     }
     copy->view.boot_ms = clock_boot_ms(host, sim.now);
-    copy->view.wall_ms = INT64_C(1800000000000) + sim.now + sim.skew_ms[host];
+    copy->view.wall_ms = WALL_MS + sim.now + sim.skew_ms[host];
     return copy->view.own ? &copy->view : NULL;
 }
 
@@ -171,6 +175,7 @@ static void send(struct parcel *parcel)
 {
     int host = parcel->host;
     uint32_t ms = suffers(host, F_COMMITS_LATE) ? sim_between(100, 5000) : sim.latency_ms[host];
+    ms += fault_holds_ms(host);
     parcel->due_at = sim.now + ms;
     if (parcels_count < PARCELS)
         parcels[parcels_count++] = *parcel;
@@ -182,11 +187,12 @@ const struct repl_report *store_report(int m, const struct repl_report *report, 
     if (reports_count == REVISIONS)
         sim_fail(RUNAWAY, "the store is full of reports");
     const struct repl_report *read = sim.copies[m].view.reports[m];
-    if (!reaches(m, STORE) || read != sim.head->reports[m] || reports_count == REVISIONS)
+    bool held = fault_holds_ms(m);
+    if (!(held || reaches(m, STORE)) || read != sim.head->reports[m] || reports_count == REVISIONS)
         return NULL;
     struct repl_report *kept = &reports[reports_count++];
     *kept = *report;
-    if (suffers(m, F_COMMITS_LATE))
+    if (held || suffers(m, F_COMMITS_LATE))
         send(&(struct parcel){.host = m, .report = kept, .read_report = read});
     else
         next_revision()->reports[m] = kept;
@@ -195,13 +201,22 @@ const struct repl_report *store_report(int m, const struct repl_report *report, 
     return kept;
 }
 
-void store_sighting(int host, int64_t epoch, bool down)
+static void put_sighting(int host, const struct repl_sighting *sighting)
 {
     struct revision *new = next_revision();
-    new->seen[sim.region[host]].epoch = epoch;
-    new->seen[sim.region[host]].down = down;
+    new->seen[sim.region[host]].said = *sighting;
     new->seen[sim.region[host]].at = sim.now;
     notify(MEMBERS);
+}
+
+uint32_t store_sighting(int host, const struct repl_sighting *sighting)
+{
+    uint32_t held_ms = fault_holds_ms(host);
+    if (held_ms)
+        send(&(struct parcel){.host = host, .sighting = *sighting});
+    else
+        put_sighting(host, sighting);
+    return held_ms ? held_ms + sim.latency_ms[host] + 1 : 0;
 }
 
 uint32_t store_commit(int host, const struct repl_change *change)
@@ -236,7 +251,7 @@ uint32_t store_commit(int host, const struct repl_change *change)
             evidence_with(revisions[copy->revision].evidence, &copy->view, change);
     send(&parcel);
     if (lossy || suffers(host, F_COMMITS_LATE) || suffers(host, F_COPY_LATE) ||
-        suffers(host, F_JOURNAL_LATE) || !reaches(STORE, host))
+        suffers(host, F_JOURNAL_LATE) || !reaches(STORE, host) || fault_holds_ms(host))
         return GIVE_UP_MS;
     return 2 * sim.latency_ms[host] + 1;
 }
@@ -281,6 +296,10 @@ static void arrive(const struct parcel *parcel)
 {
     if (!reaches(STORE, STORE))
         return;
+    if (parcel->sighting.epoch) {
+        put_sighting(parcel->host, &parcel->sighting);
+        return;
+    }
     if (parcel->report) {
         if (parcel->read_report == sim.head->reports[parcel->host])
             next_revision()->reports[parcel->host] = parcel->report;

@@ -89,6 +89,7 @@ static void make_spec(const struct shape *shape)
     sim_set(shape);
     spec->go_on_alone = shape->go_on_alone;
     spec->cooldown_ms = shape->cooldown_ms;
+    spec->after_ms = shape->after_ms ? shape->after_ms : 1200;
     spec->vantages = REGIONS;
     spec->members_count = shape->members;
     sim.guards = (repl_bit(sim.members) - 1) & ~shape->unguarded;

@@ -7,6 +7,7 @@
 #ifndef GTM_TESTS_SIM_GROUPS_WORLD_H
 #define GTM_TESTS_SIM_GROUPS_WORLD_H
 
+#include "replication/core/age.h"
 #include "replication/core/machine.h"
 #include "replication/core/member.h"
 #include "replication/core/voters.h"
@@ -19,9 +20,10 @@
 #define RECORDS  8192  /* in one log */
 #define EPOCHS   256
 #define NEVER    UINT32_MAX
-#define FOR_GOOD 1000000u /* a fault that lasts until all heals */
-#define BIRTH    100000u  /* the clocks' first reading */
-#define SYSTEM   7001u    /* the group's system id */
+#define FOR_GOOD 1000000u               /* a fault that lasts until all heals */
+#define BIRTH    100000u                /* the clocks' first reading */
+#define WALL_MS  INT64_C(1800000000000) /* Unix time when sim.now is 0 */
+#define SYSTEM   7001u                  /* the group's system id */
 
 #define LENGTH(array) ((int)(sizeof(array) / sizeof((array)[0])))
 #define TRACE(...)    (sim.trace ? sim_trace(__VA_ARGS__) : (void)0)
@@ -59,6 +61,13 @@ enum invariant {
     APPROVAL,
     STRICT_TIME,
     POOLED,
+    SITS_OUT,
+    FRESH_EVIDENCE,
+    VETO,
+    KEPT,
+    STAYS_LOST,
+    ON_TARGET,
+    GOES_BACK,
     INVARIANTS,
     STORY = INVARIANTS, /* what one scenario expects */
     RUNAWAY             /* more happens than the world has room for */
@@ -102,7 +111,14 @@ enum mutant {
     M_ENDLESS_PAUSE,
     M_LONG_WAIT,
     M_NO_TETHER,
-    M_ALL_WATCHED
+    M_ALL_WATCHED,
+    M_HASTY,
+    M_AGES_FROM_ARRIVAL,
+    M_NO_VETO,
+    M_NO_RECALL,
+    M_UNKNOWN_IS_BACK,
+    M_ANY_TARGET,
+    M_NO_WAY_BACK
 };
 
 /* --- a database --- */
@@ -159,9 +175,8 @@ struct revision {
     const struct gtm_operation *op; /* the last that was written */
     const struct repl_report *reports[MEMBERS];
     struct {
-        int64_t epoch;
+        struct repl_sighting said;
         uint32_t at; /* 0 = absent */
-        bool down;
     } seen[REGIONS];
 };
 
@@ -170,6 +185,7 @@ struct copy {
     int revision, op_revision;
     uint32_t broken_at; /* 0 = it hears the store */
     struct repl_view view;
+    struct repl_transit transits[MEMBERS];
     struct repl_sighting sightings[REGIONS];
     struct repl_pooler_report pooler;
     const struct gtm_operation *op;
@@ -194,6 +210,8 @@ enum fault {
     F_STORE_UNHEARD,
     F_STORE_UNREACHED,
     F_STORE_DOWN,
+    F_STALL,       /* a region is cut off, but what it sends to the store arrives at the end */
+    F_STORE_STALL, /* all writes arrive at the end */
     F_COPY_LATE,
     F_JOURNAL_LATE,
     F_COMMITS_LATE,
@@ -296,6 +314,7 @@ struct shape {
     enum repl_store_loss on_store_loss;
     uint32_t unguarded;
     uint32_t cooldown_ms, rpo_ms;
+    uint32_t after_ms; /* 0 = 1200, by which the scenarios are timed */
 };
 
 /* world.c */
@@ -391,7 +410,8 @@ void store_forget(int host);
 const struct repl_view *store_view(int host);
 /* Returns the document; NULL: it is lost. */
 const struct repl_report *store_report(int m, const struct repl_report *report, bool news);
-void store_sighting(int host, int64_t epoch, bool down);
+/* Returns how long it is held up. */
+uint32_t store_sighting(int host, const struct repl_sighting *sighting);
 /* Returns how long the sender waits for the answer. */
 uint32_t store_commit(int host, const struct repl_change *change);
 void store_restore(const struct revision *backup); /* NULL = one of any age */
@@ -438,8 +458,9 @@ void faults_turn(void);
 void faults_heal(void);
 void fault(enum fault kind, int host, uint32_t ms);
 void fault_between(enum fault kind, int host, int other, uint32_t ms);
-void fault_by_chance(int near); /* a host, or REPL_NOBODY */
-void fault_aim(int host);       /* it is at one side of a write or an action */
+uint32_t fault_holds_ms(int host); /* for so long a stall holds its writes up */
+void fault_by_chance(int near);    /* a host, or REPL_NOBODY */
+void fault_aim(int host);          /* it is at one side of a write or an action */
 
 /* checks.c */
 extern const char *const invariant_words[RUNAWAY + 1];
@@ -465,6 +486,17 @@ void check_kept(int m, struct record record); /* it is acknowledged */
 /* Another has just been chosen in its place. */
 void check_stops(int m);
 void check_loss(int m, bool accepted);
+
+/* silence.c */
+void check_silence_begin(void);
+void check_served(void); /* an agent looks */
+void check_silence(const struct revision *before);
+void schedule_short_stalls(void);
+void schedule_late_votes(void);
+void schedule_only_its_own_word(void);
+void schedule_back_before_promotion(void);
+void schedule_lost_and_unheard(void);
+void schedule_silent_target(void);
 
 /* mutants.c: each is the core's function, but for what sim.mutant does to it. */
 struct mutant_kind {

@@ -120,8 +120,8 @@ static void promote(bool recorded)
 
 static void lose_primary(void)
 {
-    votes[0] = (struct repl_sighting){"eu", 2, true, "refused", NOW_MS};
-    votes[1] = (struct repl_sighting){"ap", 2, true, "refused", NOW_MS};
+    votes[0] = (struct repl_sighting){"eu", 2, true, "refused", .heard_ms = NOW_MS};
+    votes[1] = (struct repl_sighting){"ap", 2, true, "refused", .heard_ms = NOW_MS};
     view.sightings_count = 2;
     view.heard_ms[A] = NOW_MS - 5000;
 }

@@ -66,7 +66,8 @@ static int setup(void **state)
                                                  .writer = !m,
                                                  .system_id = 2,
                                                  .position = {2, 900u - (unsigned)m}}};
-        reports[A].db.followers[m] = (struct repl_follower){.connected = m != A, .held_ms = 6800};
+        reports[A].db.followers[m] =
+            (struct repl_follower){.connected = m != A, .flush_lag_ms = 3000, .held_ms = 6800};
         view.reports[m] = &reports[m];
         view.heard_ms[m] = NOW_MS;
     }

@@ -1,0 +1,36 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * How old is a piece of evidence? A stall holds reports and votes up on their way through etcd, so
+ * their arrival says little. No wall clock is trusted here. An agent stamps each report with its
+ * boot-time clock, and a receiver compares that with its own clock: the quickest recent reports
+ * give the offset, and whatever a report takes beyond that is its delay. Votes are too rare for
+ * this, so a region dates its vote by the clock of an agent that it hears.
+ *
+ * Without stamps (an older node) or history (a process that has just begun), evidence ages from its
+ * arrival. No proof of safety rests on these ages. Pure.
+ */
+#ifndef GTM_REPLICATION_CORE_AGE_H
+#define GTM_REPLICATION_CORE_AGE_H
+
+#include "replication/core/group.h"
+
+#define REPL_AGE_UNKNOWN (UINT64_MAX / 2) /* older than any bound, and safe to add to */
+
+/* What one process has learnt of the clock of one agent. Zero-initialise. */
+struct repl_transit {
+    uint32_t run, late_ms;
+    uint64_t sent_ms, heard_ms; /* of the last report */
+};
+/* Notes a report that arrived at heard_ms (0 = unknown); the same one may be noted again. Returns
+ * its value for late_ms of struct repl_view. */
+uint32_t repl_transit_note(struct repl_transit *transit, const struct repl_report *report,
+                           uint64_t heard_ms);
+
+/* The time since that member's agent saw what its last report says. */
+uint64_t repl_report_age_ms(const struct repl_view *view, int member);
+
+/* Dates a vote as observed now. */
+void repl_sighting_date(const struct repl_view *view, struct repl_sighting *sighting);
+uint64_t repl_sighting_age_ms(const struct repl_view *view, const struct repl_sighting *sighting);
+
+#endif

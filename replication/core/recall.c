@@ -1,0 +1,71 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * A primary that answers again between the claim and the promotion is kept. See core_int.h.
+ *
+ *     the claim sets own.revocable ► the old primary's agent hears it, leaves a healthy database
+ *     running, and reports `stays` ► a controller aborts the failover, as an operator could
+ *
+ * No proof changes. The seal never relied on the old primary's agent; `fenced` is not reported
+ * while the database runs; and the agent waits only within the write lease that it had anyway, so
+ * whoever waits that lease out is still right. Once a promotion is committed nothing can be called
+ * off, and the agent kills as it always does.
+ */
+#include "replication/core/age.h"
+#include "replication/core/core_int.h"
+
+#define STAY_MS   2000u /* for a report's way to a controller, and the abort's way back */
+#define REPORT_MS 1500u /* from the primary's first answer to its agent's report */
+
+/* An agent that was heard all along has not been in a stall: its primary is down or cut off from
+ * the others, and should be stopped without delay. */
+bool repl__is_revocable(const struct repl_view *view, const struct repl_request *request)
+{
+    int primary = view->own->member;
+    uint64_t heard_ms = view->heard_ms[primary];
+    return request->machine == &repl_failover && !request->force &&
+           !(request->to && request->to[0]) &&
+           (!heard_ms || view->now_ms - heard_ms + view->late_ms[primary] > REPL_SILENT_MS);
+}
+
+static bool can_be_called_off(const struct repl_own *own)
+{
+    return own->revocable && own->state == REPL_SEALING && !own->promotions && !own->parked;
+}
+
+/* --- the old primary's agent --- */
+
+bool repl__stays(const struct repl__round *r, const struct repl_memory *memory)
+{
+    struct repl_mind *mind = r->mind;
+    if (!can_be_called_off(r->own) || r->own->member != r->me || r->db->role != REPL_PRIMARY ||
+        r->db->position.timeline != r->own->timeline || r->db->torn || memory->tainted ||
+        memory->promoting || !repl__granted(&mind->grant, r->view) ||
+        repl__must_step_down(&mind->grant, r->view))
+        return false;
+    if (mind->stays_epoch != r->own->epoch) {
+        mind->stays_epoch = r->own->epoch;
+        mind->stays_ms = r->view->now_ms;
+    }
+    return r->view->now_ms - mind->stays_ms < STAY_MS;
+}
+
+/* --- a controller --- */
+
+enum gtm_look_word repl__look_back(const struct repl_view *view, char out[REPL_TEXT_BYTES])
+{
+    const struct repl_own *own = view->own;
+    const struct repl_probe *probe = &view->probe;
+    const struct repl_report *old = view->reports[own->member];
+    const char *name = repl_member_name(view->spec, own->member);
+    bool told = old && old->epoch == own->epoch;
+    if (!can_be_called_off(own) || (probe->runs && probe->silent_ms >= REPL_DOUBT_MS))
+        return GTM_LOOK_DONE;
+    if (told && old->stays && repl_report_age_ms(view, own->member) < STAY_MS) {
+        repl__say(out, "%s answers again, and stays the primary: nobody was promoted", name);
+        return GTM_LOOK_GIVE_UP;
+    }
+    if (told || !probe->back_ms || view->now_ms >= probe->back_ms + REPORT_MS)
+        return GTM_LOOK_DONE;
+    repl__say(out, "%s answers again; its agent has a moment to say whether it is healthy", name);
+    return GTM_LOOK_WAIT;
+}

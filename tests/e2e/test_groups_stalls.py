@@ -1,0 +1,117 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Silence at the default settings: of a primary, of etcd, and of a switchover's target."""
+import json
+import signal
+import time
+from concurrent.futures import ThreadPoolExecutor
+from datetime import datetime
+
+import pytest
+
+from group_harness import AUTO, GROUP, MANUAL, gtm_group
+from group_stalls import settle, stall
+from group_world import fixture_group, fixture_writer, frozen, long, operation  # noqa: F401
+from harness import wait_for
+
+APPROVE = "{mode: approve}"
+
+
+@pytest.fixture(scope="module", name="shared")
+def fixture_shared():
+    with gtm_group() as group:
+        yield group
+
+
+def stored(group, key):
+    return json.loads(group.etcd.get(f"group/{GROUP}/{key}"))
+
+
+def own(group):
+    return stored(group, "own")
+
+
+def problems(group):
+    return {p["name"] for p in group.world.running()[0].get("/problems").items}
+
+
+@pytest.mark.parametrize("kind", ["host", pytest.param("server", marks=long), pytest.param("region", marks=long)])
+def test_a_short_stall_moves_nothing(group, writer, kind):
+    old, before = group.primary(), group.operations()
+    pid = old.pid()
+    took = stall(group, old, kind, 2.2)
+    assert (settle(group, writer), old.pid(), group.operations()) == (old, pid, before), f"it took {took:.2f} s"
+
+
+def test_a_silent_primary_is_lost_after_three_seconds(group, writer):
+    old, began = group.primary(), time.time()
+    old.signal_host(signal.SIGSTOP)
+    writer.wait(group.primary(but=old).address)
+    assert datetime.fromisoformat(operation(group)["began"]).timestamp() - began >= 2.9
+
+
+def test_a_primary_that_answers_before_the_promotion_is_kept(group, writer):
+    """A standby's agent stands still from just before the claim on, so the seal waits."""
+    old, standby = group.primary(), group.standbys()[0]
+    pid, cooling = old.pid(), own(group).get("cool_since_ms")
+    group.apply(AUTO, "    on_store_loss: keep\n")  # else it stops itself on a machine that is busy
+    try:
+        old.signal_host(signal.SIGSTOP)
+        wait_for(lambda: not stored(group, f"member/{standby.name}")["db"].get("streaming"), "the standby hears nothing")
+        with frozen(standby.agent):
+            group.wait(lambda g: g["state"] == "SEALING", "the failover has claimed the group")
+            old.signal_host(signal.SIGCONT)
+            assert group.primary() is old
+        ended = operation(group)
+        assert ended["state"] == "ABORTED" and "answers again" in ended["why"], ended
+        writer.wait(old.address)
+        assert (old.pid(), own(group).get("cool_since_ms")) == (pid, cooling)
+    finally:
+        group.heal()
+        group.apply(AUTO)
+
+
+def lose_evidence(group):
+    """etcd stands still until every vote and report is old; returns when the nodes have had time to act on that."""
+    with frozen(*group.etcd.members):
+        time.sleep(4)  # the fault itself
+    standby = next(h for h in group.hosts if h.name != own(group)["member"])
+    since_ms = time.time() * 1000
+    wait_for(lambda: stored(group, f"member/{standby.name}")["at_ms"] > since_ms + 4000, "the agents report again", every_s=0.2)
+
+
+@long
+@pytest.mark.parametrize("failover", [APPROVE, MANUAL], ids=["approve", "manual"])
+def test_a_loss_stands_until_the_primary_is_seen_healthy(group, failover):
+    group.apply(failover)
+    old = group.primary()
+    old.kill_host()
+    wait_for(lambda: own(group).get("lost_ms"), "the loss is noted")
+    before = own(group)
+    lose_evidence(group)
+    assert own(group) == before
+    if failover == APPROVE:
+        assert group.ctl("operation", "abort", GROUP, "--yes").code == 0
+        before = own(group)
+        assert before["declined"]
+    others = group.world.nodes[1:]
+    with frozen(*others):  # too few regions vote
+        group.wait(lambda g: "nobody has seen it healthy" in g["why"], "the evidence is old")
+        assert "PrimaryLost" in problems(group) and own(group) == before
+    old.start_host()
+    wait_for(lambda: not {"lost_ms", "declined"} & set(own(group)), "the primary is seen healthy")
+    group.apply(AUTO)
+
+
+@pytest.mark.parametrize("returns", [True, pytest.param(False, marks=long)], ids=["for a moment", "for good"])
+def test_a_switchover_whose_target_is_silent_ends_on_it_or_goes_back(group, writer, returns):
+    old, target = group.primary(), group.standbys()[0]
+    with ThreadPoolExecutor(1) as pool, frozen(target.agent):
+        running = pool.submit(group.ctl, "switchover", "run", GROUP, "--to", target.name, "--yes", "-o", "json")
+        group.wait(lambda g: g["state"] == "HANDING" or running.done(), "the primary hands over")
+        if returns:
+            time.sleep(4)  # the fault itself
+            target.agent.signal(signal.SIGCONT)
+        ran = running.result()
+    assert (ran.code, json.loads(ran.out)["item"]["state"]) == ((0, "DONE") if returns else (5, "ABORTED")), ran.out + ran.err
+    assert group.primary() is (target if returns else old)
+    writer.wait(group.primary().address)

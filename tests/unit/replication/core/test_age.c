@@ -1,0 +1,147 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * The age of reports and votes, with clocks that do not agree; and what it means for a loss.
+ */
+#include "replication/core/age.h"
+#include "replication/core/machine.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#define NOW_MS   100000u
+#define THEIR_MS 7000000u /* the agent's clock at NOW_MS */
+
+static struct repl_spec spec;
+static struct repl_own own;
+static struct repl_report primary, standby;
+static struct repl_sighting votes[2];
+static struct repl_view view;
+
+/* The primary was last heard 4 s ago, and two of three regions have had no answer for 3.5 s. */
+static int silent_primary(void **state)
+{
+    (void)state;
+    spec = (struct repl_spec){.vantages = 3, .members_count = 2};
+    own = (struct repl_own){.epoch = 1, .state = REPL_ACTIVE};
+    primary = (struct repl_report){.epoch = 1, .sound = true, .db.role = REPL_PRIMARY};
+    primary.db.followers[1].connected = true;
+    standby =
+        (struct repl_report){.epoch = 1, .run = 9, .sent_ms = THEIR_MS, .db.role = REPL_STANDBY};
+    votes[0] = votes[1] =
+        (struct repl_sighting){.epoch = 1, .down = true, .silent_ms = 3500, .heard_ms = NOW_MS};
+    view = (struct repl_view){.spec = &spec,
+                              .own = &own,
+                              .reports = {&primary, &standby},
+                              .heard_ms = {NOW_MS - 4000, NOW_MS},
+                              .sightings = votes,
+                              .sightings_count = 2,
+                              .linked_ms = 1,
+                              .now_ms = NOW_MS};
+    return 0;
+}
+
+static uint32_t note(struct repl_transit *transit, uint64_t sent_ms, uint64_t heard_ms)
+{
+    standby.sent_ms = THEIR_MS + sent_ms;
+    return repl_transit_note(transit, &standby, NOW_MS + heard_ms);
+}
+
+static void a_report_that_was_held_up_is_late(void **state)
+{
+    struct repl_transit transit = {0};
+    (void)state;
+    assert_int_equal(note(&transit, 0, 40), 0);
+    assert_int_equal(note(&transit, 1000, 1045), 0);
+    assert_in_range(note(&transit, 2000, 4540), 2300, 2500);
+    assert_in_range(note(&transit, 2000, 4540), 2300, 2500);
+    assert_int_equal(note(&transit, 4600, 4640), 0);
+    standby.run++; /* another boot, another clock */
+    assert_int_equal(note(&transit, 4700, 60000), 0);
+}
+
+static void a_clock_that_stood_still_is_learnt_again(void **state)
+{
+    struct repl_transit transit = {0};
+    (void)state;
+    assert_int_equal(note(&transit, 0, 0), 0);
+    uint32_t late_ms = 0;
+    for (uint64_t s = 1; s <= 8; s++)
+        late_ms = note(&transit, 1000 * s, 60000 + 1000 * s);
+    assert_in_range(late_ms, 0, REPL_REPORT_MS);
+}
+
+static void a_vote_ages_from_its_observation(void **state)
+{
+    (void)state;
+    assert_true(repl_lost(&view, NULL));
+    repl_sighting_date(&view, &votes[0]);
+    assert_int_equal(repl_sighting_age_ms(&view, &votes[0]), 0);
+    standby.sent_ms += 3200; /* it has arrived together with a report that is so much younger */
+    assert_int_equal(repl_sighting_age_ms(&view, &votes[0]), 3200);
+    assert_false(repl_lost(&view, NULL));
+    assert_false(repl_seen_healthy(&view));
+}
+
+static void a_node_that_probes_goes_by_what_it_sees(void **state)
+{
+    (void)state;
+    view.probe = (struct repl_probe){.runs = true};
+    assert_false(repl_lost(&view, NULL));
+    votes[0].silent_ms = votes[1].silent_ms = 6000; /* it is on the primary's side */
+    assert_true(repl_lost(&view, NULL));
+    view.probe.back_ms = NOW_MS;
+    assert_false(repl_lost(&view, NULL));
+    votes[0].silent_ms = votes[1].silent_ms = 0; /* of older nodes */
+    view.probe = (struct repl_probe){.runs = true, .silent_ms = 2999};
+    assert_false(repl_lost(&view, NULL));
+    view.probe.silent_ms = 3000;
+    assert_true(repl_lost(&view, NULL));
+}
+
+static void only_standbys_that_confirm_give_the_primary_a_veto(void **state)
+{
+    (void)state;
+    view.heard_ms[0] = NOW_MS;
+    assert_true(!repl_lost(&view, NULL) && repl_seen_healthy(&view));
+    view.late_ms[0] = 3000;
+    assert_true(repl_lost(&view, NULL));
+    view.late_ms[0] = 0;
+    primary.db.followers[1].flush_lag_ms = 3000;
+    assert_true(repl_lost(&view, NULL));
+    votes[0].heard_ms = votes[1].heard_ms = 1; /* its own report does not undo a partition */
+    own.asks = true;
+    assert_true(!repl_lost(&view, NULL) && repl_still_lost(&view, NULL));
+    votes[0].down = false;
+    assert_false(repl_still_lost(&view, NULL));
+}
+
+static void an_agent_that_says_down_needs_no_silence(void **state)
+{
+    (void)state;
+    spec.after_ms = 60000;
+    view.sightings_count = 0;
+    view.heard_ms[0] = NOW_MS;
+    primary.db.role = REPL_STOPPED;
+    primary.down_ms = 1000;
+    assert_true(repl_lost(&view, NULL));
+    view.late_ms[0] = 500;
+    view.probe = (struct repl_probe){.runs = true, .back_ms = NOW_MS - 100};
+    assert_false(repl_lost(&view, NULL));
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup(a_report_that_was_held_up_is_late, silent_primary),
+        cmocka_unit_test_setup(a_clock_that_stood_still_is_learnt_again, silent_primary),
+        cmocka_unit_test_setup(a_vote_ages_from_its_observation, silent_primary),
+        cmocka_unit_test_setup(a_node_that_probes_goes_by_what_it_sees, silent_primary),
+        cmocka_unit_test_setup(only_standbys_that_confirm_give_the_primary_a_veto, silent_primary),
+        cmocka_unit_test_setup(an_agent_that_says_down_needs_no_silence, silent_primary),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
