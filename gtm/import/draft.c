@@ -252,6 +252,13 @@ void import__output(struct draft *d, const char *path, const struct gtm_buf *tex
     d->result.outputs = output;
 }
 
+/* Apart from run(): without optimisation, gcc warns of a compound literal beside setjmp. */
+static void say_no_zone(struct draft *d, const char *file)
+{
+    import__say(d, IMPORT_ERROR, (struct place){file, 0},
+                "there is no zone here: gtmctl help import says what is read");
+}
+
 static bool run(struct draft *d, enum import_source source, const char *const *args, size_t count)
 {
     static const struct {
@@ -275,8 +282,7 @@ static bool run(struct draft *d, enum import_source source, const char *const *a
     d->scratch = import__buf(d);
     sources[source].read(d, args, count);
     if (!import__failed(d) && gtm_map_count(d->zones) == 0)
-        import__say(d, IMPORT_ERROR, (struct place){args[0], 0},
-                    "there is no zone here: gtmctl help import says what is read");
+        say_no_zone(d, args[0]);
     if (!import__failed(d))
         import__write(d, sources[source].name);
     if (import__failed(d))
