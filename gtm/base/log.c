@@ -7,6 +7,7 @@
 
 #include "gtm/base/clock.h"
 #include "gtm/base/mem.h"
+#include "gtm/base/thread.h"
 #include "gtm/base/utf8.h"
 
 #include <errno.h>
@@ -18,6 +19,7 @@
 #include <stdbool.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #define LINE_BYTES    4096 /* PIPE_BUF: lines of several threads do not mix in a pipe either */
@@ -238,6 +240,65 @@ static void write_line(const struct line *l)
     while (put_bytes < 0 && errno == EINTR);
 }
 
+/* --- a file whose disk may hang: poll() calls it writable, and write() then blocks --- */
+
+static struct {
+    pthread_mutex_t mutex;
+    pthread_cond_t changed;
+    bool started;              /* under log_mutex */
+    bool writing;              /* `line` is the thread's */
+    unsigned long long missed; /* lines that came meanwhile */
+    struct line line;
+} relay = {.mutex = PTHREAD_MUTEX_INITIALIZER, .changed = PTHREAD_COND_INITIALIZER};
+
+static void *run_relay(void *arg)
+{
+    pthread_mutex_lock(&relay.mutex);
+    for (;;) {
+        while (!relay.writing)
+            pthread_cond_wait(&relay.changed, &relay.mutex);
+        dropped_lines += relay.missed;
+        relay.missed = 0;
+        pthread_mutex_unlock(&relay.mutex);
+        write_line(&relay.line);
+        pthread_mutex_lock(&relay.mutex);
+        relay.writing = false;
+        pthread_cond_broadcast(&relay.changed);
+    }
+    return arg;
+}
+
+/* It waits for the write, so that the last line before a crash is in the file. */
+static void relay_line(const struct line *l)
+{
+    struct timespec until;
+    clock_gettime(CLOCK_MONOTONIC, &until);
+    until.tv_sec++;
+    pthread_mutex_lock(&relay.mutex);
+    if (relay.writing) {
+        relay.missed++;
+    } else {
+        relay.line = *l;
+        relay.writing = true;
+        pthread_cond_broadcast(&relay.changed);
+        for (int rc = 0; relay.writing && rc == 0;)
+            rc = pthread_cond_clockwait(&relay.changed, &relay.mutex, CLOCK_MONOTONIC, &until);
+    }
+    pthread_mutex_unlock(&relay.mutex);
+}
+
+void gtm_log_survive_disk(void)
+{
+    struct stat st;
+    pthread_t thread;
+    pthread_mutex_lock(&log_mutex);
+    relay.started = fstat(STDERR_FILENO, &st) == 0 && S_ISREG(st.st_mode) &&
+                    gtm_thread_start(&thread, run_relay, NULL) == 0;
+    if (relay.started)
+        pthread_detach(thread);
+    pthread_mutex_unlock(&log_mutex);
+}
+
 static void keep_line(const struct line *l)
 {
     size_t at = recent_bytes % sizeof(recent), room = sizeof(recent) - at;
@@ -285,7 +346,7 @@ void gtm_log_write(enum gtm_log_level level, const char *subsystem, const char *
         l.data[l.len - 1] = '\0';
         log_sink(log_sink_ctx, l.data);
     } else {
-        write_line(&l);
+        (relay.started ? relay_line : write_line)(&l);
     }
     pthread_mutex_unlock(&log_mutex);
     errno = saved;

@@ -65,6 +65,9 @@ void gtm_log_show_traces(bool on); /* off at first */
  * (gtm_free); NULL: out of memory. *ret_lost: older lines that are not kept any more. */
 #define GTM_LOG_RECENT_BYTES (1u << 20)
 char *gtm_log_recent(uint64_t *ret_lost);
+/* If standard error is a file, a thread writes to it from now on, so that a disk that hangs costs
+ * lines instead of stopping whoever logs. Call it once; a forked child must not log afterwards. */
+void gtm_log_survive_disk(void);
 /* Tests: lines go to sink instead of standard error; NULL restores. */
 void gtm_log_set_sink(void (*sink)(void *ctx, const char *line), void *ctx);
 

@@ -73,6 +73,7 @@ static int serve(struct gtmd *d, struct service *s)
     for (size_t i = 0; i < sizeof(signals) / sizeof(signals[0]); i++)
         if (gtm_loop_signal(d->loop, signals[i], on_signal, d->loop) != GTM_OK)
             return gtmd__say(GTMD_FAILED, "cannot handle signals");
+    gtm_log_survive_disk(); /* it must go on reporting when the database's disk hangs */
     gtm_log_show_traces(d->now.node->traces.url != NULL);
     s->opts = (struct repl_agent_opts){.loop = d->loop,
                                        .clock = d->clock,

@@ -6,6 +6,7 @@
 #include "gtm/coord/store_etcd.h"
 #include "gtm/groups/actuals.h"
 #include "gtm/groups/groups_int.h"
+#include "replication/core/condition.h"
 #include "replication/core/pooler.h"
 #include "replication/core/voters.h"
 
@@ -114,6 +115,28 @@ static void check_lost(struct check *c, const struct repl_world *world)
         "%s. No failover runs: %s", evidence,
         why.data ? why.data : "no controller has begun it yet");
     gtm_buf_fini(&why);
+}
+
+/* Also during an operation, and beside PrimaryLost: this one names the cause. */
+static void check_condition(struct check *c)
+{
+    const struct repl_view *view = c->view;
+    const struct repl_report *primary = repl_fresh(view, view->own->member);
+    char text[REPL_TEXT_BYTES];
+    if (!repl_condition_lasts(view))
+        return;
+    bool recovers = repl_condition(view, text) == REPL_RECOVERING;
+    char hint[2 * REPL_TEXT_BYTES];
+    snprintf(hint, sizeof(hint),
+             "check the server%s on %s; to move the writer now: gtmctl failover run %s",
+             primary->stalled_ms ? "'s disk" : "", view->spec->members[view->own->member].host,
+             c->name);
+    gtm_problem_add(c->list,
+                    primary->stalled_ms
+                        ? problem(c, GTM_PROBLEM_CRITICAL, "PrimaryCannotCommit", "%s", hint)
+                    : recovers ? problem(c, GTM_PROBLEM_CRITICAL, "PrimaryRecovering", "%s", hint)
+                               : problem(c, GTM_PROBLEM_WARNING, "PrimaryBusy", "%s", hint),
+                    "%s", text);
 }
 
 /* False: there is no more to say of its voters. */
@@ -424,6 +447,7 @@ static void check_stored(struct check *c, const struct gtm__group *g)
     uint64_t since_ms = group.view.linked_ms > g->spec_ms ? group.view.linked_ms : g->spec_ms;
     c->listened = group.view.linked_ms && group.view.now_ms - since_ms > REPL_FRESH_MS;
     check_loss(c);
+    check_condition(c);
     if (check_writer(c)) {
         check_voters(c);
         check_commits(c, false);

@@ -56,6 +56,12 @@ struct agent__guard {
     char trouble[REPL_TEXT_BYTES];
 };
 
+struct agent__hang {
+    struct repl_process server; /* by the last look */
+    struct repl_hang waiter;
+    uint64_t sampled_ms;
+};
+
 struct agent__member {
     struct repl_agent *agent;
     const struct gtm_node_member *config;
@@ -81,6 +87,7 @@ struct agent__member {
     struct agent__reporter reporter;
     struct agent__password password;
     struct agent__guard guard;
+    struct agent__hang hang;
     struct agent__ledger *ledger; /* NULL: no drill wants one */
     int64_t swept_epoch; /* in which it has seen to it, as the primary, that no ledger is left */
     struct agent__copier *copier; /* may be NULL */
@@ -172,6 +179,9 @@ bool agent__wrote(const struct repl_agent *agent, const struct repl_report *repo
 /* round.c. False: out of memory. */
 bool agent__round_start(struct agent__member *m);
 void agent__round_changed(struct agent__member *m);
+
+/* hang.c. Before each report. */
+void agent__watch_hang(struct agent__member *m, const struct repl_view *view, int me);
 
 /* guard.c. False: out of memory. */
 bool agent__guard_start(struct agent__member *m);

@@ -56,7 +56,8 @@ static bool compose(const struct agent__member *m, const struct repl_view *view,
     uint64_t look_ms = view->now_ms - m->looked_ms;
     if (look_ms >= HUNG_MS)
         ret->db.streaming = false;
-    if (kind == REPL_DO_NOTHING && busy_ms >= HUNG_MS) {
+    repl_clocks_report(&m->mind.clocks, view, ret);
+    if ((kind == REPL_DO_NOTHING || ret->stalled_ms) && busy_ms >= HUNG_MS) {
         know_nothing(m, ret);
         agent__say(ret->trouble,
                    "a look at the database does not end: see whether its server or its disk hangs");
@@ -132,6 +133,8 @@ static void on_timer(void *arg)
     char why[REPL_TEXT_BYTES];
     gtm_timer_start(r->timer, MOMENT_MS);
     int me = agent__admit(m, &group, why);
+    if (me >= 0 && !group.trial)
+        agent__watch_hang(m, &group.view, me);
     if (me < 0 || !compose(m, &group.view, &report))
         return;
     if (!m->mind.recalled && group.view.reports[me]) /* nobody else knows it */

@@ -207,6 +207,7 @@ static void looked(struct agent__member *m)
     }
     agent__note_operation(m->agent, m->config->group, view->own, m->operation);
     m->looked_ms = view->now_ms;
+    m->hang.server = m->job.findings.server;
     m->own_revision = group.own_revision;
     m->sync_revision = group.sync_revision;
     if (group.trial) {

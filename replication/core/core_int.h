@@ -172,6 +172,9 @@ struct repl__round {
     bool set_back;
 };
 
+/* condition.c: notes the look, and completes the report that was made of it. */
+void repl__keep_clocks(const struct repl__round *r, struct repl_report *report);
+
 /* in_memory.c. The first is member.c's choice for such a database. */
 enum repl_action_kind repl__choose_in_memory(const struct repl__round *r,
                                              struct repl_memory *memory);

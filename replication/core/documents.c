@@ -421,6 +421,7 @@ static const struct gtm_codec_field database_fields[] = {
     {GTM_CODEC(repl_database, followers, followers_kind)},
     {GTM_CODEC(repl_database, reborn, gtm_codec_bool)},
     {GTM_CODEC(repl_database, tether_ms, gtm_codec_number)},
+    {GTM_CODEC(repl_database, min_standbys, gtm_codec_number)},
     {GTM_CODEC(repl_database, quiet_ms, gtm_codec_number)},
     {0},
 };
@@ -468,6 +469,9 @@ static const struct gtm_codec_field report_fields[] = {
     {GTM_CODEC_WORD(repl_report, guarded, repl_store_loss_words)},
     {GTM_CODEC(repl_report, guard_trouble, gtm_codec_text)},
     {GTM_CODEC(repl_report, down_ms, gtm_codec_number)},
+    {GTM_CODEC(repl_report, recovering_ms, gtm_codec_number)},
+    {GTM_CODEC(repl_report, busy_ms, gtm_codec_number)},
+    {GTM_CODEC(repl_report, stalled_ms, gtm_codec_number)},
     {GTM_CODEC(repl_report, prepared, gtm_codec_name)},
     {GTM_CODEC_OBJECT(repl_report, db, database_fields), .required = true},
     {GTM_CODEC(repl_report, trouble, gtm_codec_text)},

@@ -32,6 +32,8 @@ static char *print_spec(const struct repl_spec *spec)
                             .strict = spec->strict,
                             .rpo_ms = spec->rpo_ms,
                             .after_ms = spec->after_ms,
+                            .busy_timeout_ms = spec->busy_timeout_ms,
+                            .commit_timeout_ms = spec->commit_timeout_ms,
                             .vantages = spec->vantages,
                             .members_count = spec->members_count};
     memcpy(cut.name, spec->name, sizeof(cut.name));
@@ -59,6 +61,8 @@ static char *print_report(const struct repl_spec *spec, const struct repl_report
                               .sealed = report->sealed,
                               .armed = report->armed,
                               .down_ms = report->down_ms,
+                              .busy_ms = report->busy_ms,
+                              .stalled_ms = report->stalled_ms,
                               .set_back = report->set_back,
                               .fenced = report->fenced,
                               .guarded = report->guarded,

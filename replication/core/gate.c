@@ -124,6 +124,8 @@ static void gate_lost(const struct repl_view *view, const struct repl_request *r
     char why[REPL_TEXT_BYTES];
     if (repl_lost(view, why))
         gate(plan, "lost", REPL_GATE_OK, "%s", why);
+    else if (!request->automatic && repl_condition_lasts(view))
+        gate(plan, "lost", REPL_GATE_WARNED, "%s. An operator need not wait", why);
     else if (request->force || request->automatic)
         gate(plan, "lost", request->force ? REPL_GATE_OVERRIDDEN : REPL_GATE_BLOCKED, "%s", why);
     else
@@ -140,6 +142,10 @@ static void gate_primary(const struct repl_view *view, struct repl_plan *plan)
     if (!report)
         gate(plan, "primary", REPL_GATE_BLOCKED,
              "the agent of %s is silent: start it, or gtmctl failover run %s", name,
+             view->spec->name);
+    else if (report->stalled_ms)
+        gate(plan, "primary", REPL_GATE_BLOCKED,
+             "%s cannot commit, so it cannot stop cleanly: gtmctl failover run %s", name,
              view->spec->name);
     else if (report->db.role != REPL_PRIMARY || !report->sound)
         gate(plan, "primary", REPL_GATE_BLOCKED, "%s is %s%s%.170s: gtmctl failover run %s", name,
@@ -276,7 +282,7 @@ static void gate_target(const struct repl_view *view, const struct repl_request 
     uint32_t usual = fit & repl__candidates(view, plan->from);
     uint32_t best = usual ? usual : fit, barred = repl__barred(view);
     plan->to = repl__furthest(view, best & ~barred ? best & ~barred : best);
-    if (barred & repl_bit(plan->to))
+    if (plan->to >= 0 && repl__useless(view, plan->to) != REPL_FLAWS)
         gate_barred(view, request->automatic || request->practice, plan);
     else if (plan->to >= 0)
         gate(plan, "target", REPL_GATE_OK, "%s in %s can take over", spec->members[plan->to].name,
@@ -400,18 +406,38 @@ static void gate_capacity(const struct repl_world *world, bool planned, struct r
          why);
 }
 
-static void gate_voters(const struct repl_view *view, bool planned, struct repl_plan *plan)
+/* The members that could acknowledge the target's writes. After a failover the old primary is not
+ * one of them: it may need a rewind or a new copy, if it comes back at all. */
+static uint32_t standbys_then(const struct repl_view *view, const struct repl_plan *plan)
 {
-    uint32_t present = repl__present(view);
-    struct repl_quorum then = repl_quorum_of(view->spec, plan->to, present);
-    unsigned there = repl_count(then.voters & present);
+    return repl__present(view) & ~repl_bit(plan->to) & ~(plan->seals ? repl_bit(plan->from) : 0);
+}
+
+static void gate_voters(const struct repl_view *view, const struct repl_request *request,
+                        struct repl_plan *plan)
+{
+    uint32_t standbys = standbys_then(view, plan);
+    struct repl_quorum then = repl_quorum_of(view->spec, plan->to, standbys);
+    unsigned there = repl_count(then.voters & standbys);
+    unsigned least = view->reports[plan->to]->db.min_standbys;
+    enum repl_gate_word lacks =
+        !plan->seals || request->automatic ? REPL_GATE_BLOCKED : REPL_GATE_WARNED;
+    const char *to = view->spec->members[plan->to].name;
     char set[REPL_SET_BYTES];
     repl_set_text(view->spec, then.voters, set);
-    if (there < then.acks)
-        gate(plan, "voters", planned ? REPL_GATE_BLOCKED : REPL_GATE_WARNED,
-             "writes will wait until %u of %s are there (when_no_voter: block); now %u are: "
-             "bring one back",
-             then.acks, set, there);
+    if (repl_count(standbys) < least)
+        gate(plan, "voters", lacks,
+             "%s would refuse writes, since its min-replicas-to-write is %u and %u would follow "
+             "it: bring a replica back, or lower that setting",
+             to, least, repl_count(standbys));
+    else if (!view->spec->acks)
+        return;
+    else if (there < then.acks)
+        gate(
+            plan, "voters", lacks,
+            "%s could not commit: writes will wait until %u of %s are there, and now %u are. Bring "
+            "one back, or apply sync: {when_no_voter: continue}",
+            to, then.acks, set, there);
     else if (then.acks < view->spec->acks)
         gate(plan, "voters", REPL_GATE_WARNED,
              "writes will go on with %u of %u acks (when_no_voter: continue)", then.acks,
@@ -548,8 +574,8 @@ void repl_plan(const struct repl_world *world, const struct repl_request *reques
         gate_fence(view, request->automatic, ret);
     }
     gate_preflight(view, request, ret);
-    if (ret->to >= 0 && view->spec->acks)
-        gate_voters(view, planned, ret);
+    if (ret->to >= 0)
+        gate_voters(view, request, ret);
     if (ret->to >= 0 && world->has_room)
         gate_capacity(world, planned, ret);
     if (view->poolers_count)

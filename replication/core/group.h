@@ -234,6 +234,14 @@ struct repl_follower {
     uint64_t promised_ms; /* it has confirmed WAL that was sent after then. Not in the document */
     uint64_t replay_bytes_per_s; /* when it last had a backlog; 0 = unknown, or replay stood */
 };
+/* Why a primary takes no writes, as far as one look can tell (condition.h). */
+struct repl_signs {
+    uint64_t work;   /* it is down: changes while its start makes progress; 0 = not known */
+    bool busy;       /* it runs, and a command keeps it from answering */
+    bool blocked;    /* a commit waits for its disk */
+    bool commits;    /* none does. With neither of the two, that is not known */
+    bool unanswered; /* `busy` and `blocked` were concluded without an answer of the server */
+};
 struct repl_database {
     enum repl_role role;
     uint64_t system_id; /* 0 = unknown */
@@ -249,6 +257,7 @@ struct repl_database {
     bool archiving;   /* `clean`, and a start would cut its archiver off. Not in the document */
     bool unreachable; /* running: nothing listens where the spec says; no candidate */
     bool set_up;      /* running: REPL_DO_SET_UP has nothing to do */
+    struct repl_signs signs; /* not in the document */
 
     /* STANDBY */
     int upstream;   /* REPL_NOBODY only when nothing comes in, nor would after a reload or start */
@@ -272,7 +281,8 @@ struct repl_database {
     bool reborn;   /* its process has neither written nor streamed: it has only what its disk had */
     bool tethered; /* PRIMARY: it refuses writes without a standby. Not in the document */
     uint32_t tether_ms; /* … so long after the last of those `connected` has left; 0 = not sure */
-    uint32_t quiet_ms;  /* STANDBY: its stream has stood still at least so long; 0 = unknown */
+    uint32_t min_standbys; /* its owner has set it to refuse writes with fewer; gtm leaves that */
+    uint32_t quiet_ms;     /* STANDBY: its stream has stood still at least so long; 0 = unknown */
 };
 
 /* --- member --- */
@@ -325,6 +335,8 @@ struct repl_report {
     bool sealed;         /* it acknowledges nothing of earlier epochs, and its position is final */
     bool armed;          /* primary: `database` of sync_version is in force, and settled */
     uint32_t down_ms;    /* own.member: for so long it is known not to serve; 0 = it is not */
+    /* For so long it has been recovering with progress, busy, or unable to commit (condition.h). */
+    uint32_t recovering_ms, busy_ms, stalled_ms;
     char prepared[GTM_OPERATION_ID_BYTES]; /* the operation that it made a checkpoint for */
     /* The furthest that this member is known to have been, whatever became of its disk or host. */
     struct repl_position reached;

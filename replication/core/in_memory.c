@@ -11,6 +11,8 @@
 
 #include <string.h>
 
+#define LAST_WRITES_MS 4000u /* less than a seal waits for a late standby */
+
 /* --- an agent --- */
 
 static bool wants_tether(const struct repl__round *r)
@@ -39,7 +41,7 @@ static enum repl_action_kind serve(const struct repl__round *r)
     if (!(r->own->resting & repl_bit(r->me)) && repl__must_step_down(&r->mind->grant, r->view))
         return in_memory(r) ? REPL_DO_KILL : REPL_DO_STOP;
     r->action->tether = wants_tether(r);
-    if (!repl_traits(r->view->spec)->managed &&
+    if (!repl_traits(r->view->spec)->managed && !db->min_standbys &&
         (!db->quorum_known || db->tethered != r->action->tether))
         return REPL_DO_ARM;
     if (!db->set_up)
@@ -96,6 +98,20 @@ static bool primary_feeds(const struct repl__round *r)
            primary->db.stamped_epoch;
 }
 
+/* No standby can catch up from a sealed primary, but one that stays connected gets the rest of its
+ * stream, as in a switchover. So it waits while the old primary's agent is stopping that one. */
+static bool awaits_last_writes(const struct repl__round *r)
+{
+    const struct repl_report *old = repl_fresh(r->view, r->own->member);
+    if (!in_memory(r) || !r->mind->sealing_ms || !old || r->db->upstream != r->own->member ||
+        r->db->role != REPL_STANDBY || r->view->now_ms - r->mind->sealing_ms >= LAST_WRITES_MS)
+        return false;
+    if (old->db.writer) /* with neither sign it is frozen, or its host has just gone */
+        return r->db->streaming || old->busy_ms;
+    return old->db.clean && r->db->streaming &&
+           repl_position_compare(r->db->position, old->db.position) < 0;
+}
+
 static enum repl_action_kind stand_by(const struct repl__round *r, const struct repl_memory *memory)
 {
     const struct repl_database *db = r->db;
@@ -104,6 +120,8 @@ static enum repl_action_kind stand_by(const struct repl__round *r, const struct 
     bool feeds = from >= 0 && primary_feeds(r), copies = feeds && own->state == REPL_ACTIVE;
     /* A standby that was handed over keeps its stream until ours would be let in. */
     if (db->upstream == REPL_STRANGER && from >= 0 && !feeds && own->state == REPL_ACTIVE)
+        return REPL_DO_NOTHING;
+    if (!memory->tainted && awaits_last_writes(r))
         return REPL_DO_NOTHING;
     if (db->upstream != REPL_NOBODY && (db->upstream != from || (memory->tainted && !copies)))
         return REPL_DO_SEAL;
@@ -134,6 +152,10 @@ enum repl_action_kind repl__choose_in_memory(const struct repl__round *r,
 {
     const struct repl_database *db = r->db;
     bool mine = r->own->member == r->me && !memory->tainted && db->role != REPL_EMPTY;
+    if (r->own->state != REPL_SEALING)
+        r->mind->sealing_ms = 0;
+    else if (!r->mind->sealing_ms)
+        r->mind->sealing_ms = r->view->now_ms;
     if (mine && r->own->state >= REPL_PROMOTING)
         return lead(r, memory);
     if (mine && r->own->state == REPL_HANDING && db->role == REPL_PRIMARY)
@@ -168,8 +190,10 @@ static int64_t later_ms(const struct repl_view *view, int old, int member)
  * that fell silent long before has not. */
 static bool may_have_come(const struct repl_view *view, int old, int member)
 {
+    uint32_t tether_ms = view->reports[old]->db.tether_ms;
+    tether_ms = tether_ms > REPL_TETHER_MS ? tether_ms : REPL_TETHER_MS;
     return member != old && view->reports[member] &&
-           later_ms(view, old, member) > -(int64_t)REPL_TETHER_MS;
+           later_ms(view, old, member) > -(int64_t)tether_ms;
 }
 
 /* For how long it went on sending after its agent last reported. Nobody knows the lag of that time,

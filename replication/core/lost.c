@@ -161,6 +161,9 @@ bool repl_lost(const struct repl_view *view, char out[REPL_TEXT_BYTES])
     char set[REPL_SET_BYTES];
     unsigned mends_ms = repl_traits(view->spec)->mends_ms;
     uint32_t restart_ms = repl__has_ended(view, report) ? 1 : mends_ms ? mends_ms : REPL_RESTART_MS;
+    enum repl_condition condition = repl_condition(view, out);
+    if (condition != REPL_NO_CONDITION && condition != REPL_STALLED)
+        return condition == REPL_GIVEN_UP;
     if (down_ms && view->now_ms - view->heard_ms[primary] + down_ms < restart_ms) {
         if (mends_ms)
             repl__say(out, "%s has %u s to bring %s back", repl_traits(view->spec)->product,
@@ -181,6 +184,8 @@ bool repl_lost(const struct repl_view *view, char out[REPL_TEXT_BYTES])
         repl__say(out, "%s still sends to %s", name, repl_set_text(view->spec, streaming, set));
         return false;
     }
+    if (!dead && condition == REPL_STALLED && !most(view, votes.fresh))
+        return false;
     if (!dead)
         return lost_by_silence(view, &votes, out);
     if (down_ms >= restart_ms)
@@ -200,6 +205,9 @@ bool repl_seen_healthy(const struct repl_view *view)
     int primary = view->own->member;
     const struct repl_report *last = view->reports[primary];
     if (!view->linked_ms || repl_lost(view, NULL))
+        return false;
+    /* Such a primary may answer, and its standbys may stream. */
+    if (last && (last->stalled_ms || (last->busy_ms && last->db.role != REPL_PRIMARY)))
         return false;
     /* Its agent also sees a primary serve that nobody else reaches. */
     if (confirming(view, VETO_MS) ||

@@ -493,6 +493,7 @@ static void describe(const struct repl__round *r, bool told, bool sound, struct 
     ret->rebuilds = mind->rebuilds;
     memcpy(ret->prepared, mind->prepared, sizeof(mind->prepared));
     ret->db = *db;
+    repl__keep_clocks(r, ret);
 }
 
 void repl_member_next(struct repl_mind *mind, const struct repl_view *view, int me,
@@ -550,6 +551,7 @@ void repl_member_did(struct repl_mind *mind, const struct repl_action *action, c
     mind->last = action->kind;
     mind->tried_ms = now_ms;
     mind->failure[0] = '\0';
+    mind->clocks.starts += action->kind == REPL_DO_START_PRIMARY;
     if (action->kind == REPL_DO_REWIND && failure) {
         mind->rewinds_failed++;
         mind->rewind_failed_ms = now_ms;

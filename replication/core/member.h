@@ -11,6 +11,7 @@
 #ifndef GTM_REPLICATION_CORE_MEMBER_H
 #define GTM_REPLICATION_CORE_MEMBER_H
 
+#include "replication/core/condition.h"
 #include "replication/core/grant.h"
 
 /* On the agent's disk before anything is done on the strength of it. All zero at first. */
@@ -48,6 +49,8 @@ struct repl_mind {
     bool recalled;                /* that, from the report of the agent before */
     struct repl_grant grant;
     uint64_t down_since_ms;
+    struct repl_clocks clocks;
+    uint64_t sealing_ms; /* since when it knows of the present seal; 0 = there is none */
     int64_t stays_epoch; /* in which it was last left running for a recall, and since when */
     uint64_t stays_ms;
     uint64_t named_ms; /* when the writer's name last answered it */

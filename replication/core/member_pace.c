@@ -72,6 +72,8 @@ bool repl_report_is_news(const struct repl_view *view, int me, const struct repl
            written->sound != report->sound || written->set_back != report->set_back ||
            written->sealed != report->sealed || written->armed != report->armed ||
            written->guarded != report->guarded ||
+           !written->recovering_ms != !report->recovering_ms ||
+           !written->busy_ms != !report->busy_ms || !written->stalled_ms != !report->stalled_ms ||
            (view->own->member == me && written->fenced != report->fenced) ||
            (report->armed && written->sync_version != report->sync_version) ||
            (written->down_ms < REPL_RESTART_MS && report->down_ms >= REPL_RESTART_MS) ||

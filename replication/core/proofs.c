@@ -66,7 +66,14 @@ static void check_votes(const struct gtm_operation *op, const struct repl_record
         if (young(r->age_ms[m], VETO_MS) && r->reports[m].db.role == REPL_STANDBY &&
             r->reports[m].db.streaming && r->reports[m].db.upstream == old)
             veto = m;
-    if (veto >= 0)
+    if (young(r->age_ms[old], REPL_FRESH_MS) &&
+        (said->stalled_ms >= repl_commit_timeout_ms(&r->spec) ||
+         said->busy_ms >= repl_busy_timeout_ms(&r->spec)))
+        claim(result, "votes", REPL_HOLDS,
+              "the agent of %s had found it %s for %" PRIu32 " ms, which is beyond the timeout",
+              name_of(r, old), said->stalled_ms ? "unable to commit" : "busy",
+              said->stalled_ms ? said->stalled_ms : said->busy_ms);
+    else if (veto >= 0)
         claim(result, "votes", lacks, "%s still streamed from %s, so that was not lost; %s",
               name_of(r, veto), name_of(r, old), who);
     else if (votes * 2 > r->spec.vantages)

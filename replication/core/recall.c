@@ -23,7 +23,7 @@ bool repl__is_revocable(const struct repl_view *view, const struct repl_request 
     int primary = view->own->member;
     uint64_t heard_ms = view->heard_ms[primary];
     return request->machine == &repl_failover && !request->force &&
-           !(request->to && request->to[0]) &&
+           !(request->to && request->to[0]) && repl_condition(view, NULL) == REPL_NO_CONDITION &&
            (!heard_ms || view->now_ms - heard_ms + view->late_ms[primary] > REPL_SILENT_MS);
 }
 

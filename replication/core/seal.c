@@ -75,10 +75,11 @@ uint32_t repl__present(const struct repl_view *view)
     uint32_t present = 0;
     for (int m = 0; m < view->spec->members_count; m++) {
         const struct repl_report *report = repl_fresh(view, m);
-        /* A primary that hangs is killed and read by its agent; a standby that does is left. */
+        /* A primary that hangs is killed and read by its agent; a standby that does is left. So
+         * is any member whose disk hangs. */
         bool away = report && repl_traits(view->spec)->in_place &&
                     (report->db.role == REPL_STARTING || report->db.role == REPL_STOPPED);
-        if (report && report->sound && !report->db.delayed && !away &&
+        if (report && report->sound && !report->db.delayed && !away && !report->stalled_ms &&
             (report->db.role != REPL_UNKNOWN || m == view->own->member))
             present |= repl_bit(m);
     }

@@ -54,6 +54,7 @@
 
 #include "gtm/base/err.h"
 #include "replication/core/member.h"
+#include "replication/driver/activity.h"
 
 #include <stdatomic.h>
 
@@ -88,6 +89,7 @@ struct repl_findings {
     struct repl_flaws flaws;
     struct repl_outlook outlook; /* in a trial */
     struct repl_tail tail;       /* the last that was kept */
+    struct repl_process server;  /* for the agent to watch while a later call does not return */
 };
 
 /* A drill's ledger (replication/core/ledger.h). OPEN makes room for rows and DROP removes all, on

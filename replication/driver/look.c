@@ -44,6 +44,12 @@ static const char status_sql[] =
     "  bool_or(backend_type = 'startup' AND (wait_event_type IN ('Lock', 'BufferPin')"
     "   OR wait_event LIKE 'RecoveryConflict%')) AS replay_blocked,"
     "  bool_or(wait_event IN ('CheckpointerMain', 'CheckpointWriteDelay')) AS checkpointer_idle,"
+    "  min(pid) FILTER (WHERE backend_type = 'client backend'"
+    "   AND wait_event IN ('DataFileExtend', 'DataFileWrite')) AS file_writer,"
+    "  bool_or(lower(wait_event) IN ('walwrite', 'walsync', 'walinitwrite', 'walinitsync'))"
+    "   AS wal_awaited,"
+    "  bool_or(application_name = '" PG_AGENT_NAME "' AND wait_event_type IN ('IO', 'LWLock')"
+    "   AND query LIKE 'INSERT INTO gtm.heartbeat%') AS heartbeat_waits,"
     "  bool_or(wait_event = 'SyncRep' AND wait_event_type = 'IPC') AS a_commit_waits"
     "  FROM pg_stat_get_activity(NULL)) a LEFT JOIN pg_stat_wal_receiver w ON true";
 
@@ -65,6 +71,10 @@ static bool ask_status(struct pg *pg)
                             .startup = (pid_t)pg_number(r, 0, "startup"),
                             .receiver = (pid_t)pg_number(r, 0, "receiver"),
                             .checkpointer = (pid_t)pg_number(r, 0, "checkpointer"),
+                            .asked_ms = pg->boot_ms,
+                            .file_writer = (pid_t)pg_number(r, 0, "file_writer"),
+                            .wal_awaited = pg_flag(r, 0, "wal_awaited"),
+                            .heartbeat_waits = pg_flag(r, 0, "heartbeat_waits"),
                             .replay_idle = pg_flag(r, 0, "replay_idle"),
                             .replay_blocked = pg_flag(r, 0, "replay_blocked"),
                             .awaits_stream = pg_flag(r, 0, "awaits_stream"),
@@ -272,7 +282,8 @@ static bool use_tables(struct pg *pg, struct repl_database *db)
     db->stamped_epoch = (int64_t)pg_number(r, 0, "epoch");
     PQclear(r);
     uint64_t now_ms = pg_now_ms();
-    if (!pg->call->leads || now_ms / BEAT_MS == pg->beat_ms / BEAT_MS)
+    /* Each further heartbeat that hangs would take another connection from the clients. */
+    if (!pg->call->leads || pg->status.heartbeat_waits || now_ms / BEAT_MS == pg->beat_ms / BEAT_MS)
         return true;
     pg->beat_ms = now_ms;
     return pg_do(pg, "INSERT INTO gtm.heartbeat VALUES (true, now())"
@@ -379,7 +390,8 @@ static bool waits_in_vain(struct pg *pg)
             now.sleeps = STALLS_MAX;
         *stall = now;
     }
-    return stall->sleeps >= STALLS_MAX;
+    stall->in_vain = stall->sleeps >= STALLS_MAX;
+    return stall->in_vain;
 }
 
 /* Leaves the role unknown when the server is to be asked. */
@@ -463,6 +475,7 @@ void pg_look(struct pg *pg, struct repl_database *db, struct repl_findings *find
                      "the server recovers from a crash: see its log");
         }
     }
+    pg_find_signs(pg, db, findings);
     repl_flaws_advise(&findings->flaws, findings->advice, sizeof(findings->advice));
     pg_trim_log(pg);
 }

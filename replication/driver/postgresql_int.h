@@ -85,9 +85,13 @@ struct pg_status {
     bool standby, paused, delayed;
     struct repl_position position;
     uint64_t received_lsn;
+    uint64_t asked_ms; /* boot_ms of the call that read this */
     pid_t startup, receiver, checkpointer;
-    bool replay_idle;    /* it sleeps until it looks for WAL again */
-    bool replay_blocked; /* by a reader */
+    pid_t file_writer;    /* a session that is writing to a data file; 0 = none */
+    bool wal_awaited;     /* a process waits for WAL to be written or flushed */
+    bool heartbeat_waits; /* an earlier heartbeat has not ended, and waits for no table or row */
+    bool replay_idle;     /* it sleeps until it looks for WAL again */
+    bool replay_blocked;  /* by a reader */
     bool awaits_stream, checkpointer_idle, a_commit_waits, streaming, restores, follows_latest;
     char sender_host[REPL_HOST_BYTES], slot[REPL_NAME_BYTES];
     unsigned sender_port;
@@ -144,6 +148,13 @@ struct pg_stall {
     char title[PG_TITLE_BYTES];
     uint64_t seen_ms;
     unsigned sleeps; /* times in a row that it was found asleep with that title */
+    bool in_vain;    /* it cannot open without more WAL */
+};
+
+/* What the last look saw, so that the next can tell whether the server gets on. */
+struct pg_signs {
+    uint64_t sampled_ms, work, flushed_lsn, writer_work;
+    struct repl_hang hang;
 };
 
 /* The members' names, resolved anew by a process: a look cannot wait for DNS. */
@@ -203,6 +214,7 @@ struct pg {
     struct pg_session session;
     struct pg_status status;
     struct pg_stall stall;
+    struct pg_signs signs;
     struct pg_lookup lookup;
     struct pg_lags lags;
     struct pg_slots slots;
@@ -422,6 +434,10 @@ bool pg_read_status(struct pg *pg);
 bool pg_is_still(struct pg *pg);
 bool pg_commits_wait(struct pg *pg);
 void pg_look(struct pg *pg, struct repl_database *db, struct repl_findings *findings);
+
+/* --- signs.c --- */
+/* At the end of a look: db->signs and findings->server. */
+void pg_find_signs(struct pg *pg, struct repl_database *db, struct repl_findings *findings);
 
 /* --- followers.c --- */
 bool pg_look_at_followers(struct pg *pg, struct repl_database *db, struct repl_findings *findings);

@@ -121,6 +121,7 @@ static struct rd *enter(struct repl_driver *driver, const struct repl_call *call
     size_t len;
     rd->call = call;
     rd->err = (struct gtm_error){0};
+    rd->said_busy = false;
     if (!rd->recalled &&
         gtm_fs_read(rd_in_state(rd, MIND, path), MIND_BYTES_MAX, &rd->saved, &len, NULL) ==
             GTM_OK &&

@@ -39,6 +39,8 @@ struct rd {
     struct repl_database db;
     redisReply *settings;
     bool has_login, has_sentinel;
+    bool said_busy; /* it has answered BUSY in this call: a script or a module runs */
+    struct repl_hang hang;
     char looked_run[RD_ID_BYTES]; /* the process that the last look was at */
 
     struct rd_mind mind;

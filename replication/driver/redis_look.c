@@ -69,6 +69,14 @@ static void look_at_stream(struct rd *rd, struct repl_database *ret, char troubl
     rd->unlinked_ms = rd->unlinked_ms ? rd->unlinked_ms : now_ms;
 }
 
+/* As a master it answers every write with MISCONF. */
+static bool refuses_writes(const struct rd *rd)
+{
+    return rd->facts.append_failed ||
+           (rd->facts.save_failed && rd_setting(rd, "save")[0] &&
+            strcmp(rd_setting(rd, "stop-writes-on-bgsave-error"), "yes") == 0);
+}
+
 static void look_at_settings(struct rd *rd, struct repl_database *ret,
                              struct repl_findings *findings)
 {
@@ -83,10 +91,8 @@ static void look_at_settings(struct rd *rd, struct repl_database *ret,
     flaws->version = (uint16_t)rd->facts.version;
     if (!ret->braked && rd->call->system_id)
         repl_flaw_add(flaws, REPL_FLAW_START_FILE, rd->member->config);
-    if (rd->facts.append_failed ||
-        (rd->facts.save_failed && rd_setting(rd, "save")[0] &&
-         strcmp(rd_setting(rd, "stop-writes-on-bgsave-error"), "yes") == 0))
-        repl_flaw_add(flaws, REPL_FLAW_UNWRITABLE, rd->data); /* as a master it refuses writes */
+    if (refuses_writes(rd))
+        repl_flaw_add(flaws, REPL_FLAW_UNWRITABLE, rd->data);
     if (!rd_setting(rd, "save")[0] && strcmp(rd_setting(rd, "appendonly"), "yes") != 0)
         repl_flaw_add(flaws, REPL_FLAW_NO_DISK, "");
 }
@@ -106,6 +112,23 @@ static void look_at_silence(struct rd *rd, struct repl_database *ret, char troub
     rd_remark(trouble, REPL_TEXT_BYTES, "%s", rd->err.text);
 }
 
+static struct repl_signs find_signs(struct rd *rd, bool known, const struct repl_database *db,
+                                    struct repl_process server)
+{
+    if (known) {
+        bool blocked = db->role == REPL_PRIMARY && refuses_writes(rd);
+        return (struct repl_signs){.busy = db->writer && rd->facts.loading && !db->reborn,
+                                   .blocked = blocked,
+                                   .commits = !blocked};
+    }
+    if (rd->said_busy)
+        return (struct repl_signs){.busy = db->writer, .unanswered = true};
+    /* GTM_EIO: the connections that it has not accepted meanwhile fill its backlog. */
+    if (db->writer && (rd->err.code == GTM_ETIMEOUT || rd->err.code == GTM_EIO))
+        return repl_process_signs(server, true, &rd->hang);
+    return (struct repl_signs){.commits = db->role == REPL_STOPPED};
+}
+
 void rd_look(struct rd *rd, struct repl_database *ret, struct repl_findings *findings)
 {
     bool known = rd_survey(rd) && rd_is_fit(rd);
@@ -120,6 +143,8 @@ void rd_look(struct rd *rd, struct repl_database *ret, struct repl_findings *fin
     } else {
         look_at_silence(rd, ret, findings->trouble);
     }
+    findings->server = (struct repl_process){(pid_t)rd->mind.pid, rd->mind.pid_began};
+    ret->signs = find_signs(rd, known, ret, findings->server);
     if (ret->role == REPL_PRIMARY) {
         rd_history(&rd->mind, rd->call->history_timeline, &rd->call->history, ret);
         rd_look_at_followers(rd, ret, &findings->flaws);

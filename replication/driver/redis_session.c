@@ -16,8 +16,6 @@
 #include <string.h>
 #include <unistd.h>
 
-#define STAT_BYTES 1024
-#define STAT_BEGAN 19 /* fields after the state */
 #define SETTINGS                                                                     \
     "appendfsync no-appendfsync-on-rewrite appenddirname appendfilename "            \
     "dir bind save stop-writes-on-bgsave-error appendonly masteruser masterauth "    \
@@ -27,22 +25,18 @@
 
 /* --- its process --- */
 
-/* When it began, which tells it from a later one with its number. 0: it does not run. */
+/* When it began, which tells it from a later one with its number. 0: no such server runs. */
 static uint64_t began(uint32_t pid)
 {
-    char text[STAT_BYTES];
-    snprintf(text, sizeof(text), "/proc/%u/stat", pid);
+    char text[64];
+    snprintf(text, sizeof(text), "/proc/%u/comm", pid);
     int fd = open(text, O_RDONLY | O_CLOEXEC);
     ssize_t len = fd < 0 ? 0 : read(fd, text, sizeof(text) - 1);
     if (fd >= 0)
         close(fd);
     text[len > 0 ? len : 0] = '\0';
-    const char *at = strrchr(text, ')');
-    if (!at || !at[1] || at[2] == 'Z' || !(strstr(text, "(redis-") || strstr(text, "(valkey-")))
-        return 0;
-    for (int i = 0; at && i <= STAT_BEGAN; i++)
-        at = strchr(at + 1, ' ');
-    return at ? strtoull(at, NULL, 10) : 0;
+    bool named = strncmp(text, "redis-", 6) == 0 || strncmp(text, "valkey-", 7) == 0;
+    return named ? repl_process_find((pid_t)pid).began : 0;
 }
 
 bool rd_lives(const struct rd *rd)
@@ -161,6 +155,12 @@ bool rd_is_refusal(struct rd *rd, const redisReply *reply, const char *what)
 {
     if (!reply || reply->type != REDIS_REPLY_ERROR)
         return !reply;
+    if (strncmp(reply->str, "BUSY ", 5) == 0) {
+        rd->said_busy = true;
+        return !rd_fail(rd, GTM_ETIMEOUT,
+                        "its server is busy with a long script: SCRIPT KILL or FUNCTION KILL ends "
+                        "one that has not written");
+    }
     bool denied = strncmp(reply->str, "NOAUTH", 6) == 0 || strncmp(reply->str, "NOPERM", 6) == 0 ||
                   strncmp(reply->str, "ERR unknown command", 19) == 0;
     /* Such an answer quotes the command, which may hold a password. */
