@@ -1,0 +1,84 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A Redis master that is busy is waited for, and one that is replaced while it lives hands its last writes over.
+GTM_ROUNDS sets the number of slow commands in the long run."""
+import concurrent.futures
+import contextlib
+import os
+import signal
+
+import pytest
+
+from group_harness import AUTO, GROUP
+from group_world import fixture_group, frozen, operation  # noqa: F401
+from harness import wait_for
+from lengths import long
+from redis_harness import Client, redis_group
+from test_groups_unresponsive import no_operation, problem
+
+TERMS = "    on_store_loss: promise\n    targets: {rpo: 10s}\n"
+SCRIPT = ("local t = redis.call('TIME') repeat local n = redis.call('TIME') until (n[1] - t[1]) + (n[2] - t[2]) / 1e6 > tonumber(ARGV[1]) "
+          "return redis.call('INCR', 'scripts')")
+
+
+@pytest.fixture(scope="module", name="shared")
+def fixture_shared():
+    with redis_group(settings="enable-debug-command yes\n") as group:
+        group.world.apply(group.intent(more=TERMS))
+        yield group
+
+
+@contextlib.contextmanager
+def running(host, *words):
+    """Yields the future of the command's answer."""
+    with contextlib.closing(Client(host.address, timeout_s=60)) as client, concurrent.futures.ThreadPoolExecutor() as pool:
+        yield pool.submit(client, *words)
+
+
+def test_a_busy_master_is_waited_for(group):
+    master = group.primary()
+    with no_operation(group):
+        with running(master, "DEBUG", "SLEEP", 6) as answer:
+            assert problem(group, "PrimaryBusy")["severity"] == "warning"
+            assert "failover.busy_timeout" in group.ctl("failover", "why", GROUP).out
+        assert answer.result() == "OK" and group.wait_whole() is master
+
+
+@long
+def test_no_failover_in_many_slow_commands(group):
+    """Most of them sleep, which blocks the server as work does. Beyond 5 s a script makes it answer BUSY."""
+    master, rounds = group.primary(), int(os.environ.get("GTM_ROUNDS", 20))
+    commands = {0: ("EVAL", SCRIPT, 0, 10), 5: ("DEBUG", "SLEEP", 10), 10: ("DEBUG", "SLEEP", 4), 15: ("EVAL", SCRIPT, 0, 2),
+                20: ("DEBUG", "SLEEP", 3), 25: ("DEBUG", "SLEEP", 6), 30: ("DEBUG", "SLEEP", 3.5), 35: ("DEBUG", "RELOAD")}
+    with no_operation(group), contextlib.closing(Client(master.address, timeout_s=60)) as client:
+        for n in range(rounds):
+            client(*commands.get(n % 50, ("DEBUG", "SLEEP", (0.2, 0.5, 1, 1.6)[n % 4])))
+        assert group.wait_whole() is master
+    print(f"0 failovers in {rounds} commands")
+
+
+@long
+def test_a_script_that_never_ends_fails_over_within_the_rpo(group):
+    old = group.primary()
+    group.world.apply(group.intent("{mode: auto, cooldown: 0s, busy_timeout: 12s}", TERMS))
+    with running(old, "EVAL", SCRIPT, 0, 50):
+        group.primary(but=old)
+        wait_for(lambda: old.process.poll() == -signal.SIGKILL, "its agent has ended it")
+    assert operation(group)["automatic"]
+    group.world.apply(group.intent(AUTO, TERMS))
+
+
+def test_a_living_master_hands_its_last_writes_over_in_a_failover(group):
+    """The replicas' agents hear of the failover first, and the master goes on acknowledging until its own does."""
+    old = group.primary()
+    with group.writer() as writer:
+        writer.wait(old.address)
+        epoch = group.show()["epoch"]
+        with frozen(old.agent):
+            ran = group.ctl("failover", "run", GROUP, "--force", "--accept-loss", "--yes", "--no-wait")
+            assert ran.code == 0, ran.out + ran.err
+            group.wait(lambda g: g["epoch"] > epoch, "the failover has begun")
+            count = len(writer.acks)
+            wait_for(lambda: len(writer.acks) > count + 20, "more writes are acknowledged")
+        new = group.primary(but=old)
+        writer.wait(new.address)
+    assert not writer.lost(new)

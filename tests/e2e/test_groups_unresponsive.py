@@ -1,0 +1,237 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A PostgreSQL primary that takes no writes although its host is up: it recovers from a crash, or its disk hangs.
+GTM_ROUNDS sets the number of crashes in the long run."""
+import contextlib
+import os
+import shutil
+import signal
+import subprocess
+import threading
+import time
+
+import psycopg2
+import pytest
+
+import group_servers
+from cluster_harness import Cluster
+from group_harness import GROUP, Group, check_writers, gtm_group
+from group_servers import alive, give, proc, send
+from group_world import fixture_group, fixture_writer, frozen, operation  # noqa: F401
+from harness import wait_for
+from lengths import long
+from test_groups_drills import export, verify
+
+IMPATIENT = "{mode: auto, cooldown: 0s, commit_timeout: 3s}"
+
+
+@pytest.fixture(scope="module", name="shared")
+def fixture_shared():
+    with gtm_group(settings="update_process_title = off") as group:
+        yield group
+
+
+def problem(group, name):
+    return wait_for(lambda: next((p for p in group.world.running()[0].get("/problems").items if p["name"] == name), None), name, every_s=0.1)
+
+
+@contextlib.contextmanager
+def failover_keys(group, keys):
+    group.apply(keys)
+    wait_for(lambda: "_timeout" in str(group.etcd.get(f"group/{GROUP}/spec")), "the keys are active")
+    try:
+        yield
+    finally:
+        group.apply()
+
+
+def crash(host, rows=0):
+    """Kills one session, as the kernel does for want of memory. Returns the postmaster that ends of it."""
+    if rows:
+        host.sql(f"DROP TABLE IF EXISTS batch; CREATE TABLE batch (n int); INSERT INTO batch SELECT generate_series(1, {rows})")
+    postmaster = host.pid()
+    with contextlib.closing(psycopg2.connect(host=str(host.dir), port=host.port, user="tester", dbname="postgres")) as victim:
+        os.kill(victim.get_backend_pid(), signal.SIGKILL)
+    return postmaster
+
+
+def catch_recovery(host, old):
+    """Stops the startup process of the next postmaster, and returns it."""
+    def startup():
+        postmaster = host.pid()
+        children = proc(postmaster, f"task/{postmaster}/children").split() if postmaster not in (None, old) else ()
+        return next((int(pid) for pid in children if " startup" in proc(pid, "cmdline")), None)
+    pid = wait_for(startup, "crash recovery begins", every_s=0.002)
+    send([pid], signal.SIGSTOP)
+    return pid
+
+
+@contextlib.contextmanager
+def slow_recovery(host):
+    """Crashes the server. Until the context ends, its recovery runs for a moment every two seconds, as on a slow disk."""
+    startup, over = catch_recovery(host, crash(host, 400000)), threading.Event()
+
+    def throttle():
+        while not over.wait(2):
+            before = proc(startup, "io")
+            send([startup], signal.SIGCONT)
+            while alive(startup) and proc(startup, "io") == before:
+                time.sleep(0.0002)
+            send([startup], signal.SIGSTOP)
+    thread = threading.Thread(target=throttle)
+    thread.start()
+    try:
+        yield startup
+    finally:
+        over.set()
+        thread.join()
+        send([startup], signal.SIGCONT)
+
+
+@contextlib.contextmanager
+def no_operation(group):
+    before = group.etcd.keys("operation/")
+    yield
+    assert group.etcd.keys("operation/") == before
+
+
+def lasts(seconds, condition, what):
+    end = time.monotonic() + seconds
+    while time.monotonic() < end:
+        assert condition(), what
+        time.sleep(0.1)
+
+
+def test_a_recovery_that_makes_progress_is_waited_for(group, writer):
+    primary = group.primary()
+    with no_operation(group):
+        with slow_recovery(primary) as startup:
+            assert problem(group, "PrimaryRecovering")["severity"] == "critical"
+            assert "failover.recovery_timeout" in group.ctl("failover", "why", GROUP).out
+            assert group.ctl("failover", "run", GROUP, "--dry-run").code == 0, "an operator needs no --force"
+            lasts(2, lambda: alive(startup), "it still recovers")
+        writer.wait(primary.address)
+
+
+@long
+def test_no_failover_in_many_crashes(group, writer):
+    primary, rounds, longest = group.primary(), int(os.environ.get("GTM_ROUNDS", 20)), []
+    with no_operation(group):
+        for n in range(rounds):
+            seconds = {0: 30, 10: 4, 20: 8, 30: 16}.get(n % 40, 0)
+            began = time.monotonic()
+            if seconds:
+                with slow_recovery(primary) as startup:
+                    lasts(seconds, lambda pid=startup: alive(pid), "it still recovers")
+            else:
+                old = crash(primary)
+                wait_for(lambda pid=old: not alive(pid), "the server has ended")
+            writer.wait(primary.address)
+            longest.append(time.monotonic() - began)
+    print(f"0 failovers in {rounds} crashes; seconds without writes, the longest ten: {[round(s) for s in sorted(longest)[-10:]]}")
+
+
+@long
+@pytest.mark.parametrize("keys", [IMPATIENT, "{mode: auto, cooldown: 0s, recovery_timeout: 3s}"], ids=["stands still", "takes too long"])
+def test_a_recovery_is_not_waited_for_beyond_its_keys(group, writer, keys):
+    old = group.primary()
+    with failover_keys(group, keys), contextlib.ExitStack() as stack:
+        if keys == IMPATIENT:
+            stack.callback(send, [catch_recovery(old, crash(old, 400000))], signal.SIGCONT)
+        else:
+            stack.enter_context(slow_recovery(old))
+        writer.wait(group.primary(but=old).address)
+
+
+@long
+def test_a_crash_loop_is_not_waited_for(group, writer):
+    old = group.primary()
+    postmaster = crash(old, 400000)
+    while group.show()["writer"] == old.name and not group.show()["operation"]:
+        startup = catch_recovery(old, postmaster)
+        postmaster = old.pid()
+        send([startup], signal.SIGKILL)
+    writer.wait(group.primary(but=old).address)
+
+
+def test_no_automatic_failover_to_a_member_that_would_have_no_synchronous_standby(group, writer):
+    old, (left, gone) = group.primary(), group.standbys()
+    gone.kill_host()
+    group.wait(lambda g: g["settled"] and g["voters"] == [left.name], "one synchronous standby is left")
+    old.kill_host()
+    group.wait(lambda g: g["awaits_approval"], "it asks")
+    assert f"{left.name} could not commit" in " ".join(group.ctl("failover", "why", GROUP).out.split())
+    assert left.role() == "standby"
+    gone.start_host()
+    writer.wait(group.primary(but=old).address)
+
+
+@long
+def test_a_locked_table_and_missing_standbys_are_no_stalled_disk(group):
+    primary = group.primary()
+
+    def calm():
+        return "PrimaryCannotCommit" not in group.ctl("problems", "-o", "json").out
+    with failover_keys(group, IMPATIENT), no_operation(group), group.writer() as writer:
+        writer.wait()
+        with frozen(*group.standbys()):
+            lasts(5, calm, "commits only wait for standbys")
+        writer.wait()
+    with failover_keys(group, IMPATIENT), no_operation(group), \
+            contextlib.closing(psycopg2.connect(host=str(primary.dir), port=primary.port, user="tester", dbname="postgres")) as locker:
+        locker.cursor().execute("INSERT INTO orders VALUES ('never', 1); LOCK gtm.heartbeat")
+        lasts(5, calm, "only the heartbeat waits")
+
+
+@contextlib.contextmanager
+def own_disk():
+    """A file system in a file, which no other test uses."""
+    if os.geteuid() != 0 or not all(map(shutil.which, ("mkfs.ext4", "fsfreeze"))):
+        pytest.skip("needs root, mkfs.ext4 and fsfreeze")
+    folder = group_servers.owned_folder(in_memory=True)
+    disk = folder / "disk"
+    disk.mkdir()
+    try:
+        subprocess.run(["mkfs.ext4", "-q", folder / "image", "400M"], check=True, capture_output=True)
+        if subprocess.run(["mount", "-o", "loop", folder / "image", disk], check=False).returncode:
+            pytest.skip("needs a loop device")
+        try:
+            yield give(disk)
+        finally:
+            subprocess.run(["umount", "-l", disk], check=True)
+    finally:
+        shutil.rmtree(folder, ignore_errors=True)
+
+
+@contextlib.contextmanager
+def frozen_disk(disk):
+    """The shell thaws it when its input ends, so also if this process is killed."""
+    assert os.path.ismount(disk)
+    with subprocess.Popen(["sh", "-c", 'fsfreeze -f "$0" && echo frozen && read -r _; fsfreeze -u "$0"', disk], stdin=subprocess.PIPE,
+                          stdout=subprocess.PIPE, start_new_session=True) as shell:
+        assert shell.stdout.readline() == b"frozen\n"
+        yield
+
+
+def test_a_frozen_disk_is_critical_and_fails_over(monkeypatch):
+    """The agent's data_dir and its log are on that disk too."""
+    usual = group_servers.owned_folder
+    group_servers.template()
+    with own_disk() as disk, Cluster(nodes=1) as world:
+        (disk / "host").mkdir()
+        first = [give(disk / "host")]
+        monkeypatch.setattr(group_servers, "owned_folder", lambda **kw: first.pop() if first else usual(**kw))
+        with Group(world) as group:
+            old = group.found(failover="{mode: auto, cooldown: 0s, commit_timeout: 5s}")
+            assert old.dir.parent == disk
+            with group.writer() as writer:
+                writer.wait(old.address)
+                postmaster = old.pid()
+                with frozen_disk(disk):
+                    found = problem(group, "PrimaryCannotCommit")
+                    assert found["severity"] == "critical" and "takes no writes" in found["detail"]
+                    new = group.primary(but=old)
+                    writer.wait(new.address)
+                    wait_for(lambda: not alive(postmaster), "the old primary takes no more connections")
+                assert operation(group)["automatic"] and verify(export(group, GROUP))["votes"] == "holds"
+                assert group.wait_whole() is new
+            check_writers(new, writer)
