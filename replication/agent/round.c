@@ -55,6 +55,18 @@ static struct repl_position position_of(const struct repl_report *report)
     return report->db.position.timeline ? report->db.position : report->reached;
 }
 
+/* By its last report, however old: the comparison matters most when the primary is lost. */
+static const char *copy_profile(const struct repl_view *view, int me, char out[REPL_PROFILE_BYTES])
+{
+    int primary = view->own->member;
+    for (int m = 0; !view->own->epoch && m < view->spec->members_count; m++)
+        if (view->reports[m] && view->reports[m]->db.role == REPL_PRIMARY)
+            primary = m;
+    if (primary < 0 || primary == me || !view->reports[primary])
+        return NULL;
+    return memcpy(out, view->reports[primary]->flaws.profile, REPL_PROFILE_BYTES);
+}
+
 static void run(struct agent__member *m, const struct repl_group *group, int me,
                 const struct repl_action *action)
 {
@@ -76,6 +88,7 @@ static void run(struct agent__member *m, const struct repl_group *group, int me,
                                    .cancel = &job->cancel,
                                    .percent = &job->percent};
     job->call.trial = group->trial;
+    job->call.primary_profile = copy_profile(&group->view, me, job->primary_profile);
     job->call.history_timeline = memory->tainted ? 0 : own->history_timeline;
     job->call.history = own->history;
     job->call.moving = own->state != REPL_ACTIVE || (own->operation[0] && !own->asks);

@@ -98,18 +98,14 @@ static void say_changes(struct hearing *h, int m, int primary)
     const struct repl_report *report = h->view->reports[m];
     struct repl_quorum quorum = repl_quorum_of(spec, primary, UINT32_MAX);
     char set[REPL_SET_BYTES];
-    bool in_memory = repl_traits(spec)->in_memory;
     if (report->db.role == REPL_EMPTY)
         say(h, REPL_SAY_CHANGE, m, "copies %s into %s", spec->members[primary].name,
             repl_traits(spec)->in_place ? "it" : "its empty folder, and starts it");
     say_each(h, REPL_SAY_CHANGE, m, report->outlook.changes);
-    if (m == primary && in_memory)
-        say(h, REPL_SAY_CHANGE, m, "sets min-replicas-to-write to %s",
-            spec->on_store_loss == REPL_PROMISE ? "1, while it has a standby" : "0");
-    else if (m == primary && quorum.acks)
+    if (m == primary && quorum.acks)
         say(h, REPL_SAY_CHANGE, m, "lets commits wait for %u of %s, once they have caught up",
             quorum.acks, repl_set_text(spec, quorum.voters, set));
-    else if (m == primary && !repl_traits(spec)->managed)
+    else if (m == primary && !repl_traits(spec)->in_place)
         say(h, REPL_SAY_CHANGE, m, "lets commits wait for no standby");
     say_each(h, REPL_SAY_LATER, m, report->outlook.later);
 }

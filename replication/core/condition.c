@@ -179,3 +179,23 @@ bool repl_condition_lasts(const struct repl_view *view)
            (report->stalled_ms || report->busy_ms >= REPL_NOTICE_MS ||
             report->recovering_ms >= REPL_NOTICE_MS);
 }
+
+/* Regions cannot make a primary count as lost while its standbys receive its stream. */
+bool repl_probe_matters(const struct repl_view *view)
+{
+    int primary = view->own->member;
+    const struct repl_report *report = repl_fresh(view, primary);
+    bool standbys = false;
+    if (!report || !report->flaws.tls || report->db.role != REPL_PRIMARY ||
+        view->now_ms - view->heard_ms[primary] > REPL_REPORT_MS + REPL_REPORT_MS / 2)
+        return true;
+    for (int m = 0; m < view->spec->members_count; m++) {
+        const struct repl_report *standby = repl_fresh(view, m);
+        if (!standby || standby->db.role != REPL_STANDBY)
+            continue;
+        if (standby->db.streaming && standby->db.upstream == primary)
+            return false;
+        standbys = true;
+    }
+    return standbys;
+}

@@ -49,6 +49,8 @@ enum repl_condition {
 };
 /* Of own.member, by its agent's report. Unless there is none, out (may be NULL) has a sentence. */
 enum repl_condition repl_condition(const struct repl_view *view, char out[REPL_TEXT_BYTES]);
+/* False: a probe of the primary's port could change nothing now, and would only fill its log. */
+bool repl_probe_matters(const struct repl_view *view);
 /* Has it lasted for REPL_NOTICE_MS? Then an operator may fail over without --force. */
 bool repl_condition_lasts(const struct repl_view *view);
 

@@ -50,6 +50,18 @@ enum repl_flaw {
     REPL_FLAW_NO_CHECKPOINT,
     REPL_FLAW_NO_LOOKUP,
     REPL_FLAW_UNSAVED,
+    REPL_FLAW_LOGINS,
+    REPL_FLAW_MODULES,
+    REPL_FLAW_DATABASES,
+    REPL_FLAW_MAXMEMORY,
+    REPL_FLAW_PRIORITY,
+    REPL_FLAW_TLS_PORT,
+    REPL_FLAW_REPLICA_EVICTS,
+    REPL_FLAW_LESS_DURABLE,
+    REPL_FLAW_SETTINGS_DIFFER,
+    REPL_FLAW_MIN_REPLICAS,
+    REPL_FLAW_REPLICA_BUFFER,
+    REPL_FLAW_WRITABLE,
     REPL_FLAW_START_FILE,
     REPL_FLAW_STRANGERS,
     REPL_FLAW_NO_DISK,
@@ -70,7 +82,8 @@ enum repl_flaw {
     REPL_FLAWS
 };
 
-#define REPL_DETAIL_BYTES 128
+#define REPL_PROFILE_BYTES 896
+#define REPL_DETAIL_BYTES  128
 struct repl_flaws {
     uint64_t kinds[2];      /* none is ever left out */
     char details[1024];     /* packed; cut when the room runs out */
@@ -78,8 +91,10 @@ struct repl_flaws {
     uint32_t archive_holes; /* files that the archive may lack */
     uint16_t version;       /* the major one; 0 = unknown */
     bool archives;
-    bool checked;              /* the server has answered: else nothing is known */
-    struct repl_parity parity; /* repl_flaws_add_all leaves it alone */
+    bool tls; /* its port speaks only TLS, and it logs every connection that does not */
+    char profile[REPL_PROFILE_BYTES]; /* its driver's own text, for standbys to compare with */
+    bool checked;                     /* the server has answered: else nothing is known */
+    struct repl_parity parity;        /* repl_flaws_add_all leaves it alone */
 };
 
 enum repl_takes { REPL_TAKES_NOTHING = 0, REPL_TAKES_RELOAD, REPL_TAKES_RESTART };

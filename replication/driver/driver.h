@@ -78,8 +78,9 @@ struct repl_call {
     uint32_t timeline;  /* the group's */
     uint64_t floor;     /* where that one began */
     struct repl_slot_sync slot_sync;
-    const atomic_bool *cancel; /* set by another thread: end soon, as a failure */
-    atomic_uint *percent;      /* of a long action, for that thread */
+    const char *primary_profile; /* flaws.profile of the primary, if that is another; or NULL */
+    const atomic_bool *cancel;   /* set by another thread: end soon, as a failure */
+    atomic_uint *percent;        /* of a long action, for that thread */
 };
 
 /* What a look finds for people. */

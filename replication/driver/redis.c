@@ -207,6 +207,7 @@ static int ledger(struct repl_driver *driver, const struct repl_call *call,
 
 static void free_rd(struct rd *rd)
 {
+    rd_end_tls(rd);
     rd_hang_up(&rd->link);
     rd_hang_up(&rd->beat);
     freeReplyObject(rd->settings);

@@ -6,7 +6,6 @@
 
 #include <poll.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #define BEAT_MS     150u
@@ -66,6 +65,8 @@ void rd_look_at_followers(struct rd *rd, struct repl_database *ret, struct repl_
 {
     const struct repl_spec *spec = rd->call->spec;
     bool fed = false, strangers = false;
+    uint64_t max_lag_s = ret->min_standbys ? rd_number(rd, "min-replicas-max-lag") : 0;
+    max_lag_s = max_lag_s > RD_MAX_LAG_S ? max_lag_s : RD_MAX_LAG_S;
     repl_lags_sample(&rd->lags, spec,
                      (struct repl_position){ret->position.timeline, rd->facts.offset},
                      rd->asked_ms);
@@ -82,7 +83,7 @@ void rd_look_at_followers(struct rd *rd, struct repl_database *ret, struct repl_
             snprintf(name, sizeof(name), "%s port %u", replica->host, replica->port);
             repl_flaw_add(flaws, REPL_FLAW_STRANGERS, name);
             strangers = true;
-        } else if (replica->lag_s <= RD_MAX_LAG_S) {
+        } else if (replica->lag_s <= max_lag_s) {
             fed = ret->followers[m].connected = true;
             repl_lags_confirm(&rd->lags, m, replica->offset);
         }
@@ -90,14 +91,14 @@ void rd_look_at_followers(struct rd *rd, struct repl_database *ret, struct repl_
     for (int m = 0; m < spec->members_count; m++)
         if (m != rd->call->me)
             repl_lags_measure(&rd->lags, m, &ret->followers[m]);
-    unsigned long needs = strtoul(rd_setting(rd, "min-replicas-to-write"), NULL, 10);
+    uint64_t needs = rd_number(rd, "min-replicas-to-write");
     ret->tethered = needs != 0;
     ret->quorum_known = ret->settled =
-        !needs ||
-        (needs == 1 && strtoul(rd_setting(rd, "min-replicas-max-lag"), NULL, 10) == RD_MAX_LAG_S);
+        !needs || ret->min_standbys ||
+        (needs == 1 && rd_number(rd, "min-replicas-max-lag") == RD_MAX_LAG_S);
     ret->tether_ms = spec->on_store_loss == REPL_PROMISE && ret->tethered && ret->quorum_known &&
-                             fed && !strangers
-                         ? REPL_TETHER_MS
+                             fed && !strangers && max_lag_s < UINT32_MAX / 1000 - 2
+                         ? (uint32_t)(max_lag_s + 2) * 1000
                          : 0;
     if (rd->call->leads)
         beat(rd);

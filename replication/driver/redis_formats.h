@@ -14,18 +14,36 @@
 #define RD_SECRET_BYTES 513
 #define RD_STAMP_BYTES  256
 #define RD_REPLICAS_MAX (2 * REPL_MEMBERS_MAX)
+#define RD_USER         "gtm_replication"
 #define RD_EPOCH_KEY    "gtm:epoch"
 #define RD_NOWHERE_HOST "127.0.0.1" /* refused at once, and no packet leaves the host */
 #define RD_NOWHERE_PORT 1u
 
 /* --- the start file --- */
 
+/* Settings for which it matters whether the owner has named them. */
+enum rd_named {
+    RD_NAMED_PING = 1,
+    RD_NAMED_BACKLOG_TTL = 2,
+    RD_NAMED_BACKLOG = 4,
+    RD_NAMED_MIN_REPLICAS = 8,
+    RD_NAMED_ANNOUNCE = 16
+};
+struct rd_identity {
+    char cert[RD_PATH_BYTES], key[RD_PATH_BYTES], passphrase[RD_SECRET_BYTES];
+};
 struct rd_start {
     char socket[RD_PATH_BYTES], dir[RD_PATH_BYTES];
     char host[REPL_HOST_BYTES]; /* where this host reaches it */
     unsigned port;
     char password[RD_SECRET_BYTES];
     bool braked, cluster, sentinel;
+    unsigned named; /* enum rd_named; not by lines that CONFIG REWRITE has added */
+    bool writable;  /* a line says replica-read-only no, even if a later one takes that back */
+    char accepted[sizeof(((struct repl_flaws *)0)->accepted)]; /* of "# gtm.accept NAME, NAME" */
+    bool tls_replication;
+    struct rd_identity identities[2]; /* as a server, and as a client */
+    char ca_file[RD_PATH_BYTES], ca_dir[RD_PATH_BYTES];
 };
 extern const struct rd_start rd_start_default;
 /* Later lines win. `include` is called for each such line, in its place; false ends it. */
@@ -68,7 +86,10 @@ struct rd_facts {
     char run[RD_ID_BYTES], replid[RD_ID_BYTES], former[RD_ID_BYTES]; /* the last: "" = none */
     char mode[16], config[RD_PATH_BYTES];
     unsigned version, pid;
-    bool master, loading, has_keys;
+    bool valkey, master, loading, has_keys;
+    unsigned databases_used;             /* one more than the highest that has a key */
+    char modules[256];                   /* their names, with spaces between them */
+    uint64_t memory_used, memory_spared; /* the latter part does not count towards maxmemory */
     bool save_failed, append_failed;
     uint64_t offset, former_end; /* where the stream `former` was left */
     uint64_t backlog_first, backlog_bytes, backlog_room, memory_max;

@@ -12,7 +12,6 @@
 
 #include <hiredis/hiredis.h>
 
-#define RD_USER      "gtm_replication"
 #define RD_LEDGER    "gtm:ledger"
 #define RD_ANSWER_MS 1500u
 #define RD_MAX_LAG_S 3u        /* min-replicas-max-lag of a tethered master */
@@ -31,6 +30,7 @@ struct rd {
     uint64_t beat_ms;
     bool beat_stamped;                   /* the last beat wrote the epoch key */
     uint64_t fresh_starts, fresh_offset; /* as in the facts, and where it was when they rose */
+    struct ssl_st *tls;                  /* of a ledger's link, or NULL */
     struct repl_member peer;             /* of a ledger's link; else all zero */
 
     /* By the last survey. */
@@ -42,6 +42,9 @@ struct rd {
     bool said_busy; /* it has answered BUSY in this call: a script or a module runs */
     struct repl_hang hang;
     char looked_run[RD_ID_BYTES]; /* the process that the last look was at */
+
+    char profile[REPL_PROFILE_BYTES];
+    uint64_t profiled_ms;
 
     struct rd_mind mind;
     char *saved; /* that, as it is on disk; or NULL */
@@ -84,8 +87,22 @@ bool rd_done(struct rd *rd, unsigned count, const char *what);
 bool rd_survey(struct rd *rd);
 /* As of that survey; "" = there is none such. */
 const char *rd_setting(const struct rd *rd, const char *name);
+uint64_t rd_number(const struct rd *rd, const char *name);
 /* Does the process that answered last still run? */
 bool rd_lives(const struct rd *rd);
+
+/* redis_tls.c. After rd_start_tls on a new rd->link, rd_answer speaks TLS until rd_end_tls. */
+bool rd_start_tls(struct rd *rd, const char *peer);
+void rd_end_tls(struct rd *rd);
+/* NULL: the link has failed; rd->err is left alone. */
+redisReply *rd_tls_answer(struct rd *rd);
+
+/* redis_flaws.c. All go by the last survey. */
+void rd_find_flaws(struct rd *rd, struct repl_flaws *flaws);
+/* As a master it answers every write with MISCONF. */
+bool rd_refuses_writes(const struct rd *rd);
+/* Why its port in the group does not suit tls-replication; NULL: it does. Static. */
+const char *rd_tls_mismatch(const struct rd *rd);
 
 /* redis_file.c */
 bool rd_same_file(const char *a, const char *b);
@@ -109,8 +126,10 @@ void rd_look_at_followers(struct rd *rd, struct repl_database *ret, struct repl_
 /* redis_set_up.c */
 bool rd_is_set_up(const struct rd *rd);
 bool rd_set_up(struct rd *rd);
+/* min-replicas-to-write, if that is the owner's and not the tether; else 0. */
+unsigned rd_owners_min_replicas(const struct rd *rd);
 bool rd_arm(struct rd *rd, bool tether);
-void rd_outlook(const struct rd *rd, struct repl_outlook *ret);
+void rd_outlook(const struct rd *rd, const struct repl_flaws *flaws, struct repl_outlook *ret);
 
 /* redis_roles.c */
 /* Ends the sessions of its clients, which then ask for the name again. Returns the commands queued.

@@ -26,7 +26,10 @@ static bool connect_client(struct rd *rd, const struct repl_ledger_task *task)
     if (rd->link && rd->peer.port == to->port && strcmp(rd->peer.host, to->host) == 0 &&
         poll(&(struct pollfd){.fd = rd->link->fd, .events = POLLIN}, 1, 0) == 0)
         return true;
+    rd_end_tls(rd);
     rd_hang_up(&rd->link);
+    if (!rd_read_start(rd)) /* it says whether the password may be sent without TLS */
+        return false;
     if (!rd->call->password)
         return rd_fail(rd, GTM_ESTATE, "the password of replication is not known yet");
     rd->peer = *to;
@@ -34,6 +37,8 @@ static bool connect_client(struct rd *rd, const struct repl_ledger_task *task)
     if (!rd->link)
         return rd_fail(rd, GTM_EUNREACHABLE, "%s cannot be reached at %s port %u", to->name, at,
                        to->port);
+    if (rd->start.tls_replication && !rd_start_tls(rd, to->name))
+        return false;
     rd_queue(rd, "AUTH " RD_USER " %s", rd->call->password);
     return rd_done(rd, 1, "the login of " RD_USER);
 }
@@ -94,6 +99,7 @@ static bool read_rows(struct rd *rd, struct repl_ledger_task *task)
 
 static bool open_or_drop(struct rd *rd, bool opens)
 {
+    rd_end_tls(rd);
     rd_hang_up(&rd->link);
     rd->peer = (struct repl_member){0};
     if (!rd_survey(rd))

@@ -69,32 +69,17 @@ static void look_at_stream(struct rd *rd, struct repl_database *ret, char troubl
     rd->unlinked_ms = rd->unlinked_ms ? rd->unlinked_ms : now_ms;
 }
 
-/* As a master it answers every write with MISCONF. */
-static bool refuses_writes(const struct rd *rd)
-{
-    return rd->facts.append_failed ||
-           (rd->facts.save_failed && rd_setting(rd, "save")[0] &&
-            strcmp(rd_setting(rd, "stop-writes-on-bgsave-error"), "yes") == 0);
-}
-
 static void look_at_settings(struct rd *rd, struct repl_database *ret,
                              struct repl_findings *findings)
 {
-    struct repl_flaws *flaws = &findings->flaws;
     ret->set_up = rd_is_set_up(rd);
     ret->unreachable = !rd_listens(rd_setting(rd, "bind"), rd_me(rd)->address);
     if (ret->unreachable)
         rd_remark(findings->trouble, REPL_TEXT_BYTES,
                   "it does not listen on %s: add that to bind in %s", rd_me(rd)->address,
                   rd->member->config);
-    flaws->checked = true;
-    flaws->version = (uint16_t)rd->facts.version;
-    if (!ret->braked && rd->call->system_id)
-        repl_flaw_add(flaws, REPL_FLAW_START_FILE, rd->member->config);
-    if (refuses_writes(rd))
-        repl_flaw_add(flaws, REPL_FLAW_UNWRITABLE, rd->data);
-    if (!rd_setting(rd, "save")[0] && strcmp(rd_setting(rd, "appendonly"), "yes") != 0)
-        repl_flaw_add(flaws, REPL_FLAW_NO_DISK, "");
+    ret->min_standbys = rd_owners_min_replicas(rd);
+    rd_find_flaws(rd, &findings->flaws);
 }
 
 static void look_at_silence(struct rd *rd, struct repl_database *ret, char trouble[REPL_TEXT_BYTES])
@@ -116,7 +101,7 @@ static struct repl_signs find_signs(struct rd *rd, bool known, const struct repl
                                     struct repl_process server)
 {
     if (known) {
-        bool blocked = db->role == REPL_PRIMARY && refuses_writes(rd);
+        bool blocked = db->role == REPL_PRIMARY && rd_refuses_writes(rd);
         return (struct repl_signs){.busy = db->writer && rd->facts.loading && !db->reborn,
                                    .blocked = blocked,
                                    .commits = !blocked};
@@ -150,7 +135,7 @@ void rd_look(struct rd *rd, struct repl_database *ret, struct repl_findings *fin
         rd_look_at_followers(rd, ret, &findings->flaws);
     }
     if (known && rd->call->trial)
-        rd_outlook(rd, &findings->outlook);
+        rd_outlook(rd, &findings->flaws, &findings->outlook);
     if (rd->mind.tail.kept_ms && access(rd->mind.tail.folder, F_OK) != 0)
         rd->mind.tail.kept_ms = 0;
     findings->tail = rd->mind.tail;

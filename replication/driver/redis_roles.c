@@ -50,17 +50,23 @@ struct rd_stamp rd_stamp_now(const struct rd *rd, uint32_t timeline, int64_t epo
     return stamp;
 }
 
-/* It is written also when the memory is full. */
+/* It is written also when the memory is full, and before as many replicas follow as the owner asks
+ * for. No client comes between these commands, so none sees the limits lifted. */
 static unsigned queue_stamp(struct rd *rd, const struct rd_stamp *stamp)
 {
     char text[RD_STAMP_BYTES], limit[24];
+    unsigned least = rd_owners_min_replicas(rd);
     snprintf(limit, sizeof(limit), "%" PRIu64, rd->facts.memory_max);
     if (rd->facts.memory_max)
         rd_queue(rd, "CONFIG SET maxmemory 0");
+    if (least)
+        rd_queue(rd, "CONFIG SET min-replicas-to-write 0");
     rd_queue(rd, "SET %s %s", RD_EPOCH_KEY, rd_stamp_text(stamp, text));
+    if (least)
+        rd_queue(rd, "CONFIG SET min-replicas-to-write %u", least);
     if (rd->facts.memory_max)
         rd_queue(rd, "CONFIG SET maxmemory %s", limit);
-    return rd->facts.memory_max ? 3 : 1;
+    return 1u + (rd->facts.memory_max ? 2 : 0) + (least ? 2 : 0);
 }
 
 bool rd_stamp(struct rd *rd, const struct repl_action *action)
@@ -99,8 +105,8 @@ bool rd_promote(struct rd *rd, const struct repl_action *action)
     const struct rd_stamp last = anew && !rd->facts.linked ? rd->facts.stamp : (struct rd_stamp){0};
     struct rd_stamp stamp = rd_stamp_now(rd, action->timeline, action->epoch);
     memcpy(stamp.replid, "-", 2);
-    /* It has no replica yet. The stream gets its name only by the promotion. */
-    rd_queue(rd, "CONFIG SET min-replicas-to-write 0");
+    /* It has no replica yet, so no tether. The stream gets its name only by the promotion. */
+    rd_queue(rd, "CONFIG SET min-replicas-to-write %u", rd_owners_min_replicas(rd));
     rd_queue(rd, "REPLICAOF NO ONE");
     unsigned count = 2 + queue_stamp(rd, &stamp);
     rd_queue(rd, "CLIENT PAUSE %u WRITE", RD_ANSWER_MS);

@@ -7,6 +7,7 @@
 #include "gtm/base/fs.h"
 #include "gtm/base/mem.h"
 #include "gtm/base/sha.h"
+#include "replication/driver/redis_profile.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -16,12 +17,12 @@
 #include <string.h>
 #include <unistd.h>
 
-#define SETTINGS                                                                     \
-    "appendfsync no-appendfsync-on-rewrite appenddirname appendfilename "            \
-    "dir bind save stop-writes-on-bgsave-error appendonly masteruser masterauth "    \
-    "replica-announce-ip replica-announce-port "                                     \
-    "replica-read-only repl-ping-replica-period repl-backlog-ttl repl-backlog-size " \
-    "min-replicas-to-write min-replicas-max-lag"
+#define SETTINGS                                                                                   \
+    "no-appendfsync-on-rewrite appenddirname appendfilename dir bind stop-writes-on-bgsave-error " \
+    "masteruser masterauth replica-announce-ip replica-announce-port replica-read-only "           \
+    "repl-ping-replica-period repl-backlog-ttl repl-backlog-size min-replicas-to-write "           \
+    "min-replicas-max-lag replica-priority replica-ignore-maxmemory "                              \
+    "tls-replication " RD_PROFILE_SETTINGS
 
 /* --- its process --- */
 
@@ -139,7 +140,11 @@ void rd_queue(struct rd *rd, const char *fmt, ...)
 redisReply *rd_answer(struct rd *rd)
 {
     void *reply = NULL;
-    if (!rd->link || (redisGetReply(rd->link, &reply) == REDIS_OK && reply))
+    if (rd->link && rd->tls)
+        reply = rd_tls_answer(rd);
+    else if (rd->link && redisGetReply(rd->link, &reply) != REDIS_OK)
+        reply = NULL;
+    if (!rd->link || reply)
         return reply;
     if (rd->link->err == REDIS_ERR_EOF || errno == ECONNRESET || errno == EPIPE)
         rd_fail(rd, GTM_ECONFLICT, "its server has ended the agent's session: see its log");
@@ -192,6 +197,11 @@ const char *rd_setting(const struct rd *rd, const char *name)
             strcmp(all->element[i]->str, name) == 0)
             return all->element[i + 1]->str;
     return "";
+}
+
+uint64_t rd_number(const struct rd *rd, const char *name)
+{
+    return strtoull(rd_setting(rd, name), NULL, 10);
 }
 
 static bool has_text(const redisReply *list, const char *text)

@@ -300,6 +300,7 @@ def test_neither_a_flush_nor_a_full_memory_keeps_it_from_moving(group):
     old.ask("FLUSHALL")
     old.ask("SADD", "before", *BEFORE)
     wait_for(lambda: target.ask("GET", "gtm:epoch") and old.ask("GET", "gtm:epoch"), "the epoch key is back")
+    target.config.write_text("# gtm.accept maxmemory\n" + target.config.read_text())
     target.ask("CONFIG", "SET", "maxmemory", 1)
     group.wait_whole()
     group.run("switchover", "--to", target.name)
@@ -393,7 +394,9 @@ def test_a_group_whose_members_all_came_back_empty_is_founded_anew(group):
 @long
 def test_one_that_is_elected_and_cannot_be_promoted_is_passed_over(group):
     old, (target, other) = group.primary(), group.standbys()
+    target.config.write_text(target.config.read_text() + "# gtm.accept logins\n")
     target.ask("ACL", "SETUSER", "default", "-set")
+    says(group, "accepted by gtm.accept", "replication", "preflight", GROUP)
     try:
         with group.writer() as writer:
             writer.wait()

@@ -3,7 +3,7 @@
  * What Redis says and is started with, through every parser of its driver. Sifting a stream twice
  * gives what once does.
  */
-#include "replication/driver/redis_formats.h"
+#include "replication/driver/redis_profile.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -12,6 +12,22 @@ static bool include(void *arg, const char *pattern)
 {
     (void)arg;
     return pattern[0] != '!';
+}
+
+static const char *setting(const void *text, const char *name)
+{
+    const char *at = strstr(text, name);
+    return at ? at + strlen(name) : "";
+}
+
+/* The text as settings, as users, and as another agent's profile. */
+static void profile(const char *text, const struct rd_facts *facts)
+{
+    char own[REPL_PROFILE_BYTES];
+    struct repl_flaws flaws = {0};
+    rd_profile(&(struct rd_profile_source){facts, setting, text, text, "agent", "salt"}, own);
+    rd_compare_profiles(own, text, facts, &flaws);
+    rd_compare_profiles(text, own, facts, &flaws);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
@@ -28,6 +44,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         rd_parse_stamp(text.data, &facts.stamp);
         rd_place(&mind, &facts, size % 2, &db);
     }
+    profile(text.data, &facts);
     char name[REPL_HOST_BYTES];
     bool whole;
     rd_parse_manifest(text.data, name);

@@ -1,0 +1,86 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The main flows on Redis 8 and Valkey 9, and on servers that speak only TLS."""
+import shutil
+import socket
+import types
+
+import pytest
+
+import redis_harness
+from certs import Certs, context
+from drill_world import begin, end
+from group_harness import GROUP
+from group_servers import give, owned_folder, tool_bin
+from group_world import operation
+from lengths import long
+from redis_harness import PORT, redis_group
+from test_groups_drills import measures
+from test_groups_redis import BEFORE, drills, says
+from test_groups_unresponsive import lasts, no_operation
+
+pytestmark = long
+
+
+def main_flows(group):
+    """A switchover, a slow command, a drill and a killed master."""
+    first, second, _ = group.hosts
+    with group.writer() as writer:
+        writer.wait(first.address)
+        group.run("switchover", "--to", second.name)
+        writer.wait(second.address)
+    assert group.wait_whole() is second and not writer.lost(second)
+    with no_operation(group):
+        second.ask("DEBUG", "SLEEP", 5)
+        assert group.wait_whole() is second
+    first.ask("ACL", "SETUSER", "app", "on", ">secret", "~*", "+@read")
+    second.ask("ACL", "SETUSER", "app", "on", ">secret", "~*", "+@all")
+    says(group, "user app has other rights", "switchover", "run", GROUP, "--to", first.name, "--dry-run")
+    second.ask("ACL", "DELUSER", "app")
+    first.ask("ACL", "DELUSER", "app")
+    with drills(group, "switchover") as node:
+        done = end(node, begin(node), "PASS")
+        assert measures(done)["acknowledged rows lost"]["actual"] == 0
+        assert all(row["acknowledged"] for row in done["parts"]["writers"]["tables"][0]["rows"])
+    old = group.wait_whole()
+    old.kill()
+    new = group.primary(but=old)
+    assert operation(group)["automatic"] and new.members("before") == BEFORE and group.heal() is new
+    group.wait_same("before")
+
+
+@pytest.mark.parametrize("name, program", [("redis-8", "redis-server"), ("valkey-9", "valkey-server")])
+def test_main_flows(monkeypatch, name, program):
+    monkeypatch.setattr(redis_harness, "SERVER", str(tool_bin(name) / program))
+    with redis_group(settings="enable-debug-command yes\n") as group:
+        group.world.apply(group.intent())
+        assert group.wait_whole().ask("CONFIG", "GET", "repl-backlog-size")[1] == str(16 << 20)
+        main_flows(group)
+
+
+@pytest.fixture(name="tls")
+def fixture_tls(monkeypatch):
+    """The settings of servers that speak only TLS; the harness's clients then speak it too."""
+    folder = owned_folder()
+    certs = Certs(folder)
+    cert, key = pair = certs.node("us-east", "redis")
+    for path in folder.iterdir():
+        give(path)
+    client = context(certs.ca, pair)
+    client.check_hostname = False
+    monkeypatch.setattr(redis_harness, "socket", types.SimpleNamespace(create_connection=lambda *a: client.wrap_socket(socket.create_connection(*a))))
+    create = redis_harness.Server.create
+    monkeypatch.setattr(redis_harness.Server, "create", lambda self, source=None, more="": create(self, source, f"{more}unixsocket {self.dir}/socket\n"))
+    yield f"port 0\ntls-port {PORT}\ntls-replication yes\ntls-cert-file {cert}\ntls-key-file {key}\ntls-ca-cert-file {certs.ca}\n"
+    shutil.rmtree(folder)
+
+
+def test_with_only_tls_the_log_stays_quiet_and_a_lost_host_is_seen(tls):
+    with redis_group(settings=tls + "enable-debug-command yes\n") as group:
+        group.world.apply(group.intent())
+        master = group.wait_whole()
+        errors = master.log.read_text().count("Error accepting")
+        lasts(4, lambda: master.log.read_text().count("Error accepting") <= errors + 3, "no node knocks five times a second")
+        main_flows(group)
+        old = group.wait_whole()
+        old.kill_host()
+        assert group.primary(but=old).members("before") == BEFORE

@@ -1,0 +1,161 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * A primary "a" that recovers, is busy or cannot commit: from its agent's looks to a verdict.
+ */
+#include "replication/core/core_int.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#define LOOK_MS 500u
+
+enum { A, B, C, MEMBERS };
+
+static struct repl_spec spec;
+static struct repl_own own;
+static struct repl_sync voters;
+static struct repl_report reports[MEMBERS];
+static struct repl_view view;
+static struct repl_mind mind;
+static uint64_t work;
+
+static int setup(void **state)
+{
+    spec = (struct repl_spec){.name = "orders",
+                              .acks = 1,
+                              .automatic = true,
+                              .vantages = 1,
+                              .members_count = MEMBERS,
+                              .members = {{.name = "a"}, {.name = "b"}, {.name = "c"}}};
+    voters = (struct repl_sync){.seal = {1, 6}, .database = {1, 6}, .version = 1};
+    own = repl_own_none;
+    own.epoch = 2;
+    own.system_id = own.timeline = own.history_timeline = 1;
+    own.state = REPL_ACTIVE;
+    own.member = own.named = A;
+    view = (struct repl_view){
+        .spec = &spec, .own = &own, .sync = &voters, .linked_ms = 1, .now_ms = 100000};
+    mind = (struct repl_mind){.memory = {.epoch = 2, .led = 1}, .grant.settled = true};
+    for (int m = 0; m < MEMBERS; m++) {
+        spec.members[m].successors = 7;
+        reports[m] = (struct repl_report){.epoch = 2,
+                                          .state = REPL_ACTIVE,
+                                          .sound = true,
+                                          .db = {.role = REPL_STANDBY,
+                                                 .upstream = m ? A : REPL_NOBODY,
+                                                 .system_id = 1,
+                                                 .position = {1, 900}}};
+        view.reports[m] = &reports[m];
+    }
+    return 0;
+}
+
+/* Its agent finds this for so long. With signs.work 2, that changes in every look. */
+static enum repl_condition looks(unsigned seconds, enum repl_role role, struct repl_signs signs)
+{
+    bool advances = signs.work == 2;
+    for (unsigned ms = 0; ms < seconds * 1000; ms += LOOK_MS) {
+        view.now_ms += LOOK_MS;
+        for (int m = 0; m < MEMBERS; m++)
+            view.heard_ms[m] = view.now_ms;
+        reports[A].db.role = role;
+        reports[A].db.signs = signs;
+        reports[A].db.signs.work += advances ? ++work : 0;
+        repl__keep_clocks(
+            &(struct repl__round){
+                .mind = &mind, .view = &view, .own = &own, .me = A, .db = &reports[A].db},
+            &reports[A]);
+    }
+    return repl_condition(&view, NULL);
+}
+
+static const struct repl_signs progress = {.work = 2}, standstill = {.work = 1};
+static const struct repl_signs commits = {.commits = true}, blocked = {.blocked = true};
+static const struct repl_signs busy = {.busy = true, .unanswered = true};
+
+static void a_recovery_is_waited_for_while_it_advances_and_up_to_its_key(void **state)
+{
+    assert_int_equal(looks(200, REPL_STARTING, progress), REPL_RECOVERING);
+    assert_int_equal(looks(14, REPL_STARTING, standstill), REPL_RECOVERING);
+    assert_int_equal(looks(2, REPL_STARTING, standstill), REPL_NO_CONDITION);
+    assert_int_equal(looks(80, REPL_STARTING, progress), REPL_RECOVERING);
+    assert_int_equal(looks(5, REPL_STARTING, progress), REPL_NO_CONDITION);
+}
+
+static void only_serving_for_a_while_ends_an_outage(void **state)
+{
+    looks(290, REPL_STARTING, progress);
+    looks(1, REPL_PRIMARY, commits);
+    assert_int_equal(looks(15, REPL_STARTING, progress), REPL_NO_CONDITION);
+    looks(2, REPL_PRIMARY, commits);
+    assert_int_equal(looks(15, REPL_STARTING, progress), REPL_RECOVERING);
+}
+
+static void the_second_start_that_ends_is_a_crash_loop(void **state)
+{
+    const struct repl_action start = {.kind = REPL_DO_START_PRIMARY};
+    repl_member_did(&mind, &start, NULL, view.now_ms);
+    assert_int_equal(looks(1, REPL_STOPPED, standstill), REPL_RECOVERING);
+    repl_member_did(&mind, &start, NULL, view.now_ms);
+    assert_int_equal(looks(1, REPL_STARTING, progress), REPL_RECOVERING);
+    assert_int_equal(looks(1, REPL_STOPPED, standstill), REPL_NO_CONDITION);
+    assert_int_equal(looks(1, REPL_STARTING, progress), REPL_NO_CONDITION);
+}
+
+static void busy_time_begins_again_when_a_standby_receives_something(void **state)
+{
+    assert_int_equal(looks(29, REPL_UNKNOWN, busy), REPL_BUSY);
+    reports[B].db.position.lsn++;
+    assert_int_equal(looks(29, REPL_UNKNOWN, busy), REPL_BUSY);
+    assert_int_equal(looks(2, REPL_UNKNOWN, busy), REPL_GIVEN_UP);
+    assert_int_equal(looks(1, REPL_STOPPED, commits), REPL_NO_CONDITION);
+}
+
+static bool is_blocked(bool automatic)
+{
+    static struct repl_plan plan;
+    repl_plan(&(struct repl_world){.view = &view, .node = "n1"},
+              &(struct repl_request){.machine = &repl_failover, .automatic = automatic}, &plan);
+    return plan.blocked;
+}
+
+static void one_that_cannot_commit_is_lost_although_its_standbys_stream(void **state)
+{
+    reports[B].db.streaming = reports[C].db.streaming = true;
+    assert_int_equal(looks(14, REPL_PRIMARY, blocked), REPL_STALLED);
+    assert_int_equal(looks(1, REPL_PRIMARY, commits), REPL_NO_CONDITION);
+    assert_int_equal(looks(14, REPL_PRIMARY, blocked), REPL_STALLED);
+    assert_true(is_blocked(true) && !is_blocked(false));
+    assert_int_equal(looks(2, REPL_PRIMARY, blocked), REPL_GIVEN_UP);
+    assert_false(is_blocked(true));
+}
+
+static void no_automatic_failover_goes_to_one_that_could_not_commit(void **state)
+{
+    looks(16, REPL_PRIMARY, blocked);
+    spec.members_count = 2;
+    voters.seal = voters.database = (struct repl_quorum){1, 2};
+    assert_true(is_blocked(true) && !is_blocked(false));
+    spec.go_on_alone = true;
+    assert_false(is_blocked(true));
+    repl_flaw_add(&reports[B].flaws, REPL_FLAW_READ_ONLY, "");
+    assert_true(is_blocked(true) && !is_blocked(false));
+}
+
+#define TEST(f) cmocka_unit_test_setup(f, setup)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(a_recovery_is_waited_for_while_it_advances_and_up_to_its_key),
+        TEST(only_serving_for_a_while_ends_an_outage),
+        TEST(the_second_start_that_ends_is_a_crash_loop),
+        TEST(busy_time_begins_again_when_a_standby_receives_something),
+        TEST(one_that_cannot_commit_is_lost_although_its_standbys_stream),
+        TEST(no_automatic_failover_goes_to_one_that_could_not_commit),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
