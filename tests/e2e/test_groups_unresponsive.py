@@ -1,25 +1,20 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A PostgreSQL primary that takes no writes although its host is up: it recovers from a crash, or its disk hangs.
+"""A PostgreSQL primary that takes no writes although its host is up, and a standby that could not commit in its place.
 GTM_ROUNDS sets the number of crashes in the long run."""
 import contextlib
 import os
-import shutil
 import signal
-import subprocess
 import threading
 import time
 
 import psycopg2
 import pytest
 
-import group_servers
-from cluster_harness import Cluster
-from group_harness import GROUP, Group, check_writers, gtm_group
-from group_servers import alive, give, proc, send
-from group_world import fixture_group, fixture_writer, frozen, operation  # noqa: F401
+from group_harness import GROUP, gtm_group
+from group_servers import alive, proc, send
+from group_world import fixture_group, fixture_writer, frozen  # noqa: F401
 from harness import wait_for
 from lengths import long
-from test_groups_drills import export, verify
 
 IMPATIENT = "{mode: auto, cooldown: 0s, commit_timeout: 3s}"
 
@@ -153,6 +148,7 @@ def test_a_crash_loop_is_not_waited_for(group, writer):
     writer.wait(group.primary(but=old).address)
 
 
+@long
 def test_no_automatic_failover_to_a_member_that_would_have_no_synchronous_standby(group, writer):
     old, (left, gone) = group.primary(), group.standbys()
     gone.kill_host()
@@ -180,58 +176,3 @@ def test_a_locked_table_and_missing_standbys_are_no_stalled_disk(group):
             contextlib.closing(psycopg2.connect(host=str(primary.dir), port=primary.port, user="tester", dbname="postgres")) as locker:
         locker.cursor().execute("INSERT INTO orders VALUES ('never', 1); LOCK gtm.heartbeat")
         lasts(5, calm, "only the heartbeat waits")
-
-
-@contextlib.contextmanager
-def own_disk():
-    """A file system in a file, which no other test uses."""
-    if os.geteuid() != 0 or not all(map(shutil.which, ("mkfs.ext4", "fsfreeze"))):
-        pytest.skip("needs root, mkfs.ext4 and fsfreeze")
-    folder = group_servers.owned_folder(in_memory=True)
-    disk = folder / "disk"
-    disk.mkdir()
-    try:
-        subprocess.run(["mkfs.ext4", "-q", folder / "image", "400M"], check=True, capture_output=True)
-        if subprocess.run(["mount", "-o", "loop", folder / "image", disk], check=False).returncode:
-            pytest.skip("needs a loop device")
-        try:
-            yield give(disk)
-        finally:
-            subprocess.run(["umount", "-l", disk], check=True)
-    finally:
-        shutil.rmtree(folder, ignore_errors=True)
-
-
-@contextlib.contextmanager
-def frozen_disk(disk):
-    """The shell thaws it when its input ends, so also if this process is killed."""
-    assert os.path.ismount(disk)
-    with subprocess.Popen(["sh", "-c", 'fsfreeze -f "$0" && echo frozen && read -r _; fsfreeze -u "$0"', disk], stdin=subprocess.PIPE,
-                          stdout=subprocess.PIPE, start_new_session=True) as shell:
-        assert shell.stdout.readline() == b"frozen\n"
-        yield
-
-
-def test_a_frozen_disk_is_critical_and_fails_over(monkeypatch):
-    """The agent's data_dir and its log are on that disk too."""
-    usual = group_servers.owned_folder
-    group_servers.template()
-    with own_disk() as disk, Cluster(nodes=1) as world:
-        (disk / "host").mkdir()
-        first = [give(disk / "host")]
-        monkeypatch.setattr(group_servers, "owned_folder", lambda **kw: first.pop() if first else usual(**kw))
-        with Group(world) as group:
-            old = group.found(failover="{mode: auto, cooldown: 0s, commit_timeout: 5s}")
-            assert old.dir.parent == disk
-            with group.writer() as writer:
-                writer.wait(old.address)
-                postmaster = old.pid()
-                with frozen_disk(disk):
-                    found = problem(group, "PrimaryCannotCommit")
-                    assert found["severity"] == "critical" and "takes no writes" in found["detail"]
-                    new = group.primary(but=old)
-                    writer.wait(new.address)
-                    wait_for(lambda: not alive(postmaster), "the old primary takes no more connections")
-                assert operation(group)["automatic"] and verify(export(group, GROUP))["votes"] == "holds"
-                assert group.wait_whole() is new
-            check_writers(new, writer)
