@@ -7,6 +7,7 @@
 #include "gtm/base/clock.h"
 #include "gtm/base/mem.h"
 #include "replication/core/age.h"
+#include "replication/core/condition.h"
 
 #include <errno.h>
 #include <event2/event.h>
@@ -239,7 +240,8 @@ bool gtm_vantage_look(struct gtm_vantage *vantage, struct repl_view *view, bool 
     struct gtm_vantage *v = vantage;
     const struct repl_own *own = view->own;
     bool active = own->epoch && own->state == REPL_ACTIVE;
-    bool wanted = active ? votes || standing(view, NULL) : own->revocable && !own->promotions;
+    bool wanted = active ? (votes && repl_probe_matters(view)) || standing(view, NULL)
+                         : own->revocable && !own->promotions;
     if (!wanted || v->member != own->member || v->timeline != own->timeline) {
         forget(&v->primary);
         forget(&v->other);

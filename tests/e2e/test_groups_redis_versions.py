@@ -69,7 +69,8 @@ def fixture_tls(monkeypatch):
     client.check_hostname = False
     monkeypatch.setattr(redis_harness, "socket", types.SimpleNamespace(create_connection=lambda *a: client.wrap_socket(socket.create_connection(*a))))
     create = redis_harness.Server.create
-    monkeypatch.setattr(redis_harness.Server, "create", lambda self, source=None, more="": create(self, source, f"{more}unixsocket {self.dir}/socket\n"))
+    monkeypatch.setattr(redis_harness.Server, "create",
+                        lambda self, source=None, more="": create(self, source, f"{more}unixsocket {self.dir}/socket\n"))
     yield f"port 0\ntls-port {PORT}\ntls-replication yes\ntls-cert-file {cert}\ntls-key-file {key}\ntls-ca-cert-file {certs.ca}\n"
     shutil.rmtree(folder)
 
