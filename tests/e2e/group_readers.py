@@ -57,7 +57,7 @@ class Consumer:
 
 
 def findings(group, host):
-    item = json.loads(group.ctl("replication", "preflight", GROUP, "-o", "json").out)["item"]
+    item = json.loads(wait_for(lambda: group.ctl("replication", "preflight", GROUP, "-o", "json").out, "a node answers"))["item"]
     return {f["name"]: f["found"] for f in item["findings"] if f["member"] == host.name}
 
 

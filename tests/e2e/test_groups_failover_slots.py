@@ -55,6 +55,16 @@ def wait_synced(group):
                  "slots_not_synchronized" not in findings(group, h), f"{host} has the slot", SYNCED_S, every_s=0.2)
 
 
+def switch_over(group, to):
+    """On a machine that stalls, gtm gives a switchover up. That is no move, so it is begun again."""
+    for _ in range(3):
+        ran = group.ctl("switchover", "run", GROUP, "--to", to.name, "--yes", "--timeout", "120s")
+        if group.wait_whole() is to:
+            return
+        print("given up:", ran.out[-300:], ran.err, flush=True)
+    pytest.fail(f"{to} has not taken over")
+
+
 @pytest.mark.parametrize("version", [17, 18])
 def test_a_consumer_misses_no_row(version):
     """Every third move is a failover. A switchover waits for its target's slot by itself."""
@@ -67,7 +77,7 @@ def test_a_consumer_misses_no_row(version):
                     writer.wait()
                     old = group.primary()
                     if move % 3:
-                        group.run("switchover", "--to", chance.choice(group.standbys()).name, "--timeout", "120s")
+                        switch_over(group, chance.choice(group.standbys()))
                     else:
                         wait_synced(group)
                         old.kill_host()
@@ -112,7 +122,7 @@ def test_what_is_named_and_waited_for():
             assert group.ctl("replication", "rebuild", GROUP, second.name, "--yes").code == 0
             group.wait_whole()
             wait_awaited(primary, [first, second])
-            group.run("switchover", "--to", second.name, "--timeout", "120s")
+            switch_over(group, second)
             writer.wait()
             consumer.wait_all(group.wait_whole())
             wait_synced(group)

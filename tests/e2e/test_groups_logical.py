@@ -186,6 +186,7 @@ def test_what_a_target_does_differently_is_in_the_plan(group):
     wait_found(group, primary, "collation")
     assert "blocked" not in plan(group, "switchover", standby).lower(), "the primary is no better"
     primary.sql("DROP TABLE names; DROP COLLATION aged")
+    wait_nothing_found(group)
     with configured(standby, "wal_level = replica\npromote_trigger_file = 'now'"):
         standby.stop()
         wait_found(group, standby, "settings_low", "recovery_target")
