@@ -183,6 +183,7 @@ int ctl_replication_show(struct ctl *ctl);
 int ctl_replication_preflight(struct ctl *ctl);
 int ctl_replication_maintenance(struct ctl *ctl);
 int ctl_replication_rebuild(struct ctl *ctl);
+int ctl_replication_clean(struct ctl *ctl);
 int ctl_replication_adopt(struct ctl *ctl);
 /* Until every member of the group of argv[0] follows, and the voters are settled. */
 int ctl_await_whole(struct ctl *ctl);

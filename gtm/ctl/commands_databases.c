@@ -61,6 +61,13 @@ static const struct ctl_command rows[] = {
      "  It leaves the voters first. Waits until it follows again. Exit status 6: it was called "
      "off.\n",
      ctl_replication_rebuild},
+    {"replication", "clean", "FOLDER", 1, 1, CTL_OPT_DRY_RUN | CTL_OPT_YES,
+     "remove gtm from a restored backup, without gtmd",
+     "  Removes gtm's settings and its standby.signal from a data folder of PostgreSQL. Only "
+     "older\n"
+     "  backups need that. It lists the changes and asks first. Run it as the folder's owner.\n"
+     "  Exit status 5: a server runs there, or the folder is a member's.\n",
+     ctl_replication_clean},
     {"failover", "run", "[GROUP]", 0, 1, CTL_OPT_REGION | MOVE | CTL_OPT_UNCONFIRMED | CTL_OPT_LOSS,
      "replace a lost primary, or leave a region",
      "  With --region its users are drained, and every primary there moves.\n"

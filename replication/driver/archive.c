@@ -7,8 +7,14 @@
  * successor finds it there, lists all from that to the fork in gtm.archive_hole, and has the server
  * run archive_command for each. That is not left to the archiver: the name is seconds old, and a
  * command that refuses a file which is there already would hold the archiver up for ever.
+ *
+ * The history of a timeline that a move has skipped or abandoned takes the same way. A restore
+ * finds the latest timeline by counting up, and stops without an error at the first number that has
+ * none.
  */
 #include "replication/driver/postgresql_int.h"
+
+#include "gtm/base/mem.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -60,6 +66,7 @@ static const char fill_sql[] =
     "  outcome := 'it is not in pg_wal, or there is no archive_command';"
     "  FOR c IN (SELECT false AS puts, 'pg_wal/GTMPROBE' AS path,"
     "    E'(\\n' || setting || E'\\n) && test -s %p && { test ! -e pg_wal/%f ||"
+    " echo %f | grep -q history ||" /* the real one may be there, and a filler here */
     " test $(wc -c <%p) = $(wc -c <pg_wal/%f); }; e=$?; rm -f %p; exit $e' AS command"
     "    FROM pg_file_settings WHERE lower(name) = 'restore_command' AND setting <> ''"
     "    ORDER BY seqno DESC LIMIT 1)"
@@ -182,6 +189,54 @@ static bool list_holes(struct pg *pg, const char *mark)
     return true;
 }
 
+/* Between the group's first timeline and its own. Earlier gaps are the owner's: the archive may
+ * hold a real history for such a number, which a filler must not replace. */
+static const char unlisted_sql[] =
+    "SELECT t, file, coalesce(current_setting('archive_library', true), '') <> '' AS library"
+    " FROM generate_series(greatest((SELECT min(timeline) FROM gtm.epoch), $1::int8 - 1000) + 1,"
+    " $1::int8 - 1) t, concat(upper(lpad(to_hex(t), 8, '0')), '.history') file"
+    " WHERE EXISTS (TABLE gtm.epoch) AND file NOT IN (TABLE gtm.archive_listed)";
+
+static struct pg_path status_path(const struct pg *pg, uint32_t timeline, const char *status)
+{
+    return pg_path("%s/pg_wal/archive_status/%08X.history.%s", pg->data, timeline, status);
+}
+
+/* Only the archiver can call an archive_library. The ancestors are the business of list_holes. */
+static bool list_history(struct pg *pg, const PGresult *r, int row, const char *own_history)
+{
+    uint32_t timeline = (uint32_t)pg_number(r, row, "t");
+    const char *file = pg_text(r, row, "file");
+    bool ancestor =
+        strtoul(own_history, NULL, 10) == timeline || pg_history_prefix(own_history, timeline) != 0;
+    bool library = !ancestor && pg_flag(r, row, "library");
+    if (library && !(pg_remove(pg, status_path(pg, timeline, "done").s) &&
+                     pg_write(pg, status_path(pg, timeline, "ready").s, "")))
+        return false;
+    return pg_do(pg,
+                 pg_path("INSERT INTO gtm.archive_hole SELECT '%s' WHERE %s ON CONFLICT DO NOTHING;"
+                         "INSERT INTO gtm.archive_listed VALUES ('%s') ON CONFLICT DO NOTHING",
+                         file, ancestor || library ? "false" : "true", file)
+                     .s);
+}
+
+/* Not before its own history is archived: a restore would take a filler for the latest, and fail.
+ */
+static bool list_skipped(struct pg *pg)
+{
+    uint32_t own = pg->status.position.timeline;
+    if (own < 3 || pg_exists(status_path(pg, own, "ready").s))
+        return true;
+    PGresult *r = pg_ask(pg, unlisted_sql, pg_path("%u", own).s);
+    char *history = PQntuples(r) ? pg_read(pg, pg_history_path(pg, own).s) : NULL;
+    bool ok = r && (!PQntuples(r) || (history && pg_fill_timelines(pg, own, own)));
+    for (int row = 0; ok && history && row < PQntuples(r); row++)
+        ok = list_history(pg, r, row, history);
+    gtm_free(history);
+    PQclear(r);
+    return ok;
+}
+
 /* Nobody waits for it: the server goes on without its client. */
 static bool begin_filling(struct pg *pg, bool untried)
 {
@@ -238,7 +293,7 @@ static bool keep_track(struct pg *pg, bool always)
 {
     PGresult *r = pg_ask(pg, "SELECT unarchived FROM gtm.heartbeat", NULL);
     const char *mark = pg_text(r, 0, "unarchived");
-    bool ok = r && (always || list_holes(pg, mark)) && write_mark(pg, mark);
+    bool ok = r && (always || list_holes(pg, mark)) && write_mark(pg, mark) && list_skipped(pg);
     PQclear(r);
     return ok;
 }

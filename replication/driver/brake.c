@@ -2,16 +2,19 @@
  *
  * The brake: a standby.signal beside a running primary, which reads that file only at a start. Its
  * text tells it from a standby's signal, and from one that came with a copy of another member.
+ * It is a link (local_int.h), so that a restored backup does not have it.
  */
-#include "replication/driver/postgresql_int.h"
+#include "replication/driver/local_int.h"
 
 #include <signal.h>
+#include <unistd.h>
 
 static struct pg_path brake_text(const struct pg *pg)
 {
     const struct repl_spec *spec = pg->call->spec;
     return pg_path(
-        "gtm's brake on %s of %s: whoever starts this server gets a standby.\n"
+        PG_BRAKE_BEGINS
+        "%s of %s: whoever starts this server gets a standby.\n"
         "Start gtm-agent, which knows whether it is still the primary. Do not promote it.\n"
         "In a restored backup, or if no other member can be the primary: delete this file.\n",
         spec->members[pg->call->me].name, spec->name);
@@ -30,7 +33,7 @@ static bool is_braked(const struct pg *pg)
 
 bool pg_is_writer(const struct pg *pg)
 {
-    return !pg_exists(pg_in_data(pg, "standby.signal").s) || is_braked(pg);
+    return access(pg_in_data(pg, "standby.signal").s, F_OK) != 0 || is_braked(pg);
 }
 
 bool pg_brake(struct pg *pg)
@@ -41,7 +44,17 @@ bool pg_brake(struct pg *pg)
     if (!pg_expect(pg, REPL_PRIMARY) || !pg_write_settings(pg, owners ? alone + 1 : alone))
         return false;
     pg_signal(pg, pg->postmaster, SIGHUP);
-    return pg_write(pg, pg_in_data(pg, "standby.signal").s, brake_text(pg).s);
+    return pg_lay_linked_signal(pg, brake_text(pg).s);
+}
+
+bool pg_tend_brake(struct pg *pg, const struct repl_database *db)
+{
+    struct pg_path text = brake_text(pg);
+    bool due = pg_signal_is_link(pg)
+                   ? !pg_is_linked(pg) &&
+                         pg_file_is(pg_in_data(pg, PG_LOCAL_FOLDER "/standby.signal").s, text.s)
+                   : db->role == REPL_PRIMARY && db->braked && pg_is_linked(pg);
+    return !due || pg_lay_linked_signal(pg, text.s);
 }
 
 /* Recovery looks for the signal once, before it opens the first segment and says so in its title.
@@ -54,7 +67,7 @@ bool pg_brake_again(struct pg *pg)
         !pg_has_setting(pg, PG_NO_RESTART))
         return true;
     pg_title(pg_signal_all(pg, " startup ", 0), title);
-    return !strstr(title, " recovering ") || pg_write(pg, path.s, brake_text(pg).s);
+    return !strstr(title, " recovering ") || pg_lay_linked_signal(pg, brake_text(pg).s);
 }
 
 /* Each part is tried: on a full disk the signal can go, though no setting can be written. */
@@ -67,8 +80,9 @@ bool pg_release(struct pg *pg)
         return true;
     /* One that is stopped may have been deposed, unless the caller knows better. */
     if (is_braked(pg) && (runs || pg->call->leads))
-        ok = pg_remove(pg, pg_in_data(pg, "standby.signal").s) && pg_sync(pg, pg->data);
+        ok = pg_remove_signal(pg) && pg_sync(pg, pg->data);
     ok = (!pg_has_setting(pg, PG_NO_RESTART) || pg_write_settings(pg, as_before)) && ok;
+    ok = (pg->call->system_id || pg_leave_settings(pg)) && ok;
     pg_signal(pg, pg->postmaster, SIGHUP);
     if (!pg->call->system_id) {
         ok = pg_drop_slots(pg) && ok;

@@ -3,7 +3,7 @@
  * A member's own configuration files. They are saved in the state folder, and put back after a
  * rewind or rebuild has brought those of another member.
  */
-#include "replication/driver/postgresql_int.h"
+#include "replication/driver/local_int.h"
 
 #include "gtm/base/fs.h"
 #include "gtm/base/mem.h"
@@ -66,7 +66,8 @@ bool pg_save_configuration(struct pg *pg)
         !(pg_copy(pg, options.s, pg_in_state(pg, "postmaster.opts").s) &&
           pg_copy(pg, pg_in_data(pg, "PG_VERSION").s, pg_in_state(pg, "version").s)))
         return false;
-    return mirror(pg, pg_in_data(pg, "."), pg_in_state(pg, "configuration"));
+    return pg_keep_settings(pg) &&
+           mirror(pg, pg_in_data(pg, "."), pg_in_state(pg, "configuration"));
 }
 
 /* Debian's files say where it listens, unless the source's ALTER SYSTEM came with the copy. */

@@ -194,61 +194,6 @@ bool pg_parse_quorum(const struct repl_spec *spec, const char *text, struct repl
     return true;
 }
 
-/* Where the value begins, if this line sets that name. */
-static const char *value_of(const char *line, const char *name)
-{
-    size_t len = strlen(name);
-    line += strspn(line, " \t\r");
-    if (strncasecmp(line, name, len) != 0 || !line[len] || !strchr(" \t\r='", line[len]))
-        return NULL;
-    return line + len + strspn(line + len, " \t\r=");
-}
-
-static bool is_quoted(const char *at, const char *value)
-{
-    if (*at++ != '\'')
-        return false;
-    for (; *value; value++)
-        if (*at++ != *value || (strchr("'\\", *value) && *at++ != *value))
-            return false;
-    return at[0] == '\'' && at[1] != '\'';
-}
-
-bool pg_conf_has(const char *text, const char *name, const char *value)
-{
-    bool has = !value;
-    for (; *text; text = next_line(text)) {
-        const char *at = value_of(text, name);
-        if (at)
-            has = value && is_quoted(at, value);
-        else if (strncasecmp(text + strspn(text, " \t\r"), "include", 7) == 0)
-            has = false;
-    }
-    return has;
-}
-
-void pg_conf_edit(const char *text, const struct pg_setting *settings, struct gtm_buf *out)
-{
-    for (; *text; text = next_line(text)) {
-        const struct pg_setting *s = settings;
-        while (s->name && !value_of(text, s->name))
-            s++;
-        if (!s->name)
-            gtm_buf_addf(out, "%.*s\n", (int)strcspn(text, "\n"), text);
-    }
-    for (const struct pg_setting *s = settings; s->name; s++) {
-        if (!s->value)
-            continue;
-        gtm_buf_addf(out, "%s = '", s->name);
-        for (const char *c = s->value; *c; c++) {
-            if (strchr("'\\", *c))
-                gtm_buf_addc(out, *c);
-            gtm_buf_addc(out, *c == '\n' ? ' ' : *c);
-        }
-        gtm_buf_adds(out, "'\n");
-    }
-}
-
 void pg_hba_edit(const char *text, const char *block, struct gtm_buf *out)
 {
     bool inside = false;

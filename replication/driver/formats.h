@@ -8,6 +8,7 @@
 
 #include "gtm/base/buf.h"
 #include "replication/core/group.h"
+#include "replication/core/pg_conf.h"
 
 #define PG_PATH_BYTES  1024
 #define PG_VALUE_BYTES 4096
@@ -59,14 +60,6 @@ size_t pg_history_prefix(const char *text, uint32_t ancestor);
 void pg_quorum_text(const struct repl_spec *spec, struct repl_quorum quorum,
                     char out[PG_VALUE_BYTES]);
 bool pg_parse_quorum(const struct repl_spec *spec, const char *text, struct repl_quorum *ret);
-
-/* postgresql.auto.conf. Lists of settings end with a name that is NULL. */
-struct pg_setting {
-    const char *name, *value; /* value NULL: the file does not set it */
-};
-/* Does this file set it so, whatever other files say? */
-bool pg_conf_has(const char *text, const char *name, const char *value);
-void pg_conf_edit(const char *text, const struct pg_setting *settings, struct gtm_buf *out);
 
 /* pg_hba.conf with `block` at its top, instead of an earlier one. */
 #define PG_HBA_BEGIN "# gtm: begin. The agent writes these lines for"

@@ -2,7 +2,7 @@
  *
  * A look: what the files and the running server say, and what follows from both.
  */
-#include "replication/driver/postgresql_int.h"
+#include "replication/driver/local_int.h"
 
 #include "gtm/base/mem.h"
 
@@ -348,7 +348,7 @@ static bool look_inside(struct pg *pg, struct repl_database *db, struct repl_fin
     db->set_up = pg->session.set_up &&
                  (pg->status.standby || (pg->session.has_tables && pg->session.has_role));
     findings->flaws = pg->session.flaws;
-    char *conf = pg_read(pg, pg_in_data(pg, "postgresql.auto.conf").s);
+    char *conf = pg_read_settings(pg);
     bool ok =
         conf && (pg->status.standby ? look_at_standby : look_at_primary)(pg, conf, db, findings);
     if (ok && pg_conf_has(conf, PG_UNFILLED) && pg_now_ms() - pg->followed_ms > UNFILLED_MS)
@@ -476,6 +476,7 @@ void pg_look(struct pg *pg, struct repl_database *db, struct repl_findings *find
         }
     }
     pg_find_signs(pg, db, findings);
+    pg_tend_settings(pg, db, findings);
     repl_flaws_advise(&findings->flaws, findings->advice, sizeof(findings->advice));
     pg_trim_log(pg);
 }

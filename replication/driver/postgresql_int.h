@@ -16,17 +16,9 @@
 #include <sys/types.h>
 #include <time.h>
 
-#define PG_ROLE "gtm_replication"
 /* No member's name has a space. */
 #define PG_AGENT_NAME  "gtm agent"
 #define PG_LEDGER_NAME "gtm ledger"
-#define PG_NO_STANDBY  "\"not promoted by gtm\""
-#define PG_DEPOSED     "\"stopped by gtm\"" /* the same for a writer, which may be one again */
-/* A standby fills the first segment of a new timeline with zeros before it acknowledges anything,
- * unless it has this. The spelling tells it from an owner's setting; SET_UP takes it out. */
-#define PG_UNFILLED "wal_init_zero", "oFF"
-/* A server that restarts by itself would read its brake. Spelt so for the same reason. */
-#define PG_NO_RESTART "restart_after_crash", "oFF"
 /* gtm's own slots; PG_OWN_SLOT is a condition on pg_replication_slots. */
 #define PG_SLOT_PREFIX "gtm_keep_"
 #define PG_SLOT_HASH   "[0-9a-f][0-9a-f][0-9a-f][0-9a-f][0-9a-f][0-9a-f][0-9a-f][0-9a-f]"
@@ -273,8 +265,9 @@ bool pg_mark(struct pg *pg, enum pg_torn torn);
 bool pg_survey(struct pg *pg);
 
 /* --- settings.c --- */
-/* pg_conf_has of postgresql.auto.conf. False also if that cannot be read, which a write reports. */
+/* pg_conf_has of pg_read_settings. False also if that fails, which a write reports. */
 bool pg_has_setting(struct pg *pg, const char *name, const char *value);
+/* In local.c. They hide the owner's values, which are back after a value of NULL. */
 bool pg_write_settings(struct pg *pg, const struct pg_setting *settings);
 /* Also waits until they are in force. A standby is restarted if nothing else does that. */
 bool pg_apply_settings(struct pg *pg, const struct pg_setting *settings);

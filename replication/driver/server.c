@@ -2,7 +2,7 @@
  *
  * Starting and stopping the server.
  */
-#include "replication/driver/postgresql_int.h"
+#include "replication/driver/local_int.h"
 
 #include "gtm/base/guard_link.h"
 #include "gtm/base/mem.h"
@@ -208,9 +208,7 @@ static bool start_primary(struct pg *pg, struct repl_quorum quorum)
     struct pg_path brake = pg_in_data(pg, "standby.signal");
     if (!pg_has_stopped(pg) && pg_is_writer(pg))
         return true;
-    char *conf = mark_restore(pg) && may_start(pg)
-                     ? pg_read(pg, pg_in_data(pg, "postgresql.auto.conf").s)
-                     : NULL;
+    char *conf = mark_restore(pg) && may_start(pg) ? pg_read_settings(pg) : NULL;
     if (!conf)
         return false;
     bool followed = pg_conf_has(conf, "synchronous_standby_names", PG_NO_STANDBY);

@@ -1,10 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * The server's configuration. The driver's settings go into postgresql.auto.conf, which wins over
- * all other files. It is written directly: that works on a stopped server too, and changes several
- * settings at once, where ALTER SYSTEM waits for the disk for each.
+ * Puts gtm's settings (local.c) in force, and decides what the server is at its next start.
  */
-#include "replication/driver/postgresql_int.h"
+#include "replication/driver/local_int.h"
 
 #include "gtm/base/mem.h"
 
@@ -18,30 +16,10 @@
 
 bool pg_has_setting(struct pg *pg, const char *name, const char *value)
 {
-    char *conf = pg_read(pg, pg_in_data(pg, "postgresql.auto.conf").s);
+    char *conf = pg_read_settings(pg);
     bool has = conf && pg_conf_has(conf, name, value);
     gtm_free(conf);
     return has;
-}
-
-bool pg_write_settings(struct pg *pg, const struct pg_setting *settings)
-{
-    struct pg_path path = pg_in_data(pg, "postgresql.auto.conf");
-    struct pg_path original = pg_in_state(pg, "postgresql.auto.conf.original");
-    char *text = pg_read(pg, path.s);
-    if (!text)
-        return false;
-    bool ok = true;
-    for (const struct pg_setting *s = settings; s->name; s++)
-        ok = ok && pg_conf_has(text, s->name, s->value);
-    if (!ok && (pg_exists(original.s) || pg_write(pg, original.s, text))) {
-        struct gtm_buf out = {0};
-        pg_conf_edit(text, settings, &out);
-        ok = out.failed ? pg_fail(pg, GTM_ENOMEM, "out of memory") : pg_write(pg, path.s, out.data);
-        gtm_buf_fini(&out);
-    }
-    gtm_free(text);
-    return ok;
 }
 
 /* False when waiting longer is of no use. */
@@ -99,6 +77,8 @@ bool pg_apply_settings(struct pg *pg, const struct pg_setting *settings)
 bool pg_lay_signal(struct pg *pg)
 {
     struct pg_path path = pg_in_data(pg, "standby.signal");
+    if (!pg_make_signal_plain(pg)) /* a standby stays one, whatever becomes of the links */
+        return false;
     if (pg_has_brake(pg)) /* needs no room; and should it be lost, the brake is back */
         return truncate(path.s, 0) == 0 || pg_fail_errno(pg, "empty", path.s);
     if (pg_exists(path.s))

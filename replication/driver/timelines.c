@@ -2,7 +2,7 @@
  *
  * History files. A server takes the first number that has no such file for its next timeline, and a
  * standby fetches the file of every number up to its upstream's. So a number that is skipped gets a
- * filler: a history without ancestors, which no running recovery takes for its own future.
+ * filler: a history without real ancestors, which no running recovery takes for its own future.
  */
 #include "replication/driver/postgresql_int.h"
 
@@ -12,8 +12,10 @@
 #include <stdlib.h>
 #include <sys/stat.h>
 
-#define FILLER  "# gtm: this timeline was skipped\n"
-#define GAP_MAX 1000u
+/* Barman takes a history without an entry for damaged. No timeline has the number 0. */
+#define FILLER     "0\t0/0\tgtm: this timeline was skipped\n"
+#define OLD_FILLER "# gtm: this timeline was skipped\n" /* of the first release */
+#define GAP_MAX    1000u
 
 struct pg_path pg_history_path(const struct pg *pg, uint32_t timeline)
 {
@@ -42,7 +44,8 @@ static bool note(struct pg *pg, const char *path, const char *name, void *ctx)
 {
     (void)ctx;
     uint32_t timeline = timeline_of(name, ".history");
-    if (timeline > pg->target_timeline && !pg_file_is(path, FILLER))
+    if (timeline > pg->target_timeline && !pg_file_is(path, FILLER) &&
+        !pg_file_is(path, OLD_FILLER))
         pg->target_timeline = timeline;
     if (!timeline)
         timeline = timeline_of(name, ".history.aside");
@@ -77,7 +80,7 @@ bool pg_fill_timelines(struct pg *pg, uint32_t present, uint32_t next)
     bool ok = own != NULL;
     for (uint32_t t = next - 1; ok && t > 1 && next - t <= GAP_MAX; t--) {
         struct pg_path path = pg_history_path(pg, t);
-        if (pg_exists(path.s))
+        if (pg_exists(path.s) && !pg_file_is(path.s, OLD_FILLER))
             continue;
         size_t len = pg_history_prefix(own, t);
         if (len)

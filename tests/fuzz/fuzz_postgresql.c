@@ -41,6 +41,28 @@ static void check_edits(const char *text)
     gtm_free(value);
 }
 
+/* Moving gtm's settings out and reading them back gives the same two layers. */
+static void check_layers(const char *text)
+{
+    struct pg_layers first = {0}, second = {0};
+    struct gtm_buf expanded = {0}, block = {0};
+    pg_conf_expand(text, "", &expanded);
+    pg_conf_split(expanded.data, &first);
+    pg_conf_take_unmarked(&first, NULL);
+    pg_conf_add_block(first.gtms.data, &block);
+    char *stored = gtm_asprintf("%s" PG_INCLUDE_LINE "\n", first.owners.data);
+    gtm_buf_clear(&expanded);
+    pg_conf_expand(stored, block.data, &expanded);
+    pg_conf_split(expanded.data, &second);
+    require(strcmp(first.owners.data, second.owners.data) == 0, "the owner's settings change");
+    require(strcmp(first.gtms.data, second.gtms.data) == 0, "gtm's settings change");
+    pg_layers_fini(&first);
+    pg_layers_fini(&second);
+    gtm_buf_fini(&expanded);
+    gtm_buf_fini(&block);
+    gtm_free(stored);
+}
+
 static void check_quorum(const char *text)
 {
     static const struct repl_spec spec = {.members_count = 2,
@@ -72,6 +94,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
             require(history.ends[i - 1].timeline < history.ends[i].timeline, "timelines fall");
     require(pg_history_prefix(text, 2) <= size, "a prefix beyond the end");
     check_edits(text);
+    check_layers(text);
     check_quorum(text);
     for (size_t i = pg_parse_options(text, words, 8); i > 0; i--)
         require(strlen(words[i - 1]) < size, "a word beyond the end");

@@ -93,7 +93,7 @@ STEP(a_standby_is_taken_over)
     catch_up(B);
     assert_int_equal(
         sql(A, "SELECT count(*) FROM pg_replication_slots WHERE active AND NOT " PG_OWN_SLOT), 1);
-    SH("grep -q sslmode=disable data1/postgresql.auto.conf");
+    SH("grep -q sslmode=disable data1/" PG_LOCAL_LINK);
     UNTIL(look(A)->followers[B].connected);
     assert_true(!db[A].followers[C].connected && db[A].followers[C].flush_lag_ms > 0);
     SAYS(TRY(A, SEAL), "no standby");

@@ -82,7 +82,8 @@ static void slots_go_with_their_agent_and_a_copy_needs_none(void **state)
     DO(A, BRAKE);
     SH("cp etc/postgresql.conf data0");
     DO(C, REBUILD, .member = A, .timeline = 1);
-    SH("test ! -s data2/standby.signal && ! grep restart_after data2/postgresql.auto.conf");
+    SH("test ! -s data2/standby.signal && ! grep restart_after data2/postgresql.auto.conf "
+       "data2/" PG_LOCAL_SETTINGS);
     catch_up(C);
     sql(A, "SELECT pg_drop_replication_slot('gtm_keep_' || n) FROM generate_series(1, 9) n");
 }
@@ -264,21 +265,23 @@ static void a_release_leaves_what_the_owner_had(void **state)
     assert_true(fails_without_room(REPL_DO_RELEASE) && fails_without_room(REPL_DO_BRAKE));
     SH("test ! -e data1/standby.signal");
     DO(B, RELEASE);
-    SH("test ! -e data1/standby.signal && ! grep restart_after data1/postgresql.auto.conf");
+    SH("test ! -e data1/standby.signal && ! grep restart_after data1/postgresql.auto.conf "
+       "data1/" PG_LOCAL_SETTINGS);
     set(B, "restart_after_crash", "off");
     DO(B, BRAKE);
     DO(B, RELEASE);
     SH("grep -q restart_after data1/postgresql.auto.conf");
 }
 
-static void a_backup_of_a_braked_primary_is_no_writer(void **state)
+static void a_backup_has_no_brake_and_takes_no_writers_place(void **state)
 {
     struct pg_path backup =
         pg_path("pg_basebackup -h %s -p %u -U postgres -c fast -N", root, spec.members[B].port);
     DO(B, BRAKE);
     SH("rm -r data2 && %s -D data2 && %s -R -D standby", backup.s, backup.s);
-    SH("test -s data2/standby.signal -a -e standby/standby.signal -a ! -s standby/standby.signal");
-    assert_true(look(C)->role == REPL_STOPPED && !db[C].writer);
+    SH("test ! -L data2/standby.signal -a ! -e data2/standby.signal -a -e standby/standby.signal "
+       "-a ! -s standby/standby.signal");
+    assert_true(look(C)->role == REPL_STOPPED && db[C].writer);
     leader = REPL_NOBODY;
     SH("pg_ctl stop -s -D data1");
     UNTIL(look(B)->role == REPL_STOPPED);
@@ -303,7 +306,7 @@ int main(void)
         cmocka_unit_test(a_crashed_primary_is_a_standby_for_whoever_starts_it),
         cmocka_unit_test(the_brake_is_back_during_crash_recovery),
         cmocka_unit_test(a_release_leaves_what_the_owner_had),
-        cmocka_unit_test(a_backup_of_a_braked_primary_is_no_writer),
+        cmocka_unit_test(a_backup_has_no_brake_and_takes_no_writers_place),
     };
     return cmocka_run_group_tests(tests, start_servers, stop_servers);
 }
