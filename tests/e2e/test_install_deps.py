@@ -32,7 +32,7 @@ esac
 MICROMAMBA = """#!/bin/sh
 echo "micromamba $*" >>"$STATE/calls"
 for p; do :; done
-[ "$p" != jaeger ] && touch "$GTM_TOOLS/conda-meta/$p-1.0-0.json"
+[ "$p" != jaeger ] && touch "$5/conda-meta/${p%=*}-1.0-0.json"
 """
 
 
@@ -138,6 +138,7 @@ def test_a_tool_that_cannot_be_had_is_named_and_only_that_is_tried_again(box):
     assert code == 1 and "kubernetes-helm" in err and box.calls() == ""
     code, out, _ = box.run("--tools")
     assert code == 0 and "note: jaeger could not be had" in out and "--override-channels -c conda-forge actionlint" in box.calls()
+    assert "/tools/postgresql-18 --override-channels -c conda-forge postgresql=18" in box.calls() and "/tools/valkey-9 " in box.calls()
     (box.state / "calls").unlink()
     assert box.run("--tools")[0] == 0 and [c.split()[-1] for c in box.calls().splitlines()] == ["jaeger"]
 
