@@ -47,10 +47,17 @@ static void work(void *arg)
 
 /* --- the loop's --- */
 
-static struct repl_position position_of(const struct repl_report *report)
+static bool is_foreign(const struct repl_own *own, const struct repl_database *db)
 {
-    if (!report || report->db.torn || report->db.role == REPL_EMPTY ||
-        report->doing == REPL_DO_REBUILD || report->doing == REPL_DO_REWIND)
+    return own->system_id && db->system_id && db->system_id != own->system_id;
+}
+
+static struct repl_position position_of(const struct repl_own *own,
+                                        const struct repl_report *report)
+{
+    if (!report || is_foreign(own, &report->db) || report->db.torn ||
+        report->db.role == REPL_EMPTY || report->doing == REPL_DO_REBUILD ||
+        report->doing == REPL_DO_REWIND)
         return (struct repl_position){0};
     return report->db.position.timeline ? report->db.position : report->reached;
 }
@@ -99,7 +106,7 @@ static void run(struct agent__member *m, const struct repl_group *group, int me,
     job->call.primary = own->epoch && own->state != REPL_SEALING ? own->member : REPL_NOBODY;
     for (int other = 0; other < job->spec.members_count; other++) {
         const struct repl_report *fresh = repl_fresh(&group->view, other);
-        job->call.positions[other] = position_of(group->view.reports[other]);
+        job->call.positions[other] = position_of(own, group->view.reports[other]);
         if (fresh && fresh->db.role == REPL_STANDBY && fresh->db.upstream == me &&
             fresh->db.streaming)
             job->call.streaming |= repl_bit(other);

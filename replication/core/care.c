@@ -70,6 +70,8 @@ int repl_rest(const struct repl_view *view, uint32_t members, bool rests, struct
     ret->own.resting = rests ? own->resting | members : own->resting & ~members;
     ret->own.rebuilding &= ~ret->own.resting;
     ret->verb = "replication maintenance";
+    if (!rests && (members & repl_bit(own->member)) && repl__upgrade_is_open(view))
+        return repl__accept_upgrade(view, ret, err);
     uint32_t left = repl__present(view) & ~ret->own.resting;
     bool waits = repl_quorum_of(view->spec, own->member, left).voters & ~left;
     repl_set_text(view->spec, members, set);

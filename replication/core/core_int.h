@@ -154,6 +154,19 @@ int repl__knows_more(const struct repl_view *view);
 /* `own` has come out of a backup. */
 bool repl__restored(const struct repl_view *view);
 bool repl__found(const struct repl_view *view, struct repl_change *ret);
+/* Begins a new epoch on that member's database as it is. Returns the last epoch that anybody knew.
+ */
+int64_t repl__found_on(const struct repl_view *view, int writer, struct repl_change *ret);
+/* upgrade.c. It is another database than the group's, but was made from the group's present data.
+ */
+bool repl__is_upgraded(const struct repl_view *view, const struct repl_database *db);
+/* Ending the primary's maintenance means accepting another database. */
+bool repl__upgrade_is_open(const struct repl_view *view);
+/* That system identifier is not the group's, so its timelines say nothing about the group's. */
+bool repl__is_other_database(const struct repl_view *view, uint64_t system_id);
+/* Turns the change that ends its maintenance into a new founding, or refuses with err. */
+int repl__accept_upgrade(const struct repl_view *view, struct repl_change *ret,
+                         struct gtm_error *err);
 
 /* adopt.c. Does that standby go from its owner's stream to gtm's without a seal in between? */
 bool repl__changes_stream(const struct repl_view *view, int member, const struct repl_database *db);

@@ -452,6 +452,7 @@ static const struct gtm_codec_field report_fields[] = {
     {GTM_CODEC(repl_report, epoch, gtm_codec_number)},
     {GTM_CODEC_WORD(repl_report, state, repl_state_words), .required = true},
     {GTM_CODEC(repl_report, sync_version, gtm_codec_number)},
+    {GTM_CODEC(repl_report, system_id, id_kind)},
     {GTM_CODEC_OBJECT(repl_report, reached, position_fields)},
     {GTM_CODEC(repl_report, known_timeline, gtm_codec_number)},
     {GTM_CODEC(repl_report, set_back, gtm_codec_bool)},
@@ -562,6 +563,7 @@ static const struct gtm_codec_field memory_fields[] = {
     {GTM_CODEC(repl_memory, aim, gtm_codec_number), .required = true},
     {GTM_CODEC(repl_memory, promoting, gtm_codec_bool), .required = true},
     {GTM_CODEC(repl_memory, joined, gtm_codec_number)},
+    {GTM_CODEC(repl_memory, system_id, id_kind)},
     {GTM_CODEC(repl_memory, tainted, gtm_codec_bool), .required = true},
     {0},
 };

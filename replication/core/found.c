@@ -143,11 +143,8 @@ static int only_writer(const struct repl_view *view, char out[REPL_TEXT_BYTES])
     return REPL_NOBODY;
 }
 
-bool repl__found(const struct repl_view *view, struct repl_change *ret)
+int64_t repl__found_on(const struct repl_view *view, int writer, struct repl_change *ret)
 {
-    int writer = all_speak(view, ret->text) ? only_writer(view, ret->text) : REPL_NOBODY;
-    if (writer < 0)
-        return false;
     int64_t epoch = view->own->epoch, version = view->sync->version;
     for (int m = 0; m < view->spec->members_count; m++) {
         const struct repl_report *report = view->reports[m];
@@ -171,6 +168,15 @@ bool repl__found(const struct repl_view *view, struct repl_change *ret)
                                  .store_epoch = view->store_epoch};
     ret->sync = (struct repl_sync){.version = version + 1, .untouched = true};
     ret->has_own = ret->has_sync = ret->has_lineage = true;
+    return epoch;
+}
+
+bool repl__found(const struct repl_view *view, struct repl_change *ret)
+{
+    int writer = all_speak(view, ret->text) ? only_writer(view, ret->text) : REPL_NOBODY;
+    if (writer < 0)
+        return false;
+    int64_t epoch = repl__found_on(view, writer, ret);
     ret->verb = "replication found";
     repl__say(ret->text, "%s is the primary%s", view->spec->members[writer].name,
               epoch ? "; the store was behind the agents" : "");

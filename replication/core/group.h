@@ -338,6 +338,7 @@ struct repl_report {
     /* For so long it has been recovering with progress, busy, or unable to commit (condition.h). */
     uint32_t recovering_ms, busy_ms, stalled_ms;
     char prepared[GTM_OPERATION_ID_BYTES]; /* the operation that it made a checkpoint for */
+    uint64_t system_id; /* the database that the next two are about; 0 = an older agent's report */
     /* The furthest that this member is known to have been, whatever became of its disk or host. */
     struct repl_position reached;
     uint32_t known_timeline; /* the last on which it surely held the group's records */

@@ -32,7 +32,8 @@ enum repl__lineage repl__lineage(const struct repl_own *own, uint32_t timeline,
  * it went on acknowledging after its last report. */
 static void recall(struct repl_mind *mind, const struct repl_view *view, int me)
 {
-    if (mind->recalled || !view->reports[me])
+    if (mind->recalled || !view->reports[me] ||
+        repl__is_other_database(view, view->reports[me]->system_id))
         return;
     mind->reached = view->reports[me]->reached;
     if (mind->reached.timeline && !mind->memory.epoch && view->own->member != me)
@@ -54,7 +55,8 @@ bool repl__set_back(struct repl_mind *mind, const struct repl_view *view, int me
     recall(mind, view, me);
     mind->recalled = true;
     /* Who is founded on, or was chosen, is the measure itself. */
-    if (!own->epoch || (own->member == me && own->state == REPL_PROMOTING))
+    if (!own->epoch || repl__is_other_database(view, mind->memory.system_id) ||
+        (own->member == me && own->state == REPL_PROMOTING))
         mind->reached = (struct repl_position){0};
     if (repl_traits(view->spec)->in_place) /* no proof rests on what it has reached */
         return db->reborn;

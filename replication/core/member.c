@@ -65,6 +65,13 @@ static bool not_ours(const struct repl__round *r)
                               "its agent's file, or make it a standby of the primary");
         return true;
     }
+    if (r->own->member == r->me && repl__is_upgraded(r->view, db)) {
+        repl__say(r->trouble,
+                  "its database was upgraded, and has no standbys until you accept it: gtmctl "
+                  "replication maintenance %s off",
+                  r->view->spec->name);
+        return true;
+    }
     if (foreign) {
         repl__say(r->trouble,
                   "its folder holds another database (system identifier %" PRIu64
@@ -125,6 +132,11 @@ static struct repl_memory learn(const struct repl__round *r)
     const struct repl_database *db = r->db;
     struct repl_memory memory = r->mind->memory;
     bool primary = db->role == REPL_PRIMARY;
+    if (repl__is_other_database(r->view, memory.system_id)) {
+        memory.led = memory.known = memory.aim = 0;
+        memory.tainted = false;
+    }
+    memory.system_id = r->own->system_id;
     if (r->own->member == r->me && !memory.tainted && db->writer &&
         (!memory.epoch ||
          (primary && r->own->state == REPL_ACTIVE && db->position.timeline == r->own->timeline)))
@@ -164,7 +176,7 @@ static bool same_memory(const struct repl_memory *a, const struct repl_memory *b
 {
     return a->epoch == b->epoch && a->state == b->state && a->sync_version == b->sync_version &&
            a->joined == b->joined && a->led == b->led && a->known == b->known && a->aim == b->aim &&
-           a->promoting == b->promoting && a->tainted == b->tainted;
+           a->system_id == b->system_id && a->promoting == b->promoting && a->tainted == b->tainted;
 }
 
 /* --- the writer --- */
@@ -446,7 +458,8 @@ static uint32_t down_ms(const struct repl__round *r, bool sound)
     unsigned mends_ms = repl_traits(r->view->spec)->mends_ms;
     bool hidden = mends_ms && r->db->role == REPL_PRIMARY && sound && r->db->unreachable;
     bool down = leads(r) && r->own->state == REPL_ACTIVE && mind->memory.epoch == r->own->epoch &&
-                r->db->role != REPL_UNKNOWN && (r->db->role != REPL_PRIMARY || !sound || hidden);
+                !repl__is_upgraded(r->view, r->db) && r->db->role != REPL_UNKNOWN &&
+                (r->db->role != REPL_PRIMARY || !sound || hidden);
     /* Its time to come back in place begins when it may. */
     if (!down || !mind->down_since_ms || !repl__granted(&mind->grant, r->view))
         mind->down_since_ms = down ? r->view->now_ms : 0;
@@ -479,6 +492,7 @@ static void describe(const struct repl__round *r, bool told, bool sound, struct 
     ret->state = memory->state;
     ret->sync_version = memory->sync_version;
     ret->sound = sound;
+    ret->system_id = memory->system_id;
     ret->reached = mind->reached;
     ret->known_timeline = memory->known;
     ret->set_back = r->set_back;

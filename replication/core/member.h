@@ -19,12 +19,13 @@ struct repl_memory {
     int64_t epoch; /* with state and sync_version: nothing older is obeyed */
     enum repl_state state;
     int64_t sync_version;
-    int64_t joined; /* as in the spec: with another it has been out of the group since */
-    uint32_t led;   /* the timeline that it was given to write; 0 = it has followed since */
-    uint32_t known; /* the last timeline on which it is known to hold the group's records */
-    uint32_t aim;   /* its upstream's, as `own` gave it when it was last sent there */
-    bool promoting; /* a promotion may still happen, whatever the server answered */
-    bool tainted;   /* it was a writer without leave: its timeline may have a twin */
+    int64_t joined;     /* as in the spec: with another it has been out of the group since */
+    uint64_t system_id; /* the database whose timelines the next three count; 0 = not known yet */
+    uint32_t led;       /* the timeline that it was given to write; 0 = it has followed since */
+    uint32_t known;     /* the last timeline on which it is known to hold the group's records */
+    uint32_t aim;       /* its upstream's, as `own` gave it when it was last sent there */
+    bool promoting;     /* a promotion may still happen, whatever the server answered */
+    bool tainted;       /* it was a writer without leave: its timeline may have a twin */
 };
 
 struct repl_action {

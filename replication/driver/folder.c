@@ -11,7 +11,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <ftw.h>
-#include <poll.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -21,7 +20,6 @@
 #define TEXT_BYTES_MAX (16u << 20)
 #define COPY_BYTES_MAX (1u << 30) /* the largest WAL segment */
 #define VERSION_MIN    13
-#define VERSION_MAX    17
 
 struct pg_path pg_path(const char *fmt, ...)
 {
@@ -173,24 +171,6 @@ bool pg_remove(struct pg *pg, const char *path)
     return remove(path) == 0 || errno == ENOENT || pg_fail_errno(pg, "remove", path);
 }
 
-bool pg_read_control(struct pg *pg)
-{
-    struct pg_path path = pg_in_data(pg, "global/pg_control");
-    for (int tries = 0; tries < 5; tries++) { /* the server writes it in place */
-        char *data;
-        size_t len;
-        if (gtm_fs_read(path.s, TEXT_BYTES_MAX, &data, &len, &pg->err) != 0)
-            return false;
-        bool ok = pg_parse_control(data, len, &pg->control);
-        gtm_free(data);
-        if (ok)
-            return true;
-        poll(NULL, 0, 1);
-    }
-    return pg_fail(pg, GTM_ECORRUPT, "%s is damaged: move the data away to have the member rebuilt",
-                   path.s);
-}
-
 enum pg_torn pg_torn(struct pg *pg)
 {
     struct pg_path path = pg_in_state(pg, "torn");
@@ -220,10 +200,19 @@ static bool read_version(struct pg *pg)
                        "%s is neither empty nor a data folder of PostgreSQL: name the folder that "
                        "has PG_VERSION",
                        pg->data);
-    if (pg->version < VERSION_MIN || pg->version > VERSION_MAX)
-        return pg_fail(pg, GTM_EUNSUPPORTED, "%s is of PostgreSQL %u: use one of %d to %d",
-                       pg->data, pg->version, VERSION_MIN, VERSION_MAX);
+    if (pg->version < VERSION_MIN)
+        return pg_fail(pg, GTM_EUNSUPPORTED, "%s is of PostgreSQL %u: upgrade it to %d or later",
+                       pg->data, pg->version, VERSION_MIN);
     return true;
+}
+
+/* pg_upgrade starts both servers itself, and relies on nobody else writing to them. */
+static bool is_being_upgraded(struct pg *pg)
+{
+    char *options = pg->postmaster ? pg_read(pg, pg_in_data(pg, "postmaster.opts").s) : NULL;
+    bool is = options && strstr(options, PG_BINARY_UPGRADE);
+    gtm_free(options);
+    return is;
 }
 
 bool pg_survey(struct pg *pg)
@@ -245,6 +234,9 @@ bool pg_survey(struct pg *pg)
                        "PostgreSQL does not run as root: run the agent as the database's owner");
     if (!pg_find_postmaster(pg))
         return false;
+    if (is_being_upgraded(pg))
+        return pg_fail(pg, GTM_ESTATE, "pg_upgrade works on %s, so the agent stays out of it",
+                       pg->data);
     if (read_version(pg) && pg_read_control(pg))
         return true;
     struct gtm_error why = pg->err;

@@ -11,23 +11,6 @@
 #include <string.h>
 #include <strings.h>
 
-/* Offsets in pg_control. Its checksum shows whether they hold. Running pg_controldata instead would
- * cost a process for each look, and a stop polls this file. */
-enum {
-    AT_STATE = 16,
-    AT_CHECKPOINT = 32,
-    AT_REDO = 40,
-    AT_TIMELINE = 48,
-    AT_FULL_PAGES = 56,
-    AT_RECOVERY_LSN = 136,
-    AT_RECOVERY_TIMELINE = 144,
-    AT_HINTS = 176,
-    AT_LIMITS = 180,
-    AT_SEGMENT_BYTES = 228,
-    AT_CHECKSUMS = 252,
-    AT_CRC = 288
-};
-
 static const char *next_line(const char *text)
 {
     text += strcspn(text, "\n");
@@ -42,46 +25,6 @@ uint64_t pg_parse_lsn(const char *text)
         return 0;
     uint64_t low = strtoull(end + 1, NULL, 16);
     return high > UINT32_MAX || low > UINT32_MAX ? 0 : high << 32 | low;
-}
-
-static uint32_t word_at(const uint8_t *bytes, size_t at)
-{
-    uint32_t word;
-    memcpy(&word, bytes + at, sizeof(word));
-    return word;
-}
-
-static uint32_t crc32c(const uint8_t *bytes, size_t len)
-{
-    uint32_t crc = UINT32_MAX;
-    for (size_t i = 0; i < len; i++) {
-        crc ^= bytes[i];
-        for (int bit = 0; bit < 8; bit++)
-            crc = crc >> 1 ^ (crc & 1 ? 0x82F63B78u : 0);
-    }
-    return ~crc;
-}
-
-bool pg_parse_control(const void *data, size_t len, struct pg_control *ret)
-{
-    const uint8_t *bytes = data;
-    if (len < AT_CRC + sizeof(uint32_t) || crc32c(bytes, AT_CRC) != word_at(bytes, AT_CRC))
-        return false;
-    memcpy(&ret->system_id, bytes, sizeof(uint64_t));
-    memcpy(&ret->checkpoint.lsn, bytes + AT_CHECKPOINT, sizeof(uint64_t));
-    memcpy(&ret->redo_lsn, bytes + AT_REDO, sizeof(uint64_t));
-    memcpy(&ret->reached_lsn, bytes + AT_RECOVERY_LSN, sizeof(uint64_t));
-    if (ret->reached_lsn <= ret->checkpoint.lsn)
-        ret->reached_lsn = ret->checkpoint.lsn + 1;
-    ret->state = word_at(bytes, AT_STATE);
-    ret->checkpoint.timeline = word_at(bytes, AT_TIMELINE);
-    ret->timeline = word_at(bytes, AT_RECOVERY_TIMELINE);
-    if (ret->timeline < ret->checkpoint.timeline)
-        ret->timeline = ret->checkpoint.timeline;
-    memcpy(ret->limits, bytes + AT_LIMITS, sizeof(ret->limits));
-    ret->segment_bytes = word_at(bytes, AT_SEGMENT_BYTES);
-    ret->can_rewind = bytes[AT_FULL_PAGES] && (bytes[AT_HINTS] || word_at(bytes, AT_CHECKSUMS));
-    return ret->segment_bytes >= 1u << 20;
 }
 
 void pg_parse_pid_file(const char *text, struct pg_pid_file *ret)
@@ -104,7 +47,7 @@ void pg_parse_pid_file(const char *text, struct pg_pid_file *ret)
 size_t pg_parse_options(char *text, const char **ret_words, size_t max)
 {
     size_t len = strlen(text), count = 0;
-    if (*text != '/' || text[len - 1] != '\n' || !max)
+    if (*text != '/' || text[len - 1] != '\n' || !max || strstr(text, PG_BINARY_UPGRADE))
         return 0;
     text[--len] = '\0';
     ret_words[count++] = text;

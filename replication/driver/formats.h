@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * The files and texts of PostgreSQL 13 to 17 that the driver reads and writes. Any input is safe;
+ * The files and texts of PostgreSQL that the driver reads and writes. Any input is safe;
  * false means that it is not of that format. Pure, any thread.
  */
 #ifndef GTM_REPLICATION_DRIVER_FORMATS_H
@@ -37,7 +37,11 @@ struct pg_control {
     uint32_t limits[PG_LIMITS]; /* max_connections and the like, of who wrote the WAL */
     bool can_rewind;
 };
+#define PG_VERSION_KNOWN 18 /* the last whose layout pg_parse_control knows */
 bool pg_parse_control(const void *data, size_t len, struct pg_control *ret);
+/* The same from the output of pg_controldata in the C locale. Returns NULL, or the label of a line
+ * that is missing or cannot be read. */
+const char *pg_parse_controldata(const char *text, struct pg_control *ret);
 
 /* postmaster.pid, which a start writes line by line: what is missing is zero. */
 struct pg_pid_file {
@@ -48,7 +52,10 @@ struct pg_pid_file {
 };
 void pg_parse_pid_file(const char *text, struct pg_pid_file *ret);
 
-/* Splits postmaster.opts in place, the program first. How many words; 0: damaged, or above max. */
+/* Splits postmaster.opts in place, the program first, and returns how many words it has. Returns 0
+ * if it is damaged, has more than max, or is of a start by pg_upgrade, which must not be repeated.
+ */
+#define PG_BINARY_UPGRADE " \"-b\""
 size_t pg_parse_options(char *text, const char **ret_words, size_t max);
 
 /* A timeline's history file; of a long one the newest entries. */

@@ -187,6 +187,8 @@ struct pg {
     unsigned version; /* these by pg_survey */
     bool empty;
     struct pg_control control;
+    struct pg_control asked; /* what pg_controldata said of the file with this hash */
+    char asked_for[GTM_SHA256_HEX_BYTES];
     struct pg_pid_file lock;
     pid_t postmaster; /* 0 = none runs */
 
@@ -257,12 +259,14 @@ bool pg_is_empty(struct pg *pg, const char *folder);
 /* With all that is in it; links are not followed. */
 bool pg_remove(struct pg *pg, const char *path);
 bool pg_clear(struct pg *pg, const char *folder);
-bool pg_read_control(struct pg *pg);
 enum pg_torn { PG_WHOLE, PG_COPYING, PG_COPIED };
 enum pg_torn pg_torn(struct pg *pg);
 bool pg_mark(struct pg *pg, enum pg_torn torn);
 /* What the folder holds, and whether a server runs on it. */
 bool pg_survey(struct pg *pg);
+
+/* --- control.c --- */
+bool pg_read_control(struct pg *pg);
 
 /* --- settings.c --- */
 /* pg_conf_has of pg_read_settings. False also if that fails, which a write reports. */

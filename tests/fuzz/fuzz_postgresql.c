@@ -86,6 +86,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct repl_history history;
     const char *words[8];
     pg_parse_control(data, size, &control);
+    if (!pg_parse_controldata(text, &control))
+        require(control.segment_bytes > 0, "a segment size that cannot be divided by");
     pg_parse_record(text, &record);
     pg_parse_pid_file(text, &lock);
     require(lock.pid >= 0, "a pid that means a group");

@@ -1,0 +1,81 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * A major upgrade of the primary. pg_upgrade makes a new database, with a new system identifier and
+ * timeline 1, so the agents take it for a stranger's and leave it alone. When the maintenance of
+ * the primary ends, the group is founded again on that database. Until then the primary does not
+ * count as lost: a failover to a standby of the old version would lose all writes since the
+ * upgrade.
+ */
+#include "replication/core/core_int.h"
+
+bool repl__is_other_database(const struct repl_view *view, uint64_t system_id)
+{
+    return !repl_traits(view->spec)->in_place && system_id && view->own->system_id &&
+           system_id != view->own->system_id;
+}
+
+bool repl__is_upgraded(const struct repl_view *view, const struct repl_database *db)
+{
+    return repl__is_other_database(view, db->system_id) && db->role == REPL_PRIMARY &&
+           db->stamped_epoch == view->own->epoch;
+}
+
+bool repl__upgrade_is_open(const struct repl_view *view)
+{
+    const struct repl_own *own = view->own;
+    const struct repl_report *report = view->reports[own->member];
+    if (own->state != REPL_ACTIVE || !report)
+        return false;
+    return own->resting & repl_bit(own->member)
+               ? repl__is_other_database(view, report->db.system_id)
+               : repl__is_upgraded(view, &report->db);
+}
+
+/* An older agent would measure the new timelines against those of the old database. */
+static uint32_t older_agents(const struct repl_view *view)
+{
+    uint32_t set = 0;
+    for (int m = 0; m < view->spec->members_count; m++)
+        if (view->reports[m] && view->reports[m]->epoch && !view->reports[m]->system_id &&
+            !view->spec->members[m].leaving)
+            set |= repl_bit(m);
+    return set;
+}
+
+int repl__accept_upgrade(const struct repl_view *view, struct repl_change *ret,
+                         struct gtm_error *err)
+{
+    const struct repl_own *own = view->own;
+    const struct repl_report *report = repl_fresh(view, own->member);
+    const char *name = repl_member_name(view->spec, own->member);
+    uint32_t resting = ret->own.resting, older = older_agents(view);
+    char set[REPL_SET_BYTES];
+    if (!report || report->db.role != REPL_PRIMARY)
+        return gtm_error_set(
+            err, GTM_ESTATE,
+            "%s now holds another database. If you have upgraded it, start that "
+            "server and its agent first. If not, put the old data back or fail over",
+            name);
+    if (!repl__is_upgraded(view, &report->db))
+        return gtm_error_set(
+            err, GTM_ESTATE,
+            "%s runs a database that was not upgraded from this group's latest "
+            "data, as its table gtm.epoch shows: put the old data back, or fail over",
+            name);
+    if (older)
+        return gtm_error_set(err, GTM_ESTATE,
+                             "the agent of %s is too old to follow a major upgrade: upgrade gtm "
+                             "there, or remove that member",
+                             repl_set_text(view->spec, older, set));
+    if (own->operation[0])
+        return gtm_error_set(err, GTM_ESTATE,
+                             "an operation has the group: gtmctl operation abort %s",
+                             own->operation);
+    repl__found_on(view, own->member, ret);
+    ret->own.resting = resting;
+    repl__say(ret->text,
+              "the upgraded database on %s becomes the group's database; nothing can fail over "
+              "until you have given each standby an empty data folder for its agent to fill",
+              name);
+    return GTM_OK;
+}
