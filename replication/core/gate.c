@@ -433,11 +433,10 @@ static void gate_voters(const struct repl_view *view, const struct repl_request 
     else if (!view->spec->acks)
         return;
     else if (there < then.acks)
-        gate(
-            plan, "voters", lacks,
-            "%s could not commit: writes will wait until %u of %s are there, and now %u are. Bring "
-            "one back, or apply sync: {when_no_voter: continue}",
-            to, then.acks, set, there);
+        gate(plan, "voters", lacks,
+             "%s could not commit: writes will wait until %u of %s are there, and now %u are; "
+             "bring one back, or apply sync: {when_no_voter: continue}",
+             to, then.acks, set, there);
     else if (then.acks < view->spec->acks)
         gate(plan, "voters", REPL_GATE_WARNED,
              "writes will go on with %u of %u acks (when_no_voter: continue)", then.acks,

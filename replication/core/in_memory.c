@@ -106,8 +106,8 @@ static bool awaits_last_writes(const struct repl__round *r)
     if (!in_memory(r) || !r->mind->sealing_ms || !old || r->db->upstream != r->own->member ||
         r->db->role != REPL_STANDBY || r->view->now_ms - r->mind->sealing_ms >= LAST_WRITES_MS)
         return false;
-    if (old->db.writer) /* with neither sign it is frozen, or its host has just gone */
-        return r->db->streaming || old->busy_ms;
+    if (old->db.writer) /* the last report of a host that has just gone shows none of these */
+        return r->db->streaming || old->busy_ms || old->db.role == REPL_UNKNOWN;
     return old->db.clean && r->db->streaming &&
            repl_position_compare(r->db->position, old->db.position) < 0;
 }

@@ -277,6 +277,24 @@ static enum repl_verdict prove_mode(const struct repl_view *view, char out[REPL_
     return view->spec->automatic ? REPL_CHECK_OK : REPL_CHECK_NOTE;
 }
 
+/* Could no successor commit without the present primary, even with all other members there? */
+static bool is_too_small(const struct repl_spec *spec)
+{
+    unsigned able = 0;
+    for (int m = 0; m < spec->members_count; m++)
+        able += !spec->members[m].async && !spec->members[m].leaving;
+    return spec->acks && !spec->go_on_alone && able < spec->acks + 2;
+}
+
+static enum repl_verdict prove_standbys(const struct repl_view *view, char out[REPL_TEXT_BYTES])
+{
+    repl__say(out,
+              "after a failover the new primary would have fewer than %u synchronous standbys, so "
+              "it could not commit",
+              view->spec->acks);
+    return REPL_CHECK_BLOCKS;
+}
+
 enum {
     FOUNDED = 1,
     SYNCHRONOUS = 2,
@@ -287,7 +305,8 @@ enum {
     IN_PLACE = 64,
     IN_MEMORY = 128,
     OWN_TETHER = 256,
-    NO_TETHER = 512
+    NO_TETHER = 512,
+    TOO_SMALL = 1024 /* for the automatic failover that it asks for */
 };
 static const struct proof {
     const char *name;
@@ -308,6 +327,8 @@ static const struct proof {
      "a failover may lose acknowledged writes", "bring the voters back, or add a member"},
     {"successor", prove_successor, FOUNDED, false, "nothing fails over",
      "it takes a standby that is within failover.pairs, and not async, delayed or in maintenance"},
+    {"standbys", prove_standbys, TOO_SMALL, true, ASKS,
+     "add a member, or set sync: {when_no_voter: continue}"},
     {"spread", prove_spread, FOUNDED, false, "the loss of that whole region needs an operator",
      "have the voters in other regions, or more sync.acks than voters in that one"},
     {"settings", prove_settings, 0, true, "every failover waits for an approval",
@@ -345,7 +366,8 @@ static bool check_proof(const struct repl_view *view, const struct proof *proof,
     const struct repl_spec *spec = view->spec;
     unsigned is = (view->own->epoch ? FOUNDED : 0) | (spec->acks ? SYNCHRONOUS : ASYNCHRONOUS) |
                   (spec->strict ? STRICT : 0) | kind_is(repl_traits(spec)) |
-                  (repl_guard_wanted(spec) != REPL_KEEP ? GUARDED : 0);
+                  (repl_guard_wanted(spec) != REPL_KEEP ? GUARDED : 0) |
+                  (spec->automatic && is_too_small(spec) ? TOO_SMALL : 0);
     if (proof->only & ~is)
         return false;
     *ret = (struct repl_check){.name = proof->name, .member = REPL_NOBODY};

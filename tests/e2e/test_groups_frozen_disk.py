@@ -67,6 +67,6 @@ def test_a_frozen_disk_is_critical_and_fails_over(monkeypatch):
                     new = group.primary(but=old)
                     writer.wait(new.address)
                     wait_for(lambda: not alive(postmaster), "the old primary takes no more connections")
-                assert operation(group)["automatic"] and verify(export(group, GROUP))["votes"] == "holds"
+                assert operation(group)["automatic"] and verify(export(group, GROUP), code=9)["votes"] == "holds"  # 9: no fsync
                 assert group.wait_whole() is new
             check_writers(new, writer)

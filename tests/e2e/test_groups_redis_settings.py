@@ -67,7 +67,7 @@ def changed(host, name, value):
 
 @pytest.mark.parametrize("name, value, text, code", [
     ("maxmemory", 1000, "larger than its maxmemory 1000", 5),
-    ("maxmemory-policy", "allkeys-lru", "maxmemory-policy allkeys-lru (the master has noeviction)", 0),
+    pytest.param("maxmemory-policy", "allkeys-lru", "maxmemory-policy allkeys-lru (the master has noeviction)", 0, marks=long),
     pytest.param("replica-priority", 0, "replica-priority is 0", 5, marks=long),
     pytest.param("min-replicas-to-write", 3, "min-replicas-to-write is 3", 5, marks=long),
     pytest.param("maxclients", 100, "maxclients 100", 0, marks=long)])

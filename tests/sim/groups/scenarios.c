@@ -300,7 +300,8 @@ static void last_good_voter_restarted_in_its_replay(void)
     sim_run(25000);
     EXPECT(!operator_rebuilds(EU, B));
     suffer(F_HOST_LOST, A);
-    EXPECT(sim_until(b_is_promoted, 60000));
+    EXPECT(!sim_until(is_sealing, 5000)); /* b would have no voter, so an operator decides */
+    EXPECT(begin(&repl_failover, NULL) && sim_until(b_is_promoted, 60000));
     EXPECT(!sim.did[B][REPL_DO_STOP] && !sim.did[B][REPL_DO_KILL] && !sim.did[B][REPL_DO_REBUILD]);
 }
 

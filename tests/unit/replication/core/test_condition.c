@@ -3,6 +3,7 @@
  * A primary "a" that recovers, is busy or cannot commit: from its agent's looks to a verdict.
  */
 #include "replication/core/core_int.h"
+#include "replication/core/preflight.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -139,8 +140,11 @@ static void no_automatic_failover_goes_to_one_that_could_not_commit(void **state
     spec.members_count = 2;
     voters.seal = voters.database = (struct repl_quorum){1, 2};
     assert_true(is_blocked(true) && !is_blocked(false));
+    struct repl_check check;
+    assert_true(repl_preflight_asks(&view, &check));
+    assert_string_equal(check.name, "standbys");
     spec.go_on_alone = true;
-    assert_false(is_blocked(true));
+    assert_false(is_blocked(true) || repl_preflight_asks(&view, &check));
     repl_flaw_add(&reports[B].flaws, REPL_FLAW_READ_ONLY, "");
     assert_true(is_blocked(true) && !is_blocked(false));
 }
