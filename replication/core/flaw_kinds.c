@@ -98,7 +98,8 @@ const struct repl_flaw_kind repl_flaw_kinds[REPL_FLAWS] = {
         {"archive_hole", "the archive may lack",
          "older backups cannot be recovered past a missing file",
          "TABLE gtm.archive_hole in database postgres lists them. Archive those that are missing "
-         "from a member's pg_wal, or take a base backup; then DELETE FROM gtm.archive_hole",
+         "from a member's pg_wal, or take a base backup; then DELETE FROM gtm.archive_hole. Remove "
+         "another server's timeline from the archive",
          AT_ONCE},
     [REPL_FLAW_ARCHIVER] = {"archiver", "its archiver fails at",
                             "backups fall behind, and WAL fills its disk",

@@ -28,7 +28,9 @@
 #define LISTED_MAX      10000u /* of one timeline, the oldest: with more, a base backup it is */
 #define RETRY_MAX_MS    600000u
 #define RETRY_MS        2000u
-#define PAGE_HEAD_BYTES 40 /* of a segment's first page */
+#define PROBE_MS        600000u
+#define LATER           "pg_wal/GTMLATER" /* with a number: the archive has the history of that timeline */
+#define PAGE_HEAD_BYTES 40                /* of a segment's first page */
 
 static const char state_sql[] =
     "SELECT mode, mode <> 'off' AND concat(current_setting('archive_command'),"
@@ -86,6 +88,17 @@ static const char fill_sql[] =
     "  DELETE FROM gtm.archive_hole WHERE file = f AND outcome IS NULL;"
     "  COMMIT;"
     " END LOOP; END$$";
+
+/* The arguments are where to keep the file (twice), and its name. The lock keeps a command that
+ * hangs from piling up. */
+#define PROBE_SQL                                                                                  \
+    "DO $$DECLARE c text := (SELECT setting FROM pg_file_settings WHERE setting <> ''"             \
+    " AND lower(name) = 'restore_command' ORDER BY seqno DESC LIMIT 1); BEGIN"                     \
+    " IF c IS NULL OR NOT pg_try_advisory_lock('gtm.archive_hole'::regclass::int, 1) THEN RETURN;" \
+    " END IF; EXECUTE format('COPY (SELECT WHERE false) TO PROGRAM %%L',"                          \
+    " replace(replace(replace(replace(E'rm -f %%p; (\\n' || c || E'\\n) >/dev/null 2>&1 &&"        \
+    " test -s %%p && mv %%p %s || rm -f %%p %s', '%%%%', chr(1)), '%%p', '" LATER "'),"            \
+    " '%%f', '%s'), chr(1), '%%')); END$$"
 
 /* --- names of files --- */
 
@@ -238,6 +251,19 @@ static bool list_skipped(struct pg *pg)
 }
 
 /* Nobody waits for it: the server goes on without its client. */
+static bool begin_in_server(struct pg *pg, const char *sql)
+{
+    PGconn *conn = pg_connect_here(pg, "postgres", false);
+    PGresult *r =
+        conn ? pg_query(pg, conn,
+                        "SET statement_timeout = '10min'; SET client_min_messages = error", NULL)
+             : NULL;
+    bool ok = r && (PQsendQuery(conn, sql) || pg_fail(pg, GTM_EIO, "%s", PQerrorMessage(conn)));
+    PQclear(r);
+    PQfinish(conn);
+    return ok;
+}
+
 static bool begin_filling(struct pg *pg, bool untried)
 {
     struct pg_session *session = &pg->session;
@@ -246,16 +272,27 @@ static bool begin_filling(struct pg *pg, bool untried)
     session->filled_ms = pg_now_ms();
     if (untried || session->fill_pause_ms < RETRY_MAX_MS / 2)
         session->fill_pause_ms = untried ? RETRY_MS : 2 * session->fill_pause_ms + RETRY_MS;
-    PGconn *conn = pg_connect_here(pg, "postgres", false);
-    PGresult *r =
-        conn ? pg_query(pg, conn,
-                        "SET statement_timeout = '10min'; SET client_min_messages = error", NULL)
-             : NULL;
-    bool ok =
-        r && (PQsendQuery(conn, fill_sql) || pg_fail(pg, GTM_EIO, "%s", PQerrorMessage(conn)));
-    PQclear(r);
-    PQfinish(conn);
-    return ok;
+    return begin_in_server(pg, fill_sql);
+}
+
+/* A member that was promoted by hand, or a test restore, may archive the next timeline. A restore
+ * then follows that one, without an error. Such a member stops streaming first. */
+static bool name_later_timeline(struct pg *pg, struct repl_flaws *flaws)
+{
+    struct pg_session *session = &pg->session;
+    uint32_t next = pg->status.position.timeline + 1;
+    struct pg_path file = pg_path("%08X.history", next), kept = pg_path(LATER ".%u", next);
+    bool found = pg_exists(pg_in_data(pg, kept.s).s);
+    bool due = pg_now_ms() >= session->probe_ms || session->probed_streams != pg->call->streaming;
+    if (found)
+        pg_flaw(flaws, REPL_FLAW_ARCHIVE_HOLE, "a way to the latest data: %s is not this group's",
+                file.s);
+    if (!due || pg->call->moving)
+        return true;
+    bool soon = found || session->probed_streams != pg->call->streaming;
+    session->probe_ms = pg_now_ms() + (soon ? 5 * RETRY_MS : PROBE_MS);
+    session->probed_streams = pg->call->streaming;
+    return begin_in_server(pg, pg_path(PROBE_SQL, kept.s, kept.s, file.s).s);
 }
 
 static bool name_holes(struct pg *pg, bool fill, struct repl_flaws *flaws)
@@ -319,5 +356,6 @@ bool pg_check_archive(struct pg *pg, struct repl_flaws *flaws)
     bool tracks = flaws->archives && pg->call->leads;
     if (tracks && !((tables || pg_do(pg, tables_sql)) && keep_track(pg, always)))
         return false;
-    return !tables || name_holes(pg, tracks, flaws);
+    return !tables ||
+           (name_holes(pg, tracks, flaws) && (!tracks || name_later_timeline(pg, flaws)));
 }

@@ -67,6 +67,8 @@ struct pg_session {
     bool set_up, has_tables, has_role;
     struct repl_flaws flaws;
     uint64_t filled_ms, fill_pause_ms; /* the last try at holes of the archive */
+    uint64_t probe_ms;                 /* when the archive is next asked for a later timeline */
+    uint32_t probed_streams;           /* the standbys that streamed at the last check */
     char hazards[REPL_TEXT_BYTES];
     char knocked[REPL_HOST_BYTES + sizeof(" port 65535")]; /* what the next is about */
     bool unreachable;

@@ -169,6 +169,34 @@ def test_members_and_backups_of_the_first_release(group):
 
 
 @long
+def test_a_gap_of_the_first_release_is_filled(group):
+    primary = skip_a_timeline(group)
+    finish_archive(primary)
+    name = f"{group.show()['timeline'] - 1:08X}.history"
+    filler = (group.folder / name).read_text()
+    (primary.data / "pg_wal" / name).write_text("# gtm: this timeline was skipped\n")
+    (group.folder / name).unlink()
+    primary.sql("DELETE FROM gtm.archive_listed WHERE timeline LIKE '%.history'")
+    finish_archive(primary)
+    assert (group.folder / name).read_text() == filler
+
+
+@long
+def test_the_timeline_of_a_member_that_was_promoted_by_hand_is_named(group):
+    standby, history = group.standbys()[0], group.folder / f"{group.show()['timeline'] + 1:08X}.history"
+    standby.agent.stop()
+    standby.sql("SELECT pg_promote()")
+    wait_for(history.exists, "it has archived its timeline")
+    standby.kill()
+    wait_for(lambda: f"{history.name} is not this group's" in " ".join(group.ctl("problems").out.split()), "a problem names it", every_s=0.2)
+    for file in group.folder.glob(history.stem + "*"):
+        file.unlink()
+    shutil.rmtree(standby.data)
+    standby.agent.start()
+    wait_for(lambda: "ArchiveHole" not in group.ctl("problems").out, "the problem ends", every_s=0.2)
+
+
+@long
 def test_the_protection_outlives_the_links(group):
     primary = group.primary()
     link = next(primary.agent.state.rglob("local"))
