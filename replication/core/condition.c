@@ -8,9 +8,11 @@
 
 /* After a recovery or a long command, regions and standbys need this long to notice its end. A
  * server that crashes again sooner than that has not ended its outage. */
-#define SETTLE_MS  1500u
-#define SEEN_MS    5000u /* a sign that is not seen again for so long no longer counts */
-#define STARTS_MAX 2u    /* that end without having served; then it is a crash loop */
+#define SETTLE_MS 1500u
+#define SEEN_MS   5000u /* a sign that is not seen again for so long no longer counts */
+/* A crash loop: so many starts in a row end before their recovery does, or before they serve. */
+#define FRUITLESS_MAX 2u
+#define STARTS_MAX    8u
 
 /* --- an agent --- */
 
@@ -23,7 +25,7 @@ static void note_start(struct repl_clocks *clocks, const struct repl_database *d
         return;
     clocks->serving_ms = !serves ? 0 : clocks->serving_ms ? clocks->serving_ms : now_ms;
     if (serves || !restarts) {
-        clocks->starts = 0;
+        clocks->starts = clocks->fruitful = 0;
         clocks->crash_loop = false;
         clocks->work = 0;
         if (!restarts || now_ms - clocks->serving_ms >= SETTLE_MS)
@@ -38,7 +40,13 @@ static void note_start(struct repl_clocks *clocks, const struct repl_database *d
         clocks->progress_ms = now_ms;
     clocks->outage_ms = clocks->outage_ms ? clocks->outage_ms : now_ms;
     clocks->work = db->signs.work;
-    clocks->crash_loop |= db->role == REPL_STOPPED && clocks->starts >= STARTS_MAX;
+    if (db->role != REPL_STOPPED)
+        return;
+    if (db->signs.work != clocks->stopped_work)
+        clocks->fruitful = clocks->starts;
+    clocks->stopped_work = db->signs.work;
+    clocks->crash_loop |=
+        clocks->starts - clocks->fruitful >= FRUITLESS_MAX || clocks->starts >= STARTS_MAX;
 }
 
 static uint64_t standby_positions(const struct repl_view *view, int me)

@@ -22,6 +22,8 @@ struct repl_clocks {
     uint64_t outage_ms, progress_ms, serving_ms; /* since when; when last; since when */
     uint64_t work;                               /* the last that was seen */
     unsigned starts;                             /* by the agent, since it last served */
+    unsigned fruitful;     /* `starts` when one of them last completed its recovery */
+    uint64_t stopped_work; /* `work` of a stopped server changes only by that */
     bool crash_loop;
     uint64_t busy_ms, busy_seen_ms;       /* since when, and when last */
     uint64_t blocked_ms, blocked_seen_ms; /* the same */

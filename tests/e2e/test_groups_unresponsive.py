@@ -113,6 +113,8 @@ def test_no_failover_in_many_crashes(group, writer):
     with no_operation(group):
         for n in range(rounds):
             seconds = {0: 30, 10: 4, 20: 8, 30: 16}.get(n % 40, 0)
+            if seconds:  # crashes in quick succession are one outage, which would reach recovery_timeout
+                lasts(2, primary.role, "it serves")
             began = time.monotonic()
             if seconds:
                 with slow_recovery(primary) as startup:

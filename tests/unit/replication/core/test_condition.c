@@ -98,12 +98,23 @@ static void only_serving_for_a_while_ends_an_outage(void **state)
 static void the_second_start_that_ends_is_a_crash_loop(void **state)
 {
     const struct repl_action start = {.kind = REPL_DO_START_PRIMARY};
+    looks(1, REPL_STOPPED, standstill);
     repl_member_did(&mind, &start, NULL, view.now_ms);
     assert_int_equal(looks(1, REPL_STOPPED, standstill), REPL_RECOVERING);
     repl_member_did(&mind, &start, NULL, view.now_ms);
     assert_int_equal(looks(1, REPL_STARTING, progress), REPL_RECOVERING);
     assert_int_equal(looks(1, REPL_STOPPED, standstill), REPL_NO_CONDITION);
     assert_int_equal(looks(1, REPL_STARTING, progress), REPL_NO_CONDITION);
+}
+
+static void one_that_recovers_each_time_gets_eight_starts(void **state)
+{
+    for (int starts = 0; starts <= 8; starts++) {
+        assert_int_equal(looks(1, REPL_STOPPED, progress),
+                         starts < 8 ? REPL_RECOVERING : REPL_NO_CONDITION);
+        repl_member_did(&mind, &(struct repl_action){.kind = REPL_DO_START_PRIMARY}, NULL,
+                        view.now_ms);
+    }
 }
 
 static void busy_time_begins_again_when_a_standby_receives_something(void **state)
@@ -157,6 +168,7 @@ int main(void)
         TEST(a_recovery_is_waited_for_while_it_advances_and_up_to_its_key),
         TEST(only_serving_for_a_while_ends_an_outage),
         TEST(the_second_start_that_ends_is_a_crash_loop),
+        TEST(one_that_recovers_each_time_gets_eight_starts),
         TEST(busy_time_begins_again_when_a_standby_receives_something),
         TEST(one_that_cannot_commit_is_lost_although_its_standbys_stream),
         TEST(no_automatic_failover_goes_to_one_that_could_not_commit),

@@ -178,9 +178,13 @@ static void empty_and_loading_servers_are_no_candidates(void **state)
 
 static void a_restarted_primary_is_not_made_one_by_its_agent(void **state)
 {
-    struct repl_mind mind = {
-        .memory = {.epoch = 2, .state = REPL_ACTIVE, .sync_version = 1, .led = 2, .known = 2},
-        .grant = {.stored_ms = NOW_MS, .settled = true}};
+    struct repl_mind mind = {.memory = {.epoch = 2,
+                                        .state = REPL_ACTIVE,
+                                        .sync_version = 1,
+                                        .led = 2,
+                                        .known = 2,
+                                        .system_id = 2},
+                             .grant = {.stored_ms = NOW_MS, .settled = true}};
     struct repl_database db = {.role = REPL_STANDBY,
                                .system_id = 2,
                                .position = {2, 900},
@@ -198,8 +202,12 @@ static void a_restarted_primary_is_not_made_one_by_its_agent(void **state)
 
 static void an_agent_lets_the_tether_go_only_after_the_store_knows(void **state)
 {
-    struct repl_mind mind = {
-        .memory = {.epoch = 2, .state = REPL_ACTIVE, .sync_version = 1, .led = 2, .known = 2}};
+    struct repl_mind mind = {.memory = {.epoch = 2,
+                                        .state = REPL_ACTIVE,
+                                        .sync_version = 1,
+                                        .led = 2,
+                                        .known = 2,
+                                        .system_id = 2}};
     struct repl_database db = {.role = REPL_PRIMARY,
                                .system_id = 2,
                                .position = {2, 900},

@@ -25,8 +25,12 @@ static char said[1024];
 
 static int set_up(void **state)
 {
-    spec = (struct repl_spec){
-        .name = "g", .acks = 1, .automatic = true, .vantages = 3, .members_count = MEMBERS};
+    spec = (struct repl_spec){.name = "g",
+                              .acks = 1,
+                              .go_on_alone = true,
+                              .automatic = true,
+                              .vantages = 3,
+                              .members_count = MEMBERS};
     own = (struct repl_own){.epoch = 1, .state = REPL_ACTIVE, .member = PRIMARY};
     voters = (struct repl_sync){.seal = {1, repl_bit(VOTER)}};
     view = (struct repl_view){
