@@ -2265,7 +2265,7 @@ components:
         KvCopyLags, KvCopyStopped, KvDeadLetters, KvLeaderDrained, KvMemberAway, KvNoMajority, KvPlacement, KvQuota, KvRefused,
         LagBeyondRpo,
         LatencyTableMissing, LatencyTableWrong, LoadReportsStale, LoadUnknown, MemberAdvice, MemberRebuilding, MemberTrouble,
-        MetricsNotListening, MixImpossible, NoLeader, NoVerdict, NoZones, NodeDrained, NodeFileWrong, NodeNameTaken, NothingApplied,
+        MetricsNotListening, MixImpossible, MoveAtRisk, NoLeader, NoVerdict, NoZones, NodeDrained, NodeFileWrong, NodeNameTaken, NothingApplied,
         NothingServed, ObservationsDamaged, OperationParked, OutOfReach, OverrideActive, PanicHeld, ParentHasNoDs, ParentSilent, ParentsDisagree, PlanNotGreen, PlanStepSlow, PlanWaitsForApproval, PoolDegraded, PoolDown, PoolNotChecked,
         PoolerTrouble, PricesUnusable, PrimaryBusy, PrimaryCannotCommit, PrimaryLeaving, PrimaryLost, PrimaryRecovering,
         PushNotListening, PushTokenMissing, RateLimiting, RecordsBehind, RecordsDamaged, RecordsHidden, RegionDown, RegionFull,

@@ -104,6 +104,7 @@ static const struct title {
     {"MemberTrouble", "The agent of @ has trouble"},
     {"MetricsNotListening", "Metrics are not served"},
     {"MixImpossible", "No mix of @ keeps every rule"},
+    {"MoveAtRisk", "A move would lose or break something at @"},
     {"NoLeader", "No node leads"},
     {"NoVerdict", "No verdict comes on what is down"},
     {"NoZones", "No zone is configured"},

@@ -25,6 +25,37 @@ static void check_flaw(const struct repl_view *view, int m, enum repl_flaw kind,
                     repl_flaw_kinds[kind].cost);
 }
 
+struct risks {
+    const struct repl_view *view;
+    struct gtm_problem_list *list;
+    uint32_t named; /* members; each gets one problem, for its gravest finding */
+};
+
+/* These come about unnoticed, and do their harm only on the day of a move. */
+static void note_risk(void *arg, const struct repl_check *check)
+{
+    static const enum repl_flaw kinds[] = {REPL_FLAW_SUBSCRIPTION, REPL_FLAW_LIBRARIES,
+                                           REPL_FLAW_COLLATION,    REPL_FLAW_RECOVERY_TARGET,
+                                           REPL_FLAW_SETTINGS_LOW, REPL_FLAW_PRELOADS};
+    struct risks *risks = arg;
+    const struct repl_spec *spec = risks->view->spec;
+    char subject[SUBJECT_BYTES];
+    if (check->member < 0 || check->verdict < REPL_CHECK_WARNING ||
+        (risks->named & repl_bit(check->member)))
+        return;
+    for (size_t i = 0; i < sizeof(kinds) / sizeof(kinds[0]); i++) {
+        if (check->name != repl_flaw_kinds[kinds[i]].word)
+            continue;
+        risks->named |= repl_bit(check->member);
+        snprintf(subject, sizeof(subject), REPL_PREFIX "%s/%s", spec->name,
+                 spec->members[check->member].name);
+        gtm_problem_add(
+            risks->list,
+            &(struct gtm_problem){GTM_PROBLEM_WARNING, "MoveAtRisk", subject, check->mend, 0},
+            "%s: %s", check->found, check->cost);
+    }
+}
+
 void gtm_groups__preflight(const struct repl_view *view, struct gtm_problem_list *list)
 {
     static const struct gtm_problem hole = {GTM_PROBLEM_WARNING, "ArchiveHole", NULL, NULL, 0};
@@ -38,6 +69,7 @@ void gtm_groups__preflight(const struct repl_view *view, struct gtm_problem_list
         check_flaw(view, m, REPL_FLAW_ARCHIVER, fails, list);
         check_flaw(view, m, REPL_FLAW_IDLE_SLOTS, idle, list);
     }
+    repl_preflight(view, note_risk, &(struct risks){.view = view, .list = list});
     if (!view->spec->automatic || !own->epoch || own->operation[0] ||
         (own->resting & repl_bit(own->member)) || !repl_preflight_asks(view, &check))
         return;

@@ -152,7 +152,7 @@ void repl_slot_sync_of(const struct repl_view *view, struct repl_slot_sync *ret)
     }
     if (!wanted)
         ret->members = 0;
-    ret->offered = wanted && first->offers_slots;
+    ret->offered = wanted && first->offers_slots && repl_fresh(view, view->own->member);
     memcpy(ret->slots, first->failover_slots, sizeof(ret->slots));
 }
 

@@ -154,10 +154,10 @@ bool pg_point_at(struct pg *pg, const struct repl_action *action, bool running)
         return false;
     if (!running)
         return write_at_once(pg, settings, false);
-    if (*pg->status.slot && has_slot(pg, member, pg->status.slot))
+    pg_offered_slot(pg, member, slot);
+    if (*pg->status.slot && !pg_same(slot, pg->status.slot) &&
+        has_slot(pg, member, pg->status.slot))
         memcpy(slot, pg->status.slot, sizeof(slot));
-    else
-        pg_offered_slot(pg, member, slot);
     pid_t old = pg_same(conninfo, pg->status.conninfo) ? 0 : pg->status.receiver;
     pg->session.woken_lsn = pg->session.still_lsn = 0;
     if (!write_at_once(pg, settings, action->timeline > pg->status.position.timeline) ||

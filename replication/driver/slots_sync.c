@@ -232,6 +232,8 @@ bool pg_sync_slots(struct pg *pg, const struct repl_database *db)
     if (pg->version < FIRST_VERSION || pg->call->system_id != pg->control.system_id ||
         pg->call->trial)
         return true;
+    if (!pg->call->slot_sync.members && pg->features.flaws.parity.syncs_slots)
+        return true; /* the store has no reports yet */
     PGresult *r = pg_ask(pg, slots_sql, NULL);
     bool ok = r && tend(pg, r, db);
     PQclear(r);

@@ -131,6 +131,7 @@ def test_a_plan_names_what_it_loses(group):
     primary.sql("CREATE SUBSCRIPTION feed CONNECTION '' PUBLICATION feed WITH (connect = false, slot_name = NONE)")
     found = wait_found(group, primary, "unlogged", "commit_override", "subscription_commit")
     assert f"{name}.public.cache" in found["unlogged"] and "tickets" in found["unlogged"] and "hurry" in found["commit_override"]
+    wait_for(lambda: "MoveAtRisk" in group.ctl("problems").out, "it is a problem", every_s=0.2)
     assert "unlogged" not in findings(group, standby)
     planned, forced = (plan(group, kind, standby).partition("loss: ")[2] for kind in ("switchover", "failover"))
     assert "cache" in planned and "feed" not in planned and "Every other acknowledged write is kept" in planned
