@@ -174,7 +174,8 @@ static bool drop_left_overs(struct pg *pg, const PGresult *r)
     return true;
 }
 
-/* The worker sleeps up to 30 s between two rounds. */
+/* The worker sleeps up to 30 s between two rounds. After an error the postmaster starts another,
+ * but only when something wakes it, or else after a minute. */
 static bool wake_worker(struct pg *pg)
 {
     PGresult *r = pg_ask(pg, wake_sql, NULL);
@@ -183,8 +184,8 @@ static bool wake_worker(struct pg *pg)
     bool hangs = pg_flag(r, 0, "hangs");
     if (hangs && pid == pg->features.waiting_worker)
         pg_signal(pg, pid, SIGTERM);
-    else if (lacks && pid)
-        pg_signal(pg, pid, SIGHUP);
+    else if (lacks && ok)
+        pg_signal(pg, pid ? pid : pg->postmaster, pid ? SIGHUP : SIGUSR1);
     pg->features.waiting_worker = hangs ? pid : 0;
     PQclear(r);
     return ok;

@@ -58,7 +58,7 @@ def wait_synced(group):
 def switch_over(group, to):
     """On a machine that stalls, gtm gives a switchover up. That is no move, so it is begun again."""
     for _ in range(3):
-        ran = group.ctl("switchover", "run", GROUP, "--to", to.name, "--yes", "--timeout", "120s")
+        ran = group.ctl("switchover", "run", GROUP, "--to", to.name, "--yes")
         if group.wait_whole() is to:
             return
         print("given up:", ran.out[-300:], ran.err, flush=True)
@@ -92,12 +92,12 @@ def test_a_consumer_misses_no_row(version):
 
 
 def test_what_is_named_and_waited_for():
-    with group_of(17) as group, group.writer() as writer:
+    with group_of(17) as group:
         primary, (first, second) = group.primary(), group.standbys()
         second.sql("ALTER SYSTEM SET sync_replication_slots = off")
         second.sql("SELECT pg_reload_conf()")
         create_slot(primary)
-        with Consumer(group, "cdc") as consumer:
+        with Consumer(group, "cdc") as consumer, group.writer() as writer:
             assert "sync_replication_slots=on" in wait_found(group, second, "slots_not_synchronized", "settings_low")["settings_low"]
             assert "loss: the failover slots that are not synchronized: cdc" in plan(group, "switchover", second)
             wait_for(lambda: "loss: none" in plan(group, "switchover", first), "the other standby loses nothing", SYNCED_S, every_s=0.5)
