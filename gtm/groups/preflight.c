@@ -56,11 +56,28 @@ static void note_risk(void *arg, const struct repl_check *check)
     }
 }
 
+/* The first of those kinds that the member has, and that its owner has not accepted. */
+static void check_first(const struct repl_view *view, int m, enum repl_flaw first,
+                        enum repl_flaw last, struct gtm_problem problem,
+                        struct gtm_problem_list *list)
+{
+    const struct repl_report *report = repl_fresh(view, m);
+    for (enum repl_flaw kind = first; report && kind <= last; kind++)
+        if (repl_flaw_has(&report->flaws, kind) && !repl_flaw_accepted(&report->flaws, kind)) {
+            check_flaw(view, m, kind, problem, list);
+            return;
+        }
+}
+
 void gtm_groups__preflight(const struct repl_view *view, struct gtm_problem_list *list)
 {
     static const struct gtm_problem hole = {GTM_PROBLEM_WARNING, "ArchiveHole", NULL, NULL, 0};
     static const struct gtm_problem fails = {GTM_PROBLEM_WARNING, "ArchiverFails", NULL, NULL, 0};
     static const struct gtm_problem idle = {GTM_PROBLEM_WARNING, "SlotIdle", NULL, NULL, 0};
+    static const struct gtm_problem clients = {GTM_PROBLEM_WARNING, "StandbyRefusesClients", NULL,
+                                               NULL, 0};
+    static const struct gtm_problem tls = {GTM_PROBLEM_WARNING, "ReplicationProtection", NULL, NULL,
+                                           0};
     const struct repl_own *own = view->own;
     char subject[SUBJECT_BYTES], hint[REPL_TEXT_BYTES];
     struct repl_check check;
@@ -68,6 +85,8 @@ void gtm_groups__preflight(const struct repl_view *view, struct gtm_problem_list
         check_flaw(view, m, REPL_FLAW_ARCHIVE_HOLE, hole, list);
         check_flaw(view, m, REPL_FLAW_ARCHIVER, fails, list);
         check_flaw(view, m, REPL_FLAW_IDLE_SLOTS, idle, list);
+        check_first(view, m, REPL_FLAW_CLIENTS, REPL_FLAW_CLIENTS, clients, list);
+        check_first(view, m, REPL_FLAW_TLS, REPL_FLAW_WEAK_STREAM, tls, list);
     }
     repl_preflight(view, note_risk, &(struct risks){.view = view, .list = list});
     if (!view->spec->automatic || !own->epoch || own->operation[0] ||

@@ -18,6 +18,7 @@ struct agent__job {
     struct repl_spec spec;
     char password[AGENT__PASSWORD_BYTES];
     char primary_profile[REPL_PROFILE_BYTES];
+    struct repl_peers peers;
     struct repl_call call;
     struct repl_action action; /* NOTHING: a look */
     atomic_bool cancel;

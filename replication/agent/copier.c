@@ -338,6 +338,7 @@ bool agent__copier_start(struct agent__member *m, const char *data_dir)
     c->call = (struct repl_copy_call){.data = m->data_path,
                                       .state = m->state_path,
                                       .cancel = &c->cancel,
+                                      .config = m->config,
                                       .spec = &c->spec,
                                       .tell = tell_progress,
                                       .ctx = c};

@@ -141,6 +141,8 @@ static void on_timer(void *arg)
         report.reached = group.view.reports[me]->reached;
     if (!report.flaws.checked && group.view.reports[me]) /* they count most when it is down */
         report.flaws = group.view.reports[me]->flaws;
+    if (!report.access.known && group.view.reports[me] && !group.trial)
+        report.access = group.view.reports[me]->access;
     agent__tell(m, report.trouble);
     if (!group.trial)
         repl_grant_renew(&m->mind, &group.view, me);

@@ -96,6 +96,8 @@ static void run(struct agent__member *m, const struct repl_group *group, int me,
                                    .percent = &job->percent};
     job->call.trial = group->trial;
     job->call.primary_profile = copy_profile(&group->view, me, job->primary_profile);
+    repl_peers_of(&group->view, me, m->trial, &job->peers);
+    job->call.peers = &job->peers;
     job->call.history_timeline = memory->tainted ? 0 : own->history_timeline;
     job->call.history = own->history;
     job->call.moving = own->state != REPL_ACTIVE || (own->operation[0] && !own->asks);
@@ -190,6 +192,7 @@ static void add_findings(const struct agent__member *m, struct repl_report *repo
     memcpy(report->advice, found->advice, sizeof(report->advice));
     report->tail = found->tail;
     report->flaws = found->flaws;
+    report->access = found->access;
 }
 
 /* The mind is left out of it: nothing is decided, and no grant begins. */

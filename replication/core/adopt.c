@@ -16,19 +16,20 @@ struct hearing {
     const struct repl_view *view;
     repl_saying_fn *visit;
     void *arg;
-    bool refused;
+    bool refused, waits;
 };
 
 static void say(struct hearing *h, enum repl_saying kind, int member, const char *fmt, ...)
     GTM_PRINTF(4, 5);
 static void say(struct hearing *h, enum repl_saying kind, int member, const char *fmt, ...)
 {
-    char text[2 * REPL_TEXT_BYTES];
+    char text[4 * REPL_TEXT_BYTES];
     va_list args;
     va_start(args, fmt);
     vsnprintf(text, sizeof(text), fmt, args);
     va_end(args);
     h->refused = h->refused || kind <= REPL_SAY_REFUSAL;
+    h->waits = h->waits || kind == REPL_SAY_SILENT;
     h->visit(h->arg, kind, member, text);
 }
 
@@ -112,10 +113,14 @@ static void say_changes(struct hearing *h, int m, int primary)
 
 int repl_adoption(const struct repl_view *view, int64_t trial, repl_saying_fn *visit, void *arg)
 {
-    struct hearing h = {view, visit, arg, false};
+    struct hearing h = {view, visit, arg, false, false};
     struct repl_change founding = {0};
     for (int m = 0; m < view->spec->members_count; m++)
         judge_alone(&h, m, trial);
+    for (int m = 0; !h.waits && m < view->spec->members_count; m++)
+        if (view->reports[m]->outlook.partial)
+            say(&h, REPL_SAY_SILENT, m,
+                "its agent has not yet compared it with the other members: try again");
     if (!h.refused && !repl__found(view, &founding))
         say(&h, REPL_SAY_REFUSAL, REPL_NOBODY, "%s", founding.text);
     for (int m = 0; founding.has_own && m < view->spec->members_count; m++)

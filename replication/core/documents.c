@@ -442,6 +442,7 @@ static const struct gtm_codec_field outlook_fields[] = {
     {GTM_CODEC(repl_outlook, changes, gtm_codec_text)},
     {GTM_CODEC(repl_outlook, later, gtm_codec_text)},
     {GTM_CODEC(repl_outlook, obstacle, gtm_codec_text)},
+    {GTM_CODEC(repl_outlook, partial, gtm_codec_bool)},
     {0},
 };
 
@@ -485,6 +486,7 @@ static const struct gtm_codec_field report_fields[] = {
     {GTM_CODEC_OBJECT(repl_report, copy, repl_copy_fields)},
     {GTM_CODEC_OBJECT(repl_report, tail, tail_fields)},
     {GTM_CODEC_OBJECT(repl_report, outlook, outlook_fields)},
+    {GTM_CODEC_OBJECT(repl_report, access, repl_access_fields)},
     {0},
 };
 

@@ -22,6 +22,7 @@
 #define GTM_REPLICATION_CORE_GROUP_H
 
 #include "gtm/model/operation.h"
+#include "replication/core/access.h"
 #include "replication/core/copy_state.h"
 #include "replication/core/flaws.h"
 #include "replication/core/kinds.h"
@@ -320,9 +321,10 @@ struct repl_tail {
 /* What its agent would do to a database, as that is now. Sentences, with "; " between them. */
 struct repl_outlook {
     int64_t trial; /* the revision of the one that this answers; 0 = none */
-    char changes[1024];
+    char changes[4096];
     char later[REPL_TEXT_BYTES];    /* what waits for its next restart */
     char obstacle[REPL_TEXT_BYTES]; /* why that would fail or take a restart, and what to do */
+    bool partial;                   /* it is yet to take the other members' answers into account */
 };
 #define REPL_HOST_ID_BYTES 13
 struct repl_report {
@@ -366,7 +368,8 @@ struct repl_report {
     char guard_trouble[REPL_TEXT_BYTES]; /* why no guard holds it, where one should */
     struct repl_tail tail;
     struct repl_outlook outlook;
-    struct repl_flaws flaws; /* as its server last answered; the gate preflight reads them too */
+    struct repl_flaws flaws;   /* as its server last answered; the gate preflight reads them too */
+    struct repl_access access; /* the same; the other members' agents read it */
 
     /* For drills. */
     enum repl_copy_offer copies;

@@ -68,7 +68,8 @@ bool repl_report_is_news(const struct repl_view *view, int me, const struct repl
     for (int m = 0; is->role == REPL_PRIMARY && m < view->spec->members_count; m++)
         if (was->followers[m].connected != is->followers[m].connected)
             return true;
-    return written->outlook.trial != report->outlook.trial || written->epoch != report->epoch ||
+    return written->outlook.trial != report->outlook.trial ||
+           written->outlook.partial != report->outlook.partial || written->epoch != report->epoch ||
            written->sound != report->sound || written->set_back != report->set_back ||
            written->sealed != report->sealed || written->armed != report->armed ||
            written->guarded != report->guarded ||

@@ -28,8 +28,6 @@ static const char facts_sql[] =
     " (SELECT string_agg(slot_name, ', ') FROM pg_replication_slots WHERE active AND NOT temporary"
     "  AND slot_type = 'physical' AND NOT " PG_OWN_SLOT ") AS slots";
 
-#define SAY(field, ...) pg_remark(ret->field, sizeof(ret->field), __VA_ARGS__)
-
 /* Files are replaced, so it is their folder that counts. */
 static bool may_replace(const char *path)
 {
@@ -45,19 +43,20 @@ static void find_obstacle(const struct pg *pg, const PGresult *facts, struct rep
     const struct pg_status *s = &pg->status;
     const char *hba = pg_text(facts, 0, "hba");
     if (!may_replace(hba))
-        SAY(obstacle,
-            "its agent cannot replace %s (%s): let the server's user write into that folder", hba,
-            strerror(errno));
+        PG_FORESEE(obstacle,
+                   "its agent cannot replace %s (%s): let the server's user write into that folder",
+                   hba, strerror(errno));
     else if (*pg_text(facts, 0, "error"))
-        SAY(obstacle, "the server cannot reload: mend %s", pg_text(facts, 0, "error"));
+        PG_FORESEE(obstacle, "the server cannot reload: mend %s", pg_text(facts, 0, "error"));
     else if (*pg_text(facts, 0, "schema_owner"))
-        SAY(obstacle, "schema gtm of database postgres belongs to %s: rename it",
-            pg_text(facts, 0, "schema_owner"));
+        PG_FORESEE(obstacle, "schema gtm of database postgres belongs to %s: rename it",
+                   pg_text(facts, 0, "schema_owner"));
     else if (*pg_text(facts, 0, "fixed"))
-        SAY(obstacle, "%s is on the server's command line: restart it without",
-            pg_text(facts, 0, "fixed"));
+        PG_FORESEE(obstacle, "%s is on the server's command line: restart it without",
+                   pg_text(facts, 0, "fixed"));
     else if (s->standby && !s->follows_latest)
-        SAY(obstacle, "recovery_target_timeline is not latest: set it so, and restart the server");
+        PG_FORESEE(obstacle,
+                   "recovery_target_timeline is not latest: set it so, and restart the server");
 }
 
 /* The name under which it streams. */
@@ -77,64 +76,98 @@ static void foresee_standby(const struct pg *pg, const PGresult *facts, struct r
     const struct pg_status *s = &pg->status;
     const char *me = repl_member_name(pg->call->spec, pg->call->me);
     if (s->sender_port)
-        SAY(changes,
-            "streams from the primary as %s, once " PG_ROLE
-            " gets in there (now from %.64s port %u as %.64s)",
-            me, s->sender_host, s->sender_port, own_name(pg, pg_text(facts, 0, "cluster")).s);
+        PG_FORESEE(changes,
+                   "streams from the primary as %s, once " PG_ROLE
+                   " gets in there (now from %.64s port %u as %.64s)",
+                   me, s->sender_host, s->sender_port,
+                   own_name(pg, pg_text(facts, 0, "cluster")).s);
     else
-        SAY(changes, "streams from the primary as %s (now it has no stream)", me);
+        PG_FORESEE(changes, "streams from the primary as %s (now it has no stream)", me);
     if (*s->slot)
-        SAY(changes, "goes on using the slot %s while the primary has it", s->slot);
-    SAY(changes, "sets synchronous_standby_names so that a promotion by hand acknowledges nothing");
+        PG_FORESEE(changes, "goes on using the slot %s while the primary has it", s->slot);
+    PG_FORESEE(changes,
+               "sets synchronous_standby_names so that a promotion by hand acknowledges nothing");
 }
 
 static void foresee_primary(const struct pg *pg, const PGresult *facts, struct repl_outlook *ret)
 {
-    SAY(changes, "%s the role " PG_ROLE ", and %sthe schema gtm in database postgres",
-        pg_flag(facts, 0, "role") ? "sets the password of" : "makes",
-        pg_flag(facts, 0, "role") ? "uses " : "");
-    SAY(changes, "lays standby.signal beside it and turns restart_after_crash off: only its agent "
-                 "starts it as a primary");
+    PG_FORESEE(changes, "%s the role " PG_ROLE ", and %sthe schema gtm in database postgres",
+               pg_flag(facts, 0, "role") ? "sets the password of" : "makes",
+               pg_flag(facts, 0, "role") ? "uses " : "");
+    PG_FORESEE(changes,
+               "lays standby.signal beside it and turns restart_after_crash off: only its agent "
+               "starts it as a primary");
     if (*pg_text(facts, 0, "slots"))
-        SAY(changes,
+        PG_FORESEE(
+            changes,
             "leaves the slots %.128s alone: after a move nobody reads them, and they fill this "
             "disk until you drop them",
             pg_text(facts, 0, "slots"));
     if (*pg->status.standby_names)
-        SAY(changes, "replaces synchronous_standby_names = '%.128s': only members count then",
-            pg->status.standby_names);
+        PG_FORESEE(changes,
+                   "replaces synchronous_standby_names = '%.128s': only members count then",
+                   pg->status.standby_names);
 }
 
-static void foresee_settings(const PGresult *wanted, struct repl_outlook *ret)
+static void foresee_rules(const struct pg *pg, const char *hba, struct repl_outlook *ret)
 {
-    char list[REPL_TEXT_BYTES] = "";
-    size_t len = 0;
-    for (int row = 0; row < PQntuples(wanted) && len < sizeof(list); row++)
-        len += (size_t)snprintf(list + len, sizeof(list) - len, "%s%s=%s (now %s)", row ? ", " : "",
-                                pg_text(wanted, row, "name"), pg_text(wanted, row, "value"),
-                                pg_text(wanted, row, "present"));
-    if (len)
-        SAY(changes, "sets %s", list);
+    char text[REPL_PROTECTION_BYTES];
+    unsigned protection;
+    if (!pg_writes_rules(pg, &protection))
+        PG_FORESEE(changes,
+                   "marks the top of %s, and leaves it to your rules to let " PG_ROLE " in", hba);
+    else
+        PG_FORESEE(changes, "lets " PG_ROLE " in, at the top of %s, with a password%s%s", hba,
+                   protection ? " and, as your rules demand, only with " : "",
+                   repl_protection_text(protection, text));
+}
+
+/* What a failover rests on, so that the owner's values cannot stay. */
+static void foresee_own_settings(const struct pg *pg, struct repl_outlook *ret)
+{
+    PG_FORESEE(changes, "includes its settings at the end of postgresql.auto.conf, from a file "
+                        "that backups leave out");
+    PG_FORESEE(changes,
+               "sets primary_conninfo, primary_slot_name, synchronous_standby_names, hot_standby "
+               "and recovery_target_timeline by the member's role, whatever your files say, and "
+               "on a standby wal_init_zero=off for two seconds of a move");
+    PG_FORESEE(changes, "%s, since WAL from the archive would get past a fence",
+               pg->status.restores ? "empties restore_command" : "keeps restore_command empty");
+    PG_FORESEE(changes,
+               "keeps WAL for the other members in replication slots named " PG_SLOT_PREFIX "*");
+}
+
+static void check_programs(struct pg *pg, struct repl_outlook *ret)
+{
+    if (!*ret->obstacle && !pg_has_programs(pg))
+        pg_remark_error(pg, ret->obstacle);
 }
 
 bool pg_foresee(struct pg *pg, struct repl_outlook *ret)
 {
-    PGresult *facts = pg_ask(pg, facts_sql, NULL), *wanted = facts ? pg_ask_wanted(pg) : NULL;
-    bool ok = wanted != NULL;
-    if (ok) {
-        find_obstacle(pg, facts, ret);
-        SAY(changes, "lets " PG_ROLE " in, at the top of %.128s", pg_text(facts, 0, "hba"));
-        foresee_settings(wanted, ret);
-        if (pg->status.restores)
-            SAY(changes, "empties restore_command");
-        (pg->status.standby ? foresee_standby : foresee_primary)(pg, facts, ret);
-        if (pg_wants_hints(pg))
-            SAY(later, "wal_log_hints=on, since it has no checksums: until then, a primary that "
-                       "was lost is copied whole in place of a rewind");
+    ret->partial = pg_peers(pg)->partial;
+    if (pg->empty) {
+        pg->version = pg_peers(pg)->version;
+        if (pg->version)
+            check_programs(pg, ret);
+        return pg_foresee_access(pg, ret);
     }
+    PGresult *facts = pg_ask(pg, facts_sql, NULL);
+    if (!facts)
+        return false;
+    find_obstacle(pg, facts, ret);
+    check_programs(pg, ret);
+    foresee_rules(pg, pg_text(facts, 0, "hba"), ret);
+    (pg->status.standby ? foresee_standby : foresee_primary)(pg, facts, ret);
     PQclear(facts);
-    PQclear(wanted);
-    return ok;
+    if (!pg_foresee_access(pg, ret) || !pg_foresee_defaults(pg, ret))
+        return false;
+    foresee_own_settings(pg, ret);
+    pg_foresee_start(pg, ret);
+    if (pg_wants_hints(pg))
+        PG_FORESEE(later, "wal_log_hints=on, since it has no checksums: until then, a primary that "
+                          "was lost is copied whole in place of a rewind");
+    return true;
 }
 
 /* "a, b", "2 (a, b)", "FIRST 2 (a, b)" and "ANY 2 (a, b)" all take more names at their end, and

@@ -10,6 +10,7 @@
 
 #include "gtm/base/fs.h"
 #include "gtm/base/mem.h"
+#include "gtm/model/tables/node.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -400,6 +401,10 @@ static void make(const struct repl_copy_call *call, struct repl_copy *copy)
     m.until_ms = m.began_ms + call->order->within_ms;
     m.source = open_at(call->data, call->state, &m.borrowed);
     m.pg = open_at(pg_path("%s/data", call->folder).s, call->folder, &m.borrowed);
+    if (m.source && m.pg && call->config) {
+        m.source->config = call->config;
+        m.pg->owner.user = call->config->user;
+    }
     syscall(SYS_ioprio_set, 1, 0, IO_LAST); /* of this thread, and what it starts */
     if (!m.source || !m.pg) {
         copy->end = REPL_COPY_BROKEN_OFF;

@@ -11,12 +11,15 @@
 
 #include <stdatomic.h>
 
+struct gtm_node_member;
+
 /* Borrowed for a call. */
 struct repl_copy_call {
     const char *data, *state; /* the member's, as its driver has them; absolute */
     const char *folder;       /* measure: in which copies are made. Else the copy's own */
     const atomic_bool *cancel;
     /* For `make` only. */
+    const struct gtm_node_member *config; /* the member's entry in the agent's file, or NULL */
     const struct repl_spec *spec;
     int me;
     uint64_t system_id;

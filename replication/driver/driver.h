@@ -78,9 +78,10 @@ struct repl_call {
     uint32_t timeline;  /* the group's */
     uint64_t floor;     /* where that one began */
     struct repl_slot_sync slot_sync;
-    const char *primary_profile; /* flaws.profile of the primary, if that is another; or NULL */
-    const atomic_bool *cancel;   /* set by another thread: end soon, as a failure */
-    atomic_uint *percent;        /* of a long action, for that thread */
+    const struct repl_peers *peers; /* NULL = nothing is known of the others */
+    const char *primary_profile;    /* flaws.profile of the primary, if that is another; or NULL */
+    const atomic_bool *cancel;      /* set by another thread: end soon, as a failure */
+    atomic_uint *percent;           /* of a long action, for that thread */
 };
 
 /* What a look finds for people. */
@@ -88,6 +89,7 @@ struct repl_findings {
     char trouble[REPL_TEXT_BYTES]; /* why it is UNKNOWN, does not start, or does not stream */
     char advice[REPL_TEXT_BYTES];  /* the next in one line */
     struct repl_flaws flaws;
+    struct repl_access access;
     struct repl_outlook outlook; /* in a trial */
     struct repl_tail tail;       /* the last that was kept */
     struct repl_process server;  /* for the agent to watch while a later call does not return */

@@ -18,7 +18,7 @@
 #define SEGMENT_LETTERS 24
 
 /* Only an address of this host is judged: another may lead here through NAT. */
-static bool refuses(const char *host, uint16_t port)
+bool pg_refuses(const char *host, uint16_t port)
 {
     const struct addrinfo hints = {.ai_flags = AI_NUMERICHOST, .ai_socktype = SOCK_STREAM};
     struct addrinfo *from, *to;
@@ -49,7 +49,7 @@ static void check_listening(struct pg *pg)
     char place[sizeof(session->knocked)];
     snprintf(place, sizeof(place), "%s port %u", host, me->port);
     if (session->unreachable || !pg_same(place, session->knocked))
-        session->unreachable = refuses(host, me->port);
+        session->unreachable = pg_refuses(host, me->port);
     memcpy(session->knocked, place, sizeof(place));
     if (session->unreachable)
         pg_remark(

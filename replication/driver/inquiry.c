@@ -35,10 +35,8 @@ static void conclude(struct pg *pg)
         said = "it no longer has the WAL that is needed; a higher wal_keep_size saves the next "
                "rebuild";
     else if (answered)
-        said = pg->status.sender_port
-                   ? ""
-                   : "it lets the agent in, so see the logs of both servers; one that was started "
-                     "with PGPASSWORD needs a restart without";
+        said =
+            pg->status.sender_port ? "" : "it lets the agent in, so see the logs of both servers";
     else if (!*said)
         said = "it does not answer";
     inquiry->why[0] = '\0';

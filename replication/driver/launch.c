@@ -29,30 +29,15 @@ static char *read_options(struct pg *pg, const char *words[PG_WORDS_MAX], size_t
     return NULL;
 }
 
-static bool runs(struct pg_path path, struct pg_path *ret)
-{
-    *ret = path;
-    return path.s[0] == '/' && access(path.s, X_OK) == 0;
-}
-
-bool pg_program(struct pg *pg, const char *name, struct pg_path *ret)
+struct pg_path pg_last_programs(struct pg *pg)
 {
     const char *words[PG_WORDS_MAX];
     size_t count;
     char *text = read_options(pg, words, &count);
-    bool found = (text && runs(pg_path("%.*s%s", (int)(basename(text) - text), text, name), ret)) ||
-                 runs(pg_path("/usr/lib/postgresql/%u/bin/%s", pg->version, name), ret) ||
-                 runs(pg_path("/usr/pgsql-%u/bin/%s", pg->version, name), ret);
+    const char *slash = text ? strrchr(text, '/') : NULL;
+    struct pg_path folder = pg_path("%.*s", slash ? (int)(slash - text) : 0, slash ? text : "");
     gtm_free(text);
-    for (const char *at = getenv("PATH"); !found && at && *at; at += strspn(at, ":")) {
-        size_t len = strcspn(at, ":");
-        found = runs(pg_path("%.*s/%s", (int)len, at, name), ret);
-        at += len;
-    }
-    return found ||
-           pg_fail(pg, GTM_ENOTFOUND,
-                   "%s of PostgreSQL %u is not found: install it, or put it on the agent's PATH",
-                   name, pg->version);
+    return folder;
 }
 
 /* On the command line these would win over what the driver sets. */
@@ -129,7 +114,7 @@ struct pg_path pg_debian_folder(struct pg *pg)
 
 bool pg_spawn_server(struct pg *pg)
 {
-    struct pg_path program, folder = pg_path("%s", pg->data), log = pg_in_state(pg, PG_LOG_NAME);
+    struct pg_path program, folder = pg_path("%s", pg->data), log = pg_log_path(pg);
     struct pg_path data = pg_path("data_directory=%s", pg->data), raised[PG_LIMITS];
     const char *words[PG_WORDS_MAX],
         *argv[PG_WORDS_MAX + 6 + PG_RAISED_WORDS] = {program.s, "-D", folder.s, "-c", data.s};

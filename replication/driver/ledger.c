@@ -28,7 +28,7 @@ static void connect_client(struct pg *pg, int member)
     pg_disconnect(pg);
     if (!pg_conninfo(pg, member, PG_LEDGER_NAME, conninfo))
         return;
-    gtm_buf_addf(&buf, "hostaddr='' password='' %s options='" PG_LEDGER_OPTIONS "'", conninfo);
+    gtm_buf_addf(&buf, "%s options='" PG_LEDGER_OPTIONS "'", conninfo);
     pg->session.conn = pg_open(pg, &buf);
 }
 

@@ -459,7 +459,9 @@ void pg_look(struct pg *pg, struct repl_database *db, struct repl_findings *find
 {
     *findings = (struct repl_findings){0};
     pg_last_tail(pg, &findings->tail);
-    if (!look_outside(pg, db, findings)) {
+    pg_tend_link(pg);
+    if (!look_outside(pg, db, findings) ||
+        (db->role == REPL_EMPTY && pg->call->trial && !pg_foresee(pg, &findings->outlook))) {
         pg_remark_error(pg, findings->trouble);
     } else if (db->role == REPL_STARTING) {
         if (!pg_brake_again(pg))
@@ -477,6 +479,8 @@ void pg_look(struct pg *pg, struct repl_database *db, struct repl_findings *find
     }
     pg_find_signs(pg, db, findings);
     pg_tend_settings(pg, db, findings);
+    pg_save_environment(pg); /* also of one that does not answer; a check names a failure */
+    findings->access = pg->owner.access;
     repl_flaws_advise(&findings->flaws, findings->advice, sizeof(findings->advice));
     pg_trim_log(pg);
 }

@@ -8,6 +8,7 @@
 #include "gtm/base/fs.h"
 #include "gtm/base/mem.h"
 #include "gtm/base/utf8.h"
+#include "gtm/model/tables/node.h"
 
 #include <ctype.h>
 #include <poll.h>
@@ -172,6 +173,7 @@ static void close_driver(struct repl_driver *driver)
     pg_leave_slots(pg);
     pg_disconnect(pg);
     pg_reap(pg);
+    gtm_buf_fini(&pg->owner.rules);
     gtm_free(pg->data);
     gtm_free(pg->state);
     gtm_free(pg);
@@ -187,6 +189,8 @@ struct repl_driver *repl_postgresql_open(const struct repl_driver_opts *opts)
     if (!getcwd(here, sizeof(here))) /* the server has another working folder */
         here[0] = '\0';
     pg->driver.ops = &ops;
+    pg->config = opts->member;
+    pg->owner.user = opts->member ? opts->member->user : NULL;
     pg->driver.copies = true;
     pg->driver.ledger = ledger;
     pg->guard = pg_path("%s", opts->guard ? opts->guard : "");

@@ -10,6 +10,7 @@
 #include "replication/driver/driver.h"
 #include "replication/driver/features_int.h"
 #include "replication/driver/formats.h"
+#include "replication/driver/owner_int.h"
 
 #include <libpq-fe.h>
 #include <string.h>
@@ -170,6 +171,8 @@ struct pg_slots {
 struct pg {
     struct repl_driver driver;
     char *data, *state;
+    const struct gtm_node_member *config; /* its entry in the agent's file, or NULL */
+    struct pg_owner owner;
     struct pg_path guard; /* its socket; "" = none */
     bool needs_guard;     /* for the start in progress */
     /* Of a copy: what it starts calls this before exec, and ends if that fails. Else NULL. */
@@ -322,8 +325,8 @@ bool pg_forget_timelines(struct pg *pg, uint32_t above);
 bool pg_forget_foreign_timelines(struct pg *pg);
 
 /* --- session.c --- */
-/* name: the application_name. */
-bool pg_conninfo(struct pg *pg, int member, const char *name, char out[PG_VALUE_BYTES]);
+/* " -c statement_timeout=0" and its like, as far as that major version knows them. */
+const char *pg_no_timeouts(unsigned version);
 PGconn *pg_open(struct pg *pg, struct gtm_buf *conninfo); /* frees conninfo */
 PGconn *pg_connect_member(struct pg *pg, int member);
 /* As a standby would. */
@@ -383,7 +386,8 @@ bool pg_tool_run(struct pg *pg, struct pg_tool *tool, const char *const *argv);
 
 /* --- launch.c --- */
 #define PG_LOG_NAME "postgresql.log" /* in the state folder */
-bool pg_program(struct pg *pg, const char *name, struct pg_path *ret);
+/* The folder of the program of its last start, or "". */
+struct pg_path pg_last_programs(struct pg *pg);
 /* Where pg_createcluster has put its configuration, or "". */
 struct pg_path pg_debian_folder(struct pg *pg);
 bool pg_spawn_server(struct pg *pg);
@@ -445,6 +449,8 @@ void pg_unsettle(struct pg *pg);
 /* --- hazards.c --- */
 /* By the last status, into the session. */
 void pg_check_hazards(struct pg *pg);
+/* Is that a numeric address of this host, at which nothing listens? */
+bool pg_refuses(const char *host, uint16_t port);
 /* Segments up to that timeline that wait for the archiver. */
 unsigned pg_unarchived(struct pg *pg, uint32_t last_timeline);
 
@@ -455,8 +461,8 @@ void pg_end_inquiry(struct pg *pg);
 /* --- set_up.c --- */
 bool pg_write_passfile(struct pg *pg);
 bool pg_set_up(struct pg *pg, const struct repl_action *action);
-/* Rows of name, value and present: the settings that it changes. */
-PGresult *pg_ask_wanted(struct pg *pg);
+/* What its rules in pg_hba.conf ask for; false: it writes none that let the role in. */
+bool pg_writes_rules(const struct pg *pg, unsigned *ret_protection);
 /* Is it the first, of a server that could not be rewound? Then it also sets wal_log_hints. */
 bool pg_wants_hints(struct pg *pg);
 bool pg_stamp(struct pg *pg, const struct repl_action *action);
@@ -474,7 +480,7 @@ bool pg_ledger(struct pg *pg, struct repl_ledger_task *task);
 bool pg_ledger_rows(struct pg *pg, struct repl_ledger_task *task);
 
 /* --- adopt.c --- */
-/* By the last status. Changes nothing. */
+/* By the last status, or of an empty folder. Changes nothing. */
 bool pg_foresee(struct pg *pg, struct repl_outlook *ret);
 /* Of a primary: members count where its owner's standbys do, which are about to change names. */
 bool pg_widen_standby_names(struct pg *pg);

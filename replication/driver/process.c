@@ -5,7 +5,6 @@
  */
 #include "replication/driver/postgresql_int.h"
 
-#include "gtm/base/fs_env.h"
 #include "gtm/base/guard_link.h"
 #include "gtm/base/mem.h"
 
@@ -162,23 +161,6 @@ bool pg_find_postmaster(struct pg *pg)
     return true;
 }
 
-static bool is_inherited(const char *variable, bool tool)
-{
-    static const char *const withheld[] = {
-        "NOTIFY_SOCKET=",         "LISTEN_",     "WATCHDOG_", "JOURNAL_STREAM=",
-        "CREDENTIALS_DIRECTORY=", "LD_PRELOAD=", "GTM_"};
-    for (size_t i = 0; i < sizeof(withheld) / sizeof(withheld[0]); i++)
-        if (pg_begins(variable, withheld[i]))
-            return false;
-    if (gtm_fs_env_is_secret(variable))
-        return false;
-    if (tool && pg_begins(variable, "PG_OOM_ADJUST_")) /* a copy's sessions are to go first */
-        return false;
-    if (pg_begins(variable, "PG")) /* libpq's would change where replication connects */
-        return pg_begins(variable, "PG_") || pg_begins(variable, "PGBACKREST_");
-    return !tool || !pg_begins(variable, "LC_ALL=");
-}
-
 /* After fork in a process with threads: system calls only. parent 0: it outlives the agent. */
 static _Noreturn void become(const struct pg *pg, const char *const *argv, const char **env,
                              int output, pid_t parent)
@@ -210,36 +192,40 @@ static void enter_guard(const struct pg *pg, int output)
         _exit(write(output, refused, sizeof(refused) - 1) < 0 ? 127 : 1);
 }
 
-pid_t pg_spawn(struct pg *pg, const char *const *argv, int output, bool tool)
+/* servers: with the server's variables. */
+static pid_t spawn(struct pg *pg, const char *const *argv, int output, bool tool, bool servers)
 {
-    size_t count = 0;
-    while (environ[count])
-        count++;
-    const char **env = gtm_calloc(count + 2, sizeof(*env));
+    struct pg_resource resources[PG_RESOURCES] = {0};
+    struct gtm_buf variables = {0};
+    const char **env = pg_environment(pg, servers, &variables);
     if (!env) {
-        gtm_error_set(&pg->err, GTM_ENOMEM, "out of memory");
+        gtm_buf_fini(&variables);
         return -1;
     }
-    /* The port counts only where neither options nor files name one. */
-    struct pg_path own = tool ? pg_path("LC_ALL=C")
-                              : pg_path("PGPORT=%u", pg->call->spec->members[pg->call->me].port);
-    env[0] = own.s;
-    for (size_t i = 0, n = 1; i < count; i++)
-        if (is_inherited(environ[i], tool))
-            env[n++] = environ[i];
+    if (!tool)
+        pg_resources(pg, resources);
     sigset_t all, before; /* the agent's handlers must not run in the child */
     sigfillset(&all);
     pthread_sigmask(SIG_SETMASK, &all, &before);
     pid_t parent = tool ? getpid() : 0, pid = fork();
     if (pid == 0 && !tool)
         enter_guard(pg, output);
+    for (size_t i = 0; pid == 0 && i < PG_RESOURCES; i++)
+        if (resources[i].known)
+            setrlimit(resources[i].resource, &resources[i].limit);
     if (pid == 0)
         become(pg, argv, env, output, parent);
     if (pid < 0)
         pg_fail_errno(pg, "start", argv[0]);
     pthread_sigmask(SIG_SETMASK, &before, NULL);
     gtm_free(env);
+    gtm_buf_fini(&variables);
     return pid;
+}
+
+pid_t pg_spawn(struct pg *pg, const char *const *argv, int output, bool tool)
+{
+    return spawn(pg, argv, output, tool, !tool);
 }
 
 bool pg_tool_start(struct pg *pg, struct pg_tool *tool, const char *const *argv)
@@ -256,7 +242,8 @@ bool pg_tool_start(struct pg *pg, struct pg_tool *tool, const char *const *argv)
         return false;
     if (pipe2(ends, O_CLOEXEC) != 0)
         return pg_fail_errno(pg, "start", program.s);
-    pid_t pid = pg_spawn(pg, words, ends[1], true);
+    /* A shell runs the owner's commands, which need the keys that the server has. */
+    pid_t pid = spawn(pg, words, ends[1], true, pg_same(argv[0], "sh"));
     close(ends[1]);
     if (pid < 0) {
         close(ends[0]);

@@ -42,7 +42,7 @@ static void find_fatal(const char *path, off_t from, char out[REPL_TEXT_BYTES])
 static void last_fatal(struct pg *pg, char out[REPL_TEXT_BYTES])
 {
     out[0] = '\0';
-    find_fatal(pg_in_state(pg, PG_LOG_NAME).s, pg->log_from, out);
+    find_fatal(pg_log_path(pg).s, pg->log_from, out);
     char *files = *out ? NULL : pg_read(pg, pg_in_data(pg, "current_logfiles").s);
     if (files && pg_begins(files, "stderr ")) { /* logging_collector */
         const char *name = files + strlen("stderr ");
@@ -67,7 +67,7 @@ void pg_reap(struct pg *pg)
     } else if (status) {
         last_fatal(pg, fatal);
         pg_remark(pg->death, sizeof(pg->death), "the server ended: %s (see %s)",
-                  *fatal ? fatal : "no reason given", pg_in_state(pg, PG_LOG_NAME).s);
+                  *fatal ? fatal : "no reason given", pg_log_path(pg).s);
     }
 }
 

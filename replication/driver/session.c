@@ -4,6 +4,11 @@
  */
 #include "replication/driver/postgresql_int.h"
 
+#include "gtm/base/fs.h"
+#include "gtm/base/mem.h"
+#include "gtm/model/tables/node.h"
+#include "replication/driver/conninfo.h"
+
 #include <poll.h>
 #include <pwd.h>
 #include <stdio.h>
@@ -11,25 +16,23 @@
 #include <unistd.h>
 
 /* Whatever is set for the role or the database. */
-#define OPTIONS                                                                            \
-    "-c search_path=pg_catalog,pg_temp -c synchronous_commit=local -c statement_timeout=0" \
-    " -c lock_timeout=500 -c default_transaction_read_only=off -c jit=off"                 \
+#define OPTIONS                                                            \
+    "-c search_path=pg_catalog,pg_temp -c synchronous_commit=local"        \
+    " -c lock_timeout=500 -c default_transaction_read_only=off -c jit=off" \
     " -c default_transaction_isolation=read\\ committed -c standard_conforming_strings=on"
 #define SUPERUSER_OPTIONS                                                                      \
     " -c log_statement=none -c log_min_error_statement=panic -c log_min_duration_statement=-1" \
     " -c log_min_duration_sample=-1 -c log_transaction_sample_rate=0 -c log_duration=off"      \
     " -c log_replication_commands=off"
 
-static void add_option(struct gtm_buf *buf, const char *key, const char *value)
+#define NO_TIMEOUTS  " -c statement_timeout=0 -c idle_in_transaction_session_timeout=0"
+#define SECRET_BYTES 1024
+
+const char *pg_no_timeouts(unsigned version)
 {
-    bool plain = *value && !strpbrk(value, " \t\n\r\f\v'\\");
-    gtm_buf_addf(buf, "%s%s=%s", buf->len ? " " : "", key, plain ? "" : "'");
-    for (; *value; value++) {
-        if (strchr("'\\", *value))
-            gtm_buf_addc(buf, '\\');
-        gtm_buf_addc(buf, *value);
-    }
-    gtm_buf_adds(buf, plain ? "" : "'");
+    return version >= 17   ? NO_TIMEOUTS " -c idle_session_timeout=0 -c transaction_timeout=0"
+           : version >= 14 ? NO_TIMEOUTS " -c idle_session_timeout=0"
+                           : NO_TIMEOUTS;
 }
 
 static bool is_passed_on(const char *key)
@@ -37,35 +40,6 @@ static bool is_passed_on(const char *key)
     return (pg_begins(key, "ssl") && !pg_same(key, "sslpassword")) ||
            pg_begins(key, "keepalives") || pg_same(key, "channel_binding") ||
            pg_same(key, "gssencmode") || pg_same(key, "hostaddr");
-}
-
-bool pg_conninfo(struct pg *pg, int member, const char *name, char out[PG_VALUE_BYTES])
-{
-    if (member < 0 || member >= pg->call->spec->members_count || member == pg->call->me)
-        return pg_fail(pg, GTM_EINVAL, "its upstream must be another member of the group");
-    const struct repl_member *to = &pg->call->spec->members[member];
-    PQconninfoOption *options = *to->host ? PQconninfoParse(to->dsn, NULL) : NULL;
-    if (!options)
-        return pg_fail(pg, GTM_EPARSE,
-                       "the dsn of %s is not understood: write it as \"host=... port=...\"",
-                       to->name);
-    struct gtm_buf buf = {0};
-    add_option(&buf, "host", to->host);
-    gtm_buf_addf(
-        &buf, " port=%u user=" PG_ROLE " dbname=postgres connect_timeout=5 tcp_user_timeout=10000",
-        to->port);
-    add_option(&buf, "passfile", pg_in_state(pg, "passfile").s);
-    add_option(&buf, "application_name", name);
-    for (const PQconninfoOption *o = options; o->keyword; o++)
-        if (o->val && is_passed_on(o->keyword))
-            add_option(&buf, o->keyword, o->val);
-    PQconninfoFree(options);
-    bool ok = !buf.failed && buf.len < 1024; /* a standby cuts it there */
-    if (ok)
-        memcpy(out, buf.data, buf.len + 1);
-    gtm_buf_fini(&buf);
-    return ok || pg_fail(pg, GTM_ELIMIT,
-                         "the connection string for %s is too long: shorten its dsn", to->name);
 }
 
 static bool await(struct pg *pg, PGconn *conn, short events)
@@ -96,9 +70,30 @@ static bool is_denial(const PGconn *conn)
            strstr(said, "permission denied");
 }
 
+/* The owner's options are for the server's libpq, which may be newer than the agent's. */
+static void drop_unknown_options(struct gtm_buf *conninfo)
+{
+    PQconninfoOption *known = conninfo->failed ? NULL : PQconninfoParse(conninfo->data, NULL);
+    struct gtm_buf kept = {.failed = conninfo->failed};
+    struct pg_option one;
+    if (known) {
+        PQconninfoFree(known);
+        return;
+    }
+    for (const char *at = conninfo->data; at && pg_option_next(&at, &one);) {
+        known = PQconninfoParse(pg_path("%s=''", one.key).s, NULL);
+        if (known || !pg_option_is_kept(one.key))
+            pg_option_add(&kept, one.key, one.value);
+        PQconninfoFree(known);
+    }
+    gtm_buf_fini(conninfo);
+    *conninfo = kept;
+}
+
 PGconn *pg_open(struct pg *pg, struct gtm_buf *conninfo)
 {
     gtm_buf_adds(conninfo, " target_session_attrs=any client_encoding=UTF8");
+    drop_unknown_options(conninfo);
     PGconn *conn = conninfo->failed ? NULL : PQconnectStart(conninfo->data);
     gtm_buf_fini(conninfo);
     PQsetNoticeProcessor(conn, pg_ignore_notice, NULL);
@@ -118,15 +113,36 @@ PGconn *pg_open(struct pg *pg, struct gtm_buf *conninfo)
     return conn;
 }
 
+/* A session in which none of the owner's time-outs count. A server refuses a login with a setting
+ * that it does not know, so those of a later version than expected are set afterwards. */
+static PGconn *open_session(struct pg *pg, struct gtm_buf *conninfo, const char *options)
+{
+    pg_option_add(conninfo, "options", pg_path("%s%s", options, pg_no_timeouts(pg->version)).s);
+    PGconn *conn = pg_open(pg, conninfo);
+    unsigned version = (unsigned)PQserverVersion(conn) / 10000;
+    if (version <= pg->version || version < 14)
+        return conn;
+    PGresult *r =
+        pg_query(pg, conn,
+                 version >= 17 ? "SET transaction_timeout = 0; SET idle_session_timeout = 0"
+                               : "SET idle_session_timeout = 0",
+                 NULL);
+    if (!r) {
+        PQfinish(conn);
+        return NULL;
+    }
+    PQclear(r);
+    return conn;
+}
+
 static PGconn *connect_member(struct pg *pg, int member, bool replication)
 {
     char conninfo[PG_VALUE_BYTES];
     struct gtm_buf buf = {0};
     if (!pg_conninfo(pg, member, PG_AGENT_NAME, conninfo))
         return NULL;
-    gtm_buf_addf(&buf, "hostaddr='' password='' %s", conninfo); /* not the environment's */
-    add_option(&buf, replication ? "replication" : "options", replication ? "true" : OPTIONS);
-    return pg_open(pg, &buf);
+    gtm_buf_addf(&buf, "%s%s", conninfo, replication ? " replication=true" : "");
+    return replication ? pg_open(pg, &buf) : open_session(pg, &buf, OPTIONS);
 }
 
 PGconn *pg_connect_member(struct pg *pg, int member)
@@ -139,29 +155,62 @@ PGconn *pg_connect_sender(struct pg *pg, int member)
     return connect_member(pg, member, true);
 }
 
+/* The file is read for each login, so that a new password needs no restart. */
+static bool add_password(struct pg *pg, const char *path, struct gtm_buf *buf)
+{
+    struct gtm_error err = {0};
+    char *text = NULL;
+    size_t len = 0;
+    if (gtm_fs_read_text(path, SECRET_BYTES, &text, &len, &err))
+        return pg_fail(pg, GTM_EDENIED, "its agent cannot read its `password` in %s (%s)", path,
+                       err.text);
+    text[strcspn(text, "\n")] = '\0';
+    pg_option_add(buf, "password", text);
+    explicit_bzero(text, len);
+    gtm_free(text);
+    return true;
+}
+
 PGconn *pg_connect_here(struct pg *pg, const char *database, bool replication)
 {
+    const char *dsn = pg->config ? pg->config->dsn : NULL;
     struct passwd entry, *user = NULL;
     struct gtm_buf buf = {0};
     char room[4096];
     if (!pg->other_user)
         getpwuid_r(geteuid(), &entry, room, sizeof(room), &user);
-    add_option(&buf, "host", pg->lock.sockets);
-    add_option(&buf, "user", user ? user->pw_name : "postgres");
-    add_option(&buf, "dbname", database);
-    add_option(&buf, "application_name", PG_AGENT_NAME);
-    add_option(&buf, "options", OPTIONS SUPERUSER_OPTIONS);
-    gtm_buf_addf(&buf, " hostaddr='' port=%u%s", pg->lock.port,
-                 replication ? " replication=database" : "");
-    return pg_open(pg, &buf);
+    pg_option_add(&buf, "host", pg->lock.sockets);
+    pg_option_add(&buf, "user",
+                  pg->owner.user ? pg->owner.user
+                  : user         ? user->pw_name
+                                 : "postgres");
+    gtm_buf_addf(&buf, " hostaddr='' port=%u", pg->lock.port);
+    pg_options_add(&buf, dsn ? dsn : "");
+    pg_option_add(&buf, "dbname", database);
+    pg_option_add(&buf, "application_name", PG_AGENT_NAME);
+    gtm_buf_adds(&buf, replication ? " replication=database" : "");
+    if (pg->config && pg->config->password && !add_password(pg, pg->config->password, &buf)) {
+        gtm_buf_fini(&buf);
+        return NULL;
+    }
+    PGconn *conn = open_session(pg, &buf, OPTIONS SUPERUSER_OPTIONS);
+    /* The agent would take another server's role for that of this one. */
+    if (conn && dsn && !pg_signal(pg, PQbackendPID(conn), 0)) {
+        PQfinish(conn);
+        gtm_error_set(&pg->err, GTM_EINVAL,
+                      "the agent's `dsn` leads to a pooler, or to another server than that of %s",
+                      pg->data);
+        return NULL;
+    }
+    return conn;
 }
 
 PGconn *pg_connect_as(struct pg *pg, const char *user, const char *database)
 {
     struct gtm_buf buf = {0};
-    add_option(&buf, "host", pg->lock.sockets);
-    add_option(&buf, "user", user);
-    add_option(&buf, "dbname", database);
+    pg_option_add(&buf, "host", pg->lock.sockets);
+    pg_option_add(&buf, "user", user);
+    pg_option_add(&buf, "dbname", database);
     gtm_buf_addf(&buf, " hostaddr='' options='' port=%u", pg->lock.port);
     return pg_open(pg, &buf);
 }
@@ -179,19 +228,20 @@ PGconn *pg_connect_by(struct pg *pg, const struct repl_member *member, const str
                       member->name);
         return NULL;
     }
-    add_option(&buf, "host", host);
+    pg_option_add(&buf, "host", host);
     gtm_buf_addf(&buf, " hostaddr='' port=%u dbname=postgres tcp_user_timeout=10000%s",
                  login->host ? login->port : member->port,
                  login->purpose == PG_FOR_HISTORY ? " replication=database" : "");
-    add_option(&buf, "user", login->user);
-    add_option(&buf, "password", login->password);
-    add_option(&buf, "application_name", as_client ? PG_LEDGER_NAME : PG_AGENT_NAME);
-    add_option(&buf, "options", as_client ? PG_LEDGER_OPTIONS : OPTIONS SUPERUSER_OPTIONS);
+    pg_option_add(&buf, "user", login->user);
+    pg_option_add(&buf, "password", login->password);
+    pg_option_add(&buf, "application_name", as_client ? PG_LEDGER_NAME : PG_AGENT_NAME);
+    if (as_client)
+        pg_option_add(&buf, "options", PG_LEDGER_OPTIONS);
     for (const PQconninfoOption *o = options; o->keyword; o++)
         if (o->val && is_passed_on(o->keyword) && !(login->host && pg_same(o->keyword, "hostaddr")))
-            add_option(&buf, o->keyword, o->val);
+            pg_option_add(&buf, o->keyword, o->val);
     PQconninfoFree(options);
-    return pg_open(pg, &buf);
+    return as_client ? pg_open(pg, &buf) : open_session(pg, &buf, OPTIONS SUPERUSER_OPTIONS);
 }
 
 /* The server's last words come before the end of the stream. */
@@ -211,17 +261,20 @@ bool pg_connect(struct pg *pg)
     pg_disconnect(pg);
     if (!pg->postmaster || !pg_same(pg->lock.status, "ready"))
         return pg_fail(pg, GTM_ESTATE, "the server of %s takes no connections now", pg->data);
-    if (!*pg->lock.sockets)
-        return pg_fail(pg, GTM_ESTATE,
-                       "the server has no unix socket: set unix_socket_directories");
+    if (!*pg->lock.sockets && !(pg->config && pg->config->dsn))
+        return pg_fail(
+            pg, GTM_ESTATE,
+            "the server has no unix socket: set unix_socket_directories, or the agent's `dsn`");
     /* initdb calls the superuser as the folder's owner, unless it was told "postgres". */
-    for (int tries = 0; tries < 2; tries++) {
+    for (int tries = 0; tries < (pg->owner.user ? 1 : 2); tries++) {
         pg->session.conn = pg_connect_here(pg, "postgres", false);
         if (pg->session.conn || pg->err.code == GTM_ETIMEOUT)
             return pg->session.conn != NULL;
         pg->other_user = !pg->other_user;
     }
-    gtm_error_wrap(&pg->err, "the agent must get in as a superuser, by peer or trust");
+    gtm_error_wrap(
+        &pg->err,
+        "the agent must get in as a superuser, by peer, or by `user` and `password` in its file");
     return false;
 }
 

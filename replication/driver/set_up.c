@@ -16,20 +16,8 @@
 
 #define CHECK_MS     3000u
 #define LOOKUP_MS    60000u
-#define WANTED_MAX   8
+#define CERTIFIED    (REPL_BY_CERTIFICATE | REPL_BY_NAME)
 #define HOST_LETTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789.-_:"
-
-/* What is out of its range, and can be changed by a file. Version 13 has no syncfs. */
-static const char wanted_sql[] =
-    "SELECT name, value, current_setting(name) AS present FROM pg_settings JOIN (VALUES"
-    " ('wal_retrieve_retry_interval', '500ms', 1, 500),"
-    " ('wal_receiver_status_interval', '1s', 1, 1),"
-    " ('wal_receiver_timeout', '10s', 1, 10000), ('wal_sender_timeout', '10s', 1, 10000),"
-    " ('wal_keep_size', '1GB', 1024, 2147483647), ('recovery_init_sync_method', 'syncfs', 0, 0)"
-    ") wanted (name, value, low, high) USING (name)"
-    " WHERE source IN ('default', 'configuration file') AND context <> 'postmaster' AND CASE"
-    " WHEN vartype = 'integer' THEN setting::int NOT BETWEEN low AND high ELSE setting <> value "
-    "END";
 
 static const char objects_sql[] =
     "SELECT current_setting('hba_file') AS hba, " PG_OWN_SCHEMA
@@ -111,8 +99,20 @@ static const char *host_at(const struct repl_spec *spec, int i)
                : host;
 }
 
-static void add_hba_head(const struct repl_spec *spec, struct gtm_buf *buf)
+bool pg_writes_rules(const struct pg *pg, unsigned *ret_protection)
 {
+    *ret_protection = repl_protection_due(&pg->owner.access, pg_peers(pg));
+    return !(*ret_protection & REPL_BY_KERBEROS) &&
+           !(pg->owner.owners_rules && (*ret_protection & CERTIFIED));
+}
+
+/* All that a block depends on, but for the addresses of names and the owner's other standbys. */
+static void add_hba_head(const struct pg *pg, struct gtm_buf *buf)
+{
+    const struct repl_spec *spec = pg->call->spec;
+    char text[REPL_PROTECTION_BYTES];
+    unsigned protection;
+    bool writes = pg_writes_rules(pg, &protection);
     gtm_buf_adds(buf, PG_HBA_BEGIN);
     for (int i = 0; i < 2 * spec->members_count; i++) {
         const char *host = host_at(spec, i);
@@ -120,30 +120,44 @@ static void add_hba_head(const struct repl_spec *spec, struct gtm_buf *buf)
             gtm_buf_addf(buf, " %s", host);
     }
     gtm_buf_addc(buf, '\n');
+    if (protection)
+        gtm_buf_addf(buf, PG_HBA_PROTECTION "%u, as the members' own rules demand: %s.%s\n",
+                     protection, repl_protection_text(protection, text),
+                     writes ? "" : " Your rules let the role in.");
 }
 
-static void add_rule(struct gtm_buf *block, const char *type, const char *from)
+/* more: what this rule asks for beyond the others. */
+static void add_rule(const struct pg *pg, struct gtm_buf *block, const char *from, unsigned more)
 {
+    unsigned protection;
+    if (!pg_writes_rules(pg, &protection))
+        return;
+    protection |= more;
+    const char *tls = protection & REPL_BY_NAME          ? " clientcert=verify-full"
+                      : protection & REPL_BY_CERTIFICATE ? " clientcert=verify-ca"
+                                                         : "";
+    const char *type = protection & (REPL_BY_TLS | CERTIFIED) ? "hostssl"
+                       : protection & REPL_BY_GSSENC          ? "hostgssenc"
+                                                              : "host";
     struct pg_path rule =
-        pg_path("%s replication,postgres " PG_ROLE " %s scram-sha-256\n", type, from);
+        pg_path("%s replication,postgres " PG_ROLE " %s scram-sha-256%s\n", type, from, tls);
     if (block->data && !strstr(block->data, rule.s))
         gtm_buf_adds(block, rule.s);
 }
 
 /* A name in a first rule makes the server look up every client, so it is the last resort. */
-static void add_rules(struct gtm_buf *block, const char *host)
+static void add_rules(const struct pg *pg, struct gtm_buf *block, const char *host)
 {
     struct addrinfo hints = {.ai_socktype = SOCK_STREAM}, *found;
     char address[NI_MAXHOST];
     if (getaddrinfo(host, NULL, &hints, &found) != 0) {
-        add_rule(block, "host", pg_path("\"%s\"", host).s);
+        add_rule(pg, block, pg_path("\"%s\"", host).s, 0);
         return;
     }
     for (const struct addrinfo *a = found; a; a = a->ai_next)
         if (getnameinfo(a->ai_addr, a->ai_addrlen, address, sizeof(address), NULL, 0,
                         NI_NUMERICHOST) == 0)
-            add_rule(block, "host",
-                     pg_path("%s/%d", address, a->ai_family == AF_INET ? 32 : 128).s);
+            add_rule(pg, block, pg_path("%s/%d", address, a->ai_family == AF_INET ? 32 : 128).s, 0);
     freeaddrinfo(found);
 }
 
@@ -153,12 +167,13 @@ static bool is_name(const char *host)
 }
 
 /* "192.0.2.1   STREAM db.example.com" */
-static void note_address(void *rules, const char *line)
+static void note_address(void *ctx, const char *line)
 {
+    struct pg *pg = ctx;
     struct pg_path address = pg_path("%.*s", (int)strcspn(line, " "), line);
     struct in6_addr parsed;
     if (inet_pton(strchr(address.s, ':') ? AF_INET6 : AF_INET, address.s, &parsed) == 1)
-        add_rules(rules, address.s);
+        add_rules(pg, &pg->lookup.rules, address.s);
 }
 
 void pg_end_lookup(struct pg *pg)
@@ -174,16 +189,16 @@ static void begin_lookup(struct pg *pg)
     struct pg_lookup *lookup = &pg->lookup;
     const char *argv[2 * REPL_MEMBERS_MAX + 4] = {"getent", "ahosts", "--"};
     pg_end_lookup(pg);
-    add_hba_head(spec, &lookup->rules);
+    add_hba_head(pg, &lookup->rules);
     for (int i = 0, count = 3; i < 2 * spec->members_count; i++) {
         const char *host = host_at(spec, i);
         if (is_name(host))
             argv[count++] = host;
         else if (host)
-            add_rules(&lookup->rules, host);
+            add_rules(pg, &lookup->rules, host);
     }
     lookup->due_ms = pg_now_ms() + LOOKUP_MS;
-    lookup->tool = (struct pg_tool){.on_line = note_address, .ctx = &lookup->rules};
+    lookup->tool = (struct pg_tool){.on_line = note_address, .ctx = pg};
     lookup->failed = !pg_tool_start(pg, &lookup->tool, argv);
 }
 
@@ -191,7 +206,7 @@ static void add_missing_rules(struct gtm_buf *block, const char *from)
 {
     for (const char *at = from; (at = strstr(at, "\nhost")); at++) {
         struct pg_path rule = pg_path("%.*s\n", (int)strcspn(at + 1, "\n"), at + 1);
-        if (block->data && !strstr(block->data, rule.s))
+        if (block->data && !strstr(block->data, rule.s) && !strstr(rule.s, " reject\n"))
             gtm_buf_adds(block, rule.s);
     }
 }
@@ -226,19 +241,31 @@ bool pg_has_new_address(struct pg *pg, const struct repl_database *db)
 
 /* A member with a second address, or behind NAT, connects from where the spec does not say. So the
  * role also gets in from where the owner's rules let standbys in, up to the first that rejects. */
-static bool add_standby_rules(struct pg *pg, struct gtm_buf *block)
+static void add_standby_rules(const struct pg *pg, struct gtm_buf *block)
 {
-    static const char sql[] =
-        "SELECT type, concat_ws(' ', address, netmask) AS origin, auth_method = 'reject' AS rejects"
-        " FROM pg_hba_file_rules WHERE type <> 'local' AND 'replication' = ANY (database)"
-        " AND user_name <> '{" PG_ROLE "}' AND address ~ '^[[:alnum:].:_-]+$'";
-    PGresult *r = pg_ask(pg, sql, NULL);
-    if (!r)
-        return false;
-    for (int row = 0; row < PQntuples(r) && !pg_flag(r, row, "rejects"); row++)
-        add_rule(block, pg_text(r, row, "type"), pg_text(r, row, "origin"));
-    PQclear(r);
-    return true;
+    unsigned due, wanted = pg->owner.access.demanded | pg_peers(pg)->demanded;
+    struct pg_rule rule;
+    pg_writes_rules(pg, &due);
+    for (const char *at = pg->owner.rules.data; pg_rule_next(&at, &rule);) {
+        struct pg_path from = pg_path("%.*s", (int)rule.origin.len, rule.origin.at);
+        if (!rule.transports || !pg_list_has(rule.databases, "replication"))
+            continue;
+        if (rule.rejects && (rule.transports & PG_TLS))
+            break;
+        /* A password alone does not get in where the owner wants more than of the members. */
+        if (!rule.rejects && *from.s && !from.s[strspn(from.s, HOST_LETTERS "/")] &&
+            !(rule.protection & ~wanted & (CERTIFIED | REPL_BY_KERBEROS)))
+            add_rule(pg, block, from.s, rule.protection & (REPL_BY_TLS | REPL_BY_GSSENC));
+    }
+}
+
+/* Else a connection with less protection would go on to the owner's rules for everybody. */
+static void add_rejects(const struct pg *pg, struct gtm_buf *block)
+{
+    unsigned protection;
+    pg_writes_rules(pg, &protection);
+    if (protection && !(pg->owner.owners_rules && (protection & (CERTIFIED | REPL_BY_KERBEROS))))
+        gtm_buf_adds(block, "host replication,all " PG_ROLE " all reject\n");
 }
 
 static bool reload_hba(struct pg *pg, const char *path)
@@ -260,7 +287,7 @@ static bool let_members_in(struct pg *pg, const char *path)
     const struct repl_spec *spec = pg->call->spec;
     struct pg_path told = pg_in_state(pg, "hba");
     struct gtm_buf block = {0}, out = {0};
-    add_hba_head(spec, &block);
+    add_hba_head(pg, &block);
     bool resolved =
         pg->lookup.news && !block.failed && pg_begins(pg->lookup.rules.data, block.data);
     if (resolved)
@@ -269,15 +296,15 @@ static bool let_members_in(struct pg *pg, const char *path)
     for (int i = 0; !resolved && i < 2 * spec->members_count; i++) {
         const char *host = host_at(spec, i);
         if (host)
-            add_rules(&block, host);
+            add_rules(pg, &block, host);
     }
-    add_rule(&block, "host", "samehost");
-    bool asked = add_standby_rules(pg, &block);
+    add_rule(pg, &block, "samehost", 0);
+    add_standby_rules(pg, &block);
+    add_rejects(pg, &block);
     gtm_buf_adds(&block, PG_HBA_END);
-    char *text =
-        asked && is_whole(pg, &block) && (pg_exists(path) || pg_fail_errno(pg, "read", path))
-            ? pg_read(pg, path)
-            : NULL;
+    char *text = is_whole(pg, &block) && (pg_exists(path) || pg_fail_errno(pg, "read", path))
+                     ? pg_read(pg, path)
+                     : NULL;
     if (text)
         pg_hba_edit(text, block.data, &out);
     bool ok = text && is_whole(pg, &out) && pg_remove(pg, told.s) && pg_write(pg, path, out.data) &&
@@ -288,14 +315,17 @@ static bool let_members_in(struct pg *pg, const char *path)
     return ok;
 }
 
-static bool has_files(struct pg *pg, const char *hba, const char *head)
+static bool has_files(struct pg *pg, const char *hba)
 {
-    struct gtm_buf passfile = {0};
+    struct gtm_buf passfile = {0}, head = {0};
     char *told = pg_read(pg, pg_in_state(pg, "hba").s), *text = pg_read(pg, hba);
     add_passfile(pg, &passfile);
-    bool has = told && text && !passfile.failed && pg_begins(told, head) && pg_begins(text, told) &&
+    add_hba_head(pg, &head);
+    bool has = told && text && !passfile.failed && !head.failed && pg_begins(told, head.data) &&
+               !pg_begins(told + head.len, PG_HBA_PROTECTION) && pg_begins(text, told) &&
                (!pg->call->password || pg_file_is(pg_in_state(pg, "passfile").s, passfile.data));
     gtm_buf_fini(&passfile);
+    gtm_buf_fini(&head);
     gtm_free(told);
     gtm_free(text);
     return has;
@@ -335,34 +365,30 @@ static bool fill_again(struct pg *pg)
     return !pg_has_setting(pg, PG_UNFILLED) || pg_write_settings(pg, unset);
 }
 
-PGresult *pg_ask_wanted(struct pg *pg)
-{
-    return pg_ask(pg, wanted_sql, NULL);
-}
-
-/* Once, so that its owner can take it out again. */
+/* Once, so that its owner can take it out again; and not against a line of the owner's. */
 bool pg_wants_hints(struct pg *pg)
 {
-    return repl_flaw_has(&pg->session.flaws, REPL_FLAW_NO_HINTS) &&
-           !pg_exists(pg_in_state(pg, "hba").s) && pg_has_setting(pg, "wal_log_hints", NULL);
-}
-
-static bool set_wanted(struct pg *pg)
-{
-    struct pg_setting settings[WANTED_MAX + 1] = {0};
-    PGresult *r = pg_ask_wanted(pg);
-    for (int row = 0; row < PQntuples(r) && row < WANTED_MAX; row++)
-        settings[row] = (struct pg_setting){pg_text(r, row, "name"), pg_text(r, row, "value")};
-    bool ok = r && fill_again(pg) && pg_apply_settings(pg, settings);
+    if (!repl_flaw_has(&pg->session.flaws, REPL_FLAW_NO_HINTS) ||
+        pg_exists(pg_in_state(pg, "hba").s))
+        return false;
+    PGresult *r =
+        pg_ask(pg,
+               "SELECT FROM pg_settings WHERE name = 'wal_log_hints' AND source = 'default'"
+               " AND name NOT IN (SELECT lower(name) FROM pg_file_settings WHERE name <> '')",
+               NULL);
+    bool wants = PQntuples(r) > 0;
     PQclear(r);
-    return ok;
+    return wants;
 }
 
 bool pg_set_up(struct pg *pg, const struct repl_action *action)
 {
     static const struct pg_setting hints[] = {{"wal_log_hints", "on"}, {0}};
     PGresult *r = pg_read_status(pg) ? pg_ask(pg, objects_sql, NULL) : NULL;
-    bool ok = r && (!pg->call->password || pg_write_passfile(pg)) && set_wanted(pg);
+    bool ok = r && (!pg->call->password || pg_write_passfile(pg)) && fill_again(pg) &&
+              pg_set_defaults(pg) &&
+              pg_check_access(pg, pg_text(r, 0, "hba"), &(struct repl_flaws){0}) &&
+              pg_save_link(pg);
     if (ok && !pg->status.standby)
         ok = pg_make_tables(pg, tables_sql) && (!lacks_role(pg, r) || make_role(pg)) &&
              (!action->untouched || pg_widen_standby_names(pg));
@@ -389,19 +415,40 @@ bool pg_stamp(struct pg *pg, const struct repl_action *action)
     return pg->session.has_tables;
 }
 
-static bool check(struct pg *pg, const char *head)
+static bool check(struct pg *pg)
 {
     struct pg_session *session = &pg->session;
-    PGresult *wanted = pg_ask_wanted(pg), *r = wanted ? pg_ask(pg, objects_sql, NULL) : NULL;
-    bool ok = r != NULL;
+    struct repl_flaws flaws = {0};
+    bool due = false;
+    PGresult *r = pg_check_defaults(pg, &due, &flaws) ? pg_ask(pg, objects_sql, NULL) : NULL;
+    bool ok = r && pg_check_access(pg, pg_text(r, 0, "hba"), &flaws);
     if (ok) {
         session->has_tables = pg_flag(r, 0, "tables");
         session->has_role = !lacks_role(pg, r);
-        session->set_up = !PQntuples(wanted) && has_files(pg, pg_text(r, 0, "hba"), head);
+        session->set_up = !due && has_files(pg, pg_text(r, 0, "hba"));
     }
-    PQclear(wanted);
     PQclear(r);
-    return ok && pg_find_flaws(pg);
+    if (!ok || !pg_find_flaws(pg))
+        return false;
+    pg_check_environment(pg, &flaws); /* first: the programs may need its LD_LIBRARY_PATH */
+    pg_check_programs(pg, &flaws);
+    repl_flaws_add_all(&session->flaws, &flaws);
+    return true;
+}
+
+/* Has what the other members report changed? A move does not wait for that to be looked into. */
+static bool has_news(struct pg *pg)
+{
+    const struct repl_peers *peers = pg_peers(pg);
+    char sum[GTM_SHA256_HEX_BYTES];
+    struct pg_path rest = pg_path("%u %u %u %d %d %s", peers->demanded, peers->enforced, peers->met,
+                                  peers->older, peers->leads, peers->options);
+    if (pg_is_moving(pg) ||
+        !gtm_sha256_hex2(rest.s, strlen(rest.s), peers->clients, strlen(peers->clients), sum) ||
+        pg_same(sum, pg->owner.checked_for))
+        return false;
+    memcpy(pg->owner.checked_for, sum, sizeof(sum));
+    return true;
 }
 
 bool pg_check_set_up(struct pg *pg)
@@ -409,12 +456,13 @@ bool pg_check_set_up(struct pg *pg)
     struct pg_session *session = &pg->session;
     struct gtm_buf head = {0};
     char inputs[GTM_SHA256_HEX_BYTES];
-    add_hba_head(pg->call->spec, &head);
+    add_hba_head(pg, &head);
     bool ok = is_whole(pg, &head) && fingerprint(pg, head.data, inputs);
     bool lacking = !pg->status.standby && !(session->has_tables && session->has_role);
-    if (ok && (!session->checked_ms || pg_now_ms() - session->checked_ms >= CHECK_MS ||
-               !pg_same(inputs, session->checked_for) || (lacking && !session->was_primary))) {
-        ok = check(pg, head.data);
+    if (ok &&
+        (has_news(pg) || !session->checked_ms || pg_now_ms() - session->checked_ms >= CHECK_MS ||
+         !pg_same(inputs, session->checked_for) || (lacking && !session->was_primary))) {
+        ok = check(pg);
         struct gtm_error why = pg->err;
         pg_check_hazards(pg); /* after that, which may have settled its backlog */
         pg->err = why;

@@ -157,7 +157,7 @@ class Server:
             as_owner("cp", "-a", template(), self.data)
         (self.data / "postgresql.conf").write_text(
             f"{SETTINGS}listen_addresses = '{self.address}'\nport = {self.port}\nunix_socket_directories = '{self.dir}'\n"
-            f"wal_keep_size = 16MB\n{self.settings}\n")
+            f"wal_keep_size = 1GB\n{self.settings}\n")
         return self
 
     def start(self):

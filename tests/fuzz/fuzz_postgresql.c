@@ -4,7 +4,8 @@
  * there again, and a second edit changes nothing.
  */
 #include "gtm/base/mem.h"
-#include "replication/driver/formats.h"
+#include "replication/driver/conninfo.h"
+#include "replication/driver/hba.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -77,6 +78,29 @@ static void check_quorum(const char *text)
             "a quorum changes in writing");
 }
 
+static void check_owners_texts(const char *text)
+{
+    static const struct repl_spec spec = {.members_count = 2,
+                                          .members = {{.host = "10.0.0.1"}, {.host = "::1"}}};
+    struct gtm_buf plain = {0}, once = {0}, twice = {0}, other = {0};
+    char digest[REPL_CLIENTS_BYTES], value[8];
+    bool own;
+    pg_options_add(&plain, text);
+    pg_options_merge("", plain.data, PG_REPLACE, &once);
+    pg_options_merge(once.data, once.data, PG_NO_WEAKER, &twice);
+    require(strcmp(once.data, twice.data) == 0, "options change in keeping");
+    pg_conf_value(text, "port", value, sizeof(value));
+    pg_parse_variables(text, &other);
+    pg_rules_demand(text, &spec, 0, "", &own);
+    pg_rules_digest(text, &spec.members[0], digest);
+    pg_rules_compare(digest, text, &spec.members[1], &other);
+    pg_rules_compare(text, text + strlen(text) / 2, &spec.members[1], &other);
+    gtm_buf_fini(&plain);
+    gtm_buf_fini(&once);
+    gtm_buf_fini(&twice);
+    gtm_buf_fini(&other);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     char *text = gtm_strndup(size ? (const char *)data : "", size);
@@ -98,6 +122,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     check_edits(text);
     check_layers(text);
     check_quorum(text);
+    check_owners_texts(text);
     for (size_t i = pg_parse_options(text, words, 8); i > 0; i--)
         require(strlen(words[i - 1]) < size, "a word beyond the end");
     gtm_free(text);

@@ -265,6 +265,8 @@ static void resolve_paths(struct gtm_parse *p, struct gtm_node *node)
         gtm_config_resolve(p, dir, &node->members[i].api_cert);
         gtm_config_resolve(p, dir, &node->members[i].api_key);
         gtm_config_resolve(p, dir, &node->members[i].copy_dir);
+        gtm_config_resolve(p, dir, &node->members[i].bin_dir);
+        gtm_config_resolve(p, dir, &node->members[i].environment);
     }
     for (size_t i = 0; i < node->poolers_count; i++)
         gtm_config_resolve(p, dir, &node->poolers[i].file);

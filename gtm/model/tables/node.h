@@ -114,8 +114,9 @@ struct gtm_node_member {
     char *group, *member;
     enum gtm_group_driver driver;
     char *config;          /* redis: its start file; or NULL, as the next two */
-    char *user, *password; /* redis: the agent's login; the second is a file */
-    char *data;            /* its folder, or NULL */
+    char *user, *password; /* the agent's login; the second is a file */
+    char *dsn, *replication_options, *bin_dir, *environment; /* postgresql; or NULL */
+    char *data;                                              /* its folder, or NULL */
     char *service, *guard; /* its unit, and its guard's socket; or NULL */
     char *copy_dir;        /* or NULL */
     bool copies;

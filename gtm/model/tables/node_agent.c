@@ -44,13 +44,28 @@ static const struct gtm_field member_fields[] = {
     MEMBER_TEXT(data, 0, gtm_form_path, "the database's data folder; of Redis its dir"),
     MEMBER_TEXT(config, 0, gtm_form_path, "redis: the file that the server is started with"),
     TEXT("user", 0, 128,
-         "redis, patroni: as whom the agent logs in; default: default, or the superuser postgres",
+         "as whom the agent logs in, for PostgreSQL a superuser; default: the data folder's owner "
+         "or postgres, and for Redis default",
          GTM_AT(struct gtm_node_member, user)),
     {.key = "password",
-     .doc = "redis, patroni: the file with that user's password; default for Redis: requirepass of "
+     .doc = "the file with that user's password; default for Redis: requirepass of "
             "the start file",
      .type = GTM_T_SECRET,
      GTM_AT(struct gtm_node_member, password)},
+    TEXT("dsn", 0, 1024,
+         "postgresql: how the agent reaches this server, in libpq's keywords, as for a login by "
+         "certificate; default: the unix socket",
+         GTM_AT(struct gtm_node_member, dsn)),
+    TEXT("replication_options", 0, 512,
+         "postgresql: libpq's TLS, GSSAPI and time-out options with which this member connects to "
+         "the others; they replace those that gtm has kept from primary_conninfo",
+         GTM_AT(struct gtm_node_member, replication_options)),
+    MEMBER_TEXT(bin_dir, 0, gtm_form_path,
+                "postgresql: the folder of its programs; default: that of the server's last start, "
+                "the package's, or the PATH"),
+    MEMBER_TEXT(environment, 0, gtm_form_path,
+                "postgresql: a file of NAME=value lines for the server, read at each start; "
+                "default: Debian's file environment"),
     TEXT("service", 0, 256,
          "the database's systemd unit, if other programs of its owner run in it: its guard then "
          "kills all of them",

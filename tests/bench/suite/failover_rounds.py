@@ -29,7 +29,7 @@ from harness import wait_for
 from netns_harness import Wan
 
 group_servers.WAL_SEGMENT_MB = 16  # as everybody has them: each server writes a whole one when the timeline changes
-SETTINGS = "fsync = on\nwal_keep_size = 128MB"
+SETTINGS = "fsync = on\nwal_keep_size = 1GB"
 # At least what gtm's agent sets. A strict primary acknowledges nothing until a standby has found it: by default that tries every 5 s.
 EAGER = "\nwal_retrieve_retry_interval = 100ms\nwal_receiver_status_interval = 1s\nwal_receiver_timeout = 10s\nwal_sender_timeout = 10s"
 REPAIR_S = 4.0     # a repair that takes longer is waiting for a timer, and needs no turn for that

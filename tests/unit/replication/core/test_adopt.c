@@ -67,7 +67,7 @@ static void expect(int primary, const char *text)
 
 static void test_changes_are_said_one_by_one(void **state)
 {
-    reports[FIRST].outlook = (struct repl_outlook){TRIAL, "one; two", "three", ""};
+    reports[FIRST].outlook = (struct repl_outlook){TRIAL, "one; two", "three", "", false};
     reports[SECOND].db = (struct repl_database){.role = REPL_EMPTY};
     expect(PRIMARY,
            "1 of b and c, once they have caught up|C b: one|C b: two|L b: three|C c: copies a");

@@ -166,12 +166,13 @@ static inline int start_servers(void **state)
        " \"port=%u\\nprimary_conninfo='host=%s port=%u user=postgres'\\nprimary_slot_name=b\\n\""
        " >>data1/postgresql.conf",
        spec.members[B].port, root, spec.members[A].port);
-    SH("pg_ctl start -s -D data0 -l log -o '-p %u -c config_file=%s/etc/postgresql.conf'",
+    SH("pg_ctl start -s -D data0 -l state0/postgresql.log -o '-p %u -c "
+       "config_file=%s/etc/postgresql.conf'",
        spec.members[A].port, root);
     sql(A, "SELECT pg_create_physical_replication_slot('b'); CREATE TABLE orders (n int)");
     sql(A, "ALTER DATABASE template1 IS_TEMPLATE false");
     sql(A, "DROP DATABASE template1"); /* less to copy */
-    SH("pg_ctl start -s -D data1 -l log -o '-c restore_command=false'");
+    SH("pg_ctl start -s -D data1 -l state1/postgresql.log -o '-c restore_command=false'");
     return 0;
 }
 

@@ -78,8 +78,8 @@ STEP(set_up)
     call.password = "an:oth\\er'";
     assert_false(look(A)->set_up);
     DO(A, SET_UP);
-    SH("test $(grep -c samehost.scram data0/pg_hba.conf) = 1 && ! grep SCRAM log");
-    SH("grep -q '^hostnossl .* 127.9.0.0 255.255.0.0 scram' state0/hba && ! grep 127.8 state0/hba");
+    SH("test $(grep -c samehost.scram data0/pg_hba.conf) = 1 && ! grep SCRAM state0/*.log");
+    SH("grep -q '^host .* 127.9.0.0/16 scram' state0/hba && ! grep 127.8 state0/hba");
     assert_int_equal(sql(A, "SELECT count(*) FROM gtm.heartbeat"), 0);
     leader = A;
     UNTIL(sql(A, "SELECT count(*) FROM gtm.heartbeat") == 1);
@@ -132,12 +132,16 @@ STEP(saved_programs_of_another_major_version_are_not_used)
 {
     struct pg pg = {.data = (char[]){"none"}, .state = (char[]){"old"}, .version = 13};
     struct pg_path program;
-    SH("mkdir old && cd old && ln -s /bin/true tool13 && echo 13 >version &&"
+    SH("mkdir old && cd old && echo 13 >version &&"
+       " printf '#!/bin/sh\\necho \"pg_tool (PostgreSQL) 13.2\"\\n' >pg_tool && chmod +x pg_tool &&"
        " echo '%s/old/postgres \"-D\" \"none\"' >postmaster.opts",
        root);
-    assert_true(pg_program(&pg, "tool13", &program));
+    assert_true(pg_program(&pg, "pg_tool", &program));
     pg.version = 17;
-    assert_false(pg_program(&pg, "tool13", &program));
+    assert_false(pg_program(&pg, "pg_tool", &program));
+    SH("echo 17 >old/version");
+    assert_false(pg_program(&pg, "pg_tool", &program));
+    SAYS(pg.err.text, "is of PostgreSQL 13, and the database is of 17");
 }
 
 STEP(a_quorum_settles_when_its_voters_hold_all)
