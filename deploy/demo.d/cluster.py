@@ -16,6 +16,7 @@ import time
 from base import BOTH, HERE, NAME, REGIONS, STREAM, ZONE, Demo, Failed, main, nearest
 from databases import RESOLVER, Databases
 from drill import Drill
+from postgres import RESTORED_AT
 from room import Room
 from signed import VALIDATOR, Signatures
 from small import FailSmall, poison_library
@@ -462,7 +463,7 @@ ui: {{actions: true}}
 
     def database(self):
         addresses = {region: web.rsplit(".", 1)[0] + ".9" for region, _, _, web in REGIONS}
-        self.databases = Databases(self, addresses, self.free_port([*addresses.values(), RESOLVER], BOTH))
+        self.databases = Databases(self, addresses, self.free_port([*addresses.values(), RESOLVER, RESTORED_AT], BOTH))
         self.databases.run()
 
     def run(self):

@@ -1,12 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
-"""An act of the demo of a cluster: a database fails over with its region, loses nothing, and goes back."""
+"""An act of the demo of a cluster: a database fails over with its region, loses nothing, goes back, and is restored from a backup."""
 import json
 import signal
 import time
 from pathlib import Path
 from typing import Any, Callable, Protocol
 
-from postgres import WRITER, Servers, Writer
+from postgres import RESTORED, WRITER, Servers, Writer
 from signed import Signatures
 
 RESOLVER = "127.20.0.53"
@@ -225,12 +225,31 @@ agent: {{members: [{{group: orders, member: {member(region)}, data: {servers.dat
         self.stage.claim("the group is whole, and every member holds every acknowledged row", self.wait(
             "all follow", lambda: self.whole(region) and not any(self.missing(rows, r) for r in self.regions)))
 
+    def restore(self, primary: str) -> None:
+        servers = self.servers
+        self.stage.title("A base backup from before the failover is restored to the end of the archive, with no step for gtm")
+        (last,), = servers.sql(primary, "SELECT pg_walfile_name(pg_switch_wal())")
+        files = [last, *(f"{timeline:08X}.history" for timeline in range(2, int(last[:8], 16) + 1))]
+        archived = self.wait("the archive is complete", lambda: all((servers.archive / file).exists() for file in files) and
+                             servers.sql(primary, "SELECT count(*) FROM gtm.archive_hole") == [(0,)])
+        servers.restore()
+        opened = self.wait("its recovery ends", lambda: servers.sql(RESTORED, "SELECT pg_is_in_recovery()") == [(False,)])
+        rows = self.acknowledged()
+        lost = self.missing(rows, RESTORED)
+        self.stage.claim(f"the restored backup has {len(rows) - lost} of {len(rows)} acknowledged rows", archived and opened and lost == 0)
+        self.stage.claim("it takes writes, and waits for no standby",
+                         opened and servers.sql(RESTORED, "SHOW synchronous_standby_names") == [("",)] and
+                         servers.sql(RESTORED, "INSERT INTO orders VALUES ('restored', 1) RETURNING n") == [(1,)])
+        servers.kill(RESTORED)
+
     def run(self) -> None:
         leader = self.stage.leader()
         home = leader.region if leader else self.regions[0]
         self.found(home)
+        self.servers.back_up(home)
         self.region_returns(home, self.region_dies(home))
         self.switch_back(home)
+        self.restore(home)
 
     def sum_up(self) -> None:
         self.stage.title("What the database's clients saw, and how long each step took")

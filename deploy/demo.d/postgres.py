@@ -21,6 +21,7 @@ import psycopg2  # type: ignore[import]
 
 BIN = Path("/usr/lib/postgresql/15/bin")
 WRITER = "writer.orders.example.com"
+RESTORED, RESTORED_AT = "restored", "127.20.0.54"  # a server outside the group
 
 
 def processes() -> dict[int, tuple[int, str]]:
@@ -54,6 +55,9 @@ class Servers:
         self.as_owner += ["env", "--chdir=/", "HOME=/nonexistent"]
         closed = subprocess.run([*self.as_owner, "test", "-x", tempfile.gettempdir()], check=False).returncode
         self.folder = self.give(Path(tempfile.mkdtemp(prefix="gtm-demo-db-", dir="/tmp" if closed else None)))
+        self.archive = self.folder / "archive"
+        self.archive.mkdir()
+        self.give(self.archive)
 
     def give(self, path: Path) -> Path:
         os.chown(path, self.owner.pw_uid, -1)
@@ -85,8 +89,21 @@ class Servers:
                       PGPASSWORD=self.password)
         (data / "postgresql.conf").write_text(
             f"listen_addresses = '{self.addresses[region]}'\nport = {self.port}\nunix_socket_directories = '{data.parent}'\n"
-            "shared_buffers = 16MB\ndynamic_shared_memory_type = mmap\nwal_keep_size = 64MB\n")
+            "shared_buffers = 16MB\ndynamic_shared_memory_type = mmap\nwal_keep_size = 64MB\n"
+            f"archive_mode = on\narchive_command = 'cp %p {self.archive}/%f.{region} && mv {self.archive}/%f.{region} {self.archive}/%f'\n"
+            f"restore_command = 'cp {self.archive}/%f %p'\n")
         self.tool("pg_ctl", "start", "-D", data, "-l", data.parent / "postgres.log")
+
+    def back_up(self, region: str) -> None:
+        self.tool("pg_basebackup", "-D", self.data(RESTORED), "--no-sync", "-c", "fast", "-h", self.addresses[region], "-p", str(self.port),
+                  PGPASSWORD=self.password)
+
+    def restore(self) -> None:
+        """To the end of the archive, as PostgreSQL's manual says."""
+        data = self.data(RESTORED)
+        self.write(f"{RESTORED}/data/recovery.signal", b"")
+        self.tool("pg_ctl", "start", "-D", data, "-l", data.parent / "postgres.log",
+                  "-o", f"-c archive_mode=off -c listen_addresses={RESTORED_AT} -c unix_socket_directories=")
 
     def connect(self, address: str) -> Any:
         connection = psycopg2.connect(host=address, port=self.port, user=self.owner.pw_name, password=self.password,
@@ -96,7 +113,8 @@ class Servers:
 
     def sql(self, region: str, text: str) -> list[tuple[Any, ...]]:
         """No rows from a server that does not answer."""
-        with contextlib.suppress(psycopg2.OperationalError), contextlib.closing(self.connect(self.addresses[region])) as connection:
+        address = RESTORED_AT if region == RESTORED else self.addresses[region]
+        with contextlib.suppress(psycopg2.OperationalError), contextlib.closing(self.connect(address)) as connection:
             cursor = connection.cursor()
             cursor.execute(text)
             return list(cursor) if cursor.description else []
@@ -114,7 +132,7 @@ class Servers:
                 subprocess.run(["ipcrm", "-m", segment], capture_output=True, check=False)
 
     def clean(self) -> None:
-        for region in self.addresses:
+        for region in (*self.addresses, RESTORED):
             self.kill(region)
         shutil.rmtree(self.folder, ignore_errors=True)
 

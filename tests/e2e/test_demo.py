@@ -64,6 +64,7 @@ def test_demo_sees_all_that_it_claims_and_goes_on(tmp_path):
         for kind, step in (("failover", "seal"), ("switchover", "handover")):
             assert re.search(rf"^  {kind} pg-.. → pg-..: no writes for [\d.]+ s directly, [\d.]+ s through unbound; "
                              rf"0 of \d{{3,}} acknowledged rows lost\n.* {step} \d+ ms, .*promote \d+ ms", text, re.M), text
+        assert re.search(r"\[seen\] the restored backup has (\d{3,}) of \1 acknowledged rows", text), text
         assert text.count("[seen] through unbound, which validates") == 6 and re.search(r"each of \d{3,} answers had a signature", text)
         check_room(text)
         # Six gtmd, three each of etcd, web servers, agents and PostgreSQL, unbound, Kubernetes, Prometheus and Alertmanager go on, and are
