@@ -49,7 +49,8 @@ static void close_turn(const struct repl_world *world, struct repl_change *chang
         return;
     own->operation[0] = '\0';
     own->next = own->source = REPL_NOBODY;
-    if (change->op.state == GTM_OPERATION_DONE && machine_of(&change->op) == &repl_failover)
+    if ((change->op.state == GTM_OPERATION_DONE || repl_ended_elsewhere(&change->op)) &&
+        machine_of(&change->op) == &repl_failover)
         own->outage_ms = own->lost_ms && change->op.ended_ms > own->lost_ms
                              ? (uint64_t)(change->op.ended_ms - own->lost_ms)
                              : 0;
@@ -62,7 +63,7 @@ static void close_turn(const struct repl_world *world, struct repl_change *chang
 
 bool repl_ended_elsewhere(const struct gtm_operation *op)
 {
-    return machine_of(op) == &repl_switchover && op->state == GTM_OPERATION_ABORTED &&
+    return machine_of(op) && op->state == GTM_OPERATION_ABORTED &&
            strcmp(gtm_operation_step(op), "verify") == 0 && strcmp(op->from, op->to) != 0;
 }
 
@@ -186,7 +187,10 @@ bool repl_begin(const struct repl_world *world, const struct repl_request *reque
         ret->own.next = ret_plan->to;
         snprintf(op->to, sizeof(op->to), "%s", repl_member_name(world->view->spec, ret_plan->to));
     }
-    snprintf(ret->own.wanted, sizeof(ret->own.wanted), "%s", planned ? op->to : "");
+    snprintf(ret->own.wanted, sizeof(ret->own.wanted), "%s",
+             request->to && request->to[0] ? request->to
+             : planned                     ? op->to
+                                           : "");
     if (ret->begins)
         gtm_operation_begin(op, &turn);
     else

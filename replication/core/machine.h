@@ -169,7 +169,7 @@ static inline bool repl_gives_way(const struct repl_own *own)
     return own->practice && own->operation[0] && own->state == REPL_ACTIVE && !own->promotions;
 }
 
-/* A switchover that has ended with another primary than the one it was to reach: op->to. */
+/* It has made another member the primary than the one that it was to reach: op->to. */
 bool repl_ended_elsewhere(const struct gtm_operation *op);
 
 /* Is it in flight? From its beginning until the new primary writes, or it stands. */

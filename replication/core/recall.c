@@ -16,15 +16,15 @@
 #define STAY_MS   2000u /* for a report's way to a controller, and the abort's way back */
 #define REPORT_MS 1500u /* from the primary's first answer to its agent's report */
 
-/* An agent that was heard all along has not been in a stall: its primary is down or cut off from
- * the others, and should be stopped without delay. */
+/* An agent that was heard all along, and saw its server, has not been in a stall: that server is
+ * down or cut off from the others, and should be stopped without delay. */
 bool repl__is_revocable(const struct repl_view *view, const struct repl_request *request)
 {
     int primary = view->own->member;
-    uint64_t heard_ms = view->heard_ms[primary];
     return request->machine == &repl_failover && !request->force &&
            !(request->to && request->to[0]) && repl_condition(view, NULL) == REPL_NO_CONDITION &&
-           (!heard_ms || view->now_ms - heard_ms + view->late_ms[primary] > REPL_SILENT_MS);
+           (repl_report_age_ms(view, primary) > REPL_SILENT_MS ||
+            view->reports[primary]->db.role == REPL_UNKNOWN);
 }
 
 static bool can_be_called_off(const struct repl_own *own)

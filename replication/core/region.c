@@ -162,6 +162,8 @@ static bool begin_move(const struct repl_move_case *c, struct repl_move_look *re
         return false;
     memcpy(ret->change.op.parent, c->parent->id, sizeof(c->parent->id));
     ret->change.own.chosen = roster->back;
+    if (roster->to[0] || !planned) /* else it must end on the member that its plan has shown */
+        memcpy(ret->change.own.wanted, roster->to, sizeof(roster->to));
     return true;
 }
 
@@ -183,9 +185,9 @@ void repl_move_look(const struct repl_move_case *c, struct repl_move_look *ret)
                   op ? gtm_operation_step(op) : "its beginning");
     } else if (c->tried && repl_ended_elsewhere(c->tried) && there) {
         repl__say(ret->text,
-                  "its switchover has ended on %s, which was not its target (gtmctl operation show "
+                  "its %s has ended on %s, which was not its target (gtmctl operation show "
                   "%s): move it yourself, or resume to leave it there",
-                  c->tried->to, c->tried->id);
+                  c->tried->kind, c->tried->to, c->tried->id);
     } else if (there) {
         ret->state = REPL_MOVE_DONE;
         repl__say(ret->text, "%s is the primary", repl_member_name(spec, own->member));

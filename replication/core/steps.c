@@ -69,6 +69,16 @@ static bool planned(const struct gtm_operation *op)
     return strcmp(op->kind, repl_switchover.kind) == 0;
 }
 
+/* Is the member that `own` names the one that was asked for, or in the region that was? */
+static bool on_target(const struct repl__turn *t)
+{
+    const struct repl_own *own = &t->change->own;
+    const struct repl_member *member = &t->view->spec->members[own->member];
+    return strcmp(own->wanted, member->name) == 0 ||
+           (strcmp(own->wanted, member->region) == 0 &&
+            repl_member_find(t->view->spec, own->wanted) < 0);
+}
+
 static bool in_place(const struct repl__turn *t)
 {
     return repl_traits(t->view->spec)->in_place;
@@ -447,7 +457,7 @@ static enum gtm_look_word look_promote(void *ctx, const struct gtm_operation *op
               !report ? "its agent is silent"
               : fails ? report->trouble
                       : "not a primary yet");
-    uint32_t silent_ms = strcmp(name, own->wanted) == 0 ? TARGET_MS : REPL_FRESH_MS;
+    uint32_t silent_ms = planned(op) && on_target(t) ? TARGET_MS : REPL_FRESH_MS;
     if (repl__silent(t->view, own->member, silent_ms) ||
         look->waited_ms > (fails ? LATECOMER_MS : PROMOTE_MS))
         return once_more(t, op, look);
@@ -500,11 +510,11 @@ static enum gtm_look_word look_verify(void *ctx, const struct gtm_operation *op,
         repl__say(look->text, "nobody could take over: %s is the primary again", op->to);
         return GTM_LOOK_GIVE_UP;
     }
-    if (armed && t->change->own.wanted[0] && strcmp(t->change->own.wanted, op->to) != 0) {
+    if (armed && t->change->own.wanted[0] && !on_target(t)) {
         repl__say(look->text,
-                  "neither %s nor %s could take the writes, so %s is the primary now: gtmctl "
-                  "replication show %s",
-                  t->change->own.wanted, op->from, op->to, t->view->spec->name);
+                  "it was to end on %s, which could not take over; %s is the primary instead, and "
+                  "writes go on: gtmctl replication show %s",
+                  t->change->own.wanted, op->to, t->view->spec->name);
         return GTM_LOOK_GIVE_UP;
     }
     if (!report)

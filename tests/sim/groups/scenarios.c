@@ -313,6 +313,7 @@ static void elected_but_never_promoted(void)
     sim_run(sim_between(0, 300));
     suffer(F_PROCESS_DEAD, B);
     EXPECT(sim_until(operation_has_ended, 12000) && primary() != B);
+    EXPECT(repl_ended_elsewhere(sim.head->op));
     sim_run(20000); /* b is promoted after all */
 }
 

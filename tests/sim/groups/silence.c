@@ -13,7 +13,7 @@
 static struct {
     uint32_t served_at; /* the last time at which the primary was one */
     uint32_t lost_at;   /* since when the store says that it is lost */
-    int target;         /* of the last switchover */
+    int target;         /* of the last switchover: a member, or the controller of a region */
 } seen;
 
 /* --- at all times --- */
@@ -47,9 +47,13 @@ void check_silence(const struct revision *before)
                  sim_name(own->member), sim.now - seen.served_at);
     if (op == before->op || strcmp(op->kind, repl_switchover.kind) != 0 || struck(F_RESTORE))
         return;
+    /* A region was asked for: any member there will do. */
     if (!before->op || strcmp(before->op->id, op->id) != 0)
-        seen.target = repl_member_find(&sim.spec, op->to);
-    if (op->state == GTM_OPERATION_DONE && own->member != seen.target)
+        seen.target = repl_member_find(&sim.spec, own->wanted[0] ? own->wanted : op->to) < 0
+                          ? MEMBERS + sim.region[repl_member_find(&sim.spec, op->to)]
+                          : repl_member_find(&sim.spec, op->to);
+    if (op->state == GTM_OPERATION_DONE && seen.target != own->member &&
+        seen.target != MEMBERS + sim.region[own->member])
         sim_fail(ON_TARGET, "a switchover to %s is DONE on %s", sim_name(seen.target),
                  sim_name(own->member));
 }
