@@ -185,7 +185,7 @@ struct repl_own {
     bool unfenced;         /* an operator began `operation` without a proof that `member` stops */
     bool pausing;          /* poolers are to hold their clients back */
     bool revocable;        /* `operation` is called off if `member` answers again (recall.c) */
-    char wanted[REPL_NAME_BYTES]; /* the member on which a switchover must end; "" = not known */
+    char wanted[REPL_NAME_BYTES]; /* the member or region where `operation` must end; "" = any */
     uint64_t accepted_ms;         /* the loss_ms of the plan that `operation` accepted; 0 = any */
     uint32_t resting;             /* members in maintenance */
     uint32_t rebuilding;          /* the one that an operator wants copied anew */

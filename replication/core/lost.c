@@ -209,18 +209,11 @@ bool repl_seen_healthy(const struct repl_view *view)
     /* Such a primary may answer, and its standbys may stream. */
     if (last && (last->stalled_ms || (last->busy_ms && last->db.role != REPL_PRIMARY)))
         return false;
-    /* Its agent also sees a primary serve that nobody else reaches. */
-    if (confirming(view, VETO_MS) ||
-        (says_it_serves(view) && repl_report_age_ms(view, primary) <= VETO_MS &&
-         !most(view, count_votes(view).standing)))
-        return true;
-    /* A standby streams from another standby too, so it cannot overrule the agent. */
-    if (last && (last->down_ms || (last->db.role != REPL_PRIMARY && repl_fresh(view, primary))))
-        return false;
-    for (int m = 0; m < view->spec->members_count; m++)
-        if (streams(view, m) && repl_report_age_ms(view, m) <= REPL_REPORT_MS)
-            return true;
-    return false;
+    /* Only its agent can tell: a primary that has come back as a standby answers and streams too.
+     * But the agent also sees a primary serve that nobody else reaches. */
+    return confirming(view, VETO_MS) ||
+           (says_it_serves(view) && repl_report_age_ms(view, primary) <= VETO_MS &&
+            !most(view, count_votes(view).standing));
 }
 
 bool repl_still_lost(const struct repl_view *view, char out[REPL_TEXT_BYTES])
@@ -234,7 +227,7 @@ bool repl_still_lost(const struct repl_view *view, char out[REPL_TEXT_BYTES])
     bool was = own->asks || own->declined || (own->lost_ms && !own->operation[0]);
     bool is = was && !repl_seen_healthy(view);
     if (is)
-        repl__say(out, "%s was lost, and nobody has seen it healthy since; now %s",
+        repl__say(out, "%s was lost, and its agent has not seen it healthy since; now %s",
                   primary_name(view), why);
     else
         repl__say(out, "%s", why);
@@ -243,5 +236,6 @@ bool repl_still_lost(const struct repl_view *view, char out[REPL_TEXT_BYTES])
 
 bool repl__in_doubt(const struct repl_view *view, char out[REPL_TEXT_BYTES])
 {
-    return most(view, count_votes(view).fresh) && !repl_lost(view, out) && !repl_seen_healthy(view);
+    return most(view, count_votes(view).fresh) && !still_streaming(view) && !repl_lost(view, out) &&
+           !repl_seen_healthy(view);
 }

@@ -4,7 +4,9 @@ import json
 import signal
 import time
 
+from cluster_harness import REGIONS
 from group_harness import GROUP
+from group_servers import send, signal_family
 
 KINDS = ("server", "host", "region", "network")
 
@@ -12,17 +14,20 @@ KINDS = ("server", "host", "region", "network")
 def stall(group, host, kind, seconds):
     """Freezes the server, its host or its region, or drops every packet to and from the region (over a WAN only).
     Returns how long that took, which on a busy machine is longer than was asked for."""
+    # Listing processes takes long on a busy machine, so that is done before the stall.
+    pids = signal_family(host.pid(), signal.SIGCONT) if kind != "network" else []
+    if kind in ("host", "region"):
+        pids = signal_family(host.agent.process.pid, signal.SIGCONT) + pids
+    parts = [*group.world.region(host.region), group.etcd.members[REGIONS.index(host.region)]] if kind == "region" else []
+
     def hold(on):
         signum = signal.SIGSTOP if on else signal.SIGCONT
-        if kind == "server":
-            host.signal(signum)
-        elif kind == "host":
-            host.signal_host(signum)
-        elif kind == "region":
-            group.signal_region(host.region, signum)
-        elif on:
+        send(pids, signum)
+        for part in parts:
+            part.signal(signum)
+        if kind == "network" and on:
             group.wan.cut(host.region)
-        else:
+        elif kind == "network":
             group.wan.heal()
     began = time.monotonic()
     hold(True)

@@ -42,6 +42,7 @@ def test_a_short_stall_moves_nothing(group, writer, kind):
     assert (settle(group, writer), old.pid(), group.operations()) == (old, pid, before), f"it took {took:.2f} s"
 
 
+@long
 def test_a_silent_primary_is_lost_after_three_seconds(group, writer):
     old, began = group.primary(), time.time()
     old.signal_host(signal.SIGSTOP)
@@ -95,7 +96,7 @@ def test_a_loss_stands_until_the_primary_is_seen_healthy(group, failover):
         assert before["declined"]
     others = group.world.nodes[1:]
     with frozen(*others):  # too few regions vote
-        group.wait(lambda g: "nobody has seen it healthy" in g["why"], "the evidence is old")
+        group.wait(lambda g: "has not seen it healthy" in g["why"], "the evidence is old")
         assert "PrimaryLost" in problems(group) and own(group) == before
     old.start_host()
     wait_for(lambda: not {"lost_ms", "declined"} & set(own(group)), "the primary is seen healthy")

@@ -16,7 +16,7 @@ from group_harness import gtm_group  # noqa: E402
 from group_stalls import KINDS, settle, stall  # noqa: E402
 from netns_harness import Wan  # noqa: E402
 
-SHORTEST_S, LONGEST_S, DELAY_MS = 1.5, 2.5, 35
+SHORTEST_S, LONGEST_S, DELAY_MS = 1.5, 2.5, 10
 METHOD = f"""Three regions with round trips of {2 * DELAY_MS} ms, each with PostgreSQL, an agent, a gtmd and an etcd member; failover.mode auto, no
 cooldown. Stalls of {SHORTEST_S} to {LONGEST_S} s take turns: the server, its host or its whole region is frozen, or the network drops every
 packet to and from the region. A failover that was begun counts, also when it was called off."""
