@@ -300,6 +300,17 @@ static void gate_target(const struct repl_view *view, const struct repl_request 
              "with --to");
 }
 
+static void gate_upgraded(const struct repl_view *view, bool accept_loss, struct repl_plan *plan)
+{
+    plan->lossless = false;
+    plan->accepts_loss = accept_loss;
+    plan->loss_ms = plan->loss_bytes = -1;
+    gate(plan, "seal", accept_loss ? REPL_GATE_OVERRIDDEN : REPL_GATE_BLOCKED,
+         "%s holds another database than its standbys, as after an upgrade; everything written "
+         "to that one is lost, which takes --accept-loss",
+         repl_member_name(view->spec, plan->from));
+}
+
 static void gate_seal(const struct repl_view *view, const struct repl_request *request,
                       struct repl_plan *plan)
 {
@@ -569,7 +580,10 @@ void repl_plan(const struct repl_world *world, const struct repl_request *reques
         gate_limits(world, request, ret);
     gate_target(view, request, ret);
     if (!planned) {
-        gate_seal(view, request, ret);
+        if (repl__upgrade_is_open(view))
+            gate_upgraded(view, request->accept_loss, ret);
+        else
+            gate_seal(view, request, ret);
         gate_fence(view, request->automatic, ret);
     }
     gate_preflight(view, request, ret);

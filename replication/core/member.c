@@ -548,6 +548,10 @@ void repl_member_next(struct repl_mind *mind, const struct repl_view *view, int 
                   memory->epoch);
     if (obeys || holds)
         ret_action->kind = pace(&r, obeys ? obey(&r) : hold(&r));
+    else if (strange && !memory->system_id && memory->epoch == own->epoch) {
+        ret_action->memory.system_id = own->system_id; /* an older agent wrote that memory */
+        ret_action->kind = pace(&r, REPL_DO_REMEMBER);
+    }
     ret_action->kind = under_guard(&r, ret_action->kind, !strange);
     bool told = obeys && same_memory(memory, &ret_action->memory);
     bool sound = !strange && !db->torn && db->role != REPL_EMPTY && !memory->tainted &&

@@ -16,7 +16,7 @@ enum { A, B, MEMBERS, EPOCH = 7, OLD = 11, NEW = 12, NOW_MS = 100000 };
 static const struct repl_spec spec = {.name = "orders",
                                       .acks = 1,
                                       .members_count = MEMBERS,
-                                      .members = {{.name = "a"}, {.name = "b"}}};
+                                      .members = {{.name = "a", .successors = 3}, {.name = "b"}}};
 static const struct repl_sync voters = {.seal = {1, 2}, .database = {1, 2}, .version = 4};
 static struct repl_own own;
 static struct repl_report reports[MEMBERS];
@@ -114,6 +114,37 @@ static void an_agent_forgets_the_timelines_of_the_old_database(void **state)
     assert_false(report.set_back || action.memory.tainted);
 }
 
+static void an_agent_that_is_upgraded_late_learns_the_old_database(void **state)
+{
+    struct repl_mind mind = {.memory = {.epoch = EPOCH, .led = 5}};
+    struct repl_action action;
+    struct repl_report report = {0};
+    repl_member_next(&mind, &view, A, &reports[A].db, &action, &report);
+    assert_int_equal(action.kind, REPL_DO_REMEMBER);
+    repl_member_did(&mind, &action, NULL, NOW_MS);
+    repl_member_next(&mind, &view, A, &reports[A].db, &action, &report);
+    assert_int_equal(action.kind, REPL_DO_NOTHING);
+    assert_int_equal(report.system_id, OLD);
+}
+
+static void a_failover_to_the_old_version_is_a_loss(void **state)
+{
+    static struct repl_plan plan;
+    const struct repl_world world = {.view = &view, .node = "n1"};
+    struct repl_request request = {.machine = &repl_failover, .force = true};
+    own.resting = 0;
+    reports[B].sound = true;
+    reports[B].sync_version = voters.version;
+    reports[B].db =
+        (struct repl_database){.role = REPL_STANDBY, .system_id = OLD, .position = {5, 900}};
+    repl_plan(&world, &request, &plan);
+    assert_int_equal(plan.to, B);
+    assert_true(plan.blocked && !plan.lossless);
+    request.accept_loss = true;
+    repl_plan(&world, &request, &plan);
+    assert_false(plan.blocked || plan.lossless);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -123,6 +154,8 @@ int main(void)
                                setup),
         cmocka_unit_test_setup(only_an_unrelated_database_counts_as_down, setup),
         cmocka_unit_test_setup(an_agent_forgets_the_timelines_of_the_old_database, setup),
+        cmocka_unit_test_setup(an_agent_that_is_upgraded_late_learns_the_old_database, setup),
+        cmocka_unit_test_setup(a_failover_to_the_old_version_is_a_loss, setup),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
