@@ -91,6 +91,22 @@ static bool must_vote(const struct repl_view *view, int member)
     return (without.voters & repl_bit(member)) || without.acks < with.acks;
 }
 
+/* What the agents have found that would make the copy fail. Returns out, or NULL for nothing. */
+static const char *find_obstacle(const struct repl_report *primary,
+                                 const struct repl_report *report, char out[REPL_TEXT_BYTES])
+{
+    char found[REPL_FOUND_BYTES];
+    if (repl_flaw_has(&report->flaws, REPL_FLAW_NO_REBUILD))
+        repl__say(out, "its agent says that %s",
+                  repl_flaw_found(&report->flaws, REPL_FLAW_NO_REBUILD, found));
+    else if (repl_flaw_has(&primary->flaws, REPL_FLAW_UNREADABLE) && !report->flaws.restores)
+        repl__say(out, "the primary cannot be copied: %s. Let the server's user read that",
+                  repl_flaw_found(&primary->flaws, REPL_FLAW_UNREADABLE, found));
+    else
+        return NULL;
+    return out;
+}
+
 int repl_rebuild(const struct repl_view *view, int member, struct repl_change *ret,
                  struct gtm_error *err)
 {
@@ -98,6 +114,7 @@ int repl_rebuild(const struct repl_view *view, int member, struct repl_change *r
     const struct repl_report *primary = repl_fresh(view, own->member);
     const struct repl_report *report = repl_fresh(view, member);
     const char *name = repl_member_name(view->spec, member), *why = NULL;
+    char obstacle[REPL_TEXT_BYTES];
     int rc = open_change(view, true, ret, err);
     if (!rc)
         rc = check_agents(view, repl_bit(member), err);
@@ -121,13 +138,16 @@ int repl_rebuild(const struct repl_view *view, int member, struct repl_change *r
         why = "too few other members are whole to hold each write: add one, or move its data away";
     else if (must_vote(view, member))
         why = "the other members are async, and it cannot leave the voters: let another one vote";
+    else
+        why = find_obstacle(primary, report, obstacle);
     if (why)
         return gtm_error_set(err, GTM_ESTATE, "%s is not rebuilt, since %s", name, why);
     ret->own.rebuilding = repl_bit(member);
     ret->own.rebuilds = (own->rebuilds > report->rebuilds ? own->rebuilds : report->rebuilds) + 1;
     ret->verb = "replication rebuild";
-    repl__say(ret->text, "%s leaves the voters; then its data is deleted, and copied anew from %s",
-              name, repl_member_name(view->spec, own->member));
+    repl__say(ret->text, "%s leaves the voters; then its data is deleted, and copied again from %s",
+              name,
+              report->flaws.restores ? "your backup" : repl_member_name(view->spec, own->member));
     return GTM_OK;
 }
 

@@ -231,4 +231,9 @@ bool repl__stays(const struct repl__round *r, const struct repl_memory *memory);
 /* Before each step of an operation. DONE: go on. GIVE_UP: call it off. out says why not DONE. */
 enum gtm_look_word repl__look_back(const struct repl_view *view, char out[REPL_TEXT_BYTES]);
 
+/* member_copy.c: REBUILD and REWIND, or nothing while the member must wait. why: for its trouble.
+ */
+enum repl_action_kind repl__rebuild_next(const struct repl__round *r, const char *why);
+enum repl_action_kind repl__rewind_next(const struct repl__round *r);
+
 #endif

@@ -173,6 +173,7 @@ const struct gtm_codec_field repl_flaws_fields[] = {
     {GTM_CODEC(repl_flaws, archives, gtm_codec_bool)},
     {GTM_CODEC(repl_flaws, tls, gtm_codec_bool)},
     {GTM_CODEC(repl_flaws, profile, gtm_codec_text)},
+    {GTM_CODEC(repl_flaws, restores, gtm_codec_bool)},
     {GTM_CODEC(repl_flaws, checked, gtm_codec_bool)},
     {GTM_CODEC_OBJECT(repl_flaws, parity, repl_parity_fields)},
     {0},

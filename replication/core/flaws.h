@@ -49,6 +49,10 @@ enum repl_flaw {
     REPL_FLAW_SENDERS,
     REPL_FLAW_COMMAND_LINE,
     REPL_FLAW_FILE_RIGHTS,
+    REPL_FLAW_UNREADABLE,
+    REPL_FLAW_NO_REBUILD,
+    REPL_FLAW_RESTORE_FAILED,
+    REPL_FLAW_SET_ASIDE,
     REPL_FLAW_NO_HINTS,
     REPL_FLAW_HINTS_PENDING,
     REPL_FLAW_CASCADE,
@@ -102,7 +106,8 @@ struct repl_flaws {
     uint32_t archive_holes; /* files that the archive may lack */
     uint16_t version;       /* the major one; 0 = unknown */
     bool archives;
-    bool tls; /* its port speaks only TLS, and it logs every connection that does not */
+    bool restores; /* its rebuild starts from a backup */
+    bool tls;      /* its port speaks only TLS, and it logs every connection that does not */
     char profile[REPL_PROFILE_BYTES]; /* its driver's own text, for standbys to compare with */
     bool checked;                     /* the server has answered: else nothing is known */
     struct repl_parity parity;        /* repl_flaws_add_all leaves it alone */

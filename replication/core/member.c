@@ -10,12 +10,10 @@
 #include <inttypes.h>
 #include <string.h>
 
-#define AGAIN_MS        25u /* doubles with each try */
-#define DOUBLINGS_MAX   8u
-#define REWINDS_MAX     3u     /* that fail before a rebuild is tried */
-#define REWIND_AGAIN_MS 30000u /* after those */
-#define NAME_MS         1500u  /* until clients have heard that the writer's name has moved */
-#define COPY_AGAIN      10u    /* times as long for what reads a whole database */
+#define AGAIN_MS      25u /* doubles with each try */
+#define DOUBLINGS_MAX 8u
+#define NAME_MS       1500u /* until clients have heard that the writer's name has moved */
+#define COPY_AGAIN    10u   /* times as long for what reads a whole database */
 
 static bool runs(const struct repl_database *db)
 {
@@ -244,61 +242,6 @@ static enum repl_action_kind lead(const struct repl__round *r, struct repl_memor
 
 /* --- everybody else --- */
 
-/* The primary's report, if a copy can be taken from it now. */
-static const struct repl_report *source_of_copies(const struct repl__round *r)
-{
-    const struct repl_report *primary = repl_fresh(r->view, r->own->member);
-    bool ready = r->own->state == REPL_ACTIVE && primary && primary->sound &&
-                 primary->epoch == r->own->epoch && primary->db.role == REPL_PRIMARY &&
-                 primary->db.set_up;
-    return ready && r->own->member != r->me ? primary : NULL;
-}
-
-static enum repl_action_kind rebuild(const struct repl__round *r, const char *why)
-{
-    const struct repl_report *primary = source_of_copies(r);
-    unsigned needed = r->view->spec->acks + 1;
-    if (!primary) {
-        repl__say(r->trouble, "%s; it is rebuilt when another member is the primary", why);
-        return REPL_DO_NOTHING;
-    }
-    unsigned whole = repl__whole_without(r->view, primary, r->me);
-    /* Its own need must stand in the store first: of two who have one, the later then sees both.
-     * A report from before its last copy is of an earlier need. */
-    if (whole >= needed && (repl__is_whole(r->view, r->me, r->view->reports[r->me]) ||
-                            r->view->heard_ms[r->me] < r->mind->copied_ms))
-        return REPL_DO_NOTHING;
-    if (whole >= needed || r->db->role == REPL_EMPTY)
-        return REPL_DO_REBUILD;
-    if (needed >= (unsigned)r->view->spec->members_count)
-        repl__say(
-            r->trouble,
-            "%s; in so small a group gtm deletes no copy: stop its agent and server, move its "
-            "data away, and start the agent",
-            why);
-    else
-        repl__say(
-            r->trouble,
-            "%s; it is rebuilt when %u other members are whole, now %u. Or stop its agent and "
-            "server, move its data away, and start the agent",
-            why, needed, whole);
-    return REPL_DO_NOTHING;
-}
-
-/* A rewind may be refused for good without tearing anything. If it is the source that is away, the
- * rebuild fails as harmlessly, and rewinds have their turn again. */
-static enum repl_action_kind take_back(const struct repl__round *r)
-{
-    if (r->mind->rewinds_failed >= REWINDS_MAX) {
-        enum repl_action_kind kind =
-            rebuild(r, "it could not be rewound (its agent's log says why)");
-        if (kind != REPL_DO_NOTHING ||
-            r->view->now_ms - r->mind->rewind_failed_ms < REWIND_AGAIN_MS)
-            return kind;
-    }
-    return source_of_copies(r) ? REPL_DO_REWIND : REPL_DO_NOTHING;
-}
-
 /* Whom a standby is to stream from, and that one's timeline. */
 static int upstream(const struct repl__round *r, uint32_t *ret_timeline)
 {
@@ -334,14 +277,15 @@ static enum repl_action_kind stand_by(const struct repl__round *r)
     if (lineage == REPL__DIVERGED && db->upstream == from)
         return REPL_DO_SEAL;
     if (lineage == REPL__DIVERGED && !db->can_rewind)
-        return rebuild(r, "it has writes that the group has not, and neither checksums nor "
-                          "wal_log_hints to take them back");
+        return repl__rebuild_next(
+            r, "it has writes that the group lacks, and cannot be rewound (see preflight "
+               "and its agent's log)");
     if (lineage == REPL__DIVERGED)
-        return take_back(r);
+        return repl__rewind_next(r);
     if (db->upstream != from)
         return lineage == REPL__WITHIN ? REPL_DO_FOLLOW : REPL_DO_NOTHING;
     if (db->wal_gone)
-        return rebuild(r, "the primary no longer has the log that it needs");
+        return repl__rebuild_next(r, "the primary no longer has the log that it needs");
     return db->set_up ? REPL_DO_NOTHING : REPL_DO_SET_UP;
 }
 
@@ -372,7 +316,7 @@ static enum repl_action_kind choose(const struct repl__round *r, struct repl_mem
     bool chosen = r->own->state == REPL_SEALING ? r->own->next == r->me
                                                 : r->own->state == REPL_PROMOTING && leads(r);
     if (db->role == REPL_EMPTY)
-        return rebuild(r, "its folder is empty");
+        return repl__rebuild_next(r, "its folder is empty");
     if (leads(r) && !memory->tainted && !db->torn)
         return lead(r, memory);
     if (hands && db->role == REPL_PRIMARY && !memory->tainted)
@@ -386,12 +330,14 @@ static enum repl_action_kind choose(const struct repl__round *r, struct repl_mem
                   : memory->tainted && runs(db) && !(chosen && db->upstream == REPL_NOBODY)))
         return REPL_DO_KILL;
     if (db->torn)
-        return rebuild(r, "a rewind or rebuild was cut off");
+        return repl__rebuild_next(r, "a rewind or rebuild was cut off");
     if (memory->tainted && !(chosen && db->role == REPL_STOPPED))
-        return rebuild(r, "it was made a primary by hand or from an older copy, or followed such a "
-                          "one, and was stopped");
+        return repl__rebuild_next(
+            r, "it was made a primary by hand or from an older copy, or followed such a "
+               "one, and was stopped");
     if ((r->own->rebuilding & ~r->view->sync->seal.voters & repl_bit(r->me)) &&
-        r->mind->rebuilds != r->own->rebuilds && rebuild(r, "an operator wants a new copy"))
+        r->mind->rebuilds != r->own->rebuilds &&
+        repl__rebuild_next(r, "an operator wants a new copy"))
         return REPL_DO_REBUILD;
     if (db->role == REPL_STOPPED)
         return hands || may_stay_down(r) ? REPL_DO_NOTHING : REPL_DO_START_SEALED;
@@ -446,7 +392,7 @@ static enum repl_action_kind pace(const struct repl__round *r, enum repl_action_
     if (mind->failure[0])
         repl__say(r->trouble, "%s: %s", repl_action_words[kind], mind->failure);
     uint64_t wait_ms = AGAIN_MS << (mind->tries < DOUBLINGS_MAX ? mind->tries : DOUBLINGS_MAX);
-    if (kind == REPL_DO_REWIND || kind == REPL_DO_REBUILD)
+    if (kind == REPL_DO_REBUILD || (kind == REPL_DO_REWIND && repl_traits(r->view->spec)->in_place))
         wait_ms *= COPY_AGAIN;
     return r->view->now_ms - mind->tried_ms < wait_ms ? REPL_DO_NOTHING : kind;
 }
@@ -573,6 +519,7 @@ void repl_member_did(struct repl_mind *mind, const struct repl_action *action, c
     if (action->kind == REPL_DO_REWIND && failure) {
         mind->rewinds_failed++;
         mind->rewind_failed_ms = now_ms;
+        repl__say(mind->rewind_failure, "%s", failure);
     } else if (action->kind == REPL_DO_REWIND || action->kind == REPL_DO_REBUILD) {
         mind->rewinds_failed = 0;
     }

@@ -61,7 +61,8 @@ struct repl_mind {
     enum repl_action_kind last; /* tried; the same again waits longer each time */
     unsigned tries, rewinds_failed;
     uint64_t tried_ms, rewind_failed_ms, copied_ms;
-    char failure[REPL_TEXT_BYTES]; /* of that; "" = none */
+    char failure[REPL_TEXT_BYTES];        /* of that; "" = none */
+    char rewind_failure[REPL_TEXT_BYTES]; /* of the last of `rewinds_failed` */
 };
 
 /* Fills ret_report up to `trouble`, and leaves the rest of it. */

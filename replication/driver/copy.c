@@ -4,13 +4,14 @@
  * member's settings. To the rest of the driver it is another cluster, known by its folder:
  *
  *     FOLDER/data             with the server's socket
+ *     FOLDER/space-OID        its tablespaces
  *     FOLDER/postgresql.conf  pg_hba.conf  postgresql.log
  */
 #include "replication/driver/copy_int.h"
 
 #include "gtm/base/fs.h"
 #include "gtm/base/mem.h"
-#include "gtm/model/tables/node.h"
+#include "replication/driver/rejoin_int.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -38,6 +39,7 @@ struct making {
     struct pg *source, *pg; /* the member, and the copy; failures stand in the second */
     struct repl_copy_room room;
     uint64_t until_ms, began_ms; /* the whole; this step */
+    struct gtm_buf mappings;
     pid_t keeper;
     int keeper_fd;
 };
@@ -87,18 +89,46 @@ static bool read_disk(struct pg *pg, const char *folder, struct repl_copy_room *
     return true;
 }
 
-/* The copy's links, and those that its recovery makes, would lead to the member's files. */
-static bool has_no_tablespace(struct pg *source)
+/* Only this version's folder of a location is the member's. */
+static bool add_tablespace_size(struct pg *pg, const char *path, const char *name, void *bytes)
 {
-    return pg_is_empty(source, pg_in_data(source, "pg_tblspc").s) ||
-           pg_fail(source, GTM_EUNSUPPORTED, "gtm does not copy a database with tablespaces");
+    return !pg_begins(name, pg_path("PG_%u_", pg->version).s) || add_size(pg, path, name, bytes);
+}
+
+static bool add_location_size(struct pg *pg, const char *path, const char *name, void *bytes)
+{
+    (void)name;
+    return !*pg_link_target(path).s || pg_each_file(pg, path, add_tablespace_size, bytes);
+}
+
+static void read_version(struct pg *source)
+{
+    char *version = pg_read(source, pg_in_data(source, "PG_VERSION").s);
+    source->version = version ? (unsigned)strtoul(version, NULL, 10) : 0;
+    gtm_free(version);
+}
+
+/* If the copy replays a CREATE TABLESPACE, it links to the member's files. */
+static bool may_copy_tablespaces(struct pg *source)
+{
+    return pg_is_empty(source, pg_in_data(source, "pg_tblspc").s) || pg_can_wall_files() ||
+           pg_fail(source, GTM_EUNSUPPORTED,
+                   "a copy of a database with tablespaces needs Landlock, which this kernel lacks");
+}
+
+static bool is_readable(struct pg *source)
+{
+    struct pg_path found = pg_in_data(source, "lost+found");
+    return access(found.s, R_OK | X_OK) == 0 || errno != EACCES ||
+           pg_fail(source, GTM_EDENIED,
+                   "pg_basebackup cannot read %s: give it to the server's user", found.s);
 }
 
 static bool survey(struct pg *source, const char *folder, bool sizes, struct repl_copy_room *room)
 {
     char data[PATH_MAX], place[PATH_MAX];
     uint64_t bytes = 0;
-    if (!read_disk(source, folder, room) || !has_no_tablespace(source))
+    if (!read_disk(source, folder, room) || !may_copy_tablespaces(source) || !is_readable(source))
         return false;
     if (realpath(source->data, data) && realpath(folder, place) &&
         pg_begins(pg_path("%s/", place).s, pg_path("%s/", data).s))
@@ -106,7 +136,9 @@ static bool survey(struct pg *source, const char *folder, bool sizes, struct rep
                        "%s lies in the database's folder: name another copy_dir", folder);
     if (!sizes)
         return true;
-    if (!pg_read_control(source) || !pg_each_file(source, source->data, add_size, &bytes))
+    read_version(source);
+    if (!pg_read_control(source) || !pg_each_file(source, source->data, add_size, &bytes) ||
+        !pg_each_file(source, pg_in_data(source, "pg_tblspc").s, add_location_size, &bytes))
         return false;
     /* Recovery begins at the last restartpoint. */
     const struct pg_control *control = &source->control;
@@ -226,6 +258,25 @@ static void note_progress(void *ctx, const char *line)
     m->call->tell(m->call->ctx, m->copy);
 }
 
+static bool map_tablespace(struct pg *pg, const char *path, const char *oid, void *ctx)
+{
+    struct making *m = ctx;
+    struct pg_path location = pg_link_target(path);
+    (void)pg;
+    if (*location.s)
+        pg_add_mapping(&m->mappings, location.s, pg_path("%s/space-%s", m->call->folder, oid).s);
+    return true;
+}
+
+static bool is_inside(struct pg *pg, const char *path, const char *oid, void *ctx)
+{
+    struct pg_path location = pg_link_target(path);
+    (void)ctx;
+    return !*location.s || pg_same(basename(location.s), pg_path("space-%s", oid).s) ||
+           pg_fail(pg, GTM_ECONFLICT,
+                   "tablespace %s was created during the copy: run the drill again", oid);
+}
+
 /* Without a slot: nothing that the member would have to keep or clean up. */
 static bool fetch(struct making *m)
 {
@@ -234,15 +285,18 @@ static bool fetch(struct making *m)
     kb = kb < RATE_MIN_KB ? RATE_MIN_KB : kb > RATE_MAX_KB ? RATE_MAX_KB : kb;
     struct pg_path rate = pg_path("--max-rate=%" PRIu64 "k", kb);
     struct pg_tool tool = {.on_line = note_progress, .ctx = m};
-    const char *argv[] = {"pg_basebackup", "-D",         m->pg->data,         "-d",
-                          conninfo,        "--progress", "--checkpoint=fast", "--wal-method=stream",
-                          "--no-slot",     "--no-sync",  "--no-password",     "--no-manifest",
-                          rate.s,          NULL};
-    char *version = pg_read(m->source, pg_in_data(m->source, "PG_VERSION").s);
-    m->source->version = version ? (unsigned)strtoul(version, NULL, 10) : 0;
-    gtm_free(version);
-    if (!pg_conninfo(m->source, m->call->me, "gtm copy", conninfo) ||
-        !pg_tool_start(m->source, &tool, argv))
+    const char *argv[PG_BASEBACKUP_WORDS] = {
+        "pg_basebackup", "-D",         m->pg->data,         "-d",
+        conninfo,        "--progress", "--checkpoint=fast", "--wal-method=stream",
+        "--no-slot",     "--no-sync",  "--no-password",     "--no-manifest",
+        rate.s};
+    bool started =
+        pg_each_file(m->source, pg_in_data(m->source, "pg_tblspc").s, map_tablespace, m) &&
+        pg_append_mappings(m->source, &m->mappings, argv) &&
+        pg_conninfo(m->source, m->call->me, "gtm copy", conninfo) &&
+        pg_tool_start(m->source, &tool, argv);
+    gtm_buf_fini(&m->mappings);
+    if (!started)
         return failed_at_source(m);
     while (!pg_tool_poll(&tool, WAIT_MS)) {
         m->pg->deadline_ms = tool.heard_ms + PG_LONG_MS;
@@ -253,7 +307,8 @@ static bool fetch(struct making *m)
     }
     if (!tool.succeeded)
         return pg_fail(m->pg, GTM_ESTATE, "%s", tool.said);
-    return has_no_tablespace(m->source) || failed_at_source(m);
+    return (may_copy_tablespaces(m->source) || failed_at_source(m)) &&
+           pg_each_file(m->pg, pg_in_data(m->pg, "pg_tblspc").s, is_inside, NULL);
 }
 
 /* Recovery needs the limits of who wrote the log. Nothing else is taken over. */
@@ -321,6 +376,8 @@ static bool start(struct making *m)
     pg->version = m->source->version;
     if (!configure(m) || !pg_raise_walls(pg, pg->state, &m->copy->walled))
         return false;
+    if (!m->copy->walled && !pg_is_empty(pg, pg_in_data(pg, "pg_tblspc").s))
+        return pg_fail(pg, GTM_EUNSUPPORTED, "a copy with tablespaces cannot be isolated here");
     int fd = open(log.s, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
     if (fd < 0)
         return pg_fail_errno(pg, "open", log.s);

@@ -12,6 +12,7 @@
 /* Makes pg->walls for a server that lives in that folder. *ret_files: they hold for files, too. */
 bool pg_raise_walls(struct pg *pg, const char *folder, bool *ret_files);
 void pg_drop_walls(struct pg *pg);
+bool pg_can_wall_files(void);
 
 /* --- copy_checks.c --- */
 /* Of the promoted copy. False: it could not be asked at all. */

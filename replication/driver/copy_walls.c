@@ -86,6 +86,11 @@ static bool allow(struct pg *pg, const char *path, uint64_t rights)
     return ok;
 }
 
+bool pg_can_wall_files(void)
+{
+    return syscall(SYS_landlock_create_ruleset, NULL, 0, LANDLOCK_CREATE_RULESET_VERSION) >= 1;
+}
+
 bool pg_raise_walls(struct pg *pg, const char *folder, bool *ret_files)
 {
     long version = syscall(SYS_landlock_create_ruleset, NULL, 0, LANDLOCK_CREATE_RULESET_VERSION);

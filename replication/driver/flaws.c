@@ -83,16 +83,6 @@ static bool check_settings(struct pg *pg, const char *options, struct repl_flaws
     return ok;
 }
 
-/* pg_rewind reads every file of its source, and writes it over its target's. Keys and copies of the
- * configuration, which are what root leaves there, lie at the top. */
-static bool check_file(struct pg *pg, const char *path, const char *name, void *flaws)
-{
-    (void)pg;
-    if (access(path, R_OK | W_OK) != 0 && errno != ENOENT)
-        pg_flaw(flaws, REPL_FLAW_FILE_RIGHTS, "%s", name);
-    return true;
-}
-
 bool pg_find_flaws(struct pg *pg)
 {
     struct repl_flaws flaws = {.checked = true, .version = (uint16_t)pg->version};
@@ -104,7 +94,7 @@ bool pg_find_flaws(struct pg *pg)
     gtm_free(options);
     if (!ok)
         return false;
-    if (!pg_each_file(pg, pg->data, check_file, &flaws) || !pg_check_tables(pg, &flaws) ||
+    if (!pg_check_rejoin(pg, &flaws) || !pg_check_tables(pg, &flaws) ||
         !pg_check_archive(pg, &flaws))
         pg_flaw(&flaws, REPL_FLAW_UNCHECKED, "%s", pg->err.text);
     if (pg->lookup.failed && !pg->status.standby)

@@ -179,13 +179,18 @@ enum pg_torn pg_torn(struct pg *pg)
     return pg_file_is(path.s, "copied\n") ? PG_COPIED : PG_COPYING;
 }
 
+bool pg_mark_as(struct pg *pg, const char *text)
+{
+    return pg_write(pg, pg_in_state(pg, "folder").s, pg->data) &&
+           pg_write(pg, pg_in_state(pg, "torn").s, text);
+}
+
 bool pg_mark(struct pg *pg, enum pg_torn torn)
 {
     struct pg_path path = pg_in_state(pg, "torn");
     if (torn == PG_WHOLE)
         return pg_remove(pg, path.s) && pg_sync(pg, pg->state);
-    return pg_write(pg, pg_in_state(pg, "folder").s, pg->data) &&
-           pg_write(pg, path.s, torn == PG_COPIED ? "copied\n" : "copying\n");
+    return pg_mark_as(pg, torn == PG_COPIED ? "copied\n" : "copying\n");
 }
 
 static bool read_version(struct pg *pg)
@@ -242,8 +247,7 @@ bool pg_survey(struct pg *pg)
     struct gtm_error why = pg->err;
     /* What half a copy left may go; what lies in a folder that was named since may not. */
     bool debris = pg_torn(pg) != PG_WHOLE && pg_file_is(pg_in_state(pg, "folder").s, pg->data);
-    pg->empty =
-        !pg->postmaster && why.code != GTM_EUNSUPPORTED && (debris || pg_is_empty(pg, pg->data));
+    pg->empty = !pg->postmaster && why.code != GTM_EUNSUPPORTED && (debris || pg_holds_nothing(pg));
     pg->err = why;
     return pg->empty;
 }

@@ -22,18 +22,35 @@ void pg_end_inquiry(struct pg *pg)
     pg->inquiry = (struct pg_inquiry){0};
 }
 
+/* answer: of oldest_segment_sql. */
+static uint64_t oldest_lsn_of(const struct pg *pg, const char *answer)
+{
+    uint64_t name = pg_begins(answer, "oldest ") ? pg_parse_lsn(answer + strlen("oldest ")) : 0;
+    return (name >> 32 << 32) + (name & UINT32_MAX) * pg->control.segment_bytes;
+}
+
+uint64_t pg_ask_oldest_wal(struct pg *pg, int member)
+{
+    pg_allow(pg, PG_ACT_MS);
+    PGconn *conn = pg_connect_member(pg, member);
+    PGresult *r = pg_query(pg, conn, oldest_segment_sql, NULL);
+    uint64_t lsn = PQntuples(r) ? oldest_lsn_of(pg, PQgetvalue(r, 0, 0)) : 0;
+    PQclear(r);
+    PQfinish(conn);
+    return lsn;
+}
+
 static void conclude(struct pg *pg)
 {
     struct pg_inquiry *inquiry = &pg->inquiry;
     const char *said = inquiry->tool.said;
     bool answered = inquiry->tool.succeeded && pg_begins(said, "oldest ");
-    uint64_t name = answered ? pg_parse_lsn(said + strlen("oldest ")) : 0;
-    uint64_t oldest_lsn = (name >> 32 << 32) + (name & UINT32_MAX) * pg->control.segment_bytes;
-    inquiry->wal_gone = oldest_lsn > inquiry->lsn;
+    inquiry->oldest_lsn = answered ? oldest_lsn_of(pg, said) : 0;
+    inquiry->wal_gone = inquiry->oldest_lsn > inquiry->lsn;
     inquiry->slot_gone = answered && *pg->status.slot && strstr(said, "|slots 0");
     if (inquiry->wal_gone)
-        said = "it no longer has the WAL that is needed; a higher wal_keep_size saves the next "
-               "rebuild";
+        said = "it no longer has the WAL that is needed; a restore_command or a higher "
+               "wal_keep_size saves the next rebuild";
     else if (answered)
         said =
             pg->status.sender_port ? "" : "it lets the agent in, so see the logs of both servers";

@@ -264,6 +264,7 @@ static bool look_at_standby(struct pg *pg, const char *conf, struct repl_databas
         memset(pg->limits, 0, sizeof(pg->limits));
     pg_commits_wait(pg); /* now, so that a promotion need not wait for the proof */
     pg_inquire(pg, db, findings);
+    pg_catch_up(pg, db, findings);
     if (pg->inquiry.slot_gone && !db->wal_gone) /* the next FOLLOW does without */
         db->upstream = REPL_STRANGER;
     if (db->torn && pg_torn(pg) == PG_COPIED) { /* it answers, so it is consistent */
@@ -397,8 +398,9 @@ static bool waits_in_vain(struct pg *pg)
 /* Leaves the role unknown when the server is to be asked. */
 static bool look_outside(struct pg *pg, struct repl_database *db, struct repl_findings *findings)
 {
+    bool closed = pg_close_rewind(pg);
     *db = (struct repl_database){.upstream = REPL_STRANGER, .torn = pg_torn(pg) != PG_WHOLE};
-    if (!pg_survey(pg))
+    if (!closed || !pg_survey(pg))
         return false;
     if (pg->empty) {
         db->role = REPL_EMPTY;

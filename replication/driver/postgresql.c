@@ -169,6 +169,7 @@ static void close_driver(struct repl_driver *driver)
     struct pg *pg = (struct pg *)driver;
     pg_end_inquiry(pg);
     pg_pause_scan(pg);
+    pg_end_catch_up(pg);
     pg_end_lookup(pg);
     pg_leave_slots(pg);
     pg_disconnect(pg);

@@ -132,9 +132,25 @@ struct pg_tool {
 /* Why a standby does not stream. */
 struct pg_inquiry {
     struct pg_tool tool;
-    uint64_t due_ms, lsn;
+    uint64_t due_ms, lsn, oldest_lsn; /* the last: where the upstream's WAL begins */
     bool wal_gone, slot_gone;
     char why[REPL_TEXT_BYTES];
+};
+
+/* Segments from next_lsn up to end_lsn are to come from the archive. */
+struct pg_catch_up {
+    struct pg_tool tool;
+    uint32_t timeline, checked; /* the primary's; the last whose history was compared */
+    uint64_t next_lsn, end_lsn, seen_lsn, due_ms, fed_ms;
+    unsigned failures;
+    char why[REPL_TEXT_BYTES];
+};
+
+struct pg_rejoin {
+    struct pg_catch_up catch_up;
+    uint32_t checkpointed; /* the source's timeline, once it has made a checkpoint for a rewind */
+    uint64_t lacking_ms;   /* since when a rewind lacks WAL that the archive does not give */
+    bool has_streamed;
 };
 
 /* Replay of a server that has not opened yet. */
@@ -219,6 +235,7 @@ struct pg {
     struct pg_slots slots;
     struct pg_features features;
     struct pg_inquiry inquiry;
+    struct pg_rejoin rejoin;
 };
 
 static inline bool pg_same(const char *a, const char *b)
@@ -267,6 +284,7 @@ bool pg_clear(struct pg *pg, const char *folder);
 enum pg_torn { PG_WHOLE, PG_COPYING, PG_COPIED };
 enum pg_torn pg_torn(struct pg *pg);
 bool pg_mark(struct pg *pg, enum pg_torn torn);
+bool pg_mark_as(struct pg *pg, const char *text); /* PG_COPYING, with a mark of rejoin_int.h */
 /* What the folder holds, and whether a server runs on it. */
 bool pg_survey(struct pg *pg);
 
@@ -287,7 +305,6 @@ bool pg_depose(struct pg *pg);
 
 /* --- configuration.c --- */
 bool pg_save_configuration(struct pg *pg);
-bool pg_restore_configuration(struct pg *pg);
 
 /* --- brake.c --- */
 bool pg_has_brake(const struct pg *pg);
@@ -457,6 +474,7 @@ unsigned pg_unarchived(struct pg *pg, uint32_t last_timeline);
 /* --- inquiry.c --- */
 void pg_inquire(struct pg *pg, struct repl_database *db, struct repl_findings *findings);
 void pg_end_inquiry(struct pg *pg);
+uint64_t pg_ask_oldest_wal(struct pg *pg, int member); /* 0: it has not answered */
 
 /* --- set_up.c --- */
 bool pg_write_passfile(struct pg *pg);
@@ -498,8 +516,18 @@ bool pg_follow(struct pg *pg, const struct repl_action *action);
 bool pg_checkpoint(struct pg *pg);
 bool pg_promote(struct pg *pg, const struct repl_action *action);
 
-/* --- rejoin.c, tail.c --- */
+/* --- rejoin.c and the files of rejoin_int.h; tail.c --- */
 bool pg_rejoin(struct pg *pg, const struct repl_action *action);
+/* Ends a rewind that was cut off: the member is whole again if nothing was written. */
+bool pg_close_rewind(struct pg *pg);
+/* Is the data folder empty, apart from what a new volume has? */
+bool pg_holds_nothing(struct pg *pg);
+/* Adds what would stop a rewind or rebuild of this member, or from it. */
+bool pg_check_rejoin(struct pg *pg, struct repl_flaws *flaws);
+/* After pg_inquire: fetches WAL from the archive, and clears wal_gone while that works. Never
+ * waits. */
+void pg_catch_up(struct pg *pg, struct repl_database *db, struct repl_findings *findings);
+void pg_end_catch_up(struct pg *pg);
 /* Its WAL from `fork` to the end of `timeline`. Writes to `heartbeat` are not counted. */
 bool pg_keep_tail(struct pg *pg, struct repl_position fork, uint32_t timeline,
                   struct pg_relation heartbeat);

@@ -3,124 +3,126 @@
  * REWIND and REBUILD. Whatever can refuse them comes before the marker, and the marker before the
  * first byte.
  */
-#include "replication/driver/postgresql_int.h"
+#include "replication/driver/rejoin_int.h"
 
 #include "gtm/base/fs.h"
 
-#include <fcntl.h>
 #include <inttypes.h>
 #include <limits.h>
 #include <stdlib.h>
-#include <sys/stat.h>
-#include <unistd.h>
 
-struct source {
-    int member;
-    char conninfo[PG_VALUE_BYTES];
-    uint32_t timeline;
-    struct repl_history history;
-    struct pg_relation heartbeat;
-    bool has_tablespaces, has_configuration, has_free_slot;
-};
-
+/* A tablespace without an absolute location lies in pg_tblspc itself, and moves with that. */
 static const char source_sql[] =
-    "SELECT timeline, (SELECT system_identifier FROM pg_control_system()) AS system_id,"
-    " current_setting('server_version_num')::int / 10000 AS version,"
-    " (SELECT count(*) > 2 FROM pg_tablespace) AS tablespaces,"
+    "SELECT timeline, c.system_identifier AS system_id, version,"
+    " concat('PG_', version, '_', c.catalog_version_no) AS folder,"
+    " s.oid, s.spcname AS tablespace, pg_tablespace_location(s.oid) AS location,"
+    " CASE WHEN timeline IS NOT NULL THEN pg_current_wal_insert_lsn() END AS lsn,"
     " (SELECT count(*) < current_setting('max_replication_slots')::int FROM pg_replication_slots)"
     " AS free_slot,"
+    " (SELECT setting FROM pg_settings WHERE name = 'checkpoint_timeout') AS checkpoint_s,"
+    " (SELECT setting FROM pg_settings WHERE name = 'ssl_key_file' AND "
+    "current_setting('ssl')::bool)"
+    " AS key,"
     " (pg_stat_file('postgresql.conf', true)).size IS NOT NULL AS configuration,"
     " (SELECT oid FROM pg_database WHERE datname = 'postgres') AS database,"
     " pg_relation_filenode(coalesce(to_regclass('gtm.beat'), to_regclass('gtm.heartbeat')))"
     "  AS heartbeat,"
     " encode(pg_read_binary_file('pg_wal/' || timeline || '.history', 0, 1048576, true), 'escape')"
     " AS history FROM (SELECT CASE WHEN NOT pg_is_in_recovery()"
-    " THEN left(pg_walfile_name(pg_current_wal_lsn()), 8) END) t (timeline)";
+    " THEN left(pg_walfile_name(pg_current_wal_lsn()), 8) END,"
+    " current_setting('server_version_num')::int / 10000) t (timeline, version)"
+    " CROSS JOIN pg_control_system() c"
+    " LEFT JOIN pg_tablespace s ON pg_tablespace_location(s.oid) LIKE '/%'";
 
-static bool judge_source(struct pg *pg, const PGresult *r, struct source *source)
+const struct gtm_node_rejoin *pg_rejoin_keys(const struct pg *pg)
+{
+    static const struct gtm_node_rejoin none;
+    return pg->config ? &pg->config->rejoin : &none;
+}
+
+static bool judge_source(struct pg *pg, const PGresult *r, struct pg_source *source)
 {
     if (pg_number(r, 0, "system_id") != pg->call->system_id)
         return pg_fail(pg, GTM_ECONFLICT, "its system id is not the group's: check its dsn");
     if (!source->timeline || strtoul(pg_text(r, 0, "timeline"), NULL, 16) != source->timeline)
         return pg_fail(pg, GTM_ESTATE, "it is not the primary of timeline %u", source->timeline);
     pg->version = (unsigned)pg_number(r, 0, "version");
-    source->has_tablespaces = pg_flag(r, 0, "tablespaces");
-    source->has_free_slot = pg_flag(r, 0, "free_slot");
-    source->has_configuration = pg_flag(r, 0, "configuration");
     source->heartbeat.database = (uint32_t)pg_number(r, 0, "database");
     source->heartbeat.file = (uint32_t)pg_number(r, 0, "heartbeat");
     return pg_parse_history(pg_text(r, 0, "history"), &source->history) ||
            pg_fail(pg, GTM_ECORRUPT, "the history of its timeline is damaged");
 }
 
-/* pg_rewind reads the source's timeline from its last checkpoint. */
-static bool ask_source(struct pg *pg, struct source *source, bool checkpoint)
+/* pg_rewind reads the source's timeline from its last checkpoint. One is enough for all tries. */
+static bool ask_source(struct pg *pg, struct pg_source *source, bool checkpoint)
 {
     pg_allow(pg, PG_ACT_MS);
     PGconn *conn = pg_connect_member(pg, source->member);
-    PGresult *r = pg_query(pg, conn, source_sql, NULL);
-    bool ok = r && judge_source(pg, r, source);
-    if (ok && checkpoint) {
-        PQclear(r);
+    PQclear(source->facts);
+    source->facts = pg_query(pg, conn, source_sql, NULL);
+    bool ok = source->facts && judge_source(pg, source->facts, source);
+    if (ok && checkpoint && pg->rejoin.checkpointed != source->timeline) {
         pg_allow(pg, PG_LONG_MS);
-        r = pg_query(pg, conn, "SELECT gtm.checkpoint()", NULL);
+        PGresult *r = pg_query(pg, conn, "SELECT gtm.checkpoint()", NULL);
         ok = r != NULL;
+        pg->rejoin.checkpointed = ok ? source->timeline : 0;
+        PQclear(r);
     }
-    PQclear(r);
     PQfinish(conn);
     pg_allow(pg, PG_ACT_MS);
+    if (!ok &&
+        (strstr(pg->err.text, "too many clients") || strstr(pg->err.text, "slots are reserved")))
+        gtm_error_set(&pg->err, pg->err.code,
+                      "it has no free connection. Free one; from PostgreSQL 16 on, "
+                      "reserved_connections keeps some for gtm");
     if (!ok)
         gtm_error_wrap(&pg->err, "nothing is copied from %s",
                        repl_member_name(pg->call->spec, source->member));
     return ok;
 }
 
-static bool may_rebuild(struct pg *pg, const struct source *source)
-{
-    struct stat data, wal;
-    const char *what = NULL;
-    if (pg->empty && !source->has_configuration && !*pg_debian_folder(pg).s &&
-        !pg_exists(pg_in_state(pg, "configuration").s))
-        return pg_fail(pg, GTM_ESTATE,
-                       "a copy would have no postgresql.conf: put one, and pg_hba.conf, into %s",
-                       pg_in_state(pg, "configuration").s);
-    if (source->has_tablespaces || !pg_is_empty(pg, pg_in_data(pg, "pg_tblspc").s))
-        what = "tablespaces";
-    else if (lstat(pg_in_data(pg, "pg_wal").s, &wal) == 0 && stat(pg->data, &data) == 0 &&
-             (S_ISLNK(wal.st_mode) || wal.st_dev != data.st_dev))
-        what = "a linked or mounted pg_wal";
-    else if (pg_exists(pg_in_data(pg, "lost+found").s))
-        what = "lost+found in its folder";
-    return !what || pg_fail(pg, GTM_EUNSUPPORTED,
-                            "gtm does not rebuild a database with %s: stop the agent, copy it with "
-                            "pg_basebackup -R, and rm -f %s{.json,/torn}",
-                            what, pg->state);
-}
-
-static bool may_touch(struct pg *pg, const struct source *source, bool rewinds)
+static bool has_state_apart(struct pg *pg)
 {
     char data[PATH_MAX], state[PATH_MAX];
+    return !realpath(pg->data, data) || !realpath(pg->state, state) ||
+           !pg_begins(pg_path("%s/", state).s, pg_path("%s/", data).s) ||
+           pg_fail(pg, GTM_EINVAL, "the agent's folder %s lies in the database's: move it out",
+                   pg->state);
+}
+
+bool pg_may_rebuild(struct pg *pg)
+{
+    struct pg_path program, mount = pg_mounted_part(pg);
+    if (*mount.s)
+        return pg_fail(pg, GTM_EUNSUPPORTED,
+                       "%s is a mount point: mount the whole data folder, or use a tablespace",
+                       mount.s);
+    return has_state_apart(pg) && pg_program(pg, "pg_basebackup", &program);
+}
+
+static bool may_touch(struct pg *pg, const struct pg_source *source, bool rewinds)
+{
     struct pg_path program;
-    if (realpath(pg->data, data) && realpath(pg->state, state) &&
-        pg_begins(pg_path("%s/", state).s, pg_path("%s/", data).s))
-        return pg_fail(pg, GTM_EINVAL, "the agent's folder %s lies in the database's: move it out",
-                       pg->state);
+    if (pg_rewind_is_open(pg))
+        return pg_close_rewind(pg) &&
+               pg_fail(pg, GTM_ESTATE, "its last rewind had not ended, so it is judged again");
     if (!pg->empty && pg->control.system_id != pg->call->system_id)
         return pg_fail(pg, GTM_ECONFLICT,
                        "%s holds another database (system id %" PRIu64
                        "): move it away to have the member rebuilt",
                        pg->data, pg->control.system_id);
-    if (rewinds && (!pg->control.can_rewind || pg_torn(pg) != PG_WHOLE))
+    if (!rewinds)
+        return pg_may_rebuild(pg) && pg_check_configuration(pg, source);
+    if (!pg->control.can_rewind || pg_torn(pg) != PG_WHOLE)
         return pg_fail(
             pg, GTM_ESTATE,
             "it is torn, or has neither checksums nor wal_log_hints: it must be rebuilt");
-    return pg_program(pg, rewinds ? "pg_rewind" : "pg_basebackup", &program) &&
-           (rewinds || may_rebuild(pg, source));
+    return has_state_apart(pg) && pg_program(pg, "pg_rewind", &program);
 }
 
 /* Where the histories part; unknown when they do not. */
-static struct repl_position find_fork(struct pg *pg, const struct source *source, uint32_t timeline,
-                                      bool wrote)
+static struct repl_position find_fork(struct pg *pg, const struct pg_source *source,
+                                      uint32_t timeline, bool wrote)
 {
     struct repl_position fork = {0};
     struct repl_history own;
@@ -159,7 +161,7 @@ static bool is_no_writer(struct pg *pg)
     return pg_has_stopped(pg) || pg_seal(pg);
 }
 
-static bool stop_for_rewind(struct pg *pg, const struct source *source, uint32_t timeline)
+static bool stop_for_rewind(struct pg *pg, const struct pg_source *source, uint32_t timeline)
 {
     /* pg_rewind would find nothing to do for a twin, and leave its rows. */
     pg->beyond_rewind = timeline == source->timeline;
@@ -181,7 +183,7 @@ static bool stop_for_rewind(struct pg *pg, const struct source *source, uint32_t
     return pg_forget_timelines(pg, timeline);
 }
 
-static bool keep_and_stop(struct pg *pg, const struct source *source, struct repl_position fork,
+static bool keep_and_stop(struct pg *pg, const struct pg_source *source, struct repl_position fork,
                           bool rewinds)
 {
     if (pg->empty || pg_torn(pg) != PG_WHOLE)
@@ -201,7 +203,7 @@ static bool keep_and_stop(struct pg *pg, const struct source *source, struct rep
 }
 
 /* "1234/5678 kB (21%)" */
-static void note_progress(void *ctx, const char *line)
+void pg_note_percent(void *ctx, const char *line)
 {
     const struct pg *pg = ctx;
     const char *at = strstr(line, " kB (");
@@ -210,83 +212,109 @@ static void note_progress(void *ctx, const char *line)
         atomic_store(pg->call->percent, (unsigned)percent);
 }
 
-static bool copy(struct pg *pg, const struct source *source, bool rewinds)
+bool pg_run_long(struct pg *pg, struct pg_tool *tool, const char *const *argv, uint64_t quiet_ms,
+                 uint64_t total_ms)
 {
-    struct pg_tool tool = {.on_line = note_progress, .ctx = pg};
-    const char *back[] = {"pg_rewind",
-                          "-D",
-                          pg->data,
-                          "--source-server",
-                          source->conninfo,
-                          "--progress",
-                          "--no-ensure-shutdown",
-                          "--no-sync",
-                          NULL};
-    const char *whole[] = {"pg_basebackup",
-                           "-D",
-                           pg->data,
-                           "-d",
-                           source->conninfo,
-                           "--progress",
-                           "--checkpoint=fast",
-                           "--wal-method=stream",
-                           "--no-password",
-                           "--no-manifest",
-                           "--no-sync",
-                           source->has_free_slot ? NULL : "--no-slot",
-                           NULL};
-    if (rewinds)
-        return pg_tool_run(pg, &tool, back);
-    /* Without its control file nobody can start what is half removed. */
-    return pg_remove(pg, pg_in_data(pg, "global/pg_control").s) && pg_clear(pg, pg->data) &&
-           gtm_fs_mkdirs(pg->data, 0700, &pg->err) == 0 &&
-           (chmod(pg->data, 0700) == 0 || pg_fail_errno(pg, "protect", pg->data)) &&
-           pg_tool_run(pg, &tool, whole);
+    uint64_t end_ms = total_ms ? pg_now_ms() + total_ms : UINT64_MAX;
+    if (!pg_tool_start(pg, tool, argv))
+        return false;
+    while (!pg_tool_poll(tool, 20)) {
+        pg->deadline_ms =
+            quiet_ms && tool->heard_ms + quiet_ms < end_ms ? tool->heard_ms + quiet_ms : end_ms;
+        if (!pg_in_time(pg, argv[0])) {
+            pg_tool_end(tool);
+            return false;
+        }
+    }
+    pg_allow(pg, PG_ACT_MS);
+    return tool->succeeded || pg_fail(pg, GTM_ESTATE, "%s failed: %s", argv[0], tool->said);
 }
 
-/* One call for each file system is much quicker than the tools' one for each file. */
-static bool sync_all(struct pg *pg, const char *path, const char *name, void *ctx)
+/* The signal comes first, so that the database is never in its folder without one. It replaces a
+ * link too. */
+static bool make_own(struct pg *pg, const struct repl_action *action,
+                     const struct pg_source *source, bool backup)
 {
-    (void)name, (void)ctx;
-    int fd = open(path, O_RDONLY | O_CLOEXEC);
-    if (fd < 0)
-        return pg_fail_errno(pg, "open", path);
-    bool ok = syncfs(fd) == 0 || pg_fail_errno(pg, "sync", path);
-    close(fd);
-    return ok;
+    bool intact = pg_file_is(pg_in_state(pg, "torn").s, PG_MARK_WORKING);
+    pg_allow(pg, PG_LONG_MS);
+    return gtm_fs_write_atomic(pg_in_data(pg, "standby.signal").s, "", 0, 0600, &pg->err) == 0 &&
+           pg_settle(pg) && pg_drop_spent(pg) && pg_restore_configuration(pg, intact, backup) &&
+           pg_remove(pg, pg_in_data(pg, PG_WORK).s) &&
+           (backup ? pg_aim_backup(pg, source) : pg_remove(pg, pg_in_state(pg, "from-backup").s)) &&
+           pg_point_at(pg, action, false) && pg_sync_volumes(pg);
 }
 
-/* Of a source that has its socket in its data folder. */
-static bool drop_socket(struct pg *pg, const char *path, const char *name, void *ctx)
+static bool open_copy(struct pg *pg, const struct pg_source *source)
 {
-    (void)ctx;
-    return !pg_begins(name, ".s.PGSQL.") || pg_remove(pg, path);
+    if (!pg_survey(pg))
+        return false;
+    struct repl_position start = pg_label_start(pg, pg->data);
+    pg->beyond_rewind = false;
+    pg->rejoin.lacking_ms = 0;
+    pg->rejoin.has_streamed = false;
+    return pg_drop_forked_wal(pg, source) && pg_start(pg) &&
+           pg_await_copy(pg, source, start.timeline ? start.lsn : pg->control.redo_lsn) &&
+           pg_expect(pg, REPL_STANDBY) && pg_mark(pg, PG_WHOLE);
 }
 
-static bool make_own(struct pg *pg, const struct repl_action *action)
+/* Another copy would end the same way: the fault is in this host's settings. */
+static bool is_fault_of_host(const struct pg *pg)
 {
-    /* Emptied: the source's brake came with the copy. */
-    return pg_write(pg, pg_in_data(pg, "standby.signal").s, "") &&
-           pg_each_file(pg, pg->data, drop_socket, NULL) && pg_restore_configuration(pg) &&
-           pg_point_at(pg, action, false) && sync_all(pg, pg->data, NULL, NULL) &&
-           sync_all(pg, pg_in_data(pg, "pg_wal").s, NULL, NULL) &&
-           pg_each_file(pg, pg_in_data(pg, "pg_tblspc").s, sync_all, NULL);
+    static const char *const patterns[] = {
+        "*configuration file*", "*private key*",           "*certificate*",
+        "*TCP/IP sockets*",     "*could not load*",        "*shared memory*",
+        "*lock file*",          "*could not access file*", NULL};
+    return !pg->postmaster && pg_matches(pg->err.text, patterns);
+}
+
+/* A whole copy that has not opened yet gets one more start before it is thrown away. *ret_ended:
+ * that has settled the action, one way or the other. */
+static bool resume(struct pg *pg, const struct repl_action *action, const struct pg_source *source,
+                   bool *ret_ended)
+{
+    bool opened = pg_kill(pg) && pg_point_at(pg, action, false) && open_copy(pg, source);
+    *ret_ended =
+        opened || is_fault_of_host(pg) || (pg->call->cancel && atomic_load(pg->call->cancel));
+    if (!*ret_ended && pg_is_from_backup(pg))
+        pg_give_up_backup(pg);
+    return opened;
+}
+
+static bool fetch(struct pg *pg, const struct pg_source *source, bool backup)
+{
+    return pg_mark_as(pg, pg_has_own_files(pg) ? PG_MARK_WORKING : PG_MARK_MIXED) &&
+           (backup ? pg_fetch_backup : pg_fetch_primary)(pg, source);
+}
+
+static bool rejoin(struct pg *pg, const struct repl_action *action, struct pg_source *source)
+{
+    bool rewinds = action->kind == REPL_DO_REWIND, ended = false;
+    if (!pg_conninfo(pg, source->member, PG_AGENT_NAME, source->conninfo) ||
+        !pg_write_passfile(pg) || !ask_source(pg, source, false) || !may_touch(pg, source, rewinds))
+        return false;
+    if (!pg->empty && pg_torn(pg) == PG_COPIED && !action->memory.tainted) {
+        bool opened = resume(pg, action, source, &ended);
+        if (ended)
+            return opened;
+        pg_allow(pg, PG_ACT_MS);
+    }
+    /* A file that cannot be saved stays in place all the same, and is a finding of the looks. */
+    pg_save_configuration(pg);
+    /* The stop may take long, so the source is asked again. */
+    if (!pg_claim_volumes(pg, source) || !keep_and_stop(pg, source, action->fork, rewinds) ||
+        !ask_source(pg, source, rewinds) || !pg_claim_volumes(pg, source) ||
+        !pg_note_doomed_slots(pg))
+        return false;
+    bool backup = !rewinds && pg_wants_backup(pg);
+    return (rewinds ? pg_rewind(pg, source) : fetch(pg, source, backup)) &&
+           make_own(pg, action, source, backup) && pg_mark(pg, PG_COPIED) && open_copy(pg, source);
 }
 
 bool pg_rejoin(struct pg *pg, const struct repl_action *action)
 {
-    struct source source = {.member = action->member, .timeline = action->timeline};
-    bool rewinds = action->kind == REPL_DO_REWIND;
-    if (!pg_conninfo(pg, source.member, PG_AGENT_NAME, source.conninfo) || !pg_write_passfile(pg) ||
-        !ask_source(pg, &source, false) || !may_touch(pg, &source, rewinds))
-        return false;
-    /* That may take long, so the source is asked again. */
-    if (!pg_save_configuration(pg) || !keep_and_stop(pg, &source, action->fork, rewinds) ||
-        !ask_source(pg, &source, rewinds) || !pg_note_doomed_slots(pg))
-        return false;
-    if (!pg_mark(pg, PG_COPYING) || !copy(pg, &source, rewinds) || !make_own(pg, action))
-        return false;
-    pg->beyond_rewind = false;
-    return pg_mark(pg, PG_COPIED) && pg_survey(pg) && pg_start(pg) &&
-           pg_await_start(pg, PG_LONG_MS) && pg_mark(pg, PG_WHOLE);
+    struct pg_source source = {.member = action->member, .timeline = action->timeline};
+    pg_end_catch_up(pg);
+    bool ok = rejoin(pg, action, &source);
+    PQclear(source.facts);
+    return ok;
 }

@@ -24,6 +24,7 @@ static const char objects_sql[] =
     " AND to_regclass('gtm.epoch') IS NOT NULL AND to_regclass('gtm.heartbeat') IS NOT NULL"
     " AS tables, rolpassword AS verifier, shobj_description(r.oid, 'pg_authid') AS note,"
     " rolcanlogin AND rolreplication"
+    " AND coalesce(pg_has_role(r.oid, to_regrole('pg_use_reserved_connections'), 'member'), true)"
     " AND has_database_privilege(r.oid, current_database(), 'connect')"
     " AND has_function_privilege(r.oid, 'pg_ls_dir(text, bool, bool)', 'execute')"
     " AND has_function_privilege(r.oid, 'pg_stat_file(text, bool)', 'execute')"
@@ -45,6 +46,8 @@ static const char role_sql[] =
     "REVOKE ALL ON FUNCTION gtm.checkpoint() FROM PUBLIC;"
     "GRANT CONNECT, TEMPORARY ON DATABASE postgres TO " PG_ROLE ";"
     "GRANT USAGE ON SCHEMA gtm TO " PG_ROLE ";"
+    "DO $$BEGIN IF to_regrole('pg_use_reserved_connections') IS NOT NULL THEN" /* for a rewind */
+    " GRANT pg_use_reserved_connections TO " PG_ROLE "; END IF; END$$;"
     "GRANT EXECUTE ON FUNCTION gtm.checkpoint(), pg_ls_dir(text, boolean, boolean),"
     " pg_stat_file(text, boolean), pg_read_binary_file(text),"
     " pg_read_binary_file(text, bigint, bigint, boolean) TO " PG_ROLE;

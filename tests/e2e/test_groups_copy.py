@@ -280,19 +280,16 @@ def test_a_copy_is_removed_from_a_disk_that_comes_after_its_agent(group):
 
 
 @long
-def test_a_damaged_page_of_the_standby_is_a_finding_and_a_tablespace_a_refusal(group):
+def test_a_damaged_page_of_the_standby_is_a_finding(group):
     host = group[SOURCE]
     group.primary().sql("CHECKPOINT")
     lsn = group.primary().value("SELECT pg_current_wal_lsn()")
     wait_for(lambda: host.value("SELECT pg_last_wal_replay_lsn() >= %s", lsn), "the standby has that checkpoint")
     host.sql("CHECKPOINT")
-    file, link = host.data / host.value("SELECT pg_relation_filepath('cards')"), host.data / "pg_tblspc" / "99999"
+    file = host.data / host.value("SELECT pg_relation_filepath('cards')")
     whole = file.read_bytes()
     try:
         file.write_bytes(whole[:-4] + b"rot!")
         ended(group, begin(group, "nightly"), "FAIL", "copying: .*checksum")
-        link.symlink_to(host.dir)
-        wait_for(lambda: "tablespaces" in (try_it(group, "nightly")["verdict"] or ""), "it is refused", every_s=0.5)
     finally:
         file.write_bytes(whole)
-        link.unlink(missing_ok=True)

@@ -90,9 +90,9 @@ def test_unsafe_settings_are_named_and_none_is_changed(group):
     assert ran.code == 0 and "has every proof" in ran.out, ran.out
     primary.sql("ALTER ROLE copier SET synchronous_commit = off; REVOKE ALL ON FUNCTION pg_stat_file(text, bool) FROM gtm_replication")
     primary.sql("BEGIN; PREPARE TRANSACTION 'pay\x1b[2J'")
-    (standby.data / "server.key").touch(0o400)
+    (standby.data / "server.key").touch(0o000)
     with configured(standby, "synchronous_commit = local\nfull_page_writes = off\nwal_level = minimal"):
-        found = wait_found(group, standby, "synchronous_commit", "full_page_writes", "wal_level", "rewind_rights")
+        found = wait_found(group, standby, "synchronous_commit", "full_page_writes", "wal_level", "unreadable")
         assert (found["wal_level"]["takes"], found["full_page_writes"]["takes"]) == ("restart", "reload")
         wait_found(group, primary, "commit_override", "prepared_transactions")
         ran = preflight(group)

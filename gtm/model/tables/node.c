@@ -267,6 +267,10 @@ static void resolve_paths(struct gtm_parse *p, struct gtm_node *node)
         gtm_config_resolve(p, dir, &node->members[i].copy_dir);
         gtm_config_resolve(p, dir, &node->members[i].bin_dir);
         gtm_config_resolve(p, dir, &node->members[i].environment);
+        struct gtm_node_rejoin *rejoin = &node->members[i].rejoin;
+        gtm_config_resolve(p, dir, &rejoin->wal_dir);
+        for (size_t k = 0; k < rejoin->tablespaces_count; k++)
+            gtm_config_resolve(p, dir, &rejoin->tablespaces[k].location);
     }
     for (size_t i = 0; i < node->poolers_count; i++)
         gtm_config_resolve(p, dir, &node->poolers[i].file);

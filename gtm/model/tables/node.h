@@ -107,6 +107,24 @@ struct gtm_node_traces {
     char *token_file, *headers_file, *ca;
 };
 
+/* How a member of PostgreSQL is rewound and rebuilt. Texts that are not set are NULL. */
+#define GTM_NODE_TABLESPACES_MAX 200
+struct gtm_node_tablespace {
+    char *name, *location;
+};
+enum gtm_checkpoint { GTM_CHECKPOINT_AUTO = 0, GTM_CHECKPOINT_FAST, GTM_CHECKPOINT_SPREAD };
+struct gtm_node_rejoin {
+    char *restore_command; /* fetches one file from the WAL archive */
+    char *command;         /* restores a base backup */
+    bool delta;
+    unsigned timeout_ms;
+    double megabytes_per_second; /* 0 = no limit */
+    enum gtm_checkpoint checkpoint;
+    char *wal_dir;
+    struct gtm_node_tablespace *tablespaces;
+    size_t tablespaces_count;
+};
+
 /* A database of this host. */
 #define GTM_NODE_MEMBERS_MAX 64
 enum gtm_begins_as { GTM_BEGINS_AS_LOOK_SAYS = 0, GTM_BEGINS_AS_PRIMARY, GTM_BEGINS_AS_STANDBY };
@@ -119,6 +137,7 @@ struct gtm_node_member {
     char *data;                                              /* its folder, or NULL */
     char *service, *guard; /* its unit, and its guard's socket; or NULL */
     char *copy_dir;        /* or NULL */
+    struct gtm_node_rejoin rejoin;
     bool copies;
     char *program, **args; /* exec: a path, or NULL; what comes before the verb */
     size_t args_count;

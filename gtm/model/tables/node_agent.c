@@ -31,6 +31,64 @@ static const struct gtm_field api_tls_fields[] = {
 };
 static const struct gtm_table api_tls_table = {.title = "api_tls", GTM_FIELDS(api_tls_fields)};
 
+static const struct gtm_field tablespace_fields[] = {
+    TEXT("name", GTM_F_REQUIRED, 63, "its name in the database",
+         GTM_AT(struct gtm_node_tablespace, name)),
+    {.key = "location",
+     .doc = "its folder on this host",
+     .type = GTM_T_FORM,
+     .flags = GTM_F_REQUIRED,
+     GTM_AT(struct gtm_node_tablespace, location),
+     .form = &gtm_form_path},
+};
+static const struct gtm_table tablespace_table = {.title = "tablespace",
+                                                  GTM_FIELDS(tablespace_fields)};
+static const struct gtm_field tablespace_item = OBJECT_ITEM(tablespace_table);
+
+static const char *const checkpoint_words[] = {"auto", "fast", "spread"};
+static const struct gtm_field rebuild_fields[] = {
+    TEXT("command", 0, 1000,
+         "a shell command that restores a base backup into $PGDATA; if it fails, or without one, "
+         "pg_basebackup copies the primary",
+         GTM_AT(struct gtm_node_member, rejoin.command)),
+    {.key = "delta",
+     .doc = "whether that command gets the old database in $PGDATA, instead of an empty folder",
+     .type = GTM_T_BOOL,
+     GTM_AT(struct gtm_node_member, rejoin.delta),
+     .def = "false"},
+    {.key = "timeout",
+     .doc = "how long that command may run",
+     .type = GTM_T_DURATION,
+     GTM_AT(struct gtm_node_member, rejoin.timeout_ms),
+     .min = 1000,
+     .max = 30 * 86400000.0,
+     .def = "24h"},
+    NUMBER("megabytes_per_second", 0, 0.033, 1000,
+           "how fast pg_basebackup may read the primary; default: no limit",
+           GTM_AT(struct gtm_node_member, rejoin.megabytes_per_second)),
+    {.key = "checkpoint",
+     .doc = "the primary's checkpoint at the start of pg_basebackup; auto is spread with a rate "
+            "limit, and fast without",
+     .type = GTM_T_ENUM,
+     GTM_AT(struct gtm_node_member, rejoin.checkpoint),
+     GTM_WORDS(checkpoint_words),
+     .def = "auto"},
+    {.key = "wal_dir",
+     .doc = "where a member without data gets its WAL; default: where it was before, else pg_wal "
+            "in the data folder",
+     .type = GTM_T_FORM,
+     GTM_AT(struct gtm_node_member, rejoin.wal_dir),
+     .form = &gtm_form_path},
+    {.key = "tablespaces",
+     .doc = "where a member gets the tablespaces that it does not have; default: where they were "
+            "before, else where the primary has them",
+     .type = GTM_T_LIST,
+     GTM_LIST_AT(struct gtm_node_member, rejoin.tablespaces, rejoin.tablespaces_count),
+     .item = &tablespace_item,
+     .max = GTM_NODE_TABLESPACES_MAX},
+};
+static const struct gtm_table rebuild_table = {.title = "rebuild", GTM_FIELDS(rebuild_fields)};
+
 static const struct gtm_field member_fields[] = {
 
     MEMBER_TEXT(group, GTM_F_REQUIRED, gtm_form_name, "the group"),
@@ -78,6 +136,11 @@ static const struct gtm_field member_fields[] = {
      GTM_AT(struct gtm_node_member, copies),
      .def = "true"},
     MEMBER_TEXT(copy_dir, 0, gtm_form_path, "the folder in which they do; default: data_dir"),
+    TEXT("restore_command", 0, 1000,
+         "postgresql: how the agent fetches WAL from your archive, with %f and %p; default: the "
+         "restore_command of the server's configuration",
+         GTM_AT(struct gtm_node_member, rejoin.restore_command)),
+    SECTION("rebuild", 0, rebuild_table, "postgresql: how the member gets a new copy"),
     MEMBER_TEXT(program, 0, gtm_form_path,
                 "exec: the path of the program that looks at the store and changes its role"),
     {.key = "args",

@@ -131,8 +131,10 @@ static const char *begin_copy(int m, const struct repl_action *action)
         return "it cannot be rewound";
     check_action(m, action);
     database_crash(m);
-    if (action->kind == REPL_DO_REWIND && suffers(m, F_REWINDS_REFUSED))
+    if (action->kind == REPL_DO_REWIND && suffers(m, F_REWINDS_REFUSED)) {
+        db->can_rewind = false;
         return "it was stopped, but pg_rewind cannot work on it";
+    }
     db->torn = db->half_copied = true;
     db->clean = db->writer = db->braked = false;
     if (action->kind == REPL_DO_REBUILD) {

@@ -431,9 +431,8 @@ STEP(wal_that_is_gone)
 
 STEP(a_rebuild_that_is_cut_off)
 {
-    SH("ln -s ../../etc data2/pg_tblspc/1");
-    SAYS(TRY(C, REBUILD, .member = B, .timeline = 8), "tablespaces");
-    SAYS(err.text, "/state2{.json,/torn}");
+    SH("ln -s /usr data2/pg_tblspc/1");
+    SAYS(TRY(C, REBUILD, .member = B, .timeline = 8), "cannot write into /usr");
     SH("rm data2/pg_tblspc/1");
     assert_int_equal(look(C)->role, REPL_STANDBY);
     pid_t checkpointer = process(B, "checkpointer");

@@ -1,0 +1,81 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * When a member that needs a rewind or a new copy may have it. See member.h.
+ */
+#include "replication/core/core_int.h"
+
+#define REWIND_AGAIN_MS  250u /* doubles with each failure, up to 8 s */
+#define REWIND_DOUBLINGS 5u
+
+/* The primary's report, if a copy can be taken from it now. */
+static const struct repl_report *source_of_copies(const struct repl__round *r)
+{
+    const struct repl_report *primary = repl_fresh(r->view, r->own->member);
+    bool ready = r->own->state == REPL_ACTIVE && primary && primary->sound &&
+                 primary->epoch == r->own->epoch && primary->db.role == REPL_PRIMARY &&
+                 primary->db.set_up;
+    return ready && r->own->member != r->me ? primary : NULL;
+}
+
+/* Both tools would fail halfway, after the member's own data is gone. */
+static bool is_unreadable(const struct repl__round *r, const struct repl_report *primary)
+{
+    char found[REPL_FOUND_BYTES];
+    if (!repl_flaw_has(&primary->flaws, REPL_FLAW_UNREADABLE))
+        return false;
+    repl__say(r->trouble,
+              "it waits for a copy of the primary, but %s: let the server's user read that",
+              repl_flaw_found(&primary->flaws, REPL_FLAW_UNREADABLE, found));
+    return true;
+}
+
+enum repl_action_kind repl__rebuild_next(const struct repl__round *r, const char *why)
+{
+    const struct repl_report *primary = source_of_copies(r);
+    unsigned needed = r->view->spec->acks + 1;
+    if (!primary) {
+        repl__say(r->trouble, "%s; it is rebuilt when another member is the primary", why);
+        return REPL_DO_NOTHING;
+    }
+    const struct repl_report *mine = r->view->reports[r->me];
+    if (r->db->role != REPL_EMPTY && !(mine && mine->flaws.restores) && is_unreadable(r, primary))
+        return REPL_DO_NOTHING;
+    unsigned whole = repl__whole_without(r->view, primary, r->me);
+    /* Its own need must stand in the store first: of two who have one, the later then sees both.
+     * A report from before its last copy is of an earlier need. */
+    if (whole >= needed && (repl__is_whole(r->view, r->me, r->view->reports[r->me]) ||
+                            r->view->heard_ms[r->me] < r->mind->copied_ms))
+        return REPL_DO_NOTHING;
+    if (whole >= needed || r->db->role == REPL_EMPTY)
+        return REPL_DO_REBUILD;
+    if (needed >= (unsigned)r->view->spec->members_count)
+        repl__say(
+            r->trouble,
+            "%s; in so small a group gtm deletes no copy: stop its agent and server, move its "
+            "data away, and start the agent",
+            why);
+    else
+        repl__say(
+            r->trouble,
+            "%s; it is rebuilt when %u other members are whole, now %u. Or stop its agent and "
+            "server, move its data away, and start the agent",
+            why, needed, whole);
+    return REPL_DO_NOTHING;
+}
+
+/* A rewind that failed without changing anything never costs the folder. The driver says when one
+ * is impossible (can_rewind), or has left the folder torn. The server is started between two tries,
+ * so the pacing of member.c does not see them as repeats. */
+enum repl_action_kind repl__rewind_next(const struct repl__round *r)
+{
+    const struct repl_mind *mind = r->mind;
+    unsigned doublings =
+        mind->rewinds_failed < REWIND_DOUBLINGS ? mind->rewinds_failed : REWIND_DOUBLINGS;
+    if (mind->rewinds_failed) {
+        repl__say(r->trouble, "rewind: %s", mind->rewind_failure);
+        if (r->view->now_ms - mind->rewind_failed_ms < REWIND_AGAIN_MS << doublings)
+            return REPL_DO_NOTHING;
+    }
+    const struct repl_report *primary = source_of_copies(r);
+    return primary && !is_unreadable(r, primary) ? REPL_DO_REWIND : REPL_DO_NOTHING;
+}
