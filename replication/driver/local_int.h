@@ -46,7 +46,7 @@ bool pg_leave_settings(struct pg *pg);
 bool pg_tend_brake(struct pg *pg, const struct repl_database *db);
 
 /* --- local_links.c --- */
-/* Whether the server would find gtm's settings, and the file that a linked signal stands for. */
+/* Whether the server would find gtm's settings. */
 bool pg_is_linked(const struct pg *pg);
 bool pg_signal_is_link(const struct pg *pg);
 /* Makes PG_LOCAL_FOLDER, and the links to gtm's settings. */

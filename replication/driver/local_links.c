@@ -86,9 +86,7 @@ bool pg_signal_is_link(const struct pg *pg)
 
 bool pg_is_linked(const struct pg *pg)
 {
-    return is_same_file(pg_in_data(pg, PG_LOCAL_LINK), pg_in_data(pg, PG_LOCAL_SETTINGS)) &&
-           (!pg_signal_is_link(pg) ||
-            is_same_file(pg_in_data(pg, SIGNAL), pg_in_data(pg, LOCAL_SIGNAL)));
+    return is_same_file(pg_in_data(pg, PG_LOCAL_LINK), pg_in_data(pg, PG_LOCAL_SETTINGS));
 }
 
 static bool link_settings(struct pg *pg, struct places *at)
