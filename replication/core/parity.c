@@ -153,12 +153,13 @@ void repl_slot_sync_of(const struct repl_view *view, struct repl_slot_sync *ret)
     if (!wanted)
         ret->members = 0;
     ret->offered = wanted && first->offers_slots && repl_fresh(view, view->own->member);
+    ret->cut = strstr(first->failover_slots, OTHERS) != NULL;
     memcpy(ret->slots, first->failover_slots, sizeof(ret->slots));
 }
 
 bool repl_slot_is_synced(const struct repl_slot_sync *sync, const char *slot)
 {
-    return repl__is_listed(sync->slots, slot, strlen(slot)) || strstr(sync->slots, OTHERS);
+    return repl__is_listed(sync->slots, slot, strlen(slot));
 }
 
 bool repl__awaits_slots(const struct repl_view *view, int to, uint64_t waited_ms,

@@ -44,11 +44,12 @@ bool repl_lacks_slots(const struct repl_view *view, int member);
 struct repl_slot_sync {
     uint32_t members; /* whose agents would stream through a slot; 0 = nobody synchronises slots */
     uint32_t lagging; /* standbys that are set to synchronise slots, and lack one */
+    bool cut;         /* `slots` does not name all */
     bool offered;     /* the primary's offers_slots */
     char slots[REPL_SLOTS_BYTES]; /* the primary's failover_slots */
 };
 void repl_slot_sync_of(const struct repl_view *view, struct repl_slot_sync *ret);
-/* Has the primary a failover slot of that name? Where its list is cut, it is taken to. */
+/* Does the primary list a failover slot of that name? If its list is cut, it may have more. */
 bool repl_slot_is_synced(const struct repl_slot_sync *sync, const char *slot);
 
 #endif

@@ -187,6 +187,17 @@ uint32_t repl__seal_ms(const struct repl_view *view)
     return ms;
 }
 
+/* Leaves out the poor members, unless no other could take over: a poor one is better than none. */
+static uint32_t if_others_run(const struct repl_view *view, uint32_t members, uint32_t poor)
+{
+    uint32_t others =
+        members & poor ? members & ~poor & repl__present(view) & ~view->own->rebuilding : 0;
+    for (; others; others &= others - 1)
+        if (view->reports[__builtin_ctz(others)]->db.role == REPL_STANDBY)
+            return members & ~poor;
+    return members;
+}
+
 uint32_t repl__candidates(const struct repl_view *view, int from)
 {
     uint32_t candidates =
@@ -195,18 +206,13 @@ uint32_t repl__candidates(const struct repl_view *view, int from)
         if (view->spec->members[m].async || view->spec->members[m].leaving ||
             (view->reports[m] && view->reports[m]->db.unreachable))
             candidates &= ~repl_bit(m);
-    /* A poor one is better than none. */
-    uint32_t good = candidates;
-    for (uint32_t set = candidates; set; set &= set - 1)
-        if (repl__useless(view, __builtin_ctz(set)) != REPL_FLAWS)
-            good &= ~repl_bit(__builtin_ctz(set));
-    if (good != candidates && (good & repl__present(view)))
-        candidates = good;
-    good = candidates;
-    for (uint32_t set = candidates; set; set &= set - 1)
-        if (repl_lacks_slots(view, __builtin_ctz(set)))
-            good &= ~repl_bit(__builtin_ctz(set));
-    return good != candidates && (good & repl__present(view)) ? good : candidates;
+    uint32_t useless = 0, unsynced = 0;
+    for (uint32_t set = candidates; set; set &= set - 1) {
+        int m = __builtin_ctz(set);
+        useless |= repl__useless(view, m) != REPL_FLAWS ? repl_bit(m) : 0;
+        unsynced |= repl_lacks_slots(view, m) ? repl_bit(m) : 0;
+    }
+    return if_others_run(view, if_others_run(view, candidates, useless), unsynced);
 }
 
 bool repl_needs(const struct repl_view *view, char out[REPL_TEXT_BYTES])

@@ -15,6 +15,7 @@
 static const char facts_sql[] =
     "SELECT current_setting('hba_file') AS hba, current_setting('cluster_name') AS cluster,"
     " current_setting('data_checksums') = 'on' AS checksums,"
+    " current_setting('sync_replication_slots', true) AS syncs_slots,"
     " to_regrole('" PG_ROLE "') IS NOT NULL AS role,"
     " (SELECT nspowner::regrole FROM pg_namespace JOIN pg_authid o ON o.oid = nspowner"
     "  WHERE nspname = 'gtm' AND NOT o.rolsuper) AS schema_owner,"
@@ -123,7 +124,7 @@ static void foresee_rules(const struct pg *pg, const char *hba, struct repl_outl
 }
 
 /* What a failover rests on, so that the owner's values cannot stay. */
-static void foresee_own_settings(const struct pg *pg, struct repl_outlook *ret)
+static void foresee_own_settings(const struct pg *pg, bool syncs_slots, struct repl_outlook *ret)
 {
     PG_FORESEE(changes, "includes its settings at the end of postgresql.auto.conf, from a file "
                         "that backups leave out");
@@ -135,6 +136,11 @@ static void foresee_own_settings(const struct pg *pg, struct repl_outlook *ret)
                pg->status.restores ? "empties restore_command" : "keeps restore_command empty");
     PG_FORESEE(changes,
                "keeps WAL for the other members in replication slots named " PG_SLOT_PREFIX "*");
+    if (syncs_slots)
+        PG_FORESEE(changes, "keeps failover slots working, since sync_replication_slots is on: "
+                            "lets members stream through slots named " PG_SYNC_PREFIX
+                            "*, sets synchronized_standby_slots, and after a move drops the former "
+                            "primary's own copy of a failover slot");
 }
 
 static void check_programs(struct pg *pg, struct repl_outlook *ret)
@@ -159,10 +165,11 @@ bool pg_foresee(struct pg *pg, struct repl_outlook *ret)
     check_programs(pg, ret);
     foresee_rules(pg, pg_text(facts, 0, "hba"), ret);
     (pg->status.standby ? foresee_standby : foresee_primary)(pg, facts, ret);
+    bool syncs_slots = pg_same(pg_text(facts, 0, "syncs_slots"), "on");
     PQclear(facts);
     if (!pg_foresee_access(pg, ret) || !pg_foresee_defaults(pg, ret))
         return false;
-    foresee_own_settings(pg, ret);
+    foresee_own_settings(pg, syncs_slots, ret);
     pg_foresee_start(pg, ret);
     if (pg_wants_hints(pg))
         PG_FORESEE(later, "wal_log_hints=on, since it has no checksums: until then, a primary that "

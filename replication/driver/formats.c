@@ -166,7 +166,8 @@ bool pg_parse_record(const char *line, struct pg_record *ret)
         .bytes = (uint32_t)strtoul(after(after(line, "(rec/tot):"), "/"), NULL, 10),
         .transaction = (uint32_t)strtoul(after(line, "tx:"), NULL, 10),
         .commits = strncmp(line, "rmgr: Transaction", 17) == 0 && strncmp(what, "COMMIT", 6) == 0};
-    if (strncmp(line, "rmgr: Heap", 10) == 0 && ret->transaction)
+    ret->sequence = strncmp(line, "rmgr: Sequence", 14) == 0;
+    if ((ret->sequence || strncmp(line, "rmgr: Heap", 10) == 0) && ret->transaction)
         ret->table = (struct pg_relation){
             (uint32_t)strtoul(table, NULL, 10), (uint32_t)strtoul(after(table, "/"), NULL, 10),
             (uint32_t)strtoul(after(after(table, "/"), "/"), NULL, 10)};

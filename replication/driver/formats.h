@@ -80,6 +80,7 @@ struct pg_relation {
 struct pg_record {
     uint64_t lsn;
     uint32_t bytes, transaction;
+    bool sequence; /* `table` is one */
     bool commits;
     struct pg_relation table; /* whose rows it changes, or zero */
 };

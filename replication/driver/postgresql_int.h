@@ -181,6 +181,7 @@ struct pg_slots {
     PGconn *conn;     /* holds the temporary ones, so it outlasts the session of the looks */
     pid_t postmaster; /* that it is to */
     uint64_t tended_ms, mishap_ms, gone_ms;
+    uint64_t bound_bytes; /* of the WAL that is kept for a member; 0 = not known yet */
     struct repl_flaws flaws, mishaps, gone;
 };
 

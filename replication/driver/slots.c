@@ -269,7 +269,7 @@ static void send_changes(struct pg *pg, const struct repl_database *db)
                         .converts = !db || !pg->call->moving || pg->status.standby,
                         .free = pg_number(r, 0, "free"),
                         .kept_bytes = pg_number(r, 0, "kept")};
-    plan.bound_bytes = bound_bytes(pg, &plan);
+    slots->bound_bytes = plan.bound_bytes = bound_bytes(pg, &plan);
     plan_all(pg, &plan, db);
     if (plan.sql.failed || !PQsendQuery(slots->conn, plan.sql.data))
         note_failure(pg, plan.sql.failed ? "out of memory" : PQerrorMessage(slots->conn));

@@ -29,6 +29,7 @@ static const char slots_sql[] =
     " slot_name AS name, active, application_name AS reader, " PG_SYNC_SLOT " AS own,"
     " slot_name IN (TABLE files) AS named, slot_type = 'logical' AS left_over,"
     " slot_name = ANY (regexp_split_to_array(current_setting('" LIST_NAME "'), '\\W+')) AS listed,"
+    " CASE WHEN NOT pg_is_in_recovery() THEN pg_current_wal_lsn() - restart_lsn END AS holds,"
     " NOT active AND (invalidation_reason IS NOT NULL OR restart_lsn IS NOT NULL"
     "  AND (pg_is_in_recovery() OR inactive_since < now() - interval '1min')) AS stale"
     " FROM (SELECT) one LEFT JOIN pg_replication_slots ON NOT temporary"
@@ -55,43 +56,74 @@ static int find_row(const PGresult *r, const char *column, const char *value)
     return -1;
 }
 
-static bool is_wanted(const struct pg *pg, const char *slot)
+/* The members that are to have a slot here. One that is far behind streams without, since it would
+ * take a new slot back to where it is, and fill this disk. */
+static uint32_t slot_members(const struct pg *pg, const PGresult *r, const struct repl_database *db)
 {
-    for (int m = 0; pg->call->slot_sync.members && m < pg->call->spec->members_count; m++)
-        if (m != pg->call->me && pg_same(slot, slot_of(pg, m).s))
+    uint64_t bound = pg->slots.bound_bytes;
+    uint32_t set = 0;
+    for (int m = 0; pg->call->slot_sync.members && m < pg->call->spec->members_count; m++) {
+        int row = find_row(r, "name", slot_of(pg, m).s);
+        uint64_t behind =
+            row < 0 ? 2 * db->followers[m].flush_lag_bytes : pg_number(r, row, "holds");
+        if (m != pg->call->me && (pg->status.standby || !bound || behind <= bound))
+            set |= repl_bit(m);
+    }
+    return set;
+}
+
+static bool is_of(const struct pg *pg, uint32_t members, const char *slot)
+{
+    for (; members; members &= members - 1)
+        if (pg_same(slot, slot_of(pg, __builtin_ctz(members)).s))
             return true;
     return false;
 }
 
 /* The server lets no quote into a slot's name. */
-static bool change_slot(struct pg *pg, const char *slot, bool drops, bool creates)
+static bool drop_slot(struct pg *pg, const char *slot)
 {
-    struct pg_path drop = pg_path("SELECT pg_drop_replication_slot('%s');", slot);
-    struct pg_path create = pg_path("SELECT pg_create_physical_replication_slot('%s');", slot);
-    return pg_do(pg, pg_path("%s%s", drops ? drop.s : "", creates ? create.s : "").s);
+    return pg_do(pg,
+                 pg_path("SELECT pg_terminate_backend(active_pid, 500) FROM pg_replication_slots"
+                         " WHERE slot_name = '%s'; SELECT pg_drop_replication_slot('%s')",
+                         slot, slot)
+                     .s);
 }
 
-/* Returns the members that have a slot here by *ret. */
-static bool keep_slots(struct pg *pg, const PGresult *r, uint32_t *ret)
+static bool create_slot(struct pg *pg, const char *slot)
+{
+    return pg_do(pg, pg_path("SELECT pg_create_physical_replication_slot('%s')", slot).s);
+}
+
+static bool keep_slot(struct pg *pg, const PGresult *r, int row, uint32_t wanted)
+{
+    const char *slot = pg_text(r, row, "name");
+    if (is_of(pg, wanted, slot))
+        return !pg_flag(r, row, "stale") || (drop_slot(pg, slot) && create_slot(pg, slot));
+    bool too_far = pg->slots.bound_bytes && pg_number(r, row, "holds") > pg->slots.bound_bytes;
+    return (!too_far && (pg_flag(r, row, "active") || pg_flag(r, row, "listed"))) ||
+           drop_slot(pg, slot);
+}
+
+/* *ret: this member, and those that have a slot here. */
+static bool keep_slots(struct pg *pg, const PGresult *r, const struct repl_database *db,
+                       uint32_t *ret)
 {
     uint64_t spare = pg_number(r, 0, "free");
-    for (int row = 0; row < PQntuples(r); row++) {
-        const char *slot = pg_text(r, row, "name");
-        if (!pg_flag(r, row, "own") || pg_flag(r, row, "active"))
-            continue;
-        bool wanted = is_wanted(pg, slot);
-        if ((wanted ? pg_flag(r, row, "stale") : !pg_flag(r, row, "listed")) &&
-            !change_slot(pg, slot, true, wanted))
+    uint32_t wanted = slot_members(pg, r, db);
+    for (int row = 0; row < PQntuples(r); row++)
+        if (pg_flag(r, row, "own") && !keep_slot(pg, r, row, wanted))
             return false;
-    }
-    for (int m = 0; pg->call->slot_sync.members && m < pg->call->spec->members_count; m++) {
-        bool has = m == pg->call->me || find_row(r, "name", slot_of(pg, m).s) >= 0;
+    *ret = repl_bit(pg->call->me);
+    for (; wanted; wanted &= wanted - 1) {
+        int m = __builtin_ctz(wanted);
+        bool has = find_row(r, "name", slot_of(pg, m).s) >= 0;
         if (!has && !spare) {
             repl_flaw_add(&pg->features.sync_flaws, REPL_FLAW_NO_SLOT,
                           pg->call->spec->members[m].name);
             continue;
         }
-        if (!has && !change_slot(pg, slot_of(pg, m).s, false, true))
+        if (!has && !create_slot(pg, slot_of(pg, m).s))
             return false;
         spare -= !has;
         *ret |= repl_bit(m);
@@ -117,9 +149,10 @@ static uint32_t awaited(const struct pg *pg, const PGresult *r, const struct rep
         int own = find_row(r, "name", slot_of(pg, m).s);
         bool streams =
             db->followers[m].connected && find_row(r, "reader", spec->members[m].name) >= 0;
-        if (pg->status.standby ? able & repl_bit(m)
-                               : db->followers[m].flush_lag_ms < REPL_FRESH_MS &&
-                                     (streams || (own >= 0 && pg_flag(r, own, "listed"))))
+        if (pg->status.standby
+                ? able & repl_bit(m)
+                : db->followers[m].flush_lag_ms < REPL_FRESH_MS &&
+                      (streams || ((able & repl_bit(m)) && own >= 0 && pg_flag(r, own, "listed"))))
             set |= repl_bit(m);
     }
     /* Commits wait too. Whichever synchronous standby comes back is chosen in the next round. */
@@ -156,19 +189,29 @@ static bool keep_list(struct pg *pg, const PGresult *r, const struct repl_databa
     return ok;
 }
 
-/* Only where the primary has that slot: else this copy is the last, and a move back would use it. A
- * reader that has stayed here would get nothing that is safe from a failover. */
+static bool primary_has(struct pg *pg, const char *slot)
+{
+    const struct repl_slot_sync *sync = &pg->call->slot_sync;
+    if (repl_slot_is_synced(sync, slot) || !sync->cut)
+        return repl_slot_is_synced(sync, slot);
+    PGconn *conn = pg_connect_member(pg, pg->call->primary);
+    PGresult *r = pg_query(pg, conn,
+                           "SELECT FROM pg_replication_slots WHERE slot_name = $1 AND failover"
+                           " AND NOT temporary AND invalidation_reason IS NULL",
+                           slot);
+    bool has = PQntuples(r) > 0;
+    PQclear(r);
+    PQfinish(conn);
+    return has;
+}
+
+/* Only where the primary has that slot: else this copy is the last, and a move back would use it.
+ */
 static bool drop_left_overs(struct pg *pg, const PGresult *r)
 {
     for (int row = 0; row < PQntuples(r); row++) {
         const char *slot = pg_text(r, row, "name");
-        if (!pg_flag(r, row, "left_over") || !repl_slot_is_synced(&pg->call->slot_sync, slot))
-            continue;
-        if (!pg_do(pg, pg_path("SELECT pg_terminate_backend(active_pid, 500)"
-                               " FROM pg_replication_slots WHERE slot_name = '%s'",
-                               slot)
-                           .s) ||
-            !change_slot(pg, slot, true, false))
+        if (pg_flag(r, row, "left_over") && primary_has(pg, slot) && !drop_slot(pg, slot))
             return false;
     }
     return true;
@@ -213,7 +256,7 @@ static bool tend(struct pg *pg, const PGresult *r, const struct repl_database *d
 {
     const struct repl_slot_sync *sync = &pg->call->slot_sync;
     uint32_t have = 0;
-    if (!keep_slots(pg, r, &have))
+    if (!keep_slots(pg, r, db, &have))
         return false;
     pg->features.offers_slots = repl_count(have) == (unsigned)pg->call->spec->members_count;
     if (!sync->members)

@@ -45,6 +45,8 @@ static void count_record(void *ctx, const char *line)
         sum->beat = record.transaction;
         return;
     }
+    if (record.sequence)
+        return;
     for (size_t i = 0; i < sum->tables_count; i++)
         if (same_table(sum->tables[i], record.table))
             return;

@@ -29,10 +29,10 @@ class FreshHost(Host):
 
 
 @contextlib.contextmanager
-def group_of(version):
+def group_of(version, more=""):
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(group_servers, "PG_BIN", group_servers.tool_bin(f"postgresql-{version}"))
-        with Cluster(nodes=1) as world, Group(world, settings=SETTINGS, host_class=FreshHost) as group:
+        with Cluster(nodes=1) as world, Group(world, settings=SETTINGS + more, host_class=FreshHost) as group:
             primary = group.found()
             wait_awaited(primary, group.standbys())
             yield group
@@ -128,3 +128,16 @@ def test_what_is_named_and_waited_for():
             wait_synced(group)
             wait_nothing_found(group)
             assert not primary.sql("SELECT slot_name FROM pg_replication_slots WHERE slot_type = 'physical' AND xmin IS NOT NULL")
+
+
+def test_a_standby_that_stands_still_loses_its_slot_before_the_disk_is_full():
+    with group_of(17, "max_slot_wal_keep_size = 24MB\nwal_keep_size = '8MB'\nwal_sender_timeout = 10min\n") as group:
+        primary, (stuck, other) = group.primary(), group.standbys()
+        slots = "SELECT count(*) FROM pg_replication_slots WHERE slot_name LIKE 'gtm_sync%%'"
+        stuck.signal(signal.SIGSTOP)
+        for _ in range(23):
+            primary.sql("SELECT pg_logical_emit_message(true, '', ''), pg_switch_wal()")
+        wait_for(lambda: primary.value(slots) == 1, "its slot is dropped", every_s=0.2)
+        wait_awaited(primary, [other])
+        group.heal()
+        wait_awaited(primary, [stuck, other])

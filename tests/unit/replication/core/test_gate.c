@@ -166,6 +166,9 @@ static void a_standby_that_has_the_failover_slots_is_preferred_and_waited_for(vo
     assert_null(gate_named("takeover"));
     strcpy(reports[B].flaws.parity.failover_slots, "cdc2");
     assert_int_equal(plan_of(&repl_failover, NULL)->to, C);
+    reports[C].db.role = REPL_STOPPED;
+    assert_int_equal(plan_of(&repl_failover, NULL)->to, B);
+    reports[C].db.role = REPL_STANDBY;
     assert_string_equal(plan_of(&repl_switchover, "b")->loses,
                         "the failover slots that are not synchronized: cdc");
     assert_true(repl__awaits_slots(&view, B, 0, why));
