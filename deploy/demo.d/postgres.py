@@ -89,7 +89,7 @@ class Servers:
                       PGPASSWORD=self.password)
         (data / "postgresql.conf").write_text(
             f"listen_addresses = '{self.addresses[region]}'\nport = {self.port}\nunix_socket_directories = '{data.parent}'\n"
-            "shared_buffers = 16MB\ndynamic_shared_memory_type = mmap\nwal_keep_size = 64MB\n"
+            "shared_buffers = 16MB\ndynamic_shared_memory_type = mmap\nwal_keep_size = 1GB\n"
             f"archive_mode = on\narchive_command = 'cp %p {self.archive}/%f.{region} && mv {self.archive}/%f.{region} {self.archive}/%f'\n"
             f"restore_command = 'cp {self.archive}/%f %p'\n")
         self.tool("pg_ctl", "start", "-D", data, "-l", data.parent / "postgres.log")

@@ -247,6 +247,18 @@ static bool are_strict(const char *options)
     return pg_options_weaker("", options) || strstr(options, "sslrootcert=");
 }
 
+/* A typing error in `replication_options` must not pass for protection. "" = there is none. */
+static struct pg_path unknown_option(const struct pg *pg)
+{
+    const char *at = pg->config ? pg->config->replication_options : NULL;
+    struct pg_option one;
+    while (at && pg_option_next(&at, &one))
+        if (!pg_option_is_kept(one.key) || pg_same(one.key, "user"))
+            return pg_path("the agent's `replication_options` cannot have %s: take that out",
+                           one.key);
+    return (struct pg_path){""};
+}
+
 static bool find_means(struct pg *pg, struct repl_flaws *flaws)
 {
     struct pg_owner *owner = &pg->owner;
@@ -309,6 +321,8 @@ bool pg_check_access(struct pg *pg, const char *hba, struct repl_flaws *flaws)
     struct repl_access *access = &pg->owner.access;
     if (!pg_learn_link(pg))
         pg_flaw(flaws, REPL_FLAW_UNCHECKED, "%s", pg->err.text);
+    if (*unknown_option(pg).s)
+        pg_flaw(flaws, REPL_FLAW_UNCHECKED, "%s", unknown_option(pg).s);
     if (!read_rules(pg, hba))
         return false;
     find_demand(pg);
@@ -346,7 +360,9 @@ static void find_obstacle(struct pg *pg, const char *options, struct repl_outloo
     repl_protection_text(wanted, text);
     if (pg->empty)
         judge_means(pg, options, wanted & (REPL_BY_TLS | REPL_BY_CERTIFICATE), owner->unmet);
-    if (owner->link.has_passphrase && !overridden)
+    if (*unknown_option(pg).s)
+        PG_FORESEE(obstacle, "%s", unknown_option(pg).s);
+    else if (owner->link.has_passphrase && !overridden)
         PG_FORESEE(obstacle, "its primary_conninfo has sslpassword, which other processes would "
                              "see: use a TLS key without a passphrase, with mode 0600");
     else if ((owner->link.has_service || owner->link.too_long) && !overridden)
