@@ -171,6 +171,8 @@ bool pg_foresee(struct pg *pg, struct repl_outlook *ret)
         return false;
     foresee_own_settings(pg, syncs_slots, ret);
     pg_foresee_start(pg, ret);
+    PG_FORESEE(changes, "rewinds or rebuilds the database when it cannot follow a new primary, and "
+                        "keeps your own files");
     if (pg_wants_hints(pg))
         PG_FORESEE(later, "wal_log_hints=on, since it has no checksums: until then, a primary that "
                           "was lost is copied whole in place of a rewind");

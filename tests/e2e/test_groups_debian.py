@@ -84,6 +84,7 @@ def test_a_lost_primary_with_hints_is_rewound(group, writer):
     with frozen(*group.standbys()):  # so that it has a tail
         old.sql("CREATE TABLE tail AS SELECT generate_series(1, 500000)")
         old.kill_host()
+    wait_for(lambda: group.ctl("failover", "run", GROUP, "--force", "--dry-run").code == 0, "the standbys are seen again", every_s=0.2)
     group.run("failover", "--force")
     old.start_host()
     group.wait_whole()

@@ -10,7 +10,7 @@ import pytest
 
 from cluster_harness import Cluster
 from group_debian import DebianHost
-from group_harness import GROUP, MANUAL, Group
+from group_harness import AUTO, GROUP, MANUAL, Group
 from group_servers import PG_BIN, as_owner, give, proc, shared_folder
 from harness import ZONE, wait_for
 from lengths import long
@@ -287,16 +287,19 @@ def test_a_rebuild_from_nothing_keeps_tls_and_environment(group):
 
 @long
 def test_a_failover_prefers_a_standby_that_lets_clients_in(group):
-    us, eu, ap = group.hosts
+    _, eu, ap = group.hosts
     assert group.wait_whole() is ap
+    group.apply(AUTO)
     ap.rules(before=SHOP, method="reject")
     wait_for(lambda: len(findings(group, "client_rules")) == 2, "both lack it", every_s=0.2)
     ap.kill_host()
-    wait_for(lambda: "can take over, but it lacks" in said(group, "failover", "run", GROUP, "--dry-run"), "an operator may", every_s=0.2)
+    wait_for(lambda: "ApprovalWaits" in said(group, "problems"), "gtm does not go by itself", every_s=0.2)
+    ran = group.ctl("failover", "run", GROUP, "--dry-run")
+    assert ran.code == 0 and "can take over, but it lacks" in " ".join((ran.out + ran.err).split()), ran.out + ran.err
     eu.rules(before=SHOP, method="reject")
-    wait_for(lambda: list(findings(group, "client_rules")) == ["pg-us"], "pg-eu has it", every_s=0.2)
-    group.run("failover")
-    assert group.primary() is eu
+    wait_for(lambda: "pg-eu" not in findings(group, "client_rules"), "pg-eu has it", every_s=0.2)
+    group.ctl("operation", "approve", GROUP, "--yes")  # unless gtm has gone on by itself
+    assert group.primary(but=ap) is eu
     ap.start_host()
     check_protection(group)
 
