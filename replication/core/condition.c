@@ -152,6 +152,10 @@ enum repl_condition repl_condition(const struct repl_view *view, char out[REPL_T
         return REPL_NO_CONDITION;
     bool given_up = report->stalled_ms >= repl_commit_timeout_ms(spec) ||
                     report->busy_ms >= repl_busy_timeout_ms(spec);
+    /* One that answers can hand over from memory. A failover that only asks would be in the way of
+     * that switchover. */
+    if (repl_traits(spec)->in_memory && report->db.role == REPL_PRIMARY && !spec->automatic)
+        given_up = false;
     if (report->stalled_ms) {
         repl__say(out,
                   "%s takes no writes: its agent has seen no commit reach its disk for %.1f s "

@@ -24,7 +24,8 @@ bool repl__attended(const struct repl_view *view)
     const struct repl_report *old = repl_fresh(view, view->own->member);
     if (old && old->db.role == REPL_UNKNOWN && repl_traits(view->spec)->mends_ms)
         return false; /* only its manager could stop it, and that is away or paused */
-    if (old && old->stalled_ms)
+    if (old && old->stalled_ms &&
+        (!repl_traits(view->spec)->in_memory || old->db.role != REPL_PRIMARY))
         return false; /* its processes may not end before its disk answers */
     if (!old || old->db.role != REPL_PRIMARY || !old->sound || !repl_lost(view, NULL))
         return old != NULL;

@@ -143,7 +143,8 @@ static void gate_primary(const struct repl_view *view, struct repl_plan *plan)
         gate(plan, "primary", REPL_GATE_BLOCKED,
              "the agent of %s is silent: start it, or gtmctl failover run %s", name,
              view->spec->name);
-    else if (report->stalled_ms)
+    else if (report->stalled_ms &&
+             (!repl_traits(view->spec)->in_memory || report->db.role != REPL_PRIMARY))
         gate(plan, "primary", REPL_GATE_BLOCKED,
              "%s cannot commit, so it cannot stop cleanly: gtmctl failover run %s", name,
              view->spec->name);

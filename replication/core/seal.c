@@ -79,7 +79,9 @@ uint32_t repl__present(const struct repl_view *view)
          * is any member whose disk hangs. */
         bool away = report && repl_traits(view->spec)->in_place &&
                     (report->db.role == REPL_STARTING || report->db.role == REPL_STOPPED);
-        if (report && report->sound && !report->db.delayed && !away && !report->stalled_ms &&
+        bool hangs = report && report->stalled_ms &&
+                     (!repl_traits(view->spec)->in_memory || report->db.role != REPL_PRIMARY);
+        if (report && report->sound && !report->db.delayed && !away && !hangs &&
             (report->db.role != REPL_UNKNOWN || m == view->own->member))
             present |= repl_bit(m);
     }
@@ -137,11 +139,20 @@ static enum repl_flaw bar_of(const struct repl_view *view, int member)
     return REPL_FLAWS;
 }
 
+/* Would its owner's minimum of standbys keep it from writing once the primary is lost? */
+static bool lacks_standbys(const struct repl_view *view, int member)
+{
+    const struct repl_report *report = view->reports[member];
+    uint32_t others = ~repl_bit(member) & ~repl_bit(view->own->member);
+    return report && report->db.min_standbys &&
+           report->db.min_standbys > repl_count(repl__present(view) & others);
+}
+
 uint32_t repl__barred(const struct repl_view *view)
 {
     uint32_t barred = 0;
     for (int m = 0; m < view->spec->members_count; m++)
-        if (bar_of(view, m) != REPL_FLAWS)
+        if (bar_of(view, m) != REPL_FLAWS || lacks_standbys(view, m))
             barred |= repl_bit(m);
     return barred;
 }
@@ -209,7 +220,8 @@ uint32_t repl__candidates(const struct repl_view *view, int from)
     uint32_t useless = 0, unsynced = 0;
     for (uint32_t set = candidates; set; set &= set - 1) {
         int m = __builtin_ctz(set);
-        useless |= repl__useless(view, m) != REPL_FLAWS ? repl_bit(m) : 0;
+        useless |=
+            repl__useless(view, m) != REPL_FLAWS || lacks_standbys(view, m) ? repl_bit(m) : 0;
         unsynced |= repl_lacks_slots(view, m) ? repl_bit(m) : 0;
     }
     return if_others_run(view, if_others_run(view, candidates, useless), unsynced);

@@ -115,11 +115,13 @@ static pid_t next_child(DIR *dir, pid_t parent, char *ret_state)
     return 0;
 }
 
-static bool hangs(struct repl_process server, struct repl_hang *hang)
+/* *ret_woke: the process that waited last time has had its answer since. */
+static bool hangs(struct repl_process server, struct repl_hang *hang, bool *ret_woke)
 {
     char text[TEXT_BYTES], state = 0;
     if (hang->pid && *read_stat(hang->pid, text) == 'D' && switches(hang->pid) == hang->switches)
         return true;
+    *ret_woke = hang->pid != 0;
     hang->pid = 0;
     if (!runs(server))
         return false;
@@ -150,9 +152,11 @@ struct repl_signs repl_process_signs(struct repl_process server, bool can_be_bus
                                      struct repl_hang *hang)
 {
     bool stopped = runs(server) && is_stopped(server.pid);
+    bool woke = false, blocked = !stopped && hangs(server, hang, &woke);
     return (struct repl_signs){.unanswered = true,
                                .busy = can_be_busy && !stopped && runs(server),
-                               .blocked = !stopped && hangs(server, hang)};
+                               .blocked = blocked,
+                               .commits = woke};
 }
 
 bool repl_process_kill(struct repl_process server)

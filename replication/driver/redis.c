@@ -42,6 +42,7 @@ static const struct gtm_codec_field mind_fields[] = {
     {GTM_CODEC(rd_mind, next, gtm_codec_number)},
     {GTM_CODEC(rd_mind, master, gtm_codec_bool)},
     {GTM_CODEC(rd_mind, live, gtm_codec_bool)},
+    {GTM_CODEC(rd_mind, tethered, gtm_codec_bool)},
     {GTM_CODEC(rd_mind, copying, gtm_codec_bool)},
     {GTM_CODEC(rd_mind, demoted, gtm_codec_bool)},
     {GTM_CODEC(rd_mind, saved_replid, gtm_codec_name)},
@@ -207,7 +208,7 @@ static int ledger(struct repl_driver *driver, const struct repl_call *call,
 
 static void free_rd(struct rd *rd)
 {
-    rd_end_tls(rd);
+    rd_free_tls(rd);
     rd_hang_up(&rd->link);
     rd_hang_up(&rd->beat);
     freeReplyObject(rd->settings);

@@ -144,6 +144,7 @@ struct rd_mind {
     uint64_t pid_began;
     uint32_t next;     /* it was told to be the master of this timeline */
     bool master, live; /* it is one; it has been one, or has streamed */
+    bool tethered;     /* the driver has set its min-replicas-to-write */
     bool copying;      /* a whole copy was begun since it last streamed */
     bool demoted;      /* by the driver, and it has not streamed since */
     /* The backlog that was saved at a demotion. */

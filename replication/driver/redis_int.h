@@ -30,8 +30,9 @@ struct rd {
     uint64_t beat_ms;
     bool beat_stamped;                   /* the last beat wrote the epoch key */
     uint64_t fresh_starts, fresh_offset; /* as in the facts, and where it was when they rose */
-    struct ssl_st *tls;                  /* of a ledger's link, or NULL */
-    struct repl_member peer;             /* of a ledger's link; else all zero */
+    struct ssl_ctx_st *tls_files;
+    struct ssl_st *tls;      /* of a ledger's link, or NULL */
+    struct repl_member peer; /* of a ledger's link; else all zero */
 
     /* By the last survey. */
     uint64_t asked_ms; /* boot time, just before */
@@ -94,6 +95,8 @@ bool rd_lives(const struct rd *rd);
 /* redis_tls.c. After rd_start_tls on a new rd->link, rd_answer speaks TLS until rd_end_tls. */
 bool rd_start_tls(struct rd *rd, const char *peer);
 void rd_end_tls(struct rd *rd);
+/* Also forgets the certificates, which are kept from one link to the next. */
+void rd_free_tls(struct rd *rd);
 /* NULL: the link has failed; rd->err is left alone. */
 redisReply *rd_tls_answer(struct rd *rd);
 

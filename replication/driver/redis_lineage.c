@@ -109,7 +109,7 @@ void rd_place(struct rd_mind *mind, const struct rd_facts *facts, uint64_t group
         memcpy(mind->run, f->run, sizeof(mind->run));
         mind->spent = later(later(mind->spent, mind->next), mind->wrote ? mind->timeline : 0);
         mind->next = 0;
-        mind->master = mind->live = mind->copying = mind->demoted = false;
+        mind->master = mind->live = mind->copying = mind->demoted = mind->tethered = false;
         mind->ended = mind->wrote;
     }
     ret->writer = f->master;

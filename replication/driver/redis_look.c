@@ -78,6 +78,7 @@ static void look_at_settings(struct rd *rd, struct repl_database *ret,
         rd_remark(findings->trouble, REPL_TEXT_BYTES,
                   "it does not listen on %s: add that to bind in %s", rd_me(rd)->address,
                   rd->member->config);
+    rd->mind.tethered &= rd_number(rd, "min-replicas-to-write") == 1;
     ret->min_standbys = rd_owners_min_replicas(rd);
     rd_find_flaws(rd, &findings->flaws);
 }

@@ -113,12 +113,14 @@ bool rd_set_up(struct rd *rd)
     return !rd->facts.linked || !differs(rd, &wanted, HOST) || announce_anew(rd);
 }
 
-/* The tether is 1 with a lag of RD_MAX_LAG_S. A lag of 0 turns the owner's number off. */
+/* An older agent, or a CONFIG REWRITE, leaves a tether that is known only by its values. A lag of 0
+ * turns the owner's number off. */
 unsigned rd_owners_min_replicas(const struct rd *rd)
 {
     uint64_t count = rd_number(rd, "min-replicas-to-write");
     uint64_t lag_s = rd_number(rd, "min-replicas-max-lag");
-    bool tether = count == 1 && lag_s == RD_MAX_LAG_S && !(rd->start.named & RD_NAMED_MIN_REPLICAS);
+    bool tether = count == 1 && (rd->mind.tethered || (lag_s == RD_MAX_LAG_S &&
+                                                       !(rd->start.named & RD_NAMED_MIN_REPLICAS)));
     return lag_s && !tether ? (unsigned)count : 0;
 }
 
@@ -126,6 +128,7 @@ bool rd_arm(struct rd *rd, bool tether)
 {
     if (rd_owners_min_replicas(rd))
         return true;
+    rd->mind.tethered |= tether;
     if (tether)
         rd_queue(rd, "CONFIG SET min-replicas-max-lag %u min-replicas-to-write 1", RD_MAX_LAG_S);
     else

@@ -19,6 +19,13 @@ void rd_end_tls(struct rd *rd)
     rd->tls = NULL;
 }
 
+void rd_free_tls(struct rd *rd)
+{
+    rd_end_tls(rd);
+    SSL_CTX_free(rd->tls_files);
+    rd->tls_files = NULL;
+}
+
 static bool load_files(struct rd *rd, SSL_CTX *ctx)
 {
     struct rd_start *start = &rd->start;
@@ -40,9 +47,12 @@ static bool load_files(struct rd *rd, SSL_CTX *ctx)
 bool rd_start_tls(struct rd *rd, const char *peer)
 {
     ERR_clear_error();
-    SSL_CTX *ctx = SSL_CTX_new(TLS_client_method());
-    rd->tls = ctx && load_files(rd, ctx) ? SSL_new(ctx) : NULL;
-    SSL_CTX_free(ctx);
+    if (!rd->tls_files) { /* loading them costs more than many handshakes */
+        rd->tls_files = SSL_CTX_new(TLS_client_method());
+        if (rd->tls_files && !load_files(rd, rd->tls_files))
+            rd_free_tls(rd);
+    }
+    rd->tls = rd->tls_files ? SSL_new(rd->tls_files) : NULL;
     if (rd->tls) {
         SSL_set_verify(rd->tls, SSL_VERIFY_PEER, NULL);
         if (SSL_set_fd(rd->tls, rd->link->fd) == 1 && SSL_connect(rd->tls) == 1)
