@@ -260,6 +260,16 @@ static bool take_one(struct pg *pg, const char *path, const char *name, void *ct
     return gtm_fs_mkdirs(to.s, 0700, &pg->err) == 0 && pg_each_file(pg, path, take_one, &walk);
 }
 
+/* Keys that came inside the folders of the database. ctx: not NULL within such a folder. */
+static bool drop_secret(struct pg *pg, const char *path, const char *name, void *ctx)
+{
+    if (!ctx)
+        return pg_entry_kind(name) != PG_ENTRY_DATABASE || !pg_is_folder(path) ||
+               pg_each_file(pg, path, drop_secret, pg);
+    return !is_configuration(name) || has_saved(pg, path + strlen(pg->data) + 1) ||
+           !is_secret(path, name) || pg_remove(pg, path);
+}
+
 /* Debian's files say where it listens, unless the source's ALTER SYSTEM came with the copy. */
 static bool has_own_place(struct pg *pg)
 {
@@ -303,6 +313,7 @@ bool pg_restore_configuration(struct pg *pg, bool intact, bool from_backup)
     if (intact || has_saved_all(pg))
         return true;
     return pg_each_file(pg, pg_in_data(pg, PG_WORK).s, take_one, &walk) &&
+           pg_each_file(pg, pg->data, drop_secret, NULL) &&
            (has_saved_settings(pg) ||
             ((!from_backup || drop_recovery_settings(pg)) && set_place(pg)));
 }

@@ -123,6 +123,26 @@ def test_an_emptied_member_gets_its_files_and_volumes_back(group):
 
 
 @long
+def test_a_copy_that_the_last_release_left_halfway_leaves_no_foreign_key(group):
+    primary, host = group.primary(), group.standbys()[0]
+    host.agent.stop()
+    host.stop()
+    state = next(host.agent.state.glob("**/configuration")).parent
+    (state / "configuration.whole").unlink()
+    put(state / "torn", "copying\n")
+    put(state / "folder", str(host.data))
+    before = host.own_files()
+    for path in (host.data / "tls" / "host", host.data / "tls" / "second", host.data / "server.key"):
+        path.unlink(missing_ok=True)
+        put(path, KEY.format(primary.name))
+    host.agent.start()
+    group.wait_whole()
+    check_member(host)
+    assert before.items() <= host.own_files().items()
+    assert not [p for p in host.data.rglob("*") if p.is_file() and KEY.format(primary.name).encode() in p.read_bytes()]
+
+
+@long
 def test_a_new_member_takes_no_key_no_log_and_nobodys_tablespace(group):
     primary, host = group.primary(), group.standbys()[1]
     empty(host)
@@ -147,6 +167,7 @@ def test_a_new_member_takes_no_key_no_log_and_nobodys_tablespace(group):
     assert not [p for p in host.data.rglob("*") if p.is_file() and KEY.format(primary.name).encode() in p.read_bytes()]
 
 
+@long
 @pytest.mark.skipif(not AS_OWNER, reason="only root can take a folder from its owner for good")
 def test_a_rebuild_that_cannot_be_done_is_refused(group):
     primary, host = group.primary(), group.standbys()[0]

@@ -104,6 +104,7 @@ def test_the_tools_recovery_target_does_not_promote_the_member(group):
     group.wait_same_rows()
 
 
+@long
 def test_a_standby_catches_up_from_the_archive_of_its_configuration(group):
     primary, host = group.primary(), group.standbys()[1]
     was_deleted = watch(host)
