@@ -423,7 +423,9 @@ STEP(wal_that_is_gone)
     sql(B, "SELECT pg_reload_conf()");
     UNTIL(sql(B, "CHECKPOINT; SHOW wal_keep_size") == 0);
     DO(B, CHECKPOINT);
-    DO(B, SET_UP);
+    sql(B, "ALTER SYSTEM RESET wal_keep_size"); /* the owner's 0 would also cost B its rewind */
+    sql(B, "SELECT pg_reload_conf()");
+    UNTIL(look(B) && !*TRY(B, SET_UP) && sql(B, "SHOW wal_keep_size") == 1);
     DO(C, FOLLOW, .member = B);
     UNTIL(look(C)->wal_gone);
     SAYS(found[C].trouble, "no longer has");
