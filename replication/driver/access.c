@@ -394,7 +394,7 @@ bool pg_foresee_access(struct pg *pg, struct repl_outlook *ret)
     bool ok = pg_link_options(pg, &pg->call->spec->members[pg->call->me], &options);
     if (ok && !*ret->obstacle && !pg_peers(pg)->partial)
         find_obstacle(pg, options.data, ret);
-    pg_options_merge(options.data, "user=''", PG_REPLACE, &options);
+    pg_options_merge(options.data, "user='' require_auth=''", PG_REPLACE, &options);
     if (options.len)
         PG_FORESEE(changes, "connects to other members with %s", options.data);
     gtm_buf_fini(&options);
