@@ -16,7 +16,8 @@
 /* The unusual spelling tells gtm's line from an owner's, wherever ALTER SYSTEM has moved it. An
  * older agent's plain line counts as the owner's until it is undone. Version 13 has no syncfs. */
 static const char defaults_sql[] =
-    "WITH files AS MATERIALIZED (SELECT lower(name) AS name, setting, seqno FROM pg_file_settings)"
+    "WITH files AS MATERIALIZED (SELECT lower(name) AS name, setting, seqno, applied, error"
+    " FROM pg_file_settings)"
     " SELECT name, value, current_setting(name) AS present,"
     " source NOT IN ('default', 'configuration file') OR EXISTS (SELECT FROM files f"
     "  WHERE f.name = s.name AND f.setting <> value) AS owners,"
@@ -26,7 +27,10 @@ static const char defaults_sql[] =
     " FROM pg_settings s JOIN (VALUES ('wal_retrieve_retry_interval', '+500ms', 1, 1000),"
     " ('wal_receiver_status_interval', '+1s', 1, 2147483), ('wal_keep_size', '+1GB', 1024, "
     "2147483647), ('recovery_init_sync_method', 'syncFS', 0, 0)) d (name, value, low, high)"
-    " USING (name) WHERE context <> 'postmaster' ORDER BY name";
+    " USING (name) WHERE context <> 'postmaster'"
+    /* After a syntax error the server has not read all files, so nothing is known of them. */
+    " AND (EXISTS (SELECT FROM files WHERE applied)"
+    " OR NOT EXISTS (SELECT FROM files WHERE error IS NOT NULL)) ORDER BY name";
 
 /* What an older agent wrote over whatever the owner had. */
 static const struct pg_setting forced[] = {{"wal_retrieve_retry_interval", "500ms"},

@@ -75,6 +75,10 @@ STEP(set_up)
     assert_true(look(A)->set_up && look(B)->set_up && db[A].stamped_epoch == 1);
     SAYS(found[A].advice, "fsync is off");
     SAYS(found[A].advice, "for role hasty:");
+    SH("echo \"a typing ' error\" >>etc/postgresql.conf");
+    new_agent(A);
+    assert_true(look(A)->set_up);
+    SH("sed -i '$d' etc/postgresql.conf");
     call.password = "an:oth\\er'";
     assert_false(look(A)->set_up);
     DO(A, SET_UP);
