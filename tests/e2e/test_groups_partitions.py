@@ -11,7 +11,8 @@ from netns_harness import Wan
 
 @pytest.fixture(scope="module", name="shared")
 def fixture_shared():
-    with Wan(REGIONS, seed=4, delay_ms=4) as wan, gtm_group(place=OverWan(wan)) as group:
+    # The cut-off primary does not stop itself, so only the seal keeps it from acknowledging.
+    with Wan(REGIONS, seed=4, delay_ms=4) as wan, gtm_group(place=OverWan(wan), more="    on_store_loss: keep\n") as group:
         yield group
 
 

@@ -400,7 +400,7 @@ def test_one_that_is_elected_and_cannot_be_promoted_is_passed_over(group):
     try:
         with group.writer() as writer:
             writer.wait()
-            group.ctl("switchover", "run", GROUP, "--to", target.name, "--yes")
+            assert group.ctl("switchover", "run", GROUP, "--to", target.name, "--yes").code == 5
             assert group.primary() in (old, other)
             writer.wait(group.primary().address)
         assert not writer.lost(group.primary())
