@@ -99,7 +99,8 @@ def test_a_late_reader_does_not_hold_up_a_switchover(group):
             subprocess.Popen([PG_BIN / "pg_receivewal", "-h", old.address, "-p", str(old.port), "-U", "copier", "-D", wal, "--no-loop"],
                              env=ENV, stderr=subprocess.DEVNULL) as stuck, Consumer(group, "quick") as quick:
         try:
-            (cursor := late.cursor()).start_replication("late")  # it reads nothing, and confirms nothing
+            cursor = late.cursor()
+            cursor.start_replication("late")  # it reads nothing, and confirms nothing
             assert "pg_receivewal" in wait_found(group, old, "other_standbys", "logical_slots")["other_standbys"]
             assert "loss: the logical slots" in plan(group, "switchover", new)
             stuck.send_signal(signal.SIGSTOP)
@@ -109,13 +110,12 @@ def test_a_late_reader_does_not_hold_up_a_switchover(group):
             done = operation(group)
         finally:
             stuck.kill()
-        del cursor
         steps = {step["name"]: step["seconds"] for step in done["steps"]}
         assert "seal" not in steps and steps["handover"] < 5, steps
         assert "late" in done["loses"] and "quick" in done["loses"]
-        handed_over = new.sql("SELECT * FROM orders WHERE xmin::text::int8 < (SELECT xmin::text::int8 FROM pg_description"
-                              " WHERE objoid = 'gtm.epoch'::regclass)")
-        assert handed_over and set(handed_over) <= quick.rows, "a reader that keeps up gets all that the old primary wrote"
+        written = {(writer.name, ack.n) for ack in writer.acks if ack.address == old.address}
+        assert written
+        wait_for(lambda: written <= quick.rows, "a reader that keeps up has all that the old primary wrote")
     assert group.wait_whole() is new
     drop_slots(old)
     assert old.value("SELECT member FROM gtm.epoch ORDER BY epoch DESC") == new.name

@@ -6,6 +6,7 @@
 
 #include <setjmp.h>
 #include <stdarg.h>
+#include <stdio.h>
 #include <string.h>
 
 #include <cmocka.h>
@@ -147,7 +148,7 @@ static void only_an_operator_fails_over_to_a_standby_that_is_no_target(void **st
     assert_false(plan_of(&repl_failover, NULL)->blocked);
     assert_int_equal(gate_named("target")->word, REPL_GATE_WARNED);
 
-    strcpy(reports[B].flaws.accepted, "fsync, libraries");
+    snprintf(reports[B].flaws.accepted, sizeof(reports[B].flaws.accepted), "fsync, libraries");
     assert_false(plan_of(&repl_switchover, "b")->blocked);
     repl_flaw_add(&reports[A].flaws, REPL_FLAW_LIBRARIES, "vector");
     assert_false(plan_of(&repl_switchover, "c")->blocked);
@@ -164,7 +165,8 @@ static void a_standby_that_has_the_failover_slots_is_preferred_and_waited_for(vo
                                                        .failover_slots = "cdc,cdc2"};
     assert_string_equal(plan_of(&repl_failover, NULL)->loses, "");
     assert_null(gate_named("takeover"));
-    strcpy(reports[B].flaws.parity.failover_slots, "cdc2");
+    snprintf(reports[B].flaws.parity.failover_slots, sizeof(reports[B].flaws.parity.failover_slots),
+             "cdc2");
     assert_int_equal(plan_of(&repl_failover, NULL)->to, C);
     reports[C].db.role = REPL_STOPPED;
     assert_int_equal(plan_of(&repl_failover, NULL)->to, B);
@@ -190,8 +192,8 @@ static void a_lower_limit_counts_only_if_the_primary_needs_more(void **state)
     first->slots = 4;
     first->subscriptions = 2;
     first->summarizes = true;
-    strcpy(first->preloads, "pg_cron,pgaudit");
-    strcpy(its->preloads, "pgaudit");
+    snprintf(first->preloads, sizeof(first->preloads), "pg_cron,pgaudit");
+    snprintf(its->preloads, sizeof(its->preloads), "pgaudit");
     assert_false(plan_of(&repl_switchover, "b")->blocked);
     assert_non_null(
         strstr(gate_named("takeover")->text,
