@@ -317,7 +317,9 @@ static bool step_on(struct pg *pg, struct pg_catch_up *c, uint64_t lsn)
     uint64_t step = pg->control.segment_bytes;
     uint32_t timeline = timeline_at(pg, &call->history, call->timeline, c->next_lsn);
     if (c->tool.pid) {
-        if (!pg_tool_poll(&c->tool, 0) && !pg_tool_poll(&c->tool, 0) && pg_now_ms() < c->due_ms)
+        /* One call may only read its last output, and the next look is 100 ms away. */
+        bool ended = pg_tool_poll(&c->tool, 0);
+        if (!ended && !pg_tool_poll(&c->tool, 0) && pg_now_ms() < c->due_ms)
             return true;
         pg_tool_end(&c->tool);
         bool was_history = timeline > 1 && timeline != c->checked;

@@ -124,7 +124,7 @@ static bool run_once(struct pg *pg, const struct pg_source *source, struct run *
     *run = (struct run){.pg = pg};
     /* A mounted folder cannot be staged. The host's files then come back from their saved copy. */
     if (*pg_mounted_part(pg).s) {
-        work = pg_path("%s", pg->data);
+        argv[2] = pg->data;
         if (pg_mark_as(pg, PG_MARK_MIXED) && pg_run_long(pg, &tool, argv, QUIET_MS, 0))
             return true;
         if (pg->err.code == GTM_ESTATE && !run->copies)

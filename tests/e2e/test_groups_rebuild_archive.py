@@ -7,9 +7,10 @@ import shutil
 
 import pytest
 
+from group_harness import GROUP
 from group_layout import LargeHost, check_member, diverge, large_group, put, rebuild, wait_rebuilt, wait_said, watch
-from group_servers import as_owner, shared_folder
-from group_world import fixture_group  # noqa: F401
+from group_servers import alive, as_owner, shared_folder
+from group_world import fixture_group, wait_voters  # noqa: F401
 from harness import ROOT, wait_for
 from lengths import long
 
@@ -118,6 +119,46 @@ def test_a_standby_catches_up_from_the_archive_of_its_configuration(group):
     group.wait_whole()
     assert not was_deleted()
     group.wait_same_rows()
+
+
+def fall_behind(group, host):
+    host.agent.stop()
+    host.stop()
+    forget_wal(group.primary())
+
+
+@long
+def test_a_member_that_waits_for_the_archive_stops_fetching_when_the_primary_is_sealed_off(group):
+    old, (new, host) = group.primary(), group.standbys()
+    was_deleted, gate, fetchers = watch(host), host.dir / "gate", host.dir / "fetchers"
+    command = f"echo $$ >>{fetchers}; until [ -e {gate} ]; do sleep 0.05; done; {RESTORE}"
+    fall_behind(group, host)
+    with configured(host, f"restore_command: {json.dumps(command)}"):
+        first = int(wait_for(lambda: fetchers.exists() and fetchers.read_text(), "the agent asks the archive").split()[0])
+        wait_voters(group, [new])
+        old.kill_host()
+        wait_for(lambda: group.ctl("failover", "run", GROUP, "--dry-run").code == 0, "it is known to be lost", every_s=0.1)
+        group.run("failover", "--to", new.name)
+        wait_for(lambda: not alive(first), "the fetch that began under the old primary has ended")
+        gate.touch()
+        group.heal()
+    assert not was_deleted()
+    group.wait_same_rows()
+
+
+@long
+def test_another_timeline_of_the_same_number_is_not_taken_from_the_archive(group):
+    if group.show()["timeline"] == 1:
+        group.run("switchover")
+        group.wait_whole()
+    host = group.standbys()[0]
+    was_deleted = watch(host)
+    command = f"case %f in *.history) printf '1\\t0/100\\tx\\n' >%p;; *) {RESTORE};; esac"
+    fall_behind(group, host)
+    with configured(host, f"restore_command: {json.dumps(command)}"):
+        wait_said(group, host, "in the archive is not the group's")
+        group.wait_whole()
+    assert was_deleted()
 
 
 @long
