@@ -90,17 +90,20 @@ void schedule_short_stalls(void)
         sim_fail(SITS_OUT, "a stall of at most %u ms has counted as a loss", SHORT_STALL_MS);
 }
 
-/* The votes of a long stall are held up until it is over, and the agents' good news longer. */
+/* The votes of a long silence are held up until it is over, and those who cast them are slow to
+ * take them back. The standbys cannot speak for the primary, since they have not found it again. */
 void schedule_late_votes(void)
 {
-    uint32_t ms = sim_between(3800, 4500), early_ms = sim_between(2900, 3400);
+    uint32_t ms = sim_between(3800, 4500);
     found_with_defaults((struct shape){.acks = 1});
     uint32_t over_at = sim.now + ms;
-    fault(F_STALL, A, ms);
-    sim_run(early_ms);
-    for (int m = 0; m < sim.members; m++)
-        fault(F_PROCESS_PAUSED, m, 4000);
-    fault(F_STORE_STALL, A, ms - early_ms + sim_between(500, 800));
+    for (int host = B; host < HOSTS; host++)
+        fault_between(F_LINK_CUT, A, host, host < MEMBERS ? FOR_GOOD : ms);
+    sim_run(2900);
+    fault(F_STORE_STALL, A, ms - 2900 + sim_between(500, 800));
+    sim_run(600);
+    fault(F_PROCESS_PAUSED, EU, 4000);
+    fault(F_PROCESS_PAUSED, AP, 4000);
     sim_run(8000);
     const struct gtm_operation *op = sim.head->op;
     if (op && op->began_ms - WALL_MS > over_at + NEWS_MS)
