@@ -11,9 +11,10 @@
 #include <poll.h>
 #include <stdio.h>
 
-#define FIRST_WAIT_MS 600u /* of the first look, so that its report is complete in the usual case \
-                            */
-#define PASS_WAIT_MS 50u   /* of further looks in the first pass */
+#define FIRST_WAIT_MS                                                                           \
+    600u                 /* of the first look, so that its report is complete in the usual case \
+                          */
+#define PASS_WAIT_MS 50u /* of further looks in the first pass */
 #define WAIT_MS      10u
 #define GIVE_UP_MS   30000u /* on one database */
 #define PASS_MS      60000u /* the pauses of one pass, within the next two bounds */
@@ -22,6 +23,7 @@
 #define COST_SHARE   50u /* a pause is also so many times what the query took */
 #define FEW          8u  /* databases, whose first pass is not mentioned for FEW_MS */
 #define FEW_MS       10000u
+#define YOUNG_MS     3000u
 #define OPTIONS_MAX  128
 
 /* A session in a template would make CREATE DATABASE wait. A limit of -2 marks one half dropped. */
@@ -83,6 +85,11 @@ void pg_pause_scan(struct pg *pg)
     if (scan->conn)
         scan->database--;
     end_session(scan);
+}
+
+bool pg_scan_is_young(const struct pg *pg)
+{
+    return !pg->features.scan.passed && pg_now_ms() - pg->features.scan.first_ms < YOUNG_MS;
 }
 
 static void end_pass(struct pg_scan *scan)
@@ -207,7 +214,7 @@ void pg_scan_databases(struct pg *pg, struct repl_flaws *flaws)
                                                             : PASS_WAIT_MS;
     if (!scan->first_ms)
         scan->first_ms = now_ms;
-    if (pg->call->moving)
+    if (pg->call->moving && pg->call->system_id && !pg->call->trial)
         pg_pause_scan(pg);
     else if (now_ms + wait_ms + PG_LOOK_MS / 3 <
              pg->deadline_ms) /* else the look is late already */

@@ -3,7 +3,7 @@
  * What a server uses that a move may lose or break, and what a standby must match (parity.h). See
  * features_int.h.
  */
-#include "replication/driver/postgresql_int.h"
+#include "replication/driver/local_int.h"
 
 #include <stdio.h>
 
@@ -107,6 +107,7 @@ static bool check(struct pg *pg, bool as_primary)
         f->flaws = (struct repl_flaws){0};
         pg_add_flaws(&f->flaws, rows);
         read_parity(r, &f->flaws.parity);
+        f->flaws.parity.syncs_slots |= pg->version >= 17 && pg_sets(pg, PG_SYNC_SETTING);
         f->checked_ms = pg_now_ms();
         f->as_primary = as_primary;
     }

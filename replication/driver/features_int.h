@@ -49,12 +49,19 @@ void pg_add_flaws(struct repl_flaws *flaws, const PGresult *rows);
 
 /* Goes on for a moment, and adds what is known so far. */
 void pg_scan_databases(struct pg *pg, struct repl_flaws *flaws);
+/* Its first pass has only begun, and is worth a dry run's waiting. */
+bool pg_scan_is_young(const struct pg *pg);
 /* Ends its session, which would hold up DROP DATABASE. That database is checked again. */
 void pg_pause_scan(struct pg *pg);
 
 bool pg_sync_slots(struct pg *pg, const struct repl_database *db);
 /* Names this member's slot at that upstream, if that has one for it. */
 void pg_offered_slot(const struct pg *pg, int upstream, char slot[REPL_NAME_BYTES]);
+/* Before it follows a new primary. The worker would fail there at once, since that one is not
+ * promoted yet or its copy of a slot is older, and PostgreSQL would try again only after 10 s. So
+ * gtm turns this setting off for a moment. */
+#define PG_SYNC_SETTING "sync_replication_slots"
+bool pg_hold_slot_sync(struct pg *pg);
 /* Before a promotion, which waits for a worker that may wait for a lost primary. */
 void pg_end_slot_sync(const struct pg *pg);
 

@@ -363,6 +363,7 @@ static bool look_inside(struct pg *pg, struct repl_database *db, struct repl_fin
     if (ok) {
         pg_tend_slots(pg, db, findings);
         pg_look_at_features(pg, db, &findings->flaws);
+        findings->outlook.partial |= pg->call->trial && pg_scan_is_young(pg);
     }
     if (ok && pg->saved_for != pg->postmaster) { /* for the day when the folder is found empty */
         if (pg_save_configuration(pg))

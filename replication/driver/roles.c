@@ -154,6 +154,8 @@ bool pg_point_at(struct pg *pg, const struct repl_action *action, bool running)
         return false;
     if (!running)
         return write_at_once(pg, settings, false);
+    if (!pg_hold_slot_sync(pg))
+        return false;
     pg_offered_slot(pg, member, slot);
     if (*pg->status.slot && !pg_same(slot, pg->status.slot) &&
         has_slot(pg, member, pg->status.slot))

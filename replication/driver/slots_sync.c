@@ -10,13 +10,14 @@
  *     standby only where commits do.
  *   - A former primary drops its own copy of a slot, which would stop the synchronisation.
  */
-#include "replication/driver/postgresql_int.h"
+#include "replication/driver/local_int.h"
 
 #include <signal.h>
 #include <stdio.h>
 
 #define LIST_NAME     "synchronized_standby_slots"
 #define FIRST_VERSION 17
+#define HOLD_MS       2000u /* for the promotion, and for readers to pass the copies on other members */
 
 /* One row at least. A slot that was used holds back WAL and vacuum: on a standby that is of no use,
  * and on the primary only for a short absence. `named`: by the owner, or by gtm. */
@@ -217,8 +218,9 @@ static bool drop_left_overs(struct pg *pg, const PGresult *r)
     return true;
 }
 
-/* The worker sleeps up to 30 s between two rounds. After an error the postmaster starts another,
- * but only when something wakes it, or else after a minute. */
+/* The worker sleeps up to 30 s between two rounds, and a reader gets again what a copy lags by.
+ * After an error the postmaster starts another, but only when something wakes it, or else after a
+ * minute. */
 static bool wake_worker(struct pg *pg)
 {
     PGresult *r = pg_ask(pg, wake_sql, NULL);
@@ -227,7 +229,7 @@ static bool wake_worker(struct pg *pg)
     bool hangs = pg_flag(r, 0, "hangs");
     if (hangs && pid == pg->features.waiting_worker)
         pg_signal(pg, pid, SIGTERM);
-    else if (lacks && ok)
+    else if (lacks ? ok : pid && !pg->call->moving)
         pg_signal(pg, pid ? pid : pg->postmaster, pid ? SIGHUP : SIGUSR1);
     pg->features.waiting_worker = hangs ? pid : 0;
     PQclear(r);
@@ -276,6 +278,9 @@ bool pg_sync_slots(struct pg *pg, const struct repl_database *db)
     if (pg->version < FIRST_VERSION || pg->call->system_id != pg->control.system_id ||
         pg->call->trial)
         return true;
+    if (pg_now_ms() - pg->followed_ms > HOLD_MS && pg_sets(pg, PG_SYNC_SETTING) &&
+        !set(pg, PG_SYNC_SETTING, NULL))
+        return false;
     if (!pg->call->slot_sync.members && pg->features.flaws.parity.syncs_slots)
         return true; /* the store has no reports yet */
     PGresult *r = pg_ask(pg, slots_sql, NULL);
@@ -288,6 +293,13 @@ void pg_offered_slot(const struct pg *pg, int upstream, char slot[REPL_NAME_BYTE
 {
     if (upstream == pg->call->primary && pg->call->slot_sync.offered)
         snprintf(slot, REPL_NAME_BYTES, "%.63s", slot_of(pg, pg->call->me).s);
+}
+
+bool pg_hold_slot_sync(struct pg *pg)
+{
+    static const struct pg_setting off[] = {{PG_SYNC_SETTING, "off"}, {0}};
+    return !pg->call->changing || !pg->features.flaws.parity.syncs_slots ||
+           pg_write_settings(pg, off);
 }
 
 void pg_end_slot_sync(const struct pg *pg)
