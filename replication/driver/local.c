@@ -260,6 +260,7 @@ void pg_tend_settings(struct pg *pg, const struct repl_database *db, struct repl
     if (db->role == REPL_UNKNOWN || db->role == REPL_EMPTY || db->torn || pg->call->trial ||
         db->system_id != pg->call->system_id)
         return;
+    pg_ask_about_links(pg);
     if (!tend(pg, db, &files) || !pg_tend_brake(pg, db))
         pg_flaw(&findings->flaws, REPL_FLAW_IN_BACKUPS, "%s", pg->err.text);
     else if (files.unlinked)

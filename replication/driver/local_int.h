@@ -19,12 +19,6 @@
 
 #include "replication/driver/postgresql_int.h"
 
-/* A subquery with the rows of pg_file_settings that gtm has not written. */
-#define PG_OWNERS_SETTINGS                                                             \
-    "(SELECT * FROM (SELECT *, count(*) FILTER (WHERE name = 'gtm.begin') OVER w"      \
-    " > count(*) FILTER (WHERE name = 'gtm.end') OVER w AS gtms FROM pg_file_settings" \
-    " WINDOW w AS (ORDER BY seqno)) layers WHERE NOT gtms AND name <> 'gtm.end')"
-
 /* --- local.c --- */
 /* postgresql.auto.conf with gtm's settings in the place of their include line. For gtm_free. */
 char *pg_read_settings(struct pg *pg);
@@ -48,6 +42,9 @@ bool pg_tend_brake(struct pg *pg, const struct repl_database *db);
 /* --- local_links.c --- */
 /* Whether the server would find gtm's settings. */
 bool pg_is_linked(const struct pg *pg);
+/* Asks a running server, once, whether it can follow the links too: a sandbox or SELinux may hide
+ * the state folder from it. If it cannot, nothing counts as linked for as long as it runs. */
+void pg_ask_about_links(struct pg *pg);
 bool pg_signal_is_link(const struct pg *pg);
 /* Makes PG_LOCAL_FOLDER, and the links to gtm's settings. */
 bool pg_link(struct pg *pg);

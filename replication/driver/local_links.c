@@ -14,8 +14,9 @@
 #include <sys/vfs.h>
 #include <unistd.h>
 
-#define SIGNAL       "standby.signal"
-#define LOCAL_SIGNAL PG_LOCAL_FOLDER "/" SIGNAL
+#define SIGNAL        "standby.signal"
+#define ACCESS_DENIED "42501" /* an SQLSTATE */
+#define LOCAL_SIGNAL  PG_LOCAL_FOLDER "/" SIGNAL
 
 /* Without links in them, since the kernel resolves ".." in the real folder. */
 struct places {
@@ -84,9 +85,32 @@ bool pg_signal_is_link(const struct pg *pg)
     return lstat(pg_in_data(pg, SIGNAL).s, &st) == 0 && S_ISLNK(st.st_mode);
 }
 
+static bool server_is_blind(const struct pg *pg)
+{
+    return pg->postmaster && pg->blind_to_links == pg->postmaster;
+}
+
+void pg_ask_about_links(struct pg *pg)
+{
+    struct places at;
+    if (!pg->session.conn || pg->asked_about_links == pg->postmaster ||
+        !is_same_file(pg_in_state(pg, "local"), pg_in_data(pg, PG_LOCAL_FOLDER)) ||
+        !find_places(pg, &at))
+        return;
+    pg->sqlstate[0] = '\0';
+    PGresult *r = pg_ask(pg, "SELECT (pg_stat_file($1, true)).isdir AS found",
+                         relative(at.data, at.state, "local").s);
+    if (r || pg_same(pg->sqlstate, ACCESS_DENIED)) {
+        pg->asked_about_links = pg->postmaster;
+        pg->blind_to_links = pg_flag(r, 0, "found") ? 0 : pg->postmaster;
+    }
+    PQclear(r);
+}
+
 bool pg_is_linked(const struct pg *pg)
 {
-    return is_same_file(pg_in_data(pg, PG_LOCAL_LINK), pg_in_data(pg, PG_LOCAL_SETTINGS));
+    return !server_is_blind(pg) &&
+           is_same_file(pg_in_data(pg, PG_LOCAL_LINK), pg_in_data(pg, PG_LOCAL_SETTINGS));
 }
 
 static bool link_settings(struct pg *pg, struct places *at)
@@ -101,8 +125,13 @@ static bool link_settings(struct pg *pg, struct places *at)
     if (statfs(at->state, &disk) == 0 && disk.f_type == TMPFS_MAGIC &&
         !is_same_disk(at->state, at->data))
         return pg_fail(pg, GTM_EINVAL, "%s is in memory, and would be lost at a reboot", pg->state);
-    return put_link(pg, pg_in_state(pg, "local"), at->local, pg_in_state(pg, "local.new")) &&
-           put_link(pg, pg_in_data(pg, PG_LOCAL_LINK),
+    if (!put_link(pg, pg_in_state(pg, "local"), at->local, pg_in_state(pg, "local.new")))
+        return false;
+    pg_ask_about_links(pg);
+    if (server_is_blind(pg))
+        return pg_fail(pg, GTM_EDENIED, "the server cannot see %s: check its unit and SELinux",
+                       pg->state);
+    return put_link(pg, pg_in_data(pg, PG_LOCAL_LINK),
                     relative(at->local.s, at->state, "local/settings"),
                     pg_in_data(pg, PG_LOCAL_FOLDER "/link.new"));
 }
