@@ -181,7 +181,9 @@ const struct repl_flaw_kind repl_flaw_kinds[REPL_FLAWS] = {
                                   "see its agent's log, and check rebuild.command and the archive",
                                   .note = true},
     [REPL_FLAW_SET_ASIDE] = {"set_aside", "files of its former database were moved to",
-                             "they take up disk space", "delete them if you no longer need them",
+                             "they take up disk space",
+                             "delete them if you no longer need them. Do not start the former data "
+                             "folder: its links now lead to this member's WAL and tablespaces",
                              .note = true},
     [REPL_FLAW_NO_HINTS] = {"wal_log_hints", "it has neither checksums nor wal_log_hints",
                             "its rejoin is a rebuild", "set wal_log_hints = on", RESTART,

@@ -163,8 +163,7 @@ bool pg_fetch_backup(struct pg *pg, const struct pg_source *source)
 bool pg_aim_backup(struct pg *pg, const struct pg_source *source)
 {
     uint32_t timeline = source->timeline;
-    /* A snapshot brings the settings that gtm gave its source. */
-    return pg_remove(pg, pg_in_data(pg, PG_LOCAL_FOLDER).s) && pg_forget_timelines(pg, 1) &&
+    return pg_forget_timelines(pg, 1) &&
            (timeline == 1 ||
             (pg_write(pg, pg_history_path(pg, timeline).s, pg_text(source->facts, 0, "history")) &&
              pg_fill_timelines(pg, timeline, timeline))) &&

@@ -238,7 +238,10 @@ static bool make_own(struct pg *pg, const struct repl_action *action,
     bool intact = pg_file_is(pg_in_state(pg, "torn").s, PG_MARK_WORKING);
     pg_allow(pg, PG_LONG_MS);
     return gtm_fs_write_atomic(pg_in_data(pg, "standby.signal").s, "", 0, 0600, &pg->err) == 0 &&
-           pg_settle(pg) && pg_drop_spent(pg) && pg_restore_configuration(pg, intact, backup) &&
+           pg_settle(pg) &&
+           /* A snapshot brings the settings that gtm gave its source. */
+           (!backup || pg_remove(pg, pg_in_data(pg, PG_LOCAL_FOLDER).s)) && pg_drop_spent(pg) &&
+           pg_restore_configuration(pg, intact, backup) &&
            pg_remove(pg, pg_in_data(pg, PG_WORK).s) &&
            (backup ? pg_aim_backup(pg, source) : pg_remove(pg, pg_in_state(pg, "from-backup").s)) &&
            pg_point_at(pg, action, false) && pg_sync_volumes(pg);

@@ -331,12 +331,20 @@ static bool import_wal(struct pg *pg, const char *path, const char *name, void *
            (errno == EXDEV ? pg_copy(pg, path, to.s) : pg_fail_errno(pg, "move", path));
 }
 
+/* A link that came with a backup may lead into that backup, or to another server's WAL. */
+static bool copy_wal(struct pg *pg, const char *path, const char *name, void *folder)
+{
+    return !is_wal(name) || pg_is_folder(path) ||
+           pg_copy(pg, path, pg_path("%s/%s", (const char *)folder, name).s);
+}
+
 bool pg_settle_volumes(struct pg *pg)
 {
     struct pg_path wal = pg_in_data(pg, "pg_wal"), work = pg_wal_work(pg);
     struct pg_path restored = pg_in_data(pg, PG_WORK "/pg_wal");
+    bool linked = *pg_link_target(restored.s).s;
     return pg_each_file(pg, work.s, move_wal, wal.s) && pg_remove(pg, work.s) &&
-           pg_each_file(pg, restored.s, import_wal, wal.s) &&
+           pg_each_file(pg, restored.s, linked ? copy_wal : import_wal, wal.s) &&
            make_writable(pg, pg_in_data(pg, "pg_wal/archive_status").s) &&
            each_claim(pg, settle_tablespace);
 }

@@ -10,8 +10,8 @@ import pytest
 
 from cluster_harness import Cluster
 from group_backups import commands, finish_archive, login, restored, shell, skip_a_timeline
-from group_harness import GROUP, MANUAL, NAMES, Group
-from group_servers import give, owned_folder
+from group_harness import GROUP, MANUAL, NAMES, WHOLE_S, Group
+from group_servers import PG_BIN, as_owner, give, owned_folder
 from harness import wait_for
 from lengths import long
 
@@ -222,6 +222,50 @@ def test_the_protection_outlives_the_links(group):
     assert primary.start().role() == "standby"
     primary.start_host()
     wait_for(lambda: primary.role() == "primary", "its agent makes it the primary again")
+
+
+@pytest.mark.skipif(os.geteuid() != 0, reason="only root can hide a folder")
+def test_a_server_that_cannot_see_the_agents_folder_stays_protected(group):
+    primary = group.primary()
+    sandbox = ["unshare", "--mount", "sh", "-c", f'mount -t tmpfs none {primary.agent.state} && exec "$@"', "sh"]
+    for prefix in (sandbox, []):
+        assert group.ctl("replication", "maintenance", GROUP, primary.name, "on", "--yes").code == 0
+        primary.stop()
+        primary.prefix = prefix
+        primary.start()
+        assert group.ctl("replication", "maintenance", GROUP, primary.name, "off", "--yes").code == 0
+        wait_for(lambda: (primary.data / "standby.signal").exists(), "the primary is protected")
+        if prefix:
+            wait_for(lambda: "the server cannot see" in group.ctl("replication", "preflight", GROUP, "-o", "json").out,
+                     "preflight says why its backups contain gtm's settings", every_s=0.2)
+            wait_for(lambda: primary.value("SHOW synchronous_standby_names").startswith("ANY 1"), "its commits wait for a standby")
+            assert primary.value("SELECT (pg_stat_file('standby.signal', true)).size") > 0
+    wait_moved_out(primary)
+
+
+def test_a_folder_without_a_database_is_not_cleaned(group, tmp_path):
+    (tmp_path / "standby.signal").touch()
+    ran = group.ctl("replication", "clean", str(tmp_path), "--yes")
+    assert ran.code == 1 and "PG_VERSION" in ran.err and (tmp_path / "standby.signal").exists()
+
+
+def test_a_new_host_is_built_from_a_backup_and_leaves_that_whole(group):
+    primary, host = group.primary(), group.standbys()[0]
+    backup, wal = host.dir / "backup", host.dir / "backup-wal"
+    as_owner(PG_BIN / "pg_basebackup", "-D", backup, "--waldir", wal, "-N", "-c", "fast", "-h", primary.address, "-p", primary.port, "-U", "copier")
+    with open(backup / "postgresql.conf", "a") as conf:
+        conf.write(f"unix_socket_directories = '{host.dir}'\n")  # both servers share this machine
+    segments, config = sorted(wal.iterdir()), host.agent.config.read_text()
+    host.kill_host()
+    for folder in (host.data, host.agent.state):
+        shutil.rmtree(folder)
+    host.agent.config.write_text(config.replace("guard:", f"rebuild: {{command: 'cp -a {backup}/. \"$PGDATA\"'}}, guard:"))
+    host.start_host()
+    wait_for(lambda: host.role() == "standby", "the new member runs", WHOLE_S, every_s=0.2)
+    group.wait_whole()
+    host.agent.config.write_text(config)
+    assert host.value("SHOW listen_addresses") == host.address and "the primary is copied next" not in host.agent.log_text()
+    assert sorted(wal.iterdir()) == segments
 
 
 @long
