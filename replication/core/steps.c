@@ -394,6 +394,11 @@ static void act_promote(void *ctx, struct gtm_operation *op)
     struct repl__turn *t = ctx;
     const struct repl_view *view = t->view;
     repl__note_loss(t, op);
+    const struct repl_report *old = view->reports[t->change->own.member];
+    if (op->accept_loss && old && repl__is_other_database(view, old->db.system_id)) {
+        repl__say(op->loses, "everything written to the upgraded database");
+        op->loses_writes = true;
+    }
     if (!op->loses[0])
         op->loses_writes =
             repl__say_losses(view, t->chosen, t->change->own.state == REPL_HANDING, op->loses);

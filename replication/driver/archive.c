@@ -90,11 +90,11 @@ static const char fill_sql[] =
     " END LOOP; END$$";
 
 /* The arguments are where to keep the file (twice), and its name. The lock keeps a command that
- * hangs from piling up. */
+ * hangs from piling up; its key differs from that of the views in tables.c. */
 #define PROBE_SQL                                                                                  \
     "DO $$DECLARE c text := (SELECT setting FROM pg_file_settings WHERE setting <> ''"             \
     " AND lower(name) = 'restore_command' ORDER BY seqno DESC LIMIT 1); BEGIN"                     \
-    " IF c IS NULL OR NOT pg_try_advisory_lock('gtm.archive_hole'::regclass::int, 1) THEN RETURN;" \
+    " IF c IS NULL OR NOT pg_try_advisory_lock('gtm.archive_hole'::regclass::int, 2) THEN RETURN;" \
     " END IF; EXECUTE format('COPY (SELECT WHERE false) TO PROGRAM %%L',"                          \
     " replace(replace(replace(replace(E'rm -f %%p; (\\n' || c || E'\\n) >/dev/null 2>&1 &&"        \
     " test -s %%p && mv %%p %s || rm -f %%p %s', '%%%%', chr(1)), '%%p', '" LATER "'),"            \
