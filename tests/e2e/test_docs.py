@@ -24,6 +24,9 @@ HEADING = re.compile(r"^#+ +(.*)$", re.M)
 KEY = re.compile(r"[a-z][a-z_]*(?:\.[a-z][a-z_]*)+")
 NO_KEY = re.compile(r".*\.(?:c|cpp|h|py|md|txt|yaml|yml|json|jsonl|conf|cmake|zone|pem|key|crl|crt|sock|service|signal|log|so|a|com|net|org)"
                     r"|example\..*|.*\.example")
+# Tables, roles, settings and files of PostgreSQL and of the agent, and a key of Debezium: they only look like keys and metrics.
+OF_DATABASES = {"gtm.accept", "gtm.archive_hole", "gtm.epoch", "gtm.heartbeat", "gtm_replication", "gtm.work", "postmaster.opts",
+                "postgresql.auto.conf.original", "settings.copy", "configuration.whole", "slot.failover"}
 METRIC = re.compile(r"\bgtm_[a-z][a-z_]*[a-z]\b")
 
 
@@ -153,9 +156,11 @@ def test_names_exist(page):
     manual = "".join((ROOT / "deploy" / "man" / name).read_text() for name in ("gtmd.8", "gtmctl.1"))
     found = []
     for code in code_of(page):
+        if code in OF_DATABASES:
+            continue
         if KEY.fullmatch(code) and not NO_KEY.fullmatch(code) and not any(k.endswith("." + code) for k in keys):
             found.append(f"no key {code}")
-        found += [f"no metric {m}" for m in METRIC.findall(code) if page.name not in OF_THE_SOURCE and m not in manual]
+        found += [f"no metric {m}" for m in METRIC.findall(code) if page.name not in OF_THE_SOURCE and m not in manual and m not in OF_DATABASES]
     assert not found, "\n".join(found)
 
 

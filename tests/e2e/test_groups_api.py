@@ -166,7 +166,8 @@ def test_a_group_without_agents_says_so(world):
     out = world.ctl("replication", "show", "idle")
     assert "unknown  WAITING" in out and "no agent reports for" in out and "a failover now needs: " in out
     assert check(world.node.get("/groups/idle/why"), "GroupPlan")["forecast"] == {
-        "outage_seconds": None, "lossless": False, "loss_bytes": None, "loss_seconds": None, "may_use_rpo": False}
+        "outage_seconds": None, "lossless": False, "loss_bytes": None, "loss_seconds": None, "may_use_rpo": False, "loses": None,
+        "keeps_all_else": False}
     assert "gate group: blocked" in world.ctl("failover", "run", "idle", "--yes", code=5)
     assert f"Groups {len(TERMS)}: " in world.ctl("status")
 

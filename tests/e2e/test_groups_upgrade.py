@@ -73,7 +73,7 @@ def test_the_writers_name_stays_and_the_upgraded_group_fails_over(version):
             group.wait(lambda g: "another database" in str(g["members"][primary.name]["trouble"]), "the agent sees the new folder")
             refused(group, 5, "start that server and its agent first", *OFF)
 
-            as_owner(programs / "pg_ctl", "start", "-D", primary.data, "-l", primary.log)
+            as_owner(programs / "pg_ctl", "start", "-D", primary.data, "-l", primary.dir / "upgraded.log")
             with group.writer(by_name=True) as after:
                 after.wait()  # without standbys, and before gtm has accepted anything
                 group.wait(lambda g: "was upgraded" in str(g["members"][primary.name]["trouble"]), "the agent says what is to be done")
@@ -89,5 +89,6 @@ def test_the_writers_name_stays_and_the_upgraded_group_fails_over(version):
         successor = group.primary(but=primary)
         wait_for(lambda: successor.role() == "primary", "the successor takes writes")
         assert successor.value("SHOW server_version").split()[0] in as_owner(programs / "postgres", "-V")
-        check_writers(successor, before, after)
+        for writer in (before, after):  # apart, since the timelines begin again
+            check_writers(successor, writer)
         group.heal()

@@ -48,8 +48,8 @@ enum gtm_field_type {
 #define GTM_F_KEEP     32u  /* also kept as JSON in gtm_parse.keep */
 #define GTM_F_UNIQUE   128u /* a list whose scalars differ */
 #define GTM_F_PARAM    64u  /* "$name" may stand for the value */
-#define GTM_F_FRACTION 256u /* a duration that may also be written as seconds with decimals: 1.2s \
-                             */
+/* A duration that may also be written as seconds with decimals: 1.2s. */
+#define GTM_F_FRACTION 256u
 
 /* A form of text. parse checks, and writes `size` bytes to out unless out is NULL; 0 or a GTM_E*
  * code with err->text completed to "… wants <what>" or saying more. Heap forms are kept as they
