@@ -166,8 +166,13 @@ bool repl__awaits_slots(const struct repl_view *view, int to, uint64_t waited_ms
                         char out[REPL_TEXT_BYTES])
 {
     struct repl_slot_sync sync;
+    const struct repl_report *report = view->reports[to];
     repl_slot_sync_of(view, &sync);
-    if (waited_ms > SYNC_MS || !(sync.lagging & repl_bit(to)))
+    /* A member that has just come back has not said yet what it has as a standby. An older agent,
+     * whose report has no system identifier, never will. */
+    bool unknown = sync.slots[0] && report && report->system_id &&
+                   !(report->flaws.parity.known && report->db.streaming);
+    if (waited_ms > SYNC_MS || !(unknown || (sync.lagging & repl_bit(to))))
         return false;
     repl__say(out, "%s has not synchronized all failover slots yet; it is given %u s",
               repl_member_name(view->spec, to), SYNC_MS / 1000);

@@ -23,12 +23,17 @@ static const char flaws_sql[] =
     "  OR pg_is_in_recovery() AND current_setting(name, true) <> '') ORDER BY 2)";
 
 /* Columns of version 17 are read through JSON. $1: an unsynchronised slot counts too, since this
- * server follows nobody. The archiver's command may hold secrets, so only its hash leaves. */
+ * server follows nobody. A copy that a start has loaded from disk still says `synced`, but replay
+ * may be about to invalidate it. So it counts only when the sync worker has used it since, which
+ * moves inactive_since past the start of this session. The archiver's command may hold secrets, so
+ * only its hash leaves. */
 static const char parity_sql[] =
     "WITH slots AS (SELECT *, sum(length(slot_name) + 1) OVER (ORDER BY slot_name) > 480 AS over"
     "  FROM (SELECT slot_name::text, to_jsonb(s) AS j FROM pg_replication_slots s) s"
     "  WHERE j @> '{\"failover\": true, \"temporary\": false, \"invalidation_reason\": null}'"
-    "  AND ($1 OR j @> '{\"synced\": true}')),"
+    "  AND ($1 OR j @> '{\"synced\": true}' AND coalesce((j->>'inactive_since')::timestamptz >"
+    "  least((SELECT backend_start FROM pg_stat_get_activity(pg_backend_pid())),"
+    "  pg_postmaster_start_time() + interval '1min'), true))),"
     " readers AS (SELECT *, state <> 'backup' AND application_name <> 'pg_basebackup'"
     "  AND (SELECT datid IS NULL FROM pg_stat_get_activity(pid)) AS physical"
     "  FROM pg_stat_replication WHERE usename <> '" PG_ROLE "' AND state <> 'startup')"

@@ -255,6 +255,7 @@ def test_a_new_host_is_built_from_a_backup_and_leaves_that_whole(group):
     as_owner(PG_BIN / "pg_basebackup", "-D", backup, "--waldir", wal, "-N", "-c", "fast", "-h", primary.address, "-p", primary.port, "-U", "copier")
     with open(backup / "postgresql.conf", "a") as conf:
         conf.write(f"unix_socket_directories = '{host.dir}'\n")  # both servers share this machine
+        conf.write(f"restore_command = '{group.restore_command}'\n")
     segments, config = sorted(wal.iterdir()), host.agent.config.read_text()
     host.kill_host()
     for folder in (host.data, host.agent.state):

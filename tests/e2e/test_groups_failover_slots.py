@@ -129,6 +129,12 @@ def test_what_is_named_and_waited_for():
             wait_nothing_found(group)
             assert not primary.sql("SELECT slot_name FROM pg_replication_slots WHERE slot_type = 'physical' AND xmin IS NOT NULL")
 
+            # A copy that a start has loaded from disk is not trusted until it has been synchronized again.
+            first.sql("ALTER SYSTEM SET sync_replication_slots = off")
+            first.stop()
+            wait_for(lambda: first.value("SELECT synced FROM pg_replication_slots WHERE slot_name = 'cdc'"), "it is back with its copy")
+            wait_found(group, first, "slots_not_synchronized", "settings_low")
+
 
 def test_a_standby_that_stands_still_loses_its_slot_before_the_disk_is_full():
     with group_of(17, "max_slot_wal_keep_size = 24MB\nwal_keep_size = '8MB'\nwal_sender_timeout = 10min\n") as group:
