@@ -128,6 +128,11 @@ void pg_look_at_features(struct pg *pg, const struct repl_database *db, struct r
     /* A lost primary that its agent has started again is a standby without an upstream. */
     bool as_primary = !pg->status.standby || !*pg->status.conninfo;
     uint64_t every_ms = pg->call->moving ? MOVING_MS : CHECK_MS;
+    if (f->checked_of != pg->postmaster) { /* a rewind or rebuild may have taken its slots */
+        f->checked_of = pg->postmaster;
+        f->checked_ms = 0;
+        f->flaws.parity.failover_slots[0] = '\0';
+    }
     /* Clients wait for the looks of a move. */
     bool hurried = pg->call->changing && f->checked_ms;
     if (!hurried && (as_primary != f->as_primary || pg_now_ms() - f->checked_ms >= every_ms) &&

@@ -34,6 +34,7 @@ struct pg_scan {
 };
 
 struct pg_features {
+    pid_t checked_of; /* the postmaster that the results are about */
     uint64_t checked_ms, synced_ms;
     bool as_primary; /* at checked_ms */
     struct repl_flaws flaws, sync_flaws;
