@@ -195,10 +195,11 @@ static void a_lower_limit_counts_only_if_the_primary_needs_more(void **state)
     snprintf(first->preloads, sizeof(first->preloads), "pg_cron,pgaudit");
     snprintf(its->preloads, sizeof(its->preloads), "pgaudit");
     assert_false(plan_of(&repl_switchover, "b")->blocked);
-    assert_non_null(
-        strstr(gate_named("takeover")->text,
-               "summarize_wal=on, max_replication_slots=20, max_logical_replication_workers=8"));
-    assert_non_null(strstr(gate_named("takeover")->text, "preload pg_cron"));
+    const struct repl_gate *takeover = gate_named("takeover");
+    const char *text = takeover ? takeover->text : "";
+    assert_non_null(strstr(
+        text, "summarize_wal=on, max_replication_slots=20, max_logical_replication_workers=8"));
+    assert_non_null(strstr(text, "preload pg_cron"));
 }
 
 static void a_target_that_has_diverged_or_is_in_an_old_epoch_is_refused(void **state)

@@ -21,8 +21,9 @@ static void later_version(int m, const char *filter)
        "(PostgreSQL) 99.0\";; esac' 'echo >>%s/later/runs' '%s \"$@\" | %s' "
        ">later/pg_controldata && chmod +x later/pg_controldata",
        root, "$(PATH=${PATH#*:} command -v pg_controldata)", filter);
-    if (!pg_begins(getenv("PATH"), root))
-        setenv("PATH", pg_path("%s/later:%s", root, getenv("PATH")).s, 1);
+    const char *path = getenv("PATH");
+    if (path && !pg_begins(path, root))
+        setenv("PATH", pg_path("%s/later:%s", root, path).s, 1);
     new_agent(m);
 }
 
