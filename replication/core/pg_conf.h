@@ -47,7 +47,7 @@ struct pg_layers {
  * setting that follows the block replaces gtm's. */
 void pg_conf_split(const char *text, struct pg_layers *ret);
 void pg_layers_fini(struct pg_layers *layers);
-/* Agents of the first release wrote no markers. If the owner's layer has a line that only they
+/* Agents of older releases wrote no markers. If the owner's layer has a line that only they
  * wrote, this moves their lines for the member's role into gtm's layer, and so also those of
  * `more` (may be NULL) that have exactly that value. Returns whether it did. */
 bool pg_conf_take_unmarked(struct pg_layers *layers, const struct pg_setting *more);

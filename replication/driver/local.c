@@ -61,7 +61,7 @@ char *pg_read_settings(struct pg *pg)
     return all;
 }
 
-/* An agent of the first release deleted the owner's restore_command, and kept the file as it was.
+/* An agent of an older release deleted the owner's restore_command, and kept the file as it was.
  */
 static bool take_unmarked(struct pg *pg, struct pg_layers *layers)
 {

@@ -14,7 +14,7 @@
 
 /* Barman takes a history without an entry for damaged. No timeline has the number 0. */
 #define FILLER     "0\t0/0\tgtm: this timeline was skipped\n"
-#define OLD_FILLER "# gtm: this timeline was skipped\n" /* of the first release */
+#define OLD_FILLER "# gtm: this timeline was skipped\n" /* of older releases */
 #define GAP_MAX    1000u
 
 struct pg_path pg_history_path(const struct pg *pg, uint32_t timeline)
