@@ -72,6 +72,7 @@ def test_users_leave_in_steps_and_come_back(world):
     done = ctl(node, "traffic", "shift", "--from", "us-east", "--steps", "30,100", "--pause", "4s", "--reason", "INC-1",
                "--yes")
     assert "shift/us-east: auto → shift 30 %" in done.out
+    ctl(node, "automation", "pause", "--reason", "the shares of this step are counted")
     shift = shift_of(node)
     assert (shift["moved"], shift["steps"], shift["done"], shift["held"]) == (0.3, [30, 100], 1, False)
     # a binomial share of 300 lies within 0.12 of 0.7 but once in a million runs; elsewhere nobody moves
@@ -79,6 +80,7 @@ def test_users_leave_in_steps_and_come_back(world):
     assert at_home(node, "eu", EU) == at_home(node, "ap", AP) == 1
     shares = spread(node)
     assert abs(shares[US] - 0.7 / 2.7) < 0.12, "weighted users leave, too"
+    ctl(node, "automation", "resume")
     wait_for(lambda: shift_of(node)["moved"] == 1, "the second step")
     assert at_home(node, "us", US) == 0 and at_home(node, "eu", EU) == 1
     assert spread(node)[US] == 0
