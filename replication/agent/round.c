@@ -102,6 +102,7 @@ static void run(struct agent__member *m, const struct repl_group *group, int me,
     job->call.history = own->history;
     job->call.moving = own->state != REPL_ACTIVE || (own->operation[0] && !own->asks);
     job->call.changing = own->epoch && own->state != REPL_ACTIVE;
+    memcpy(job->call.operation, own->operation, sizeof(own->operation));
     repl_slot_sync_of(&group->view, &job->call.slot_sync);
     job->call.timeline = own->timeline;
     job->call.floor = own->floor.lsn;

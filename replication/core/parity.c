@@ -33,6 +33,7 @@ const struct gtm_codec_field repl_parity_fields[] = {
     {GTM_CODEC(repl_parity, backups, gtm_codec_text)},
     {GTM_CODEC(repl_parity, preloads, gtm_codec_text)},
     {GTM_CODEC(repl_parity, failover_slots, gtm_codec_text)},
+    {GTM_CODEC(repl_parity, operation, gtm_codec_name)},
     {0},
 };
 
@@ -168,10 +169,12 @@ bool repl__awaits_slots(const struct repl_view *view, int to, uint64_t waited_ms
     struct repl_slot_sync sync;
     const struct repl_report *report = view->reports[to];
     repl_slot_sync_of(view, &sync);
-    /* A member that has just come back has not said yet what it has as a standby. An older agent,
-     * whose report has no system identifier, never will. */
+    /* A restart, rewind or rebuild may have taken slots since the last report, so only what the
+     * target has found as a standby during this operation counts. An older agent, whose report has
+     * no system identifier, never says that. */
     bool unknown = sync.slots[0] && report && report->system_id &&
-                   !(report->flaws.parity.known && report->db.streaming);
+                   !(report->db.streaming &&
+                     strcmp(report->flaws.parity.operation, view->own->operation) == 0);
     if (waited_ms > SYNC_MS || !(unknown || (sync.lagging & repl_bit(to))))
         return false;
     repl__say(out, "%s has not synchronized all failover slots yet; it is given %u s",

@@ -7,6 +7,7 @@
 #define GTM_REPLICATION_CORE_PARITY_H
 
 #include "gtm/model/codec.h"
+#include "gtm/model/operation.h"
 
 #define REPL_SLOTS_BYTES 512
 
@@ -28,6 +29,7 @@ struct repl_parity {
     char preloads[256];            /* shared_preload_libraries */
     /* Those that would work after its promotion. "others #HASH" stands for what does not fit. */
     char failover_slots[REPL_SLOTS_BYTES];
+    char operation[GTM_OPERATION_ID_BYTES]; /* that had begun before all this was read; or "" */
 };
 extern const struct gtm_codec_field repl_parity_fields[];
 

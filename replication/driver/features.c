@@ -113,6 +113,7 @@ static bool check(struct pg *pg, bool as_primary)
         pg_add_flaws(&f->flaws, rows);
         read_parity(r, &f->flaws.parity);
         f->flaws.parity.syncs_slots |= pg->version >= 17 && pg_sets(pg, PG_SYNC_SETTING);
+        memcpy(f->flaws.parity.operation, pg->call->operation, sizeof(pg->call->operation));
         f->checked_ms = pg_now_ms();
         f->as_primary = as_primary;
     }
@@ -135,8 +136,9 @@ void pg_look_at_features(struct pg *pg, const struct repl_database *db, struct r
     }
     /* Clients wait for the looks of a move. */
     bool hurried = pg->call->changing && f->checked_ms;
-    if (!hurried && (as_primary != f->as_primary || pg_now_ms() - f->checked_ms >= every_ms) &&
-        !check(pg, as_primary))
+    bool due = as_primary != f->as_primary || pg_now_ms() - f->checked_ms >= every_ms ||
+               !pg_same(f->flaws.parity.operation, pg->call->operation);
+    if (!hurried && due && !check(pg, as_primary))
         pg_flaw(flaws, REPL_FLAW_UNCHECKED, "%s", pg->err.text);
     if (!hurried && pg_now_ms() - f->synced_ms >= SYNC_MS) {
         f->synced_ms = pg_now_ms();

@@ -175,6 +175,14 @@ static void a_standby_that_has_the_failover_slots_is_preferred_and_waited_for(vo
                         "the failover slots that are not synchronized: cdc");
     assert_true(repl__awaits_slots(&view, B, 0, why));
     assert_false(repl__awaits_slots(&view, B, 2 * MINUTE_MS, why));
+    reports[C].system_id = 1;
+    reports[C].db.streaming = true;
+    snprintf(own.operation, sizeof(own.operation), "op-2");
+    snprintf(reports[C].flaws.parity.operation, sizeof(own.operation), "op-1");
+    assert_true(repl__awaits_slots(&view, C, 0, why)); /* it had them before this operation */
+    memcpy(reports[C].flaws.parity.operation, own.operation, sizeof(own.operation));
+    assert_false(repl__awaits_slots(&view, C, 0, why));
+    own.operation[0] = '\0';
     reports[B].flaws.parity = (struct repl_parity){0}; /* an older agent */
     assert_non_null(strstr(plan_of(&repl_switchover, "b")->loses, "cdc, cdc2"));
     assert_false(repl__awaits_slots(&view, B, 0, why));
