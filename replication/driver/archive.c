@@ -69,9 +69,8 @@ static const char fill_sql[] =
     "  FOR c IN (SELECT false AS puts, 'pg_wal/GTMPROBE' AS path,"
     "    E'(\\n' || setting || E'\\n) && test -s %p && { test ! -e pg_wal/%f ||"
     " echo %f | grep -q history ||" /* the real one may be there, and a filler here */
-    " test $(wc -c <%p) = $(wc -c <pg_wal/%f); }; e=$?; rm -f %p; exit $e' AS command"
-    "    FROM pg_file_settings WHERE lower(name) = 'restore_command' AND setting <> ''"
-    "    ORDER BY seqno DESC LIMIT 1)"
+    " test $(wc -c <%p) = $(wc -c <pg_wal/%f); }; e=$?; rm -f %p; exit $e' AS "
+    "command" PG_FROM_RESTORE_COMMAND ")"
     "   UNION ALL SELECT true, 'pg_wal/' || f, command FROM current_setting('archive_command') "
     "command"
     "    WHERE command NOT IN ('', '(disabled)') AND (pg_stat_file('pg_wal/' || f, true)).size > 0"
@@ -92,8 +91,7 @@ static const char fill_sql[] =
 /* The arguments are where to keep the file (twice), and its name. The lock keeps a command that
  * hangs from piling up; its key differs from that of the views in tables.c. */
 #define PROBE_SQL                                                                                  \
-    "DO $$DECLARE c text := (SELECT setting FROM pg_file_settings WHERE setting <> ''"             \
-    " AND lower(name) = 'restore_command' ORDER BY seqno DESC LIMIT 1); BEGIN"                     \
+    "DO $$DECLARE c text := (SELECT setting" PG_FROM_RESTORE_COMMAND "); BEGIN"                    \
     " IF c IS NULL OR NOT pg_try_advisory_lock('gtm.archive_hole'::regclass::int, 2) THEN RETURN;" \
     " END IF; EXECUTE format('COPY (SELECT WHERE false) TO PROGRAM %%L',"                          \
     " replace(replace(replace(replace(E'rm -f %%p; (\\n' || c || E'\\n) >/dev/null 2>&1 &&"        \
@@ -105,12 +103,6 @@ static const char fill_sql[] =
 static uint64_t segments_per_id(const struct pg *pg)
 {
     return (UINT64_C(1) << 32) / pg->control.segment_bytes;
-}
-
-static struct pg_path segment_name(const struct pg *pg, uint32_t timeline, uint64_t lsn)
-{
-    return pg_path("%08X%08X%08X", timeline, (uint32_t)(lsn >> 32),
-                   (uint32_t)lsn / pg->control.segment_bytes);
 }
 
 static uint32_t part_of(const char *name, size_t part)
@@ -134,7 +126,8 @@ static bool lower_mark(struct pg *pg, const char *path, const char *name, void *
 
 static bool write_mark(struct pg *pg, const char *before)
 {
-    struct pg_path mark = segment_name(pg, pg->status.position.timeline, pg->status.position.lsn);
+    struct pg_path mark =
+        pg_segment_name(pg, pg->status.position.timeline, pg->status.position.lsn);
     if (!pg_each_file(pg, pg_in_data(pg, "pg_wal/archive_status").s, lower_mark, &mark))
         return false;
     return pg_same(mark.s, before) ||
@@ -152,8 +145,7 @@ static bool stopped_cleanly(const struct pg *pg, struct repl_position end, uint3
         uint64_t previous;
         uint8_t info, manager; /* both 0: the checkpoint of a shutdown */
     } record;
-    int fd = open(pg_path("%s/pg_wal/%s", pg->data, segment_name(pg, next_timeline, end.lsn).s).s,
-                  O_RDONLY | O_CLOEXEC);
+    int fd = open(pg_segment_path(pg, next_timeline, end.lsn).s, O_RDONLY | O_CLOEXEC);
     if (fd < 0)
         return false;
     bool got = pread(fd, &record, sizeof(record), PAGE_HEAD_BYTES) == sizeof(record);

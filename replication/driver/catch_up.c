@@ -50,8 +50,7 @@ bool pg_learn_archive_command(struct pg *pg, const char *settings)
 
 struct pg_path pg_archive_command(struct pg *pg)
 {
-    static const char sql[] = "SELECT setting FROM pg_file_settings WHERE setting <> ''"
-                              " AND lower(name) = 'restore_command' ORDER BY seqno DESC LIMIT 1";
+    static const char sql[] = "SELECT setting" PG_FROM_RESTORE_COMMAND;
     struct pg_path saved = pg_in_state(pg, "restore_command");
     if (pg_rejoin_keys(pg)->restore_command)
         return pg_path("%s", pg_rejoin_keys(pg)->restore_command);
@@ -100,12 +99,6 @@ static bool start_fetch(struct pg *pg, struct pg_tool *tool, const char *name)
 }
 
 /* --- files --- */
-
-struct pg_path pg_segment_path(const struct pg *pg, uint32_t timeline, uint64_t lsn)
-{
-    return pg_path("%s/pg_wal/%08X%08X%08X", pg->data, timeline, (uint32_t)(lsn >> 32),
-                   (uint32_t)lsn / pg->control.segment_bytes);
-}
 
 /* The segment in which a timeline ends is read from its successor: the old file may go on with
  * records that the group does not have. */

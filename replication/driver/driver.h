@@ -66,9 +66,9 @@ struct repl_call {
     const char *password; /* of replication; NULL = not known yet */
     bool leads;  /* it is the primary by right: looks write the heartbeat. Else they write no row */
     bool moving; /* the primary changes, or is about to: looks put off what can wait */
-    bool changing; /* ... and clients cannot write meanwhile */
+    bool changing;                          /* ... and clients cannot write meanwhile */
     char operation[GTM_OPERATION_ID_BYTES]; /* the group's; "" = none */
-    bool trial;    /* looks also say what would be changed */
+    bool trial;                             /* looks also say what would be changed */
     /* Of the group's timeline, for a member that has lost its own record of it; 0 = none. */
     uint32_t history_timeline;
     struct repl_history history;

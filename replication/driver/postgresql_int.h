@@ -35,7 +35,13 @@
     "DO $$BEGIN IF NOT " PG_OWN_SCHEMA " THEN" \
     " RAISE 'schema gtm of database postgres belongs to somebody else: rename it'; END IF; END$$;"
 
+/* The restore_command in the files, also where the server has not read them yet. */
+#define PG_FROM_RESTORE_COMMAND                                                                \
+    " FROM pg_file_settings WHERE lower(name) = 'restore_command' AND setting <> '' ORDER BY " \
+    "seqno DESC LIMIT 1"
+
 #define PG_LOOK_MS     1500u
+#define PG_FAR_MS      6000u /* a login at another member and a query take ten round trips */
 #define PG_ACT_MS      10000u
 #define PG_STOP_MS     60000u  /* also a promotion */
 #define PG_LONG_MS     600000u /* a checkpoint; recovery or a tool without progress */
@@ -330,6 +336,8 @@ bool pg_note_doomed_slots(struct pg *pg);
 bool pg_name_foreign_slots(struct pg *pg, struct repl_flaws *flaws);
 
 /* --- timelines.c --- */
+struct pg_path pg_segment_name(const struct pg *pg, uint32_t timeline, uint64_t lsn);
+struct pg_path pg_segment_path(const struct pg *pg, uint32_t timeline, uint64_t lsn);
 struct pg_path pg_history_path(const struct pg *pg, uint32_t timeline);
 bool pg_read_history(struct pg *pg, uint32_t timeline, struct repl_history *ret);
 /* Puts the history of its timeline back from the call's, if the file is gone. */

@@ -144,7 +144,6 @@ struct pg_path pg_archive_command(struct pg *pg);
 bool pg_learn_archive_command(struct pg *pg, const char *settings);
 /* One segment from the archive into pg_wal. */
 bool pg_fetch_segment(struct pg *pg, uint32_t timeline, uint64_t lsn);
-struct pg_path pg_segment_path(const struct pg *pg, uint32_t timeline, uint64_t lsn);
 /* Where backup_label in that folder says that recovery begins; unknown without one. */
 struct repl_position pg_label_start(struct pg *pg, const char *folder);
 /* Before the start of a copy. */

@@ -57,8 +57,7 @@ static void count_record(void *ctx, const char *line)
 static struct pg_path segment_path(const struct pg *pg, const char *folder, uint32_t timeline,
                                    uint64_t lsn)
 {
-    return pg_path("%s/%08X%08X%08X", folder, timeline, (uint32_t)(lsn >> 32),
-                   (uint32_t)lsn / pg->control.segment_bytes);
+    return pg_path("%s/%s", folder, pg_segment_name(pg, timeline, lsn).s);
 }
 
 /* One timeline's part. pg_waldump always fails at the end of WAL. */

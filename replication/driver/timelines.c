@@ -17,6 +17,17 @@
 #define OLD_FILLER "# gtm: this timeline was skipped\n" /* of older releases */
 #define GAP_MAX    1000u
 
+struct pg_path pg_segment_name(const struct pg *pg, uint32_t timeline, uint64_t lsn)
+{
+    return pg_path("%08X%08X%08X", timeline, (uint32_t)(lsn >> 32),
+                   (uint32_t)lsn / pg->control.segment_bytes);
+}
+
+struct pg_path pg_segment_path(const struct pg *pg, uint32_t timeline, uint64_t lsn)
+{
+    return pg_path("%s/pg_wal/%s", pg->data, pg_segment_name(pg, timeline, lsn).s);
+}
+
 struct pg_path pg_history_path(const struct pg *pg, uint32_t timeline)
 {
     return pg_path("%s/pg_wal/%08X.history", pg->data, timeline);
@@ -166,9 +177,8 @@ bool pg_keep_short_timeline(struct pg *pg, uint32_t timeline)
     if (history.count < 2)
         return true;
     struct repl_position end = history.ends[history.count - 1];
-    struct pg_path name = pg_path("%08X%08X%08X", end.timeline, (unsigned)(end.lsn >> 32),
-                                  (unsigned)((end.lsn & UINT32_MAX) / bytes));
-    struct pg_path whole = pg_path("%s/pg_wal/%s", pg->data, name.s);
+    struct pg_path name = pg_segment_name(pg, end.timeline, end.lsn);
+    struct pg_path whole = pg_segment_path(pg, end.timeline, end.lsn);
     struct pg_path partial = pg_path("%s.partial", whole.s);
     if (history.ends[history.count - 2].lsn / bytes != end.lsn / bytes || pg_exists(whole.s) ||
         !pg_exists(partial.s))
