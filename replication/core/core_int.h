@@ -12,7 +12,8 @@
 #include "replication/core/member.h"
 #include "replication/core/voters.h"
 
-#define REPL_RESTART_MS 1000u /* that a primary's agent has to bring it back in place */
+#define REPL_OVERDUE_MS 10000u /* an agent that is silent for less may only be slow to report */
+#define REPL_RESTART_MS 1000u  /* that a primary's agent has to bring it back in place */
 
 /* group.c. Cuts what does not fit; out may be NULL. */
 void repl__say(char out[REPL_TEXT_BYTES], const char *fmt, ...) GTM_PRINTF(2, 3);
@@ -46,7 +47,10 @@ enum gtm_look_word repl__look_approve(void *ctx, const struct gtm_operation *op,
 enum gtm_look_word repl__look_gate(void *ctx, const struct gtm_operation *op,
                                    struct gtm_look *look);
 
-/* forecasts.c: of a struct repl__turn with a plan. */
+/* forecasts.c: adds the steps and their times to a plan. */
+void repl__forecast(const struct repl_world *world, const struct repl_request *request,
+                    struct repl_plan *plan);
+/* Those of single steps, of a struct repl__turn with a plan. */
 uint32_t repl__forecast_commit(const void *ctx);
 uint32_t repl__forecast_server(const void *ctx);
 uint32_t repl__forecast_replay(const void *ctx);
@@ -61,6 +65,11 @@ struct repl__proof {
 struct repl__proof repl__prove(const struct repl_view *view, const struct repl_own *own);
 /* Members whose agents are there, with the group's data: they would seal. */
 uint32_t repl__present(const struct repl_view *view);
+/* Standbys that were present by their last report, whose next one is overdue by less than an
+ * election in etcd and a few lost packets can explain. */
+uint32_t repl__overdue(const struct repl_view *view);
+/* Of these, one without which no seal is possible now, and with which it is; or REPL_NOBODY. */
+int repl__awaited(const struct repl_view *view);
 /* Is it there, and unsound only for a promotion by hand onto a timeline that nobody else was given?
  * An operator who accepts the loss may then choose it. */
 bool repl__by_hand(const struct repl_view *view, int member);

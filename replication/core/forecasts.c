@@ -4,6 +4,10 @@
  */
 #include "replication/core/core_int.h"
 
+#include <string.h>
+
+#define USUAL_MS 15000 /* a step that took longer may have been PARKED */
+
 uint32_t repl__forecast_commit(const void *ctx)
 {
     (void)ctx;
@@ -31,4 +35,47 @@ uint32_t repl__forecast_fence(const void *ctx)
                    view->spec->on_store_loss == REPL_KEEP
                ? repl__forecast_server(ctx)
                : REPL_WAIT_OUT_MS;
+}
+
+static const struct gtm_step_kind *step_after(const struct gtm_machine *machine,
+                                              const struct gtm_step_kind *step,
+                                              const struct repl_plan *plan)
+{
+    if (plan->fences && strcmp(step->name, "seal") == 0)
+        return gtm_machine_step(machine, "fence");
+    if (plan->pooled && strcmp(step->name, "prepare") == 0)
+        return gtm_machine_step(machine, "pause");
+    if (plan->pooled && strcmp(step->name, "activate") == 0)
+        return gtm_machine_step(machine, "reconnect");
+    return gtm_machine_after(machine, step);
+}
+
+/* What a step took here last time: that knows the disks and the distances. 0: nothing of use. */
+static uint32_t took_ms(const struct gtm_operation *last, const char *name)
+{
+    for (unsigned i = last ? last->steps_count : 0; i > 0; i--) {
+        const struct gtm_step *step = &last->steps[i - 1];
+        int64_t ms = step->ended_ms - step->began_ms;
+        if (strcmp(step->name, name) == 0)
+            return ms > 0 && ms < USUAL_MS ? (uint32_t)ms : 0;
+    }
+    return 0;
+}
+
+void repl__forecast(const struct repl_world *world, const struct repl_request *request,
+                    struct repl_plan *plan)
+{
+    const struct gtm_machine *machine = request->machine;
+    const struct repl__turn turn = {.world = world, .view = world->view, .plan = plan};
+    bool claimed = false;
+    for (const struct gtm_step_kind *step = gtm_machine_step(machine, machine->first);
+         step && plan->steps_count < REPL_STEPS_MAX; step = step_after(machine, step, plan)) {
+        uint32_t ms = step->forecast_ms ? step->forecast_ms(&turn) : 0;
+        uint32_t last_ms = took_ms(request->last, step->name);
+        ms = last_ms > ms ? last_ms : ms;
+        claimed |= strcmp(step->name, "claim") == 0;
+        plan->outage_ms += claimed ? ms : 0;
+        plan->steps[plan->steps_count].kind = step;
+        plan->steps[plan->steps_count++].forecast_ms = ms;
+    }
 }

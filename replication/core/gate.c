@@ -15,8 +15,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#define USUAL_MS 15000 /* a step that took longer may have been PARKED */
-
 /* --- gates --- */
 
 static GTM_PRINTF(4, 5) void gate(struct repl_plan *plan, const char *name,
@@ -355,6 +353,10 @@ static void gate_seal(const struct repl_view *view, const struct repl_request *r
         gate(plan, "seal", REPL_GATE_OVERRIDDEN, "%s: %s", text, loss);
     else if (repl__within_rpo(view, view->own, present))
         gate(plan, "seal", REPL_GATE_WARNED, "%s: %s, which targets.rpo allows", text, loss);
+    else if (repl__awaited(view) >= 0)
+        gate(plan, "seal", REPL_GATE_BLOCKED,
+             "%s. It may only be slow to report, and is given %u s: ask again then", text,
+             REPL_OVERDUE_MS / 1000);
     else
         gate(plan, "seal", REPL_GATE_BLOCKED, "%s. %s --accept-loss: %s%s", text,
              in_place ? "Add" : "Bring it back, or add", loss,
@@ -512,49 +514,6 @@ static void gate_approval(const struct repl_view *view, const struct repl_reques
              request->plan, plan->hash);
 }
 
-static const struct gtm_step_kind *step_after(const struct gtm_machine *machine,
-                                              const struct gtm_step_kind *step,
-                                              const struct repl_plan *plan)
-{
-    if (plan->fences && strcmp(step->name, "seal") == 0)
-        return gtm_machine_step(machine, "fence");
-    if (plan->pooled && strcmp(step->name, "prepare") == 0)
-        return gtm_machine_step(machine, "pause");
-    if (plan->pooled && strcmp(step->name, "activate") == 0)
-        return gtm_machine_step(machine, "reconnect");
-    return gtm_machine_after(machine, step);
-}
-
-/* What a step took here last time: that knows the disks and the distances. 0: nothing of use. */
-static uint32_t took_ms(const struct gtm_operation *last, const char *name)
-{
-    for (unsigned i = last ? last->steps_count : 0; i > 0; i--) {
-        const struct gtm_step *step = &last->steps[i - 1];
-        int64_t ms = step->ended_ms - step->began_ms;
-        if (strcmp(step->name, name) == 0)
-            return ms > 0 && ms < USUAL_MS ? (uint32_t)ms : 0;
-    }
-    return 0;
-}
-
-static void forecast(const struct repl_world *world, const struct repl_request *request,
-                     struct repl_plan *plan)
-{
-    const struct gtm_machine *machine = request->machine;
-    const struct repl__turn turn = {.world = world, .view = world->view, .plan = plan};
-    bool claimed = false;
-    for (const struct gtm_step_kind *step = gtm_machine_step(machine, machine->first);
-         step && plan->steps_count < REPL_STEPS_MAX; step = step_after(machine, step, plan)) {
-        uint32_t ms = step->forecast_ms ? step->forecast_ms(&turn) : 0;
-        uint32_t last_ms = took_ms(request->last, step->name);
-        ms = last_ms > ms ? last_ms : ms;
-        claimed |= strcmp(step->name, "claim") == 0;
-        plan->outage_ms += claimed ? ms : 0;
-        plan->steps[plan->steps_count].kind = step;
-        plan->steps[plan->steps_count++].forecast_ms = ms;
-    }
-}
-
 void repl_plan(const struct repl_world *world, const struct repl_request *request,
                struct repl_plan *ret)
 {
@@ -596,5 +555,5 @@ void repl_plan(const struct repl_world *world, const struct repl_request *reques
         gate_poolers(world, ret);
     if (!request->automatic)
         gate_approval(view, request, ret);
-    forecast(world, request, ret);
+    repl__forecast(world, request, ret);
 }

@@ -265,7 +265,7 @@ static bool ask(const struct repl_world *world, struct repl_change *ret)
     struct repl_plan plan;
     struct repl__turn ctx;
     if (!world->view->spec->asks || world->older || own->asks || own->declined ||
-        (own->resting & repl_bit(own->member)))
+        (own->resting & repl_bit(own->member)) || repl__awaited(world->view) >= 0)
         return false;
     repl_plan(world, &by_word, &plan);
     if (plan.blocked)

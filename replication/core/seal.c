@@ -88,6 +88,28 @@ uint32_t repl__present(const struct repl_view *view)
     return present;
 }
 
+uint32_t repl__overdue(const struct repl_view *view)
+{
+    uint32_t overdue = 0;
+    for (int m = 0; m < view->spec->members_count; m++) {
+        const struct repl_report *last = view->reports[m];
+        if (m != view->own->member && last && last->sound && last->db.role == REPL_STANDBY &&
+            !last->db.delayed && !last->stalled_ms && !repl_fresh(view, m) &&
+            !repl__silent(view, m, REPL_OVERDUE_MS))
+            overdue |= repl_bit(m);
+    }
+    return overdue;
+}
+
+int repl__awaited(const struct repl_view *view)
+{
+    uint32_t present = repl__present(view), overdue = repl__overdue(view) & view->sync->seal.voters;
+    return overdue && !repl__would_prove(view, present) &&
+                   repl__would_prove(view, present | overdue)
+               ? __builtin_ctz(overdue)
+               : REPL_NOBODY;
+}
+
 bool repl__by_hand(const struct repl_view *view, int member)
 {
     const struct repl_own *own = view->own;

@@ -12,7 +12,6 @@
 
 #define PREPARE_MS     600000u /* a checkpoint; nothing is closed meanwhile */
 #define HANDOVER_MS    10000u
-#define TARGET_MS      10000u  /* for the silent agent of a switchover's target */
 #define MISSED_MS      15000u  /* for somebody who is not there */
 #define REPLAY_MS      600000u /* for somebody who is, and works */
 #define LATECOMER_MS   5000u   /* for somebody who is wished for, but not needed */
@@ -96,9 +95,10 @@ static enum gtm_look_word look_prepare(void *ctx, const struct gtm_operation *op
     if (repl_lost(t->view, look->text) || repl__refused_since(t, op, look))
         return GTM_LOOK_GIVE_UP; /* the group is free for a failover */
     if (gone(t, own->member) || gone(t, own->next)) {
-        repl__say(look->text, "the agent of %s is silent; nothing was changed",
-                  gone(t, own->member) ? from : to);
-        return GTM_LOOK_GIVE_UP;
+        int silent = gone(t, own->member) ? own->member : own->next;
+        repl__say(look->text, "the agent of %s is silent; nothing was changed", name_of(t, silent));
+        return silent < 0 || repl__silent(t->view, silent, REPL_OVERDUE_MS) ? GTM_LOOK_GIVE_UP
+                                                                            : GTM_LOOK_WAIT;
     }
     if (!old || old->db.role != REPL_PRIMARY || strcmp(old->prepared, op->id) != 0) {
         repl__say(look->text, "%s %s", from,
@@ -218,7 +218,8 @@ static enum gtm_look_word look_seal(void *ctx, const struct gtm_operation *op,
         return done(look, next);
     }
     if (op->accept_loss && (proof.sealed || repl__by_hand(t->view, t->change->own.next)) &&
-        (!(present & ~proof.sealed) || look->waited_ms > LATECOMER_MS)) {
+        ((!(present & ~proof.sealed) && repl__awaited(t->view) < 0) ||
+         look->waited_ms > LATECOMER_MS)) {
         repl__say(look->text, "sealed: only %s; the loss was accepted",
                   repl_set_text(t->view->spec, proof.sealed, set));
         /* A forecast of the loss holds only once the old primary has stopped. */
@@ -462,7 +463,7 @@ static enum gtm_look_word look_promote(void *ctx, const struct gtm_operation *op
               !report ? "its agent is silent"
               : fails ? report->trouble
                       : "not a primary yet");
-    uint32_t silent_ms = planned(op) && on_target(t) ? TARGET_MS : REPL_FRESH_MS;
+    uint32_t silent_ms = planned(op) && on_target(t) ? REPL_OVERDUE_MS : REPL_FRESH_MS;
     if (repl__silent(t->view, own->member, silent_ms) ||
         look->waited_ms > (fails ? LATECOMER_MS : PROMOTE_MS))
         return once_more(t, op, look);

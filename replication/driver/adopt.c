@@ -216,7 +216,7 @@ bool pg_widen_standby_names(struct pg *pg)
 
 bool pg_prove_login(struct pg *pg, int member)
 {
-    pg_allow(pg, 2 * PG_LOOK_MS);
+    pg_allow(pg, PG_FAR_MS);
     PGconn *conn = pg_write_passfile(pg) ? pg_connect_sender(pg, member) : NULL;
     PGresult *r = pg_query(pg, conn, "IDENTIFY_SYSTEM", NULL);
     bool ok = r && (pg_number(r, 0, "systemid") == pg->control.system_id ||

@@ -112,7 +112,7 @@ static bool leave_unreached_timelines(struct pg *pg)
 /* Without an answer the slot is given up: a stream needs none, and fails with a missing one. */
 static bool has_slot(struct pg *pg, int member, const char *slot)
 {
-    pg_allow(pg, PG_LOOK_MS);
+    pg_allow(pg, PG_FAR_MS);
     PGconn *conn = pg_connect_member(pg, member);
     PGresult *r = pg_query(pg, conn,
                            "SELECT FROM pg_replication_slots WHERE slot_name = $1"

@@ -10,6 +10,7 @@
 
 #define SENDERS_MAX   64
 #define HANGS_MS      80u   /* a walsender that is behind, and sends nothing for so long, hangs */
+#define FAR_MS        300u  /* the longest round trip that is allowed for */
 #define BEST_HANGS_MS 2000u /* that of the standby which holds most */
 #define READER_MS     400u  /* for a logical walsender to decode and send the rest */
 #define LAST_MS       100u  /* for a physical one of a stranger to send the last checkpoint */
@@ -32,6 +33,15 @@ struct senders {
     bool strangers; /* physical walsenders that do not use gtm's role */
 };
 
+/* A full socket takes more only when the standby's acknowledgements come back. */
+static uint64_t patience_ms(const PGresult *r, int row)
+{
+    uint64_t round_trip_ms = pg_number(r, row, "round_trip");
+    return pg_flag(r, row, "best")
+               ? BEST_HANGS_MS
+               : HANGS_MS + 2 * (round_trip_ms < FAR_MS ? round_trip_ms : FAR_MS);
+}
+
 static void find_senders(struct pg *pg, struct senders *ret)
 {
     static const char sql[] =
@@ -40,6 +50,7 @@ static void find_senders(struct pg *pg, struct senders *ret)
         "  FROM pg_stat_replication)"
         " SELECT pid, due, logical, member, state = 'backup' OR sent_lsn < due AS lags,"
         " member AND flush_lsn = (SELECT max(flush_lsn) FROM senders WHERE member) AS best,"
+        " coalesce(extract(epoch FROM write_lag) * 1000, 0)::bigint AS round_trip,"
         " state = 'backup' OR due - sent_lsn > 1048576 AS far FROM senders,"
         " (SELECT CASE WHEN NOT pg_is_in_recovery() THEN pg_current_wal_flush_lsn() END) t (due)";
     pg_allow(pg, 500);
@@ -55,7 +66,7 @@ static void find_senders(struct pg *pg, struct senders *ret)
                 (struct laggard){.pid = pid,
                                  .far_behind = pg_flag(r, i, "far"),
                                  .due_lsn = pg_parse_lsn(pg_text(r, i, "due")),
-                                 .patience_ms = pg_flag(r, i, "best") ? BEST_HANGS_MS : HANGS_MS,
+                                 .patience_ms = patience_ms(r, i),
                                  .moved_ms = pg_now_ms()};
     }
     PQclear(r);

@@ -56,6 +56,7 @@ def test_aborted_failover_leaves_the_old_primary_and_the_next_asks_about_the_los
     refused(group, 5, "not PARKED", "operation", "resume", GROUP, "--yes")
     say(group, "abort")
     group.wait(lambda g: all(g["members"][h.name]["agent"] == "silent" for h in (old, missed)), "two are missed")
+    wait_for(lambda: "--accept-loss" in group.ctl("failover", "run", GROUP, "--force", "--dry-run").out, "the voter is given up")
     refused(group, 5, "--accept-loss", "failover", "run", GROUP, "--force", "--yes")
     assert group.heal() is old and operation(group)["state"] == "ABORTED"
 

@@ -188,6 +188,38 @@ static void a_standby_that_has_the_failover_slots_is_preferred_and_waited_for(vo
     assert_false(repl__awaits_slots(&view, B, 0, why));
 }
 
+static void no_loss_is_advised_for_a_voter_that_is_only_slow_to_report(void **state)
+{
+    view.heard_ms[A] = NOW_MS - 5000;
+    view.heard_ms[C] = NOW_MS - 7000;
+    assert_true(plan_of(&repl_failover, NULL)->blocked);
+    assert_non_null(strstr(gate_named("seal")->text, "slow to report"));
+    assert_null(strstr(gate_named("seal")->text, "--accept-loss"));
+    view.heard_ms[C] = NOW_MS - 11000;
+    assert_true(plan_of(&repl_failover, NULL)->blocked);
+    assert_non_null(strstr(gate_named("seal")->text, "--accept-loss"));
+    view.linked_ms = NOW_MS - 2000; /* etcd was away, so nobody could report */
+    assert_int_equal(repl__awaited(&view), C);
+    reports[C].sound = false; /* its next report would not help */
+    assert_int_equal(repl__awaited(&view), REPL_NOBODY);
+}
+
+static void a_switchover_waits_for_an_agent_that_is_slow_to_report(void **state)
+{
+    static struct repl_change begun, next;
+    struct repl_world running = world;
+    assert_true(repl_begin(&world, &(struct repl_request){.machine = &repl_switchover, .to = "b"},
+                           &plan, &begun));
+    own = begun.own;
+    running.op = &begun.op;
+    running.op_heard_ms = NOW_MS;
+    view.heard_ms[B] = NOW_MS - 7000;
+    assert_false(repl_decide(&running, &next) && next.has_op);
+    view.heard_ms[B] = NOW_MS - 11000;
+    assert_true(repl_decide(&running, &next) && next.has_op);
+    assert_int_equal(next.op.state, GTM_OPERATION_ABORTED);
+}
+
 static void a_lower_limit_counts_only_if_the_primary_needs_more(void **state)
 {
     struct repl_parity *first = &reports[A].flaws.parity, *its = &reports[B].flaws.parity;
@@ -267,6 +299,8 @@ int main(void)
         TEST(a_plan_names_what_its_kind_of_move_loses),
         TEST(only_an_operator_fails_over_to_a_standby_that_is_no_target),
         TEST(a_standby_that_has_the_failover_slots_is_preferred_and_waited_for),
+        TEST(no_loss_is_advised_for_a_voter_that_is_only_slow_to_report),
+        TEST(a_switchover_waits_for_an_agent_that_is_slow_to_report),
         TEST(a_lower_limit_counts_only_if_the_primary_needs_more),
         TEST(of_equals_the_one_that_shares_no_fate_takes_over),
         TEST(a_target_that_has_diverged_or_is_in_an_old_epoch_is_refused),
