@@ -105,9 +105,10 @@ static enum gtm_look_word look_prepare(void *ctx, const struct gtm_operation *op
                   in_place(t) ? "is not ready" : "has not finished its checkpoint");
         return look->waited_ms > PREPARE_MS ? GTM_LOOK_GIVE_UP : GTM_LOOK_WAIT;
     }
-    if (repl__awaits_slots(t->view, own->next, look->waited_ms, look->text))
-        return GTM_LOOK_WAIT;
     const struct repl_follower *follower = &old->db.followers[own->next];
+    if (follower->replay_lag_ms <= REPL_AWAY_MS &&
+        repl__awaits_slots(t->view, own->next, look->waited_ms, look->text))
+        return GTM_LOOK_WAIT;
     repl__say(look->text, "%s %s; %s is %" PRIu32 " ms behind", from,
               in_place(t) ? "is ready" : "has made a checkpoint", to, follower->replay_lag_ms);
     if (current(t, own->next) && repl__is_fed(t->view, old, own->next) &&
@@ -396,13 +397,16 @@ static void act_promote(void *ctx, struct gtm_operation *op)
     const struct repl_view *view = t->view;
     repl__note_loss(t, op);
     const struct repl_report *old = view->reports[t->change->own.member];
-    if (op->accept_loss && old && repl__is_other_database(view, old->db.system_id)) {
-        repl__say(op->loses, "everything written to the upgraded database");
-        op->loses_writes = true;
-    }
-    if (!op->loses[0])
+    char losses[REPL_TEXT_BYTES] = "";
+    if (!op->loses[0]) {
+        bool other = op->accept_loss && old && repl__is_other_database(view, old->db.system_id);
         op->loses_writes =
-            repl__say_losses(view, t->chosen, t->change->own.state == REPL_HANDING, op->loses);
+            repl__say_losses(view, t->chosen, t->change->own.state == REPL_HANDING, losses) ||
+            other;
+        repl__say(op->loses, "%s%s%s",
+                  other ? "everything written to the old primary's other database" : "",
+                  other && losses[0] ? "; " : "", losses);
+    }
     struct repl_own *own = enter(t, REPL_PROMOTING);
     /* The last word of a primary that was lost a moment ago still looks fresh. */
     uint32_t well = repl__present(view) & ~(current(t, own->member) ? 0 : repl_bit(own->member));

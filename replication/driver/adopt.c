@@ -139,7 +139,8 @@ static void foresee_own_settings(const struct pg *pg, bool syncs_slots, struct r
     if (syncs_slots)
         PG_FORESEE(changes, "keeps failover slots working, since sync_replication_slots is on: "
                             "lets members stream through slots named " PG_SYNC_PREFIX
-                            "*, sets synchronized_standby_slots, and after a move drops the former "
+                            "*, sets synchronized_standby_slots, turns sync_replication_slots off "
+                            "for two seconds of a move, and afterwards drops the former "
                             "primary's own copy of a failover slot");
 }
 

@@ -51,7 +51,7 @@ bool pg_tend_brake(struct pg *pg, const struct repl_database *db)
 {
     struct pg_path text = brake_text(pg);
     bool due = pg_signal_is_link(pg)
-                   ? !pg_has_brake(pg) &&
+                   ? (!pg_has_brake(pg) || pg_server_is_blind(pg)) &&
                          pg_file_is(pg_in_data(pg, PG_LOCAL_FOLDER "/standby.signal").s, text.s)
                    : db->role == REPL_PRIMARY && db->braked && pg_is_linked(pg);
     return !due || pg_lay_linked_signal(pg, text.s);

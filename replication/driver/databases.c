@@ -220,7 +220,7 @@ void pg_scan_databases(struct pg *pg, struct repl_flaws *flaws)
              pg->deadline_ms) /* else the look is late already */
         scan_until(pg, scan, now_ms + wait_ms);
     repl_flaws_add_all(flaws, scan->passed ? &scan->last : &scan->found);
-    if (!scan->passed && (scan->count > FEW || now_ms - scan->first_ms > FEW_MS))
+    if (!scan->passed && (pg->call->trial || scan->count > FEW || now_ms - scan->first_ms > FEW_MS))
         pg_flaw(flaws, REPL_FLAW_UNSCANNED, "that its agent has not reached yet (%u of %u)",
                 scan->left, scan->count);
 }

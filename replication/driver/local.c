@@ -287,7 +287,8 @@ static bool move_passfile(struct pg *pg, struct gtm_buf *gtms)
 
 bool pg_leave_settings(struct pg *pg)
 {
-    static const struct pg_setting owners[] = {{"restore_command", NULL}, {0}};
+    static const struct pg_setting owners[] = {
+        {"restore_command", NULL}, {PG_SYNC_SETTING, NULL}, {0}};
     struct files files = {0};
     if (!pg_exists(pg_in_data(pg, PG_LOCAL_SETTINGS).s) &&
         !(pg_exists(pg_in_data(pg, PG_LOCAL_FOLDER).s) && pg_sets(pg, owners->name)))

@@ -45,6 +45,8 @@ bool pg_is_linked(const struct pg *pg);
 /* Asks a running server, once, whether it can follow the links too: a sandbox or SELinux may hide
  * the state folder from it. If it cannot, nothing counts as linked for as long as it runs. */
 void pg_ask_about_links(struct pg *pg);
+/* By the last answer of any of its runs. */
+bool pg_server_is_blind(const struct pg *pg);
 bool pg_signal_is_link(const struct pg *pg);
 /* Makes PG_LOCAL_FOLDER, and the links to gtm's settings. */
 bool pg_link(struct pg *pg);

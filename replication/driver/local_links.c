@@ -15,7 +15,8 @@
 #include <unistd.h>
 
 #define SIGNAL        "standby.signal"
-#define ACCESS_DENIED "42501" /* an SQLSTATE */
+#define BLIND         "hidden_from_server" /* the next start is likely to be like the last */
+#define ACCESS_DENIED "42501"              /* an SQLSTATE */
 #define LOCAL_SIGNAL  PG_LOCAL_FOLDER "/" SIGNAL
 
 /* Without links in them, since the kernel resolves ".." in the real folder. */
@@ -85,9 +86,9 @@ bool pg_signal_is_link(const struct pg *pg)
     return lstat(pg_in_data(pg, SIGNAL).s, &st) == 0 && S_ISLNK(st.st_mode);
 }
 
-static bool server_is_blind(const struct pg *pg)
+bool pg_server_is_blind(const struct pg *pg)
 {
-    return pg->postmaster && pg->blind_to_links == pg->postmaster;
+    return pg->blind_to_links || pg_exists(pg_in_state(pg, BLIND).s);
 }
 
 void pg_ask_about_links(struct pg *pg)
@@ -102,14 +103,18 @@ void pg_ask_about_links(struct pg *pg)
                          relative(at.data, at.state, "local").s);
     if (r || pg_same(pg->sqlstate, ACCESS_DENIED)) {
         pg->asked_about_links = pg->postmaster;
-        pg->blind_to_links = pg_flag(r, 0, "found") ? 0 : pg->postmaster;
+        pg->blind_to_links = !pg_flag(r, 0, "found");
+        if (pg->blind_to_links)
+            pg_write(pg, pg_in_state(pg, BLIND).s, "");
+        else
+            unlink(pg_in_state(pg, BLIND).s);
     }
     PQclear(r);
 }
 
 bool pg_is_linked(const struct pg *pg)
 {
-    return !server_is_blind(pg) &&
+    return !pg_server_is_blind(pg) &&
            is_same_file(pg_in_data(pg, PG_LOCAL_LINK), pg_in_data(pg, PG_LOCAL_SETTINGS));
 }
 
@@ -128,7 +133,7 @@ static bool link_settings(struct pg *pg, struct places *at)
     if (!put_link(pg, pg_in_state(pg, "local"), at->local, pg_in_state(pg, "local.new")))
         return false;
     pg_ask_about_links(pg);
-    if (server_is_blind(pg))
+    if (pg_server_is_blind(pg))
         return pg_fail(pg, GTM_EDENIED, "the server cannot see %s: check its unit and SELinux",
                        pg->state);
     return put_link(pg, pg_in_data(pg, PG_LOCAL_LINK),

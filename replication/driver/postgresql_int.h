@@ -224,10 +224,11 @@ struct pg {
         target_timeline; /* by pg_scan_timelines; recovery aims at the latter */
     struct timespec scanned;
 
-    pid_t child;   /* the postmaster that the driver started, until it is reaped */
-    pid_t stopped; /* the one that it stopped */
-    pid_t asked_about_links, blind_to_links; /* local_int.h */
-    pid_t saved_for;                         /* the one whose configuration it has a copy of */
+    pid_t child;             /* the postmaster that the driver started, until it is reaped */
+    pid_t stopped;           /* the one that it stopped */
+    pid_t asked_about_links; /* local_int.h */
+    bool blind_to_links;
+    pid_t saved_for; /* the one whose configuration it has a copy of */
     bool started_sealed, other_user;
     bool beyond_rewind;         /* found when one was tried */
     uint32_t limits[PG_LIMITS]; /* the highest that replay has asked for since it streamed */

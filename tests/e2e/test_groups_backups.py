@@ -12,6 +12,7 @@ from cluster_harness import Cluster
 from group_backups import commands, finish_archive, login, restored, shell, skip_a_timeline
 from group_harness import GROUP, MANUAL, NAMES, WHOLE_S, Group
 from group_servers import PG_BIN, as_owner, give, owned_folder
+from group_world import frozen
 from harness import wait_for
 from lengths import long
 
@@ -241,6 +242,25 @@ def test_a_server_that_cannot_see_the_agents_folder_stays_protected(group):
             wait_for(lambda: primary.value("SHOW synchronous_standby_names").startswith("ANY 1"), "its commits wait for a standby")
             assert primary.value("SELECT (pg_stat_file('standby.signal', true)).size") > 0
     wait_moved_out(primary)
+
+
+def test_a_primary_that_is_restarted_in_a_sandbox_gets_a_signal_that_it_can_see(group):
+    primary = group.primary()
+    wait_moved_out(primary)
+    group.apply(MANUAL)
+    try:
+        with frozen(primary.agent):
+            primary.stop()
+            primary.prefix = ["unshare", "--mount", "sh", "-c", f'mount -t tmpfs none {primary.agent.state} && exec "$@"', "sh"]
+            primary.start()
+        wait_for(lambda: primary.value("SELECT (pg_stat_file('standby.signal', true)).size"), "the server sees its signal")
+        assert list(primary.agent.state.glob("**/hidden_from_server")), "a later agent must know it too"
+    finally:
+        primary.prefix = []
+        primary.stop()
+        group.heal()
+        group.apply()
+    wait_moved_out(group.primary())
 
 
 def test_a_folder_without_a_database_is_not_cleaned(group, tmp_path):
