@@ -65,6 +65,14 @@ def refused(group, code, cause, *words):
         assert ran.code == code and cause in ran.out + ran.err, (ran.code, ran.out, ran.err)
 
 
+def attempts(group):
+    """For a fault that must hit a short moment, which a busy machine may miss: the test leaves the loop when it has."""
+    for _ in range(4):
+        yield
+        group.heal()
+    pytest.fail("the machine was too slow for the fault in four attempts")
+
+
 @contextlib.contextmanager
 def frozen(*parts):
     for part in parts:

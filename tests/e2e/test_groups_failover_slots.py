@@ -55,20 +55,21 @@ def wait_synced(group):
                  "slots_not_synchronized" not in findings(group, h), f"{host} has the slot", SYNCED_S, every_s=0.2)
 
 
-def switch_over(group, to):
+def switch_over(group, to, given_up):
     """On a machine that stalls, gtm gives a switchover up. That is no move, so it is begun again."""
-    for _ in range(3):
+    while len(given_up) <= 2 + MOVES // 20:
         ran = group.ctl("switchover", "run", GROUP, "--to", to.name, "--yes")
-        if group.wait_whole() is to:
+        assert (ran.code == 0) == (group.wait_whole() is to), ran.out + ran.err
+        if ran.code == 0:
             return
-        print("given up:", ran.out[-300:], ran.err, flush=True)
-    pytest.fail(f"{to} has not taken over")
+        given_up.append(ran.out[-300:] + ran.err)
+    pytest.fail(f"too many switchovers were given up: {given_up}")
 
 
 @pytest.mark.parametrize("version", [17, 18])
 def test_a_consumer_misses_no_row(version):
     """Every third move is a failover. A switchover waits for its target's slot by itself."""
-    chance = random.Random(version)
+    chance, given_up = random.Random(version), []
     with group_of(version) as group:
         create_slot(group.primary())
         with Consumer(group, "cdc") as consumer:
@@ -77,7 +78,7 @@ def test_a_consumer_misses_no_row(version):
                     writer.wait()
                     old = group.primary()
                     if move % 3:
-                        switch_over(group, chance.choice(group.standbys()))
+                        switch_over(group, chance.choice(group.standbys()), given_up)
                     else:
                         wait_synced(group)
                         old.kill_host()
@@ -122,7 +123,7 @@ def test_what_is_named_and_waited_for():
             assert group.ctl("replication", "rebuild", GROUP, second.name, "--yes").code == 0
             group.wait_whole()
             wait_awaited(primary, [first, second])
-            switch_over(group, second)
+            switch_over(group, second, [])
             writer.wait()
             consumer.wait_all(group.wait_whole())
             wait_synced(group)

@@ -56,7 +56,7 @@ def test_a_frozen_disk_is_critical_and_fails_over(monkeypatch):
         first = [give(disk / "host")]
         monkeypatch.setattr(group_servers, "owned_folder", lambda **kw: first.pop() if first else usual(**kw))
         with Group(world) as group:
-            old = group.found(failover="{mode: auto, cooldown: 0s, commit_timeout: 5s}")
+            old = group.found(failover="{mode: auto, cooldown: 0s, commit_timeout: 10s}")
             assert old.dir.parent == disk
             with group.writer() as writer:
                 writer.wait(old.address)

@@ -111,10 +111,12 @@ def test_a_standby_catches_up_from_the_archive_of_its_configuration(group):
     was_deleted = watch(host)
     host.agent.stop()
     host.stop()
-    put(host.data / "etc" / "site" / "archive.conf", f"restore_command = '{RESTORE}'\n")
+    gate = host.dir / "seen"
+    put(host.data / "etc" / "site" / "archive.conf", f"restore_command = 'until [ -e {gate} ]; do sleep 0.05; done; {RESTORE}'\n")
     forget_wal(primary, 20)
     host.agent.start()
     wait_said(group, host, "catches up from the archive")
+    gate.touch()
     assert host.value("SHOW restore_command") == ""
     group.wait_whole()
     assert not was_deleted()

@@ -86,7 +86,8 @@ def test_a_replica_that_lacks_a_user_is_no_target(group):
     says(group, "user app is missing", *plan(lacking))
     lacking.ask("ACL", "SETUSER", "app", "on", ">another", "~app:*", "+set", "+get")
     says(group, "user app has another password", *plan(lacking))
-    assert group.ctl(*plan(lacking)).code == 5 and group.ctl(*plan(other)).code == 0
+    assert group.ctl(*plan(lacking)).code == 5
+    wait_for(lambda: group.ctl(*plan(other)).code == 0, "the other replica is a target", every_s=0.1)
     old.kill()
     assert group.primary(but=old) is other and operation(group)["automatic"]
     lacking.ask("ACL", "SETUSER", "app", ">secret")

@@ -10,7 +10,7 @@ import pytest
 
 from group_harness import AUTO, GROUP, MANUAL, gtm_group
 from group_stalls import settle, stall
-from group_world import fixture_group, fixture_writer, frozen, long, operation  # noqa: F401
+from group_world import attempts, fixture_group, fixture_writer, frozen, long, operation  # noqa: F401
 from harness import wait_for
 
 APPROVE = "{mode: approve}"
@@ -36,9 +36,11 @@ def problems(group):
 
 @pytest.mark.parametrize("kind", ["host", pytest.param("server", marks=long), pytest.param("region", marks=long)])
 def test_a_short_stall_moves_nothing(group, writer, kind):
-    old, before = group.primary(), group.operations()
-    pid = old.pid()
-    took = stall(group, old, kind, 2.2)
+    for _ in attempts(group):
+        old, before = settle(group, writer), group.operations()
+        pid = old.pid()
+        if (took := stall(group, old, kind, 2.2)) < 2.5:
+            break
     assert (settle(group, writer), old.pid(), group.operations()) == (old, pid, before), f"it took {took:.2f} s"
 
 
@@ -50,22 +52,32 @@ def test_a_silent_primary_is_lost_after_three_seconds(group, writer):
     assert datetime.fromisoformat(operation(group)["began"]).timestamp() - began >= 2.9
 
 
+def wake_during_the_seal(group, writer):
+    """A standby's agent stands still from just before the claim on, so the seal waits. False: that moment was missed."""
+    old, standby = settle(group, writer), group.standbys()[0]
+    pid, before = old.pid(), own(group)
+    old.signal_host(signal.SIGSTOP)
+    wait_for(lambda: not stored(group, f"member/{standby.name}")["db"].get("streaming"), "the standby hears nothing")
+    with frozen(standby.agent):
+        in_time, end = own(group)["epoch"] == before["epoch"], time.monotonic() + 6  # later the standby's report is too old
+        wait_for(lambda: own(group)["epoch"] > before["epoch"] or time.monotonic() > end, "the failover has claimed the group")
+        if not in_time or own(group)["state"] != "SEALING":
+            return False
+        old.signal_host(signal.SIGCONT)
+        assert group.primary() is old
+    ended = operation(group)
+    assert ended["state"] == "ABORTED" and "answers again" in ended["why"], ended
+    writer.wait(old.address)
+    assert (old.pid(), own(group).get("cool_since_ms")) == (pid, before.get("cool_since_ms"))
+    return True
+
+
 def test_a_primary_that_answers_before_the_promotion_is_kept(group, writer):
-    """A standby's agent stands still from just before the claim on, so the seal waits."""
-    old, standby = group.primary(), group.standbys()[0]
-    pid, cooling = old.pid(), own(group).get("cool_since_ms")
     group.apply(AUTO, "    on_store_loss: keep\n")  # else it stops itself on a machine that is busy
     try:
-        old.signal_host(signal.SIGSTOP)
-        wait_for(lambda: not stored(group, f"member/{standby.name}")["db"].get("streaming"), "the standby hears nothing")
-        with frozen(standby.agent):
-            group.wait(lambda g: g["state"] == "SEALING", "the failover has claimed the group")
-            old.signal_host(signal.SIGCONT)
-            assert group.primary() is old
-        ended = operation(group)
-        assert ended["state"] == "ABORTED" and "answers again" in ended["why"], ended
-        writer.wait(old.address)
-        assert (old.pid(), own(group).get("cool_since_ms")) == (pid, cooling)
+        for _ in attempts(group):
+            if wake_during_the_seal(group, writer):
+                break
     finally:
         group.heal()
         group.apply(AUTO)
@@ -105,14 +117,17 @@ def test_a_loss_stands_until_the_primary_is_seen_healthy(group, failover):
 
 @pytest.mark.parametrize("returns", [True, pytest.param(False, marks=long)], ids=["for a moment", "for good"])
 def test_a_switchover_whose_target_is_silent_ends_on_it_or_goes_back(group, writer, returns):
-    old, target = group.primary(), group.standbys()[0]
-    with ThreadPoolExecutor(1) as pool, frozen(target.agent):
-        running = pool.submit(group.ctl, "switchover", "run", GROUP, "--to", target.name, "--yes", "-o", "json")
-        group.wait(lambda g: g["state"] == "HANDING" or running.done(), "the primary hands over")
-        if returns:
-            time.sleep(4)  # the fault itself
-            target.agent.signal(signal.SIGCONT)
-        ran = running.result()
+    for _ in attempts(group):  # the claim must come while the target's last report is fresh
+        old, target = group.primary(), group.standbys()[0]
+        with ThreadPoolExecutor(1) as pool, frozen(target.agent):
+            running = pool.submit(group.ctl, "switchover", "run", GROUP, "--to", target.name, "--yes", "-o", "json")
+            group.wait(lambda g, r=running: g["state"] != "ACTIVE" or r.done(), "the primary hands over")
+            if returns:
+                time.sleep(4)  # the fault itself
+                target.agent.signal(signal.SIGCONT)
+            ran = running.result()
+        if '"handover"' in ran.out:
+            break
     assert (ran.code, json.loads(ran.out)["item"]["state"]) == ((0, "DONE") if returns else (5, "ABORTED")), ran.out + ran.err
     assert group.primary() is (target if returns else old)
     writer.wait(group.primary().address)
