@@ -48,12 +48,20 @@ static const char tables_sql[] =
     " why text);"
     "CREATE TABLE IF NOT EXISTS gtm.archive_listed (timeline text PRIMARY KEY)";
 
-/* Files that wait here, and that a successor has seen to. */
-static const char settled_sql[] =
-    "SET LOCAL lock_timeout = 20;"
-    "SELECT f FROM pg_ls_dir('pg_wal/archive_status') name, left(name, -6) f"
-    " WHERE name ~ '^[0-9A-F]+(\\.history)?\\.ready$' AND left(f, 8) IN (TABLE gtm.archive_listed)"
-    " AND f NOT IN (SELECT file FROM gtm.archive_hole) LIMIT 1024";
+/* Files that wait here, and that a successor has seen to. The argument is the server's timeline,
+ * which has no successor. */
+#define SETTLED_SQL                                                                 \
+    "SET LOCAL lock_timeout = 20;"                                                  \
+    "SELECT f FROM pg_ls_dir('pg_wal/archive_status') name, left(name, -6) f"       \
+    " WHERE name ~ '^[0-9A-F]+(\\.history)?\\.ready$' AND f COLLATE \"C\" < '%08X'" \
+    " AND left(f, 8) IN (TABLE gtm.archive_listed)"                                 \
+    " AND f NOT IN (SELECT file FROM gtm.archive_hole) LIMIT 1024"
+
+/* Both tables speak of earlier timelines only. Other rows have come through pg_upgrade, after which
+ * timelines count from 1 again. The argument is the server's timeline, twice. */
+#define FORGET_SQL                                                           \
+    "DELETE FROM gtm.archive_listed WHERE timeline COLLATE \"C\" >= '%08X';" \
+    "DELETE FROM gtm.archive_hole WHERE file COLLATE \"C\" >= '%08X'"
 
 static const char holes_sql[] = "SELECT count(*) AS files, min(file) AS first, max(file) AS last,"
                                 " count(*) - count(tried) AS untried FROM gtm.archive_hole";
@@ -207,13 +215,18 @@ static struct pg_path status_path(const struct pg *pg, uint32_t timeline, const 
     return pg_path("%s/pg_wal/archive_status/%08X.history.%s", pg->data, timeline, status);
 }
 
+static bool is_ancestor(uint32_t timeline, const char *own_history)
+{
+    return strtoul(own_history, NULL, 10) == timeline ||
+           pg_history_prefix(own_history, timeline) != 0;
+}
+
 /* Only the archiver can call an archive_library. The ancestors are the business of list_holes. */
 static bool list_history(struct pg *pg, const PGresult *r, int row, const char *own_history)
 {
     uint32_t timeline = (uint32_t)pg_number(r, row, "t");
     const char *file = pg_text(r, row, "file");
-    bool ancestor =
-        strtoul(own_history, NULL, 10) == timeline || pg_history_prefix(own_history, timeline) != 0;
+    bool ancestor = is_ancestor(timeline, own_history);
     bool library = !ancestor && pg_flag(r, row, "library");
     if (library && !(pg_remove(pg, status_path(pg, timeline, "done").s) &&
                      pg_write(pg, status_path(pg, timeline, "ready").s, "")))
@@ -239,6 +252,23 @@ static bool list_skipped(struct pg *pg)
         ok = list_history(pg, r, row, history);
     gtm_free(history);
     PQclear(r);
+    return ok;
+}
+
+/* An archive_library refuses a filler if the archive has a real history of that number, and the
+ * archiver would then archive nothing more. So a filler that has failed is listed as a hole. */
+static bool withdraw_filler(struct pg *pg, const char *failed)
+{
+    uint32_t timeline = part_of(failed, 0), own = pg->status.position.timeline;
+    struct pg_path ready = status_path(pg, timeline, "ready");
+    if (!strstr(failed, ".history") || timeline >= own || !pg_exists(ready.s))
+        return true;
+    struct pg_path list = pg_path(
+        "INSERT INTO gtm.archive_hole VALUES ('%08X.history') ON CONFLICT DO NOTHING", timeline);
+    char *history = pg_read(pg, pg_history_path(pg, own).s);
+    bool ok = history &&
+              (is_ancestor(timeline, history) || (pg_do(pg, list.s) && pg_remove(pg, ready.s)));
+    gtm_free(history);
     return ok;
 }
 
@@ -305,7 +335,7 @@ static bool name_holes(struct pg *pg, bool fill, struct repl_flaws *flaws)
 /* Of a lost primary that is back. After its next promotion its archiver would offer them again. */
 static bool strike_settled(struct pg *pg)
 {
-    PGresult *r = pg_ask(pg, settled_sql, NULL);
+    PGresult *r = pg_ask(pg, pg_path(SETTLED_SQL, pg->status.position.timeline).s, NULL);
     bool ok = r != NULL;
     for (int row = 0; ok && row < PQntuples(r); row++) {
         struct pg_path file =
@@ -322,7 +352,9 @@ static bool keep_track(struct pg *pg, bool always)
 {
     PGresult *r = pg_ask(pg, "SELECT unarchived FROM gtm.heartbeat", NULL);
     const char *mark = pg_text(r, 0, "unarchived");
-    bool ok = r && (always || list_holes(pg, mark)) && write_mark(pg, mark) && list_skipped(pg);
+    uint32_t own = pg->status.position.timeline;
+    bool ok = r && (part_of(mark, 0) == own || pg_do(pg, pg_path(FORGET_SQL, own, own).s)) &&
+              (always || list_holes(pg, mark)) && write_mark(pg, mark) && list_skipped(pg);
     PQclear(r);
     return ok;
 }
@@ -332,12 +364,12 @@ bool pg_check_archive(struct pg *pg, struct repl_flaws *flaws)
     PGresult *r = pg_ask(pg, state_sql, NULL);
     if (!r)
         return false;
-    const char *failed = pg_text(r, 0, "failed");
+    struct pg_path failed = pg_path("%s", pg_text(r, 0, "failed"));
     bool tables = pg_flag(r, 0, "tables"), always = pg_same(pg_text(r, 0, "mode"), "always");
     flaws->archives = pg_flag(r, 0, "archives");
     if (flaws->archives && (!pg->status.standby || always) &&
-        pg_exists(pg_path("%s/pg_wal/archive_status/%s.ready", pg->data, failed).s))
-        pg_flaw(flaws, REPL_FLAW_ARCHIVER, "%s", failed);
+        pg_exists(pg_path("%s/pg_wal/archive_status/%s.ready", pg->data, failed.s).s))
+        pg_flaw(flaws, REPL_FLAW_ARCHIVER, "%s", failed.s);
     PQclear(r);
     if (tables && pg->session.has_tables && pg->call->system_id && !always && !strike_settled(pg))
         return false;
@@ -346,7 +378,8 @@ bool pg_check_archive(struct pg *pg, struct repl_flaws *flaws)
     if (pg->status.standby || !pg->session.has_tables || !pg->control.segment_bytes)
         return true;
     bool tracks = flaws->archives && pg->call->leads;
-    if (tracks && !((tables || pg_do(pg, tables_sql)) && keep_track(pg, always)))
+    if (tracks && !((tables || pg_do(pg, tables_sql)) && keep_track(pg, always) &&
+                    withdraw_filler(pg, failed.s)))
         return false;
     return !tables ||
            (name_holes(pg, tracks, flaws) && (!tracks || name_later_timeline(pg, flaws)));

@@ -127,6 +127,8 @@ static void add_servers(struct pg *pg, struct gtm_buf *list)
     struct gtm_buf saved = {0};
     add_own_file(pg, list);
     bool known = read_list(pg_in_state(pg, "environment").s, &saved);
+    if (has_name(&saved, "PGDATA")) /* the folder changes with a major upgrade */
+        add_new(list, pg_path("PGDATA=%s", pg->data).s);
     EACH_VARIABLE(at, &saved)
         add_new(list, at);
     gtm_buf_fini(&saved);

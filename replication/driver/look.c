@@ -225,7 +225,7 @@ static bool find_stamp(struct pg *pg, struct repl_database *db, struct repl_find
         /* A lock that was replayed stays until its transaction ends: after a seal, for good. */
         PGresult *r = pg_ask(pg,
                              "SET LOCAL lock_timeout = 20;"
-                             "SELECT max(timeline) AS timeline FROM gtm.epoch",
+                             "SELECT timeline FROM gtm.epoch ORDER BY epoch DESC LIMIT 1",
                              NULL);
         if (!r && pg->err.code != GTM_ESTATE)
             return false;

@@ -8,8 +8,9 @@ import threading
 
 import pytest
 
+from group_backups import finish_archive
 from group_harness import GROUP, WRITER, check_writers, gtm_group
-from group_servers import AS_OWNER, ENV, HBA, PG_BIN, WAL_SEGMENT_MB, as_owner, tool_bin
+from group_servers import AS_OWNER, ENV, HBA, PG_BIN, WAL_SEGMENT_MB, as_owner, proc, tool_bin
 from group_world import refused
 from harness import wait_for
 from lengths import long
@@ -56,13 +57,19 @@ def pg_upgrade(host, programs):
 
 
 @pytest.mark.parametrize("version", [None, pytest.param("postgresql-18", marks=long)])
-def test_the_writers_name_stays_and_the_upgraded_group_fails_over(version):
+def test_the_writers_name_stays_and_the_upgraded_group_fails_over(version, monkeypatch):
+    monkeypatch.setitem(ENV, "PGDATA", "/old/folder")  # as pg_ctl and units export it
     programs = tool_bin(version) if version else PG_BIN
-    with gtm_group() as group:
+    with gtm_group(settings="archive_mode = on\narchive_command = 'test ! -e ../archive-is-away'") as group:
         with group.writer() as before:
             before.wait()
-            group.run("switchover")  # the old database is on a later timeline than the new one will be
-            primary = group.wait_whole()
+            old = group.primary()
+            wait_for(lambda: old.value("SELECT to_jsonb(h)->>'unarchived' FROM gtm.heartbeat h"), "the archive is tracked", every_s=0.2)
+            before.wait()
+            old.kill_host()  # the old database is on a later timeline than the new one will be
+            group.primary(but=old)
+            primary = group.heal()
+            wait_for(lambda: ("00000001",) in primary.sql("TABLE gtm.archive_listed"), "timeline 1 is archived", every_s=0.2)
             before.wait()
         standbys = group.standbys()
         with always_answered(group, primary):
@@ -73,7 +80,9 @@ def test_the_writers_name_stays_and_the_upgraded_group_fails_over(version):
             group.wait(lambda g: "another database" in str(g["members"][primary.name]["trouble"]), "the agent sees the new folder")
             refused(group, 5, "start that server and its agent first", *OFF)
 
+            (primary.dir / "archive-is-away").touch()
             as_owner(programs / "pg_ctl", "start", "-D", primary.data, "-l", primary.dir / "upgraded.log")
+            waiting = primary.sql("SELECT pg_logical_emit_message(false, '', ''), pg_walfile_name(pg_switch_wal())")[0][1]
             with group.writer(by_name=True) as after:
                 after.wait()  # without standbys, and before gtm has accepted anything
                 group.wait(lambda g: "was upgraded" in str(g["members"][primary.name]["trouble"]), "the agent says what is to be done")
@@ -85,6 +94,12 @@ def test_the_writers_name_stays_and_the_upgraded_group_fails_over(version):
                 assert group.wait_whole() is primary
                 after.wait()
 
+        wait_for(lambda: not primary.sql("TABLE gtm.archive_listed"), "the old database's timelines are forgotten", every_s=0.2)
+        assert (primary.data / "pg_wal" / "archive_status" / f"{waiting}.ready").exists(), "WAL was passed off as archived"
+        (primary.dir / "archive-is-away").unlink()
+        finish_archive(primary)
+        for host in standbys:
+            assert f"PGDATA={host.data}" in proc(host.pid(), "environ").split("\0")
         primary.kill_host()
         successor = group.primary(but=primary)
         wait_for(lambda: successor.role() == "primary", "the successor takes writes")
