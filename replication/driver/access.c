@@ -120,13 +120,15 @@ static void find_demand(struct pg *pg)
     char *told = pg_read(pg, pg_in_state(pg, "hba").s);
     const char *mark = told ? strstr(told, PG_HBA_PROTECTION) : NULL;
     pg_option_get(*owner->link.used ? owner->link.used : owner->link.own, "user", &user);
-    owner->access.demanded = (uint16_t)pg_rules_demand(
-        owner->rules.data, pg->call->spec, pg->call->me, user.value, &owner->owners_rules);
     if (told && *told) { /* it is gone for a moment while the rules are written */
         owner->access.has_rules = true;
         owner->access.enforced =
             mark ? (uint16_t)strtoul(mark + strlen(PG_HBA_PROTECTION), NULL, 10) : 0;
     }
+    /* An owner who deletes the rule that gtm's have replaced does not ask for less protection. */
+    owner->access.demanded =
+        (uint16_t)pg_rules_demand(owner->rules.data, pg->call->spec, pg->call->me, user.value,
+                                  owner->access.enforced, &owner->owners_rules);
     gtm_free(told);
 }
 

@@ -292,18 +292,23 @@ static bool drop_recovery_settings(struct pg *pg)
     return pg_write_owners_settings(pg, unset);
 }
 
-/* A new member has the source's files, but listens where the group expects it. */
-static bool set_place(struct pg *pg)
+/* A new member has the source's files, but listens where the group expects it. It keeps those of
+ * the source's addresses that every host has. */
+static bool set_place(struct pg *pg, const struct pg_source *source)
 {
+    const char *kept = pg_text(source->facts, 0, "listens");
     const struct repl_member *me = &pg->call->spec->members[pg->call->me];
     bool both = *me->address && !pg_same(me->address, me->host);
     struct pg_path port = pg_path("%u", me->port);
-    struct pg_path hosts = pg_path("%s%s%s", me->host, both ? "," : "", both ? me->address : "");
+    struct pg_path hosts = strchr(kept, '*') ? pg_path("*")
+                                             : pg_path("%s%s%s%s", kept, me->host, both ? "," : "",
+                                                       both ? me->address : "");
     const struct pg_setting place[] = {{"port", port.s}, {"listen_addresses", hosts.s}, {0}};
     return has_own_place(pg) || pg_write_settings(pg, place);
 }
 
-bool pg_restore_configuration(struct pg *pg, bool intact, bool from_backup)
+bool pg_restore_configuration(struct pg *pg, const struct pg_source *source, bool intact,
+                              bool from_backup)
 {
     struct budget budget = {UINT32_MAX, UINT64_MAX, false};
     struct walk walk = {TOP, pg->data, &budget, .database_only = intact};
@@ -315,5 +320,5 @@ bool pg_restore_configuration(struct pg *pg, bool intact, bool from_backup)
     return pg_each_file(pg, pg_in_data(pg, PG_WORK).s, take_one, &walk) &&
            pg_each_file(pg, pg->data, drop_secret, NULL) &&
            (has_saved_settings(pg) ||
-            ((!from_backup || drop_recovery_settings(pg)) && set_place(pg)));
+            ((!from_backup || drop_recovery_settings(pg)) && set_place(pg, source)));
 }

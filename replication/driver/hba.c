@@ -248,16 +248,17 @@ static bool demand_of(const char *rules, const struct repl_member *member, const
 }
 
 unsigned pg_rules_demand(const char *rules, const struct repl_spec *spec, int me, const char *user,
-                         bool *ret_own)
+                         unsigned otherwise, bool *ret_own)
 {
     unsigned demand = 0;
-    bool placed = true, local = false;
+    bool placed = true, local = false, any = false;
     struct pg_rule rule;
     for (int m = 0; m < spec->members_count; m++) {
         set_origin(&rule, WORD(spec->members[m].host));
         local |= is_loopback(&rule);
-        if (m != me && !demand_of(rules, &spec->members[m], user, &demand))
-            placed = false;
+        bool found = m != me && demand_of(rules, &spec->members[m], user, &demand);
+        placed &= found || m == me;
+        any |= found;
     }
     *ret_own = false;
     for (const char *at = rules; pg_rule_next(&at, &rule);) {
@@ -269,11 +270,14 @@ unsigned pg_rules_demand(const char *rules, const struct repl_spec *spec, int me
         /* A member that is known by a name, or comes through NAT, may be meant by any rule. */
         one.databases = WORD("replication");
         one.users = WORD(named ? PG_ROLE : user);
+        EACH_ITEM(item, rule.users)
+            if (!named && item.len && *item.at == '/') /* a regular expression may match anybody */
+                one.users = item;
         if (!placed && (local || !is_loopback(&rule)) &&
             (!one.users.len || holds_names(rules, &rule, &one)))
-            add_demand(rules, one, &demand);
+            any |= add_demand(rules, one, &demand);
     }
-    return demand;
+    return any ? demand : demand | otherwise;
 }
 
 /* --- clients --- */
@@ -302,11 +306,16 @@ static bool is_own_address(const struct pg_rule *rule, const struct repl_member 
     return pg_word_is(rule->origin, "samehost");
 }
 
+static bool is_for_clients(const struct pg_rule *rule, const struct repl_member *me)
+{
+    return !rule->transports || !(pg_word_is(rule->databases, "replication") ||
+                                  pg_word_is(rule->users, PG_ROLE) || is_own_address(rule, me));
+}
+
 static bool next_for_clients(const char **at, const struct repl_member *me, struct pg_rule *ret)
 {
     while (pg_rule_next(at, ret))
-        if (!ret->transports || !(pg_word_is(ret->databases, "replication") ||
-                                  pg_word_is(ret->users, PG_ROLE) || is_own_address(ret, me)))
+        if (is_for_clients(ret, me))
             return true;
     return false;
 }
@@ -330,6 +339,11 @@ void pg_rules_digest(const char *rules, const struct repl_member *me, char out[R
     size_t len = (size_t)snprintf(out, bytes, "%s%.*s\n%s", ssl ? "ssl" : "plain",
                                   ssl ? (int)strnlen(ssl, strcspn(ssl, "\n") & 15) : 0,
                                   ssl ? ssl : "", pg_rules_fact(rules, "md5") ? "md5\n" : "");
+    const char *const origins[] = {me->host, strcmp(me->host, me->address) != 0 ? me->address : ""};
+    for (size_t i = 0; i < 2; i++)
+        if (*origins[i])
+            len +=
+                (size_t)snprintf(out + len, bytes - len, "0 host all all %s reject\n", origins[i]);
     for (; next_for_clients(&rules, me, &rule); left--) {
         if (len + rule.text.len + left * HASHED_BYTES + 1 < bytes) {
             len += (size_t)snprintf(out + len, bytes - len, "%u %.*s\n", rule.line,
@@ -346,6 +360,7 @@ void pg_rules_digest(const char *rules, const struct repl_member *me, char out[R
 
 struct comparison {
     const char *rules;
+    const struct repl_member *me;
     struct pg_rule *own, *primarys; /* the second: those ahead of the rule in question */
     unsigned *hashes;               /* of `own` */
     size_t own_count, primarys_count;
@@ -416,7 +431,7 @@ static bool lets_in(struct comparison *c, const struct pg_rule *one)
             !(holds_origin(rule, one) || holds_origin(one, rule)))
             continue;
         if (!asks_no_more(c, rule, one)) {
-            if (turns_away(c, i, one))
+            if (is_for_clients(rule, c->me) && turns_away(c, i, one))
                 return false;
         } else if (holds_names(c->rules, rule, one)) {
             if (holds_origin(rule, one))
@@ -459,8 +474,7 @@ static const struct pg_rule *find_own(struct comparison *c, unsigned long wanted
 }
 
 /* True: it has named something. */
-static bool compare_line(struct comparison *c, struct pg_word line, const struct repl_member *me,
-                         bool ssl, struct gtm_buf *lacks)
+static bool compare_line(struct comparison *c, struct pg_word line, bool ssl, struct gtm_buf *lacks)
 {
     const char *comma = lacks->len ? ", " : "";
     struct pg_rule rule;
@@ -478,9 +492,9 @@ static bool compare_line(struct comparison *c, struct pg_word line, const struct
     } else if (!read_rule(line, &rule)) {
         return false;
     }
-    bool lacking = rule.transports
-                       ? !rule.rejects && !is_own_address(&rule, me) && !lets_all_in(c, &rule, ssl)
-                       : !find_own(c, short_hash(&rule));
+    bool lacking = rule.transports ? !rule.rejects && !is_own_address(&rule, c->me) &&
+                                         !lets_all_in(c, &rule, ssl)
+                                   : !find_own(c, short_hash(&rule));
     if (lacking && rule.transports)
         gtm_buf_addf(lacks, "%s\"%.*s\" of pg_hba.conf", comma, (int)rule.text.len, rule.text.at);
     else if (lacking)
@@ -514,6 +528,7 @@ bool pg_rules_compare(const char *digest, const char *rules, const struct repl_m
 {
     const char *ssl = pg_rules_fact(digest, "ssl"), *rest = pg_rules_fact(digest, "...");
     struct comparison c = {.rules = rules,
+                           .me = me,
                            .own = gtm_calloc(count_lines(rules), sizeof(*c.own)),
                            .hashes = gtm_calloc(count_lines(rules), sizeof(*c.hashes)),
                            .primarys = gtm_calloc(count_lines(digest), sizeof(*c.primarys)),
@@ -527,7 +542,7 @@ bool pg_rules_compare(const char *digest, const char *rules, const struct repl_m
     for (const char *at = rules; whole && pg_rule_next(&at, &c.own[c.own_count]); c.own_count++)
         c.hashes[c.own_count] = short_hash(&c.own[c.own_count]);
     for (unsigned named = 0; whole && *digest && named < LACKS_MAX;)
-        named += compare_line(&c, take_line(&digest), me, ssl != NULL, lacks);
+        named += compare_line(&c, take_line(&digest), ssl != NULL, lacks);
     gtm_free(c.own);
     gtm_free(c.hashes);
     gtm_free(c.primarys);

@@ -5,10 +5,12 @@
  *
  * The rules come as text, with a line for each rule for TCP, in the file's order, and for facts:
  *
- *     12 hostssl shop,sales app,+staff 10.0.0.0/8 scram-sha-256+ca    also +full, +map; 12: its
- * line 0 ident SYSTEM_NAME ROLE    of a map that a rule uses ssl TLSv1.2                 ssl is on,
- * with this lowest version ca                          ssl_ca_file is set md5 some role has an MD5
- * password member +staff ann
+ *     12 hostssl shop,sales app,+staff 10.0.0.0/8 scram-sha-256+ca    line 12; also +full, +map
+ *     0 ident SYSTEM_NAME ROLE    of a map that a rule uses
+ *     ssl TLSv1.2                 ssl is on, with this lowest version
+ *     ca                          ssl_ca_file is set
+ *     md5                         some role has an MD5 password
+ *     member +staff ann
  *
  * A digest is such a text without what does not concern clients. Where it would be too long, rules
  * become "#LINE HASH" ("!LINE HASH" if they reject), and all that is left then "... HASH".
@@ -45,11 +47,12 @@ const char *pg_rules_fact(const char *rules, const char *fact);
 
 /* What they demand of the other members, which have streamed as `user` ("" = unknown). Rules that
  * name gtm's role come first. ret_own: such a rule has a method that gtm cannot set up, so that
- * letting the role in is left to the owner. */
+ * letting the role in is left to the owner. `otherwise` is added if no rule lets a member in. */
 unsigned pg_rules_demand(const char *rules, const struct repl_spec *spec, int me, const char *user,
-                         bool *ret_own);
+                         unsigned otherwise, bool *ret_own);
 
-/* `me` is the member whose rules they are: those for its own address are left out. */
+/* `me` is the member whose rules they are: its own addresses count as rejected, so that no standby
+ * need let them in. */
 void pg_rules_digest(const char *rules, const struct repl_member *me, char out[REPL_CLIENTS_BYTES]);
 /* Appends to `lacks`, joined by commas, the first things of the digest that `rules` do not let in.
  * False: not all could be compared. */

@@ -23,6 +23,9 @@ static const char source_sql[] =
     " (SELECT setting FROM pg_settings WHERE name = 'ssl_key_file' AND "
     "current_setting('ssl')::bool)"
     " AS key,"
+    " (SELECT string_agg(a || ',', '') FROM regexp_split_to_table("
+    "  current_setting('listen_addresses'), '[, ]+') a WHERE a <> host(inet_server_addr())"
+    "  AND a IN ('*', '0.0.0.0', '::', 'localhost', '127.0.0.1', '::1')) AS listens,"
     " (pg_stat_file('postgresql.conf', true)).size IS NOT NULL AS configuration,"
     " (SELECT oid FROM pg_database WHERE datname = 'postgres') AS database,"
     " pg_relation_filenode(coalesce(to_regclass('gtm.beat'), to_regclass('gtm.heartbeat')))"
@@ -241,7 +244,7 @@ static bool make_own(struct pg *pg, const struct repl_action *action,
            pg_settle(pg) &&
            /* A snapshot brings the settings that gtm gave its source. */
            (!backup || pg_remove(pg, pg_in_data(pg, PG_LOCAL_FOLDER).s)) && pg_drop_spent(pg) &&
-           pg_restore_configuration(pg, intact, backup) &&
+           pg_restore_configuration(pg, source, intact, backup) &&
            pg_remove(pg, pg_in_data(pg, PG_WORK).s) &&
            (backup ? pg_aim_backup(pg, source) : pg_remove(pg, pg_in_state(pg, "from-backup").s)) &&
            pg_point_at(pg, action, false) && pg_sync_volumes(pg);

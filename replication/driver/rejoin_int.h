@@ -107,7 +107,8 @@ bool pg_check_configuration(struct pg *pg, const struct pg_source *source);
 /* Are the host's files in the data folder, and none of another's? */
 bool pg_has_own_files(struct pg *pg);
 /* After pg_settle. intact: the host's files were left in place. */
-bool pg_restore_configuration(struct pg *pg, bool intact, bool from_backup);
+bool pg_restore_configuration(struct pg *pg, const struct pg_source *source, bool intact,
+                              bool from_backup);
 
 /* --- rewind.c --- */
 /* Of a stopped server. After a failure it is whole again, unless pg_rewind has written. */

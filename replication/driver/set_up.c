@@ -17,6 +17,7 @@
 #define CHECK_MS     3000u
 #define LOOKUP_MS    60000u
 #define CERTIFIED    (REPL_BY_CERTIFICATE | REPL_BY_NAME)
+#define TAIL_BEGINS  "# From where your own rules allow replication:\n"
 #define HOST_LETTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789.-_:"
 
 static const char objects_sql[] =
@@ -219,6 +220,9 @@ static void judge_lookup(struct pg *pg)
     struct pg_lookup *lookup = &pg->lookup;
     struct gtm_buf both = {0};
     char *told = pg_read(pg, pg_in_state(pg, "hba").s);
+    char *tail = told ? strstr(told, TAIL_BEGINS) : NULL;
+    if (tail) /* its rules do not come from names */
+        *tail = '\0';
     if (told && !lookup->rules.failed) {
         gtm_buf_adds(&both, told);
         add_missing_rules(&both, lookup->rules.data);
@@ -271,6 +275,26 @@ static void add_rejects(const struct pg *pg, struct gtm_buf *block)
         gtm_buf_adds(block, "host replication,all " PG_ROLE " all reject\n");
 }
 
+/* The end of the block, which follows the owner's rules. `tail` must be empty. */
+static void make_tail(const struct pg *pg, struct gtm_buf *tail)
+{
+    gtm_buf_adds(tail, TAIL_BEGINS);
+    add_standby_rules(pg, tail);
+    add_rejects(pg, tail);
+    gtm_buf_adds(tail, PG_HBA_END);
+}
+
+/* A file with an error cannot be reloaded, so what it says now counts for nothing. */
+static bool has_tail(const struct pg *pg, const char *block)
+{
+    struct gtm_buf tail = {0};
+    make_tail(pg, &tail);
+    bool has =
+        (!tail.failed && strstr(block, tail.data)) || pg_rules_fact(pg->owner.rules.data, "broken");
+    gtm_buf_fini(&tail);
+    return has;
+}
+
 static bool reload_hba(struct pg *pg, const char *path)
 {
     PGresult *r = pg_ask(pg,
@@ -289,7 +313,7 @@ static bool let_members_in(struct pg *pg, const char *path)
 {
     const struct repl_spec *spec = pg->call->spec;
     struct pg_path told = pg_in_state(pg, "hba");
-    struct gtm_buf block = {0}, out = {0};
+    struct gtm_buf block = {0}, tail = {0}, out = {0};
     add_hba_head(pg, &block);
     bool resolved =
         pg->lookup.news && !block.failed && pg_begins(pg->lookup.rules.data, block.data);
@@ -302,9 +326,10 @@ static bool let_members_in(struct pg *pg, const char *path)
             add_rules(pg, &block, host);
     }
     add_rule(pg, &block, "samehost", 0);
-    add_standby_rules(pg, &block);
-    add_rejects(pg, &block);
-    gtm_buf_adds(&block, PG_HBA_END);
+    make_tail(pg, &tail);
+    gtm_buf_add(&block, tail.data, tail.len);
+    block.failed |= tail.failed;
+    gtm_buf_fini(&tail);
     char *text = is_whole(pg, &block) && (pg_exists(path) || pg_fail_errno(pg, "read", path))
                      ? pg_read(pg, path)
                      : NULL;
@@ -326,6 +351,7 @@ static bool has_files(struct pg *pg, const char *hba)
     add_hba_head(pg, &head);
     bool has = told && text && !passfile.failed && !head.failed && pg_begins(told, head.data) &&
                !pg_begins(told + head.len, PG_HBA_PROTECTION) && pg_begins(text, told) &&
+               has_tail(pg, told) &&
                (!pg->call->password || pg_file_is(pg_in_state(pg, "passfile").s, passfile.data));
     gtm_buf_fini(&passfile);
     gtm_buf_fini(&head);

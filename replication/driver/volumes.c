@@ -6,8 +6,8 @@
  *
  * Two folders of links in the state folder say where they are:
  *
- *     volumes/   pg_wal, OID         where they last were, for the folder that the file `data`
- * names claimed/   OID                 the version folders that the present copy may replace
+ *     volumes/   pg_wal, OID         where they last were, for the folder named in `data`
+ *     claimed/   OID                 the version folders that the present copy may replace
  */
 #include "replication/driver/rejoin_int.h"
 

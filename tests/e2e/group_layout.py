@@ -52,6 +52,7 @@ class LargeHost(Host):
             as_owner("ln", "-s", self.wal, self.data / "pg_wal")
             with open(self.data / "postgresql.conf", "a") as conf:
                 conf.write("include_dir 'etc/site'\ninclude_dir 'etc/none'\nlogging_collector = on\n")
+                conf.write(f"listen_addresses = '{self.address}, ::1'\n")  # all but the first server only warn of it
         as_owner("mkdir", "-p", self.data / "etc" / "none", self.space)
         put(self.data / "etc" / "site" / "host.conf", f"cluster_name = '{self.name}'\n", 0o440)
         put(self.data / "tls" / "host", KEY.format(self.name), 0o400)

@@ -247,6 +247,21 @@ def test_a_standby_that_lacks_a_client_rule_is_no_target(group):
     wait_for(lambda: not findings(group, "client_rules"), "nothing is lacking", every_s=0.2)
 
 
+def test_gtms_rules_follow_the_owners_networks_and_outlive_the_owners_rule(group):
+    def block(host):
+        return (host.etc / "pg_hba.conf").read_text().partition("# gtm: end")[0]
+    assert all("gtm_replication all scram" in block(host) for host in group.hosts)
+    for host in group.hosts:
+        file = host.etc / "pg_hba.conf"
+        file.write_text(re.sub("hostssl replication copier.*\n", "", file.read_text()))
+    wait_for(lambda: not any("gtm_replication all scram" in block(host) for host in group.hosts), "only members get in", every_s=0.2)
+    check_protection(group)
+    assert all("clientcert=verify-ca" in block(host) for host in group.hosts)
+    for host, method in zip(group.hosts, ("peer", "reject", "reject")):
+        host.rules(method=method)
+    wait_for(lambda: all("gtm_replication all scram" in block(host) for host in group.hosts), "the network is back", every_s=0.2)
+
+
 def test_a_former_primary_keeps_its_environment_and_gets_the_tls_options(group):
     us = group.hosts[0]
     pid, logged = us.pid(), us.log.stat().st_size

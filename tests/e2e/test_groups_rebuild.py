@@ -164,6 +164,7 @@ def test_a_new_member_takes_no_key_no_log_and_nobodys_tablespace(group):
     check_member(host)
     assert (host.data / "pg_wal").resolve() == host.wal and [p.resolve() for p in (host.data / "pg_tblspc").iterdir()] == [host.space]
     assert not (host.data / "log" / "crash.log").exists()
+    assert host.value("SHOW listen_addresses") == f"::1,{host.address}"
     assert not [p for p in host.data.rglob("*") if p.is_file() and KEY.format(primary.name).encode() in p.read_bytes()]
 
 

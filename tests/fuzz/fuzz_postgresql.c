@@ -91,7 +91,7 @@ static void check_owners_texts(const char *text)
     require(strcmp(once.data, twice.data) == 0, "options change in keeping");
     pg_conf_value(text, "port", value, sizeof(value));
     pg_parse_variables(text, &other);
-    pg_rules_demand(text, &spec, 0, "", &own);
+    pg_rules_demand(text, &spec, 0, "", 0, &own);
     pg_rules_digest(text, &spec.members[0], digest);
     pg_rules_compare(digest, text, &spec.members[1], &other);
     pg_rules_compare(text, text + strlen(text) / 2, &spec.members[1], &other);

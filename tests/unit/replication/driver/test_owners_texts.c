@@ -19,7 +19,18 @@ static const struct repl_spec spec = {.members_count = 2,
 static unsigned demand(const char *rules)
 {
     bool own;
-    return pg_rules_demand(rules, &spec, 0, "copier", &own);
+    return pg_rules_demand(rules, &spec, 0, "copier", 0, &own);
+}
+
+static void protection_stays_until_a_rule_asks_for_less(void **state)
+{
+    bool own;
+    assert_int_equal(pg_rules_demand("1 host replication all 127.0.0.1/32" SCRAM, &spec, 0,
+                                     "copier", REPL_BY_TLS, &own),
+                     REPL_BY_TLS);
+    assert_int_equal(
+        pg_rules_demand("1 host replication all all" SCRAM, &spec, 0, "copier", REPL_BY_TLS, &own),
+        0);
 }
 
 static void replication_is_as_protected_as_its_weakest_way_in(void **state)
@@ -44,6 +55,7 @@ static void replication_is_as_protected_as_its_weakest_way_in(void **state)
                             "2 hostssl replication all samenet cert+full\n"),
                      certified | REPL_BY_NAME);
     assert_int_equal(demand("1 hostssl replication all 127.0.0.1/32" SCRAM), 0);
+    assert_int_equal(demand("1 hostssl replication /^cop all" SCRAM), REPL_BY_TLS);
     assert_int_equal(demand("1 hostgssenc replication all all gss\n"),
                      REPL_BY_GSSENC | REPL_BY_KERBEROS);
     assert_int_equal(demand("1 hostssl replication gtm_replication all" SCRAM
@@ -86,6 +98,27 @@ static void rules_that_let_the_same_clients_in_raise_no_alarm(void **state)
         assert_string_equal(lacks(pairs[i][0], pairs[i][1]), "");
 }
 
+static void identical_files_raise_no_alarm(void **state)
+{
+    static const char *const rules[] = {
+        "1 hostssl replication,postgres gtm_replication 10.0.0.0/8 cert+full+map\n",
+        "2 hostssl all all 10.0.0.0/8" SCRAM,
+        "3 host all all 10.0.1.5/32" SCRAM,
+        "4 host all all 10.0.2.5/32 reject\n",
+        "5 host all all samehost ident\n",
+        "6 host all all 10.0.0.0/8 ldap\n",
+        "7 host shop app all md5\n",
+        "8 hostnossl all all all reject\n"};
+    const size_t count = sizeof(rules) / sizeof(rules[0]);
+    char file[512];
+    for (size_t i = 0; i < count * count * count; i++) {
+        snprintf(file, sizeof(file), TLS "%s%s%s", rules[i % count], rules[i / count % count],
+                 rules[i / count / count]);
+        if (*lacks(file, file))
+            fail_msg("%s", file);
+    }
+}
+
 static void what_turns_a_client_away_is_named(void **state)
 {
     static const char *const standbys[] = {
@@ -123,7 +156,7 @@ static const char *lacks_of_many(int count, int missing)
 static void long_files_are_compared_or_called_unchecked(void **state)
 {
     assert_string_equal(lacks_of_many(300, 0), "");
-    assert_string_equal(lacks_of_many(300, 150), "line 150 of the primary's pg_hba.conf");
+    assert_string_equal(lacks_of_many(300, 151), "line 151 of the primary's pg_hba.conf");
     assert_string_equal(lacks_of_many(3000, 0), "");
     assert_string_equal(lacks_of_many(3000, 2999), "?");
 }
@@ -185,6 +218,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(replication_is_as_protected_as_its_weakest_way_in),
         cmocka_unit_test(rules_that_let_the_same_clients_in_raise_no_alarm),
+        cmocka_unit_test(identical_files_raise_no_alarm),
+        cmocka_unit_test(protection_stays_until_a_rule_asks_for_less),
         cmocka_unit_test(what_turns_a_client_away_is_named),
         cmocka_unit_test(long_files_are_compared_or_called_unchecked),
         cmocka_unit_test(options_are_kept_without_secrets_and_never_weakened),
