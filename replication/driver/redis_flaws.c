@@ -34,9 +34,11 @@ const char *rd_tls_mismatch(const struct rd *rd)
                : "its dsn names its tls-port, but tls-replication is no";
 }
 
+/* What gtm has set on the master, it sets on the next one too. */
 static const char *setting_of(const void *rd, const char *name)
 {
-    return rd_setting(rd, name);
+    bool gtms = strcmp(name, "min-replicas-to-write") == 0 && !rd_owners_min_replicas(rd);
+    return gtms ? "0" : rd_setting(rd, name);
 }
 
 /* After a failure the last profile stays. */

@@ -95,7 +95,8 @@ static uint32_t add_user(const struct rd_profile_source *source, const char *lin
 
 static const char *const same_settings[] = {"maxmemory", "maxmemory-policy",
                                             "notify-keyspace-events", NULL};
-static const char *const least_settings[] = {"databases", "maxclients", "proto-max-bulk-len", NULL};
+static const char *const least_settings[] = {"databases", "maxclients", "proto-max-bulk-len",
+                                             "min-replicas-to-write", NULL};
 
 static bool is_set(const struct rd_profile_source *source, const char *name, const char *value)
 {

@@ -67,6 +67,7 @@ def changed(host, name, value):
 
 @pytest.mark.parametrize("name, value, text, code", [
     ("maxmemory", 1000, "larger than its maxmemory 1000", 5),
+    ("min-replicas-to-write", 0, "min-replicas-to-write 0 (the master has 1)", 0),
     pytest.param("maxmemory-policy", "allkeys-lru", "maxmemory-policy allkeys-lru (the master has noeviction)", 0, marks=long),
     pytest.param("replica-priority", 0, "replica-priority is 0", 5, marks=long),
     pytest.param("min-replicas-to-write", 3, "min-replicas-to-write is 3", 5, marks=long),
