@@ -79,7 +79,7 @@ bool repl__would_prove(const struct repl_view *view, uint32_t members);
 void repl__say_missed(const struct repl_view *view, uint32_t members, char out[REPL_TEXT_BYTES]);
 /* By which its last report says that it would be of no use as a primary; REPL_FLAWS: by none. */
 enum repl_flaw repl__useless(const struct repl_view *view, int member);
-/* The standbys that have a finding with `no_target`. */
+/* The standbys that would be of no use as a primary, or would have too few standbys to write. */
 uint32_t repl__barred(const struct repl_view *view);
 /* How long that standby needs for what it has not replayed, by the primary's last report. */
 uint32_t repl__replay_ms(const struct repl_view *view, int member);

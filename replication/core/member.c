@@ -452,7 +452,13 @@ static void describe(const struct repl__round *r, bool told, bool sound, struct 
     ret->down_ms = down_ms(r, sound);
     ret->rebuilds = mind->rebuilds;
     memcpy(ret->prepared, mind->prepared, sizeof(mind->prepared));
+    /* Only a running primary shows its stamp, and an upgraded one stays that when it stops. */
+    const struct repl_report *last = r->view->reports[r->me];
+    bool upgraded =
+        last && last->db.system_id == db->system_id && repl__is_upgraded(r->view, &last->db);
     ret->db = *db;
+    if (upgraded)
+        ret->db.stamped_epoch = r->own->epoch;
     repl__keep_clocks(r, ret);
 }
 

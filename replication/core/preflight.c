@@ -53,6 +53,10 @@ static void compare(const struct repl_view *view, int m, struct repl_flaws *flaw
     if (!flaws->checked)
         repl_flaw_add(flaws, REPL_FLAW_UNCHECKED,
                       "its server has not answered, or its agent is of an older version");
+    if (m == primary && flaws->checked && !flaws->parity.known &&
+        !repl_traits(view->spec)->in_place)
+        repl_flaw_add(flaws, REPL_FLAW_UNSCANNED,
+                      "that its agent has not checked, since it is older or has failed to");
     if (report->db.delayed)
         repl_flaw_add(flaws, REPL_FLAW_DELAYED, "");
     if (m == view->own->member && report->db.role == REPL_PRIMARY && !report->db.braked &&

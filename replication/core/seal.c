@@ -174,7 +174,7 @@ uint32_t repl__barred(const struct repl_view *view)
 {
     uint32_t barred = 0;
     for (int m = 0; m < view->spec->members_count; m++)
-        if (bar_of(view, m) != REPL_FLAWS || lacks_standbys(view, m))
+        if (repl__useless(view, m) != REPL_FLAWS || lacks_standbys(view, m))
             barred |= repl_bit(m);
     return barred;
 }
@@ -239,14 +239,12 @@ uint32_t repl__candidates(const struct repl_view *view, int from)
         if (view->spec->members[m].async || view->spec->members[m].leaving ||
             (view->reports[m] && view->reports[m]->db.unreachable))
             candidates &= ~repl_bit(m);
-    uint32_t useless = 0, unsynced = 0;
+    uint32_t unsynced = 0;
     for (uint32_t set = candidates; set; set &= set - 1) {
         int m = __builtin_ctz(set);
-        useless |=
-            repl__useless(view, m) != REPL_FLAWS || lacks_standbys(view, m) ? repl_bit(m) : 0;
         unsynced |= repl_lacks_slots(view, m) ? repl_bit(m) : 0;
     }
-    return if_others_run(view, if_others_run(view, candidates, useless), unsynced);
+    return if_others_run(view, if_others_run(view, candidates, repl__barred(view)), unsynced);
 }
 
 bool repl_needs(const struct repl_view *view, char out[REPL_TEXT_BYTES])

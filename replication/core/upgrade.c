@@ -16,8 +16,7 @@ bool repl__is_other_database(const struct repl_view *view, uint64_t system_id)
 
 bool repl__is_upgraded(const struct repl_view *view, const struct repl_database *db)
 {
-    return repl__is_other_database(view, db->system_id) && db->role == REPL_PRIMARY &&
-           db->stamped_epoch == view->own->epoch;
+    return repl__is_other_database(view, db->system_id) && db->stamped_epoch == view->own->epoch;
 }
 
 bool repl__upgrade_is_open(const struct repl_view *view)

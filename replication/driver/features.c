@@ -149,9 +149,10 @@ void pg_look_at_features(struct pg *pg, const struct repl_database *db, struct r
     repl_flaws_add_all(&all, &f->flaws);
     repl_flaws_add_all(&all, &f->sync_flaws);
     pg_scan_databases(pg, &all);
-    /* Standbys have the same catalogs, and would only repeat their primary. */
+    /* Standbys have the same catalogs, and would only repeat their primary. But a scan also checks
+     * the libraries and collations of their own host. */
     for (enum repl_flaw kind = 0; !as_primary && kind < REPL_FLAWS; kind++)
-        if (repl_flaw_kinds[kind].loses)
+        if (repl_flaw_kinds[kind].loses && kind != REPL_FLAW_UNSCANNED)
             repl_flaw_remove(&all, kind);
     repl_flaws_add_all(flaws, &all);
     flaws->parity = f->flaws.parity;

@@ -54,6 +54,11 @@ test('a loss that is unknown is said so, and a plan without one accepts none', (
   assert.match(plain(lossOf(plan({loss_seconds: 1.2, loss_bytes: 5})).text), /last 1\.2 s$/);
   assert.equal(lossOf(plan({lossless: true})).state, 'ok');
   assert.deepEqual([acceptsLoss(plan({})), acceptsLoss(plan({lossless: true}))], [true, false]);
+  const slots = plan({lossless: true, keeps_all_else: true, loses: 'the logical slots cdc'});
+  assert.deepEqual(lossOf(slots), {state: 'degraded', text: 'it loses the logical slots cdc; every acknowledged write is kept'});
+  const unlogged = plan({keeps_all_else: true, loses: 'a table'});
+  assert.equal(lossOf(unlogged).text, 'it loses a table; every other acknowledged write is kept');
+  assert.equal(acceptsLoss(unlogged), false);
 });
 
 test('an axis holds its operation, of milliseconds or of a week', () => {

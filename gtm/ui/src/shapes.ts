@@ -138,6 +138,8 @@ export interface Plan {
   forecast: {
     outage_seconds: number | null;
     lossless: boolean;
+    loses?: string | null;
+    keeps_all_else?: boolean;
     may_use_rpo?: boolean;
     loss_bytes: number | null;
     loss_seconds?: number | null;

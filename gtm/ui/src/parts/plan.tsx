@@ -82,7 +82,7 @@ const BOUND = {
     </>
   ),
   blocked: (seen: Plan) => seen.blocked_by.length > 0,
-  terms: (seen: Plan) => JSON.stringify([seen.plan_hash, seen.epoch, seen.to, seen.forecast.lossless]),
+  terms: (seen: Plan) => JSON.stringify([seen.plan_hash, seen.epoch, seen.to, seen.forecast.lossless, seen.forecast.loses]),
 };
 
 export function approvalDeed(id: string, offer: Plan): Deed<Plan> {

@@ -39,8 +39,14 @@ export function timeOf({to, forecast}: Plan): string {
 }
 
 /** Unknown is said, never taken for none. */
-export function lossOf({to, forecast: {lossless, may_use_rpo, loss_seconds, loss_bytes}}: Plan): Said {
+export function lossOf({to, forecast: {lossless, loses, keeps_all_else, may_use_rpo, loss_seconds, loss_bytes}}: Plan): Said {
   if (!to) return {state: 'unknown', text: 'what it would lose is unknown'};
+  if (loses && keeps_all_else) {
+    const rest = may_use_rpo
+      ? 'up to targets.rpo of writes may be lost too'
+      : `every ${lossless ? '' : 'other '}acknowledged write is kept`;
+    return {state: 'degraded', text: `it loses ${loses}; ${rest}`};
+  }
   if (lossless && may_use_rpo)
     return {state: 'degraded', text: 'no write is lost if all that it needs can be read; else up to targets.rpo'};
   if (lossless) return {state: 'ok', text: 'every acknowledged write is kept'};
@@ -50,14 +56,15 @@ export function lossOf({to, forecast: {lossless, may_use_rpo, loss_seconds, loss
       : loss_bytes !== null
         ? `: ${size(loss_bytes)} at the primary's last report, and whatever came since`
         : '; how many is unknown';
-  return {state: 'down', text: `acknowledged writes may be lost${how}`};
+  return {state: 'down', text: `acknowledged writes may be lost${how}${loses ? `; it also loses ${loses}` : ''}`};
 }
 
 export const riskOf = ({unfenced, from}: Plan): string =>
   unfenced ? `Two primaries, unless you have seen that ${from ?? 'the old one'} is off.` : '';
 
 /** Who says yes to "no loss" has accepted none. */
-export const acceptsLoss = (plan: Plan): boolean => Boolean(plan.accepts_loss) && !plan.forecast.lossless;
+export const acceptsLoss = (plan: Plan): boolean =>
+  Boolean(plan.accepts_loss) && !(plan.forecast.keeps_all_else ?? plan.forecast.lossless);
 
 export const approvalCommand = (id: string, plan: Plan): string =>
   command(

@@ -32,17 +32,18 @@ static int set_up(void **state)
         .spec = &spec, .own = &own, .sync = &voters, .now_ms = 1, .linked_ms = 1};
     for (int m = 0; m < MEMBERS; m++) {
         spec.members[m] = (struct repl_member){.name = {"abc"[m]}, .region = {"xyz"[m]}};
-        reports[m] = (struct repl_report){.sound = true,
-                                          .outlook = {.trial = TRIAL},
-                                          .flaws = {.checked = true, .version = 15},
-                                          .db = {.role = m ? REPL_STANDBY : REPL_PRIMARY,
-                                                 .writer = !m,
-                                                 .system_id = 1,
-                                                 .position = {2, 900},
-                                                 .newest_timeline = 2,
-                                                 .upstream = m ? REPL_STRANGER : REPL_NOBODY,
-                                                 .inherited = m != PRIMARY,
-                                                 .history = {1, {{1, 500}}}}};
+        reports[m] =
+            (struct repl_report){.sound = true,
+                                 .outlook = {.trial = TRIAL},
+                                 .flaws = {.checked = true, .version = 15, .parity.known = true},
+                                 .db = {.role = m ? REPL_STANDBY : REPL_PRIMARY,
+                                        .writer = !m,
+                                        .system_id = 1,
+                                        .position = {2, 900},
+                                        .newest_timeline = 2,
+                                        .upstream = m ? REPL_STRANGER : REPL_NOBODY,
+                                        .inherited = m != PRIMARY,
+                                        .history = {1, {{1, 500}}}}};
         view.reports[m] = &reports[m];
         view.heard_ms[m] = 1;
     }

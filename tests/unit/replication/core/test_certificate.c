@@ -314,7 +314,7 @@ static void force_and_an_accepted_loss_are_said(void **state)
     static const struct edit hidden = {"/records/1/then", "loss", NULL, "positions"};
     const struct repl_request request = {
         .machine = &repl_failover, .force = true, .accept_loss = true};
-    view.heard_ms[A] = view.heard_ms[C] = NOW_MS - 5000;
+    view.heard_ms[A] = view.heard_ms[C] = NOW_MS - 11000; /* lost, not only slow to report */
     assert_true(repl_begin(&world, &request, &plan, &change));
     commit(true);
     obey(B);

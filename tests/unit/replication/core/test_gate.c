@@ -127,6 +127,24 @@ static void a_plan_names_what_its_kind_of_move_loses(void **state)
     assert_false(plan.loses_writes);
 }
 
+static void a_loss_that_is_accepted_or_unknown_is_still_named(void **state)
+{
+    repl_flaw_add(&reports[A].flaws, REPL_FLAW_COMMIT, "off");
+    snprintf(reports[A].flaws.accepted, sizeof(reports[A].flaws.accepted), "synchronous_commit");
+    assert_true(plan_of(&repl_failover, "b")->loses_writes);
+    assert_false(plan_of(&repl_switchover, "b")->loses_writes);
+    reports[A].flaws.checked = true; /* without parity, as an older agent reports */
+    assert_non_null(strstr(plan_of(&repl_switchover, "b")->loses, "unlogged tables, if there"));
+    assert_true(plan.loses_writes);
+}
+
+static void a_standby_that_cannot_write_is_no_successor(void **state)
+{
+    repl_flaw_add(&reports[B].flaws, REPL_FLAW_READ_ONLY, "");
+    repl_flaw_add(&reports[C].flaws, REPL_FLAW_UNWRITABLE, "/data");
+    assert_int_equal(repl__barred(&view), repl_bit(B) | repl_bit(C));
+}
+
 static const struct repl_gate *gate_named(const char *name)
 {
     for (size_t i = 0; i < plan.gates_count; i++)
@@ -297,6 +315,8 @@ int main(void)
         TEST(a_failover_takes_a_member_that_cannot_write_only_for_want_of_another),
         TEST(a_read_only_target_is_refused_unless_the_primary_is_so_too),
         TEST(a_plan_names_what_its_kind_of_move_loses),
+        TEST(a_loss_that_is_accepted_or_unknown_is_still_named),
+        TEST(a_standby_that_cannot_write_is_no_successor),
         TEST(only_an_operator_fails_over_to_a_standby_that_is_no_target),
         TEST(a_standby_that_has_the_failover_slots_is_preferred_and_waited_for),
         TEST(no_loss_is_advised_for_a_voter_that_is_only_slow_to_report),

@@ -41,7 +41,7 @@ static int set_up(void **state)
         reports[m] =
             (struct repl_report){.sound = true,
                                  .db = {.role = m ? REPL_STANDBY : REPL_PRIMARY, .braked = !m},
-                                 .flaws = {.checked = true, .version = 15}};
+                                 .flaws = {.checked = true, .version = 15, .parity.known = true}};
         view.reports[m] = &reports[m];
         view.heard_ms[m] = 1;
     }

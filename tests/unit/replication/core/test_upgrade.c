@@ -140,6 +140,15 @@ static void a_failover_to_the_old_version_is_a_loss(void **state)
     repl_plan(&world, &request, &plan);
     assert_int_equal(plan.to, B);
     assert_true(plan.blocked && !plan.lossless);
+
+    struct repl_mind mind = {.memory = {.epoch = EPOCH, .system_id = OLD, .led = 5}};
+    const struct repl_database stopped = {.role = REPL_STOPPED, .system_id = NEW};
+    struct repl_action action;
+    struct repl_report report = {0};
+    repl_member_next(&mind, &view, A, &stopped, &action, &report);
+    reports[A] = report;
+    repl_plan(&world, &request, &plan);
+    assert_true(plan.blocked && !plan.lossless);
     request.accept_loss = true;
     repl_plan(&world, &request, &plan);
     assert_false(plan.blocked || plan.lossless);
