@@ -95,6 +95,8 @@ static void tell_new_plan(struct ctl *ctl)
 static int run(struct ctl *ctl, const struct gtm_json *plan)
 {
     struct gtm_json *root = NULL;
+    bool names_member =
+        ctl->target != NULL && strcmp(ctl->target, gtm_json_str(plan, "to", "")) == 0;
 
     tell_forecast(plan);
     ctl_tell_gates(gtm_json_get(plan, "gates"));
@@ -106,8 +108,9 @@ static int run(struct ctl *ctl, const struct gtm_json *plan)
     if (rc == CTL_UNREACHABLE)
         ctl_hint("It may have begun all the same. On any node: gtmctl operation list");
     if (rc == CTL_OK)
-        rc = ctl_operation_follow(ctl, gtm_json_str(gtm_json_get(root, "item"), "operation", "?"),
-                                  "DONE");
+        rc = ctl_operation_follow_move(ctl,
+                                       gtm_json_str(gtm_json_get(root, "item"), "operation", "?"),
+                                       names_member ? ctl->target : NULL);
     gtm_json_free(root);
     return rc;
 }

@@ -29,6 +29,10 @@ def scripted(path, answer):
             self.end_headers()
             self.wfile.write(body)
 
+        def do_POST(self):
+            self.rfile.read(int(self.headers["Content-Length"]))
+            self.do_GET()
+
         def address_string(self):
             return "unix"
 
@@ -99,6 +103,17 @@ def test_follower_has_one_head(events):
         held.append(event(4, 10))
         wait_for(lambda: len(lines) == 4, "the next one")
     assert lines[0].startswith("TIME ") and not lines[3].startswith("TIME ")
+
+
+@pytest.mark.parametrize("asked, ended_on, code", [("pg-eu", "pg-eu", 0), ("eu-west", "pg-eu", 0), ("pg-eu", "pg-ap", 5)])
+def test_a_move_that_an_older_node_calls_done_on_another_member_fails(tmp_path, asked, ended_on, code):
+    def answer(path, _):
+        item = {"id": "op-1", "state": "DONE", "to": ended_on} if "/operations/" in path else {"operation": "op-1", "to": "pg-eu"}
+        return {"apiVersion": "gtm/v1", "kind": "X", "item": item}
+    socket = str(tmp_path / "api.sock")
+    with scripted(socket, answer):
+        ran = run("--socket", socket, "switchover", "run", "orders", "--to", asked, "--yes")
+    assert ran.code == code and ("the primary is now pg-ap, not pg-eu" in ran.err) == bool(code), ran.err
 
 
 def status_world(unwell):
