@@ -267,6 +267,8 @@ static void on_checked(void *arg, const struct etcdc_answer *answer)
             etcdc__watch_failed(w, ETCDC_E_CLUSTER_CHANGED, WENT_BACK);
         }
     } else if (answer->code == ETCDC_OK) {
+        if (w->life.state == ETCDC__LIFE_STALE && !w->stream && !w->must_list && !w->failed_code)
+            gtm_timer_start(w->retry, 0); /* the quorum is back */
         etcdc__life_checked(&w->life, w->check_asked_ns, answer->header.revision, w->core.next);
         etcdc__watch_settle(w);
     } else {
@@ -319,8 +321,12 @@ static void start_look(struct etcdc_watch *w)
                                       w) == ETCDC_OK;
 }
 
+/* In an outage, when every member is left out, a new stream would only cost a TLS handshake on
+ * each beat. The checks notice the end of the outage over a connection that stays. */
 static bool stream_is_ejected(const struct etcdc_watch *w, uint64_t now)
 {
+    if (w->life.state == ETCDC__LIFE_STALE && etcdc__soonest_ns(w->client) > now)
+        return false;
     size_t at = etcdc__stream_endpoint(w->stream);
     return at != ETCDC__NOWHERE && w->client->endpoints[at].ejected_until_ns > now;
 }

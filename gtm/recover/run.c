@@ -244,9 +244,11 @@ static bool may_pass(const struct recover__run *run)
     if (outcome == GTM_RECOVER_RAISE)
         return run->copies[run->choice.newest].card.audit > run->world.etcd.card.audit ||
                run->copies[run->choice.newest].card.view > run->world.etcd.card.view;
+    /* A new etcd is slow while all nodes connect at once, and gtmctl begins with a dry run. */
+    int code = run->etcd_err.code;
+    bool listens = code == GTM_ESTATE || code == GTM_EIO || code == GTM_ETIMEOUT;
     return outcome == GTM_RECOVER_HEARD_ELSEWHERE ||
-           (outcome == GTM_RECOVER_NO_ETCD &&
-            (!run->dry_run || run->etcd_err.code == GTM_ESTATE || run->rounds == 0));
+           (outcome == GTM_RECOVER_NO_ETCD && (!run->dry_run || listens || run->rounds == 0));
 }
 
 void recover__choose(struct recover__run *run)
