@@ -75,9 +75,9 @@ struct pg_path pg_link_target(const char *path)
 
 bool pg_put_link(struct pg *pg, const char *target, const char *to)
 {
-    struct pg_path fresh = pg_path("%s.gtm-new", to);
+    struct pg_path fresh = pg_path("%s" PG_NEW_LINK, to);
     if (pg_same(pg_link_target(to).s, target))
-        return true;
+        return pg_remove(pg, fresh.s);
     return pg_remove(pg, fresh.s) && (!pg_is_folder(to) || pg_remove(pg, to)) &&
            ((symlink(target, fresh.s) == 0 && rename(fresh.s, to) == 0) ||
             pg_fail_errno(pg, "create", to));

@@ -64,7 +64,8 @@ enum pg_entry pg_entry_kind(const char *name);
 bool pg_matches(const char *text, const char *const *patterns);
 bool pg_is_folder(const char *path); /* a link is none */
 bool pg_is_mount(const char *path);
-/* Both replace what is at `to`. */
+/* Both replace what is at `to`. A crash may leave the new link beside it, with this suffix. */
+#define PG_NEW_LINK ".gtm-new"
 bool pg_move(struct pg *pg, const char *from, const char *to);
 bool pg_put_link(struct pg *pg, const char *target, const char *to);
 /* "" if it is no link. */

@@ -165,8 +165,7 @@ static bool claim_own(struct pg *pg, const char *path, const char *oid, void *ve
 
 static bool is_elsewhere(struct pg *pg, const char *path, const char *oid, void *location)
 {
-    (void)oid;
-    return !is_same_place(parent_of(pg_link_target(path).s).s, location) ||
+    return !is_oid(oid) || !is_same_place(parent_of(pg_link_target(path).s).s, location) ||
            pg_fail(pg, GTM_ECONFLICT, "%s is the location of another tablespace",
                    (const char *)location);
 }
@@ -320,7 +319,7 @@ static bool settle_tablespace(struct pg *pg, const char *path, const char *oid, 
     if (pg_exists(link.s) && !(pg_exists(space.folder.s) ? pg_put_link(pg, space.location.s, link.s)
                                                          : pg_remove(pg, link.s)))
         return false;
-    return pg_remove(pg, space.work.s);
+    return pg_remove(pg, pg_path("%s" PG_NEW_LINK, link.s).s) && pg_remove(pg, space.work.s);
 }
 
 /* A restore tool may leave WAL in the work folder itself, which may be on another volume. */

@@ -7,7 +7,7 @@ import time
 
 import pytest
 
-from group_harness import GROUP, MANUAL
+from group_harness import GROUP, MANUAL, WHOLE_S
 from group_layout import KEY, check_member, diverge, large_group, lost_and_found, put, rebuild, wait_rebuilt, wait_said, watch
 from group_servers import AS_OWNER, as_owner
 from group_world import fixture_group, refused  # noqa: F401
@@ -35,10 +35,28 @@ def on_volumes(host):
             shutil.rmtree(folder / "lost+found", ignore_errors=True)
 
 
+def mark_file(host):
+    return host.agent.state / f"{GROUP}@{host.name}" / "torn"
+
+
 def mark(host):
-    with contextlib.suppress(OSError, StopIteration):
-        return next(host.agent.state.glob("**/torn")).read_text()
+    with contextlib.suppress(FileNotFoundError):
+        return mark_file(host).read_text()
     return ""
+
+
+def kill_agent_in_rewind(host):
+    """The files are left as at the worst moment: a tablespace's new link is made, but not renamed yet."""
+    def caught():
+        if not mark(host).startswith("untouched"):
+            return False
+        host.agent.kill()
+        return mark(host).startswith("untouched") or host.agent.start()
+    wait_for(caught, "the database is in its work folder", WHOLE_S, every_s=0.002)
+    link = min(host.data.glob("**/pg_tblspc/*"))
+    as_owner("ln", "-sfn", host.space, link)
+    as_owner("ln", "-sfn", host.space / "gtm.gone", f"{link}.gtm-new")
+    put(mark_file(host), "untouched")
 
 
 def empty(host):
@@ -57,11 +75,10 @@ def test_a_rewind_is_tried_until_it_works_and_leaves_the_hosts_files(group):
     (new.data / "loop").symlink_to("loop")
     with on_volumes(old):
         old.start_host()
-        wait_for(lambda: mark(old).startswith("untouched"), "the database is in its work folder", every_s=0.002)
-        old.agent.kill()
+        kill_agent_in_rewind(old)
         old.agent.start()
         wait_said(group, old, "could not fetch file list")
-        wait_for(lambda: old.agent.log_text().count('"failed"') > 3, "it has been tried several times")
+        wait_for(lambda: old.agent.log_text().count('"failed"') > 3, "it has been tried several times", WHOLE_S)
         (new.data / "loop").unlink()
         group.wait_whole()
     assert not was_deleted() and old.own_files() == before
