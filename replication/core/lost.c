@@ -120,6 +120,15 @@ static bool most(const struct repl_view *view, unsigned regions)
 
 /* --- lost --- */
 
+/* Nobody reaches a primary that is busy or recovers, so one late report would end the wait. */
+static bool is_overdue(const struct repl_view *view)
+{
+    int primary = view->own->member;
+    const struct repl_report *last = view->reports[primary];
+    return last && last->db.role != REPL_PRIMARY && (last->busy_ms || last->recovering_ms) &&
+           !repl_fresh(view, primary) && !repl__silent(view, primary, REPL_OVERDUE_MS);
+}
+
 static bool lost_by_silence(const struct repl_view *view, const struct votes *votes,
                             char out[REPL_TEXT_BYTES])
 {
@@ -135,6 +144,8 @@ static bool lost_by_silence(const struct repl_view *view, const struct votes *vo
     } else if (traits->mends_ms && repl__knows_no_trouble(view, report) && !report->down_ms) {
         repl__say(out, "the agent of %s has not said yet whether %s brings it back", name,
                   traits->product);
+    } else if (is_overdue(view)) {
+        repl__say(out, "%s was busy or recovering, and its agent may only be slow to report", name);
     } else if (confirm) {
         repl__say(out, "%s reports that its writes still reach %s", name,
                   repl_set_text(view->spec, confirm, set));

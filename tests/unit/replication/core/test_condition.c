@@ -126,6 +126,28 @@ static void busy_time_begins_again_when_a_standby_receives_something(void **stat
     assert_int_equal(looks(1, REPL_STOPPED, commits), REPL_NO_CONDITION);
 }
 
+static bool is_lost_after(unsigned silent_ms)
+{
+    static struct repl_sighting vote = {.epoch = 2, .down = true};
+    vote.heard_ms = view.now_ms;
+    view.sightings = &vote;
+    view.sightings_count = 1;
+    view.heard_ms[A] = view.now_ms - silent_ms;
+    return repl_lost(&view, NULL);
+}
+
+static void a_late_report_does_not_end_the_wait(void **state)
+{
+    looks(1, REPL_PRIMARY, commits);
+    assert_true(is_lost_after(4000));
+    looks(5, REPL_STARTING, progress);
+    assert_false(is_lost_after(4000));
+    looks(5, REPL_PRIMARY, commits);
+    looks(5, REPL_UNKNOWN, busy);
+    assert_false(is_lost_after(4000));
+    assert_true(is_lost_after(11000));
+}
+
 static bool is_blocked(bool automatic)
 {
     static struct repl_plan plan;
@@ -170,6 +192,7 @@ int main(void)
         TEST(the_second_start_that_ends_is_a_crash_loop),
         TEST(one_that_recovers_each_time_gets_eight_starts),
         TEST(busy_time_begins_again_when_a_standby_receives_something),
+        TEST(a_late_report_does_not_end_the_wait),
         TEST(one_that_cannot_commit_is_lost_although_its_standbys_stream),
         TEST(no_automatic_failover_goes_to_one_that_could_not_commit),
     };
