@@ -291,7 +291,7 @@ if(EXISTS ${CMAKE_CURRENT_LIST_DIR}/lint/selftest.py)
 endif()
 
 # --- e2e: real gtmd processes; each file has a network namespace or ports of its own
-set(e2e_timeout_s 300)
+set(e2e_timeout_s 600) # ends a test that hangs; beside others on a slow machine, e2e/docs needs half of it
 if(GTM_TESTS_LONG)
   set(e2e_timeout_s 1800)
   list(APPEND GTM_TEST_ENV GTM_TESTS_LONG=1)

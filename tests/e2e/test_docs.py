@@ -72,6 +72,7 @@ def test_page(cluster, page):
 # --- what is not run
 
 
+@functools.cache
 def output(*command):
     return subprocess.run([str(BUILD / "bin" / command[0]), *command[1:]], capture_output=True, text=True, check=True, timeout=30).stdout
 
