@@ -51,7 +51,7 @@ def test_real_database_breaks_and_comes_back(tmp_path):
             wait_for(lambda: node.get("/geo").item["error"] not in (None, missing), "the broken file is told")
             assert node.addresses("www.example.com", **where) == [US] and told()
         place(whole)
-        wait_for(lambda: node.addresses("www.example.com", **where) == [EU], "loaded by itself")
+        wait_for(lambda: node.addresses("www.example.com", **where) == [EU], "loaded by itself", 120)  # it is read twice: in a trial first
         wait_for(lambda: not told(), "the problem is gone")
         assert node.metrics()["gtm_geo_databases_ok"] == 1
         # Cut off in place, while it may be mapped: no SIGBUS, and the last good one stays.

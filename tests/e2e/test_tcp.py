@@ -135,12 +135,13 @@ def test_pipelining_and_half_close(node):
 def test_clients_that_never_read(node):
     """They ask for megabytes: others are served, memory stays, and they are closed when their time is over."""
     before = int(open(f"/proc/{node.process.pid}/statm", encoding="ascii").read().split()[1])
+    queries = message("big.example.com", "TXT") * 10  # made once, or the last client is closed as idle before its turn
     crowd = [dial(node, 30 + i, rcvbuf=4096) for i in range(20)]
     for s in crowd:
         s.setblocking(False)
         with contextlib.suppress(BlockingIOError):
             for _ in range(200):
-                s.send(message("big.example.com", "TXT") * 10)
+                s.send(queries)
     with dial(node, 12) as other:
         assert answers(other)
     after = int(open(f"/proc/{node.process.pid}/statm", encoding="ascii").read().split()[1])
