@@ -359,7 +359,7 @@ static void on_child(void *arg)
     h->child = 0;
     gtm_log(GTM_LOG_ERROR, "handover", "the successor has ended; this process goes on",
             gtm_kv_int("exit_code", WIFEXITED(status) ? WEXITSTATUS(status) : -1));
-    if (h->failed[0]) /* it could say why */
+    if (h->failed[0] || h->noted == pid) /* it could say why */
         return;
     if (WIFSIGNALED(status))
         snprintf(why, sizeof(why), "it was ended by signal %d", WTERMSIG(status));

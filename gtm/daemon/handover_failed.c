@@ -36,6 +36,7 @@ void gtm__handover_note(struct gtm_handover *h, const char *said)
              version[0] ? "version " : "the next process", version, why);
     snprintf(h->failed, sizeof(h->failed), "%s: %s%s could not take over: %s", time,
              version[0] ? "version " : "the next process", version, why);
+    h->noted = h->child;
     gtm_diag_hide_placed(h->failed); /* systemctl status shows it to everybody */
     gtm_faults_set(h->d->faults,
                    &(struct gtm_fault){.name = NAME,

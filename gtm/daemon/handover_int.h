@@ -37,6 +37,7 @@ struct gtm_handover {
     dev_t dev;
     ino_t ino;
     char failed[GTM_HANDOVER_TEXT_MAX]; /* when and why nobody took over; "" = nobody failed */
+    pid_t noted; /* the child of that failure; a reload may clear `failed` before it is reaped */
 };
 
 /* Somebody could not take over: a problem until the next one tries. said: its version and a blank,
