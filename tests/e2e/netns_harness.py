@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Regions as network namespaces, joined by tests/support/programs/wan_link: delay, loss and cuts, also one-way.
+"""Regions as network namespaces, joined by tests/support/programs/wan_link: delay, loss, bandwidth, stalls and cuts, also one-way.
 
 Each region's network is 10.77.N.0/24 on its device wan0. The test itself lives in a namespace of its own, from where it
 reaches every region over a management link that no cut touches. Needs root, network namespaces and /dev/net/tun; where
@@ -7,6 +7,7 @@ those are not permitted the test is skipped, and says so.
 """
 import ctypes
 import errno
+import itertools
 import os
 import pathlib
 import signal
@@ -19,6 +20,8 @@ import pytest
 from harness import BUILD, wait_for
 
 CLONE_NEWNET = 0x40000000
+FAR_MS = (70, 80, 150)  # round trips between the first and second, the first and third, and the second and third region
+JITTER_MS, MBIT = 2, 1000
 LIBC = ctypes.CDLL(None, use_errno=True)
 
 
@@ -139,7 +142,7 @@ class Wan:
         return answer
 
     def set(self, source, to, **settings):
-        """One direction: delay_us, jitter_us, loss_ppm, dup_ppm, cut."""
+        """One direction: delay_us, jitter_us, loss_ppm, dup_ppm, cut, ordered, mbit, stall_us; see wan_link.c."""
         words = " ".join(f"{k}={int(v)}" for k, v in settings.items())
         self.say(f"link {self.names[source]} {self.names[to]} {words}")
 
@@ -148,6 +151,26 @@ class Wan:
             for b in self.regions:
                 if a != b:
                     self.set(a, b, **settings)
+
+    def spread(self, round_trips_ms=FAR_MS, loss_percent=0.0, mbit=MBIT):
+        """Puts the regions far apart: a round trip for each pair of them, with some jitter, and Debian's congestion control."""
+        for (a, b), ms in zip(itertools.combinations(self.regions, 2), round_trips_ms, strict=True):
+            jitter_ms = min(JITTER_MS, ms / 2)
+            for ends in ((a, b), (b, a)):
+                self.set(*ends, delay_us=(ms - jitter_ms) * 500, jitter_us=jitter_ms * 1000, ordered=1, loss_ppm=loss_percent * 1e4, mbit=mbit)
+        for region, name in self.names.items():
+            run("ip", "-n", name, "route", "replace", "10.77.0.0/16", "dev", "wan0", "src", self.address(region, 1), "congctl", "cubic")
+
+    def stall(self, region, seconds):
+        """Nothing reaches or leaves the region for so long, and nothing is lost. Returns at once."""
+        for other in self.regions:
+            if other != region:
+                self.set(region, other, stall_us=seconds * 1e6)
+                self.set(other, region, stall_us=seconds * 1e6)
+
+    def late_ms(self):
+        """The most that a packet came too late since the last call, because the machine was busy."""
+        return int(self.say("late").split()[1]) / 1000
 
     def cut(self, region, others=None, ways="both"):
         """Cuts a region off; ways: "both", "out" (nothing leaves it) or "in"."""

@@ -1,185 +1,233 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A PostgreSQL group under gtm and under Patroni: for how long nothing can be written, and what is lost.
+"""A PostgreSQL group on the WAN bed (tests/wan), under gtm and under Patroni: for how long nothing can be written, and what is lost.
 
-An event has one world of gtm and several of Patroni, which mostly waits; they live side by side and take turns
-(failover_rounds.py). Here they are started, and what they find is reported.
+Each scenario has a bed of its own for each system, in a child process, since namespaces go by the process. A round that goes wrong
+ends its bed and keeps its logs; the remaining rounds get a new bed.
 """
-import json
+import collections
+import contextlib
+import dataclasses
+import datetime
 import math
+import multiprocessing
+import multiprocessing.connection
 import os
-import selectors
+import pathlib
+import random
 import shutil
+import signal
 import statistics
-import subprocess
 import sys
-import time
+import traceback
+
+import pytest
 
 import common
 
-GTM, DEFAULTS, FASTEST = "gtm", "Patroni, defaults", "Patroni, fastest"
-PEERS = {DEFAULTS: {"ttl": 30, "loop_wait": 10, "retry_timeout": 10},
-         FASTEST: {"ttl": 20, "loop_wait": 1, "retry_timeout": 3, "primary_start_timeout": 0, "primary_stop_timeout": 1}}
-ETCD_AWAY_S, LONGEST_S = 60, 90
-EVENTS = {  # title, the bar of the outage in seconds, how many worlds of each of PEERS
-    "switchover": ("Planned switchover", 0.3, (2, 1)),
-    "hanging": ("Planned switchover while a fourth, asynchronous standby hangs 8 MB behind", 0.3, (5, 1)),
-    "pooled": ("Planned switchover, the client behind pgbouncer (transaction pooling)", 1.0, (0, 0)),
-    "postgres": ("PostgreSQL killed, its host alive", 1.5, (2, 1)),
-    "host": ("The primary's host lost (killed: connections are reset)", 4.0, (5, 4)),
-    "region": ("Its region lost with both leaders (killed: connections are reset)", 4.0, (5, 4)),
-    "host-strict": ("The primary's host lost, with failover.strict and guards", 10.0, (0, 0)),
-    "region-strict": ("Its region lost with both leaders, with failover.strict and guards", 10.0, (0, 0)),
-    "cut": ("Its region cut off with both leaders, clients on both sides (silent: packets vanish)", None, (5, 4)),
-    "region-storm": ("Its region lost with both leaders (killed) while 100,000 endpoints go down, as 3 played vantages tell", None, (0, 0)),
-    "etcd": (f"etcd away for {ETCD_AWAY_S} s (all members killed)", None, (1, 1)),
+os.environ["GTM_BUILD"] = str(common.BUILD)
+sys.path.insert(0, str(common.ROOT / "tests" / "wan"))
+
+import wan_bed  # noqa: E402
+import wan_gtm  # noqa: E402
+import wan_patroni  # noqa: E402
+import wan_rounds  # noqa: E402
+
+GTM, PATRONI = "gtm", "Patroni"
+TIMERS = {"fastest": wan_patroni.FASTEST, "defaults": wan_patroni.DEFAULTS}
+SOON = {"failover": {"after": "1.2s"}}
+STRICT = {"guards": True, "failover": {"strict": True}}
+RPO_S = 10
+ASYNC = {"guards": True, "group": {"mode": "asynchronous", "on_store_loss": "fence", "targets": {"rpo": f"{RPO_S}s"}}}
+POOLED = {"pooler": True}
+PLANNED_S, LOST_S, SOON_S, REJOIN_S = (0.5, 1.5), (4.5, 6), (3, 4.5), (10, 20)  # bars: median and worst
+THERE_AND_BACK = ("switchover", "switchback")
+
+# events: methods of wan_rounds.Round, played in turn in each round. setup: fields of wan_bed.Setup. peer: Patroni plays it, too.
+Scenario = collections.namedtuple("Scenario", "title events bar_s setup peer", defaults=(None, {}, False))
+SCENARIOS = {
+    "switchover": Scenario("switchover", THERE_AND_BACK, PLANNED_S, peer=True),
+    "postgres": Scenario("PostgreSQL killed, its host alive", ("postgres",), (1.5, 2.5), peer=True),
+    "region": Scenario("region lost with etcd's leader", ("region",), LOST_S, peer=True),
+    "cut": Scenario("region cut off", ("cut",), LOST_S, peer=True),
+    "cut-out": Scenario("region cannot send", ("cut_out",), LOST_S, peer=True),
+    "cut-in": Scenario("region cannot receive", ("cut_in",), LOST_S, peer=True),
+    "region-soon": Scenario("region lost, after: 1.2s", ("region",), SOON_S, SOON),
+    "cut-soon": Scenario("region cut off, after: 1.2s", ("cut",), SOON_S, SOON),
+    "cut-out-soon": Scenario("region cannot send, after: 1.2s", ("cut_out",), SOON_S, SOON),
+    "cut-in-soon": Scenario("region cannot receive, after: 1.2s", ("cut_in",), SOON_S, SOON),
+    "region-follower": Scenario("region lost, etcd's leader elsewhere", ("region_of_follower",), LOST_S),
+    "behind": Scenario("region lost, one standby 256 MB behind in replay", ("behind",), LOST_S),
+    "twice-switchover": Scenario("new primary's region lost within 2 s of a switchover", ("after_switchover",)),
+    "twice-failover": Scenario("new primary's region lost within 2 s of a failover", ("after_failover",)),
+    "async-switchover": Scenario("asynchronous: switchover", THERE_AND_BACK, None, ASYNC),
+    "async-cut": Scenario("asynchronous: region cut off", ("cut",), None, ASYNC),
+    "strict-region": Scenario("strict: region lost", ("region",), None, STRICT),
+    "strict-cut": Scenario("strict: region cut off", ("cut",), None, STRICT),
+    "pooled-switchover": Scenario("pgbouncer: switchover", THERE_AND_BACK, None, POOLED),
+    "pooled-region": Scenario("pgbouncer: region lost", ("region",), None, POOLED),
+    "etcd": Scenario(f"etcd away for {wan_rounds.ETCD_AWAY_S} s (one round)", ("etcd",), peer=True),
 }
-LOSSES = ("host", "region", "cut", "region-storm")  # Patroni waits for its lease to end
+WAYS = {"switchover": " a → b", "switchback": " b → a"}
 METHOD = """
-Each world: three PostgreSQL (fsync on, WAL segments of 16 MB; a commit waits for one standby), three etcd members (heartbeat 50 ms, election 500 ms),
-no delay between regions. The client writes a row every 10 ms. It tries all members in turn, gives each 1 s (so silence is measured
-in steps of 1 s), and pauses 10 ms between tries, or 1 % of the outage so far. Outage: the longest gap between two acknowledgements.
-"By name" asks a gtmd for every connection, without a cache. A failed round counts as an endless outage."""
-METHOD_PEERS = """\
-{version}: synchronous_mode, strict, pg_rewind, recovery by syncfs.
-Defaults: {0}.
-Fastest: {1}, PostgreSQL's timers at least as short as gtm's,
-and failsafe_mode when etcd is away; the timers are the minimums of its later manuals, which 3.0 does not enforce.
-Worlds run side by side, and no repair begins while one is measured; only Patroni's waits for its lease or (defaults) for the
-hanging standby, with the promotion at their end, and the minute without etcd overlap with others' work."""
+Three regions with round trips of {trips} ms (a-b, a-c, b-c), {setup.loss_percent:g} % loss and {setup.mbit} Mbit/s; data {place}; pgbench at up to
+{setup.rate} transactions/s. The primary and etcd's leader are in a. The gap is the longest time between two acknowledged writes of a client
+beside the primary, from the event until the group is whole again. A failed round counts as an endless gap. See tests/wan/README.md."""
 
 
-class Player:
-    """A process of failover_rounds.py. Its log stays when a round went wrong."""
-
-    def __init__(self, order):
-        self.order, self.left, self.troubled = order, list(order["rounds"]), False
-        self.log = common.BENCH / f"failover-{order['event']}-{order['system'].split()[-1]}-{self.left[0] + 1}.log"
-        with open(self.log, "wb") as log:
-            self.popen = subprocess.Popen(["setpriv", "--pdeathsig", "TERM", sys.executable,
-                                           common.ROOT / "tests" / "bench" / "suite" / "failover_rounds.py", json.dumps(order)],
-                                          stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=log, bufsize=0, start_new_session=True)
-
-    def fileno(self):
-        return self.popen.stdout.fileno()
-
-    def read(self):
-        """The next round, or None at its end."""
-        line = self.popen.stdout.readline()
-        if not line and (self.troubled or not self.left):
-            if self.popen.wait():
-                common.say(f"a world did not end well: {self.log}")
-            elif not self.troubled:
-                self.log.unlink()
-            return None
-        found = json.loads(line) if line else {"failed": f"its world ended with {self.popen.wait()}"}
-        self.troubled = bool(trouble(found))
-        return {"system": self.order["system"], "round": self.left.pop(0) + 1, **found, **({"log": str(self.log)} if self.troubled else {})}
+def setup_of(options, **more):
+    return wan_bed.Setup(round_trips_ms=options.round_trips, loss_percent=options.loss, mbit=options.mbit, rate=options.rate, scale=options.scale,
+                         disk=options.disk, etcd_flags=options.etcd_flags, bins=tuple(options.bin or [str(common.BUILD / "bin")]), **more)
 
 
-def trouble(found):
-    return found.get("failed") or ("unrepaired" in found and "measured, but afterwards: " + found["unrepaired"])
+def describe(setup):
+    if os.geteuid() != 0:
+        raise common.Unable("the WAN bed needs root, for its namespaces")
+    return METHOD.format(setup=setup, trips="/".join(f"{ms:g}" for ms in setup.round_trips_ms), place="on the disk" if setup.disk else "in memory")
 
 
-def play(event, worlds, count, scratch):
-    """Every round of every system, as they end."""
-    with selectors.DefaultSelector() as players:
+def leave(*_):
+    for signum in (signal.SIGTERM, signal.SIGINT):
+        signal.signal(signum, signal.SIG_IGN)  # the clean-up is to end
+    sys.exit(143)
+
+
+@dataclasses.dataclass
+class Job:
+    scenario: str
+    system: str
+    left: list  # of (round, event)
+
+    def play(self, options, pipe):
+        """In the child. Sends what each event has found."""
+        for signum in (signal.SIGTERM, signal.SIGINT):
+            signal.signal(signum, leave)
+        logs = pathlib.Path(options.keep_logs or common.BENCH) / f"failover-{self.scenario}-{self.system}-{self.left[0][0]}"
+        setup = setup_of(options, logs=str(logs), patroni=TIMERS[options.patroni], **SCENARIOS[self.scenario].setup)
+        found, keep = {}, bool(options.keep_logs)
         try:
-            for system, copies in worlds.items():
-                for first in range(min(copies, count)):
-                    players.register(Player({"event": event, "system": system, "rounds": list(range(first, count, copies)),
-                                             "of": count, "scratch": str(scratch)}), selectors.EVENT_READ)
-            while players.get_map():
-                player = players.select()[0][0].fileobj
-                if found := player.read():
-                    yield found
-                    continue
-                players.unregister(player)
-                if player.left:
-                    players.register(Player({**player.order, "rounds": player.left}), selectors.EVENT_READ)
+            with (wan_gtm.GtmBed if self.system == GTM else wan_patroni.PatroniBed)(setup) as bed:
+                for number, event in self.left:
+                    wan_rounds.Round(bed, random.Random(f"{number} {event}"), found).play(event)
+                    keep = keep or unsafe(self.scenario, found)
+                    pipe.send({**found, **({"logs": str(logs)} if keep else {})})
+                    found = {}
+        except (Exception, pytest.skip.Exception) as e:
+            keep = True
+            logs.mkdir(parents=True, exist_ok=True)
+            (logs / "failure.log").write_text(traceback.format_exc())
+            pipe.send({**found, "failed": " ".join((str(e) or repr(e)).split())[:300], "logs": str(logs)})
         finally:
-            running = [key.fileobj.popen for key in players.get_map().values()]
-            for popen in running:
-                popen.terminate()
-            for popen in running:
-                popen.wait()
+            if not keep:
+                shutil.rmtree(logs, ignore_errors=True)
 
 
-def outage(rounds, key="outage_s"):
-    return common.spread([math.inf if "failed" in r else r[key] for r in rounds])
+def play(jobs, options):
+    """Yields each result as it comes, from at most --beds beds at a time."""
+    running = {}
+    try:
+        while jobs or running:
+            while jobs and len(running) < options.beds:
+                job, (ours, theirs) = jobs.pop(0), multiprocessing.Pipe(duplex=False)
+                running[ours] = job, multiprocessing.get_context("fork").Process(target=job.play, args=(options, theirs))
+                running[ours][1].start()
+                theirs.close()
+            pipe = multiprocessing.connection.wait(list(running))[0]
+            (job, child), found = running[pipe], None
+            with contextlib.suppress(EOFError):
+                found = pipe.recv()
+            if not found or "failed" in found:
+                child.join()
+                del running[pipe]
+            if job.left:
+                number, event = job.left.pop(0)
+                yield {"scenario": job.scenario, "system": job.system, "round": number, "event": event,
+                       **(found or {"failed": f"its process ended with {child.exitcode}"})}
+            if job.left and pipe not in running:
+                jobs.insert(0, job)
+    finally:
+        for _, child in running.values():
+            child.terminate()
+            child.join()
+
+
+def unsafe(scenario, found):
+    """An asynchronous failover may lose what its RPO allows."""
+    lost = found.get("lost_s", 0) > RPO_S if scenario == "async-cut" else found.get("lost")
+    return bool(lost or found.get("second_primary") or (found.get("stale_reads") and SCENARIOS[scenario].setup.get("guards")))
+
+
+def line(found):
+    words = {"gap_s": "gap {:.2f} s", "named_s": "by name {:.2f}", "pooled_s": "pooled {:.2f}", "pooled_failed": "{} failed", "to": "to {}",
+             "rejoin_s": "rejoin {:.1f}", "after_first_write_s": "{:.2f} s after the first write", "waited_for_region": "waited for the region: {}",
+             "lost": "lost {}", "second_primary": "by a second primary {}", "stale_reads": "stale reads {}", "late_ms": "wire late {:.0f} ms",
+             "load": "load {:.1f}", "failed": "FAILED: {}", "logs": "logs in {}"}
+    at = f" at {datetime.datetime.fromtimestamp(found['began'], datetime.timezone.utc):%T.%f}"[:-3] if "began" in found else ""
+    text = f"{found['scenario']}{WAYS.get(found['event'], '')}, {found['system']}, round {found['round']}{at}: "
+    text += ", ".join(form.format(found[key]) for key, form in words.items() if key in found) + " UNSAFE" * unsafe(found["scenario"], found)
+    return text + "".join(f"\n    {o['kind']} {o['state']}, begun after {o['after_s']:.2f} s: " + ", ".join(f"{n} {s:.2f}" for n, s in o["steps"])
+                          for o in found.get("operations", ()))
+
+
+def times(rounds, key):
+    """The median and the worst, or None."""
+    values = [math.inf if "failed" in r else r[key] for r in rounds if key in r or "failed" in r]
+    return (statistics.median(values), max(values)) if any(key in r for r in rounds) or key == "gap_s" else None
+
+
+def cell(pair):
+    return "{:.2f} / {:.2f}".format(*pair) if pair else ""
 
 
 def total(rounds, key):
     return sum(r.get(key, 0) for r in rounds)
 
 
-def table(report, event, rounds):
-    counts = {"promoted": "promotions", "rows": "rows acknowledged", "lost": "lost",
-              **{"cut": {"cut_off": "acknowledged behind the cut"},
-                 **dict.fromkeys(("etcd", "pooled"), {"failed_writes": "failed writes"})}.get(event, {})}
-    rows, steps = [], {}
-    for system, its in rounds.items():
-        for label, key in [(system, "outage_s")] + [("gtm, by name", "named_s")] * (system == GTM):
-            seen = outage(its, key)
-            rows.append([label, len(its), sum("failed" in r for r in its), f"{seen['median']:.3f}", f"{seen['max']:.3f}",
-                         *(total(its, count) if label == system else "" for count in counts)])
-    for found in rounds[GTM]:
-        for name, seconds in found.get("steps", {}).items():
-            steps.setdefault(name, []).append(seconds * 1000)
-    notes = [f"gtm's steps, median ms of {max(map(len, steps.values()))} rounds: " +
-             ", ".join(f"{name} {statistics.median(ms):.0f}" for name, ms in steps.items())] if steps else []
-    notes += [f"✗ {r['system']}, round {r['round']}: {trouble(r)} ({r['log']})" for its in rounds.values() for r in its if trouble(r)]
-    report.table(EVENTS[event][0], ["", "rounds", "failed", "outage p50 s", "max s", *counts.values()], rows, notes)
+def tell(report, results):
+    groups = {}
+    for found in sorted(results, key=lambda r: list(SCENARIOS).index(r["scenario"])):
+        groups.setdefault((found["scenario"], found["event"], found["system"]), []).append(found)
+    rows, ours = [], [r for r in results if r["system"] == GTM]
+
+    def bar(what, pair, most):
+        report.bar(what, cell(pair) + " s", pair[0] <= most[0] and pair[1] <= most[1], "median ≤ {:g} s, worst ≤ {:g} s".format(*most))
+    for (name, event, system), rounds in groups.items():
+        title = SCENARIOS[name].title + WAYS.get(event, "")
+        rows.append([title, system, len(rounds), sum("failed" in r for r in rounds),
+                     *(cell(times(rounds, key)) for key in ("gap_s", "named_s", "pooled_s", "rejoin_s")),
+                     *(total(rounds, key) for key in ("rows", "lost", "second_primary"))])
+        if system == GTM and SCENARIOS[name].bar_s:
+            bar(title, times(rounds, "gap_s"), SCENARIOS[name].bar_s)
+        if name == "pooled-switchover":
+            report.bar(f"{title}: failed transactions", str(total(rounds, "pooled_failed")), not total(rounds, "pooled_failed"), "0")
+        if name == "etcd" and system == GTM:
+            report.bar(f"{title}: promotions", str(total(rounds, "promotions")), not total(rounds, "promotions"), "0")
+    if rejoin := times([r for r in ours if SCENARIOS[r["scenario"]].bar_s in (LOST_S, SOON_S)], "rejoin_s"):
+        bar("old primary back → two voters again", rejoin, REJOIN_S)
+    wrong, unchecked = sum(unsafe(r["scenario"], r) for r in ours), sum("failed" in r for r in ours)
+    report.bar("rounds with lost rows or two primaries", f"{wrong} of {len(ours)}; {unchecked} not checked", not wrong and not unchecked, "0")
+    report.table("Seconds without an acknowledged write, median / worst",
+                 ["", "", "rounds", "failed", "gap", "by name", "by pgbouncer", "rejoin", "rows", "lost", "by a second primary"], rows,
+                 [f"✗ {line(r)}" for r in results if "failed" in r or unsafe(r["scenario"], r)])
 
 
-def bars(report, event, ours):
-    """ours: gtm's rounds of all events so far."""
-    rounds, most_s = ours[event], EVENTS[event][1]
-    seen, troubled = outage(rounds), sum(bool(trouble(r)) for r in rounds)
-
-    def none(what, *keys):
-        figure = ", ".join(str(total(rounds, k)) for k in keys) + (f"; {troubled} of {len(rounds)} rounds went wrong" if troubled else "")
-        report.bar(f"{event}: {what}", figure, not troubled and not any(total(rounds, k) for k in keys), "0")
-
-    if most_s:
-        for word, key in (("p50", "median"), ("max", "max")):
-            report.bar(f"{event}: write outage, {word}", f"{seen[key]:.3f} s", seen[key] <= most_s, f"≤ {most_s:g} s")
-    none("acknowledged rows lost", "lost")
-    if event == "cut":
-        none("acknowledged behind the cut, before the seal or after", "cut_off")
-    elif event == "pooled":
-        none("failed transactions", "failed_writes")
-    elif event == "etcd":
-        none("failed writes, promotions", "failed_writes", "promoted")
-    elif event == "region-storm" and "region" in ours:
-        calm_s = outage(ours["region"])["median"]
-        report.bar(f"{event}: write outage, p50", f"{seen['median']:.3f} s", seen["median"] <= 1.1 * calm_s < math.inf, f"≤ {calm_s:.3f} s + 10 %")
-    elif event == "region-storm":
-        common.say("the bar of region-storm needs --scenario region in the same run")
-
-
-def run(options, report, scratch, net):  # pylint: disable=unused-argument
-    if not options.no_peers and not shutil.which("patroni"):
-        raise common.Unable("Patroni is not installed: run deploy/install-deps --bench, or leave it out with --no-peers")
-    print(METHOD, flush=True)
+def run(options, report, _scratch, _net):
+    print(describe(setup_of(options)), flush=True)
     if not options.no_peers:
-        print(METHOD_PEERS.format(*(", ".join(f"{k} {v}" for k, v in tuning.items()) for tuning in PEERS.values()),
-                                  version=common.run_lines(["patroni", "--version"], 60).strip()), flush=True)
-    common.BENCH.mkdir(exist_ok=True)
-    ours, missed = {}, []
-    for event in [e for e in EVENTS if e in (options.scenario or EVENTS)]:
-        if event.endswith(("cut", "strict")) and os.geteuid() != 0:
-            missed.append(f"{event} (network namespaces and control groups need root)")
-            continue
-        worlds = {GTM: 1, **{peer: copies for peer, copies in zip(PEERS, EVENTS[event][2]) if copies and not options.no_peers}}
-        rounds, began = {system: [] for system in worlds}, time.monotonic()
-        for found in play(event, worlds, 1 if event == "etcd" else options.failover_rounds, scratch):
-            rounds[found["system"]].append(found)
-            report.json(bench="failover", event=event, **found)
-            common.say(f"{event}, after {time.monotonic() - began:.0f} s: {found['system']}, round {found['round']}: " +
-                       (trouble(found) or f"{found['outage_s']:.3f} s"))
-        ours[event] = rounds[GTM]
-        table(report, event, rounds)
-        bars(report, event, ours)
-        missed += [f"{event} ({system})" for system, its in rounds.items() if any(map(trouble, its))]
-    if missed:
-        raise common.Unable("not every round went through: " + "; ".join(missed))
+        if not shutil.which("patroni"):
+            raise common.Unable("Patroni is not installed: run deploy/install-deps --bench, or leave it out with --no-peers")
+        print(f"{common.run_lines(['patroni', '--version'], 60).strip()}, strict synchronous mode: {TIMERS[options.patroni]}", flush=True)
+    jobs, results = [], []
+    for name in [name for name in options.scenario or SCENARIOS if name in SCENARIOS]:
+        counts = {GTM: options.failover_rounds, PATRONI: options.peer_rounds or options.failover_rounds}
+        for system in [GTM] + [PATRONI] * (SCENARIOS[name].peer and not options.no_peers):
+            numbers = range(1, 2 if name == "etcd" else counts[system] + 1)
+            jobs.append(Job(name, system, [(number, event) for number in numbers for event in SCENARIOS[name].events]))
+    try:
+        for found in play(jobs, options):
+            results.append(found)
+            report.json(bench="failover", **found)
+            common.say(line(found))
+    finally:  # a run that is interrupted still shows what it has
+        tell(report, results)
+    if any("failed" in r for r in results):
+        raise common.Unable("not every round went through")

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The group of the end-to-end tests, as failover_rounds.py uses it; and the same among 100,000 endpoints."""
+"""The group of the end-to-end tests, as failover_loopback_rounds.py uses it; and the same among 100,000 endpoints."""
 import concurrent.futures
 import datetime
 import re

@@ -1,20 +1,28 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * A wide-area network between network namespaces of one machine, in user space: a TUN device "wan0"
- * in each, and packets carried between them with delay, jitter, loss, duplication, and cuts that
- * may be one-way. Seeded; changed while it runs. For kernels without netem.
+ * in each, and packets carried between them with delay, jitter, loss, duplication, a bandwidth,
+ * stalls, and cuts that may be one-way. Seeded; changed while it runs. For kernels without netem.
  *
  *   wan_link SEED NETNS=NUMBER…       NUMBER is the third octet of the site's
  * network 10.77.NUMBER.0/24
  *
  * Commands come on standard input, a line each, and each is answered by a line:
  *   link FROM TO [delay_us=N] [jitter_us=N] [loss_ppm=N] [dup_ppm=N] [cut=0|1]
+ *                [ordered=0|1]        jitter lets no packet overtake another
+ *                [mbit=N]             0 is no limit; otherwise the queue holds 100 ms
+ *                [stall_us=N]         nothing arrives for so long from now, and nothing is lost
  *   counts                            "taken N carried N lost N cut N overflow N waiting N"
+ *   late                              "late_us N": the most that this program has delivered a
+ *                                     packet too late since it was last asked
+ * To spare the processor, TCP hands over its segments in bundles, which count as one packet. It
+ * does not while a line of the sender loses, duplicates, reorders or is thin.
  * It ends with standard input. Exit 77: not permitted here.
  */
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/if_tun.h>
+#include <linux/virtio_net.h>
 #include <net/if.h>
 #include <poll.h>
 #include <sched.h>
@@ -27,7 +35,10 @@
 #include <unistd.h>
 
 #define SITES_MAX   32
-#define PACKET_MAX  2048
+#define HEAD        sizeof(struct virtio_net_hdr) /* before each packet; passed on as it is */
+#define PACKET_MAX  (HEAD + 65536)
+#define QUEUE_US    100000
+#define THIN_MBIT   100
 #define WAITING_MAX 32768
 #define NOT_ALLOWED 77
 
@@ -37,14 +48,16 @@ struct site {
     int fd;
 };
 struct line {
-    uint32_t delay_us, jitter_us, loss_ppm, dup_ppm;
-    int cut;
+    uint32_t delay_us, jitter_us, loss_ppm, dup_ppm, mbit;
+    int cut, ordered;
+    uint64_t busy_until_ns, stalled_until_us, last_due_us;
 };
 struct packet {
     uint64_t due_us, order;
+    const struct line *line;
     int to;
-    uint16_t len;
-    uint8_t bytes[PACKET_MAX];
+    size_t len;
+    uint8_t bytes[];
 };
 
 static struct site sites[SITES_MAX];
@@ -52,7 +65,7 @@ static int sites_count;
 static struct line lines[SITES_MAX][SITES_MAX];
 static struct packet *heap[WAITING_MAX]; /* the earliest first */
 static size_t waiting;
-static uint64_t seed, order, taken, carried, lost, cut, overflow;
+static uint64_t seed, order, taken, carried, lost, cut, overflow, late_us;
 
 static uint64_t now_us(void)
 {
@@ -104,28 +117,41 @@ static struct packet *heap_take(void)
     return first;
 }
 
-static void send_later(const struct line *line, int to, const uint8_t *bytes, size_t len)
+static void send_later(struct line *line, int to, const uint8_t *bytes, size_t len)
 {
-    struct packet *p = waiting < WAITING_MAX ? malloc(sizeof(*p)) : NULL;
+    uint64_t sent_us = now_us();
+    int fits = waiting < WAITING_MAX && line->busy_until_ns / 1000 <= sent_us + QUEUE_US;
+    struct packet *p = fits ? malloc(sizeof(*p) + len) : NULL;
     if (!p) {
         overflow++;
         return;
     }
-    p->due_us = now_us() + line->delay_us + (line->jitter_us ? draw(line->jitter_us) : 0);
+    if (line->mbit) {
+        if (line->busy_until_ns < sent_us * 1000)
+            line->busy_until_ns = sent_us * 1000;
+        line->busy_until_ns += (len - HEAD) * 8000 / line->mbit;
+        sent_us = line->busy_until_ns / 1000;
+    }
+    p->due_us = sent_us + line->delay_us + (line->jitter_us ? draw(line->jitter_us) : 0);
+    if (line->ordered && p->due_us < line->last_due_us)
+        p->due_us = line->last_due_us;
+    line->last_due_us = p->due_us;
+    p->line = line;
     p->order = order++;
     p->to = to;
-    p->len = (uint16_t)len;
+    p->len = len;
     memcpy(p->bytes, bytes, len);
     heap_put(p);
 }
 
 static void carry(int from, const uint8_t *bytes, size_t len)
 {
-    if (len < 20 || bytes[0] >> 4 != 4 || bytes[16] != 10 || bytes[17] != 77)
+    const uint8_t *ip = bytes + HEAD;
+    if (len < HEAD + 20 || ip[0] >> 4 != 4 || ip[16] != 10 || ip[17] != 77)
         return;
     for (int to = 0; to < sites_count; to++) {
-        const struct line *line = &lines[from][to];
-        if (sites[to].number != bytes[18])
+        struct line *line = &lines[from][to];
+        if (sites[to].number != ip[18])
             continue;
         taken++;
         if (line->cut) {
@@ -143,8 +169,15 @@ static void carry(int from, const uint8_t *bytes, size_t len)
 
 static void deliver_due(void)
 {
-    while (waiting && heap[0]->due_us <= now_us()) {
+    for (uint64_t now = now_us(); waiting && heap[0]->due_us <= now; now = now_us()) {
         struct packet *p = heap_take();
+        if (p->due_us < p->line->stalled_until_us) {
+            p->due_us = p->line->stalled_until_us;
+            heap_put(p);
+            continue;
+        }
+        if (now - p->due_us > late_us)
+            late_us = now - p->due_us;
         if (write(sites[p->to].fd, p->bytes, p->len) == (ssize_t)p->len)
             carried++;
         else
@@ -159,6 +192,19 @@ static int site_of(const char *name)
         if (strcmp(sites[i].netns, name) == 0)
             return i;
     return -1;
+}
+
+/* Each segment must meet its own fate on a line that loses, duplicates, reorders or is thin. */
+static int choose_bundles(int from)
+{
+    unsigned long offloads = TUN_F_CSUM | TUN_F_TSO4;
+    for (int to = 0; to < sites_count; to++) {
+        const struct line *line = &lines[from][to];
+        if (line->loss_ppm || line->dup_ppm || (line->jitter_us && !line->ordered) ||
+            (line->mbit && line->mbit < THIN_MBIT))
+            offloads = 0;
+    }
+    return ioctl(sites[from].fd, TUNSETOFFLOAD, offloads);
 }
 
 static int set_line(char *from, char *to, char *rest)
@@ -183,11 +229,17 @@ static int set_line(char *from, char *to, char *rest)
             next.dup_ppm = value;
         else if (strcmp(name, "cut") == 0)
             next.cut = value != 0;
+        else if (strcmp(name, "ordered") == 0)
+            next.ordered = value != 0;
+        else if (strcmp(name, "mbit") == 0)
+            next.mbit = value;
+        else if (strcmp(name, "stall_us") == 0)
+            next.stalled_until_us = now_us() + value;
         else
             return -1;
     }
     lines[a][b] = next;
-    return 0;
+    return choose_bundles(a);
 }
 
 static void command(char *text)
@@ -197,6 +249,9 @@ static void command(char *text)
         printf("taken %llu carried %llu lost %llu cut %llu overflow %llu waiting %zu\n",
                (unsigned long long)taken, (unsigned long long)carried, (unsigned long long)lost,
                (unsigned long long)cut, (unsigned long long)overflow, waiting);
+    } else if (word && strcmp(word, "late") == 0) {
+        printf("late_us %llu\n", (unsigned long long)late_us);
+        late_us = 0;
     } else if (word && strcmp(word, "link") == 0) {
         char *from = strtok_r(NULL, " ", &more), *to = strtok_r(NULL, " ", &more),
              *rest = strtok_r(NULL, "", &more);
@@ -236,7 +291,7 @@ static int open_site(struct site *site)
     if (ns < 0 || setns(ns, CLONE_NEWNET))
         return -1;
     close(ns);
-    struct ifreq req = {.ifr_flags = IFF_TUN | IFF_NO_PI};
+    struct ifreq req = {.ifr_flags = IFF_TUN | IFF_NO_PI | IFF_VNET_HDR};
     snprintf(req.ifr_name, sizeof(req.ifr_name), "wan0");
     site->fd = open("/dev/net/tun", O_RDWR | O_NONBLOCK | O_CLOEXEC);
     return site->fd < 0 ? -1 : ioctl(site->fd, TUNSETIFF, &req);
@@ -257,7 +312,7 @@ static int open_sites(int argc, char **argv)
 static void run(void)
 {
     struct pollfd fds[SITES_MAX + 1] = {{.fd = STDIN_FILENO, .events = POLLIN}};
-    uint8_t bytes[PACKET_MAX];
+    static uint8_t bytes[PACKET_MAX];
     for (int i = 0; i < sites_count; i++)
         fds[i + 1] = (struct pollfd){.fd = sites[i].fd, .events = POLLIN};
     for (;;) {

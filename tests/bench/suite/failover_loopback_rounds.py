@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """One world of failover.py and its rounds. A program of its own, since addresses and namespaces go by the process.
 
-    failover_rounds.py ORDER     JSON: {"event":E,"system":S,"rounds":[N],"of":N,"scratch":FOLDER}
+    failover_loopback_rounds.py ORDER     JSON: {"event":E,"system":S,"rounds":[N],"of":N,"scratch":FOLDER}
 
 A line of JSON for each round. After one with "failed" or "unrepaired" it ends: the next needs a new world.
 """
@@ -18,7 +18,7 @@ import traceback
 import pytest
 
 import cluster  # noqa: F401 (puts tests/e2e on the path)
-import failover
+import failover_loopback as failover
 import failover_gtm
 import failover_patroni
 import group_servers
