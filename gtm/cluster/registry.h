@@ -41,7 +41,8 @@ enum gtm_node_can {
     GTM_CAN_FAIL_SMALL = 16, /* roll-outs, emergency drains, recovery, fates, local verdicts */
     GTM_CAN_DNSSEC = 32,
     GTM_CAN_RECORDS = 64,
-    GTM_CAN_DB_SAFETY = 128 /* the timeouts of a group's failover, and what came with them */
+    GTM_CAN_DB_SAFETY = 128, /* the timeouts of a group's failover, and what came with them */
+    GTM_CAN_DISTANCE = 256   /* the direct handover of a switchover */
 };
 
 /* An entry, parsed; texts cut to fit. */

@@ -87,6 +87,12 @@ static bool older_than_groups(void *ctx, enum gtm_groups_level level,
     return gtm_nodes_older(d->store, can, ret_node);
 }
 
+static bool before_keepers(void *ctx)
+{
+    char node[REPL_NAME_BYTES];
+    return gtm_nodes_older(((const struct gtmd *)ctx)->store, GTM_CAN_DISTANCE, node);
+}
+
 static const struct policy_survey *survey(void *ctx)
 {
     const struct gtmd *d = ctx;
@@ -143,6 +149,7 @@ int gtmd__start_cluster(struct gtmd *d)
                                                          .publish = publish_groups,
                                                          .serves = serves_revision,
                                                          .older = older_than_groups,
+                                                         .before_keepers = before_keepers,
                                                          .try_store = try_store,
                                                          .store_degraded = store_degraded,
                                                          .survey = survey,

@@ -206,6 +206,11 @@ bool gtm_groups_older(const struct gtm_groups *groups, char ret_node[REPL_NAME_B
     return groups && groups->opts.older(groups->opts.ctx, GTM_GROUPS_GRANTS, ret_node);
 }
 
+static bool before_keepers(const struct gtm_groups *groups)
+{
+    return groups->opts.before_keepers && groups->opts.before_keepers(groups->opts.ctx);
+}
+
 /* Not after a time-out: the next commit may go well. Returns out, or NULL. */
 static const char *unwritable(const struct gtm_groups *groups, char out[REPL_TEXT_BYTES])
 {
@@ -233,6 +238,7 @@ void gtm_groups__orders(const struct gtm_groups *groups, struct gtm_executor_ord
     char node[REPL_NAME_BYTES];
     *ret = (struct gtm_executor_orders){.head = head(groups),
                                         .older = gtm_groups_older(groups, node),
+                                        .before_keepers = before_keepers(groups),
                                         .paused = paused(groups),
                                         .unrehearsed = groups->unrehearsed,
                                         .vantage = is_vantage(groups),
@@ -263,6 +269,7 @@ int gtm_groups_now(const struct gtm_groups *groups, const char *group, bool plan
     ret->op_revision = 0;
     ret->world = (struct repl_world){.view = view,
                                      .older = gtm_groups_older(groups, older),
+                                     .before_keepers = before_keepers(groups),
                                      .op_heard_ms = view->now_ms,
                                      .node = groups->opts.now->node->name,
                                      .chance = (uint32_t)gtm_rand_next(&rand),

@@ -173,6 +173,7 @@ static void decide(struct charge *charge, const struct repl_group *group,
                                .paused = orders->paused,
                                .unrehearsed = orders->unrehearsed,
                                .older = orders->older,
+                               .before_keepers = orders->before_keepers,
                                .forbidden = orders->forbidden,
                                .closed = orders->closed};
     const struct gtm_limits_source limits = {&orders->limits, x->store, x->table};

@@ -22,9 +22,9 @@ struct gtm_executor_orders {
     char forbidden[REPL_TEXT_BYTES]; /* why the rules refuse an unplanned move; "" = they do not */
     char closed[REPL_RULES_BYTES];   /* as in struct repl_world */
     struct gtm_limits limits;
-    bool older;   /* as in struct repl_world */
-    bool vantage; /* this node's word on a primary counts */
-    bool decides; /* it is a controller; else it only watches */
+    bool older, before_keepers; /* as in struct repl_world */
+    bool vantage;               /* this node's word on a primary counts */
+    bool decides;               /* it is a controller; else it only watches */
 };
 
 /* Copies what it needs of node. NULL with err. */

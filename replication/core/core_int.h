@@ -39,6 +39,24 @@ struct repl__turn {
     int chosen, source;           /* from a look to the next step's act */
 };
 
+static inline const char *repl__name(const struct repl__turn *t, int member)
+{
+    return repl_member_name(t->view->spec, member);
+}
+static inline enum gtm_look_word repl__done(struct gtm_look *look, const char *next)
+{
+    look->next = next;
+    return GTM_LOOK_DONE;
+}
+/* Its report, if that is of the present epoch and of the group's data. */
+const struct repl_report *repl__current(const struct repl__turn *t, int member);
+
+/* steps_planned.c */
+enum gtm_look_word repl__look_prepare(void *ctx, const struct gtm_operation *op,
+                                      struct gtm_look *look);
+enum gtm_look_word repl__look_handover(void *ctx, const struct gtm_operation *op,
+                                       struct gtm_look *look);
+
 /* steps_begin.c */
 enum gtm_look_word repl__look_confirm(void *ctx, const struct gtm_operation *op,
                                       struct gtm_look *look);
@@ -81,9 +99,13 @@ void repl__say_missed(const struct repl_view *view, uint32_t members, char out[R
 enum repl_flaw repl__useless(const struct repl_view *view, int member);
 /* The standbys that would be of no use as a primary, or would have too few standbys to write. */
 uint32_t repl__barred(const struct repl_view *view);
+/* Of these sealed members, those whose replay has not reached their position. */
+uint32_t repl__replaying(const struct repl_view *view, uint32_t members);
+/* Of the members that a failover could promote, whose replay is it to wait for? Or REPL_NOBODY. */
+int repl__awaits_replay(const struct repl_view *view, const struct repl_own *own, uint32_t ready);
 /* How long that standby needs for what it has not replayed, by the primary's last report. */
 uint32_t repl__replay_ms(const struct repl_view *view, int member);
-/* The same for the slowest of the voters that a seal must wait for. */
+/* The same for the slowest of the voters that a seal must wait for, since its agent is older. */
 uint32_t repl__seal_ms(const struct repl_view *view);
 /* Who may take over from that member without being named by an operator. */
 uint32_t repl__candidates(const struct repl_view *view, int from);
@@ -193,6 +215,22 @@ struct repl__round {
     char *trouble;
     bool set_back;
 };
+
+/* keeper.c. KEEP, END_KEEPER or nothing. */
+enum repl_action_kind repl__keep(const struct repl__round *r, const struct repl_memory *memory);
+/* Is it a standby that can acknowledge nothing more? *ret then counts all that it has acknowledged.
+ * known: it is on a timeline that surely is the group's. */
+bool repl__is_final(const struct repl__round *r, bool known, struct repl_position *ret);
+
+/* handover.c. The voters that this member would get in a direct handover; 0: there can be none. */
+uint32_t repl__direct_voters(const struct repl_world *world, int heir);
+struct repl_quorum repl__direct_quorum(const struct repl_own *own);
+/* How far the target of a switchover has come on the old timeline; unknown if it cannot say. */
+struct repl_position repl__heir_position(const struct repl_own *own,
+                                         const struct repl_database *db);
+/* True: the member is the heir, and *ret is what it does next. */
+bool repl__inherit(const struct repl__round *r, struct repl_memory *memory,
+                   enum repl_action_kind *ret);
 
 /* condition.c: notes the look, and completes the report that was made of it. */
 void repl__keep_clocks(const struct repl__round *r, struct repl_report *report);

@@ -241,6 +241,11 @@ static const struct gtm_codec_field moment_fields[] = {
     {GTM_CODEC(repl_moment, at_ms, gtm_codec_time)},
     {0},
 };
+static const struct gtm_codec_field direct_fields[] = {
+    {GTM_CODEC(repl_direct, timeline, gtm_codec_number), .required = true},
+    {GTM_CODEC(repl_direct, voters, set_kind), .required = true},
+    {0},
+};
 static const struct gtm_codec_field own_fields[] = {
     {GTM_CODEC(repl_own, epoch, gtm_codec_number), .required = true},
     {GTM_CODEC_WORD(repl_own, state, repl_state_words), .required = true},
@@ -249,6 +254,7 @@ static const struct gtm_codec_field own_fields[] = {
     {GTM_CODEC(repl_own, parked, gtm_codec_bool)},
     {GTM_CODEC(repl_own, next, member_kind)},
     {GTM_CODEC(repl_own, source, member_kind)},
+    {GTM_CODEC_OBJECT(repl_own, direct, direct_fields)},
     {GTM_CODEC(repl_own, promotions, gtm_codec_number)},
     {GTM_CODEC(repl_own, operation, gtm_codec_name)},
     {GTM_CODEC(repl_own, system_id, id_kind)},
@@ -352,6 +358,7 @@ static const struct gtm_codec_field follower_fields[] = {
     {GTM_CODEC(repl_follower, replay_lag_bytes, gtm_codec_number)},
     {GTM_CODEC(repl_follower, held_ms, gtm_codec_number)},
     {GTM_CODEC(repl_follower, replay_bytes_per_s, gtm_codec_number)},
+    {GTM_CODEC(repl_follower, round_trip_ms, gtm_codec_number)},
     {0},
 };
 
@@ -406,6 +413,7 @@ static const struct gtm_codec_field database_fields[] = {
     {GTM_CODEC(repl_database, torn, gtm_codec_bool)},
     {GTM_CODEC(repl_database, can_rewind, gtm_codec_bool)},
     {GTM_CODEC(repl_database, set_up, gtm_codec_bool)},
+    {GTM_CODEC(repl_database, has_keeper, gtm_codec_bool)},
     {GTM_CODEC(repl_database, upstream, upstream_kind)},
     {GTM_CODEC(repl_database, streaming, gtm_codec_bool)},
     {GTM_CODEC(repl_database, inherited, gtm_codec_bool)},
@@ -460,10 +468,12 @@ static const struct gtm_codec_field report_fields[] = {
     {GTM_CODEC(repl_report, store_epoch, gtm_codec_number)},
     {GTM_CODEC(repl_report, sound, gtm_codec_bool)},
     {GTM_CODEC(repl_report, sealed, gtm_codec_bool)},
+    {GTM_CODEC(repl_report, replays, gtm_codec_bool)},
     {GTM_CODEC(repl_report, armed, gtm_codec_bool)},
     {GTM_CODEC(repl_report, fenced, gtm_codec_bool)},
     {GTM_CODEC(repl_report, stays, gtm_codec_bool)},
     {GTM_CODEC(repl_report, age_ms, gtm_codec_number)},
+    {GTM_CODEC(repl_report, commit_ms, gtm_codec_number)},
     {GTM_CODEC(repl_report, rebuilds, gtm_codec_number)},
     {GTM_CODEC(repl_report, run, gtm_codec_number)},
     {GTM_CODEC(repl_report, sent_ms, gtm_codec_number)},

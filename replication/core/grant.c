@@ -60,7 +60,7 @@ void repl_grant_renew(struct repl_mind *mind, const struct repl_view *view, int 
     if (!stored || stored->run != grant->run || stored->sent_ms > grant->sent_ms)
         return;
     /* A store that has gone back claims nothing: the group is founded anew, on whoever writes. */
-    bool named = (own->member == me && own->state != REPL_SEALING) ||
+    bool named = (own->member == me && own->state != REPL_SEALING) || repl_is_heir(own, me) ||
                  (mind->memory.led &&
                   (repl__store_is_behind(&mind->memory, view) || repl__knows_more(view) >= 0));
     if (named && stored->sent_ms > grant->stored_ms)

@@ -15,9 +15,9 @@ const char *const repl_state_words[REPL_STATES] = {"HANDING", "SEALING", "PROMOT
 const char *const repl_role_words[REPL_ROLES] = {"unknown",  "empty",   "stopped",
                                                  "starting", "standby", "primary"};
 const char *const repl_action_words[REPL_ACTIONS] = {
-    "nothing", "remember", "set_up",       "stamp",         "arm",    "checkpoint",
-    "stop",    "kill",     "start_sealed", "start_primary", "seal",   "follow",
-    "promote", "rewind",   "rebuild",      "brake",         "release"};
+    "nothing", "remember",     "set_up",        "stamp", "arm",       "checkpoint", "stop",
+    "kill",    "start_sealed", "start_primary", "seal",  "follow",    "promote",    "rewind",
+    "rebuild", "brake",        "release",       "keep",  "end_keeper"};
 const char *const repl_store_loss_words[REPL_STORE_LOSSES] = {"keep", "promise", "fence"};
 const struct repl_own repl_own_none = {
     .member = REPL_NOBODY, .named = REPL_NOBODY, .next = REPL_NOBODY, .source = REPL_NOBODY};
@@ -95,7 +95,8 @@ uint32_t repl_members_in_use(const struct repl_view *view)
 {
     const struct repl_own *own = view->own;
     return repl_bit(own->member) | repl_bit(own->named) | repl_bit(own->next) |
-           repl_bit(own->source) | view->sync->seal.voters | view->sync->database.voters;
+           repl_bit(own->source) | own->direct.voters | view->sync->seal.voters |
+           view->sync->database.voters;
 }
 
 bool repl__silent(const struct repl_view *view, int member, uint32_t for_ms)

@@ -157,6 +157,11 @@ struct repl_loss {
 struct repl_moment {
     int64_t at_ms; /* Unix time */
 };
+/* What the claim of a direct handover gives `next` (handover.c). It stands until a promotion. */
+struct repl_direct {
+    uint32_t timeline; /* 0 = the handover is not direct */
+    uint32_t voters;   /* one of whom must acknowledge */
+};
 struct repl_own {
     int64_t epoch; /* 0 = there is no such key: the group is not founded */
     enum repl_state state;
@@ -165,6 +170,7 @@ struct repl_own {
     bool parked; /* nobody can write, and the operation stands: that name answers SERVFAIL */
     int next;    /* who is to take over, or REPL_NOBODY. While ACTIVE: `member` gets ready */
     int source;  /* SEALING: `next` catches up from this sealed member; or REPL_NOBODY */
+    struct repl_direct direct;
     unsigned promotions;                    /* that the present operation has begun */
     char operation[GTM_OPERATION_ID_BYTES]; /* "" = none */
     uint64_t system_id;
@@ -234,6 +240,15 @@ struct repl_follower {
     uint64_t held_ms;     /* it has flushed all that was committed until then */
     uint64_t promised_ms; /* it has confirmed WAL that was sent after then. Not in the document */
     uint64_t replay_bytes_per_s; /* when it last had a backlog; 0 = unknown, or replay stood */
+    uint32_t round_trip_ms;      /* until it confirms a write; 0 = unknown */
+};
+/* A member's WAL keeper (keeper.h). In no document. */
+struct repl_keeper {
+    bool runs;         /* it may acknowledge … */
+    int member;        /* … for this primary, or REPL_STRANGER … */
+    uint32_t timeline; /* … on this timeline */
+    bool
+        holds; /* it has ended, with WAL that the server has neither replayed nor received itself */
 };
 /* Why a primary takes no writes, as far as one look can tell (condition.h). */
 struct repl_signs {
@@ -259,6 +274,16 @@ struct repl_database {
     bool unreachable; /* running: nothing listens where the spec says; no candidate */
     bool set_up;      /* running: REPL_DO_SET_UP has nothing to do */
     struct repl_signs signs; /* not in the document */
+
+    bool has_keeper; /* its agent has one; and as a primary it accepts those of its voters */
+    struct repl_keeper keeper;
+    /* A STANDBY that does not stream, or STOPPED and `clean`: the end of the last whole record in
+     * the server's WAL, whether or not that is replayed. May be unknown. Not in the document. */
+    struct repl_position received;
+    /* STANDBY: in that epoch the primary's agent has told it of a clean stop, with that `position`.
+     * Not in the document. */
+    int64_t handed_epoch;
+    struct repl_position handed;
 
     /* STANDBY */
     int upstream;   /* REPL_NOBODY only when nothing comes in, nor would after a reload or start */
@@ -306,6 +331,8 @@ enum repl_action_kind {
     REPL_DO_REBUILD,
     REPL_DO_BRAKE,
     REPL_DO_RELEASE,
+    REPL_DO_KEEP,
+    REPL_DO_END_KEEPER,
     REPL_ACTIONS
 };
 
@@ -335,6 +362,7 @@ struct repl_report {
     int64_t store_epoch; /* its view's, once nothing that an earlier store asked for can happen */
     bool sound;          /* its data is the group's: not foreign, torn, or written by itself */
     bool sealed;         /* it acknowledges nothing of earlier epochs, and its position is final */
+    bool replays;        /* `sealed`: db.position is on its disk, but replay is not there yet */
     bool armed;          /* primary: `database` of sync_version is in force, and settled */
     uint32_t down_ms;    /* own.member: for so long it is known not to serve; 0 = it is not */
     /* For so long it has been recovering with progress, busy, or unable to commit (condition.h). */
@@ -348,6 +376,7 @@ struct repl_report {
     bool fenced;             /* it is no writer, and becomes none in this epoch and state */
     bool stays;              /* it still serves, so that a revocable failover can be called off */
     uint32_t age_ms;         /* of the look that `db` comes from, when this was sent */
+    uint32_t commit_ms;      /* how long etcd usually takes for its reports; 0 = unknown */
     uint32_t rebuilds;       /* own.rebuilds at its last rebuild */
     struct repl_database db;
     char trouble[REPL_TEXT_BYTES]; /* what fails or is refused, and what to do; "" = nothing */

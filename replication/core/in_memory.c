@@ -152,10 +152,6 @@ enum repl_action_kind repl__choose_in_memory(const struct repl__round *r,
 {
     const struct repl_database *db = r->db;
     bool mine = r->own->member == r->me && !memory->tainted && db->role != REPL_EMPTY;
-    if (r->own->state != REPL_SEALING)
-        r->mind->sealing_ms = 0;
-    else if (!r->mind->sealing_ms)
-        r->mind->sealing_ms = r->view->now_ms;
     if (mine && r->own->state >= REPL_PROMOTING)
         return lead(r, memory);
     if (mine && r->own->state == REPL_HANDING && db->role == REPL_PRIMARY)

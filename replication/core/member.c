@@ -95,7 +95,8 @@ static bool not_ours(const struct repl__round *r)
 static bool astray(const struct repl__round *r)
 {
     const struct repl_report *written = r->view->reports[r->me];
-    return r->db->role == REPL_STANDBY && r->db->position.timeline > r->own->timeline && written &&
+    return r->db->role == REPL_STANDBY && r->db->position.timeline > r->own->timeline &&
+           r->db->position.timeline != r->own->direct.timeline && written &&
            written->db.position.timeline == r->db->position.timeline;
 }
 
@@ -270,7 +271,7 @@ static enum repl_action_kind stand_by(const struct repl__round *r)
         return repl__has_turn(r->view, r->me) ? REPL_DO_FOLLOW : REPL_DO_NOTHING;
     if (db->upstream != REPL_NOBODY && db->upstream != from)
         return REPL_DO_SEAL;
-    if (from < 0 || (db->upstream != from && !db->still && !db->delayed))
+    if (from < 0 || (db->upstream != from && ((!db->still && !db->delayed) || db->keeper.holds)))
         return REPL_DO_NOTHING;
     r->action->member = from;
     enum repl__lineage lineage = repl__lineage(r->own, timeline, db->position, &r->action->fork);
@@ -315,8 +316,13 @@ static enum repl_action_kind choose(const struct repl__round *r, struct repl_mem
     bool hands = r->own->member == r->me && r->own->state == REPL_HANDING;
     bool chosen = r->own->state == REPL_SEALING ? r->own->next == r->me
                                                 : r->own->state == REPL_PROMOTING && leads(r);
+    enum repl_action_kind kind;
     if (db->role == REPL_EMPTY)
         return repl__rebuild_next(r, "its folder is empty");
+    if (repl__inherit(r, memory, &kind))
+        return kind;
+    if ((kind = repl__keep(r, memory)))
+        return kind;
     if (leads(r) && !memory->tainted && !db->torn)
         return lead(r, memory);
     if (hands && db->role == REPL_PRIMARY && !memory->tainted)
@@ -363,6 +369,9 @@ static enum repl_action_kind obey(const struct repl__round *r)
     if (kind == REPL_DO_FOLLOW || kind == REPL_DO_REWIND || kind == REPL_DO_REBUILD) {
         memory->led = 0;
         upstream(r, &memory->aim);
+    } else if (kind == REPL_DO_KEEP) {
+        memory->led = 0;
+        memory->aim = r->action->timeline;
     }
     return same_memory(memory, &r->mind->memory) ? kind : REPL_DO_REMEMBER;
 }
@@ -444,8 +453,10 @@ static void describe(const struct repl__round *r, bool told, bool sound, struct 
     ret->set_back = r->set_back;
     ret->fenced = told && r->own->state == REPL_SEALING && !memory->promoting && !db->writer &&
                   db->role != REPL_UNKNOWN;
-    ret->sealed = ret->fenced && sound && db->role == REPL_STANDBY && db->upstream == REPL_NOBODY &&
-                  db->still && db->position.timeline <= r->own->timeline;
+    struct repl_position end;
+    ret->sealed = ret->fenced && sound && repl__is_final(r, on_known_timeline(r, memory), &end) &&
+                  end.timeline <= r->own->timeline;
+    ret->replays = ret->sealed && !db->still;
     ret->armed =
         told && sound && leads(r) && db->role == REPL_PRIMARY && set_as_wanted(r) && db->settled;
     ret->stays = told && sound && repl__stays(r, memory);
@@ -457,6 +468,8 @@ static void describe(const struct repl__round *r, bool told, bool sound, struct 
     bool upgraded =
         last && last->db.system_id == db->system_id && repl__is_upgraded(r->view, &last->db);
     ret->db = *db;
+    if (ret->replays)
+        ret->db.position = end;
     if (upgraded)
         ret->db.stamped_epoch = r->own->epoch;
     repl__keep_clocks(r, ret);
@@ -489,6 +502,10 @@ void repl_member_next(struct repl_mind *mind, const struct repl_view *view, int 
     repl__grant_look(mind, view, db);
     if (own->named == me)
         mind->named_ms = view->now_ms;
+    if (own->state != REPL_SEALING)
+        mind->sealing_ms = 0;
+    else if (!mind->sealing_ms)
+        mind->sealing_ms = view->now_ms;
     bool behind = repl__store_is_behind(memory, view), strange = !behind && not_ours(&r);
     bool holds = behind || repl__restored(view) || repl_ahead(view) >= 0;
     /* A newcomer joins when it is known what it is. */
@@ -528,6 +545,11 @@ void repl_member_did(struct repl_mind *mind, const struct repl_action *action, c
         repl__say(mind->rewind_failure, "%s", failure);
     } else if (action->kind == REPL_DO_REWIND || action->kind == REPL_DO_REBUILD) {
         mind->rewinds_failed = 0;
+    }
+    if (action->kind == REPL_DO_KEEP) {
+        mind->kept_timeline = action->timeline;
+        mind->kept_ms = now_ms;
+        mind->keep_failed = failure != NULL;
     }
     if (failure) {
         repl__say(mind->failure, "%s", failure);

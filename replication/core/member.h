@@ -30,11 +30,14 @@ struct repl_memory {
 
 struct repl_action {
     enum repl_action_kind kind;
-    int member;                /* FOLLOW, REWIND, REBUILD: from whom */
-    int64_t epoch;             /* own.epoch */
-    uint32_t timeline;         /* own.timeline: PROMOTE begins it; REWIND, REBUILD: the source's */
-    struct repl_quorum quorum; /* ARM, PROMOTE, START_PRIMARY */
-    struct repl_position fork; /* REWIND, REBUILD: where its own tail begins; may be unknown */
+    int member;                 /* FOLLOW, REWIND, REBUILD, KEEP: from whom */
+    int64_t epoch;              /* own.epoch */
+    uint32_t timeline;          /* PROMOTE begins it; REWIND, REBUILD, KEEP: the source's */
+    struct repl_quorum quorum;  /* ARM, PROMOTE, START_PRIMARY */
+    struct repl_position fork;  /* REWIND, REBUILD: where its own tail begins; may be unknown */
+    struct repl_position start; /* KEEP: from where; and `timeline` begins at `fork`, or earlier */
+    struct repl_position
+        stopped;               /* KEEP in a direct handover: for `member` to be told; else zero */
     uint32_t rebuilds;         /* own.rebuilds */
     bool guarded;              /* START_PRIMARY: a proof rests on the guard; without one it fails */
     bool untouched;            /* SET_UP: no quorum is gtm's yet, so no seal rests on one */
@@ -54,7 +57,10 @@ struct repl_mind {
     uint64_t sealing_ms; /* since when it knows of the present seal; 0 = there is none */
     int64_t stays_epoch; /* in which it was last left running for a recall, and since when */
     uint64_t stays_ms;
-    uint64_t named_ms; /* when the writer's name last answered it */
+    uint64_t named_ms;      /* when the writer's name last answered it */
+    uint32_t kept_timeline; /* for which its keeper was last started, and when */
+    uint64_t kept_ms;
+    bool keep_failed;
     uint32_t rebuilds; /* as in its report */
     char prepared[GTM_OPERATION_ID_BYTES];
     bool rebuilt;               /* since it was tainted */
@@ -72,6 +78,8 @@ void repl_member_next(struct repl_mind *mind, const struct repl_view *view, int 
 /* failure NULL: it went well. */
 void repl_member_did(struct repl_mind *mind, const struct repl_action *action, const char *failure,
                      uint64_t now_ms);
+/* Is it the target of a direct handover, which the old primary's agent tells of its stop? */
+bool repl_is_heir(const struct repl_own *own, int member);
 /* Until the next look, when nothing was done. */
 uint32_t repl_member_pause_ms(const struct repl_view *view, int me,
                               const struct repl_report *report);

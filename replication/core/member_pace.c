@@ -44,8 +44,9 @@ bool repl_member_overtaken(const struct repl_mind *mind, const struct repl_view 
     case REPL_DO_STOP:
         return own->state == REPL_SEALING;
     case REPL_DO_FOLLOW: /* it may wait for a login at a primary that is lost */
-    case REPL_DO_PROMOTE:
         return action->epoch != own->epoch;
+    case REPL_DO_PROMOTE: /* an heir is sealed within its epoch */
+        return action->epoch != own->epoch || own->state == REPL_SEALING;
     case REPL_DO_REWIND:
     case REPL_DO_REBUILD: /* in place it is a stream, which a seal must end */
         return action->timeline != own->timeline ||
@@ -71,8 +72,8 @@ bool repl_report_is_news(const struct repl_view *view, int me, const struct repl
     return written->outlook.trial != report->outlook.trial ||
            written->outlook.partial != report->outlook.partial || written->epoch != report->epoch ||
            written->sound != report->sound || written->set_back != report->set_back ||
-           written->sealed != report->sealed || written->armed != report->armed ||
-           written->guarded != report->guarded ||
+           written->sealed != report->sealed || written->replays != report->replays ||
+           written->armed != report->armed || written->guarded != report->guarded ||
            !written->recovering_ms != !report->recovering_ms ||
            !written->busy_ms != !report->busy_ms || !written->stalled_ms != !report->stalled_ms ||
            (view->own->member == me && written->fenced != report->fenced) ||

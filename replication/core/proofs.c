@@ -122,19 +122,29 @@ static void check_settings(const struct repl_record *r, struct gtm_json *result)
 
 /* --- a promotion --- */
 
+/* Where the chosen one's log ended. The heir of a direct handover may have gone on from there. */
+static struct repl_position end_of_chosen(const struct repl_record *r)
+{
+    const struct repl_database *db = &r->reports[r->then.member].db;
+    bool promoted = r->own.state == REPL_HANDING && db->role == REPL_PRIMARY &&
+                    db->position.timeline == r->own.direct.timeline && db->history.count;
+    return promoted ? db->history.ends[db->history.count - 1] : db->position;
+}
+
 static void check_handover(const struct repl_record *r, struct gtm_json *result)
 {
     const struct repl_report *old = &r->reports[r->own.member], *next = &r->reports[r->then.member];
     const char *from = name_of(r, r->own.member), *to = name_of(r, r->then.member);
     char had[REPL_POSITION_BYTES], has[REPL_POSITION_BYTES];
     repl_place_text(&r->spec, old->db.position, had);
-    repl_place_text(&r->spec, next->db.position, has);
+    struct repl_position end = end_of_chosen(r);
+    repl_place_text(&r->spec, end, has);
     bool stopped = old->epoch == r->own.epoch && old->sound &&
                    old->db.role == (in_place(r) ? REPL_STANDBY : REPL_STOPPED) && old->db.clean &&
                    !old->db.writer && old->db.position.timeline == r->own.timeline;
-    bool level = next->epoch == r->own.epoch && next->sound && next->db.role == REPL_STANDBY &&
-                 next->db.position.timeline == r->own.timeline &&
-                 next->db.position.lsn >= old->db.position.lsn;
+    bool level = next->epoch == r->own.epoch && next->sound &&
+                 (next->db.role == REPL_STANDBY || end.timeline != next->db.position.timeline) &&
+                 end.timeline == r->own.timeline && end.lsn >= old->db.position.lsn;
     if (stopped && (repl_unseen(old) || repl_unseen(next))) {
         claim(result, "handover", REPL_UNPROVEN,
               "that %s had stopped, and %s had every write, rests on the exit code of a program "
@@ -240,13 +250,14 @@ static void check_promotion(const struct gtm_operation *op, const struct repl_re
                             struct gtm_json *result)
 {
     const struct repl_database *db = &r->reports[r->then.member].db;
+    struct repl_position end = end_of_chosen(r);
     if (r->own.state == REPL_HANDING)
         check_handover(r, result);
     else
         check_election(op, r, result);
-    bool sound = r->then.timeline > r->own.timeline && r->then.timeline > db->position.timeline &&
+    bool sound = r->then.timeline > r->own.timeline && r->then.timeline > end.timeline &&
                  db->system_id == r->own.system_id && r->then.system_id == r->own.system_id &&
-                 repl_position_compare(r->then.floor, db->position) == 0;
+                 repl_position_compare(r->then.floor, end) == 0;
     claim(result, "timeline", sound ? REPL_HOLDS : REPL_FALSE,
           "%s was to begin %s %" PRIu32 ", after %" PRIu32 ", %s", name_of(r, r->then.member),
           repl_traits(&r->spec)->timeline, r->then.timeline, r->own.timeline,
@@ -286,7 +297,10 @@ void repl__check_record(const struct gtm_operation *op, const struct repl_record
                         struct gtm_json *result)
 {
     const struct repl_own *own = &r->own, *then = &r->then;
-    bool same = then->member == own->member && then->timeline == own->timeline;
+    /* The seal after a direct handover uses the heir's timeline up. */
+    bool used = own->direct.timeline && then->state == REPL_SEALING;
+    bool same = then->member == own->member &&
+                then->timeline == (used ? own->direct.timeline : own->timeline);
     bool stays = then->epoch == own->epoch, next = then->epoch - 1 == own->epoch;
     bool closed = own->state < REPL_PROMOTING;
     if (next && same && !closed && then->state < REPL_PROMOTING) { /* a claim */
@@ -296,7 +310,8 @@ void repl__check_record(const struct gtm_operation *op, const struct repl_record
         check_promotion(op, r, result);
     } else if (stays && same && own->state == REPL_PROMOTING && then->state == REPL_ACTIVE) {
         check_activation(r, result);
-    } else if (next && same && closed && !own->promotions && then->state == REPL_ACTIVE) {
+    } else if (next && same && closed && !own->promotions && !own->direct.timeline &&
+               then->state == REPL_ACTIVE) {
         claim(result, "undone", REPL_HOLDS, "nobody was promoted, and %s went on in epoch %" PRId64,
               name_of(r, own->member), then->epoch);
     } else if (op->state == GTM_OPERATION_ABORTED && then->epoch > own->epoch &&

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #define FORECAST_MAX_MS 86400000u
+#define CATCH_UP_MS     3000u /* about what the step catchup costs between regions */
 
 int repl__furthest(const struct repl_view *view, uint32_t members)
 {
@@ -206,15 +207,46 @@ uint32_t repl__replay_ms(const struct repl_view *view, int member)
     return ms < FORECAST_MAX_MS ? (uint32_t)ms : FORECAST_MAX_MS;
 }
 
+uint32_t repl__replaying(const struct repl_view *view, uint32_t members)
+{
+    for (uint32_t set = members; set; set &= set - 1)
+        if (!view->reports[__builtin_ctz(set)]->replays)
+            members &= ~repl_bit(__builtin_ctz(set));
+    return members;
+}
+
+int repl__awaits_replay(const struct repl_view *view, const struct repl_own *own, uint32_t ready)
+{
+    uint32_t replaying = repl__replaying(view, ready);
+    if (own->next >= 0 && (ready & repl_bit(own->next)))
+        return replaying & repl_bit(own->next) ? own->next : REPL_NOBODY;
+    uint32_t candidates = repl__candidates(view, own->named) & ready;
+    int slow = repl__furthest(view, candidates & replaying ? candidates & replaying : replaying);
+    int quick = repl__furthest(view, candidates & ~replaying);
+    if (slow < 0 || quick < 0)
+        return slow;
+    bool level = repl_position_compare(view->reports[quick]->db.position,
+                                       view->reports[slow]->db.position) >= 0;
+    return level || !(candidates & repl_bit(slow)) || repl__replay_ms(view, slow) > CATCH_UP_MS
+               ? REPL_NOBODY
+               : slow;
+}
+
+/* An agent with a keeper reads the end of the WAL from the disk. */
+static uint32_t sealing_ms(const struct repl_view *view, int member)
+{
+    return view->reports[member]->db.has_keeper ? 0 : repl__replay_ms(view, member);
+}
+
 uint32_t repl__seal_ms(const struct repl_view *view)
 {
     uint32_t left = view->sync->seal.voters & repl__present(view), ms = 0;
     for (unsigned n = repl_seal_size(view->sync->seal); left && n > 0; n--) {
         int quickest = __builtin_ctz(left);
         for (uint32_t set = left; set; set &= set - 1)
-            if (repl__replay_ms(view, __builtin_ctz(set)) < repl__replay_ms(view, quickest))
+            if (sealing_ms(view, __builtin_ctz(set)) < sealing_ms(view, quickest))
                 quickest = __builtin_ctz(set);
-        ms = repl__replay_ms(view, quickest);
+        ms = sealing_ms(view, quickest);
         left &= ~repl_bit(quickest);
     }
     return ms;

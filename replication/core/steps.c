@@ -10,8 +10,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#define PREPARE_MS     600000u /* a checkpoint; nothing is closed meanwhile */
-#define HANDOVER_MS    10000u
 #define MISSED_MS      15000u  /* for somebody who is not there */
 #define REPLAY_MS      600000u /* for somebody who is, and works */
 #define LATECOMER_MS   5000u   /* for somebody who is wished for, but not needed */
@@ -21,21 +19,10 @@
 #define CATCH_UPS_MAX  2u /* of one epoch */
 #define PROMOTIONS_MAX 3u
 
-static const char *name_of(const struct repl__turn *t, int member)
-{
-    return repl_member_name(t->view->spec, member);
-}
-
-/* Its report, if that is of the present epoch and of the group's data. */
-static const struct repl_report *current(const struct repl__turn *t, int member)
+const struct repl_report *repl__current(const struct repl__turn *t, int member)
 {
     const struct repl_report *report = repl_fresh(t->view, member);
     return report && report->sound && report->epoch == t->change->own.epoch ? report : NULL;
-}
-
-static bool gone(const struct repl__turn *t, int member)
-{
-    return member < 0 || repl__silent(t->view, member, REPL_FRESH_MS);
 }
 
 static struct repl_own *enter(struct repl__turn *t, enum repl_state state)
@@ -55,12 +42,6 @@ static unsigned taken(const struct gtm_operation *op, const char *step)
     for (unsigned i = op->steps_count; i > 0 && strcmp(op->steps[i - 1].name, "claim") != 0; i--)
         count += strcmp(op->steps[i - 1].name, step) == 0;
     return count;
-}
-
-static enum gtm_look_word done(struct gtm_look *look, const char *next)
-{
-    look->next = next;
-    return GTM_LOOK_DONE;
 }
 
 static bool planned(const struct gtm_operation *op)
@@ -83,48 +64,35 @@ static bool in_place(const struct repl__turn *t)
     return repl_traits(t->view->spec)->in_place;
 }
 
-/* --- before anything is closed --- */
-
-static enum gtm_look_word look_prepare(void *ctx, const struct gtm_operation *op,
-                                       struct gtm_look *look)
-{
-    const struct repl__turn *t = ctx;
-    const struct repl_own *own = &t->change->own;
-    const struct repl_report *old = current(t, own->member);
-    const char *from = name_of(t, own->member), *to = name_of(t, own->next);
-    if (repl_lost(t->view, look->text) || repl__refused_since(t, op, look))
-        return GTM_LOOK_GIVE_UP; /* the group is free for a failover */
-    if (gone(t, own->member) || gone(t, own->next)) {
-        int silent = gone(t, own->member) ? own->member : own->next;
-        repl__say(look->text, "the agent of %s is silent; nothing was changed", name_of(t, silent));
-        return silent < 0 || repl__silent(t->view, silent, REPL_OVERDUE_MS) ? GTM_LOOK_GIVE_UP
-                                                                            : GTM_LOOK_WAIT;
-    }
-    if (!old || old->db.role != REPL_PRIMARY || strcmp(old->prepared, op->id) != 0) {
-        repl__say(look->text, "%s %s", from,
-                  in_place(t) ? "is not ready" : "has not finished its checkpoint");
-        return look->waited_ms > PREPARE_MS ? GTM_LOOK_GIVE_UP : GTM_LOOK_WAIT;
-    }
-    const struct repl_follower *follower = &old->db.followers[own->next];
-    if (follower->replay_lag_ms <= REPL_AWAY_MS &&
-        repl__awaits_slots(t->view, own->next, look->waited_ms, look->text))
-        return GTM_LOOK_WAIT;
-    repl__say(look->text, "%s %s; %s is %" PRIu32 " ms behind", from,
-              in_place(t) ? "is ready" : "has made a checkpoint", to, follower->replay_lag_ms);
-    if (current(t, own->next) && repl__is_fed(t->view, old, own->next) &&
-        follower->replay_lag_ms < REPL_CAUGHT_UP_MS &&
-        repl__poolers_are_heard(t->view, op, look->waited_ms))
-        return done(look, repl__has_poolers(t->world, op) ? "pause" : "claim");
-    return follower->replay_lag_ms > REPL_AWAY_MS || look->waited_ms > PREPARE_MS ? GTM_LOOK_GIVE_UP
-                                                                                  : GTM_LOOK_WAIT;
-}
-
 /* --- the old epoch ends --- */
+
+/* A standby that is not heard may go on following the old primary, also through a promotion by
+ * hand, which takes the next number. Nobody could tell that twin from ours, so it is left free. */
+static uint32_t next_timeline(const struct repl__turn *t)
+{
+    const struct repl_own *own = t->view->own;
+    uint32_t newest = own->timeline;
+    bool unheard = false;
+    for (int m = 0; m < t->view->spec->members_count; m++) {
+        const struct repl_report *report = t->view->reports[m];
+        if (report && report->db.system_id == own->system_id && report->db.newest_timeline > newest)
+            newest = report->db.newest_timeline;
+        if (m != own->member && report &&
+            (!repl__current(t, m) || report->db.role != REPL_STANDBY ||
+             (own->state == REPL_SEALING && report->db.upstream != REPL_NOBODY)))
+            unheard = true;
+    }
+    return newest + 1 + unheard;
+}
 
 static void act_claim(void *ctx, struct gtm_operation *op)
 {
     struct repl__turn *t = ctx;
-    enter(t, planned(op) && !t->change->own.promotions ? REPL_HANDING : REPL_SEALING)->epoch++;
+    bool hands = planned(op) && !t->change->own.promotions;
+    uint32_t voters = hands ? repl__direct_voters(t->world, t->change->own.next) : 0;
+    if (voters)
+        t->change->own.direct = (struct repl_direct){next_timeline(t), voters};
+    enter(t, hands ? REPL_HANDING : REPL_SEALING)->epoch++;
     t->change->own.rebuilding = 0;
     t->change->verb = "operation claim";
 }
@@ -135,14 +103,14 @@ static enum gtm_look_word look_claim(void *ctx, const struct gtm_operation *op,
     const struct repl_own *own = &((const struct repl__turn *)ctx)->change->own;
     (void)op;
     repl__say(look->text, "epoch %" PRId64, own->epoch);
-    return done(look, own->state == REPL_HANDING ? "handover" : "seal");
+    return repl__done(look, own->state == REPL_HANDING ? "handover" : "seal");
 }
 
 static bool undo(void *ctx, const struct gtm_operation *op)
 {
     struct repl__turn *t = ctx;
     (void)op;
-    if (t->change->own.promotions)
+    if (t->change->own.promotions || t->change->own.direct.timeline)
         return false;
     if (t->change->own.state != REPL_ACTIVE) {
         enter(t, REPL_ACTIVE)->epoch++;
@@ -151,55 +119,13 @@ static bool undo(void *ctx, const struct gtm_operation *op)
     return true;
 }
 
-static enum gtm_look_word look_handover(void *ctx, const struct gtm_operation *op,
-                                        struct gtm_look *look)
-{
-    struct repl__turn *t = ctx;
-    const struct repl_own *own = &t->change->own;
-    const struct repl_report *old = current(t, own->member), *next = current(t, own->next);
-    const char *from = name_of(t, own->member), *to = name_of(t, own->next);
-    bool closed = old && !old->db.writer && old->db.role != REPL_STARTING;
-    bool clean = closed && old->db.role == (in_place(t) ? REPL_STANDBY : REPL_STOPPED) &&
-                 old->db.clean && old->db.position.timeline == own->timeline;
-    char at[REPL_POSITION_BYTES];
-    (void)op;
-    if (clean && next && next->db.role == REPL_STANDBY &&
-        next->db.position.timeline == own->timeline &&
-        next->db.position.lsn >= old->db.position.lsn) {
-        t->chosen = own->next;
-        repl__say(look->text, "%s has stopped%s, and %s has its last record: %s", from,
-                  in_place(t) ? " writing" : "", to,
-                  repl_place_text(t->view->spec, next->db.position, at));
-        if (repl_unseen(old) || repl_unseen(next))
-            repl__say(look->text, "the demote of %s has succeeded; nobody sees what %s holds", from,
-                      to);
-        return done(look, "promote");
-    }
-    if (clean)
-        repl__say(look->text, "%s lacks the last record of %s", to, from);
-    else if (!old)
-        repl__say(look->text, "the agent of %s has not reported its stop", from);
-    else
-        repl__say(look->text, "%s has not reported a clean stop%s%s", from,
-                  old->trouble[0] ? ": " : "", old->trouble);
-    if ((!closed || clean) && !gone(t, own->member) && look->waited_ms <= HANDOVER_MS)
-        return GTM_LOOK_WAIT;
-    if (clean && gone(t, own->next)) {
-        repl__say(look->text, "the agent of %s is silent, so %s stays the primary", to, from);
-        return GTM_LOOK_GIVE_UP;
-    }
-    /* No seal could prove what only its process holds: it stays, or a failover says what is lost.
-     */
-    bool stays = repl_traits(t->view->spec)->in_memory ||
-                 (repl_traits(t->view->spec)->managed && old &&
-                  (old->set_back || (old->db.role == REPL_PRIMARY ? old->trouble[0] : !closed)));
-    return !clean && stays ? GTM_LOOK_GIVE_UP : done(look, "seal");
-}
-
 static void act_seal(void *ctx, struct gtm_operation *op)
 {
+    struct repl_own *own = enter(ctx, REPL_SEALING);
     (void)op;
-    enter(ctx, REPL_SEALING)->source = REPL_NOBODY;
+    own->source = REPL_NOBODY;
+    if (own->direct.timeline) /* the heir may have begun it */
+        own->timeline = own->direct.timeline;
 }
 
 static enum gtm_look_word look_seal(void *ctx, const struct gtm_operation *op,
@@ -212,11 +138,16 @@ static enum gtm_look_word look_seal(void *ctx, const struct gtm_operation *op,
     bool fenced = taken(op, "fence");
     bool lossy = in_place(t) && !planned(op); /* nobody catches up from the old primary */
     const char *next = (t->view->spec->strict || lossy) && !fenced ? "fence" : "elect";
+    int slow = repl__awaits_replay(t->view, &t->change->own, proof.sealed & present);
+    if (slow >= 0) {
+        repl__say(look->text, "%s is sealed, and still replays its WAL", repl__name(t, slow));
+        return GTM_LOOK_WAIT;
+    }
     if (proof.whole && (!lossy || !(present & ~proof.sealed) || look->waited_ms > LATECOMER_MS)) {
         repl__say(look->text, "sealed: %s; nothing beyond %s was acknowledged",
                   repl_set_text(t->view->spec, proof.sealed, set),
                   repl_place_text(t->view->spec, proof.need, at));
-        return done(look, next);
+        return repl__done(look, next);
     }
     if (op->accept_loss && (proof.sealed || repl__by_hand(t->view, t->change->own.next)) &&
         ((!(present & ~proof.sealed) && repl__awaited(t->view) < 0) ||
@@ -224,7 +155,7 @@ static enum gtm_look_word look_seal(void *ctx, const struct gtm_operation *op,
         repl__say(look->text, "sealed: only %s; the loss was accepted",
                   repl_set_text(t->view->spec, proof.sealed, set));
         /* A forecast of the loss holds only once the old primary has stopped. */
-        return done(look, fenced || !repl_guard_wanted(t->view->spec) ? next : "fence");
+        return repl__done(look, fenced || !repl_guard_wanted(t->view->spec) ? next : "fence");
     }
     uint32_t working = proof.sealed;
     for (int m = 0; m < t->view->spec->members_count; m++)
@@ -238,7 +169,7 @@ static enum gtm_look_word look_seal(void *ctx, const struct gtm_operation *op,
         repl__within_rpo(t->view, &t->change->own, proof.sealed & present)) {
         repl__say(look->text, "sealed: %s; what they may lack is within targets.rpo",
                   repl_set_text(t->view->spec, proof.sealed, set));
-        return done(look, fenced ? "elect" : "fence");
+        return repl__done(look, fenced ? "elect" : "fence");
     }
     repl__say_missed(t->view, coming ? proof.sealed : working, look->text);
     return coming || look->waited_ms <= MISSED_MS ? GTM_LOOK_WAIT : GTM_LOOK_STUCK;
@@ -272,9 +203,9 @@ static enum gtm_look_word elect_as_it_is(struct repl__turn *t, struct gtm_look *
     const struct repl_report *report = t->view->reports[t->chosen];
     bool read = report->epoch == t->change->own.epoch && report->db.role == REPL_STANDBY &&
                 report->db.still;
-    repl__say(look->text, "%s, which was promoted by hand%s", name_of(t, t->chosen),
+    repl__say(look->text, "%s, which was promoted by hand%s", repl__name(t, t->chosen),
               read ? "" : ", has not said yet what it holds");
-    return read ? done(look, "promote") : GTM_LOOK_WAIT;
+    return read ? repl__done(look, "promote") : GTM_LOOK_WAIT;
 }
 
 /* The primary that a switchover began with, unless another has been ACTIVE since, or its own
@@ -283,7 +214,7 @@ static uint32_t way_back(const struct repl__turn *t, const struct gtm_operation 
 {
     const struct repl_own *own = &t->change->own;
     bool failed = own->promotions && own->member == own->named;
-    return planned(op) && !failed && strcmp(name_of(t, own->named), op->from) == 0
+    return planned(op) && !failed && strcmp(repl__name(t, own->named), op->from) == 0
                ? repl_bit(own->named)
                : 0;
 }
@@ -297,7 +228,7 @@ static enum gtm_look_word look_elect(void *ctx, const struct gtm_operation *op,
         return elect_as_it_is(t, look);
     struct repl__proof proof = repl__prove(t->view, own);
     uint32_t present = repl__present(t->view), ready = proof.sealed & present;
-    uint32_t late = present & ~ready;
+    uint32_t replaying = repl__replaying(t->view, ready), late = (present & ~ready) | replaying;
     if (!planned(op) || op->accept_loss)
         ready = repl__electable(t->view, own->next, ready);
     uint32_t whole = complete(t, op, &proof, ready);
@@ -308,18 +239,18 @@ static enum gtm_look_word look_elect(void *ctx, const struct gtm_operation *op,
                               repl__candidates(t->view, own->named) & ~shunned, former};
     char set[REPL_SET_BYTES], at[REPL_POSITION_BYTES];
     for (size_t i = 0; whole && i < sizeof(ranks) / sizeof(ranks[0]); i++) {
-        t->chosen = repl__furthest(t->view, ranks[i] & ready);
+        t->chosen = repl__furthest(t->view, ranks[i] & ready & ~replaying);
         t->source = repl__furthest(t->view, whole);
         if (t->chosen >= 0 && (whole & repl_bit(t->chosen))) {
-            repl__say(look->text, "%s, at %s", name_of(t, t->chosen),
+            repl__say(look->text, "%s, at %s", repl__name(t, t->chosen),
                       repl_place_text(t->view->spec, t->view->reports[t->chosen]->db.position, at));
-            return done(look, "promote");
+            return repl__done(look, "promote");
         }
         if (t->chosen >= 0 && ranks[i] != former && !in_place(t) &&
             taken(op, "catchup") < CATCH_UPS_MAX) {
-            repl__say(look->text, "%s, which is behind %s", name_of(t, t->chosen),
-                      name_of(t, t->source));
-            return done(look, "catchup");
+            repl__say(look->text, "%s, which is behind %s", repl__name(t, t->chosen),
+                      repl__name(t, t->source));
+            return repl__done(look, "catchup");
         }
         if ((ranks[i] & late) && look->waited_ms <= LATECOMER_MS) {
             repl__say(look->text, "not sealed yet: %s",
@@ -358,36 +289,18 @@ static enum gtm_look_word look_catch_up(void *ctx, const struct gtm_operation *o
 {
     const struct repl__turn *t = ctx;
     const struct repl_own *own = &t->change->own;
-    const struct repl_report *next = current(t, own->next), *source = current(t, own->source);
+    const struct repl_report *next = repl__current(t, own->next),
+                             *source = repl__current(t, own->source);
     bool level = next && source && source->sealed &&
                  repl_position_compare(next->db.position, source->db.position) >= 0;
     (void)op;
-    repl__say(look->text, "%s has %s with %s", name_of(t, own->next),
-              level ? "caught up" : "not caught up", name_of(t, own->source));
+    repl__say(look->text, "%s has %s with %s", repl__name(t, own->next),
+              level ? "caught up" : "not caught up", repl__name(t, own->source));
     uint32_t bound_ms = next && next->db.streaming ? CATCH_UP_MS : REPL_FRESH_MS;
-    return level || look->waited_ms > bound_ms ? done(look, "seal") : GTM_LOOK_WAIT;
+    return level || look->waited_ms > bound_ms ? repl__done(look, "seal") : GTM_LOOK_WAIT;
 }
 
 /* --- the new epoch begins --- */
-
-/* A standby that is not heard may go on following the old primary, also through a promotion by
- * hand, which takes the next number. Nobody could tell that twin from ours, so it is left free. */
-static uint32_t next_timeline(const struct repl__turn *t)
-{
-    const struct repl_own *own = t->view->own;
-    uint32_t newest = own->timeline;
-    bool unheard = false;
-    for (int m = 0; m < t->view->spec->members_count; m++) {
-        const struct repl_report *report = t->view->reports[m];
-        if (report && report->db.system_id == own->system_id && report->db.newest_timeline > newest)
-            newest = report->db.newest_timeline;
-        if (m != own->member && report &&
-            (!current(t, m) || report->db.role != REPL_STANDBY ||
-             (own->state == REPL_SEALING && report->db.upstream != REPL_NOBODY)))
-            unheard = true;
-    }
-    return newest + 1 + unheard;
-}
 
 /* From this commit on the chosen one counts as the primary, with these voters, whether or not it
  * ever hears of it: who wants another must seal them. */
@@ -407,12 +320,19 @@ static void act_promote(void *ctx, struct gtm_operation *op)
                   other ? "everything written to the old primary's other database" : "",
                   other && losses[0] ? "; " : "", losses);
     }
+    bool direct = repl_is_heir(&t->change->own, t->chosen);
     struct repl_own *own = enter(t, REPL_PROMOTING);
     /* The last word of a primary that was lost a moment ago still looks fresh. */
-    uint32_t well = repl__present(view) & ~(current(t, own->member) ? 0 : repl_bit(own->member));
-    own->timeline = next_timeline(t);
+    uint32_t well =
+        repl__present(view) & ~(repl__current(t, own->member) ? 0 : repl_bit(own->member));
+    struct repl_quorum quorum = direct
+                                    ? repl__direct_quorum(own)
+                                    : repl_quorum_of(view->spec, t->chosen, well & ~own->resting);
+    const struct repl_database *db = &view->reports[t->chosen]->db;
+    own->floor = direct ? repl__heir_position(own, db) : db->position;
+    own->timeline = direct ? own->direct.timeline : next_timeline(t);
     own->member = t->chosen;
-    own->floor = view->reports[t->chosen]->db.position;
+    own->direct = (struct repl_direct){0};
     if (!view->reports[t->chosen]->sound) {
         uint32_t known = view->reports[t->chosen]->known_timeline;
         if (!own->twins_before || known < own->twins_after)
@@ -423,10 +343,9 @@ static void act_promote(void *ctx, struct gtm_operation *op)
     own->promotions++;
     if (op->automatic)
         repl__note_failover(own, view->wall_ms);
-    struct repl_quorum quorum = repl_quorum_of(view->spec, t->chosen, well & ~own->resting);
     t->change->sync = (struct repl_sync){quorum, quorum, t->change->sync.version + 1, false};
     t->change->has_sync = true;
-    snprintf(op->to, sizeof(op->to), "%s", name_of(t, t->chosen));
+    snprintf(op->to, sizeof(op->to), "%s", repl__name(t, t->chosen));
     if (op->accept_loss) /* that word was not about what the new one will acknowledge */
         repl__say(op->with, "a loss was accepted in epoch %" PRId64, own->epoch);
     op->accept_loss = own->unfenced = false;
@@ -441,7 +360,7 @@ static enum gtm_look_word once_more(const struct repl__turn *t, const struct gtm
     if (t->change->own.promotions >= PROMOTIONS_MAX)
         return GTM_LOOK_STUCK;
     if (op->accept_loss || repl__would_prove(t->view, repl__present(t->view)))
-        return done(look, "claim");
+        return repl__done(look, "claim");
     char why[REPL_TEXT_BYTES], missed[REPL_TEXT_BYTES];
     memcpy(why, look->text, sizeof(why));
     repl__say_missed(t->view, repl__present(t->view), missed);
@@ -455,12 +374,14 @@ static enum gtm_look_word look_promote(void *ctx, const struct gtm_operation *op
     const struct repl__turn *t = ctx;
     const struct repl_own *own = &t->change->own;
     const struct repl_report *report = repl_fresh(t->view, own->member);
-    const char *name = name_of(t, own->member);
-    if (report && current(t, own->member) && report->db.role == REPL_PRIMARY &&
-        report->db.position.timeline == own->timeline && report->db.stamped_epoch == own->epoch) {
+    const char *name = repl__name(t, own->member);
+    /* An heir may write already, but the record of its promotion is a commit of its own. */
+    if (report && repl__current(t, own->member) && t->view->own->state == REPL_PROMOTING &&
+        report->db.role == REPL_PRIMARY && report->db.position.timeline == own->timeline &&
+        report->db.stamped_epoch == own->epoch) {
         repl__say(look->text, "%s writes %s %" PRIu32, name, repl_traits(t->view->spec)->timeline,
                   own->timeline);
-        return done(look, "activate");
+        return repl__done(look, "activate");
     }
     bool fails = report && report->trouble[0];
     repl__say(look->text, "%s: %s", name,
@@ -491,7 +412,7 @@ static enum gtm_look_word look_activate(void *ctx, const struct gtm_operation *o
     const struct repl__turn *t = ctx;
     repl__say(look->text, "%s holds epoch %" PRId64, op->to, t->change->own.epoch);
     bool pooled = t->change->own.pausing || repl__has_poolers(t->world, op);
-    return done(look, pooled ? "reconnect" : "cutover");
+    return repl__done(look, pooled ? "reconnect" : "cutover");
 }
 
 static enum gtm_look_word look_cutover(void *ctx, const struct gtm_operation *op,
@@ -503,14 +424,14 @@ static enum gtm_look_word look_cutover(void *ctx, const struct gtm_operation *op
         return once_more(t, op, look);
     repl__say(look->text, "%s %s %s", t->world->node, named ? "answers" : "does not yet answer",
               op->to);
-    return named ? done(look, "verify") : GTM_LOOK_WAIT;
+    return named ? repl__done(look, "verify") : GTM_LOOK_WAIT;
 }
 
 static enum gtm_look_word look_verify(void *ctx, const struct gtm_operation *op,
                                       struct gtm_look *look)
 {
     const struct repl__turn *t = ctx;
-    const struct repl_report *report = current(t, t->change->own.member);
+    const struct repl_report *report = repl__current(t, t->change->own.member);
     struct repl_quorum quorum = t->change->sync.database;
     bool armed = report && report->armed && report->sync_version == t->change->sync.version;
     char set[REPL_SET_BYTES];
@@ -534,7 +455,7 @@ static enum gtm_look_word look_verify(void *ctx, const struct gtm_operation *op,
     else
         repl__say(look->text, "writes %s %u of %s", armed ? "are held by" : "wait for", quorum.acks,
                   repl_set_text(t->view->spec, quorum.voters, set));
-    return armed ? done(look, NULL) : GTM_LOOK_WAIT;
+    return armed ? repl__done(look, NULL) : GTM_LOOK_WAIT;
 }
 
 /* --- the tables --- */
@@ -575,13 +496,13 @@ static const struct gtm_step_kind switchover_steps[] = {
     {"gate", "The rules allow it, the primary works, and the target streams from it.",
      "prepare", 0, NULL, repl__look_gate, undo, NULL},
     {"prepare", "The primary makes a checkpoint and the target catches up, while writes go on. Gives up after ten minutes.",
-     "claim pause", 0, NULL, look_prepare, undo, repl__forecast_replay},
+     "claim pause", 0, NULL, repl__look_prepare, undo, repl__forecast_replay},
     {"pause", "Poolers hold new transactions back, and open ones end. After two seconds it goes on anyway.",
      "claim", 0, repl__act_pause, repl__look_pause, undo, repl__forecast_commit},
-    {"claim", "Takes the next epoch.",
+    {"claim", "Takes the next epoch. Where WAL keepers allow it, the target is also told to promote itself once it has the last record.",
      "handover seal", 0, act_claim, look_claim, undo, repl__forecast_commit},
-    {"handover", "The primary ends its sessions and stops, and the target gets its last record. After ten seconds the seal does it instead; if the target is silent, the primary starts again.",
-     "promote seal", 0, NULL, look_handover, undo, repl__forecast_server},
+    {"handover", "The primary ends its sessions and stops, and the target gets its last record. After ten seconds the seal does it instead; if the target is silent, the old primary takes the writes again.",
+     "promote seal", 0, NULL, repl__look_handover, undo, repl__forecast_server},
     SHARED_STEPS,
 };
 /* clang-format on */

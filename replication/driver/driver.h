@@ -35,6 +35,15 @@
  *                  puts it back as soon as crash recovery has begun
  *   RELEASE        takes BRAKE back; of a writer that does not run only if it `leads`. Without
  *                  `system_id` it has left the group, and keeps no log for the others any more
+ *   KEEP           starts the WAL keeper (replication/core/keeper.h), and does not wait for it. It
+ *                  streams `timeline` from `member`, beginning at `start`, and acknowledges what it
+ *                  has on disk. It ends with the agent, or when a look finds that the server's own
+ *                  stream has overtaken it. With `stopped` it also tells the server of `member`
+ *   END_KEEPER     the keeper acknowledges nothing more. A standby that is `still` gets the WAL
+ *                  that the keeper holds, and replays it
+ *
+ * A primary that says `has_keeper` counts a voter's keeper as that voter, but only under a quorum
+ * of one acknowledgement. Drivers without a keeper are never asked for the last two actions.
  *
  * A database that is `in_place` (replication/core/kinds.h) is neither stopped nor started:
  *
@@ -74,10 +83,12 @@ struct repl_call {
     struct repl_history history;
     /* How far each member is known to be; looks keep the log from there. Unknown during a copy. */
     struct repl_position positions[REPL_MEMBERS_MAX];
-    uint32_t streaming; /* standbys that say so of this member, for a store that does not */
-    int primary;        /* who writes `timeline`, or is about to; or REPL_NOBODY */
-    uint32_t timeline;  /* the group's */
-    uint64_t floor;     /* where that one began */
+    uint32_t streaming;    /* standbys that say so of this member, for a store that does not */
+    uint32_t keeper_peers; /* to whom its keeper logs in ahead of need */
+    int heir;          /* of the switchover that this member is the primary or heir of; or NOBODY */
+    int primary;       /* who writes `timeline`, or is about to; or REPL_NOBODY */
+    uint32_t timeline; /* the group's */
+    uint64_t floor;    /* where that one began */
     struct repl_slot_sync slot_sync;
     const struct repl_peers *peers; /* NULL = nothing is known of the others */
     const char *primary_profile;    /* flaws.profile of the primary, if that is another; or NULL */

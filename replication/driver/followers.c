@@ -16,7 +16,8 @@ static const char followers_sql[] =
     "SELECT pid, application_name AS name, state = 'streaming' AS current,"
     " state IN ('streaming', 'catchup') AND flush_lsn IS NOT NULL AS streams,"
     " sync_priority > 0 AS votes, least(flush_lsn, sent_lsn) AS flushed, replay_lsn AS replayed,"
-    " flush_lsn AS confirmed, greatest(flush_lsn, sent_lsn) AS sent"
+    " flush_lsn AS confirmed, greatest(flush_lsn, sent_lsn) AS sent,"
+    " (extract(epoch FROM write_lag) * 1000)::int4 AS write_lag"
     " FROM pg_stat_replication WHERE state NOT IN ('startup', 'backup')";
 
 static void add_sample(struct pg_lags *lags, struct repl_position position, uint64_t now_ms)
@@ -102,6 +103,15 @@ static void time_replay(struct pg_seen *seen, uint64_t replay_lsn, uint64_t now_
     }
     seen->replay_lsn = replay_lsn;
     seen->seen_ms = now_ms;
+}
+
+/* Queues only add to a round trip, so it follows shorter samples at once and longer ones slowly. */
+static void time_round_trip(struct pg_seen *seen, uint32_t lag_ms)
+{
+    if (lag_ms)
+        seen->round_trip_ms = !seen->round_trip_ms || lag_ms <= seen->round_trip_ms
+                                  ? lag_ms
+                                  : seen->round_trip_ms + 1;
 }
 
 static uint64_t replay_bytes_per_s(const struct pg_seen *seen)
@@ -205,6 +215,7 @@ bool pg_look_at_followers(struct pg *pg, struct repl_database *db, struct repl_f
             seen->flush_lsn = pg_parse_lsn(pg_text(r, row, "flushed"));
             current |= pg_flag(r, row, "current") ? repl_bit(m) : 0;
             prove_times(pg, r, row, db->position.lsn, seen);
+            time_round_trip(seen, (uint32_t)pg_number(r, row, "write_lag"));
         }
         db->followers[m] = (struct repl_follower){connected,
                                                   lag_ms(lags, seen->flush_lsn, now_ms),
@@ -213,7 +224,8 @@ bool pg_look_at_followers(struct pg *pg, struct repl_database *db, struct repl_f
                                                   lag_bytes(lags, seen->replay_lsn),
                                                   seen->held.proven_ms,
                                                   seen->promised.proven_ms,
-                                                  replay_bytes_per_s(seen)};
+                                                  replay_bytes_per_s(seen),
+                                                  seen->round_trip_ms};
     }
     db->settled = is_settled(pg, r, db, current);
     PQclear(r);

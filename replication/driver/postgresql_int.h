@@ -119,6 +119,7 @@ struct pg_lags {
         char name[REPL_NAME_BYTES];
         uint64_t flush_lsn, replay_lsn;
         pid_t sender;
+        uint32_t round_trip_ms;
         struct pg_marks held, promised;
         uint64_t seen_ms, busy_ms, busy_bytes; /* replay, while it had a backlog */
     } seen[REPL_MEMBERS_MAX];

@@ -1,0 +1,104 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * The direct handover: a switchover in which etcd is not asked between the old primary's last write
+ * and the new one's first. See core_int.h.
+ *
+ *     the claim names the heir, its timeline and its voters (own.next, own.direct)
+ *       ► the old primary stops, and its agent tells the heir's server where its WAL ends
+ *       ► the heir has replayed that far, and promotes itself
+ *       ► the old primary's WAL keeper acknowledges the heir's commits
+ *       ► a controller finds both reports, and records the promotion; now the others follow
+ *
+ * Until that record the store still names the old primary and its voters, and a seal goes by them.
+ * It meets the heir's writes all the same, because of these invariants:
+ *
+ *   H1  The heir promotes itself only on the old primary's word, of this epoch, that it has stopped
+ *       cleanly, and only with its last record. So the heir has every earlier write.
+ *   H2  Until the promotion is recorded, only the old primary's keeper acknowledges for the heir.
+ *       So every such write is on the heir and on the old primary. A seal has the old primary or
+ *       all of its voters, since one acknowledgement is enough, and the heir is one of those.
+ *   H3  The record gives the heir the timeline and the voters of the claim, among them the old
+ *       primary. So later seals meet those writes too.
+ *   H4  The claim is never taken back, and a seal uses the heir's timeline up. The old primary
+ *       writes again only if it is elected after a seal.
+ */
+#include "replication/core/core_int.h"
+
+/* --- a controller --- */
+
+struct repl_quorum repl__direct_quorum(const struct repl_own *own)
+{
+    return (struct repl_quorum){1, own->direct.voters};
+}
+
+uint32_t repl__direct_voters(const struct repl_world *world, int heir)
+{
+    const struct repl_view *view = world->view;
+    const struct repl_own *own = view->own;
+    const struct repl_report *old = repl_fresh(view, own->member), *next = repl_fresh(view, heir);
+    struct repl_quorum seal = view->sync->seal;
+    /* The step fence knows of one writer only. */
+    if (world->before_keepers || repl_guard_wanted(view->spec) != REPL_KEEP || view->spec->strict ||
+        !old || !old->db.has_keeper || !next || !next->db.has_keeper || next->set_back ||
+        view->spec->acks != 1 || seal.acks != 1 || !(seal.voters & repl_bit(heir)))
+        return 0;
+    uint32_t voters = repl_quorum_of(view->spec, heir, repl__present(view) & ~own->resting).voters;
+    return voters & repl_bit(own->member) ? voters : 0;
+}
+
+struct repl_position repl__heir_position(const struct repl_own *own, const struct repl_database *db)
+{
+    if (db->role == REPL_STANDBY)
+        return db->position;
+    bool promoted = own->direct.timeline && db->role == REPL_PRIMARY &&
+                    db->position.timeline == own->direct.timeline && db->history.count;
+    return promoted ? db->history.ends[db->history.count - 1] : (struct repl_position){0};
+}
+
+/* --- the heir's agent --- */
+
+bool repl_is_heir(const struct repl_own *own, int member)
+{
+    return own->state == REPL_HANDING && own->direct.timeline && own->next == member;
+}
+
+/* The old primary's word comes straight from its agent, or else with its report (H1). */
+static bool has_last_record(const struct repl__round *r)
+{
+    const struct repl_own *own = r->own;
+    const struct repl_report *old = r->view->reports[own->member];
+    struct repl_position last = {0};
+    if (r->db->handed_epoch == own->epoch)
+        last = r->db->handed;
+    else if (old && old->epoch == own->epoch && old->sound && old->db.role == REPL_STOPPED &&
+             old->db.clean && !old->db.writer)
+        last = old->db.position;
+    return last.timeline == own->timeline && r->db->position.timeline == own->timeline &&
+           r->db->position.lsn >= last.lsn;
+}
+
+bool repl__inherit(const struct repl__round *r, struct repl_memory *memory,
+                   enum repl_action_kind *ret)
+{
+    const struct repl_database *db = r->db;
+    uint32_t timeline = r->own->direct.timeline;
+    if (!repl_is_heir(r->own, r->me) || memory->tainted || db->torn)
+        return false;
+    *ret = REPL_DO_NOTHING;
+    if (db->role == REPL_PRIMARY && memory->led == timeline) {
+        if (repl__must_step_down(&r->mind->grant, r->view))
+            *ret = REPL_DO_STOP;
+        else if (!db->braked)
+            *ret = REPL_DO_BRAKE;
+        return true;
+    }
+    if (db->role != REPL_STANDBY || db->keeper.runs || !has_last_record(r))
+        return false;
+    if (repl__granted(&r->mind->grant, r->view)) {
+        memory->led = r->action->timeline = timeline;
+        memory->promoting = true;
+        r->action->quorum = repl__direct_quorum(r->own);
+        *ret = REPL_DO_PROMOTE;
+    }
+    return true;
+}

@@ -1,0 +1,98 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * The steps that only a switchover has. The tables are in steps.c.
+ */
+#include "replication/core/core_int.h"
+
+#include <inttypes.h>
+#include <string.h>
+
+#define PREPARE_MS  600000u /* a checkpoint; nothing is closed meanwhile */
+#define HANDOVER_MS 10000u
+
+static bool gone(const struct repl__turn *t, int member)
+{
+    return member < 0 || repl__silent(t->view, member, REPL_FRESH_MS);
+}
+
+enum gtm_look_word repl__look_prepare(void *ctx, const struct gtm_operation *op,
+                                      struct gtm_look *look)
+{
+    const struct repl__turn *t = ctx;
+    const struct repl_own *own = &t->change->own;
+    const struct repl_report *old = repl__current(t, own->member);
+    const char *from = repl__name(t, own->member), *to = repl__name(t, own->next);
+    bool in_place = repl_traits(t->view->spec)->in_place;
+    if (repl_lost(t->view, look->text) || repl__refused_since(t, op, look))
+        return GTM_LOOK_GIVE_UP; /* the group is free for a failover */
+    if (gone(t, own->member) || gone(t, own->next)) {
+        int silent = gone(t, own->member) ? own->member : own->next;
+        repl__say(look->text, "the agent of %s is silent; nothing was changed",
+                  repl__name(t, silent));
+        return silent < 0 || repl__silent(t->view, silent, REPL_OVERDUE_MS) ? GTM_LOOK_GIVE_UP
+                                                                            : GTM_LOOK_WAIT;
+    }
+    if (!old || old->db.role != REPL_PRIMARY || strcmp(old->prepared, op->id) != 0) {
+        repl__say(look->text, "%s %s", from,
+                  in_place ? "is not ready" : "has not finished its checkpoint");
+        return look->waited_ms > PREPARE_MS ? GTM_LOOK_GIVE_UP : GTM_LOOK_WAIT;
+    }
+    const struct repl_follower *follower = &old->db.followers[own->next];
+    if (follower->replay_lag_ms <= REPL_AWAY_MS &&
+        repl__awaits_slots(t->view, own->next, look->waited_ms, look->text))
+        return GTM_LOOK_WAIT;
+    repl__say(look->text, "%s %s; %s is %" PRIu32 " ms behind", from,
+              in_place ? "is ready" : "has made a checkpoint", to, follower->replay_lag_ms);
+    if (repl__current(t, own->next) && repl__is_fed(t->view, old, own->next) &&
+        follower->replay_lag_ms < REPL_CAUGHT_UP_MS &&
+        repl__poolers_are_heard(t->view, op, look->waited_ms))
+        return repl__done(look, repl__has_poolers(t->world, op) ? "pause" : "claim");
+    return follower->replay_lag_ms > REPL_AWAY_MS || look->waited_ms > PREPARE_MS ? GTM_LOOK_GIVE_UP
+                                                                                  : GTM_LOOK_WAIT;
+}
+
+enum gtm_look_word repl__look_handover(void *ctx, const struct gtm_operation *op,
+                                       struct gtm_look *look)
+{
+    struct repl__turn *t = ctx;
+    const struct repl_own *own = &t->change->own;
+    const struct repl_report *old = repl__current(t, own->member),
+                             *next = repl__current(t, own->next);
+    const char *from = repl__name(t, own->member), *to = repl__name(t, own->next);
+    bool in_place = repl_traits(t->view->spec)->in_place;
+    bool closed = old && !old->db.writer && old->db.role != REPL_STARTING;
+    bool clean = closed && old->db.role == (in_place ? REPL_STANDBY : REPL_STOPPED) &&
+                 old->db.clean && old->db.position.timeline == own->timeline;
+    char at[REPL_POSITION_BYTES];
+    (void)op;
+    struct repl_position has =
+        next ? repl__heir_position(own, &next->db) : (struct repl_position){0};
+    if (clean && next && has.timeline == own->timeline && has.lsn >= old->db.position.lsn) {
+        t->chosen = own->next;
+        repl__say(look->text, "%s has stopped%s, and %s has its last record: %s", from,
+                  in_place ? " writing" : "", to, repl_place_text(t->view->spec, has, at));
+        if (repl_unseen(old) || repl_unseen(next))
+            repl__say(look->text, "the demote of %s has succeeded; nobody sees what %s holds", from,
+                      to);
+        return repl__done(look, "promote");
+    }
+    if (clean)
+        repl__say(look->text, "%s lacks the last record of %s", to, from);
+    else if (!old)
+        repl__say(look->text, "the agent of %s has not reported its stop", from);
+    else
+        repl__say(look->text, "%s has not reported a clean stop%s%s", from,
+                  old->trouble[0] ? ": " : "", old->trouble);
+    if ((!closed || clean) && !gone(t, own->member) && look->waited_ms <= HANDOVER_MS)
+        return GTM_LOOK_WAIT;
+    if (clean && gone(t, own->next) && !own->direct.timeline) {
+        repl__say(look->text, "the agent of %s is silent, so %s stays the primary", to, from);
+        return GTM_LOOK_GIVE_UP;
+    }
+    /* No seal could prove what only its process holds: it stays, or a failover says what is lost.
+     */
+    bool stays = repl_traits(t->view->spec)->in_memory ||
+                 (repl_traits(t->view->spec)->managed && old &&
+                  (old->set_back || (old->db.role == REPL_PRIMARY ? old->trouble[0] : !closed)));
+    return !clean && stays ? GTM_LOOK_GIVE_UP : repl__done(look, "seal");
+}
