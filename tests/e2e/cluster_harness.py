@@ -49,8 +49,8 @@ class Loopback:
 class OverWan:
     """In network namespaces: see netns_harness.Wan."""
 
-    def __init__(self, wan):
-        self.wan = wan
+    def __init__(self, wan, etcd_flags=()):
+        self.wan, self.etcd_flags = wan, etcd_flags
 
     def etcd(self, index):
         return self.wan.address(self.wan.regions[index], 101)
@@ -96,7 +96,7 @@ class Member:
                      "--initial-cluster", ",".join(f"m{i}=http://{place.etcd(i)}:{PEER_PORT}" for i in range(members)),
                      "--initial-cluster-token", token, "--initial-cluster-state", "new",
                      "--heartbeat-interval", "50", "--election-timeout", "500", "--log-level", "warn",
-                     "--snapshot-count=5000", "--pre-vote", *extra]
+                     "--snapshot-count=5000", "--pre-vote", *getattr(place, "etcd_flags", ()), *extra]
         if tls:
             self.args += ["--cert-file", tls["cert"], "--key-file", tls["key"], "--trusted-ca-file", tls["ca"],
                           "--client-cert-auth"]

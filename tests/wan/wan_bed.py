@@ -51,6 +51,7 @@ class Setup:
     bins: tuple = (str(BUILD / "bin"),)  # the folder of gtmd and gtmctl, or one for each region
     group: dict = dataclasses.field(default_factory=dict)     # more keys of the group
     failover: dict = dataclasses.field(default_factory=dict)  # more keys of its failover
+    pool: dict = dataclasses.field(default_factory=dict)      # more keys of the web servers' pools
     guards: bool = False
     pooler: bool = False  # pgbouncer in region c
     patroni: dict = dataclasses.field(default_factory=dict)   # its timers
@@ -241,7 +242,7 @@ class Bed:
     def make_tables(self):
         self.sql(0, "CREATE ROLE app LOGIN PASSWORD 'trial'; CREATE TABLE history (id bigint PRIMARY KEY)")
         if self.setup.rate:
-            self.run(0, PG_BIN / "pgbench", "-i", "-I", "dtGvp", "-s", self.setup.scale, "-h", self.dir / "a")
+            self.run(0, "env", "PGOPTIONS=-c synchronous_commit=local", PG_BIN / "pgbench", "-iIdtGvp", "-s", self.setup.scale, "-h", self.dir / "a")
         self.sql(0, "GRANT ALL ON ALL TABLES IN SCHEMA public TO app")
 
     def standbys(self, region):

@@ -109,7 +109,7 @@ class GtmBed(Bed):
         return {"regions": [{"name": n, "location": at} for n, at in zip(NAMES, LOCATIONS)],
                 "health": {"vantages": list(NAMES), "quorum": "majority"},
                 "monitors": [{"name": name, "path": "/healthz", **keys} for name, keys in POOLS.items()],
-                "pools": [{"name": name, "monitors": [name], "endpoints": endpoints} for name in POOLS],
+                "pools": [{"name": name, "monitors": [name], "endpoints": endpoints, **self.setup.pool} for name in POOLS],
                 "policies": [{"name": name, "pool": name, "steer": "multivalue"} for name in POOLS],
                 "groups": [{"name": "orders", "driver": "postgresql", "mode": "synchronous", **self.setup.group,
                             "failover": {"mode": "auto", "cooldown": "0s", **self.setup.failover},

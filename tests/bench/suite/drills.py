@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Drills on clusters of three gtmd and one etcd, with the demo's web servers and its client.
+"""Drills on clusters of three gtmd in regions that are far apart, and one etcd, with the demo's web servers and its client.
 
 drill-drain   requests that fail while a region is emptied and filled again: the scouts', and the client's
 drill-hang    the neighbour's server is stopped for a known time: what the report says, and what one request after the other sees
@@ -18,6 +18,7 @@ import time
 
 import cluster  # noqa: F401  it finds the harness
 import common
+import far
 
 EVENTS = DRAIN, HANG, ABORT, KILLED = "drill-drain", "drill-hang", "drill-abort", "drill-killed"
 STEPS = ("precheck", "announce", "baseline", "leave", "soak", "return", "verify", "report")
@@ -56,19 +57,19 @@ def play(world, job, draw):
             return
 
 
-def work(databases, jobs, results, start, scratch):
+def work(databases, jobs, results, start, scratch, options):
     """A world in which a round went wrong is made anew."""
     import drills_cluster  # pylint: disable=import-outside-toplevel
     draw, world, (building, built) = random.Random(), None, start
     with contextlib.ExitStack() as stack:
         try:
             with building:
-                world = drills_cluster.World(stack, scratch, databases)
+                world = drills_cluster.World(stack, scratch, databases, options)
         finally:
             built.wait()
         for job in iter(jobs.get, None):
             try:
-                world = world or drills_cluster.World(stack, scratch, databases)
+                world = world or drills_cluster.World(stack, scratch, databases, options)
                 for found in play(world, job, draw):
                     results.put(found)
                 spoilt = found["differences"]
@@ -79,7 +80,7 @@ def work(databases, jobs, results, start, scratch):
                 stack.close()
 
 
-def side_by_side(jobs, worlds, scratch):
+def side_by_side(jobs, worlds, scratch, options):
     """The rounds, as they end."""
     import group_harness  # pylint: disable=import-outside-toplevel
     import group_servers  # pylint: disable=import-outside-toplevel
@@ -93,7 +94,7 @@ def side_by_side(jobs, worlds, scratch):
         group_harness.agent_program()
     for databases, share in shares.items():
         todo = context.SimpleQueue()
-        workers += [context.Process(target=work, args=(databases, todo, results, start, scratch)) for _ in range(counts[databases])]
+        workers += [context.Process(target=work, args=(databases, todo, results, start, scratch, options)) for _ in range(counts[databases])]
         for job in share + [None] * counts[databases]:
             todo.put(job)
     try:
@@ -180,9 +181,11 @@ def tell(report, rounds):
 
 
 def run(options, report, scratch, _net):
+    far.require_root()
+    print(f"\nDrills, with {far.trips(options)}", flush=True)
     began, rounds, troubles = time.monotonic(), [], []
     jobs = [job for job in plan_jobs(options.failover_rounds, options.quick, random.Random(6)) if job.event in (options.scenario or EVENTS)]
-    for found in side_by_side(jobs, dict.fromkeys(WORLDS, 2) if options.quick else WORLDS, scratch):
+    for found in side_by_side(jobs, dict.fromkeys(WORLDS, 2) if options.quick else WORLDS, scratch, options):
         (troubles if "trouble" in found else rounds).append(found)
         report.json(bench="drills", **found)
         common.say(f"drills: {time.monotonic() - began:.0f} s: {found}")

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """The cluster in which drills.py measures: a gtmd in each of three regions, etcd, perhaps a PostgreSQL group, and a drill of
-each level. Its addresses come from the process id, so each process can have one."""
+each level. The regions are far apart, and etcd's one member is in the first. Each process can have one such cluster."""
 import base64
 import contextlib
 import http.client
@@ -13,9 +13,10 @@ import time
 
 import common
 import dns.message
+import far
 import harness
 from cluster import NAME
-from cluster_harness import CLIENT_PORT, Cluster, Etcd, Loopback
+from cluster_harness import CLIENT_PORT, Cluster, Etcd, OverWan
 from group_harness import GROUP, MANUAL, Group
 from plan_world import Hooks, hook
 
@@ -45,21 +46,21 @@ def drills(which):
 class Web:
     """The demo's: a process, so that it can hang and go on."""
 
-    def __init__(self, region, address, scratch):
-        self.process = common.Process(address, [sys.executable, DEMO / "region_server.py", region, scratch / "none", address, harness.WEB_PORT],
-                                      scratch)
+    def __init__(self, region, address, scratch, prefix):
+        self.process = common.Process(address, [*prefix, sys.executable, DEMO / "region_server.py", region, scratch / "none", address,
+                                                harness.WEB_PORT], scratch)
 
     def close(self):
         self.process.stop()
 
 
-class Place(Loopback):
-    def __init__(self, scratch):
-        super().__init__()
+class Place(OverWan):
+    def __init__(self, wan, scratch):
+        super().__init__(wan)
         self.scratch = scratch
 
     def make_web(self, region):
-        return Web(region, self.web(region), self.scratch)
+        return Web(region, self.web(region), self.scratch, self.prefix(region))
 
 
 def coded(text):
@@ -71,10 +72,11 @@ def span(prefix):
 
 
 class World:
-    def __init__(self, stack, scratch, databases):
+    def __init__(self, stack, scratch, databases, options):
+        place = Place(far.place(stack, options).wan, scratch)
         self.hooks = stack.enter_context(Hooks())
-        etcd = stack.enter_context(Etcd(1))  # the heartbeats of three, in ten clusters, would take a core
-        self.c = stack.enter_context(Cluster(nodes=1, etcd=etcd, node=self.hooks.node, place=Place(scratch)))
+        etcd = stack.enter_context(Etcd(1, place=place))  # the heartbeats of three, in ten clusters, would take a core
+        self.c = stack.enter_context(Cluster(nodes=1, etcd=etcd, node=self.hooks.node, place=place))
         self.group = stack.enter_context(Group(self.c)) if databases else None
         self.query = dns.message.make_query(NAME, "A").to_wire()
         for host in self.group.hosts if databases else ():
@@ -88,7 +90,8 @@ class World:
         self.before = self.picture()
 
     def intent(self):
-        text = self.group.intent(MANUAL, drills(OF_DATA)) if self.group else harness.cluster(extra=PLAN + drills(OF_USERS))
+        webs = [self.c.place.web(region) for region in self.c.regions]
+        text = self.group.intent(MANUAL, drills(OF_DATA)) if self.group else harness.cluster(addresses=webs, extra=PLAN + drills(OF_USERS))
         # A monitor that notices the hang would end the drill.
         for old, new in (("interval: 1s, timeout: 900ms" if self.group else "interval: 200ms, timeout: 150ms", "interval: 1s, timeout: 1s"),
                          ("ttl: 30s", "ttl: 1s"), ("ttl: 5s", "ttl: 1s"), ("    endpoints:", "    failback: {hold: 0s, ramp: 0s}\n    endpoints:")):

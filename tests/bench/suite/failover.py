@@ -11,7 +11,6 @@ import datetime
 import math
 import multiprocessing
 import multiprocessing.connection
-import os
 import pathlib
 import random
 import shutil
@@ -23,8 +22,8 @@ import traceback
 import pytest
 
 import common
+import far
 
-os.environ["GTM_BUILD"] = str(common.BUILD)
 sys.path.insert(0, str(common.ROOT / "tests" / "wan"))
 
 import wan_bed  # noqa: E402
@@ -68,10 +67,11 @@ SCENARIOS = {
     "etcd": Scenario(f"etcd away for {wan_rounds.ETCD_AWAY_S} s (one round)", ("etcd",), peer=True),
 }
 WAYS = {"switchover": " a → b", "switchback": " b → a"}
-METHOD = """
+BED = """
 Three regions with round trips of {trips} ms (a-b, a-c, b-c), {setup.loss_percent:g} % loss and {setup.mbit} Mbit/s; data {place}; pgbench at up to
-{setup.rate} transactions/s. The primary and etcd's leader are in a. The gap is the longest time between two acknowledged writes of a client
-beside the primary, from the event until the group is whole again. A failed round counts as an endless gap. See tests/wan/README.md."""
+{setup.rate} transactions/s. tests/wan/README.md has the method."""
+METHOD = """The primary and etcd's leader are in a. The gap is the longest time between two acknowledged writes of a client beside the primary,
+from the event until the group is whole again. A failed round counts as an endless gap."""
 
 
 def setup_of(options, **more):
@@ -80,9 +80,8 @@ def setup_of(options, **more):
 
 
 def describe(setup):
-    if os.geteuid() != 0:
-        raise common.Unable("the WAN bed needs root, for its namespaces")
-    return METHOD.format(setup=setup, trips="/".join(f"{ms:g}" for ms in setup.round_trips_ms), place="on the disk" if setup.disk else "in memory")
+    far.require_root()
+    return BED.format(setup=setup, trips="/".join(f"{ms:g}" for ms in setup.round_trips_ms), place="on the disk" if setup.disk else "in memory")
 
 
 def leave(*_):
@@ -211,7 +210,7 @@ def tell(report, results):
 
 
 def run(options, report, _scratch, _net):
-    print(describe(setup_of(options)), flush=True)
+    print(describe(setup_of(options)), METHOD, sep="\n", flush=True)
     if not options.no_peers:
         if not shutil.which("patroni"):
             raise common.Unable("Patroni is not installed: run deploy/install-deps --bench, or leave it out with --no-peers")

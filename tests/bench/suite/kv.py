@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Keys and values with 60 ms between regions, beside a plain client of the same etcd and beside etcdctl make-mirror.
+"""Keys and values between regions that are far apart, beside a plain client of the same etcd and beside etcdctl make-mirror.
 
-Three gtmd of one cluster and three members of etcd (election time-out 0.6 s, as kv.md advises), one of each in a region; what leaves a region goes
-through far_proxy.py. Two writers a region write one key after the other; a plain one gives up after 3 s. gtm's own etcd is not
-delayed. A lost region is its member killed and cut off, so that nobody is told; its writers do not count.
+Each region has a gtmd, a member of gtm's own etcd, and a member of the group's etcd, whose election time-out is ten of the longest round
+trip, as kv.md advises. Two writers a region write one key after the other; a plain one gives up after 3 s. A lost region is cut off and
+its member of the group's etcd is killed, so that nobody is told; its writers do not count.
 The election is timed beside them, from the cut until a member that is left names a new leader; these are asked every 20 ms.
 """
 import base64
@@ -14,18 +14,16 @@ import json
 import os
 import statistics
 import subprocess
-import sys
 import threading
 import time
 
 import common
-from common import BUILD, ROOT, wait_for
+import far
+import cluster_harness as h
+import kv_world
+from common import wait_for
 
-os.environ["GTM_BUILD"] = str(BUILD)
-sys.path.insert(0, str(ROOT / "tests" / "e2e"))
-
-DELAY_MS, PLAIN_S = 30, 3.0
-FAR_CLIENT, FAR_PEER = 12379, 12380
+PLAIN_S, SHORTEST_BEAT_MS = 3.0, 60
 MOVED_BAR_S, LOST_BAR_S = 0.5, 2.0
 NUMBERS = itertools.count()
 
@@ -53,40 +51,40 @@ class Writer(threading.Thread):
         return sum(began > moment and key is not None for began, _, key in self.writes) >= 3
 
 
+class Beside(h.OverWan):
+    """For a further etcd, on other addresses of the same regions."""
+
+    def __init__(self, wan, host, etcd_flags=()):
+        super().__init__(wan, etcd_flags)
+        self.host = host
+
+    def etcd(self, index):
+        return self.wan.address(self.wan.regions[index], self.host)
+
+
+class Node(kv_world.Kv, h.Node):
+    pass
+
+
 class Bench:
-    def __init__(self, stack):
-        import cluster_harness as h  # pylint: disable=import-outside-toplevel
-        import kv_world  # pylint: disable=import-outside-toplevel
-        self.regions, self.b64, self.acknowledged = h.REGIONS, kv_world.b64, set()
-        self.source = h.Etcd(3, first=111)
+    def __init__(self, stack, options):
+        place, beat_ms = far.place(stack, options), max(SHORTEST_BEAT_MS, round(max(options.round_trips)))
+        self.wan, self.regions, self.b64, self.acknowledged = place.wan, h.REGIONS, kv_world.b64, set()
+        timers = f"--heartbeat-interval={beat_ms}", f"--election-timeout={10 * beat_ms}"
+        own, self.source, self.copy, self.mirror = (stack.enter_context(h.Etcd(members, place=at)) for members, at in (
+            (3, place), (3, Beside(self.wan, 12, timers)), (1, Beside(self.wan, 13)), (1, Beside(self.wan, 14))))
         self.members = self.source.members
-        for m in self.members:
-            listen = m.args.index("--listen-peer-urls") + 1
-            m.args = [a if i == listen else a.replace(f":{h.PEER_PORT}", f":{FAR_PEER}") for i, a in enumerate(m.args)]
-            m.args += ["--heartbeat-interval", "60", "--election-timeout", "600"]
-        self.copy, self.mirror, own = (stack.enter_context(h.Etcd(1, first=first)) for first in (121, 125, 131))
-        ways = [f"{m.address}:{FAR_CLIENT}={h.CLIENT_PORT}" for m in (*self.members, *self.copy.members)]
-        ways += [f"{m.address}:{FAR_PEER}={h.PEER_PORT}" for m in self.members]
-        self.proxy = stack.enter_context(subprocess.Popen([sys.executable, ROOT / "tests/bench/suite/far_proxy.py", str(DELAY_MS), *ways],
-                                                          stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True))
-        self.tell("heal nobody")
-        stack.enter_context(self.source)
-        self.nodes = [type("Node", (kv_world.Kv, h.Node), {})(h.address(1 + i), f"n{i}", region, own.urls) for i, region in enumerate(h.REGIONS)]
+        self.nodes = [Node(place.node(region, 0, 1), f"n{i}", region, own.urls[i:] + own.urls[:i], prefix=place.prefix(region))
+                      for i, region in enumerate(h.REGIONS)]
         for node in self.nodes:
             stack.callback(node.close)
         self.start_nodes()
-        far = [f"http://{m.address}:{FAR_CLIENT}" for m in (*self.members, *self.copy.members)]
-        files = [{"name": "cluster.yaml", "text": kv_world.config(far[:3], far[3:])}]
+        files = [{"name": "cluster.yaml", "text": kv_world.config(self.source.urls, self.copy.urls)}]
         wait_for(lambda: self.nodes[0].post("/intent", {"files": files, "reason": "bench"}).status == 200, "the intent is applied")
 
-    def tell(self, line):
-        print(line, file=self.proxy.stdin, flush=True)
-        if not self.proxy.stdout.readline():
-            raise common.Unable("the proxy has ended")
-
     def start_nodes(self):
-        for node, member in zip(self.nodes, self.members):
-            self.tell(f"near {member.address} {node.spawn_only().process.pid}")
+        for node in self.nodes:
+            node.spawn_only()
         wait_for(lambda: all(node.up() for node in self.nodes), "all gtmd answer")
 
     def leader(self):
@@ -143,7 +141,7 @@ class Bench:
         writers = {who: self.writers(who, [i for i in range(3) if i != old.index]) for who in ("gtm", "plain")}
 
         def event():
-            self.tell(f"cut {old.address}")
+            self.wan.cut(self.regions[old.index])
             began = time.monotonic()
             old.kill()
             wait_for(lambda: any(m.status().get("leader") not in (None, before["leader"]) for m in left), "a new leader", every_s=0.02)
@@ -151,7 +149,7 @@ class Bench:
         self.around(writers["gtm"] + writers["plain"], event)
         own["votes"] = int(wait_for(left[0].status, "its status")["raftTerm"]) - int(before["raftTerm"])
         old.start()
-        self.tell(f"heal {old.address}")
+        self.wan.heal()
         return own | {who: max(b - a for w in some for a, b in itertools.pairwise(end for _, end, key in w.writes if key))
                       for who, some in writers.items()}
 
@@ -188,9 +186,10 @@ def ms(values):
 
 
 def run(options, report, _scratch, _net):
+    far.require_root()
     moves, losses, kept = {"gtm": [], "plain": []}, [], []
     with contextlib.ExitStack() as stack:
-        bench = Bench(stack)
+        bench = Bench(stack, options)
         for n in range(options.failover_rounds):
             for who, results in moves.items():
                 results.append(bench.move(who))
@@ -199,7 +198,7 @@ def run(options, report, _scratch, _net):
             common.say(f"kv: round {n + 1}: {json.dumps([moves['gtm'][-1], moves['plain'][-1], losses[-1], kept[-1]])}")
         missing = bench.missing()
     report.json(bench="kv", moves=moves, losses=losses, deleted_keys_kept=kept, acknowledged=len(bench.acknowledged), missing=missing)
-    report.table(f"Keys and values, {2 * DELAY_MS} ms between regions, {len(losses)} rounds",
+    report.table(f"Keys and values, {far.trips(options)}, {len(losses)} rounds",
                  ("", "a write", "leader moved: slowest write, median", "worst", "unanswered", "its region lost: no write, median", "worst"),
                  [(who, ms([r[2] for r in results])[0], *ms([r[0] for r in results]), sum(r[1] for r in results), *ms([loss[who] for loss in losses]))
                   for who, results in moves.items()] +
@@ -209,7 +208,8 @@ def run(options, report, _scratch, _net):
                   f"Elections whose first vote was split: {sum(loss['votes'] > 1 for loss in losses)}.",
                   "Keys deleted in an absence that stayed in the copy: " + ", ".join(f"{who} {sum(k[who] for k in kept)}" for who in kept[0])])
     slowest_s, lost_s = max(r[0] for r in moves["gtm"]), max(loss["gtm"] for loss in losses)
-    report.bar("kv: leader moved, slowest write", f"{slowest_s * 1000:.0f} ms", slowest_s <= MOVED_BAR_S, f"≤ {MOVED_BAR_S * 1000:.0f} ms")
-    report.bar("kv: its region lost, longest time without a write", f"{lost_s:.2f} s", lost_s <= LOST_BAR_S, f"≤ {LOST_BAR_S:.0f} s")
+    report.bar("kv: leader moved, slowest write", f"{slowest_s * 1000:.0f} ms", slowest_s <= MOVED_BAR_S,
+               f"≤ {MOVED_BAR_S * 1000:.0f} ms (set for 60 ms)")
+    report.bar("kv: its region lost, longest time without a write", f"{lost_s:.2f} s", lost_s <= LOST_BAR_S, f"≤ {LOST_BAR_S:.0f} s (set for 60 ms)")
     report.bar("kv: acknowledged writes lost", f"{missing} of {len(bench.acknowledged)}", missing == 0, "0")
     report.bar("kv: deleted keys that stay in a copy", str(sum(k["gtm"] for k in kept)), not any(k["gtm"] for k in kept), "0")

@@ -2,23 +2,18 @@
 """Redis under gtm, under Sentinel, and moved by its own FAILOVER: for how long nothing can be written, and what is lost."""
 import contextlib
 import json
-import os
 import random
 import shutil
 import statistics
-import sys
 import threading
 import time
 
 import common
-
-os.environ["GTM_BUILD"] = str(common.BUILD)
-sys.path.insert(0, str(common.ROOT / "tests" / "e2e"))
-
-from cluster_harness import REGIONS, OverWan  # noqa: E402
-from group_harness import WRITER  # noqa: E402
-from netns_harness import Wan, in_netns  # noqa: E402
-from redis_harness import APPENDS, Client, Refused, Sentinel, Server, Writer, redis_group  # noqa: E402
+import far
+from cluster_harness import REGIONS
+from group_harness import WRITER
+from netns_harness import in_netns
+from redis_harness import APPENDS, Client, Refused, Sentinel, Server, Writer, redis_group
 
 GTM, PLAIN, SENTINEL = "gtm", "plain FAILOVER", "Sentinel, 1 s"
 EVENTS = {"redis-planned": "Redis, a planned move",
@@ -27,11 +22,12 @@ EVENTS = {"redis-planned": "Redis, a planned move",
 PLANNED_BAR_S, LOST_BAR_S = 0.15, 2.0
 PAUSE_S, GIVE_UP_S, AFTER_S = 0.002, 0.25, 0.3
 METHOD = """Three Redis in each system, without persistence; where the master is killed, with appendfsync always, since nothing else
-outlasts it to be counted. No delay between regions. gtm has three gtmd and three etcd members (election 500 ms), on_store_loss:
+outlasts it to be counted. The regions have {trips}. gtm has three gtmd and three etcd members, on_store_loss:
 promise, failover.after: 1s, and loses the region's with the master; Sentinel has three, down-after 1000 ms, and loses one. To shorten the rounds its
 Sentinels ask for INFO every second, and its old master is sent to the new one afterwards. A client writes every 2 ms. It finds the
-master by gtm's name, without a cache; by asking a Sentinel every 10 ms; after plain FAILOVER by trying all in turn. In a cut it
-gives a write 0.25 s. Without writes: the longest time between two acknowledgements outside the lost region. Lost: acknowledged to
+master by gtm's name, without a cache; by asking a Sentinel every 10 ms; after plain FAILOVER by trying all in turn. It stands beside
+whichever server it asks, except in a cut: then it lives in the third region, and gives a write 0.25 s beyond the longest round trip.
+ Without writes: the longest time between two acknowledgements outside the lost region. Lost: acknowledged to
 a client, and missing afterwards. Unanswered: sent without an answer, and missing. Stated: the system's own count. It agrees in a
 round if it has all the lost writes, and beyond them none but unanswered ones."""
 
@@ -44,8 +40,8 @@ def living_in(wan, region, writer):
 
 
 class Gtm:
-    def __init__(self, stack, wan, settings):
-        self.group = stack.enter_context(redis_group(wan and OverWan(wan), settings))
+    def __init__(self, stack, place, settings):
+        self.group = stack.enter_context(redis_group(place, settings))
         self.group.world.apply(self.group.intent("{mode: auto, cooldown: 0s, after: 1s}"))
 
     def master(self):
@@ -187,7 +183,7 @@ def refuses(server):
     return server.info().get("min_slaves_good_slaves") == "0"
 
 
-def cut(wan, systems):
+def cut(wan, systems, give_up_s):
     """Both in the same moment. Returns their writers."""
     olds = {SENTINEL: systems[SENTINEL].master()}
     region = olds[SENTINEL].region
@@ -195,8 +191,8 @@ def cut(wan, systems):
         systems[GTM].move(None, region)
     olds[GTM] = systems[GTM].master()
     with contextlib.ExitStack() as stack:
-        far = elsewhere(olds[GTM])
-        outside = {name: living_in(wan, far, s.writer(far, timeout_s=GIVE_UP_S)) for name, s in systems.items()}
+        third = elsewhere(olds[GTM])
+        outside = {name: living_in(wan, third, s.writer(third, timeout_s=give_up_s)) for name, s in systems.items()}
         inside = {name: living_in(wan, region, Writer(lambda at=old.address: [at], PAUSE_S, 5.0, old.port)) for name, old in olds.items()}
         for writer in (*outside.values(), *inside.values()):
             stack.enter_context(writer).wait()
@@ -211,17 +207,20 @@ def cut(wan, systems):
     return {name: [outside[name], inside[name]] for name in systems}
 
 
-def measure(event, rounds):
+def measure(event, options):
     planned, kills = event == "redis-planned", event == "redis-killed"
     with contextlib.ExitStack() as stack:
-        wan, settings = stack.enter_context(Wan(REGIONS)) if event == "redis-cut" else None, APPENDS if kills else ""
-        systems = {GTM: Gtm(stack, wan, settings)}
+        place, settings = far.place(stack, options), APPENDS if kills else ""
+        systems = {GTM: Gtm(stack, place, settings)}
         hosts = systems[GTM].group.hosts
         systems[SENTINEL] = Watched(stack, hosts, settings)
         if planned:
             systems[PLAIN] = Plain(stack, hosts, settings)
-        for n in range(rounds):
-            writers = cut(wan, systems) if wan else {name: alone(systems[name], kills) for name in list(systems)[::-1 if n % 2 else 1]}
+        for n in range(options.failover_rounds):
+            if event == "redis-cut":
+                writers = cut(place.wan, systems, GIVE_UP_S + max(options.round_trips) / 1000)
+            else:
+                writers = {name: alone(systems[name], kills) for name in list(systems)[::-1 if n % 2 else 1]}
             found = {name: finding(system, writers[name], not planned) for name, system in systems.items()}
             common.say(f"{event} {n + 1}: {json.dumps(found)}")
             yield found
@@ -231,7 +230,7 @@ def agrees(found):
     return found["stated"] is not None and found["lost"] <= found["stated"] <= found["lost"] + found["unanswered"]
 
 
-def tell(report, event, rounds):
+def tell(report, event, rounds, options):
     rows = []
     for name in rounds[0]:
         found = [r[name] for r in rounds]
@@ -240,25 +239,26 @@ def tell(report, event, rounds):
                      sum(f["lost"] for f in found), sum(f["unanswered"] for f in found),
                      *((sum(stated), f"{sum(map(agrees, found))} of {len(found)}") if stated else ("-", "-"))])
         report.json(bench="redis", event=event, system=name, rounds=found)
-    report.table(EVENTS[event], ["", "without writes, median ms", "least", "most", "lost", "unanswered", "stated", "agrees"], rows, [METHOD])
+    report.table(EVENTS[event], ["", "without writes, median ms", "least", "most", "lost", "unanswered", "stated", "agrees"], rows,
+                 [METHOD.format(trips=far.trips(options))])
     ours = [r[GTM] for r in rounds]
     median_s, lost, exact = statistics.median(f["gap_s"] for f in ours), sum(f["lost"] for f in ours), sum(map(agrees, ours))
     if event == "redis-planned":
-        report.bar(EVENTS[event], f"{1000 * median_s:.0f} ms, {lost} lost", median_s <= PLANNED_BAR_S and not lost, "median ≤ 150 ms, 0 lost")
+        report.bar(EVENTS[event], f"{1000 * median_s:.0f} ms, {lost} lost", median_s <= PLANNED_BAR_S and not lost,
+                   "median ≤ 150 ms (set without delay), 0 lost")
     else:
         worst_s = max(f["gap_s"] for f in ours)
-        report.bar(EVENTS[event], f"{worst_s:.2f} s", worst_s <= LOST_BAR_S, "≤ 2 s")
+        report.bar(EVENTS[event], f"{worst_s:.2f} s", worst_s <= LOST_BAR_S, "≤ 2 s (set without delay)")
         report.bar(EVENTS[event] + ": loss counted exactly", f"{exact} of {len(rounds)}", exact == len(rounds), "always")
 
 
 def run(options, report, _scratch, _net):
     if not shutil.which("redis-server"):
         raise common.Unable("redis-server is not installed: run deploy/install-deps --bench")
+    far.require_root()
     for event in [e for e in EVENTS if e in (options.scenario or EVENTS)]:
-        if event == "redis-cut" and os.geteuid() != 0:
-            raise common.Unable("redis-cut needs root, for network namespaces")
         try:
-            rounds = list(measure(event, options.failover_rounds))
+            rounds = list(measure(event, options))
         except (AssertionError, OSError, Refused) as e:
             raise common.Unable(f"{event}: {e}") from e
-        tell(report, event, rounds)
+        tell(report, event, rounds, options)

@@ -1,0 +1,97 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A cluster on the WAN bed (tests/wan) in which nothing fails: how often does gtm think otherwise?"""
+import collections
+import contextlib
+import datetime
+import json
+import time
+
+import common
+import failover
+from wan_bed import ALL, NAMES
+from wan_gtm import GtmBed
+
+SETTLE_S, LOOK_S, PROGRESS_S = 10, 1.0, 300
+PROBLEMS, ETCD, LEADERS, MOVES, ANSWERS, EVENTS = "problems", "elections of etcd", "elections of gtm", "moves", "changed answers", "other events"
+
+
+class Observer:
+    """Problems are polled, so one that lasts less than a second may be missed. Events and answers are all seen."""
+
+    def __init__(self, bed, stack):
+        self.bed, self.counts = bed, collections.Counter()
+        self.logs = [stack.enter_context(open(bed.dir / f"node-{n}.log", encoding="utf-8")) for n in NAMES]
+        self.unread = dict.fromkeys(self.logs, "")
+        for log in self.logs:
+            log.read()
+        self.answers, self.term, self.operations, self.problems = len(bed.history.answers), self.etcd_term(), set(), self.present_problems()
+        self.standing = list(self.problems.values())
+
+    def note(self, kind, text):
+        self.counts[kind] += 1
+        common.say(f"{datetime.datetime.now(datetime.timezone.utc):%T} {kind} {self.counts[kind]}: {text}")
+
+    def etcd_term(self):
+        return max(int(self.bed.etcd(r).get("raftTerm", 0)) for r in ALL)
+
+    def present_problems(self):
+        return {(p["name"], p["subject"]): f"{p['severity']} {p['name']} of {p['subject']}, at {NAMES[r]}: {p['detail']}"
+                for r in ALL for p in self.bed.get(r, "/problems").get("items", ())}
+
+    def new_events(self):
+        for log in self.logs:
+            *lines, self.unread[log] = (self.unread[log] + log.read()).split("\n")
+            yield from (json.loads(line) for line in lines if '"subsystem":"event"' in line)
+
+    def look(self):
+        before, self.problems = self.problems, self.present_problems()
+        for key in self.problems.keys() - before.keys():
+            self.note(PROBLEMS, self.problems[key])
+        for self.term in range(self.term + 1, self.etcd_term() + 1):
+            self.note(ETCD, f"term {self.term}")
+        for event in self.new_events():
+            text = f"{event['node']}: {event['msg']} of {event['subject']}, {event['from']} → {event['to']}: {event['cause']}"
+            if event["msg"] == "OperationChanged" and event["subject"] not in self.operations:
+                self.operations.add(event["subject"])
+                self.note(MOVES, text)
+            else:
+                # A leader that has only lost sight of etcd for a moment returns from "isolated" without an election.
+                self.note(LEADERS if (event["msg"], event["from"], event["to"]) == ("ModeChanged", "follow", "lead") else EVENTS, text)
+        for answer in self.bed.history.answers[self.answers:]:
+            self.answers += 1
+            self.note(ANSWERS, f"{NAMES[answer.region]} answers {answer.name} with {answer.regions}")
+
+
+def soak(bed, seconds, report):
+    time.sleep(SETTLE_S)
+    with contextlib.ExitStack() as stack:
+        observer, began, told = Observer(bed, stack), time.time(), time.time()
+        for text in observer.standing:
+            common.say(f"stands from the start: {text}")
+        bed.wan.late_ms()
+        while time.time() < began + seconds:
+            time.sleep(LOOK_S)
+            observer.look()
+            if time.time() > told + PROGRESS_S:
+                told = time.time()
+                common.say(f"after {told - began:.0f} s: {dict(observer.counts) or 'nothing'}")
+    gap_s = failover.wan_rounds.longest_gap([a for a in bed.history.since(began - SETTLE_S) if a.kind == "local"], began, time.time())
+    counts, late_ms = {kind: observer.counts[kind] for kind in (PROBLEMS, ETCD, LEADERS, MOVES, ANSWERS, EVENTS)}, bed.wan.late_ms()
+    counts.update({"rows lost": len(bed.lost(bed.wait_whole())), "rows by a second primary": len(bed.history.second_primary())})
+    report.json(bench="calm", seconds=seconds, counts=counts, standing=observer.standing, gap_s=gap_s, late_ms=late_ms)
+    report.table(f"{seconds:g} s without a fault", ["", "count"], counts.items(),
+                 [f"The longest gap between acknowledged writes was {gap_s:.2f} s. The wire was at most {late_ms:.0f} ms late.",
+                  *(f"Stood from the start: {text}" for text in observer.standing)])
+    for kind, count in counts.items():
+        if kind != EVENTS:
+            report.bar(f"calm: {kind}", str(count), not count, "0")
+
+
+def run(options, report, _scratch, _net):
+    setup = failover.setup_of(options, logs=f"{options.keep_logs or common.BENCH}/calm")
+    print(f"{failover.describe(setup)} The logs go to {setup.logs}.", flush=True)
+    try:
+        with GtmBed(setup) as bed:
+            soak(bed, options.minutes * 60, report)
+    except AssertionError as e:
+        raise common.Unable(str(e)) from e
