@@ -1,12 +1,14 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The network of the partition tests does what they rely on: delay, loss and duplicates by seed, cuts of one direction."""
+"""The network of the partition tests does what they rely on: delay, loss and duplicates by seed, cuts of one direction,
+stalls, bandwidth, and jitter that keeps the order.
+"""
 import contextlib
 import socket
 import time
 
 import pytest
 
-from harness import wait_for
+from harness import DEADLINE_S, wait_for
 from netns_harness import Wan, in_netns
 
 REGIONS = ("a", "b", "c")
@@ -88,6 +90,31 @@ def test_loss_and_duplicates(wan):
         assert 230 <= lost <= 370, lost
         assert 40 <= twice <= 110, twice
         assert wan.counts()["lost"] == lost
+
+
+def send_and_receive(wan, count, size=10):
+    """The numbers of datagrams from a in the order in which they reach b."""
+    with udp(wan, "a") as a, udp(wan, "b") as b:
+        for n in range(count):
+            a.sendto(str(n).rjust(size).encode(), (wan.address("b", 1), 4000))
+        b.settimeout(DEADLINE_S)
+        return [int(b.recv(size)) for _ in range(count)]
+
+
+def test_far_regions_keep_the_order_and_a_stall_loses_nothing(wan):
+    wan.spread()
+    assert send_and_receive(wan, 50) == list(range(50))
+    start = time.monotonic()
+    wan.stall("a", 0.5)
+    assert send_and_receive(wan, 50) == list(range(50))
+    assert time.monotonic() - start >= 0.5
+
+
+def test_bandwidth_is_bounded(wan):
+    wan.set("a", "b", mbit=1)
+    start = time.monotonic()
+    assert send_and_receive(wan, 10, size=1000) == list(range(10))
+    assert time.monotonic() - start >= 10 * 1000 * 8 / 1e6
 
 
 def test_wrong_orders_are_refused(wan):

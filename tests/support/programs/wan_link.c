@@ -43,7 +43,7 @@
 #define NOT_ALLOWED 77
 
 struct site {
-    char netns[64];
+    const char *netns;
     unsigned number;
     int fd;
 };
@@ -207,6 +207,18 @@ static int choose_bundles(int from)
     return ioctl(sites[from].fd, TUNSETOFFLOAD, offloads);
 }
 
+/* Splits NAME=NUMBER in place. */
+static int split_setting(char *word, unsigned *value)
+{
+    char *equals = strchr(word, '='), *end = NULL;
+    if (!equals)
+        return -1;
+    *equals = 0;
+    unsigned long number = strtoul(equals + 1, &end, 10);
+    *value = (unsigned)number;
+    return end == equals + 1 || *end || number > UINT32_MAX ? -1 : 0;
+}
+
 static int set_line(char *from, char *to, char *rest)
 {
     int a = from ? site_of(from) : -1, b = to ? site_of(to) : -1;
@@ -214,10 +226,9 @@ static int set_line(char *from, char *to, char *rest)
         return -1;
     struct line next = lines[a][b];
     char *more = NULL;
-    for (char *word = strtok_r(rest, " ", &more); word; word = strtok_r(NULL, " ", &more)) {
+    for (char *name = strtok_r(rest, " ", &more); name; name = strtok_r(NULL, " ", &more)) {
         unsigned value = 0;
-        char name[16];
-        if (sscanf(word, "%15[a-z_]=%u", name, &value) != 2)
+        if (split_setting(name, &value))
             return -1;
         if (strcmp(name, "delay_us") == 0)
             next.delay_us = value;
@@ -301,7 +312,8 @@ static int open_sites(int argc, char **argv)
 {
     for (int i = 2; i < argc && sites_count < SITES_MAX; i++) {
         struct site *site = &sites[sites_count++];
-        if (sscanf(argv[i], "%63[^=]=%u", site->netns, &site->number) != 2 || open_site(site)) {
+        site->netns = argv[i];
+        if (split_setting(argv[i], &site->number) || open_site(site)) {
             fprintf(stderr, "wan_link: %s: %s\n", argv[i], strerror(errno));
             return errno == EPERM || errno == EACCES || errno == ENOENT ? NOT_ALLOWED : 1;
         }

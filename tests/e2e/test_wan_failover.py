@@ -1,0 +1,65 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A PostgreSQL group on the WAN bed (tests/wan) moves safely at the default settings, and the bed's checks can fail."""
+import random
+import sys
+
+from harness import ROOT
+from lengths import long
+
+sys.path.insert(0, str(ROOT / "tests" / "wan"))
+
+from wan_bed import Setup  # noqa: E402
+from wan_gtm import GtmBed  # noqa: E402
+from wan_history import History, longest_gap  # noqa: E402
+from wan_rounds import A, B, Round  # noqa: E402
+
+
+def history(*lines):
+    found = History()
+    for line in lines:
+        found.take(line)
+    return found
+
+
+def test_the_checks_see_a_lost_row_and_a_second_primary():
+    sound = ["ack local 0 1.0 1.1 10 0 1", "ack local 0 1.2 3.2 12 0 1", "ack local 1 3.0 3.1 30 1 2", "read 0 3.15 t 10", "read 1 3.3 f 30"]
+    assert not history(*sound).lost({10, 12, 30}, 9) and not history(*sound).second_primary() and not history(*sound).stale_reads(0)
+    assert [a.id for a in history(*sound).lost({10, 30}, 9)] == [12]
+    assert [a.id for a in history(*sound, "ack local 0 3.2 3.3 32 0 1").second_primary()] == [32]
+    assert [a.id for a in history(*sound, "ack local 2 3.2 3.3 33 2 2").second_primary()] == [33]
+    assert [r.begun for r in history(*sound, "read 0 3.4 f 12").stale_reads(0)] == [3.4]
+
+
+def test_a_gap_counts_from_the_last_write_and_also_while_it_is_open():
+    acks = history("ack local 0 0 1 10 0 1", "ack local 0 1 2 20 0 1", "ack local 1 4 5 30 1 2").acks
+    assert [longest_gap(acks, *span) for span in ((3, 6), (3, 9), (5, 6))] == [3, 4, 1]
+    assert longest_gap([], 3, 5) == 2
+
+
+def assert_safe(bed, primary):
+    assert not bed.lost(primary) and not bed.history.second_primary()
+
+
+def test_a_switchover_and_a_lost_region_keep_every_row():
+    with GtmBed(Setup(rate=0)) as bed:
+        bed.switch(A, B)
+        bed.wait_writes(0, but=A)
+        assert bed.wait_whole() == B
+        assert_safe(bed, B)
+        bed.move_etcd_leader(B)
+        bed.wait_whole()
+        bed.lose_region(B)
+        first = bed.wait_writes(bed.history.acks[-1].ended, but=B)  # the clients that go by the name have followed, too
+        assert first.timeline >= 3
+        assert_safe(bed, first.member)
+        # The check reads the real table.
+        bed.sql(first.member, f"DELETE FROM history WHERE id = {first.id}")
+        assert bed.lost(first.member) == [first]
+
+
+@long
+def test_cuts_and_a_second_failure_under_load_keep_every_row():
+    with GtmBed(Setup(rate=20, scale=1)) as bed:
+        for event in ("cut_out", "cut_in", "after_switchover", "after_failover"):
+            found = Round(bed, random.Random(1), {}).play(event)
+            assert found["rows"] and (found["lost"], found["second_primary"]) == (0, 0), (event, found)
