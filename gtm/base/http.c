@@ -28,7 +28,6 @@
 #define BODY_MAX_DEFAULT    (1u << 20)
 #define CONN_LIFE_S         300L /* a balancer, a name or a certificate may have changed since */
 #define NAME_LIFE_S         2L   /* a pod that starts again has its name at a new address */
-#define ADDRESS_BYTES       80
 #define USER_AGENT          "gtm/" GTM_VERSION
 
 struct pool { /* one that new requests use, older ones until their requests end */
@@ -120,6 +119,13 @@ static void sweep(struct gtm_http *http)
     }
 }
 
+/* curl has one code for a handshake that was refused and for one whose connection broke. It names
+ * OpenSSL's error in the first case, and the system's error or the early end in the second. */
+static bool handshake_was_cut(const struct gtm_http_request *r)
+{
+    return !strstr(r->error, "SSL routines") || strstr(r->error, "unexpected eof");
+}
+
 static int code_of(const struct gtm_http_request *r, CURLcode code)
 {
     if (r->over)
@@ -136,8 +142,9 @@ static int code_of(const struct gtm_http_request *r, CURLcode code)
         return GTM_EUNREACHABLE;
     case CURLE_OUT_OF_MEMORY:
         return GTM_ENOMEM;
-    case CURLE_PEER_FAILED_VERIFICATION:
     case CURLE_SSL_CONNECT_ERROR:
+        return handshake_was_cut(r) ? GTM_EIO : GTM_EDENIED;
+    case CURLE_PEER_FAILED_VERIFICATION:
     case CURLE_SSL_CERTPROBLEM:
     case CURLE_SSL_CACERT_BADFILE:
     case CURLE_SSL_CIPHER:
@@ -150,23 +157,13 @@ static int code_of(const struct gtm_http_request *r, CURLcode code)
     }
 }
 
-static void address_of(const struct gtm_http_request *r, char out[ADDRESS_BYTES])
-{
-    char *ip = NULL;
-    long port = 0;
-    out[0] = 0;
-    curl_easy_getinfo(r->easy, CURLINFO_PRIMARY_IP, &ip);
-    curl_easy_getinfo(r->easy, CURLINFO_PRIMARY_PORT, &port);
-    if (ip && *ip)
-        snprintf(out, ADDRESS_BYTES, strchr(ip, ':') ? "[%s]:%ld" : "%s:%ld", ip, port);
-}
-
 static void finish(struct gtm_http_request *r, int code, const char *text)
 {
-    char address[ADDRESS_BYTES];
+    char address[HTTP__ADDRESS_BYTES];
     struct gtm_error err = {0};
     long status = 0;
-    address_of(r, address);
+    http__address(r->easy, address);
+    uint64_t rtt_us = code == GTM_OK ? http__rtt_us(r->easy) : 0;
     curl_easy_getinfo(r->easy, CURLINFO_RESPONSE_CODE, &status);
     take_out(r);
     if (code != GTM_OK)
@@ -179,6 +176,7 @@ static void finish(struct gtm_http_request *r, int code, const char *text)
         .body_len = r->body.len,
         .address = address,
         .latency_us = (gtm_mono_ns(gtm_clock_system()) - r->start_ns) / 1000u,
+        .rtt_us = rtt_us,
         .err = &err,
         .retry_after_ms = status >= 300 ? http__retry_after_ms(r->easy) : 0,
     };
@@ -479,6 +477,11 @@ int gtm_http_start(struct gtm_http *http, const struct gtm_http_ask *ask,
     if (ret_request)
         *ret_request = r;
     return GTM_OK;
+}
+
+bool gtm_http_was_sent(const struct gtm_http_request *request)
+{
+    return request && request->reached > 0;
 }
 
 void gtm_http_cancel(struct gtm_http_request *request)

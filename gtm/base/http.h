@@ -65,6 +65,7 @@ struct gtm_http_result {
     uint64_t latency_us; /* from the start to the end */
     const struct gtm_error *err;
     uint64_t retry_after_ms; /* Retry-After (RFC 9110 10.2.3), at most a day; 0 = none, or past */
+    uint64_t rtt_us; /* the connection's shortest round trip, as the kernel has it; 0 = unknown */
 };
 typedef void gtm_http_done_fn(void *arg, const struct gtm_http_result *result);
 /* A piece of a streamed answer whose status is 200. Return false to end the request (done comes
@@ -102,6 +103,8 @@ void gtm_http_free(struct gtm_http *http);
 /* Starts a request; everything is copied. GTM_EINVAL, GTM_ENOMEM, GTM_ELIMIT (over 4,096 wait). */
 int gtm_http_start(struct gtm_http *http, const struct gtm_http_ask *ask,
                    struct gtm_http_request **ret_request) GTM_MUST_CHECK;
+/* May a byte of it have left by now? NULL: no. */
+bool gtm_http_was_sent(const struct gtm_http_request *request);
 /* Ends a request before its done: closes its connection when it is under way. NULL is fine. */
 void gtm_http_cancel(struct gtm_http_request *request);
 /* Closes idle connections, so that the next request connects anew. */

@@ -27,6 +27,11 @@ unsigned http__pool_count(const struct http__pool *pool); /* transfers in it */
 /* The next transfer that ended, or NULL. It stays in the pool until removed. */
 CURL *http__pool_ended(struct http__pool *pool, CURLcode *ret_code);
 
+/* Of a transfer's connection; see address and rtt_us in http.h. */
+#define HTTP__ADDRESS_BYTES 80
+void http__address(CURL *easy, char out[HTTP__ADDRESS_BYTES]);
+uint64_t http__rtt_us(CURL *easy);
+
 /* http_headers.c; see retry_after_ms and struct gtm_http_sign in http.h. */
 uint64_t http__retry_after_ms(CURL *easy);
 bool http__sign_good(const struct gtm_http_ask *ask);

@@ -16,8 +16,10 @@
 
 #include <event2/event.h>
 #include <event2/event_struct.h>
+#include <linux/tcp.h>
 #include <netinet/in.h>
-#include <netinet/tcp.h>
+#include <stdio.h>
+#include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -246,4 +248,26 @@ CURL *http__pool_ended(struct http__pool *pool, CURLcode *ret_code)
         return msg->easy_handle;
     }
     return NULL;
+}
+
+void http__address(CURL *easy, char out[HTTP__ADDRESS_BYTES])
+{
+    char *ip = NULL;
+    long port = 0;
+    out[0] = 0;
+    curl_easy_getinfo(easy, CURLINFO_PRIMARY_IP, &ip);
+    curl_easy_getinfo(easy, CURLINFO_PRIMARY_PORT, &port);
+    if (ip && *ip)
+        snprintf(out, HTTP__ADDRESS_BYTES, strchr(ip, ':') ? "[%s]:%ld" : "%s:%ld", ip, port);
+}
+
+uint64_t http__rtt_us(CURL *easy)
+{
+    curl_socket_t fd = CURL_SOCKET_BAD;
+    struct tcp_info info = {0};
+    socklen_t len = sizeof(info);
+    if (curl_easy_getinfo(easy, CURLINFO_ACTIVESOCKET, &fd) != CURLE_OK || fd == CURL_SOCKET_BAD ||
+        getsockopt(fd, IPPROTO_TCP, TCP_INFO, &info, &len) != 0)
+        return 0;
+    return info.tcpi_min_rtt == UINT32_MAX ? 0 : info.tcpi_min_rtt;
 }

@@ -253,8 +253,7 @@ int gtm_cluster_open(const struct gtm_cluster_opts *opts, int lock_fd, struct gt
     c->mode_since_ms = opts->started_ms;
     /* With an intent to serve it is as if etcd were away, until the files are right. */
     c->client = gtm_store_etcd_client(&opts->now->node->etcd, opts->loop, opts->clock,
-                                      !gtm_intent_source_empty(opts->now->intent),
-                                      GTM_STORE_PATIENT_MS, err);
+                                      !gtm_intent_source_empty(opts->now->intent), err);
     int rc = c->client ? gtm_store_etcd_open(
                              &(struct gtm_store_etcd_opts){.loop = opts->loop,
                                                            .clock = opts->clock,

@@ -85,11 +85,10 @@ struct gtm_store_etcd_opts {
      * and view/rev. */
     const char *const *prefixes;
 };
-#define GTM_STORE_PATIENT_MS 4000u /* patient_ms of who has no deadline of its own */
-/* A client as a store wants it. files_later, patient_ms: see struct etcdc_opts. NULL with err. */
+/* A client as a store wants it. files_later: see struct etcdc_opts. NULL with err. */
 struct etcdc *gtm_store_etcd_client(const struct gtm_node_etcd *etcd, struct gtm_loop *loop,
                                     const struct gtm_clock *clock, bool files_later,
-                                    unsigned patient_ms, struct gtm_error *err);
+                                    struct gtm_error *err);
 /* The saved copy (if any) is there at the return; a damaged one is moved aside (ret_damage). Locks
  * data_dir as the standalone store does: GTM_ESTATE; what it cannot lock, read or write is no
  * reason not to open, and `unsaved` says so. lock_fd >= 0: the lock that another process sent

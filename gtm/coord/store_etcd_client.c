@@ -5,11 +5,13 @@
 #include "gtm/coord/store_etcd.h"
 #include "gtm/model/tables/node.h"
 
-#define CALL_MS 1000u /* a proposal that its leader took along into death is never answered */
+#define CALL_MS     1000u /* on a LAN; etcdc adds what it measures, up to PATIENT_MS */
+#define PATIENT_MS  4000u
+#define CONNECTIONS 16u /* calls that wait for an election must leave some for those after it */
 
 struct etcdc *gtm_store_etcd_client(const struct gtm_node_etcd *etcd, struct gtm_loop *loop,
                                     const struct gtm_clock *clock, bool files_later,
-                                    unsigned patient_ms, struct gtm_error *err)
+                                    struct gtm_error *err)
 {
     return etcdc_new(&(struct etcdc_opts){.loop = loop,
                                           .files_later = files_later,
@@ -20,7 +22,8 @@ struct etcdc *gtm_store_etcd_client(const struct gtm_node_etcd *etcd, struct gtm
                                           .cert = etcd->cert,
                                           .key = etcd->key,
                                           .call_ms = CALL_MS,
-                                          .patient_ms = patient_ms,
+                                          .patient_ms = PATIENT_MS,
+                                          .connections = CONNECTIONS,
                                           .user = etcd->user,
                                           .password_file = etcd->password_file},
                      err);

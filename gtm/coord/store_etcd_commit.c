@@ -5,7 +5,7 @@
  * Commits go in order, several at a time; one that reads or writes a key that another one under way
  * writes waits for that one, and all after it wait with it. Where nothing can have happened they
  * are sent again until COMMIT_MS have passed. A commit is done when this node's copy shows it, or
- * after SEE_MS.
+ * after SEE_MS. These times grow with the time that etcd takes to answer.
  */
 #include "gtm/coord/store_etcd_txn.h"
 
@@ -20,7 +20,7 @@
 #define COMMIT_MS        3000  /* from gtm_store_commit on */
 #define GIVE_UP_MS       10000 /* until nobody knows */
 #define AGAIN_MS         100
-#define COPY_MS          200 /* without an answer, until it is sent once more */
+#define ANSWERS          4 /* so many usual answer times are added to each of the waits */
 #define SEE_MS           1000
 #define TICK_MS          50
 #define SLOT_TRIES       3
@@ -30,6 +30,11 @@
 static bool writes(const struct gtm_store_change *ch)
 {
     return ch->kind != GTM_STORE_CHECK;
+}
+
+static uint64_t from_now_ms(const struct etcd__store *store, uint64_t ms)
+{
+    return gtm_mono_ms(store->clock) + ms + ANSWERS * (uint64_t)etcdc_answer_ms(store->client);
 }
 
 /* --- which keys are being read and written --- */
@@ -67,7 +72,7 @@ void etcd__settled(struct etcd__txn *txn, enum etcd__stage stage)
     mark(txn, false);
     txn->store->slots[txn->slot].taken = false;
     txn->stage = stage;
-    txn->wait_until_ms = gtm_mono_ms(txn->store->clock) + SEE_MS;
+    txn->wait_until_ms = from_now_ms(txn->store, SEE_MS);
     gtm_timer_soon(txn->store->commit_timer, 0);
 }
 
@@ -185,8 +190,7 @@ static void on_refused(struct etcd__txn *txn, const struct etcdc_answer *answer)
     }
     if (find_conflict(txn, answer)) {
         /* A key may be absent again when a late copy arrives: that one is shut out first. */
-        txn->single = txn->maybe && at == txn->store->slots[txn->slot].revision;
-        if (txn->single)
+        if (txn->maybe && at == txn->store->slots[txn->slot].revision)
             look_next(txn);
         else
             etcd__settled(txn, ETCD__WAIT);
@@ -203,33 +207,17 @@ static void on_refused(struct etcd__txn *txn, const struct etcdc_answer *answer)
         fail(txn, GTM_ECONFLICT, "another node commits under this node's name");
 }
 
-static bool may_copy(const struct etcd__txn *txn, uint64_t now)
-{
-    return txn->store->narrow && !txn->single && now < txn->late_ms;
-}
-
 static void on_commit(void *arg, const struct etcdc_answer *answer)
 {
     struct etcd__txn *txn = arg;
     struct etcd__store *store = txn->store;
     uint64_t now = gtm_mono_ms(store->clock);
     etcd__wrote(store, txn->leased, answer->code, answer->text);
-    txn->unanswered--;
-    txn->maybe =
-        txn->maybe || (answer->code != ETCDC_OK && etcdc_class(answer->code) == ETCDC_AMBIGUOUS);
-    if (txn->unanswered && answer->code != ETCDC_OK)
-        return;
-    if (txn->unanswered) {
-        etcdc_cancel(store->client, txn);
-        txn->unanswered = 0;
-        txn->maybe = true;
-    }
+    txn->maybe = answer->repeated || etcdc_class(answer->code) == ETCDC_AMBIGUOUS;
     if (answer->code == ETCDC_OK && answer->succeeded) {
         etcd__happened(txn, answer->header.revision);
     } else if (answer->code == ETCDC_OK) {
         on_refused(txn, answer);
-    } else if (txn->maybe && may_copy(txn, now)) {
-        return; /* the next copy tells */
     } else if (txn->maybe) {
         look_next(txn);
     } else if (etcdc_class(answer->code) == ETCDC_RETRY_SAFE && now + AGAIN_MS < txn->late_ms) {
@@ -250,15 +238,6 @@ static bool needs_lease(const struct coord__commit *c)
     return false;
 }
 
-static int send_copy(struct etcd__txn *txn)
-{
-    struct etcdc_txn *out = build(txn);
-    int rc = out ? etcdc_commit(txn->store->client, out, 0, on_commit, txn) : ETCDC_E_NOMEM;
-    txn->unanswered += rc == ETCDC_OK;
-    txn->next_ms = gtm_mono_ms(txn->store->clock) + COPY_MS;
-    return rc;
-}
-
 static void send(struct etcd__txn *txn)
 {
     struct etcd__store *store = txn->store;
@@ -269,8 +248,9 @@ static void send(struct etcd__txn *txn)
     gtm_invariant(store->slots[txn->slot].taken,
                   "a commit under way has a slot that tells its outcome");
     txn->stage = ETCD__SENT;
-    txn->maybe = false;
-    int rc = send_copy(txn);
+    struct etcdc_txn *out = build(txn);
+    int rc =
+        out ? etcdc_commit(store->client, out, ETCDC_IDEMPOTENT, on_commit, txn) : ETCDC_E_NOMEM;
     if (rc == ETCDC_OK)
         return;
     etcd__error(rc, rc == ETCDC_E_ARG ? "too large for one transaction" : "", &txn->commit->err);
@@ -377,16 +357,12 @@ static void go_on(struct etcd__txn *txn, uint64_t now)
     bool may = etcd__may_write(store) && now >= txn->next_ms;
     if (txn->stage == ETCD__SEND && may)
         send(txn);
-    else if (txn->stage == ETCD__SENT && may && may_copy(txn, now))
-        txn->single = send_copy(txn) != ETCDC_OK;
-    else if (txn->stage == ETCD__SENT && !txn->unanswered && !may_copy(txn, now))
-        look_next(txn);
     else if (txn->stage == ETCD__LOOK && may)
         etcd__look(txn);
     else if (txn->stage == ETCD__SEND && !store->paused && !etcd__may_write(store) &&
              now >= txn->late_ms)
         too_late(txn);
-    else if (txn->stage == ETCD__LOOK && now >= txn->give_up_ms)
+    else if ((txn->stage == ETCD__LOOK || txn->stage == ETCD__LOOKING) && now >= txn->give_up_ms)
         etcd__nobody_knows(txn, store->why);
 }
 
@@ -449,8 +425,8 @@ int etcd__commit(struct gtm_store *base, const struct gtm_store_change *changes,
     txn->commit = c;
     txn->leased = needs_lease(c);
     txn->id = ++store->last_id;
-    txn->late_ms = gtm_mono_ms(store->clock) + COMMIT_MS;
-    txn->give_up_ms = gtm_mono_ms(store->clock) + GIVE_UP_MS;
+    txn->late_ms = from_now_ms(store, COMMIT_MS);
+    txn->give_up_ms = from_now_ms(store, GIVE_UP_MS);
     *store->queue_last = txn;
     store->queue_last = &txn->next;
     store->queued++;

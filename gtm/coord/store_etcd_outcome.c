@@ -29,6 +29,7 @@ void etcd__slot_value(const struct etcd__txn *txn, const char *word, char out[64
 
 void etcd__nobody_knows(struct etcd__txn *txn, const char *why)
 {
+    etcdc_cancel(txn->store->client, txn);
     gtm_error_set(&txn->commit->err, GTM_EIO,
                   "etcd did not answer: the change may have happened; look before trying again "
                   "(%.200s)",
@@ -90,7 +91,7 @@ void etcd__look(struct etcd__txn *txn)
         etcdc_txn_if(ask, slot, ETCDC_MOD_REVISION, ETCDC_EQUAL, store->slots[txn->slot].revision);
         etcdc_txn_put(ask, false, slot, etcdc_str(value), 0, 0);
         etcdc_txn_range(ask, true, slot, etcdc_bytes("", 0), 1);
-        rc = etcdc_commit(store->client, ask, 0, on_look, txn);
+        rc = etcdc_commit(store->client, ask, ETCDC_IDEMPOTENT, on_look, txn);
     }
     txn->stage = rc == ETCDC_OK ? ETCD__LOOKING : ETCD__LOOK;
     txn->next_ms = gtm_mono_ms(store->clock) + LOOK_MS;

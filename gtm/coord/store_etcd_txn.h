@@ -5,9 +5,8 @@
  * Every commit also moves a key of this node's own, "acts/<node>/<slot>", from the revision that it
  * is known to have to a value that no other commit writes. So when an answer is lost, what is there
  * tells whether the commit happened; and where it has not, moving the key once more makes sure that
- * it never will. For the same reason it may be sent several times over, and happens once at most: a
- * store of a few prefixes does so while no answer comes, since what a leader of etcd took along
- * into death is never answered.
+ * it never will. For the same reason it may be sent several times over, and happens once at most.
+ * The client does that when an answer is overdue or etcd has a new leader (ETCDC_IDEMPOTENT).
  */
 #ifndef GTM_COORD_STORE_ETCD_TXN_H
 #define GTM_COORD_STORE_ETCD_TXN_H
@@ -31,13 +30,11 @@ struct etcd__txn {
     unsigned slot, slot_tries;
     uint64_t id;
     uint64_t next_ms, late_ms, give_up_ms, wait_until_ms;
-    bool marked;         /* its keys, in store->busy */
-    bool leased;         /* it writes something with this node's lease */
-    unsigned unanswered; /* SENT: copies of it */
-    bool maybe;          /* one of them may have happened, or may yet */
-    bool single;         /* no more copies */
-    int64_t as_of;       /* WAIT: until the copy is of this revision, or shows: */
-    int64_t see[];       /* each change's key at this revision or a later one, ABSENT, or as ANY */
+    bool marked;   /* its keys, in store->busy */
+    bool leased;   /* it writes something with this node's lease */
+    bool maybe;    /* a copy of it whose answer is not known may have happened, or may yet */
+    int64_t as_of; /* WAIT: until the copy is of this revision, or shows: */
+    int64_t see[]; /* each change's key at this revision or a later one, ABSENT, or as ANY */
 };
 
 struct etcdc_buf etcd__slot_key(const struct etcd__store *store, unsigned slot,

@@ -2,11 +2,16 @@
  *
  * A call on its way. See etcdc_int.h for the steps; what may be repeated is decided here:
  * - nothing sent, or surely refused: the next endpoint;
- * - a read: the next endpoint; it gets half of the time that is left, so that time is left for
- *   another when a member hangs;
- * - a write that may have happened: told as ambiguous, unless its caller allowed repeating.
- * When all endpoints have been tried it waits a little and begins again, as long as the deadline
+ * - a read, or a write that its caller allowed to repeat: when the answer is overdue, the next
+ *   endpoint is tried beside the first, and the first answer counts. When a member has a new leader
+ *   it is tried there again, because etcd drops what was forwarded to the old one without a word;
+ * - any other write is on the wire once at a time, and told as ambiguous if it may have happened.
+ * When all endpoints have failed it waits a little and begins again, as long as the deadline
  * allows.
+ *
+ * During an election no member can serve a call, and the nearest one will be the first that can. So
+ * a member that is slow or has no leader is left out only when another one serves the call in its
+ * place, or when it does not even answer the lookout.
  *
  * A busy member, or a long line, may need more time for a large answer than a call has. Who then
  * asks again with the same deadline never gets it, and keeps the member busy. So bulk reads get
@@ -25,32 +30,13 @@
 #define BACK_MIN_NS  50000000u
 #define BULK_DOUBLES 4u
 #define BULK_KEPT_NS 120000000000ull /* longer than any pause between tries */
-#define TRY_MIN_MS   250u
-#define BYTES_PER_MS 512u /* a slow disk, or a far member */
-
-static const char *const paths[] = {
-    [ETCDC__RANGE] = "/v3/kv/range",
-    [ETCDC__PUT] = "/v3/kv/put",
-    [ETCDC__DELETE] = "/v3/kv/deleterange",
-    [ETCDC__TXN] = "/v3/kv/txn",
-    [ETCDC__LEASE_GRANT] = "/v3/lease/grant",
-    [ETCDC__LEASE_REVOKE] = "/v3/lease/revoke",
-    [ETCDC__LEASE_KEEP_ALIVE] = "/v3/lease/keepalive",
-    [ETCDC__COMPACT] = "/v3/kv/compaction",
-    [ETCDC__STATUS] = "/v3/maintenance/status",
-    [ETCDC__MOVE_LEADER] = "/v3/maintenance/transfer-leadership",
-};
-
-static void step(struct etcdc__call *call);
+#define BYTES_PER_MS 512u            /* a slow disk, or a far member */
+#define OVERDUE_MS   500u            /* at least; less would double the load of a busy etcd */
+#define WRITE_TIMES  3u /* of call_ms: longer than an election with etcd's default time-out */
 
 static bool repeatable(const struct etcdc__call *call)
 {
     return !call->write || call->idempotent;
-}
-
-static bool has_tried(const struct etcdc__call *call, size_t endpoint)
-{
-    return endpoint < 32 && (call->tried >> endpoint & 1);
 }
 
 static unsigned left_ms(const struct etcdc__call *call)
@@ -59,7 +45,39 @@ static unsigned left_ms(const struct etcdc__call *call)
     return call->deadline_ns > now_ns ? (unsigned)((call->deadline_ns - now_ns) / 1000000u) : 0;
 }
 
+static bool is_pending(const struct etcdc__try *try)
+{
+    return try->state <= ETCDC__SENT;
+}
+
+static bool has_try(const struct etcdc__call *call, int state)
+{
+    for (const struct etcdc__try *try = call->tries; try; try = try->next)
+        if ((int)try->state == state)
+            return true;
+    return false;
+}
+
 /* --- the end --- */
+
+/* Takes the try off the wire. What was sent may still happen. */
+static void end_try(struct etcdc__try *try)
+{
+    if (try->call->write && gtm_http_was_sent(try->request))
+        try->call->maybe = true;
+    gtm_http_cancel(try->request);
+    try->request = NULL;
+    try->state = ETCDC__OVER;
+}
+
+static void free_tries(struct etcdc__call *call)
+{
+    for (struct etcdc__try *try; (try = call->tries) != NULL;) {
+        call->tries = try->next;
+        gtm_http_cancel(try->request);
+        gtm_free(try);
+    }
+}
 
 static void unlink_call(struct etcdc__call *call)
 {
@@ -75,7 +93,7 @@ static void unlink_call(struct etcdc__call *call)
 void etcdc__call_free(struct etcdc__call *call)
 {
     unlink_call(call);
-    gtm_http_cancel(call->request);
+    free_tries(call);
     gtm_timer_free(call->timer);
     gtm_free(call->body);
     gtm_free(call);
@@ -125,8 +143,8 @@ static void fit_bulk_time(const struct etcdc__call *call, int code)
         client->bulk_doubles--;
 }
 
-static void finish(struct etcdc__call *call, int code, const char *text,
-                   struct etcdc__decoded *decoded)
+void etcdc__call_finish(struct etcdc__call *call, int code, const char *text,
+                        struct etcdc__decoded *decoded)
 {
     struct etcdc__decoded none;
     char words[ETCDC__TEXT_BYTES + 128];
@@ -145,7 +163,8 @@ static void finish(struct etcdc__call *call, int code, const char *text,
     if (code != ETCDC_OK)
         call->client->counters.failures[-code]++;
     gtm_timer_stop(call->timer);
-    call->state = ETCDC__ENDED;
+    for (struct etcdc__try *try = call->tries; try; try = try->next)
+        end_try(try);
     call->in_callback = true;
     if (call->kind == ETCDC__STREAM) {
         call->stream.end(call->stream.arg, code, words);
@@ -157,6 +176,7 @@ static void finish(struct etcdc__call *call, int code, const char *text,
         decoded->answer.code = code;
         decoded->answer.text = words;
         decoded->answer.endpoint = url;
+        decoded->answer.repeated = call->maybe;
         call->done(call->arg, &decoded->answer);
     }
     etcdc__call_free(call);
@@ -168,7 +188,7 @@ static void give_up(struct etcdc__call *call)
     int code = call->code != ETCDC_OK ? call->code : ETCDC_E_CONNECT;
     if (call->maybe)
         code = ETCDC_E_AMBIGUOUS;
-    finish(call, code, call->text, NULL);
+    etcdc__call_finish(call, code, call->text, NULL);
 }
 
 /* --- failures --- */
@@ -183,291 +203,250 @@ static void remember(struct etcdc__call *call, int code, const char *text)
     snprintf(call->text, sizeof(call->text), "%s", text);
 }
 
-static void failed(struct etcdc__call *call, int code, const char *text, bool maybe, bool tls)
+static bool tells_of_election(int code, const char *text)
 {
-    struct etcdc *client = call->client;
-    bool others = etcdc__endpoint_failed(code) || tls;
-    if (others)
-        etcdc__eject(client, call->endpoint, code, text);
-    remember(call, code, text);
-    if (call->write && maybe && !call->idempotent) {
-        finish(call, ETCDC_E_AMBIGUOUS, text, NULL);
-        return;
-    }
-    call->maybe = call->maybe || (call->write && maybe);
-    if (!others || (call->kind == ETCDC__STREAM && call->heard)) {
-        finish(call, call->maybe && others ? ETCDC_E_AMBIGUOUS : code, text, NULL);
-        return;
-    }
-    call->tried |= call->endpoint < 32 ? 1u << call->endpoint : 0;
-    step(call);
+    return code == ETCDC_E_NO_LEADER ||
+           (code == ETCDC_E_UNAVAILABLE &&
+            (strstr(text, "leader changed") || strstr(text, "not a primary lessor")));
 }
 
-/* The token is not known any more: nothing was done. Once for each call. */
-static bool renews_token(struct etcdc__call *call, int code)
+/* After so long without an answer another endpoint is tried. */
+static uint64_t overdue_ns(const struct etcdc__call *call, size_t endpoint)
 {
+    const struct etcdc *client = call->client;
+    unsigned least = client->call_ms / 2 < OVERDUE_MS ? client->call_ms / 2 : OVERDUE_MS;
+    uint64_t ms = (uint64_t)etcdc__patient_ms(client, least) << call->bulk_doubles;
+    uint64_t measured = 2 * (uint64_t)etcdc__usual_ms(client, endpoint);
+    uint64_t most =
+        (client->patient_ms > client->call_ms ? client->patient_ms : client->call_ms) / 2;
+    measured = measured < most ? measured : most;
+    return ((ms > measured ? ms : measured) + call->body_len / BYTES_PER_MS) * 1000000u;
+}
+
+/* The try got no answer in time. */
+static void blame_silence(const struct etcdc__try *try, const char *text)
+{
+    const struct etcdc__call *call = try->call;
     struct etcdc *client = call->client;
-    if (code != ETCDC_E_AUTH || !client->user || call->renewed)
-        return false;
-    call->renewed = true;
-    if (client->token_made == call->token_made)
-        etcdc__token_drop(client);
-    step(call);
+    const struct etcdc__endpoint *e = &client->endpoints[try->endpoint];
+    if (try->replaced ||
+        gtm_mono_ns(client->clock) - try->began_ns < overdue_ns(call, try->endpoint))
+        return;
+    bool others_no_better = call->tried != 1u << try->endpoint && repeatable(call);
+    if (e->heard_ns > try->began_ns && (others_no_better || e->leaderless))
+        etcdc__timed_out(client, try->endpoint);
+    else
+        etcdc__eject(client, try->endpoint, ETCDC_E_TIMEOUT, text);
+}
+
+/* Returns whether a later try may do better. */
+static bool blame(struct etcdc__try *try, int code, const char *text, bool tls)
+{
+    struct etcdc__call *call = try->call;
+    struct etcdc *client = call->client;
+    bool sent = try->state == ETCDC__SENT;
+    try->state = ETCDC__OVER;
+    if (tells_of_election(code, text)) {
+        client->endpoints[try->endpoint].leaderless |= code == ETCDC_E_NO_LEADER;
+        if (repeatable(call) && !try->replaced && call->only == ETCDC__NOWHERE)
+            try->state = ETCDC__AWAITS_LEADER;
+        etcdc__look_soon(client, 0);
+    } else if (code == ETCDC_E_TIMEOUT && sent) {
+        blame_silence(try, text);
+    } else if (etcdc__endpoint_failed(code) || tls) {
+        etcdc__eject(client, try->endpoint, code, text);
+    } else {
+        return etcdc_class(code) == ETCDC_RETRY_SAFE && has_try(call, ETCDC__SENT);
+    }
     return true;
 }
 
-/* --- answers --- */
-
-static void answered(struct etcdc__call *call, const struct gtm_http_result *result)
+bool etcdc__try_failed(struct etcdc__try *try, int code, const char *text, bool maybe, bool tls)
 {
-    char text[ETCDC__TEXT_BYTES] = "";
-    struct etcdc__decoded got;
+    struct etcdc__call *call = try->call;
+    bool others = blame(try, code, text, tls);
+    call->endpoint = try->endpoint;
+    remember(call, code, text);
+    if (call->write && maybe && !call->idempotent) {
+        etcdc__call_finish(call, ETCDC_E_AMBIGUOUS, text, NULL);
+        return false;
+    }
+    call->maybe = call->maybe || (call->write && maybe);
+    if (!others || call->heard) {
+        etcdc__call_finish(call, code, text, NULL);
+        return false;
+    }
+    if (!try->replaced && !call->paused)
+        call->next_ns = 0;
+    gtm_timer_start(call->timer, 0);
+    return true;
+}
+
+void etcdc__try_won(struct etcdc__try *winner)
+{
+    struct etcdc__call *call = winner->call;
     struct etcdc *client = call->client;
-    struct gtm_json *json = gtm_json_parse(result->body, result->body_len, NULL);
-    memset(&got, 0, sizeof(got));
-    int code = gtm_json_type(json) == GTM_JSON_OBJECT
-                   ? etcdc__error_of(json, result->status, text)
-                   : etcdc__error_of_body(result->body, result->body_len, result->status, text);
-    bool said = code != ETCDC_OK; /* by the server, as an error */
-    if (!said)
-        code = etcdc__decode(call->kind, json, result->body_len, &got);
-    gtm_json_free(json);
-    bool whole = !said && (code == ETCDC_OK || code == ETCDC_E_LEASE_NOT_FOUND);
-    if (whole && call->leader_check)
-        etcdc__quorum_says(client, &got.answer.header);
-    if (whole) {
-        int judged = etcdc__check_header(client, call->endpoint, &got.answer.header, text);
-        /* A write that was agreed on is a fact, whoever told it. */
-        if (judged == ETCDC_OK)
-            etcdc__endpoint_good(client, call->endpoint, result->latency_us);
-        else if (judged == ETCDC_E_CLUSTER_CHANGED || !call->write)
-            code = judged;
-    }
-    if (whole && (code == ETCDC_OK || code == ETCDC_E_LEASE_NOT_FOUND || call->write)) {
-        finish(call, code, text, &got);
-    } else if (!renews_token(call, code)) {
-        failed(call, code, text, said ? !etcdc__surely_refused(code, text) : true, false);
-    }
-    etcdc__decoded_fini(&got);
-}
-
-static void stream_ended(struct etcdc__call *call, const struct gtm_http_result *result)
-{
-    char text[ETCDC__TEXT_BYTES] = "";
-    int code;
-    if (result->status == 200 && call->heard) {
-        code = result->code == GTM_OK ? ETCDC_OK : etcdc__code_of_http(result, text);
-        if (call->code == ETCDC_E_PROTOCOL) /* its reader said so */
-            code = call->code;
-        else if (result->code != GTM_OK)
-            etcdc__eject(call->client, call->endpoint, code, text);
-        finish(call, code, text, NULL);
-        return;
-    }
-    code = result->status == 200
-               ? ETCDC_E_UNAVAILABLE
-               : etcdc__error_of_body(result->body, result->body_len, result->status, text);
-    if (!renews_token(call, code))
-        failed(call, code, text, false, false);
-}
-
-static void on_done(void *arg, const struct gtm_http_result *result)
-{
-    struct etcdc__call *call = arg;
-    char text[ETCDC__TEXT_BYTES];
-    call->request = NULL;
-    if (call->closed) { /* a stream, by its reader: that is nobody's failure */
-        etcdc__call_free(call);
-        return;
-    }
-    call->client->counters.bytes_in += result->body_len;
-    if (result->code != GTM_OK && !(call->kind == ETCDC__STREAM && result->status == 200)) {
-        int code = etcdc__code_of_http(result, text);
-        failed(call, code, text, result->sent == GTM_HTTP_SENT, code == ETCDC_E_DENIED);
-    } else if (call->kind == ETCDC__STREAM) {
-        stream_ended(call, result);
-    } else {
-        answered(call, result);
-    }
-}
-
-static bool on_data(void *arg, const char *data, size_t len)
-{
-    struct etcdc__call *call = arg;
+    uint64_t now_ns = gtm_mono_ns(client->clock);
+    call->endpoint = winner->endpoint;
     gtm_timer_stop(call->timer);
-    call->heard = true;
-    call->client->counters.bytes_in += len;
-    call->in_callback = true;
-    bool more = call->stream.data(call->stream.arg, data, len);
-    call->in_callback = false;
-    if (!more && !call->closed)
-        call->code = ETCDC_E_PROTOCOL;
-    return more && !call->closed;
-}
-
-/* --- sending --- */
-
-static unsigned try_ms(const struct etcdc__call *call)
-{
-    unsigned left = left_ms(call), others = 0;
-    for (size_t i = 0; i < call->client->endpoints_count; i++)
-        others += i != call->endpoint && !has_tried(call, i);
-    if (!repeatable(call) || !others || call->only != ETCDC__NOWHERE || left / 2 < TRY_MIN_MS)
-        return left ? left : 1;
-    return left / 2;
-}
-
-static int start_request(struct etcdc__call *call, const char *url, const char *const *headers,
-                         unsigned ms)
-{
-    struct etcdc *client = call->client;
-    bool stream = call->kind == ETCDC__STREAM;
-    struct gtm_http_ask ask = {
-        .method = "POST",
-        .url = url,
-        .headers = headers,
-        .body = call->body,
-        .body_len = call->body_len,
-        .timeout_ms = stream ? 0 : ms,
-        .idle_ms = stream ? call->stream.idle_ms : 0,
-        .body_max = stream ? 0 : GTM_HTTP_BODY_MAX,
-        .once = call->write && !call->idempotent,
-        .fresh = stream,
-        .on_data = stream ? on_data : NULL,
-        .done = on_done,
-        .arg = call,
-    };
-    int rc = gtm_http_start(stream ? client->streams : client->http, &ask, &call->request);
-    if (rc == GTM_OK && stream)
-        gtm_timer_start(call->timer, ms);
-    else
-        gtm_timer_stop(call->timer);
-    return rc;
-}
-
-static void send_call(struct etcdc__call *call)
-{
-    struct etcdc *client = call->client;
-    struct gtm_buf url = {0}, token = {0};
-    char timeout[48];
-    const char *headers[5];
-    size_t n = 0;
-    unsigned ms = try_ms(call), less = ms / 10 > 20 ? ms / 10 : 20;
-    const char *path = call->kind == ETCDC__STREAM ? call->stream.path : paths[call->kind];
-
-    call->state = ETCDC__SENT;
-    call->token_made = client->token_made;
-    gtm_buf_addf(&url, "%s%s", client->endpoints[call->endpoint].url, path);
-    headers[n++] = "Content-Type: application/json";
-    if (call->leader_check)
-        headers[n++] = "Grpc-Metadata-hasleader: true";
-    if (call->kind != ETCDC__STREAM) { /* the server gives up first, and says so */
-        snprintf(timeout, sizeof(timeout), "Grpc-Timeout: %um", ms > 2 * less ? ms - less : ms);
-        headers[n++] = timeout;
+    for (struct etcdc__try *try = call->tries; try; try = try->next) {
+        const struct etcdc__endpoint *e = &client->endpoints[try->endpoint];
+        if (try == winner)
+            continue;
+        end_try(try);
+        bool passed_over = !try->replaced && try->began_ns < winner->began_ns &&
+                           e->served_ns < try->began_ns && e->failure == ETCDC_OK &&
+                           etcdc__preferred(client, try->endpoint, winner->endpoint);
+        bool overdue = now_ns - try->began_ns >= overdue_ns(call, try->endpoint);
+        /* That a stream begins does not prove a quorum. */
+        if (passed_over && (e->leaderless ? call->kind != ETCDC__STREAM : overdue))
+            etcdc__eject(client, try->endpoint, e->leaderless ? ETCDC_E_NO_LEADER : ETCDC_E_TIMEOUT,
+                         "another member answered in its place");
     }
-    if (client->token && *client->token) {
-        gtm_buf_addf(&token, "Authorization: %s", client->token);
-        headers[n++] = token.data;
-    }
-    headers[n] = NULL;
-    int rc = url.failed || token.failed ? GTM_ENOMEM : start_request(call, url.data, headers, ms);
-    if (token.data)
-        explicit_bzero(token.data, token.len);
-    gtm_buf_fini(&token);
-    gtm_buf_fini(&url);
-    if (rc != GTM_OK)
-        finish(call, rc == GTM_ELIMIT ? ETCDC_E_TOO_MANY : ETCDC_E_NOMEM, "", NULL);
 }
 
-/* All have been tried: waits a while, longer each time, and at most until one comes back. Elections
- * take less than an endpoint is left out for. */
-static void pause_call(struct etcdc__call *call)
+/* --- where and when it is tried --- */
+
+static void expire(struct etcdc__call *call)
 {
-    uint64_t now_ns = gtm_mono_ns(call->client->clock);
+    const char *text = call->kind == ETCDC__STREAM ? "the stream does not begin" : "";
+    for (struct etcdc__try *try = call->tries; try; try = try->next) {
+        if (try->state == ETCDC__SENT)
+            blame_silence(try, text);
+        if (!is_pending(try))
+            continue;
+        if (call->code == ETCDC_OK || call->code == ETCDC_E_CONNECT)
+            call->endpoint = try->endpoint;
+        if (gtm_http_was_sent(try->request))
+            remember(call, ETCDC_E_TIMEOUT, text);
+        else if (call->client->authenticating)
+            remember(call, ETCDC_E_TIMEOUT, "the password is still being checked");
+        else if (call->code == ETCDC_OK)
+            remember(call, ETCDC_E_CONNECT, "it has not answered yet");
+        end_try(try);
+    }
+    give_up(call);
+}
+
+/* False: out of memory. */
+static bool add_try(struct etcdc__call *call, size_t endpoint, bool extends)
+{
+    struct etcdc__try *try = gtm_calloc(1, sizeof(*try));
+    if (!try)
+        return false;
+    *try = (struct etcdc__try){.call = call,
+                               .next = call->tries,
+                               .endpoint = endpoint,
+                               .began_ns = gtm_mono_ns(call->client->clock),
+                               .extends = extends};
+    call->tries = try;
+    call->tried |= 1u << endpoint;
+    call->next_ns = try->began_ns + overdue_ns(call, endpoint);
+    call->paused = false;
+    return true;
+}
+
+/* All have failed: waits a while, longer each time, and at most until one comes back. False: there
+ * is no time for another round. */
+static bool pause_call(struct etcdc__call *call, uint64_t now_ns)
+{
     uint64_t back_ns = etcdc__soonest_ns(call->client);
     uint32_t chance = (uint32_t)gtm_rand_next(&call->client->rand);
     uint64_t wait_ns = gtm_backoff_ms(PAUSE_MS, PAUSE_MAX_MS, call->rounds, chance) * 1000000u;
     if (back_ns > now_ns + BACK_MIN_NS && back_ns < now_ns + wait_ns)
         wait_ns = back_ns - now_ns;
-    if (now_ns + wait_ns >= call->deadline_ns || call->only != ETCDC__NOWHERE) {
-        give_up(call);
-        return;
-    }
     call->rounds++;
-    call->tried = 0;
-    call->state = ETCDC__PAUSED;
-    gtm_timer_start(call->timer, wait_ns / 1000000u + 1);
+    call->paused = true;
+    call->next_ns = now_ns + wait_ns;
+    return has_try(call, ETCDC__AWAITS_LEADER) ||
+           (call->next_ns < call->rounds_until_ns && call->only == ETCDC__NOWHERE);
 }
 
-static void await(struct etcdc__call *call, int code, int state)
+/* The next endpoint's turn has come. False: the call has ended. */
+static bool try_next(struct etcdc__call *call, uint64_t now_ns)
 {
-    call->state = state;
-    if (code != ETCDC_OK)
-        failed(call, code, code == ETCDC_E_AUTH ? call->client->refused_text : "", false, false);
-    else
-        gtm_timer_start(call->timer, left_ms(call) + 1);
-}
-
-static void step(struct etcdc__call *call)
-{
-    struct etcdc *client = call->client;
-    /* What is left after others did not answer would only get a sound endpoint left out. */
-    if (left_ms(call) <= (call->code == ETCDC_E_TIMEOUT ? client->call_ms / 10 : 0)) {
+    if (call->paused) {
+        free_tries(call);
+        call->tried = 0;
+    }
+    bool pending = false;
+    for (const struct etcdc__try *try = call->tries; try; try = try->next)
+        pending = pending || is_pending(try);
+    size_t endpoint = call->only == ETCDC__NOWHERE ? etcdc__choose(call->client, call->tried)
+                      : call->tried                ? ETCDC__NOWHERE
+                                                   : call->only;
+    /* A token is for all endpoints, so no other would be quicker. */
+    if (has_try(call, ETCDC__AWAITS_TOKEN) || (has_try(call, ETCDC__SENT) && !repeatable(call))) {
+        call->next_ns = now_ns + overdue_ns(call, call->endpoint);
+    } else if (endpoint != ETCDC__NOWHERE) {
+        call->endpoint = call->code == ETCDC_OK ? endpoint : call->endpoint;
+        if (!add_try(call, endpoint, call->rounds == 0)) {
+            etcdc__call_finish(call, ETCDC_E_NOMEM, "", NULL);
+            return false;
+        }
+    } else if (pending) {
+        call->next_ns = UINT64_MAX;
+    } else if (!pause_call(call, now_ns)) {
         give_up(call);
+        return false;
+    }
+    return true;
+}
+
+static void step(void *arg)
+{
+    struct etcdc__call *call = arg;
+    uint64_t now_ns = gtm_mono_ns(call->client->clock);
+    if (now_ns >= call->deadline_ns) {
+        expire(call);
         return;
     }
-    size_t endpoint = call->only;
-    if (endpoint == ETCDC__NOWHERE)
-        endpoint = etcdc__choose(client, call->tried);
-    if (endpoint == ETCDC__NOWHERE || has_tried(call, endpoint)) {
-        pause_call(call);
+    if (now_ns >= call->next_ns && !try_next(call, now_ns))
         return;
-    }
-    call->endpoint = endpoint;
-    if (client->endpoints[endpoint].greeted != ETCDC__KNOWN && call->kind != ETCDC__STATUS)
-        await(call, etcdc__greet(client, endpoint), ETCDC__AWAITS_GREETING);
-    else if (client->user && !client->token && call->kind != ETCDC__STATUS)
-        await(call, etcdc__authenticate(client, endpoint), ETCDC__AWAITS_TOKEN);
-    else
-        send_call(call);
+    for (struct etcdc__try *try = call->tries; try; try = try->next)
+        if (try->state == ETCDC__READY && (repeatable(call) || !has_try(call, ETCDC__SENT)) &&
+            !etcdc__try_go_on(try))
+            return;
+    uint64_t at_ns = call->next_ns < call->deadline_ns ? call->next_ns : call->deadline_ns;
+    gtm_timer_start(call->timer, at_ns > now_ns ? (at_ns - now_ns) / 1000000u + 1 : 0);
 }
 
 /* --- what a call waits for --- */
 
-static void on_timer(void *arg)
-{
-    struct etcdc__call *call = arg;
-    if (call->state == ETCDC__PAUSED) {
-        step(call);
-    } else if (call->state == ETCDC__SENT) { /* a stream that does not begin */
-        gtm_http_cancel(call->request);
-        call->request = NULL;
-        failed(call, ETCDC_E_TIMEOUT, "the stream does not begin", false, false);
-    } else {
-        if (call->client->authenticating)
-            remember(call, ETCDC_E_TIMEOUT, "the password is still being checked");
-        give_up(call);
-    }
-}
-
-/* Calls in `state` (at endpoint, unless it is ETCDC__NOWHERE) go on, or fail with code. Callbacks
+/* Tries in `state` (at endpoint, unless it is ETCDC__NOWHERE) go on, or fail with code. Callbacks
  * may end calls and start others: so from the start again after each. */
 static void resume(struct etcdc *client, int state, size_t endpoint, int code, const char *text)
 {
     for (struct etcdc__call *call = client->calls; call;) {
-        if ((int)call->state != state ||
-            (endpoint != ETCDC__NOWHERE && call->endpoint != endpoint)) {
+        struct etcdc__try *try = call->tries;
+        while (try && ((int)try->state != state ||
+                       (endpoint != ETCDC__NOWHERE && try->endpoint != endpoint)))
+            try = try->next;
+        if (!try) {
             call = call->next;
-            continue;
-        }
-        call->state = ETCDC__PAUSED;
-        if (code == ETCDC_OK) { /* on the loop's next round, in no callback of another */
+        } else if (code == ETCDC_OK) { /* on the loop's next round, in no callback of another */
+            try->state = ETCDC__READY;
             gtm_timer_start(call->timer, 0);
-            call = call->next;
-        } else {
-            failed(call, code, text, false, code == ETCDC_E_DENIED);
+        } else if (!etcdc__try_failed(try, code, text, false, code == ETCDC_E_DENIED)) {
             call = client->calls;
         }
+    }
+}
+
+void etcdc__leader_known(struct etcdc *client, size_t endpoint, bool is_new)
+{
+    for (struct etcdc__call *call = client->calls; call; call = call->next) {
+        struct etcdc__try *try = call->tries;
+        while (try && try->endpoint != endpoint)
+            try = try->next;
+        bool lost = try && try->state == ETCDC__SENT && is_new && repeatable(call) &&
+                    call->leader_check && call->kind != ETCDC__STREAM;
+        bool waits = try && try->state == ETCDC__AWAITS_LEADER;
+        if (!(lost || waits) || !add_try(call, endpoint, is_new))
+            continue;
+        try->replaced = true;
+        try->state = lost ? ETCDC__SENT : ETCDC__OVER;
+        gtm_timer_start(call->timer, 0);
     }
 }
 
@@ -492,6 +471,22 @@ static bool writes(enum etcdc__kind kind)
            kind == ETCDC__LEASE_GRANT || kind == ETCDC__LEASE_REVOKE || kind == ETCDC__COMPACT;
 }
 
+static void set_deadline(struct etcdc__call *call)
+{
+    const struct etcdc *client = call->client;
+    uint64_t from_ns = gtm_mono_ns(client->clock) + call->body_len / BYTES_PER_MS * 1000000u;
+    uint64_t ms = etcdc__patient_ms(client, client->call_ms);
+    uint64_t bulk_ms = (uint64_t)client->call_ms << call->bulk_doubles;
+    ms = ms > bulk_ms ? ms : bulk_ms;
+    call->rounds_until_ns = from_ns + ms * 1000000u;
+    uint64_t write_ms = call->write && call->idempotent ? WRITE_TIMES * client->call_ms : 0;
+    write_ms = write_ms < client->patient_ms ? write_ms : client->patient_ms;
+    ms = ms > write_ms ? ms : write_ms;
+    ms += call->kind == ETCDC__STREAM ? client->connect_ms : 0; /* a stream always connects */
+    call->deadline_ns = from_ns + ms * 1000000u;
+    call->limit_ns = from_ns + (uint64_t)client->patient_ms * 1000000u;
+}
+
 int etcdc__call_start(struct etcdc *client, enum etcdc__kind kind, unsigned flags,
                       struct gtm_buf *body, etcdc_done_fn *done, void *arg,
                       struct etcdc__call **ret_call)
@@ -503,7 +498,7 @@ int etcdc__call_start(struct etcdc *client, enum etcdc__kind kind, unsigned flag
     struct etcdc__call *call = gtm_calloc(1, sizeof(*call));
     size_t len = body->len;
     char *text = gtm_buf_take(body);
-    struct gtm_timer *timer = call && text ? gtm_timer_new(client->loop, on_timer, call) : NULL;
+    struct gtm_timer *timer = call && text ? gtm_timer_new(client->loop, step, call) : NULL;
     if (!timer) {
         gtm_free(call);
         gtm_free(text);
@@ -523,10 +518,7 @@ int etcdc__call_start(struct etcdc *client, enum etcdc__kind kind, unsigned flag
     call->timer = timer;
     call->bulk = kind == ETCDC__RANGE && (flags & ETCDC_BULK);
     call->bulk_doubles = call->bulk ? bulk_doubles(client) : 0;
-    uint64_t ms = etcdc__patient_ms(client, client->call_ms);
-    uint64_t bulk_ms = (uint64_t)client->call_ms << call->bulk_doubles;
-    ms = (ms > bulk_ms ? ms : bulk_ms) + len / BYTES_PER_MS;
-    call->deadline_ns = gtm_mono_ns(client->clock) + ms * 1000000u;
+    set_deadline(call);
     call->next = client->calls;
     call->at = &client->calls;
     if (call->next)

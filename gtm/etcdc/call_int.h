@@ -24,6 +24,27 @@ enum etcdc__kind {
     ETCDC__STREAM
 };
 
+struct etcdc__decoded;
+
+/* One attempt of a call at one endpoint. The call owns it. */
+struct etcdc__try {
+    struct etcdc__call *call;
+    struct etcdc__try *next;
+    size_t endpoint;
+    enum {
+        ETCDC__READY = 0, /* goes on in the call's next step */
+        ETCDC__AWAITS_GREETING,
+        ETCDC__AWAITS_TOKEN,
+        ETCDC__SENT,
+        ETCDC__AWAITS_LEADER, /* refused during an election; sent again after it */
+        ETCDC__OVER
+    } state;
+    struct gtm_http_request *request;
+    uint64_t began_ns, token_made;
+    bool replaced; /* by a later try at the same endpoint; its answer still counts */
+    bool extends;  /* sending it may move the call's deadline */
+};
+
 struct etcdc__call {
     struct etcdc *client;
     enum etcdc__kind kind;
@@ -39,20 +60,17 @@ struct etcdc__call {
     const void *user;        /* the arg of who asked; arg itself unless set */
     void (*drop)(void *arg); /* what else goes when the call is dropped; NULL = nothing */
 
-    enum {
-        ETCDC__PAUSED = 0,
-        ETCDC__AWAITS_GREETING,
-        ETCDC__AWAITS_TOKEN,
-        ETCDC__SENT,
-        ETCDC__ENDED
-    } state;
-    uint32_t tried;  /* endpoints, as bits */
-    unsigned rounds; /* through all of them */
-    size_t endpoint;
-    uint64_t deadline_ns, token_made;
-    bool renewed; /* the token, for this call */
-    bool maybe;   /* a write went out without a clear answer, and may be repeated */
-    bool heard;   /* a stream that has begun */
+    struct etcdc__try *tries;       /* of this round, the latest first */
+    uint32_t tried;                 /* endpoints, as bits */
+    unsigned rounds;                /* through all of them */
+    size_t endpoint;                /* that answered, or was tried last */
+    uint64_t next_ns;               /* when the next endpoint is tried */
+    uint64_t rounds_until_ns;       /* no round begins later */
+    uint64_t deadline_ns, limit_ns; /* the deadline may move, up to the limit */
+    bool paused;                    /* between two rounds */
+    bool renewed;                   /* the token, for this call */
+    bool maybe; /* a write went out without a clear answer, and may be repeated */
+    bool heard; /* a stream that has begun */
     bool in_callback, closed;
     struct gtm_timer *timer;
     struct gtm_http_request *request;
@@ -70,13 +88,44 @@ int etcdc__call_start(struct etcdc *client, enum etcdc__kind kind, unsigned flag
 void etcdc__call_free(struct etcdc__call *call);
 /* Without a callback; with what is its own (drop). */
 void etcdc__call_drop(struct etcdc__call *call);
+/* Ends the call: calls its callback and frees it. decoded may be NULL. */
+void etcdc__call_finish(struct etcdc__call *call, int code, const char *text,
+                        struct etcdc__decoded *decoded);
+/* The try failed; `maybe`: the server may have acted. False: that ended the call, which is freed.
+ */
+bool etcdc__try_failed(struct etcdc__try *try, int code, const char *text, bool maybe, bool tls);
+/* The try has the answer: the call's other tries end. */
+void etcdc__try_won(struct etcdc__try *try);
+/* try.c: greets, gets a token or sends, whichever is next. False as with etcdc__try_failed. */
+bool etcdc__try_go_on(struct etcdc__try *try);
+/* The endpoint has a leader. Tries that waited for one are sent again; with `is_new` also those
+ * that the old leader may have lost. */
+void etcdc__leader_known(struct etcdc *client, size_t endpoint, bool is_new);
 /* The greeting of an endpoint, or the making of a token there, ended: goes on with who waited. code
  * ETCDC_OK or why it failed. */
 void etcdc__greeted(struct etcdc *client, size_t endpoint, int code, const char *text);
 void etcdc__authenticated(struct etcdc *client, size_t endpoint, int code, const char *text);
 
 /* endpoints.c: the one to use next, but none of those tried; ETCDC__NOWHERE = all have been. */
-size_t etcdc__choose(struct etcdc *client, uint32_t tried);
+size_t etcdc__choose(const struct etcdc *client, uint32_t tried);
+/* Is endpoint a clearly nearer than b? Would it be preferred to b, if both worked? */
+bool etcdc__nearer(const struct etcdc *client, size_t a, size_t b);
+bool etcdc__preferred(const struct etcdc *client, size_t a, size_t b);
+/* The endpoint has answered, whatever it said. */
+void etcdc__heard(struct etcdc *client, size_t endpoint, const struct gtm_http_result *result);
+/* A small call that needs a quorum took so long. */
+void etcdc__measure_quorum(struct etcdc *client, size_t endpoint, uint64_t latency_us);
+/* How long most calls take at that endpoint. */
+unsigned etcdc__usual_ms(const struct etcdc *client, size_t endpoint);
+/* A call timed out there, whether or not the endpoint is left out for it. */
+void etcdc__timed_out(struct etcdc *client, size_t endpoint);
+/* Members time out, answer and time out again. */
+bool etcdc__overloaded(const struct etcdc *client);
+/* lookout.c: the callback of client->lookout, and a request to run it within ms. */
+void etcdc__lookout(void *client);
+void etcdc__look_soon(struct etcdc *client, uint64_t ms);
+/* After how long without an answer the lookout asks the endpoint whether it has a leader. */
+unsigned etcdc__late_ms(const struct etcdc *client, size_t endpoint);
 /* When the first of those left out may be asked again; 0 = one may be now. */
 uint64_t etcdc__soonest_ns(const struct etcdc *client);
 /* greet.c: asks version, cluster and member; ends with etcdc__greeted, never from inside. */
@@ -90,7 +139,7 @@ void etcdc__token_drop(struct etcdc *client);
 /* A short request of a client's own (greeting, token) to an endpoint. */
 struct etcdc__question {
     const char *path, *body; /* body: JSON, copied; NULL = a GET */
-    unsigned ms;             /* 0 = as long as a greeting may take */
+    unsigned ms;             /* 0 = as long as connecting and a greeting may take */
     bool as_user;            /* with the token, if there is one */
     gtm_http_done_fn *done;
     void *arg;

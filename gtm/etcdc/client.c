@@ -8,7 +8,7 @@
 
 #include <string.h>
 
-#define CONNECT_MS    1000u
+#define CONNECT_MS    2000u /* TCP and TLS at 300 ms, with the first packet lost */
 #define CALL_MS       2000u
 #define CALL_MS_MAX   600000u
 #define CONNECTIONS   8u
@@ -44,6 +44,7 @@ static int copy_urls(struct etcdc *client, const struct etcdc_opts *opts, struct
         client->endpoints[i].url = gtm_strndup(url, len);
         if (!client->endpoints[i].url)
             return gtm_error_set(err, GTM_ENOMEM, "out of memory");
+        client->endpoints[i].greeting = (struct etcdc__greeting){.client = client, .endpoint = i};
         client->endpoints_count++;
     }
     return GTM_OK;
@@ -53,7 +54,7 @@ static int copy_options(struct etcdc *client, const struct etcdc_opts *opts, str
 {
     client->loop = opts->loop;
     client->clock = opts->clock ? opts->clock : gtm_clock_system();
-    client->chosen = ETCDC__NOWHERE;
+    client->lookout = gtm_timer_new(client->loop, etcdc__lookout, client);
     client->connect_ms = opts->connect_ms ? opts->connect_ms : CONNECT_MS;
     client->call_ms = opts->call_ms ? opts->call_ms : CALL_MS;
     client->call_ms = client->call_ms < CALL_MS_MAX ? client->call_ms : CALL_MS_MAX;
@@ -64,7 +65,7 @@ static int copy_options(struct etcdc *client, const struct etcdc_opts *opts, str
         gtm_rand_seed(&client->rand, opts->seed);
     else
         gtm_rand_seed_os(&client->rand);
-    if (!copy(opts->ca, &client->ca) || !copy(opts->cert, &client->cert) ||
+    if (!client->lookout || !copy(opts->ca, &client->ca) || !copy(opts->cert, &client->cert) ||
         !copy(opts->key, &client->key) || !copy(opts->user, &client->user) ||
         !copy(opts->password_file, &client->password_file))
         return gtm_error_set(err, GTM_ENOMEM, "out of memory");
@@ -136,6 +137,8 @@ struct etcdc *etcdc__clone(const struct etcdc *client, struct gtm_loop *loop, un
         return NULL;
     if (client->token) /* a password costs the server dearly; without memory it asks */
         clone->token = gtm_strdup(client->token);
+    for (size_t i = 0; i < client->endpoints_count; i++)
+        clone->endpoints[i].rtt_us = client->endpoints[i].rtt_us;
     clone->relapses = client->relapses;
     clone->relapsed_ns = client->relapsed_ns;
     return clone;
@@ -148,6 +151,7 @@ void etcdc_free(struct etcdc *client)
     while (client->calls)
         etcdc__call_drop(client->calls);
     etcdc__leftovers_drop(client);
+    gtm_timer_free(client->lookout);
     gtm_http_free(client->streams);
     gtm_http_free(client->http);
     etcdc__token_drop(client);

@@ -31,6 +31,8 @@ static const struct {
     {"user name is empty", ETCDC_E_AUTH},
     {"authentication failed", ETCDC_E_AUTH},
     {"permission denied", ETCDC_E_DENIED},
+    {"request timed out", ETCDC_E_TIMEOUT}, /* comes as "unavailable" */
+    {"deadline exceeded", ETCDC_E_TIMEOUT}, /* may come as "unknown" */
     {"no leader", ETCDC_E_NO_LEADER},
     {"not a primary lessor", ETCDC_E_UNAVAILABLE}, /* comes as "unknown" after an election */
     {"corrupt", ETCDC_E_CORRUPT},

@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Which endpoint is asked: the one in use stays in use until it fails, or until a minute has gone
- * and a better one is there. Better is the order given, unless a later one answers in less than
- * half the time. Who fails is left out for 1, 2, 4 … 30 s; when all are left out, all are tried
- * nevertheless.
+ * Which endpoint is asked, and how long answers take. Calls go to the nearest endpoint that works:
+ * the first in the order given, unless a later one has less than half its round trip. An endpoint
+ * that fails is left out until it has answered well again, which lookout.c finds out. When all are
+ * left out, all are tried nevertheless, beginning with those whose back-off (1, 2, 4 … 30 s) is
+ * over.
  *
  * A member that is dead or cut off times out and stays away; one that is overloaded times out,
  * answers, and times out again. Each such relapse costs it connections, greetings and watches made
@@ -18,7 +19,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#define STICKY_NS         60000000000ull
+#define FIRST_PROBE_NS    500000000ull
 #define EJECT_MS          1000u
 #define EJECT_MAX_MS      30000u
 #define RELAPSE_NS        5000000000ull /* after it answered again */
@@ -32,17 +33,49 @@ const char *etcdc__url(const struct etcdc *client, size_t endpoint)
     return endpoint < client->endpoints_count ? client->endpoints[endpoint].url : "";
 }
 
-static bool may(const struct etcdc *client, size_t i, uint32_t tried, uint64_t now_ns)
+/* --- distances --- */
+
+/* The kernel's round trip does not grow with the load on either side, as answer times do. */
+void etcdc__heard(struct etcdc *client, size_t endpoint, const struct gtm_http_result *result)
 {
-    return !(tried >> i & 1) && client->endpoints[i].ejected_until_ns <= now_ns;
+    struct etcdc__endpoint *e = &client->endpoints[endpoint];
+    if (result->rtt_us)
+        e->rtt_us = result->rtt_us;
+    e->heard_ns = gtm_mono_ns(client->clock);
 }
 
-/* Is endpoint i, later in order, better than `best`? */
-static bool faster(const struct etcdc *client, size_t i, size_t best)
+void etcdc__measure_quorum(struct etcdc *client, size_t endpoint, uint64_t latency_us)
 {
-    uint64_t mine = client->endpoints[i].latency_us, theirs = client->endpoints[best].latency_us;
-    return mine > 0 && theirs > 0 && mine < theirs / 2;
+    uint64_t rtt_us = client->endpoints[endpoint].rtt_us, mean_us = client->quorum_us;
+    uint64_t us = latency_us > rtt_us ? latency_us - rtt_us : 1;
+    uint64_t off_us = us > mean_us ? us - mean_us : mean_us - us;
+    client->quorum_var_us = mean_us ? (client->quorum_var_us * 3 + off_us) / 4 : us / 2;
+    client->quorum_us = mean_us ? (mean_us * 7 + us) / 8 : us;
 }
+
+unsigned etcdc__usual_ms(const struct etcdc *client, size_t endpoint)
+{
+    uint64_t us = client->endpoints[endpoint].rtt_us + client->quorum_us + client->quorum_var_us;
+    return (unsigned)(us / 1000u);
+}
+
+unsigned etcdc_answer_ms(const struct etcdc *client)
+{
+    return etcdc__usual_ms(client, etcdc__choose(client, 0));
+}
+
+bool etcdc__nearer(const struct etcdc *client, size_t a, size_t b)
+{
+    uint64_t a_us = client->endpoints[a].rtt_us, b_us = client->endpoints[b].rtt_us;
+    return a_us > 0 && a_us < b_us / 2 && a_us + ETCDC__NEAR_US < b_us;
+}
+
+bool etcdc__preferred(const struct etcdc *client, size_t a, size_t b)
+{
+    return a < b ? !etcdc__nearer(client, b, a) : etcdc__nearer(client, a, b);
+}
+
+/* --- the choice --- */
 
 static size_t soonest(const struct etcdc *client, uint32_t tried)
 {
@@ -55,23 +88,26 @@ static size_t soonest(const struct etcdc *client, uint32_t tried)
     return best;
 }
 
-size_t etcdc__choose(struct etcdc *client, uint32_t tried)
+/* The preferred one of those that work; with `failed`, of those whose back-off is over. */
+static size_t best_of(const struct etcdc *client, uint32_t tried, bool failed)
 {
     uint64_t now_ns = gtm_mono_ns(client->clock);
-    size_t best = ETCDC__NOWHERE, chosen = client->chosen;
-    if (chosen != ETCDC__NOWHERE && may(client, chosen, tried, now_ns) &&
-        now_ns - client->chosen_ns < STICKY_NS)
-        return chosen;
-    for (size_t i = 0; i < client->endpoints_count; i++)
-        if (may(client, i, tried, now_ns) && (best == ETCDC__NOWHERE || faster(client, i, best)))
+    size_t best = ETCDC__NOWHERE;
+    for (size_t i = 0; i < client->endpoints_count; i++) {
+        const struct etcdc__endpoint *e = &client->endpoints[i];
+        bool may = failed ? e->ejected_until_ns <= now_ns : e->failure == ETCDC_OK;
+        if (may && !(tried >> i & 1) && (best == ETCDC__NOWHERE || etcdc__nearer(client, i, best)))
             best = i;
-    if (best == ETCDC__NOWHERE)
-        best = soonest(client, tried);
-    if (best != ETCDC__NOWHERE) {
-        client->chosen = best;
-        client->chosen_ns = now_ns;
     }
     return best;
+}
+
+size_t etcdc__choose(const struct etcdc *client, uint32_t tried)
+{
+    size_t best = best_of(client, tried, false);
+    if (best == ETCDC__NOWHERE)
+        best = best_of(client, tried, true);
+    return best == ETCDC__NOWHERE ? soonest(client, tried) : best;
 }
 
 uint64_t etcdc__soonest_ns(const struct etcdc *client)
@@ -94,8 +130,16 @@ unsigned etcdc__patient_ms(const struct etcdc *client, unsigned ms)
     return call_ms > client->call_ms ? (unsigned)(ms * call_ms / client->call_ms) : ms;
 }
 
-static void count_relapse(struct etcdc *client, struct etcdc__endpoint *e, uint64_t now_ns)
+bool etcdc__overloaded(const struct etcdc *client)
 {
+    return relapses(client, gtm_mono_ns(client->clock)) >= RELAPSES_A_DOUBLE;
+}
+
+void etcdc__timed_out(struct etcdc *client, size_t endpoint)
+{
+    struct etcdc__endpoint *e = &client->endpoints[endpoint];
+    uint64_t now_ns = gtm_mono_ns(client->clock);
+    e->timed_out = true;
     if (e->back_ns && now_ns - e->back_ns < RELAPSE_NS) {
         unsigned count = relapses(client, now_ns);
         client->relapses = count + (count < RELAPSES_MAX);
@@ -122,7 +166,10 @@ void etcdc__eject(struct etcdc *client, size_t endpoint, int code, const char *t
     if (e->greeted == ETCDC__KNOWN)
         e->greeted = ETCDC__UNKNOWN;
     if (code == ETCDC_E_TIMEOUT)
-        count_relapse(client, e, now_ns);
+        etcdc__timed_out(client, endpoint);
+    etcdc__look_soon(client, 0);
+    if (e->failure == ETCDC_OK)
+        e->probe_at_ns = now_ns + FIRST_PROBE_NS;
     bool news = e->failure != code;
     e->failure = code;
     if (now_ns < e->ejected_until_ns) { /* many calls fail of one cause */
@@ -143,8 +190,9 @@ void etcdc__endpoint_good(struct etcdc *client, size_t endpoint, uint64_t latenc
     struct etcdc__endpoint *e = &client->endpoints[endpoint];
     if (e->failures > 0)
         gtm_log(GTM_LOG_INFO, "etcdc", "endpoint answers again", gtm_kv_str("endpoint", e->url));
-    if (e->failure == ETCDC_E_TIMEOUT)
+    if (e->timed_out)
         e->back_ns = gtm_mono_ns(client->clock);
+    e->timed_out = false;
     e->failures = 0;
     e->failure = ETCDC_OK;
     e->ejected_until_ns = 0;
@@ -231,7 +279,7 @@ size_t etcdc_endpoints(const struct etcdc *client, struct etcdc_endpoint_info *r
         struct etcdc_endpoint_info *info = &ret[i];
         memset(info, 0, sizeof(*info));
         info->url = e->url;
-        info->chosen = i == client->chosen;
+        info->chosen = i == etcdc__choose(client, 0);
         if (e->ejected_until_ns > now_ns)
             info->ejected_ms = (e->ejected_until_ns - now_ns) / 1000000u + 1;
         info->latency_us = e->latency_us;

@@ -97,7 +97,7 @@ struct etcdc_opts {
     size_t endpoints_count;        /* 1..ETCDC_ENDPOINTS_MAX */
     const char *ca, *cert, *key; /* PEM files; NULL = none. Copied, read anew for new connections */
     const char *user, *password_file; /* NULL = no authentication. The file is read when needed */
-    unsigned connect_ms;              /* 0 = 1,000 */
+    unsigned connect_ms;              /* for TCP and TLS; 0 = 2,000 */
     unsigned call_ms;    /* deadline of a call; 0 = 2,000; the server is told a little less. A
                           * large request has a second more for each 512 KB */
     uint64_t seed;       /* of jitter; 0 = from the operating system */
@@ -105,8 +105,10 @@ struct etcdc_opts {
     bool files_later; /* ca, cert and key that cannot be read yet are no error of etcdc_new: calls
                          fail with ETCDC_E_DENIED, which says why, until they can */
     unsigned connections; /* calls under way to one endpoint, at most 256; more wait. 0 = 8 */
-    /* While members time out, answer and time out again, as overloaded ones do, calls get up to
-     * four times call_ms, and this at most. 0 = they never get more. */
+    /* The most that a call may take when it needs more than call_ms; 0 = it never gets more. The
+     * deadline follows the measured answer times. It grows to four times call_ms while members time
+     * out, answer and time out again, as overloaded ones do. A write with ETCDC_IDEMPOTENT waits
+     * three times call_ms for its answer, so that it outlasts an election. */
     unsigned patient_ms;
 };
 
@@ -135,6 +137,8 @@ struct etcdc_endpoint_info {
 };
 size_t etcdc_endpoints(const struct etcdc *client, struct etcdc_endpoint_info *ret,
                        size_t max); /* returns how many there are */
+/* How long most calls that need a quorum take now, as measured; 0 before the first. */
+unsigned etcdc_answer_ms(const struct etcdc *client);
 struct etcdc_counters {
     uint64_t calls, failures[32]; /* index: -code */
     uint64_t events, watches_restarted, bytes_in;
@@ -183,6 +187,7 @@ struct etcdc_answer {
     int64_t compact_revision; /* with ETCDC_E_COMPACTED; 0 = unknown */
     const char *endpoint;     /* that answered, or failed last */
     const char *text;         /* of the error, for people: what, where; "" when none */
+    bool repeated; /* ETCDC_IDEMPOTENT: another copy of this write has happened, or still may */
 };
 /* Borrowed for the call. */
 typedef void etcdc_done_fn(void *arg, const struct etcdc_answer *answer);
@@ -192,9 +197,9 @@ enum etcdc_flag {
         1, /* reads: from one member's copy, perhaps old. Only to show or to boot */
     ETCDC_KEYS_ONLY = 2,
     ETCDC_COUNT_ONLY = 4,
-    ETCDC_PREV = 8,        /* put, delete: also what was there */
-    ETCDC_IDEMPOTENT = 16, /* a write that may be sent twice: ambiguous failures are tried again */
-    ETCDC_KEEP_LEASE = 32, /* put: the key keeps the lease it has (which must exist) */
+    ETCDC_PREV = 8,             /* put, delete: also what was there */
+    ETCDC_IDEMPOTENT = 16,      /* a write that may be sent twice: it is tried again as reads are */
+    ETCDC_KEEP_LEASE = 32,      /* put: the key keeps the lease it has (which must exist) */
     ETCDC_NO_LEADER_CHECK = 64, /* do not ask the server to refuse when it has no quorum */
     /* range: the answer may be large. After such a read has timed out the next gets twice the time,
      * up to 16 times opts.call_ms. With opts.patient_ms, pages of listings have it. */
@@ -204,7 +209,8 @@ enum etcdc_flag {
 /* Each starts a call that ends with exactly one `done`, within the deadline (opts.call_ms, over all
  * endpoints tried). Returns ETCDC_OK or, without a callback later, ETCDC_E_ARG, ETCDC_E_NOMEM,
  * ETCDC_E_TOO_MANY (over 4,096 wait). Keys and values are copied. Reads try other endpoints by
- * themselves; writes only when nothing can have happened, or with ETCDC_IDEMPOTENT. */
+ * themselves; writes only when nothing can have happened, or with ETCDC_IDEMPOTENT. When an answer
+ * is late, or etcd has a new leader, the next try goes out beside the first. */
 
 /* Whoever waits goes away: ends all calls that were started with this arg, without their callbacks.
  * What was sent may still happen. */
@@ -305,7 +311,7 @@ struct etcdc_watch_opts {
     struct etcdc_buf key, end; /* a range; copied */
     int64_t after;             /* > 0: everything up to this revision is known to the caller: no
                                   listing while it is not compacted. 0 = begin with a listing */
-    unsigned stale_ms;         /* 0 = 3,000 */
+    unsigned stale_ms;         /* 0 = 3,000; with patient_ms, slow answers may double it */
     struct etcdc_buf tick; /* a key inside the range whose changes are expected every tick_ms and
                               count as life; empty: the watch asks the member for progress, or its
                               status, itself */

@@ -19,6 +19,7 @@
 
 #define ETCDC__TEXT_BYTES 320
 #define ETCDC__NOWHERE    SIZE_MAX /* no endpoint */
+#define ETCDC__NEAR_US    10000u   /* smaller differences of round trips are taken for noise */
 
 struct etcdc__greeting {
     struct etcdc *client;
@@ -38,7 +39,18 @@ struct etcdc__endpoint {
     int failure;                      /* the code of the last */
     uint64_t ejected_until_ns;
     uint64_t back_ns; /* when it answered again after a time-out; 0 = not since the last */
+    bool timed_out;   /* since its last good answer */
     uint64_t latency_us;
+    uint64_t rtt_us;    /* of the network alone; 0 = not measured */
+    uint64_t heard_ns;  /* its last answer of any kind */
+    uint64_t served_ns; /* its last answer that needed a quorum */
+    /* See lookout.c. */
+    struct gtm_http_request *poll;
+    uint64_t poll_at_ns, probe_at_ns;
+    uint64_t stalled_ns; /* since when calls there are late; 0 = they are not */
+    uint64_t leader;     /* the last one that it named */
+    bool leaderless;     /* it has said since that it has none */
+    bool probing;
     uint64_t member_id, raft_term;
     char version[24];
     char error[160];
@@ -57,8 +69,12 @@ struct etcdc {
     struct gtm_http *http;    /* calls */
     struct gtm_http *streams; /* watches: their connections do not take a call's place */
     struct etcdc__endpoint *endpoints;
-    size_t endpoints_count, chosen; /* chosen: ETCDC__NOWHERE before the first */
-    uint64_t chosen_ns;
+    size_t endpoints_count;
+    struct gtm_timer *lookout;
+    uint64_t survey_at_ns;
+    /* What a quorum adds to an endpoint's round trip: the mean (0 = not measured) and the mean
+     * deviation, smoothed as in RFC 6298. */
+    uint64_t quorum_us, quorum_var_us;
     struct gtm_rand rand;
     unsigned connect_ms, call_ms, patient_ms;
     unsigned bulk_doubles; /* of call_ms, for reads with ETCDC_BULK */
@@ -124,7 +140,7 @@ size_t etcdc__stream_endpoint(const struct etcdc__call *stream);
 /* --- endpoints --- */
 
 const char *etcdc__url(const struct etcdc *client, size_t endpoint); /* "" for ETCDC__NOWHERE */
-/* Leaves the endpoint out for 1, 2, 4 … 30 s (jittered), and has it greeted again afterwards. */
+/* Leaves the endpoint out until it answers well again, and has it greeted again before that. */
 void etcdc__eject(struct etcdc *client, size_t endpoint, int code, const char *text);
 /* What a deadline of ms is now: as much longer as patience makes call_ms. */
 unsigned etcdc__patient_ms(const struct etcdc *client, unsigned ms);

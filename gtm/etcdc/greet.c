@@ -25,7 +25,7 @@ int etcdc__ask(struct etcdc *client, size_t endpoint, const struct etcdc__questi
     const char *headers[] = {"Content-Type: application/json", NULL, NULL};
     struct gtm_buf url = {0}, token = {0};
     unsigned ms = client->call_ms / 2 < GREETING_MS ? client->call_ms / 2 : GREETING_MS;
-    ms = question->ms ? question->ms : etcdc__patient_ms(client, ms);
+    ms = question->ms ? question->ms : client->connect_ms + etcdc__patient_ms(client, ms);
     gtm_buf_addf(&url, "%s%s", client->endpoints[endpoint].url, question->path);
     if (question->as_user && client->token && *client->token) {
         gtm_buf_addf(&token, "Authorization: %s", client->token);
@@ -85,6 +85,10 @@ static void end(struct etcdc__greeting *g, int code, const char *text)
     struct etcdc__endpoint *e = of(g);
     e->greeted = code == ETCDC_OK ? ETCDC__KNOWN : ETCDC__UNKNOWN;
     e->request = NULL;
+    /* A greeting may last longer than the calls that waited for it. */
+    if (etcdc__endpoint_failed(code) || code == ETCDC_E_DENIED)
+        etcdc__eject(g->client, g->endpoint, code, text);
+    etcdc__look_soon(g->client, 0);
     etcdc__greeted(g->client, g->endpoint, code, text);
 }
 
@@ -107,6 +111,8 @@ static int judge(struct etcdc__greeting *g, const struct gtm_json *json, size_t 
         got.answer.header.raft_term = 0;
     if (code == ETCDC_OK)
         code = etcdc__check_header(g->client, g->endpoint, &got.answer.header, text);
+    if (code == ETCDC_OK && got.status.leader && !of(g)->leader)
+        of(g)->leader = got.status.leader;
     if (code == ETCDC_OK && got.status.learner) {
         code = ETCDC_E_UNAVAILABLE;
         snprintf(text, ETCDC__TEXT_BYTES, "a learner: it takes no part yet");
@@ -189,6 +195,7 @@ static void on_who(void *arg, const struct gtm_http_result *result)
         end(g, code_of(result, text), text);
         return;
     }
+    etcdc__heard(g->client, g->endpoint, result);
     int code = etcdc__error_of_body(result->body, result->body_len, result->status, text);
     if (code == ETCDC_OK) {
         struct gtm_json *json = gtm_json_parse(result->body, result->body_len, NULL);
@@ -212,6 +219,7 @@ static void on_version(void *arg, const struct gtm_http_result *result)
         end(g, code_of(result, text), text);
         return;
     }
+    etcdc__heard(g->client, g->endpoint, result);
     struct gtm_json *json = gtm_json_parse(result->body, result->body_len, NULL);
     const char *version = gtm_json_str(json, "etcdserver", NULL);
     snprintf(e->version, sizeof(e->version), "%s", version ? version : "");

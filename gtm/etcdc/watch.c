@@ -120,6 +120,17 @@ static void switch_endpoint(struct etcdc_watch *w, const char *why)
     etcdc__watch_break(w, ETCDC_E_TIMEOUT, why);
 }
 
+/* The stream's member answers, but cannot serve calls. Its stream will go on as soon as an election
+ * is over. If other members do have a quorum, the calls find that out and leave this one out. */
+static bool waits_for_quorum(const struct etcdc_watch *w, uint64_t now)
+{
+    size_t at = w->stream ? etcdc__stream_endpoint(w->stream) : ETCDC__NOWHERE;
+    if (at != etcdc__choose(w->client, 0))
+        return false;
+    const struct etcdc__endpoint *e = &w->client->endpoints[at];
+    return e->stalled_ns && now - e->heard_ns < w->life.stale_ns / 2;
+}
+
 void etcdc__watch_settle(struct etcdc_watch *w)
 {
     uint64_t now = etcdc__watch_now_ns(w);
@@ -127,6 +138,8 @@ void etcdc__watch_settle(struct etcdc_watch *w)
     if (w->looked_ns && now > w->looked_ns && now - w->looked_ns > beat_ns + beat_ns / 4)
         etcdc__life_stood_still(&w->life, now);
     w->looked_ns = now;
+    /* A proof may take two calls in a row, and counts from when it was asked for. */
+    w->life.slack_ns = w->client->patient_ms ? UINT64_C(3000000) * etcdc_answer_ms(w->client) : 0;
     if (w->closed || !etcdc__life_turn(&w->life, now))
         return;
     if (w->life.state == ETCDC__LIFE_FRESH) {
@@ -135,7 +148,8 @@ void etcdc__watch_settle(struct etcdc_watch *w)
         return;
     }
     tell_state(w, ETCDC_STALE, ETCDC_E_TIMEOUT, w->text);
-    if (!w->closed && !etcdc__watch_backlog(w)) /* else it is we who are behind: no other helps */
+    /* With a backlog it is we who are behind, and no other member helps. */
+    if (!w->closed && !etcdc__watch_backlog(w) && !waits_for_quorum(w, now))
         switch_endpoint(w, "nothing was heard on a watch");
 }
 
@@ -331,13 +345,22 @@ static bool stream_is_ejected(const struct etcdc_watch *w, uint64_t now)
     return at != ETCDC__NOWHERE && w->client->endpoints[at].ejected_until_ns > now;
 }
 
+/* Events from a far member come late, and stop when that member's region is lost. */
+static bool stream_is_far(const struct etcdc_watch *w)
+{
+    size_t at = etcdc__stream_endpoint(w->stream), best = etcdc__choose(w->client, 0);
+    return at != ETCDC__NOWHERE && w->stream->heard && !w->client->endpoints[best].failure &&
+           etcdc__nearer(w->client, best, at);
+}
+
 static void on_beat(void *arg)
 {
     struct etcdc_watch *w = arg;
     uint64_t now = etcdc__watch_now_ns(w);
     w->busy++;
-    if (w->stream && !etcdc__watch_backlog(w) && stream_is_ejected(w, now)) {
-        /* By other calls: it hangs or lost its quorum. */
+    if (w->stream && !etcdc__watch_backlog(w) && (stream_is_ejected(w, now) || stream_is_far(w))) {
+        /* Other calls found that its member hangs or lost its quorum, or that a nearer one works.
+         */
         etcdc__watch_count_end(w);
         etcdc__watch_end_stream(w);
         gtm_timer_start(w->retry, 0);

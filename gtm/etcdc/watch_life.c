@@ -70,9 +70,12 @@ bool etcdc__life_turn(struct etcdc__life *life, uint64_t now_ns)
     enum etcdc__life_state state = life->state;
     uint64_t from = life->heard_ns ? life->heard_ns : life->opened_ns;
     uint64_t silent_ns = since(from, now_ns);
-    if (silent_ns > life->stale_ns && spared(life, silent_ns, now_ns))
+    uint64_t slack_ns = life->slack_ns < life->stale_ns ? life->slack_ns : life->stale_ns;
+    /* Slack that grows must not make an old proof fresh again. */
+    bool silent = silent_ns > life->stale_ns + (state == ETCDC__LIFE_STALE ? 0 : slack_ns);
+    if (silent && spared(life, silent_ns, now_ns))
         return false;
-    if (silent_ns > life->stale_ns)
+    if (silent)
         life->state = ETCDC__LIFE_STALE;
     else if (life->heard_ns)
         life->state = ETCDC__LIFE_FRESH;

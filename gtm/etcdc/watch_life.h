@@ -22,6 +22,7 @@ enum etcdc__life_act {
 
 struct etcdc__life {
     uint64_t stale_ns;
+    uint64_t slack_ns; /* added to it, because proofs take time; the owner sets it */
     uint64_t opened_ns;
     uint64_t heard_ns;  /* everything that was true then has been given; 0 = never */
     uint64_t proven_ns; /* the same, not counting ticks */

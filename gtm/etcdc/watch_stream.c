@@ -57,7 +57,7 @@ void etcdc__watch_count_end(struct etcdc_watch *w)
 void etcdc__watch_break(struct etcdc_watch *w, int code, const char *text)
 {
     size_t endpoint = etcdc__stream_endpoint(w->stream);
-    if (endpoint != ETCDC__NOWHERE && etcdc__endpoint_failed(code))
+    if (endpoint != ETCDC__NOWHERE && etcdc__endpoint_failed(code) && code != ETCDC_E_NO_LEADER)
         etcdc__eject(w->client, endpoint, code, text);
     etcdc__watch_count_end(w);
     etcdc__watch_end_stream(w);

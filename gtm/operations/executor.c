@@ -324,7 +324,7 @@ static int start(struct gtm_executor *x, const struct gtm_node *node, struct gtm
     const struct gtm_clock *clock = gtm_clock_system();
     char writer[2 * REPL_NAME_BYTES];
     struct gtm_error damage;
-    x->client = gtm_store_etcd_client(&node->etcd, x->loop, clock, true, GTM_STORE_PATIENT_MS, err);
+    x->client = gtm_store_etcd_client(&node->etcd, x->loop, clock, true, err);
     if (!x->client)
         return err->code;
     snprintf(writer, sizeof(writer), "%s:operations", x->node);

@@ -20,9 +20,6 @@
 #include <string.h>
 #include <unistd.h>
 
-/* A report that waits at a dead member of etcd must leave time for another, within the grant. */
-#define PATIENT_MS (REPL_GRANT_MS / 3)
-
 #define MEMORY_BYTES_MAX 4096u
 #define GROUPS_MAX       (GTM_NODE_MEMBERS_MAX + GTM_NODE_POOLERS_MAX)
 #define END_MS           3000u /* for a driver to break off */
@@ -164,8 +161,8 @@ static int open_store(struct repl_agent *agent, struct gtm_error *err)
         prefixes[at] = texts[i];
     }
     agent__say(name, "agent/%s/%s", node->name, agent->host);
-    agent->client = gtm_store_etcd_client(&node->etcd, agent->opts.loop, agent->opts.clock, true,
-                                          PATIENT_MS, err);
+    agent->client =
+        gtm_store_etcd_client(&node->etcd, agent->opts.loop, agent->opts.clock, true, err);
     if (!agent->client)
         return err->code;
     const struct gtm_store_etcd_opts opts = {.loop = agent->opts.loop,

@@ -38,7 +38,7 @@ struct fake_gateway {
     atomic_bool stop;
     pthread_mutex_t lock; /* all below */
     struct fake_script script;
-    uint64_t cluster, term;
+    uint64_t cluster, term, leader;
     char version[24];
     bool learner;
     unsigned requests, tokens, greetings;
@@ -99,14 +99,17 @@ static void reset(int fd)
 static bool greets(struct fake_gateway *f, int fd, const char *request)
 {
     char body[512];
+    bool leaderless = f->script.body && strstr(f->script.body, "no leader");
     if (strstr(request, "GET /version ") == request)
         snprintf(body, sizeof(body), "{\"etcdserver\":\"%s\",\"etcdcluster\":\"3.4.0\"}",
                  f->version);
     else if (strstr(request, "POST /v3/maintenance/status ") == request)
         snprintf(body, sizeof(body),
                  "{\"header\":{\"cluster_id\":\"%" PRIu64 "\",\"member_id\":\"1\",\"revision\":"
-                 "\"1\",\"raft_term\":\"%" PRIu64 "\"},\"version\":\"%s\",\"leader\":\"1\"%s}",
-                 f->cluster, f->term, f->version, f->learner ? ",\"isLearner\":true" : "");
+                 "\"1\",\"raft_term\":\"%" PRIu64 "\"},\"version\":\"%s\",\"leader\":\"%" PRIu64
+                 "\"%s}",
+                 f->cluster, f->term, f->version, leaderless ? 0 : f->leader,
+                 f->learner ? ",\"isLearner\":true" : "");
     else if (strstr(request, "POST /v3/auth/authenticate ") == request)
         snprintf(body, sizeof(body), "{\"token\":\"token-%u\"}", ++f->tokens);
     else
@@ -226,6 +229,7 @@ struct fake_gateway *fake_gateway_new(void)
     assert_int_equal(getsockname(f->listener, (struct sockaddr *)&at, &len), 0);
     snprintf(f->url, sizeof(f->url), "http://127.0.0.1:%u", ntohs(at.sin_port));
     pthread_mutex_init(&f->lock, NULL);
+    f->leader = 1;
     fake_gateway_is(f, 77, 5, "3.4.23", false);
     assert_int_equal(pthread_create(&f->thread, NULL, run, f), 0);
     return f;
@@ -264,6 +268,13 @@ void fake_gateway_is(struct fake_gateway *f, uint64_t cluster, uint64_t term, co
     f->term = term;
     f->learner = learner;
     snprintf(f->version, sizeof(f->version), "%s", version);
+    pthread_mutex_unlock(&f->lock);
+}
+
+void fake_gateway_leader(struct fake_gateway *f, uint64_t leader)
+{
+    pthread_mutex_lock(&f->lock);
+    f->leader = leader;
     pthread_mutex_unlock(&f->lock);
 }
 

@@ -40,6 +40,8 @@ void fake_gateway_set(struct fake_gateway *fake, const struct fake_script *scrip
 /* What greetings say from now on. */
 void fake_gateway_is(struct fake_gateway *fake, uint64_t cluster, uint64_t term,
                      const char *version, bool learner);
+/* The leader that its status names; 1 at first. While the script says "no leader" it names none. */
+void fake_gateway_leader(struct fake_gateway *fake, uint64_t leader);
 /* Requests so far, without greetings and tokens; and tokens asked for. */
 unsigned fake_gateway_requests(struct fake_gateway *fake);
 unsigned fake_gateway_tokens(struct fake_gateway *fake);

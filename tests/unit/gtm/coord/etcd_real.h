@@ -81,7 +81,8 @@ static inline void open_node(struct node *node)
     struct etcdc_opts opts = {.loop = loop,
                               .endpoints = urls,
                               .endpoints_count = members,
-                              .call_ms = node->prefixes ? 1000 : 0};
+                              .call_ms = 1000,
+                              .patient_ms = 4000};
     node->client = etcdc_new(&opts, &err);
     if (!node->client)
         fail_msg("%s", err.text);

@@ -340,6 +340,11 @@ size_t etcdc_endpoints(const struct etcdc *client, struct etcdc_endpoint_info *r
     return 0;
 }
 
+unsigned etcdc_answer_ms(const struct etcdc *client)
+{
+    return 0;
+}
+
 int etcdc_status(struct etcdc *client, size_t endpoint, etcdc_status_fn *done, void *arg)
 {
     return ETCDC_E_NOMEM;

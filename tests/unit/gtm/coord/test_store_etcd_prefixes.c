@@ -92,7 +92,7 @@ static void etcd_hangs_and_a_commit_happens_once(void **state)
         struct outcome o = {0};
         etcd_server_pause(server, 0);
         assert_int_equal(gtm_store_commit(narrow->store, &begin, 1, done, &o), 0);
-        run(1100); /* the first copy is given up, and still lies in etcd's socket */
+        run(1100); /* it is overdue, and still lies in etcd's socket */
         etcd_server_resume(server, 0);
         WAIT(o.calls);
         assert_int_equal(o.code, again ? GTM_ECONFLICT : 0);

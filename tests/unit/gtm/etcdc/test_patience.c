@@ -63,6 +63,7 @@ static void overload_makes_patient_and_death_does_not(void **state)
     const struct fake_script silent = {.mood = FAKE_SILENT};
     struct etcd_client c;
     struct fake_gateway *a = open_one(&c, &(struct etcdc_opts){.call_ms = 300, .patient_ms = 1200});
+    told_ms(&c, a); /* now it knows that the member is near */
     fake_gateway_set(a, &silent);
     for (unsigned i = 0; i < 4; i++)
         assert_int_equal(etcd_client_get(&c, "k", 0), ETCDC_E_TIMEOUT);
