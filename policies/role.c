@@ -26,7 +26,8 @@ static struct policy_role away(enum policy_role_mode before, const struct policy
 {
     struct policy_role role = {.mode = POLICY_ROLE_START,
                                .why = "the store has not answered since the start"};
-    if (before == POLICY_ROLE_START && !lasted(in->away_since_ms, in->now_ms, &role))
+    if (before == POLICY_ROLE_START &&
+        !lasted(in->away_since_ms + in->start_extra_ms, in->now_ms, &role))
         return role;
     role.mode = POLICY_ROLE_ISOLATED;
     role.why = "the store cannot be reached: the last verdicts stand, own checks may only remove";

@@ -42,6 +42,7 @@ struct policy_role_input {
     bool fresh, refused;     /* the store's link */
     bool alone;              /* own checks decide on something (policy_wait), and may */
     uint64_t away_since_ms;  /* when !fresh */
+    uint64_t start_extra_ms; /* what the first contact with a distant store may take longer */
     bool lead;               /* elected, and the session surely holds for the next act */
     bool leader_stands;      /* a leader key is in the copy (also this node's) */
     bool leader_silent;      /* it has written no view since its election: view/rev has a lower

@@ -5,6 +5,7 @@
 #include "gtm/cluster/canary.h"
 
 #include "gtm/base/assert.h"
+#include "gtm/base/clock.h"
 #include "gtm/base/loop.h"
 #include "gtm/base/mem.h"
 
@@ -26,6 +27,7 @@ struct canary {
     int fd;
     unsigned fails; /* in a row */
     bool known;
+    uint64_t began_ms, took_ms; /* of this connect; of the last one that was answered */
 };
 
 struct gtm_canaries {
@@ -80,6 +82,8 @@ static void close_attempt(struct canary *c)
 static void ended(struct canary *c, bool answered)
 {
     close_attempt(c);
+    if (answered)
+        c->took_ms = gtm_mono_ms(gtm_clock_system()) - c->began_ms;
     c->fails = answered ? 0 : c->fails + 1;
     c->known = true;
     gtm_timer_start(c->timer, answered ? EVERY_MS : EVERY_MS / 2);
@@ -101,12 +105,15 @@ static void start(struct canary *c)
 {
     const struct sockaddr *addr = (const struct sockaddr *)&c->target.addr;
     gtm_invariant(!c->ev && c->fd < 0, "a canary has one connection under way");
+    c->began_ms = gtm_mono_ms(gtm_clock_system());
     c->fd = socket(addr->sa_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     int rc = c->fd < 0 ? -1 : connect(c->fd, addr, c->target.addr_len), e = rc ? errno : 0;
     if (c->fd >= 0 && e == EINPROGRESS) {
         c->ev = event_new(gtm_loop_base(c->all->loop), c->fd, EV_WRITE, on_connected, c);
         if (c->ev && event_add(c->ev, NULL) == 0) {
-            gtm_timer_start(c->timer, WAIT_MS);
+            /* The kernel repeats a lost SYN after a second; its answer needs a round trip more. */
+            gtm_timer_start(c->timer,
+                            WAIT_MS + (2 * c->took_ms < WAIT_MS ? 2 * c->took_ms : WAIT_MS));
             return;
         }
     } else if (c->fd >= 0) {

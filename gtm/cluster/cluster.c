@@ -46,6 +46,7 @@ static struct policy_role_input look_around(struct gtm_cluster *c)
         .refused = store.link == GTM_STORE_REFUSED,
         .alone = c->alone.count > 0 && !gtm_follower_own_why(gtm_verdicts_follower(c->verdicts))[0],
         .away_since_ms = c->away_since_ms,
+        .start_extra_ms = store.link == GTM_STORE_CONNECTING ? gtm_cluster_catch_up_ms(c) : 0,
         .lead = gtm_leader_valid(c->leader, LEAD_NEED_MS),
         .leader_stands = leader.node[0] != 0,
         .leader_silent = gtm_verdicts_view_fence(c->verdicts) < leader.fence,

@@ -80,6 +80,8 @@ void gtm_cluster_free(struct gtm_cluster *cluster);
 /* Is there anything that this node should wait for before it answers (gtm_verdicts_caught_up)? Not
  * without etcd, nor without a vote. */
 bool gtm_cluster_caught_up(const struct gtm_cluster *cluster);
+/* What distance adds to the time that catching up may take: some of etcd's answers in a row. */
+uint64_t gtm_cluster_catch_up_ms(const struct gtm_cluster *cluster);
 /* Writes something: a node that does not cannot know that etcd takes no changes. */
 void gtm_cluster_try_store(struct gtm_cluster *cluster);
 /* Answers are served. */

@@ -186,6 +186,15 @@ void gtm_cluster_intent_changed(struct gtm_cluster *cluster)
     gtm_cluster__poke(c);
 }
 
+#define CATCH_UP_ANSWERS 8u /* the identity, a listing, a lease, observations, a verdict */
+#define CATCH_UP_MAX_MS  5000u
+
+uint64_t gtm_cluster_catch_up_ms(const struct gtm_cluster *cluster)
+{
+    uint64_t ms = CATCH_UP_ANSWERS * (uint64_t)etcdc_answer_ms(cluster->client);
+    return ms < CATCH_UP_MAX_MS ? ms : CATCH_UP_MAX_MS;
+}
+
 bool gtm_cluster_caught_up(const struct gtm_cluster *cluster)
 {
     struct gtm_store_etcd_info info;

@@ -20,6 +20,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#define CONNECT_MS    2500u /* TCP and TLS at 300 ms, with the first packet lost */
+#define ROUND_TRIPS   6u    /* for a lost packet that is lost again, or for a new connection */
 #define TICK_MS       100u
 #define TIME_SOON_MS  2000u
 #define TIME_LATE_MS  10000u
@@ -33,6 +35,7 @@ struct peer {
     struct gtm_http_request *request;
     struct gtm_json *answer; /* the last one; pub.sees is in it */
     uint64_t next_ms, gone_ms;
+    unsigned rtt_ms; /* of the network */
 };
 
 struct gtm_peers {
@@ -185,6 +188,7 @@ static void answered(struct peer *peer, const struct gtm_http_result *result)
     pub->error[0] = '\0';
     pub->answered_ms = (int64_t)gtm_mono_ms(peer->peers->opts.clock);
     pub->latency_us = result->latency_us;
+    peer->rtt_ms = result->rtt_us ? (unsigned)(result->rtt_us / 1000u) : peer->rtt_ms;
     copy(pub->mode, sizeof(pub->mode), gtm_json_str(item, "mode", ""));
     pub->view = gtm_json_i64(item, "view", 0);
     pub->intent = gtm_json_i64(item, "intent", 0);
@@ -244,7 +248,7 @@ static struct gtm_http *client_of(const struct peer *peer, struct gtm_error *err
                                                         .crl = peers->crl,
                                                         .uri = uri},
                                                 .connections = 1,
-                                                .connect_ms = GTM_PEERS_TIMEOUT_MS,
+                                                .connect_ms = CONNECT_MS,
                                                 .http1_only = true},
                         err);
 }
@@ -259,9 +263,10 @@ static void ask(struct peer *peer)
         return;
     }
     snprintf(url, sizeof(url), "https://%s/api/v1/peer", peer->pub.api);
+    unsigned way_ms = peer->pub.up ? ROUND_TRIPS * peer->rtt_ms : CONNECT_MS;
     const struct gtm_http_ask what = {.method = "GET",
                                       .url = url,
-                                      .timeout_ms = GTM_PEERS_TIMEOUT_MS,
+                                      .timeout_ms = GTM_PEERS_TIMEOUT_MS + way_ms,
                                       .body_max = ANSWER_MAX,
                                       .done = on_done,
                                       .arg = peer};

@@ -23,7 +23,7 @@
 
 #define GTM_PEERS_MAX        128 /* asked; more nodes are left out, and that is a log line */
 #define GTM_PEERS_EVERY_MS   2000u
-#define GTM_PEERS_TIMEOUT_MS 1500u
+#define GTM_PEERS_TIMEOUT_MS 1500u   /* beyond connecting, or beyond some measured round trips */
 #define GTM_PEERS_KEEP_MS    300000u /* after its entry went */
 
 struct gtm_loop;

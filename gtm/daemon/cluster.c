@@ -183,14 +183,15 @@ static void on_catch_up(void *arg)
     if (d->phase != GTMD_STARTING)
         return;
     bool behind = !caught_up(d);
-    if (behind && gtm_mono_ms(d->clock) < d->catch_up_until_ms) {
+    uint64_t extra_ms = gtm_cluster_catch_up_ms(d->cluster);
+    if (behind && gtm_mono_ms(d->clock) < d->catch_up_until_ms + extra_ms) {
         gtm_timer_start(d->catch_up, CATCH_UP_LOOK_MS);
         return;
     }
     if (behind)
         gtm_log(GTM_LOG_WARN, "cluster",
                 "first answers go by older verdicts: etcd, checks or the leader are slow",
-                gtm_kv_int("waited_ms", CATCH_UP_MS));
+                gtm_kv_int("waited_ms", CATCH_UP_MS + (int64_t)extra_ms));
     gtmd_serve(d);
     gtm_reload_resume(d->reload);
 }

@@ -23,7 +23,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#define TIMEOUT_MS 2000u
+#define TIMEOUT_MS 3000u /* a new TLS connection at 300 ms, with a lost packet or two */
 #define LATE_MS                                                                      \
     5000u /* an answer that lay so long, in a process that stood still, tells no age \
            */

@@ -55,6 +55,8 @@ bool kv_up(const struct kv_member *m);
 bool kv_awaited(const struct kv_member *m);
 /* Why not; NULL: it is up, or a copy that is usable. */
 const char *kv_ailment(const struct kv_member *m);
+/* It does not answer, but lost packets would explain that at its distance: no problem yet. */
+bool kv_may_be_slow(const struct kv_member *m);
 /* The n-th best member that is no copy, around again behind the last; late those that have not
  * heard of the last election, and those without a leader only when there is no other. NULL: none is
  * usable, or the cluster is not agreed. */

@@ -12,6 +12,7 @@
 #define COPY_LOOK_MS 1000u
 #define PROBE_MS     5000u
 #define SILENT_MS    1000u /* a look that takes longer: the member counts as away until it ends */
+#define SLOW_TRIPS   20u   /* a look that timed out, and the next on a new connection */
 #define DEPOSED_MS   200u  /* the same for acks, of one that has missed an election */
 
 /* --- which cluster --- */
@@ -103,6 +104,12 @@ static const char *wrong_cluster(const struct kv_member *m)
 static bool is_silent(const struct kv_member *m, unsigned for_ms)
 {
     return m->looking && kv_now_ms(m->group) - m->asked_ms > for_ms + m->round_trip_ms;
+}
+
+bool kv_may_be_slow(const struct kv_member *m)
+{
+    return (!m->answers || is_silent(m, SILENT_MS)) &&
+           kv_now_ms(m->group) - m->heard_ms < SLOW_TRIPS * m->round_trip_ms;
 }
 
 static bool is_behind(const struct kv_member *m)

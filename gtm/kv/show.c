@@ -144,7 +144,8 @@ static void find(struct findings *f)
 {
     const struct kv_group *g = f->group;
     char text[KV_TEXT_BYTES];
-    bool told = false, lasts = f->why || kv_now_ms(g) - g->led_ms >= GRACE_MS;
+    bool told = false,
+         lasts = f->why || kv_now_ms(g) - g->led_ms >= GRACE_MS + 10 * kv_longest_trip_ms(g);
     if (g->wrong[0] || g->is_own) {
         say(f, NULL, PROBLEM(CRITICAL, "KvRefused", "correct the group in the configuration"), "%s",
             kv_closed(g, text));
@@ -164,7 +165,7 @@ static void find(struct findings *f)
         struct gtm_problem away =
             PROBLEM(WARNING, "KvMemberAway", "look at its etcd, and at the way from this node");
         away.since_ms = m->answers ? 0 : m->since_ms;
-        if (kv_ailment(m) && (m->leader || !kv_usable(m) || g->leader))
+        if (kv_ailment(m) && !kv_may_be_slow(m) && (m->leader || !kv_usable(m) || g->leader))
             say(f, m, away, "%s: %s", m->name, kv_ailment(m));
         find_space(f, m, &told);
         if (m->copy)

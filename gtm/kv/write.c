@@ -151,7 +151,7 @@ static bool awaits_any(const struct kv_call *c)
 static void await_acks(struct kv_call *c)
 {
     struct kv_group *g = c->group;
-    if (!awaits_any(c) || kv_now_ms(g) - c->committed_ms >= ACKS_MS) {
+    if (!awaits_any(c) || kv_now_ms(g) - c->committed_ms >= ACKS_MS + 2 * kv_longest_trip_ms(g)) {
         kv_write_answer(c);
         return;
     }

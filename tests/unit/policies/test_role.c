@@ -161,6 +161,16 @@ static void test_what_waits_for_an_answer(void **state)
     assert_int_equal(policy_wait_ends_ms(&wait), 0);
 }
 
+static void test_a_distant_store_has_longer_at_the_start(void **state)
+{
+    struct policy_role_input in = {.now_ms = 3000, .away_since_ms = 1000, .start_extra_ms = 2000};
+    struct policy_role role = policy_role(POLICY_ROLE_START, &in);
+    assert_int_equal(role.mode, POLICY_ROLE_START);
+    in.now_ms = role.look_again_ms;
+    assert_int_equal(in.now_ms, 4500);
+    assert_int_equal(policy_role(POLICY_ROLE_START, &in).mode, POLICY_ROLE_ISOLATED);
+}
+
 static void test_words(void **state)
 {
     assert_string_equal(policy_role_word(POLICY_ROLE_START), "start");
@@ -179,6 +189,7 @@ int main(void)
         cmocka_unit_test(test_no_deciding_without_the_store),
         cmocka_unit_test(test_from_dead_leader_to_new),
         cmocka_unit_test(test_what_waits_for_an_answer),
+        cmocka_unit_test(test_a_distant_store_has_longer_at_the_start),
         cmocka_unit_test(test_words),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
