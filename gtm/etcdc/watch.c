@@ -22,6 +22,7 @@
 #define RELIST_MS   300000u
 #define QUEUE_BYTES ((size_t)64 << 20)
 #define FAILED_MS   5000u /* until a permanent failure is tried again */
+#define BEHIND_MS   100u
 #define BACKOFF_MS  100u
 #define BACKOFF_MAX 2000u
 #define WENT_BACK   "its revision is lower than one seen before: restored from a backup?"
@@ -120,15 +121,13 @@ static void switch_endpoint(struct etcdc_watch *w, const char *why)
     etcdc__watch_break(w, ETCDC_E_TIMEOUT, why);
 }
 
-/* The stream's member answers, but cannot serve calls. Its stream will go on as soon as an election
- * is over. If other members do have a quorum, the calls find that out and leave this one out. */
-static bool waits_for_quorum(const struct etcdc_watch *w, uint64_t now)
+/* The stream's member answers and gets the calls, so the silence may be an election's, after which
+ * the stream goes on at once. The checks will find out if the member or the stream is at fault. */
+static bool member_answers(const struct etcdc_watch *w, uint64_t now)
 {
     size_t at = w->stream ? etcdc__stream_endpoint(w->stream) : ETCDC__NOWHERE;
-    if (at != etcdc__choose(w->client, 0))
-        return false;
-    const struct etcdc__endpoint *e = &w->client->endpoints[at];
-    return e->stalled_ns && now - e->heard_ns < w->life.stale_ns / 2;
+    return at == etcdc__choose(w->client, 0) &&
+           now - w->client->endpoints[at].heard_ns < w->life.stale_ns / 2;
 }
 
 void etcdc__watch_settle(struct etcdc_watch *w)
@@ -149,7 +148,7 @@ void etcdc__watch_settle(struct etcdc_watch *w)
     }
     tell_state(w, ETCDC_STALE, ETCDC_E_TIMEOUT, w->text);
     /* With a backlog it is we who are behind, and no other member helps. */
-    if (!w->closed && !etcdc__watch_backlog(w) && !waits_for_quorum(w, now))
+    if (!w->closed && !etcdc__watch_backlog(w) && !member_answers(w, now))
         switch_endpoint(w, "nothing was heard on a watch");
 }
 
@@ -317,7 +316,9 @@ static void on_looked(void *arg, const struct etcdc_answer *answer)
             etcdc__life_listed(&w->life, w->look_asked_ns); /* as good as that */
             etcdc__watch_settle(w);
         } else if (!w->closed) {
-            start_listing(w, true);
+            /* The event may be right behind this answer, and a listing would hold it up. */
+            w->behind = true;
+            gtm_timer_soon(w->beat, BEHIND_MS);
         }
     }
     etcdc__watch_leave(w);
@@ -371,7 +372,11 @@ static void on_beat(void *arg)
         /* What is missing comes already: all of it once more would only add to it. */
         bool comes = etcdc__watch_backlog(w) || (w->heard && w->life.state == ETCDC__LIFE_FRESH);
         w->heard = false;
-        if (act == ETCDC__LIFE_LIST && !comes)
+        bool behind = w->behind && w->core.next == w->look_next && !etcdc__watch_backlog(w);
+        w->behind = false;
+        if (behind)
+            start_listing(w, true);
+        else if (act == ETCDC__LIFE_LIST && !comes)
             start_look(w);
         else if (w->stream && now >= w->relist_at_ns)
             start_listing(w, false);

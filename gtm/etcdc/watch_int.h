@@ -45,6 +45,7 @@ struct etcdc_watch {
     char text[ETCDC__TEXT_BYTES];
 
     bool heard;   /* anything on the stream since the last beat */
+    bool behind;  /* the last look found a change that the stream had not given */
     bool renewed; /* the token, for want of which a stream ended */
     bool closed;
     unsigned busy;
