@@ -16,7 +16,8 @@ PROBLEMS, ETCD, LEADERS, MOVES, ANSWERS, EVENTS = "problems", "elections of etcd
 
 
 class Observer:
-    """Problems are polled, so one that lasts less than a second may be missed. Events and answers are all seen."""
+    """Problems are polled, so one that lasts less than a second may be missed; those that stand at the start count, too.
+    Events and answers are all seen."""
 
     def __init__(self, bed, stack):
         self.bed, self.counts = bed, collections.Counter()
@@ -24,8 +25,7 @@ class Observer:
         self.unread = dict.fromkeys(self.logs, "")
         for log in self.logs:
             log.read()
-        self.answers, self.term, self.operations, self.problems = len(bed.history.answers), self.etcd_term(), set(), self.present_problems()
-        self.standing = list(self.problems.values())
+        self.answers, self.term, self.operations, self.problems = len(bed.history.answers), self.etcd_term(), set(), {}
 
     def note(self, kind, text):
         self.counts[kind] += 1
@@ -66,8 +66,6 @@ def soak(bed, seconds, report):
     time.sleep(SETTLE_S)
     with contextlib.ExitStack() as stack:
         observer, began, told = Observer(bed, stack), time.time(), time.time()
-        for text in observer.standing:
-            common.say(f"stands from the start: {text}")
         bed.wan.late_ms()
         while time.time() < began + seconds:
             time.sleep(LOOK_S)
@@ -78,10 +76,9 @@ def soak(bed, seconds, report):
     gap_s = failover.wan_rounds.longest_gap([a for a in bed.history.since(began - SETTLE_S) if a.kind == "local"], began, time.time())
     counts, late_ms = {kind: observer.counts[kind] for kind in (PROBLEMS, ETCD, LEADERS, MOVES, ANSWERS, EVENTS)}, bed.wan.late_ms()
     counts.update({"rows lost": len(bed.lost(bed.wait_whole())), "rows by a second primary": len(bed.history.second_primary())})
-    report.json(bench="calm", seconds=seconds, counts=counts, standing=observer.standing, gap_s=gap_s, late_ms=late_ms)
+    report.json(bench="calm", seconds=seconds, counts=counts, gap_s=gap_s, late_ms=late_ms)
     report.table(f"{seconds:g} s without a fault", ["", "count"], counts.items(),
-                 [f"The longest gap between acknowledged writes was {gap_s:.2f} s. The wire was at most {late_ms:.0f} ms late.",
-                  *(f"Stood from the start: {text}" for text in observer.standing)])
+                 [f"The longest gap between acknowledged writes was {gap_s:.2f} s. The wire was at most {late_ms:.0f} ms late."])
     for kind, count in counts.items():
         if kind != EVENTS:
             report.bar(f"calm: {kind}", str(count), not count, "0")
