@@ -216,11 +216,15 @@ struct repl__round {
     bool set_back;
 };
 
+/* member.c. The timeline that its server has replayed surely is the group's, and no twin. */
+bool repl__on_known_timeline(const struct repl__round *r, const struct repl_memory *memory);
+
 /* keeper.c. KEEP, END_KEEPER or nothing. */
 enum repl_action_kind repl__keep(const struct repl__round *r, const struct repl_memory *memory);
 /* Is it a standby that can acknowledge nothing more? *ret then counts all that it has acknowledged.
- * known: it is on a timeline that surely is the group's. */
-bool repl__is_final(const struct repl__round *r, bool known, struct repl_position *ret);
+ */
+bool repl__is_final(const struct repl__round *r, const struct repl_memory *memory,
+                    struct repl_position *ret);
 
 /* handover.c. The voters that this member would get in a direct handover; 0: there can be none. */
 uint32_t repl__direct_voters(const struct repl_world *world, int heir);

@@ -66,6 +66,13 @@ int64_t repl__loss(const struct repl_view *view, uint32_t members, char out[REPL
     const struct repl_report *old = view->reports[from], *next = to < 0 ? NULL : view->reports[to];
     const char *name = repl_member_name(view->spec, from);
     int64_t bytes = -1, ms = repl__loss_ms(view, view->own, members);
+    if (view->own->direct.timeline) {
+        repl__say(out,
+                  "nobody knows how much is lost, since the target of the switchover may have "
+                  "taken writes; make sure that it and %s are off",
+                  name);
+        return -1;
+    }
     if (old && next && !repl_unseen(old) && !repl_unseen(next) && old->db.position.timeline &&
         old->db.position.timeline == next->db.position.timeline) {
         uint64_t had = old->db.position.lsn, has = next->db.position.lsn;

@@ -14,13 +14,13 @@
  *
  *   H1  The heir promotes itself only on the old primary's word, of this epoch, that it has stopped
  *       cleanly, and only with its last record. So the heir has every earlier write.
- *   H2  Until the promotion is recorded, only the old primary's keeper acknowledges for the heir.
- *       So every such write is on the heir and on the old primary. A seal has the old primary or
- *       all of its voters, since one acknowledgement is enough, and the heir is one of those.
+ *   H2  Until the promotion is recorded, the heir's only voter is the old primary, whoever else may
+ *       stream from it. So every such write is on both. A seal has the old primary or all of its
+ *       voters, since one acknowledgement is enough, and the heir is one of those.
  *   H3  The record gives the heir the timeline and the voters of the claim, among them the old
  *       primary. So later seals meet those writes too.
- *   H4  The claim is never taken back, and a seal uses the heir's timeline up. The old primary
- *       writes again only if it is elected after a seal.
+ *   H4  The claim is never taken back, and its epoch and timeline are the heir's alone. The old
+ *       primary writes again only if it is elected after a seal, in the next epoch.
  */
 #include "replication/core/core_int.h"
 
@@ -97,7 +97,7 @@ bool repl__inherit(const struct repl__round *r, struct repl_memory *memory,
     if (repl__granted(&r->mind->grant, r->view)) {
         memory->led = r->action->timeline = timeline;
         memory->promoting = true;
-        r->action->quorum = repl__direct_quorum(r->own);
+        r->action->quorum = (struct repl_quorum){1, repl_bit(r->own->member)}; /* H2 */
         *ret = REPL_DO_PROMOTE;
     }
     return true;

@@ -46,22 +46,32 @@ static int source(const struct repl__round *r, uint32_t *ret_timeline)
 }
 
 /* The end of the member's WAL, if nothing more can arrive from its old upstream; else zero. */
-static struct repl_position final_end(const struct repl_database *db)
+static struct repl_position final_end(const struct repl__round *r, const struct repl_memory *memory)
 {
+    const struct repl_database *db = r->db;
     bool quiet = db->role == REPL_STOPPED ? db->clean && !db->writer
                                           : db->role == REPL_STANDBY && db->upstream == REPL_NOBODY;
-    return !quiet ? (struct repl_position){0} : db->still ? db->position : db->received;
+    if (quiet && db->still)
+        return db->position;
+    /* Only replay exposes a twin, so a timeline that is not replayed yet must be the agent's aim.
+     */
+    uint32_t timeline = db->received.timeline;
+    bool known = timeline == db->position.timeline
+                     ? repl__on_known_timeline(r, memory)
+                     : timeline == memory->aim && timeline >= r->own->twins_before;
+    bool whole = repl_position_compare(db->received, r->mind->reached) >= 0;
+    return quiet && known && whole ? db->received : (struct repl_position){0};
 }
 
 /* Where a keeper for that primary begins (K1). False: it cannot, or is not needed. */
-static bool find_start(const struct repl__round *r, int from, uint32_t timeline,
-                       struct repl_action *ret)
+static bool find_start(const struct repl__round *r, const struct repl_memory *memory, int from,
+                       uint32_t timeline, struct repl_action *ret)
 {
     const struct repl_database *db = r->db;
-    struct repl_position end = final_end(db), fork = r->own->floor;
+    struct repl_position end = final_end(r, memory), fork = r->own->floor;
     if (db->role == REPL_STANDBY && db->upstream == from && db->position.timeline == timeline) {
         ret->start = ret->fork = db->received.timeline ? db->received : db->position;
-        return !db->streaming && !db->wal_gone;
+        return !db->streaming && !db->wal_gone && ret->start.timeline == timeline;
     }
     if (r->own->state == REPL_HANDING) {
         fork = end;
@@ -97,7 +107,7 @@ enum repl_action_kind repl__keep(const struct repl__round *r, const struct repl_
                  (db->role != REPL_STANDBY ||
                   (r->mind->keep_failed && r->view->now_ms - r->mind->kept_ms < REPL_AWAY_MS));
     if (from < 0 || !db->has_keeper || keeper->holds || tried ||
-        !find_start(r, from, timeline, &start))
+        !find_start(r, memory, from, timeline, &start))
         return REPL_DO_NOTHING;
     r->action->member = from;
     r->action->timeline = timeline;
@@ -107,14 +117,12 @@ enum repl_action_kind repl__keep(const struct repl__round *r, const struct repl_
     return REPL_DO_KEEP;
 }
 
-bool repl__is_final(const struct repl__round *r, bool known, struct repl_position *ret)
+bool repl__is_final(const struct repl__round *r, const struct repl_memory *memory,
+                    struct repl_position *ret)
 {
     const struct repl_database *db = r->db;
-    *ret = final_end(db);
+    *ret = final_end(r, memory);
     if (db->role != REPL_STANDBY || !ret->timeline || db->keeper.runs || db->keeper.holds) /* K3 */
         return false;
-    /* What a look can tell only at the end of replay must be known already. */
-    return db->still ||
-           (known && !db->delayed && repl_position_compare(*ret, r->mind->reached) >= 0 &&
-            r->view->now_ms - r->mind->sealing_ms >= BACKLOG_MS);
+    return db->still || (!db->delayed && r->view->now_ms - r->mind->sealing_ms >= BACKLOG_MS);
 }

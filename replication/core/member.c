@@ -102,7 +102,7 @@ static bool astray(const struct repl__round *r)
 
 /* A number does not tell a timeline from its twin, and a standby follows its upstream through a
  * promotion by hand as through any other. But only an agent sends it somewhere, or stamps. */
-static bool on_known_timeline(const struct repl__round *r, const struct repl_memory *memory)
+bool repl__on_known_timeline(const struct repl__round *r, const struct repl_memory *memory)
 {
     uint32_t timeline = r->db->position.timeline;
     return !memory->known || timeline <= memory->known || timeline == memory->aim ||
@@ -145,7 +145,9 @@ static struct repl_memory learn(const struct repl__round *r)
         memory.tainted = true;
     if (db->role == REPL_STANDBY && memory.led && db->position.timeline > memory.led)
         memory.tainted = true; /* it has followed nobody, and was killed before it could be asked */
-    if (primary && r->set_back && db->position.timeline == r->mind->reached.timeline)
+    /* A start may have led to writes that no look has seen, if a kill followed at once. */
+    bool wrote = primary || (memory.led && memory.led == r->mind->started_timeline);
+    if (wrote && r->set_back && db->position.timeline == r->mind->reached.timeline)
         memory.tainted = true; /* it writes a part of its own timeline a second time */
     if (is_past_promotion(r))
         memory.promoting = false;
@@ -153,7 +155,7 @@ static struct repl_memory learn(const struct repl__round *r)
         memory.tainted = false;
     if (is_newcomer(r) || begins_anew(r))
         memory.known = memory.aim = 0;
-    bool known = on_known_timeline(r, &memory);
+    bool known = repl__on_known_timeline(r, &memory);
     /* Until it is still, the stamp may be on its way. */
     if (astray(r) || (db->still && !known) || among_twins(r, &memory))
         memory.tainted = true;
@@ -454,8 +456,8 @@ static void describe(const struct repl__round *r, bool told, bool sound, struct 
     ret->fenced = told && r->own->state == REPL_SEALING && !memory->promoting && !db->writer &&
                   db->role != REPL_UNKNOWN;
     struct repl_position end;
-    ret->sealed = ret->fenced && sound && repl__is_final(r, on_known_timeline(r, memory), &end) &&
-                  end.timeline <= r->own->timeline;
+    ret->sealed =
+        ret->fenced && sound && repl__is_final(r, memory, &end) && end.timeline <= r->own->timeline;
     ret->replays = ret->sealed && !db->still;
     ret->armed =
         told && sound && leads(r) && db->role == REPL_PRIMARY && set_as_wanted(r) && db->settled;
@@ -538,7 +540,10 @@ void repl_member_did(struct repl_mind *mind, const struct repl_action *action, c
     mind->last = action->kind;
     mind->tried_ms = now_ms;
     mind->failure[0] = '\0';
-    mind->clocks.starts += action->kind == REPL_DO_START_PRIMARY;
+    if (action->kind == REPL_DO_START_PRIMARY) {
+        mind->clocks.starts++;
+        mind->started_timeline = action->timeline;
+    }
     if (action->kind == REPL_DO_REWIND && failure) {
         mind->rewinds_failed++;
         mind->rewind_failed_ms = now_ms;

@@ -57,8 +57,9 @@ struct repl_mind {
     uint64_t sealing_ms; /* since when it knows of the present seal; 0 = there is none */
     int64_t stays_epoch; /* in which it was last left running for a recall, and since when */
     uint64_t stays_ms;
-    uint64_t named_ms;      /* when the writer's name last answered it */
-    uint32_t kept_timeline; /* for which its keeper was last started, and when */
+    uint64_t named_ms;         /* when the writer's name last answered it */
+    uint32_t started_timeline; /* on which it last started its server as the primary */
+    uint32_t kept_timeline;    /* for which its keeper was last started, and when */
     uint64_t kept_ms;
     bool keep_failed;
     uint32_t rebuilds; /* as in its report */

@@ -297,13 +297,14 @@ void repl__check_record(const struct gtm_operation *op, const struct repl_record
                         struct gtm_json *result)
 {
     const struct repl_own *own = &r->own, *then = &r->then;
-    /* The seal after a direct handover uses the heir's timeline up. */
+    /* The seal after a direct handover takes the next epoch, and uses the heir's timeline up. */
     bool used = own->direct.timeline && then->state == REPL_SEALING;
     bool same = then->member == own->member &&
                 then->timeline == (used ? own->direct.timeline : own->timeline);
     bool stays = then->epoch == own->epoch, next = then->epoch - 1 == own->epoch;
     bool closed = own->state < REPL_PROMOTING;
-    if (next && same && !closed && then->state < REPL_PROMOTING) { /* a claim */
+    bool claims = !closed || (used && own->state == REPL_HANDING);
+    if (next && same && claims && then->state < REPL_PROMOTING) {
         if (strcmp(op->kind, repl_failover.kind) == 0 && !own->promotions)
             check_votes(op, r, result);
     } else if (stays && closed && then->state == REPL_PROMOTING) {
@@ -321,7 +322,7 @@ void repl__check_record(const struct gtm_operation *op, const struct repl_record
               then->epoch);
     } else if (!stays || !same ||
                (then->state != own->state &&
-                (own->state != REPL_HANDING || then->state != REPL_SEALING))) {
+                (own->state != REPL_HANDING || then->state != REPL_SEALING || used))) {
         claim(result, "epochs", REPL_FALSE,
               "no step leads from %s, %s in epoch %" PRId64 ", to %s, %s in epoch %" PRId64,
               name_of(r, own->member), repl_state_words[own->state], own->epoch,

@@ -88,7 +88,7 @@ static uint32_t next_timeline(const struct repl__turn *t)
 static void act_claim(void *ctx, struct gtm_operation *op)
 {
     struct repl__turn *t = ctx;
-    bool hands = planned(op) && !t->change->own.promotions;
+    bool hands = planned(op) && !t->change->own.promotions && !t->change->own.direct.timeline;
     uint32_t voters = hands ? repl__direct_voters(t->world, t->change->own.next) : 0;
     if (voters)
         t->change->own.direct = (struct repl_direct){next_timeline(t), voters};
@@ -502,7 +502,7 @@ static const struct gtm_step_kind switchover_steps[] = {
     {"claim", "Takes the next epoch. Where WAL keepers allow it, the target is also told to promote itself once it has the last record.",
      "handover seal", 0, act_claim, look_claim, undo, repl__forecast_commit},
     {"handover", "The primary ends its sessions and stops, and the target gets its last record. After ten seconds the seal does it instead; if the target is silent, the old primary takes the writes again.",
-     "promote seal", 0, NULL, repl__look_handover, undo, repl__forecast_server},
+     "promote seal claim", 0, NULL, repl__look_handover, undo, repl__forecast_server},
     SHARED_STEPS,
 };
 /* clang-format on */

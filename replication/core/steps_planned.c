@@ -83,7 +83,12 @@ enum gtm_look_word repl__look_handover(void *ctx, const struct gtm_operation *op
     else
         repl__say(look->text, "%s has not reported a clean stop%s%s", from,
                   old->trouble[0] ? ": " : "", old->trouble);
-    if ((!closed || clean) && !gone(t, own->member) && look->waited_ms <= HANDOVER_MS)
+    /* An heir that has been a primary, and is none any more, will not get there by waiting. */
+    bool fell = own->direct.timeline && next && next->db.role == REPL_STANDBY &&
+                has.timeline == own->direct.timeline;
+    if (fell)
+        repl__say(look->text, "%s has stopped after its promotion", to);
+    if ((!closed || clean) && !fell && !gone(t, own->member) && look->waited_ms <= HANDOVER_MS)
         return GTM_LOOK_WAIT;
     if (clean && gone(t, own->next) && !own->direct.timeline) {
         repl__say(look->text, "the agent of %s is silent, so %s stays the primary", to, from);
@@ -94,5 +99,7 @@ enum gtm_look_word repl__look_handover(void *ctx, const struct gtm_operation *op
     bool stays = repl_traits(t->view->spec)->in_memory ||
                  (repl_traits(t->view->spec)->managed && old &&
                   (old->set_back || (old->db.role == REPL_PRIMARY ? old->trouble[0] : !closed)));
-    return !clean && stays ? GTM_LOOK_GIVE_UP : repl__done(look, "seal");
+    if (!clean && stays)
+        return GTM_LOOK_GIVE_UP;
+    return repl__done(look, own->direct.timeline ? "claim" : "seal"); /* H4 */
 }

@@ -38,9 +38,11 @@
  *   KEEP           starts the WAL keeper (replication/core/keeper.h), and does not wait for it. It
  *                  streams `timeline` from `member`, beginning at `start`, and acknowledges what it
  *                  has on disk. It ends with the agent, or when a look finds that the server's own
- *                  stream has overtaken it. With `stopped` it also tells the server of `member`
+ *                  stream has overtaken it; a connection that fails is tried again. With `stopped`
+ *                  it also tells the server of `member`
  *   END_KEEPER     the keeper acknowledges nothing more. A standby that is `still` gets the WAL
- *                  that the keeper holds, and replays it
+ *                  that the keeper holds, and replays it. WAL that does not continue the server's,
+ *                  as after a promotion by hand, is dropped instead; so it is by REWIND and REBUILD
  *
  * A primary that says `has_keeper` counts a voter's keeper as that voter, but only under a quorum
  * of one acknowledgement. Drivers without a keeper are never asked for the last two actions.
