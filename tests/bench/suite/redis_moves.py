@@ -27,7 +27,7 @@ promise, failover.after: 1s, and loses the region's with the master; Sentinel ha
 Sentinels ask for INFO every second, and its old master is sent to the new one afterwards. A client writes every 2 ms. It finds the
 master by gtm's name, without a cache; by asking a Sentinel every 10 ms; after plain FAILOVER by trying all in turn. It stands beside
 whichever server it asks, except in a cut: then it lives in the third region, and gives a write 0.25 s beyond the longest round trip.
- Without writes: the longest time between two acknowledgements outside the lost region. Lost: acknowledged to
+Without writes: the longest time between two acknowledgements outside the lost region. Lost: acknowledged to
 a client, and missing afterwards. Unanswered: sent without an answer, and missing. Stated: the system's own count. It agrees in a
 round if it has all the lost writes, and beyond them none but unanswered ones."""
 
@@ -87,13 +87,20 @@ class Plain:
         new, third = (self.servers[(self.servers.index(old) + n) % 3] for n in (1, 2))
         old.ask("FAILOVER", "TO", new.address, new.port, "TIMEOUT", 5000)
         common.wait_for(lambda: new.info().get("role") == "master", "FAILOVER ends")
-        third.ask("REPLICAOF", new.address, new.port)
+        self.follow(third, new.address)
+
+    def follow(self, server, master_at):
+        """A server refuses this while it loads its data."""
+        def accepted():
+            with contextlib.suppress(Refused):
+                return server.ask("REPLICAOF", master_at, self.port)
+        common.wait_for(accepted, f"{server.address} accepts REPLICAOF")
 
     def revive(self, master_at):
         """The old master comes back as a replica: as a master it could wipe the others."""
         for server in self.servers:
             if server.address != master_at:
-                server.start("--replicaof", master_at, str(self.port)).ask("REPLICAOF", master_at, self.port)
+                self.follow(server.start("--replicaof", master_at, str(self.port)), master_at)
 
     def stated(self):
         return None
