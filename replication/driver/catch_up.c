@@ -112,7 +112,7 @@ static uint32_t timeline_at(const struct pg *pg, const struct repl_history *hist
 }
 
 /* A segment's first page has its address at byte 8, and the system identifier at byte 24. */
-static bool is_segment(const struct pg *pg, const char *path, uint64_t lsn)
+bool pg_is_segment(const struct pg *pg, const char *path, uint64_t lsn)
 {
     uint64_t header[4];
     struct stat st;
@@ -133,7 +133,7 @@ static bool install(struct pg *pg, const struct pg_tool *tool, uint32_t timeline
     if (!tool->succeeded)
         return pg_fail(pg, GTM_ENOTFOUND, "restore_command did not bring %s: %s", name,
                        *tool->said ? tool->said : "it gave no reason");
-    if (!is_segment(pg, fetched.s, lsn))
+    if (!pg_is_segment(pg, fetched.s, lsn))
         return pg_fail(pg, GTM_ECORRUPT,
                        "the archive's %s is damaged, or of another database: check restore_command",
                        name);
@@ -211,7 +211,7 @@ bool pg_drop_forked_wal(struct pg *pg, const struct pg_source *source)
         struct repl_position end = source->history.ends[i];
         uint64_t lsn = end.lsn - end.lsn % pg->control.segment_bytes;
         uint32_t timeline = timeline_at(pg, &source->history, source->timeline, lsn);
-        if (!is_segment(pg, pg_segment_path(pg, timeline, lsn).s, lsn) &&
+        if (!pg_is_segment(pg, pg_segment_path(pg, timeline, lsn).s, lsn) &&
             !pg_remove(pg, pg_segment_path(pg, end.timeline, lsn).s))
             return false;
     }
@@ -232,7 +232,7 @@ static bool feed(struct pg *pg, const struct pg_source *source, struct pg_catch_
         return true;
     }
     uint32_t timeline = timeline_at(pg, &source->history, source->timeline, c->next_lsn);
-    if (is_segment(pg, pg_segment_path(pg, timeline, c->next_lsn).s, c->next_lsn)) {
+    if (pg_is_segment(pg, pg_segment_path(pg, timeline, c->next_lsn).s, c->next_lsn)) {
         c->next_lsn += step;
         return true;
     }

@@ -18,7 +18,7 @@ static const char source_sql[] =
     " s.oid, s.spcname AS tablespace, pg_tablespace_location(s.oid) AS location,"
     " CASE WHEN timeline IS NOT NULL THEN pg_current_wal_insert_lsn() END AS lsn,"
     " (SELECT count(*) < current_setting('max_replication_slots')::int FROM pg_replication_slots)"
-    " AS free_slot,"
+    " AS free_slot, (pg_control_checkpoint()).timeline_id AS checkpointed,"
     " (SELECT setting FROM pg_settings WHERE name = 'checkpoint_timeout') AS checkpoint_s,"
     " (SELECT setting FROM pg_settings WHERE name = 'ssl_key_file' AND "
     "current_setting('ssl')::bool)"
@@ -56,22 +56,24 @@ static bool judge_source(struct pg *pg, const PGresult *r, struct pg_source *sou
            pg_fail(pg, GTM_ECORRUPT, "the history of its timeline is damaged");
 }
 
-/* pg_rewind reads the source's timeline from its last checkpoint. One is enough for all tries. */
-static bool ask_source(struct pg *pg, struct pg_source *source, bool checkpoint)
+void pg_leave_source(struct pg_source *source)
 {
+    PQfinish(source->conn);
+    source->conn = NULL;
+}
+
+bool pg_ask_source(struct pg *pg, struct pg_source *source)
+{
+    const struct repl_member *member = &pg->call->spec->members[source->member];
     pg_allow(pg, PG_ACT_MS);
-    PGconn *conn = pg_connect_member(pg, source->member);
-    PQclear(source->facts);
-    source->facts = pg_query(pg, conn, source_sql, NULL);
-    bool ok = source->facts && judge_source(pg, source->facts, source);
-    if (ok && checkpoint && pg->rejoin.checkpointed != source->timeline) {
-        pg_allow(pg, PG_LONG_MS);
-        PGresult *r = pg_query(pg, conn, "SELECT gtm.checkpoint()", NULL);
-        ok = r != NULL;
-        pg->rejoin.checkpointed = ok ? source->timeline : 0;
-        PQclear(r);
+    if (!pg_leads_to(source->conn, member->host, member->port)) {
+        pg_leave_source(source);
+        source->conn = pg_connect_member(pg, source->member);
+        pg_allow(pg, PG_ACT_MS);
     }
-    PQfinish(conn);
+    PQclear(source->facts);
+    source->facts = pg_query(pg, source->conn, source_sql, NULL);
+    bool ok = source->facts && judge_source(pg, source->facts, source);
     pg_allow(pg, PG_ACT_MS);
     if (!ok &&
         (strstr(pg->err.text, "too many clients") || strstr(pg->err.text, "slots are reserved")))
@@ -186,8 +188,9 @@ static bool stop_for_rewind(struct pg *pg, const struct pg_source *source, uint3
     return pg_forget_timelines(pg, timeline);
 }
 
+/* *ret_fork: where the two history files part, which is where pg_rewind will find the fork. */
 static bool keep_and_stop(struct pg *pg, const struct pg_source *source, struct repl_position fork,
-                          bool rewinds)
+                          bool rewinds, struct repl_position *ret_fork)
 {
     if (pg->empty || pg_torn(pg) != PG_WHOLE)
         return pg_kill(pg);
@@ -198,8 +201,9 @@ static bool keep_and_stop(struct pg *pg, const struct pg_source *source, struct 
     if (!replayed && (rewinds || !pg_kill(pg)))
         return false;
     uint32_t timeline = replayed ? pg->status.position.timeline : pg->control.timeline;
+    *ret_fork = find_fork(pg, source, timeline, wrote);
     if (!fork.timeline)
-        fork = find_fork(pg, source, timeline, wrote);
+        fork = *ret_fork;
     if (fork.timeline && !pg_keep_tail(pg, fork, timeline, source->heartbeat))
         return false;
     return rewinds ? stop_for_rewind(pg, source, timeline) : pg_kill(pg);
@@ -215,22 +219,26 @@ void pg_note_percent(void *ctx, const char *line)
         atomic_store(pg->call->percent, (unsigned)percent);
 }
 
-bool pg_run_long(struct pg *pg, struct pg_tool *tool, const char *const *argv, uint64_t quiet_ms,
-                 uint64_t total_ms)
+bool pg_await_tool(struct pg *pg, struct pg_tool *tool, const char *name, uint64_t quiet_ms,
+                   uint64_t end_ms)
 {
-    uint64_t end_ms = total_ms ? pg_now_ms() + total_ms : UINT64_MAX;
-    if (!pg_tool_start(pg, tool, argv))
-        return false;
-    while (!pg_tool_poll(tool, 20)) {
+    while (tool->pid && !pg_tool_poll(tool, 20)) {
         pg->deadline_ms =
             quiet_ms && tool->heard_ms + quiet_ms < end_ms ? tool->heard_ms + quiet_ms : end_ms;
-        if (!pg_in_time(pg, argv[0])) {
+        if (!pg_in_time(pg, name)) {
             pg_tool_end(tool);
             return false;
         }
     }
     pg_allow(pg, PG_ACT_MS);
-    return tool->succeeded || pg_fail(pg, GTM_ESTATE, "%s failed: %s", argv[0], tool->said);
+    return tool->succeeded || pg_fail(pg, GTM_ESTATE, "%s failed: %s", name, tool->said);
+}
+
+bool pg_run_long(struct pg *pg, struct pg_tool *tool, const char *const *argv, uint64_t quiet_ms,
+                 uint64_t total_ms)
+{
+    uint64_t end_ms = total_ms ? pg_now_ms() + total_ms : UINT64_MAX;
+    return pg_tool_start(pg, tool, argv) && pg_await_tool(pg, tool, argv[0], quiet_ms, end_ms);
 }
 
 /* The signal comes first, so that the database is never in its folder without one. It replaces a
@@ -286,8 +294,9 @@ static bool resume(struct pg *pg, const struct repl_action *action, const struct
     return opened;
 }
 
-static bool fetch(struct pg *pg, const struct pg_source *source, bool backup)
+static bool fetch(struct pg *pg, struct pg_source *source, bool backup)
 {
+    pg_leave_source(source);
     return pg_mark_as(pg, pg_has_own_files(pg) ? PG_MARK_WORKING : PG_MARK_MIXED) &&
            (backup ? pg_fetch_backup : pg_fetch_primary)(pg, source);
 }
@@ -295,8 +304,9 @@ static bool fetch(struct pg *pg, const struct pg_source *source, bool backup)
 static bool rejoin(struct pg *pg, const struct repl_action *action, struct pg_source *source)
 {
     bool rewinds = action->kind == REPL_DO_REWIND, ended = false;
+    struct repl_position fork = {0};
     if (!pg_conninfo(pg, source->member, PG_AGENT_NAME, source->conninfo) ||
-        !pg_write_passfile(pg) || !ask_source(pg, source, false) || !may_touch(pg, source, rewinds))
+        !pg_write_passfile(pg) || !pg_ask_source(pg, source) || !may_touch(pg, source, rewinds))
         return false;
     if (!pg->empty && pg_torn(pg) == PG_COPIED && !action->memory.tainted) {
         bool opened = resume(pg, action, source, &ended);
@@ -307,12 +317,11 @@ static bool rejoin(struct pg *pg, const struct repl_action *action, struct pg_so
     /* A file that cannot be saved stays in place all the same, and is a finding of the looks. */
     pg_save_configuration(pg);
     /* The stop may take long, so the source is asked again. */
-    if (!pg_claim_volumes(pg, source) || !keep_and_stop(pg, source, action->fork, rewinds) ||
-        !ask_source(pg, source, rewinds) || !pg_claim_volumes(pg, source) ||
-        !pg_note_doomed_slots(pg))
+    if (!pg_claim_volumes(pg, source) || !keep_and_stop(pg, source, action->fork, rewinds, &fork) ||
+        !pg_ask_source(pg, source) || !pg_claim_volumes(pg, source) || !pg_note_doomed_slots(pg))
         return false;
     bool backup = !rewinds && pg_wants_backup(pg);
-    return (rewinds ? pg_rewind(pg, source) : fetch(pg, source, backup)) &&
+    return (rewinds ? pg_rewind(pg, source, fork) : fetch(pg, source, backup)) &&
            make_own(pg, action, source, backup) && pg_mark(pg, PG_COPIED) && open_copy(pg, source);
 }
 
@@ -321,6 +330,7 @@ bool pg_rejoin(struct pg *pg, const struct repl_action *action)
     struct pg_source source = {.member = action->member, .timeline = action->timeline};
     pg_end_catch_up(pg);
     bool ok = rejoin(pg, action, &source);
+    pg_leave_source(&source);
     PQclear(source.facts);
     return ok;
 }

@@ -34,6 +34,7 @@ struct pg_source {
     uint32_t timeline;
     struct repl_history history;
     struct pg_relation heartbeat;
+    PGconn *conn; /* one login serves all questions, and pg_rewind */
     PGresult
         *facts; /* source_sql of rejoin.c; it has a row for each tablespace, and at least one */
 };
@@ -46,6 +47,12 @@ const struct gtm_node_rejoin *pg_rejoin_keys(const struct pg *pg);
  * limit. GTM_ESTATE: it ran, and failed. */
 bool pg_run_long(struct pg *pg, struct pg_tool *tool, const char *const *argv, uint64_t quiet_ms,
                  uint64_t total_ms);
+/* The same for a tool that has been started, and may have ended. end_ms is by pg_now_ms. */
+bool pg_await_tool(struct pg *pg, struct pg_tool *tool, const char *name, uint64_t quiet_ms,
+                   uint64_t end_ms);
+/* Renews its facts, and logs in unless its session stands. */
+bool pg_ask_source(struct pg *pg, struct pg_source *source);
+void pg_leave_source(struct pg_source *source);
 /* An on_line for pg_rewind and pg_basebackup, with the driver as its context. */
 void pg_note_percent(void *pg, const char *line);
 /* Refuses a folder that no rebuild can work on. */
@@ -85,6 +92,8 @@ bool pg_drop_spent(struct pg *pg);
 bool pg_sync_volumes(struct pg *pg);
 
 /* --- volumes.c --- */
+/* Of a name in the WAL folder: does PostgreSQL create it? */
+bool pg_is_wal(const char *name);
 /* Remembers where the WAL and the tablespaces are, for the day when the folder is found empty. */
 bool pg_remember_volumes(struct pg *pg);
 /* Decides where they go, and refuses a place with files that are not this member's. The functions
@@ -112,9 +121,26 @@ bool pg_restore_configuration(struct pg *pg, const struct pg_source *source, boo
                               bool from_backup);
 
 /* --- rewind.c --- */
-/* Of a stopped server. After a failure it is whole again, unless pg_rewind has written. */
-bool pg_rewind(struct pg *pg, const struct pg_source *source);
+/* Of a stopped server, whose history leaves the source's at `fork` (which may be unknown). After a
+ * failure it is whole again, unless pg_rewind has written. */
+bool pg_rewind(struct pg *pg, struct pg_source *source, struct repl_position fork);
 bool pg_rewind_is_open(struct pg *pg);
+
+/* --- relay.c --- */
+struct pg_relay {
+    PGconn *conn; /* idle, and borrowed; afterwards it is only good for PQfinish */
+    /* Is the tool to see this entry of the source's data folder? Called before its first write. */
+    bool (*shows)(struct pg *pg, const char *path, void *ctx);
+    void *ctx;
+    uint64_t quiet_ms;       /* as for pg_run_long */
+    int fd;                  /* these two by pg_relay_open */
+    struct pg_path conninfo; /* for the tool */
+};
+/* False: this host gives no socket. That sets no error, since the tool can do without. */
+bool pg_relay_open(struct pg_relay *relay);
+/* Until the tool hangs up or ends, or the time is over. Closes what pg_relay_open made, also for a
+ * tool that has not started. Errors go to the tool, so only its exit tells the result. */
+void pg_relay_serve(struct pg *pg, const struct pg_relay *relay, struct pg_tool *tool);
 
 /* --- rebuild.c --- */
 /* Does the next rebuild start from the owner's backup? */
@@ -144,6 +170,8 @@ void pg_note_stream(struct pg *pg);
 struct pg_path pg_archive_command(struct pg *pg);
 /* Keeps the one that these settings name, for a member whose configuration has none. */
 bool pg_learn_archive_command(struct pg *pg, const char *settings);
+/* By its size and first page: is that file the group's segment for this position? */
+bool pg_is_segment(const struct pg *pg, const char *path, uint64_t lsn);
 /* One segment from the archive into pg_wal. */
 bool pg_fetch_segment(struct pg *pg, uint32_t timeline, uint64_t lsn);
 /* Where backup_label in that folder says that recovery begins; unknown without one. */

@@ -22,9 +22,15 @@
 #define ARCHIVE_MS   60000u   /* an archive that lacks WAL for so long is not merely away */
 #define NAME_LETTERS 24
 #define AROUND_MAX   64u /* segments that are fetched on each side of a missing one */
+#define RELAY_FIRST                                                              \
+    14u /* versions. 13 sends its requests by COPY, and knows no abstract socket \
+         */
+#define RELAY_LAST 18u
 
 struct run {
     struct pg *pg;
+    struct pg_source *source;
+    uint64_t fork_lsn;            /* 0 = not known */
     struct repl_position missing; /* the segment that it could not open */
     bool copies;                  /* it has announced its first write */
 };
@@ -90,6 +96,14 @@ bool pg_close_rewind(struct pg *pg)
            pg_remove(pg, pg_in_data(pg, PG_WORK).s) && pg_sync_volumes(pg) && pg_mark(pg, PG_WHOLE);
 }
 
+static struct repl_position parse_segment(const struct pg *pg, const char *name)
+{
+    uint64_t number = strtoull(name + 8, NULL, 16);
+    return (struct repl_position){(uint32_t)strtoul(pg_path("%.8s", name).s, NULL, 16),
+                                  (number >> 32 << 32) +
+                                      (number & UINT32_MAX) * pg->control.segment_bytes};
+}
+
 /* pg_rewind: error: could not open file "…/pg_wal/000000010000000000000007": No such file … */
 static void note_line(void *ctx, const char *line)
 {
@@ -100,32 +114,103 @@ static void note_line(void *ctx, const char *line)
     if (!end || end - line < NAME_LETTERS || !strstr(line, "could not open file"))
         return;
     const char *name = end - NAME_LETTERS;
-    if (strspn(name, "0123456789ABCDEF") != NAME_LETTERS)
-        return;
-    uint64_t number = strtoull(name + 8, NULL, 16);
-    run->missing = (struct repl_position){
-        (uint32_t)strtoul(pg_path("%.8s", name).s, NULL, 16),
-        (number >> 32 << 32) + (number & UINT32_MAX) * run->pg->control.segment_bytes};
+    if (strspn(name, "0123456789ABCDEF") == NAME_LETTERS)
+        run->missing = parse_segment(run->pg, name);
 }
 
-static bool run_once(struct pg *pg, const struct pg_source *source, struct run *run)
+/* --- what is copied --- */
+
+enum origin { FROM_SOURCE, FROM_MEMBER, LEFT_OUT };
+
+/* Where the member gets that segment of the source's. Recovery will need the WAL from the last
+ * common checkpoint on, and all of that which the source has completed is on the member's disk
+ * afterwards. The stream brings the rest, and always begins with a whole segment. */
+static enum origin origin_of(const struct run *run, struct repl_position at)
+{
+    const struct pg *pg = run->pg;
+    const struct pg_source *source = run->source;
+    uint64_t next_lsn = at.lsn + pg->control.segment_bytes, began_lsn = 0, ended_lsn = 0;
+    for (unsigned i = 0; i < source->history.count; i++) {
+        struct repl_position end = source->history.ends[i];
+        began_lsn = end.timeline < at.timeline ? end.lsn : began_lsn;
+        ended_lsn = end.timeline == at.timeline ? end.lsn : ended_lsn;
+    }
+    if (at.timeline == source->timeline)
+        ended_lsn = pg_parse_lsn(pg_text(source->facts, 0, "lsn"));
+    struct pg_path own =
+        pg_path("%s/%s", pg_wal_work(pg).s, pg_segment_name(pg, at.timeline, at.lsn).s);
+    if (next_lsn <= run->fork_lsn && next_lsn <= ended_lsn && pg_is_segment(pg, own.s, at.lsn))
+        return FROM_MEMBER;
+    /* The last common checkpoint is this one or a later one. */
+    if (pg->control.checkpoint.lsn < run->fork_lsn && next_lsn <= pg->control.redo_lsn)
+        return LEFT_OUT;
+    /* A timeline's last segment is read from its successor. Later ones wait to be reused. */
+    bool is_first = began_lsn >= at.lsn && began_lsn < next_lsn;
+    return !ended_lsn || next_lsn <= ended_lsn || is_first ? FROM_SOURCE : LEFT_OUT;
+}
+
+/* pg_rewind deletes a file that it does not see on the source. A segment that the member keeps
+ * survives that by a second link, in the WAL folder itself, where pg_settle would put it. */
+static bool shows_wal(const struct run *run, const char *path)
+{
+    static const char status[] = "archive_status/";
+    const char *name = pg_begins(path, status) ? path + strlen(status) : path;
+    if (strspn(name, "0123456789ABCDEF") != NAME_LETTERS)
+        return pg_is_wal(pg_path("%.*s", (int)strcspn(path, "/"), path).s);
+    struct repl_position at = parse_segment(run->pg, name);
+    enum origin origin = origin_of(run, at);
+    if (origin != FROM_MEMBER || name != path || name[NAME_LETTERS])
+        return origin != LEFT_OUT;
+    return link(pg_path("%s/%s", pg_wal_work(run->pg).s, name).s,
+                pg_segment_path(run->pg, at.timeline, at.lsn).s) != 0;
+}
+
+/* The source's logs, keys and settings would only be thrown away with the work folder. */
+static bool shows(struct pg *pg, const char *path, void *run)
+{
+    static const char wal[] = "pg_wal/";
+    (void)pg;
+    return pg_begins(path, wal)
+               ? shows_wal(run, path + strlen(wal))
+               : pg_entry_kind(pg_path("%.*s", (int)strcspn(path, "/"), path).s) != PG_ENTRY_HOST;
+}
+
+/* --- the tool --- */
+
+static bool run_tool(struct pg *pg, struct run *run, bool staged)
 {
     struct pg_tool tool = {.on_line = note_line, .ctx = run};
-    struct pg_path work = pg_in_data(pg, PG_WORK), mark;
+    struct pg_relay relay = {
+        .conn = run->source->conn, .shows = shows, .ctx = run, .quiet_ms = QUIET_MS};
+    struct pg_path work = pg_in_data(pg, PG_WORK);
+    bool relays =
+        staged && pg->version >= RELAY_FIRST && pg->version <= RELAY_LAST && pg_relay_open(&relay);
     const char *argv[] = {"pg_rewind",
                           "-D",
-                          work.s,
+                          staged ? work.s : pg->data,
                           "--source-server",
-                          source->conninfo,
+                          relays ? relay.conninfo.s : run->source->conninfo,
                           "--progress",
                           "--no-sync",
                           "--no-ensure-shutdown",
                           NULL};
-    *run = (struct run){.pg = pg};
+    if (!relays) /* the source may have only one free connection */
+        pg_leave_source(run->source);
+    bool started = pg_tool_start(pg, &tool, argv);
+    if (relays)
+        pg_relay_serve(pg, &relay, &tool);
+    pg_leave_source(run->source);
+    return started && pg_await_tool(pg, &tool, argv[0], QUIET_MS, UINT64_MAX);
+}
+
+static bool run_once(struct pg *pg, struct run *run)
+{
+    struct pg_path work = pg_in_data(pg, PG_WORK), mark;
+    run->missing = (struct repl_position){0};
+    run->copies = false;
     /* A mounted folder cannot be staged. The host's files then come back from their saved copy. */
     if (*pg_mounted_part(pg).s) {
-        argv[2] = pg->data;
-        if (pg_mark_as(pg, PG_MARK_MIXED) && pg_run_long(pg, &tool, argv, QUIET_MS, 0))
+        if (pg_mark_as(pg, PG_MARK_MIXED) && run_tool(pg, run, false))
             return true;
         if (pg->err.code == GTM_ESTATE && !run->copies)
             pg_mark(pg, PG_WHOLE);
@@ -135,7 +220,7 @@ static bool run_once(struct pg *pg, const struct pg_source *source, struct run *
     if (!pg_remove(pg, work.s) || !pg_remove(pg, pg_wal_work(pg).s))
         return false;
     if (pg_mark_as(pg, PG_MARK_UNTOUCHED) && pg_stage(pg) && pg_stage_volumes(pg) &&
-        make_mark(pg, &mark) && pg_mark_as(pg, mark.s) && pg_run_long(pg, &tool, argv, QUIET_MS, 0))
+        make_mark(pg, &mark) && pg_mark_as(pg, mark.s) && run_tool(pg, run, true))
         return pg_mark_as(pg, PG_MARK_WORKING);
     struct gtm_error why = pg->err;
     if (pg_close_rewind(pg))
@@ -177,12 +262,30 @@ static bool is_hopeless(const char *said)
     return pg_matches(said, patterns);
 }
 
-bool pg_rewind(struct pg *pg, const struct pg_source *source)
+/* pg_rewind reads the source's timeline from its last checkpoint. The source's agent asks for that
+ * checkpoint after the promotion, so another is seldom needed. */
+static bool await_checkpoint(struct pg *pg, const struct pg_source *source)
+{
+    if (pg_number(source->facts, 0, "checkpointed") == source->timeline)
+        return true;
+    pg_allow(pg, PG_LONG_MS);
+    PGresult *r = pg_query(pg, source->conn, "SELECT gtm.checkpoint()", NULL);
+    bool ok = r != NULL;
+    PQclear(r);
+    pg_allow(pg, PG_ACT_MS);
+    if (!ok)
+        gtm_error_wrap(&pg->err, "nothing is copied from %s",
+                       repl_member_name(pg->call->spec, source->member));
+    return ok;
+}
+
+bool pg_rewind(struct pg *pg, struct pg_source *source, struct repl_position fork)
 {
     bool has_archive = *pg_archive_command(pg).s;
-    struct run run;
-    for (unsigned around = 1; !run_once(pg, source, &run);
-         around += around < AROUND_MAX ? around : 0) {
+    struct run run = {.pg = pg, .source = source, .fork_lsn = fork.timeline ? fork.lsn : 0};
+    if (!await_checkpoint(pg, source))
+        return false;
+    for (unsigned around = 1; !run_once(pg, &run); around += around < AROUND_MAX ? around : 0) {
         if (pg_torn(pg) != PG_WHOLE || pg->err.code != GTM_ESTATE)
             return false;
         if (!run.missing.timeline || !has_archive) {
@@ -197,6 +300,8 @@ bool pg_rewind(struct pg *pg, const struct pg_source *source)
             return false;
         }
         pg->rejoin.lacking_ms = 0;
+        if (!pg_ask_source(pg, source))
+            return false;
     }
     return true;
 }

@@ -27,7 +27,7 @@ static bool is_oid(const char *name)
     return *name && !name[strspn(name, DIGITS)];
 }
 
-static bool is_wal(const char *name)
+bool pg_is_wal(const char *name)
 {
     return strspn(name, DIGITS "ABCDEF") >= 24 ||
            (strspn(name, DIGITS "ABCDEF") == 8 && pg_begins(name + 8, ".history")) ||
@@ -102,13 +102,13 @@ static struct pg_path aside_in(const char *folder)
 
 static bool move_wal(struct pg *pg, const char *path, const char *name, void *folder)
 {
-    return !is_wal(name) || pg_move(pg, path, pg_path("%s/%s", (const char *)folder, name).s);
+    return !pg_is_wal(name) || pg_move(pg, path, pg_path("%s/%s", (const char *)folder, name).s);
 }
 
 static bool is_no_wal(struct pg *pg, const char *path, const char *name, void *ctx)
 {
     (void)ctx;
-    return !is_wal(name) || (pg_is_folder(path) && pg_is_empty(pg, path)) ||
+    return !pg_is_wal(name) || (pg_is_folder(path) && pg_is_empty(pg, path)) ||
            pg_fail(pg, GTM_ECONFLICT,
                    "%s holds WAL that is not known to be this member's: move it away, or set "
                    "rebuild.wal_dir",
@@ -286,7 +286,7 @@ bool pg_stage_volumes(struct pg *pg)
 static bool remove_wal(struct pg *pg, const char *path, const char *name, void *ctx)
 {
     (void)ctx;
-    return !(is_wal(name) || pg_same(name, PG_WORK)) || pg_remove(pg, path);
+    return !(pg_is_wal(name) || pg_same(name, PG_WORK)) || pg_remove(pg, path);
 }
 
 bool pg_discard_wal(struct pg *pg)
@@ -326,14 +326,14 @@ static bool settle_tablespace(struct pg *pg, const char *path, const char *oid, 
 static bool import_wal(struct pg *pg, const char *path, const char *name, void *folder)
 {
     struct pg_path to = pg_path("%s/%s", (const char *)folder, name);
-    return !is_wal(name) || pg_is_folder(path) || rename(path, to.s) == 0 ||
+    return !pg_is_wal(name) || pg_is_folder(path) || rename(path, to.s) == 0 ||
            (errno == EXDEV ? pg_copy(pg, path, to.s) : pg_fail_errno(pg, "move", path));
 }
 
 /* A link that came with a backup may lead into that backup, or to another server's WAL. */
 static bool copy_wal(struct pg *pg, const char *path, const char *name, void *folder)
 {
-    return !is_wal(name) || pg_is_folder(path) ||
+    return !pg_is_wal(name) || pg_is_folder(path) ||
            pg_copy(pg, path, pg_path("%s/%s", (const char *)folder, name).s);
 }
 
