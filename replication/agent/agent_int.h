@@ -111,6 +111,7 @@ struct agent__pooler {
     char failure[REPL_TEXT_BYTES]; /* of that */
     struct repl_pooler_report latest, sent;
     uint64_t sent_ms;
+    uint32_t commit_ms; /* of the last report that etcd took */
     bool in_flight, failing;
 
     bool busy;                      /* the rest is the worker's */

@@ -79,8 +79,10 @@ static void on_written(void *arg, const struct gtm_store_result *result)
                    gtm_kv_str("why", result->err->text));
     p->failing = result->code != GTM_OK;
     p->in_flight = false;
-    if (!p->failing)
-        send_report(p);
+    if (p->failing)
+        return;
+    p->commit_ms = (uint32_t)(gtm_mono_ms(p->agent->opts.clock) - p->sent_ms);
+    send_report(p);
 }
 
 static bool is_news(const struct repl_pooler_report *was, const struct repl_pooler_report *is)
@@ -102,6 +104,7 @@ static void send_report(struct agent__pooler *p)
          (p->failing || !is_news(&p->sent, &p->latest))))
         return;
     p->sent = p->latest;
+    p->sent.commit_ms = p->commit_ms;
     p->sent.at_ms = gtm_wall_ms(clock);
     p->sent_ms = gtm_mono_ms(clock);
     char *text = repl_pooler_report_print(&p->sent);

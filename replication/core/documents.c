@@ -549,6 +549,7 @@ static const struct gtm_codec_field pooler_fields[] = {
     {GTM_CODEC(repl_pooler_report, paused, gtm_codec_bool)},
     {GTM_CODEC(repl_pooler_report, drained, gtm_codec_bool)},
     {GTM_CODEC(repl_pooler_report, trouble, gtm_codec_text)},
+    {GTM_CODEC(repl_pooler_report, commit_ms, gtm_codec_number)},
     {GTM_CODEC(repl_pooler_report, at_ms, gtm_codec_time)},
     {0},
 };

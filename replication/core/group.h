@@ -435,8 +435,9 @@ struct repl_pooler_report {
     char member[REPL_NAME_BYTES];           /* to which it sends its clients; "" = not to one */
     bool paused, drained;                   /* drained: paused, and no transaction is open */
     char trouble[REPL_TEXT_BYTES];
-    int64_t at_ms;     /* Unix time */
-    uint64_t heard_ms; /* not in the document: as in struct repl_view */
+    uint32_t commit_ms; /* that etcd took for the report before; 0 = not known */
+    int64_t at_ms;      /* Unix time */
+    uint64_t heard_ms;  /* not in the document: as in struct repl_view */
 };
 
 /* --- all of it, as one process knows it; perhaps late, but of one revision --- */

@@ -10,9 +10,10 @@
 #include <stdio.h>
 #include <string.h>
 
-#define SILENT_MS    (3 * REPL_POOLER_REPORT_MS)
-#define HEAR_MS      1000u /* for an agent to answer a new operation */
-#define RECONNECT_MS 2000u
+#define SILENT_MS     (3 * REPL_POOLER_REPORT_MS)
+#define HEAR_MS       1000u /* for an agent to answer a new operation */
+#define RECONNECT_MS  2000u
+#define COMMIT_MAX_MS 1000u /* so that a pause stays well within REPL_HOLD_MS */
 
 const char *const repl_pooler_action_words[REPL_POOLER_ACTIONS] = {"nothing", "pause", "point",
                                                                    "cut", "resume"};
@@ -86,11 +87,23 @@ static bool takes_part(const struct repl_pooler_report *pooler, const struct gtm
     return strcmp(pooler->operation, op->id) == 0 && !pooler->trouble[0];
 }
 
+/* What is added to each wait for poolers. A step and its answer cross etcd in about two commits,
+ * and a lost packet doubles that. */
+static uint64_t transit_ms(const struct repl_view *view)
+{
+    uint64_t most_ms = 0;
+    for (size_t i = 0; i < view->poolers_count; i++)
+        if (!repl_pooler_ailment(view, &view->poolers[i]) && view->poolers[i].commit_ms > most_ms)
+            most_ms = view->poolers[i].commit_ms;
+    return 4 * (most_ms < COMMIT_MAX_MS ? most_ms : COMMIT_MAX_MS);
+}
+
 /* Before anybody is paused: then nobody's clients wait for an agent that is gone. */
 bool repl__poolers_are_heard(const struct repl_view *view, const struct gtm_operation *op,
                              uint64_t waited_ms)
 {
-    for (size_t i = 0; waited_ms <= HEAR_MS && i < view->poolers_count; i++)
+    bool waits = waited_ms <= HEAR_MS + transit_ms(view);
+    for (size_t i = 0; waits && i < view->poolers_count; i++)
         if (!repl_pooler_ailment(view, &view->poolers[i]) && !takes_part(&view->poolers[i], op))
             return false;
     return true;
@@ -154,7 +167,8 @@ enum gtm_look_word repl__look_pause(void *ctx, const struct gtm_operation *op,
     say(view, tally, "hold their clients back",
         "still has connections in use, which end with the primary", look);
     look->next = "claim";
-    return tally.late && look->waited_ms <= REPL_DRAIN_MS ? GTM_LOOK_WAIT : GTM_LOOK_DONE;
+    return tally.late && look->waited_ms <= REPL_DRAIN_MS + transit_ms(view) ? GTM_LOOK_WAIT
+                                                                             : GTM_LOOK_DONE;
 }
 
 void repl__act_reconnect(void *ctx, struct gtm_operation *op)
@@ -170,7 +184,8 @@ enum gtm_look_word repl__look_reconnect(void *ctx, const struct gtm_operation *o
     struct tally tally = count(view, op, true);
     say(view, tally, "send their clients to the new primary", "does not yet", look);
     look->next = "cutover";
-    return tally.late && look->waited_ms <= RECONNECT_MS ? GTM_LOOK_WAIT : GTM_LOOK_DONE;
+    return tally.late && look->waited_ms <= RECONNECT_MS + transit_ms(view) ? GTM_LOOK_WAIT
+                                                                            : GTM_LOOK_DONE;
 }
 
 /* --- proxies --- */

@@ -121,10 +121,10 @@ struct repl_ledger_task {
     enum repl_ledger_kind kind;
     const char *book; /* whose rows */
     int member;
-    size_t number; /* WRITE: of the row. READ: of rows, and of places in `present` */
-    unsigned within_ms;
-    bool *present;   /* READ sets those that are there */
-    bool unanswered; /* WRITE sets it: the row was sent, and may or may not be there */
+    size_t number;      /* WRITE: of the row. READ: of rows, and of places in `present` */
+    unsigned within_ms; /* for each answer of the server, also in a login */
+    bool *present;      /* READ sets those that are there */
+    bool unanswered;    /* WRITE sets it: the row was sent, and may or may not be there */
 };
 
 struct repl_driver;

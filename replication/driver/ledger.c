@@ -17,9 +17,11 @@ static const char open_sql[] =
     " WHERE application_name = '" PG_LEDGER_NAME "' AND state = 'active') <= 16 RETURNING n"
 
 /* With the server's own synchronous_commit, as a client. It is kept, as a pool would keep it: a
- * login for each row takes so much time of the processor that it would be what is measured. */
-static void connect_client(struct pg *pg, int member)
+ * login for each row takes so much time of the processor that it would be what is measured. The
+ * time limit is for each of its round trips, so that a far server is not taken for a dead one. */
+static void connect_client(struct pg *pg, const struct repl_ledger_task *task)
 {
+    int member = task->member;
     char conninfo[PG_VALUE_BYTES];
     struct gtm_buf buf = {0};
     const struct repl_member *to = &pg->call->spec->members[member];
@@ -29,7 +31,9 @@ static void connect_client(struct pg *pg, int member)
     if (!pg_conninfo(pg, member, PG_LEDGER_NAME, conninfo))
         return;
     gtm_buf_addf(&buf, "%s options='" PG_LEDGER_OPTIONS "'", conninfo);
+    pg->step_ms = task->within_ms;
     pg->session.conn = pg_open(pg, &buf);
+    pg->step_ms = 0;
 }
 
 static bool write_row(struct pg *pg, PGconn *conn, struct repl_ledger_task *task)
@@ -44,15 +48,22 @@ static bool write_row(struct pg *pg, PGconn *conn, struct repl_ledger_task *task
     return ok;
 }
 
+/* Runs of numbers without a gap: the rows of a long drill would take minutes on a lossy link. */
+static const char runs_sql[] =
+    "SELECT min(n) AS low, max(n) AS high FROM (SELECT n, n - dense_rank() OVER (ORDER BY n) AS run"
+    " FROM gtm.ledger WHERE book = $1 AND n >= 0) numbered GROUP BY run";
+
 static bool read_rows(struct pg *pg, PGconn *conn, struct repl_ledger_task *task)
 {
     PGresult *r = pg_query(pg, conn, "SELECT pg_is_in_recovery() AS standby", NULL);
     bool ok = r && (!pg_flag(r, 0, "standby") || pg_fail(pg, GTM_ESTATE, "it is a standby"));
     PQclear(r);
-    r = ok ? pg_query(pg, conn, "SELECT n FROM gtm.ledger WHERE book = $1", task->book) : NULL;
-    for (int row = 0; row < PQntuples(r); row++)
-        if (pg_number(r, row, "n") < task->number)
-            task->present[pg_number(r, row, "n")] = true;
+    r = ok ? pg_query(pg, conn, runs_sql, task->book) : NULL;
+    for (int row = 0; row < PQntuples(r); row++) {
+        uint64_t last = pg_number(r, row, "high");
+        for (uint64_t n = pg_number(r, row, "low"); n <= last && n < task->number; n++)
+            task->present[n] = true;
+    }
     ok = r != NULL;
     PQclear(r);
     return ok;
@@ -77,6 +88,6 @@ bool pg_ledger(struct pg *pg, struct repl_ledger_task *task)
         pg_disconnect(pg);
         return ok;
     }
-    connect_client(pg, task->member);
+    connect_client(pg, task);
     return pg_ledger_rows(pg, task);
 }

@@ -87,7 +87,9 @@ static bool keep_ledger(struct pt *pt, struct repl_ledger_task *task)
     const struct repl_member *to = &pg->call->spec->members[task->member];
     if (!pg_leads_to(pg->session.conn, to->host, to->port)) {
         pg_disconnect(pg);
+        pg->step_ms = task->within_ms;
         pg->session.conn = pt_connect(pt, task->member, NULL, 0, PG_FOR_LEDGER);
+        pg->step_ms = 0;
     }
     return pg_ledger_rows(pg, task);
 }

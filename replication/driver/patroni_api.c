@@ -12,7 +12,7 @@
 #include <openssl/evp.h>
 #include <stdio.h>
 
-#define NODE_MS     1000u /* for a node, while there is another to ask */
+#define NODE_MS     1000u /* and three times answer_ms: for a node, while there is another to ask */
 #define NO_CHANGE   "{\"gtm_nudge\":null}"
 #define WATCH_MS    20u
 #define LOGIN_MAX   (128 + 1 + PT_SECRET_BYTES)
@@ -158,8 +158,19 @@ static bool exchange(struct exchange x, unsigned most_ms)
         gtm_http_cancel(x.request);
     }
     gtm_timer_free(x.watch);
+    /* A restart takes as long as the server does, and says nothing of distance. */
+    if (x.good && !pg_same(x.method, "POST")) {
+        unsigned took_ms = (unsigned)(pg_now_ms() - now_ms), kept_ms = pt->answer_ms * 3 / 4;
+        pt->answer_ms = took_ms > kept_ms ? took_ms : kept_ms;
+    }
     return rc == GTM_OK ? x.good
                         : pt_fail(pt, rc, "its agent cannot ask %s: see `api` in its file", url);
+}
+
+/* A node answers only after its own store has, and that may be in another region. */
+static unsigned node_ms(const struct pt *pt)
+{
+    return NODE_MS + 3 * (pt->answer_ms < NODE_MS ? pt->answer_ms : NODE_MS);
 }
 
 /* One that has used up the time is the last in the next call. */
@@ -173,7 +184,7 @@ static bool ask_any(struct exchange x)
             "its agent does not know where Patroni is: give `api` in its file, and restart it");
     for (size_t tries = 0; tries < count && (!tries || pg_now_ms() < pt->pg.deadline_ms); tries++) {
         x.api = pt->member->api[pt->api];
-        if (exchange(x, tries + 1 < count ? NODE_MS : 0))
+        if (exchange(x, tries + 1 < count ? node_ms(pt) : 0))
             return true;
         pt->api = (pt->api + 1) % count;
     }
@@ -247,7 +258,7 @@ bool pt_patch(struct pt *pt, const char *patch)
     if (!patch)
         return pt_fail(pt, GTM_ENOMEM, "out of memory");
     for (int tries = 0; tries < PATCHES_MAX; tries++) {
-        if ((pt->cluster.api[0] && knows_leaders_api(pt) && exchange(x, NODE_MS)) || ask_any(x))
+        if ((pt->cluster.api[0] && knows_leaders_api(pt) && exchange(x, node_ms(pt))) || ask_any(x))
             return take_config(pt, answer);
         if (pt->pg.err.code != GTM_ECONFLICT)
             break;

@@ -35,7 +35,8 @@ struct pt {
     const struct gtm_node_member *member;
     struct gtm_loop *loop; /* runs only while a request does */
     struct gtm_http *http;
-    size_t api; /* of the member's: the one that is asked first */
+    size_t api;         /* of the member's: the one that is asked first */
+    unsigned answer_ms; /* about the longest that a recent request has taken */
 
     struct gtm_json *document; /* the dynamic configuration */
     struct pt_config config;   /* what that means */
@@ -48,6 +49,8 @@ struct pt {
     uint64_t away_ms;                /* when its address last led to no leader */
     char rewinding[REPL_NAME_BYTES]; /* `began` of the server that a rewind is awaited of */
     char astray[REPL_TEXT_BYTES];    /* why its address does not lead to its leader; "" = it does */
+    bool has_tried_logins;           /* at the other members, for a trial */
+    char denial[REPL_TEXT_BYTES];    /* the first of those that was refused */
 };
 #define pt_fail(pt, ...) pg_fail(&(pt)->pg, __VA_ARGS__)
 

@@ -158,10 +158,12 @@ static bool is_due(uint64_t last_ms, unsigned every_ms)
     return !last_ms || pg_now_ms() - last_ms >= every_ms;
 }
 
-/* That a change would be refused is to be known before one is needed. */
-static bool is_let_in(struct pt *pt)
+/* That a change would be refused is to be known before one is needed. Where Patroni's store is far
+ * away, a look has no time for both this and a survey. */
+static bool is_let_in(struct pt *pt, bool surveyed)
 {
-    if (!is_due(pt->let_in_ms, LET_IN_MS) || (pt->let_in_ms && pt->pg.call->moving))
+    if (!is_due(pt->let_in_ms, surveyed ? 2 * LET_IN_MS : LET_IN_MS) ||
+        (pt->let_in_ms && pt->pg.call->moving))
         return true;
     pt->let_in_ms = pt_may_patch(pt) ? pg_now_ms() : 0;
     return pt->let_in_ms != 0;
@@ -278,6 +280,25 @@ static void look_at_silence(struct pt *pt, struct repl_sight *ret, char trouble[
     }
 }
 
+/* Once for each trial, which has a driver of its own: a far login takes longer than a look may. */
+static void try_logins(struct pt *pt)
+{
+    const struct repl_call *call = pt->pg.call;
+    pt->has_tried_logins = true;
+    pt->pg.step_ms = PG_LOOK_MS;
+    for (int m = 0; m < call->spec->members_count && !pt->denial[0]; m++) {
+        pg_allow(&pt->pg, PG_LOOK_MS);
+        PGconn *conn = m == call->me ? NULL : pt_connect(pt, m, NULL, 0, PG_FOR_HISTORY);
+        if (!conn && m != call->me && pt->pg.denied)
+            pg_remark(pt->denial, sizeof(pt->denial),
+                      "%s does not let its agent in, which compares their histories before it "
+                      "follows: see pg_hba.conf there (%s)",
+                      call->spec->members[m].name, pt->pg.err.text);
+        PQfinish(conn);
+    }
+    pt->pg.step_ms = 0;
+}
+
 static void foresee(struct pt *pt, struct repl_outlook *ret)
 {
     const struct repl_call *call = pt->pg.call;
@@ -289,15 +310,9 @@ static void foresee(struct pt *pt, struct repl_outlook *ret)
         pg_remark(ret->changes, sizeof(ret->changes), "points standby_cluster at the primary");
     pg_remark(ret->changes, sizeof(ret->changes),
               "sets standby_cluster and pause in Patroni's configuration when the writer moves");
-    for (int m = 0; m < call->spec->members_count && !ret->obstacle[0]; m++) {
-        PGconn *conn = m == call->me ? NULL : pt_connect(pt, m, NULL, 0, PG_FOR_HISTORY);
-        if (!conn && m != call->me && pt->pg.denied)
-            pg_remark(ret->obstacle, sizeof(ret->obstacle),
-                      "%s does not let its agent in, which compares their histories before it "
-                      "follows: see pg_hba.conf there (%s)",
-                      call->spec->members[m].name, pt->pg.err.text);
-        PQfinish(conn);
-    }
+    if (!pt->has_tried_logins)
+        try_logins(pt);
+    memcpy(ret->obstacle, pt->denial, sizeof(pt->denial));
 }
 
 static bool agrees(const struct pt *pt)
@@ -309,7 +324,7 @@ static bool agrees(const struct pt *pt)
 static bool survey(struct pt *pt, bool *ret_answers)
 {
     bool anew = is_due(pt->surveyed_ms, SURVEY_MS);
-    if ((anew && !pt_survey(pt)) || !is_let_in(pt))
+    if ((anew && !pt_survey(pt)) || !is_let_in(pt, anew))
         return false;
     *ret_answers = pt_read_status(pt);
     if (anew || (*ret_answers && agrees(pt)) || !is_due(pt->surveyed_ms, SURVEY_SOON_MS) ||

@@ -155,8 +155,7 @@ struct pg_catch_up {
 
 struct pg_rejoin {
     struct pg_catch_up catch_up;
-    uint32_t checkpointed; /* the source's timeline, once it has made a checkpoint for a rewind */
-    uint64_t lacking_ms;   /* since when a rewind lacks WAL that the archive does not give */
+    uint64_t lacking_ms; /* since when a rewind lacks WAL that the archive does not give */
     bool has_streamed;
 };
 
@@ -210,6 +209,7 @@ struct pg {
     char sqlstate[6]; /* of the last error that a server gave */
     bool denied;      /* the last login failed at a server that takes connections */
     uint64_t deadline_ms;
+    unsigned step_ms; /* if set, each answer in a login moves the deadline so far ahead */
     uint64_t boot_ms; /* before anything of this call was asked */
     int64_t epoch;    /* of the action */
 

@@ -5,6 +5,8 @@
  */
 #include "replication/driver/redis_int.h"
 
+#include "replication/core/ledger.h"
+
 #include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -78,7 +80,8 @@ static void take_row(const char *row, struct repl_ledger_task *task)
         task->present[number] = true;
 }
 
-/* In pages: the server does nothing else while it answers. */
+/* In pages: the server does nothing else while it answers. Each has its own time, as far as the
+ * list is no longer than the agents of a drill can have made it. */
 static bool read_rows(struct rd *rd, struct repl_ledger_task *task)
 {
     uint64_t until_ms = rd_now_ms() + task->within_ms;
@@ -91,6 +94,8 @@ static bool read_rows(struct rd *rd, struct repl_ledger_task *task)
         good = !rd_is_refusal(rd, page, "LRANGE");
         for (size_t i = 0; good && i < page->elements; i++)
             take_row(page->element[i]->str, task);
+        if (first / REPL_LEDGER_VANTAGES_MAX < task->number)
+            until_ms = rd_now_ms() + task->within_ms;
         more = good && page->elements == PAGE_ROWS;
         freeReplyObject(page);
     }

@@ -8,7 +8,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#define UNLINKED_MS 10000u /* a master lets a whole copy wait five seconds for company */
+/* A replica connects once a second, and in seven round trips. Its master then lets a whole copy
+ * wait five seconds for company. */
+#define UNLINKED_MS 15000u
 
 bool rd_is_fit(struct rd *rd)
 {

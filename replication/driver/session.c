@@ -25,8 +25,9 @@
     " -c log_min_duration_sample=-1 -c log_transaction_sample_rate=0 -c log_duration=off"      \
     " -c log_replication_commands=off"
 
-#define NO_TIMEOUTS  " -c statement_timeout=0 -c idle_in_transaction_session_timeout=0"
-#define SECRET_BYTES 1024
+#define NO_TIMEOUTS     " -c statement_timeout=0 -c idle_in_transaction_session_timeout=0"
+#define SECRET_BYTES    1024
+#define LOGIN_STEPS_MAX 32u /* one with TLS and SCRAM has about twelve */
 
 const char *pg_no_timeouts(unsigned version)
 {
@@ -99,7 +100,7 @@ PGconn *pg_open(struct pg *pg, struct gtm_buf *conninfo)
     PQsetNoticeProcessor(conn, pg_ignore_notice, NULL);
     PostgresPollingStatusType step =
         PQstatus(conn) == CONNECTION_BAD ? PGRES_POLLING_FAILED : PGRES_POLLING_WRITING;
-    while (step != PGRES_POLLING_OK) {
+    for (unsigned steps = 0; step != PGRES_POLLING_OK; steps++) {
         if (!(step == PGRES_POLLING_FAILED
                   ? broken(pg, conn)
                   : await(pg, conn, step == PGRES_POLLING_READING ? POLLIN : POLLOUT))) {
@@ -108,6 +109,8 @@ PGconn *pg_open(struct pg *pg, struct gtm_buf *conninfo)
             return NULL;
         }
         step = PQconnectPoll(conn);
+        if (pg->step_ms && steps < LOGIN_STEPS_MAX)
+            pg_allow(pg, pg->step_ms);
     }
     PQsetnonblocking(conn, 1);
     return conn;

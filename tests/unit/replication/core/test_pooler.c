@@ -4,6 +4,8 @@
  */
 #include "replication/core/pooler.h"
 
+#include "replication/core/core_int.h"
+
 #include <setjmp.h>
 #include <stdarg.h>
 #include <string.h>
@@ -121,6 +123,19 @@ static void a_pooler_is_silent_only_while_the_store_is_heard(void **state)
     assert_null(repl_pooler_ailment(&view, &report));
 }
 
+static void a_far_pooler_has_longer_to_answer(void **state)
+{
+    const struct gtm_operation op = {.id = "op"};
+    struct repl_pooler_report report = {.heard_ms = 1};
+    view.poolers = &report;
+    view.poolers_count = 1;
+    assert_true(repl__poolers_are_heard(&view, &op, 1500));
+    report.commit_ms = 600;
+    assert_false(repl__poolers_are_heard(&view, &op, 3000));
+    report.commit_ms = UINT32_MAX;
+    assert_true(repl__poolers_are_heard(&view, &op, 5001));
+}
+
 static void a_primary_serves_while_it_holds_the_epoch(void **state)
 {
     view.linked_ms = 0;
@@ -155,6 +170,7 @@ int main(void)
         cmocka_unit_test_setup(it_ends_without_a_group_too, set_up),
         cmocka_unit_test_setup(only_connections_to_another_member_are_cut, set_up),
         cmocka_unit_test_setup(a_pooler_is_silent_only_while_the_store_is_heard, set_up),
+        cmocka_unit_test_setup(a_far_pooler_has_longer_to_answer, set_up),
         cmocka_unit_test_setup(a_primary_serves_while_it_holds_the_epoch, set_up),
         cmocka_unit_test_setup(a_lag_that_nobody_measures_is_not_zero, set_up)};
     return cmocka_run_group_tests(tests, NULL, NULL);
