@@ -35,7 +35,7 @@ struct repl_action {
     uint32_t timeline;          /* PROMOTE begins it; REWIND, REBUILD, KEEP: the source's */
     struct repl_quorum quorum;  /* ARM, PROMOTE, START_PRIMARY */
     struct repl_position fork;  /* REWIND, REBUILD: where its own tail begins; may be unknown */
-    struct repl_position start; /* KEEP: from where; and `timeline` begins at `fork`, or earlier */
+    struct repl_position start; /* KEEP: from where; and a new `timeline` begins at `fork` */
     struct repl_position
         stopped;               /* KEEP in a direct handover: for `member` to be told; else zero */
     uint32_t rebuilds;         /* own.rebuilds */

@@ -258,6 +258,8 @@ static void check_promotion(const struct gtm_operation *op, const struct repl_re
     bool sound = r->then.timeline > r->own.timeline && r->then.timeline > end.timeline &&
                  db->system_id == r->own.system_id && r->then.system_id == r->own.system_id &&
                  repl_position_compare(r->then.floor, end) == 0;
+    if (r->own.state == REPL_HANDING && r->own.direct.timeline) /* the claim has decided both */
+        sound &= r->then.timeline == r->own.direct.timeline && r->then.member == r->own.next;
     claim(result, "timeline", sound ? REPL_HOLDS : REPL_FALSE,
           "%s was to begin %s %" PRIu32 ", after %" PRIu32 ", %s", name_of(r, r->then.member),
           repl_traits(&r->spec)->timeline, r->then.timeline, r->own.timeline,

@@ -39,7 +39,9 @@
  *                  streams `timeline` from `member`, beginning at `start`, and acknowledges what it
  *                  has on disk. It ends with the agent, or when a look finds that the server's own
  *                  stream has overtaken it; a connection that fails is tried again. With `stopped`
- *                  it also tells the server of `member`
+ *                  it also tells the server of `member`.
+ *                  It keeps nothing of a `timeline` that does not begin at `fork`, as that of an
+ *                  heir which somebody has promoted by hand, too early
  *   END_KEEPER     the keeper acknowledges nothing more. A standby that is `still` gets the WAL
  *                  that the keeper holds, and replays it. WAL that does not continue the server's,
  *                  as after a promotion by hand, is dropped instead; so it is by REWIND and REBUILD
