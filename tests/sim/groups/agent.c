@@ -19,6 +19,7 @@ static struct agent {
     uint32_t written_at;
     struct repl_action action; /* REPL_DO_NOTHING: the next turn is a look */
     struct repl_database found;
+    int held; /* records, at that look; a keeper that runs may get any number */
     bool looks, begun;
     uint32_t looked_at, due_at;
     const char *failure;
@@ -30,6 +31,7 @@ void agent_begin(int m)
     memset(&agents[m], 0, sizeof(agents[m]));
     agents[m].mind.grant.run = ++sim.runs;
     guard_loses_agent(m);
+    keeper_stop(m);
 }
 
 void agent_dies(int m)
@@ -59,9 +61,11 @@ static void trace_report(int m)
     snprintf(text, sizeof(text), "%d %s, %s, upstream %s%s%s%s%s%s%s%s, %s %s", (int)r->epoch,
              repl_state_words[r->state], repl_role_words[r->db.role], sim_name(r->db.upstream),
              r->db.streaming ? ", streams" : "", r->sound ? "" : ", unsound",
-             r->sealed ? ", sealed" : "", r->armed ? ", armed" : "", r->db.torn ? ", torn" : "",
-             r->down_ms ? ", down" : "", r->fenced ? ", fenced" : "",
-             repl_store_loss_words[r->guarded], r->trouble);
+             r->replays  ? ", sealed, replays"
+             : r->sealed ? ", sealed"
+                         : "",
+             r->armed ? ", armed" : "", r->db.torn ? ", torn" : "", r->down_ms ? ", down" : "",
+             r->fenced ? ", fenced" : "", repl_store_loss_words[r->guarded], r->trouble);
     if (strcmp(text, agents[m].traced) != 0)
         sim_trace("%s: reports %s(%s)", sim_name(m), text, repl_position_text(r->db.position, at));
     memcpy(agents[m].traced, text, sizeof(text));
@@ -79,12 +83,13 @@ static void age_report(struct agent *agent)
     if (!copies && !(hung && agent->looks))
         return;
     r->sound &= !copies;
-    r->sealed = r->fenced = r->armed = r->stays = false;
+    r->sealed = r->replays = r->fenced = r->armed = r->stays = false;
     r->down_ms = 0;
     r->db = (struct repl_database){.upstream = REPL_NOBODY,
                                    .system_id = r->db.system_id,
                                    .newest_timeline = r->db.newest_timeline,
                                    .writer = r->db.writer,
+                                   .has_keeper = r->db.has_keeper,
                                    .torn = r->db.torn};
 }
 
@@ -127,6 +132,7 @@ static void look(int m, const struct repl_view *view)
     struct agent *agent = &agents[m];
     if (!agent->looks) {
         driver_look(m, &agent->found);
+        agent->held = agent->found.keeper.runs ? RECORDS : member_log(m)->length;
         check_served();
         agent->due_at =
             sim.now + (suffers(m, F_SLOW_LOOK) ? sim_between(0, one_in(4) ? 9000 : 900) : 0);
@@ -138,6 +144,7 @@ static void look(int m, const struct repl_view *view)
     }
     agent->looked_at = sim.now;
     mutant_member_next(&agent->mind, view, m, &agent->found, &agent->action, &agent->report);
+    check_report(m, &agent->report, agent->held);
     if (agent->report.armed && !agent->action.kind && !agent->mind.last &&
         !has(view->own->resting, m))
         sim.db[m].tended = true;

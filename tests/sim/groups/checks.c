@@ -18,8 +18,8 @@ const char *const invariant_words[RUNAWAY + 1] = {
     "one-operation", "allowed",    "whole",          "braked",         "strict",
     "loss",          "store-loss", "grant-ends",     "grant-lasts",    "approval",
     "strict-time",   "pooled",     "sits-out",       "fresh-evidence", "veto",
-    "kept",          "stays-lost", "on-target",      "goes-back",      "story",
-    "runaway"};
+    "kept",          "stays-lost", "on-target",      "goes-back",      "no-gap",
+    "seal-is-final", "heir-meets", "story",          "runaway"};
 
 /* What one member has acknowledged in one epoch: its log up to `index`. */
 struct reign {
@@ -35,8 +35,11 @@ static struct {
     int64_t lineage;         /* its last row */
     int8_t promoted[EPOCHS]; /* the member + 1 */
     uint64_t keyed[MEMBERS]; /* by acks: each set of voters that `sync` has asked for */
-    uint32_t active;         /* members that have been ACTIVE */
-    uint32_t promoted_at;    /* automatically */
+    int8_t heirs[EPOCHS];    /* the same, of direct handovers, and whom each inherits from */
+    int8_t handers[EPOCHS];
+    int heir;             /* of the last */
+    uint32_t active;      /* members that have been ACTIVE */
+    uint32_t promoted_at; /* automatically */
     uint32_t moved_at, rogue_since[MEMBERS];
     int64_t claim_intent; /* the spec at the last claim */
     bool restored; /* and not borne out or founded anew: the store may say what is long over */
@@ -58,6 +61,12 @@ static bool holds(int m, const struct reign *reign)
 {
     const struct log *log = sim.db[m].log;
     return log->length > reign->index && log->records[reign->index].id == reign->id;
+}
+
+/* A primary must have it in its server; for a voter its keeper will do. */
+static bool keeps(int m, const struct reign *reign)
+{
+    return holds(m, reign) || keeper_has(m, reign->index, reign->id);
 }
 
 /* It has ended with its writer's memory, and a restored store has no word on that. */
@@ -82,12 +91,19 @@ static void check_seal_meets(void)
     if (!seal.acks || !seen.reigns_count || seen.restored)
         return;
     const struct reign *last = &reigns[seen.reigns_count - 1];
-    if (last->member != own->member || !holds(own->member, last) ||
-        sim.db[own->member].log->records[last->index].timeline != own->timeline)
+    if (!holds(last->member, last))
         return;
+    uint32_t timeline = sim.db[last->member].log->records[last->index].timeline;
+    bool inherited = timeline == own->direct.timeline;
+    if (!inherited && (last->member != own->member || timeline != own->timeline))
+        return;
+    /* The member that the store calls the primary is a seal by itself. */
+    if (inherited && !keeps(own->member, last) && sim.db[own->member].log->length)
+        sim_fail(HEIR_MEETS, "%s lacks record %d of its heir, and would be a seal",
+                 sim_name(own->member), last->index + 1);
     unsigned lacking = 0;
     for (int m = 0; m < sim.members; m++)
-        lacking += has(seal.voters & ~sim.put_back, m) && sim.db[m].log->length && !holds(m, last);
+        lacking += has(seal.voters & ~sim.put_back, m) && sim.db[m].log->length && !keeps(m, last);
     if (lacking + seal.acks > repl_count(seal.voters))
         sim_fail(SEAL_MEETS, "%u voters lack record %d, and would be a seal", lacking,
                  last->index + 1);
@@ -142,7 +158,9 @@ static void check_proof(int old)
     const struct database *db = &sim.db[old];
     unsigned following = 0;
     for (int m = 0; m < sim.members; m++)
-        following += has(db->quorum.voters, m) && sim.db[m].upstream == old && !sim.db[m].writer;
+        following += has(db->quorum.voters, m) &&
+                     ((sim.db[m].upstream == old && !sim.db[m].writer) ||
+                      (keeper_serves(m, old) && has(sim.keepers, old) && db->quorum.acks == 1));
     if (db->writer && !db->mute && !db->by_hand && following >= db->quorum.acks)
         sim_fail(PROOF, "%s is to be promoted while %s can still acknowledge",
                  sim_name(sim.head->own->member), sim_name(old));
@@ -160,8 +178,11 @@ static void check_promotion(const struct revision *before)
         }
     accepted &= before->op->accept_loss;
     bool lossy = own->loss.epoch == own->epoch;
+    bool two = before->own->direct.timeline && before->own->state == REPL_SEALING;
     if (lossy && !seen.restored)
         check_loss(before->own->member, accepted);
+    if (lossy && !seen.restored && two)
+        check_loss(seen.heir, accepted);
     if (sim.spec.strict && sim.spec.intent == seen.claim_intent && !accepted &&
         !(unfenced && before->own->unfenced) && !seen.restored)
         check_stops(before->own->member);
@@ -169,6 +190,8 @@ static void check_promotion(const struct revision *before)
         seen.waived_below = own->epoch;
     else if (!seen.restored)
         check_proof(before->own->member);
+    if (two && seen.waived_below != own->epoch && !seen.restored)
+        check_proof(seen.heir);
     bool paired = has(sim.spec.members[own->named].successors, own->member);
     if (own->member != own->named && own->member != before->own->member &&
         (!paired || (sim.spec.members[own->member].async && !named)))
@@ -219,8 +242,13 @@ void check_commit(const struct revision *before, bool lineage)
         if (op->state == GTM_OPERATION_ABORTED && own->cool_since_ms > was->cool_since_ms)
             sim_fail(COOL_DOWN, "an aborted operation has used it up");
     }
-    if (own->epoch != was->epoch)
+    if (own->epoch != was->epoch && !was->direct.timeline)
         seen.claim_intent = sim.spec.intent;
+    if (moved && repl_is_heir(own, own->next)) {
+        seen.heir = own->next;
+        seen.heirs[own->epoch % EPOCHS] = (int8_t)(own->next + 1);
+        seen.handers[own->epoch % EPOCHS] = (int8_t)own->member;
+    }
     if (moved && own->state == REPL_PROMOTING)
         check_promotion(before);
     if (own->store_epoch > sim.head->restores)
@@ -253,7 +281,7 @@ static void check_copies(int m, int source)
 {
     unsigned whole = 0;
     for (int other = 0; other < sim.members; other++) {
-        const struct log *log = sim.db[other].log;
+        const struct log *log = member_log(other);
         int shared = log_shared(log, sim.db[source].log);
         whole += other != m && !sim.db[other].half_copied && shared &&
                  log->records[shared - 1].timeline == log_last(sim.db[source].log).timeline;
@@ -273,10 +301,22 @@ void check_action(int m, const struct repl_action *action)
                      sim_name(m), (int)action->epoch);
         *promoted = (int8_t)(m + 1);
     }
-    if ((action->kind == REPL_DO_PROMOTE || action->kind == REPL_DO_ARM) &&
+    /* The claim of a direct handover is the key for one quorum: the old primary alone. */
+    bool inherits = action->kind == REPL_DO_PROMOTE &&
+                    seen.heirs[action->epoch % EPOCHS] == m + 1 && action->quorum.acks == 1 &&
+                    action->quorum.voters == repl_bit(seen.handers[action->epoch % EPOCHS]);
+    if ((action->kind == REPL_DO_PROMOTE || action->kind == REPL_DO_ARM) && !inherits &&
         !(seen.keyed[action->quorum.acks] >> action->quorum.voters & 1))
         sim_fail(KEY_FIRST, "%s is set to %u acks of voters that the store never had", sim_name(m),
                  action->quorum.acks);
+}
+
+/* The one invariant that judges a report: by what the member held when its agent looked. */
+void check_report(int m, const struct repl_report *report, int held)
+{
+    if (report->sealed && !sim.in_memory && report->db.position.lsn < (uint64_t)held * RECORD_BYTES)
+        sim_fail(SEAL_IS_FINAL, "%s is sealed at record %d, and holds or may get more", sim_name(m),
+                 (int)(report->db.position.lsn / RECORD_BYTES));
 }
 
 void check_names(int host, const struct repl_names *names)
@@ -303,8 +343,8 @@ void check_now(void)
     for (int m = 0; m < sim.members; m++) {
         /* What its agent has never seen in the group is left alone, as somebody else's database. */
         if (sim.db[m].role != REPL_PRIMARY || sim.head->own->member == m ||
-            !sim.did[m][REPL_DO_REMEMBER] || !able(m) || has(sim.frozen, m) || seen.restored ||
-            !seen.rogue_since[m])
+            repl_is_heir(sim.head->own, m) || !sim.did[m][REPL_DO_REMEMBER] || !able(m) ||
+            has(sim.frozen, m) || seen.restored || !seen.rogue_since[m])
             seen.rogue_since[m] = sim.now;
         else if (sim.now - seen.rogue_since[m] > FENCE_MS)
             sim_fail(FENCED, "%s still takes writes, under its agent's eyes", sim_name(m));
@@ -335,7 +375,8 @@ bool group_is_whole(void)
     for (int m = 0; m < sim.members; m++) {
         const struct database *db = &sim.db[m];
         const struct repl_report *report = sim.head->reports[m];
-        if (!report || !report->sound || report->epoch != own->epoch || report->db.role != db->role)
+        if (!report || !report->sound || report->epoch != own->epoch ||
+            report->db.role != db->role || !keeper_is_idle(m))
             return false;
         if (m != own->member &&
             (db->role != REPL_STANDBY || db->upstream != own->member || !db->connected ||

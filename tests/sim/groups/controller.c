@@ -102,6 +102,7 @@ static struct repl_world world_of(int host)
                                .op = named ? copy->op : NULL,
                                .op_heard_ms = copy->op_heard_ms,
                                .node = sim_name(host),
+                               .before_keepers = sim.before_keepers,
                                .chance = sim_between(0, UINT32_MAX),
                                .named_epoch = controllers[host].named_epoch};
 }

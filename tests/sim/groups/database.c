@@ -48,6 +48,7 @@ void database_begin(int m)
                                   .replayed = 1,
                                   .waiting_from = 1,
                                   .newest_timeline = 1};
+    keeper_drop(m);
     if (sim.in_memory)
         redis_begin(m);
 }
@@ -62,7 +63,7 @@ bool database_answers(int m)
     return sim.db[m].role >= REPL_STANDBY && !has(sim.frozen, m);
 }
 
-static void wake_stream(int m)
+void database_wake_stream(int m)
 {
     wake(T_DATABASE + m, suffers(m, F_SLOW_STREAM) ? sim_between(200, 1100) : sim.latency_ms[m]);
 }
@@ -70,35 +71,45 @@ static void wake_stream(int m)
 static void wake_followers(int m)
 {
     for (int f = 0; f < sim.members; f++)
-        if (sim.db[f].upstream == m)
-            wake_stream(f);
+        if (sim.db[f].upstream == m || keeper_serves(f, m))
+            database_wake_stream(f);
 }
 
 void database_stir(void)
 {
     for (int m = 0; m < sim.members; m++)
-        wake_stream(m);
+        database_wake_stream(m);
 }
 
+static void insert(int *told, unsigned *count, int records)
+{
+    unsigned at = (*count)++;
+    for (; at && told[at - 1] < records; at--)
+        told[at] = told[at - 1];
+    told[at] = records;
+}
+
+/* Like PostgreSQL it counts connections, and not members. */
 int database_held(int m, struct repl_quorum quorum)
 {
     const struct database *db = &sim.db[m];
     if (!quorum.acks)
         return db->log->length;
-    int told[MEMBERS] = {0};
+    int told[2 * MEMBERS] = {0};
+    bool keepers = has(sim.keepers, m) && (quorum.acks == 1 || sim.mutant == M_COUNTS_TWICE);
     unsigned count = 0;
     for (int f = 0; f < sim.members; f++) {
-        if (!has(quorum.voters, f) || sim.db[f].upstream != m || !sim.db[f].connected)
+        if (!has(quorum.voters, f))
             continue;
-        unsigned at = count++;
-        for (; at && told[at - 1] < db->flushed[f]; at--)
-            told[at] = told[at - 1];
-        told[at] = db->flushed[f];
+        if (sim.db[f].upstream == m && sim.db[f].connected)
+            insert(told, &count, db->flushed[f]);
+        if (keepers && keeper_confirmed(f, m))
+            insert(told, &count, keeper_confirmed(f, m));
     }
     return count < quorum.acks ? 0 : told[quorum.acks - 1];
 }
 
-static void acknowledge(int m)
+void database_acknowledge(int m)
 {
     struct database *db = &sim.db[m];
     if (db->role != REPL_PRIMARY || db->mute || db->waiting_from == db->log->length)
@@ -130,7 +141,7 @@ void database_append(int m, uint32_t timeline, int64_t stamp)
     db->log->records[db->log->length++] = record;
     db->replayed = db->log->length;
     wake_followers(m);
-    acknowledge(m);
+    database_acknowledge(m);
 }
 
 /* They stand on every side of every partition, and ask no name. */
@@ -148,9 +159,12 @@ void clients_write(void)
 static void hang_up(int m)
 {
     sim.db[m].draining = false;
-    for (int f = 0; f < sim.members; f++)
+    for (int f = 0; f < sim.members; f++) {
         if (sim.db[f].upstream == m)
             sim.db[f].connected = false;
+        if (keeper_serves(f, m))
+            keeper_hang_up(f);
+    }
 }
 
 static void halt(int m)
@@ -162,6 +176,7 @@ static void halt(int m)
     db->connected = db->wal_gone = db->settled = false;
     db->promote_at = db->reload_at = db->first_look_at = db->heard_at = 0;
     db->settle_mark = 0;
+    db->handed_epoch = 0;
     sim.disturbed |= repl_bit(m);
 }
 
@@ -222,7 +237,9 @@ void database_point(int m, int upstream)
     db->upstream = upstream;
     db->connected = db->wal_gone = false;
     db->heard_at = 0;
-    wake_stream(m);
+    /* Elsewhere it is quick, so that the time limits also hold for agents without a keeper. */
+    db->connect_at = keeper_serves(m, upstream) ? sim.now + sim_between(300, 2500) : 0;
+    database_wake_stream(m);
 }
 
 void database_arm(int m, struct repl_quorum quorum)
@@ -268,9 +285,20 @@ static void become_primary(int m, uint32_t timeline)
           db->log->length);
 }
 
+/* True: that time has come. Else the database is woken then. */
+static bool due(int m, uint32_t at)
+{
+    if (at > sim.now)
+        wake(T_DATABASE + m, at - sim.now);
+    return at && at <= sim.now;
+}
+
 static bool connect_to(int m, int u)
 {
     struct database *db = &sim.db[m], *up = &sim.db[u];
+    if (db->replayed < db->log->length || (db->connect_at && !due(m, db->connect_at)) ||
+        suffers(m, F_NO_STREAM))
+        return false;
     if (!talks(m, u) || !database_answers(u) || !up->set_up)
         return false;
     if (log_last(up->log).timeline > db->newest_timeline)
@@ -303,7 +331,7 @@ static void receive(int m)
     if (reaches(m, u) && up->flushed[m] != db->log->length) {
         up->flushed[m] = db->log->length;
         up->confirmed_after[m] = up->sent_after[m];
-        acknowledge(u);
+        database_acknowledge(u);
     }
     if (!reaches(u, m))
         return;
@@ -321,23 +349,17 @@ static void receive(int m)
         up->sent_after[m] = up->look_at;
         if (log_last(db->log).timeline > db->newest_timeline)
             db->newest_timeline = log_last(db->log).timeline;
-        wake_stream(m);
+        database_wake_stream(m);
         wake_followers(m);
     }
-}
-
-/* True: that time has come. Else the database is woken then. */
-static bool due(int m, uint32_t at)
-{
-    if (at > sim.now)
-        wake(T_DATABASE + m, at - sim.now);
-    return at && at <= sim.now;
 }
 
 static void replay(int m)
 {
     struct database *db = &sim.db[m];
     if (db->replayed < db->log->length) {
+        if (suffers(m, F_REPLAY_STANDS))
+            return;
         if (!db->replay_at)
             db->replay_at = sim.now + (suffers(m, F_SLOW_REPLAY) ? sim_between(300, 4000) : 0);
         if (!due(m, db->replay_at))
@@ -353,6 +375,7 @@ void database_turn(int m)
 {
     struct database *db = &sim.db[m];
     guard_watch(m);
+    keeper_turn(m);
     if (sim.in_memory)
         redis_turn(m);
     if (sim.in_memory || !database_runs(m) || has(sim.frozen, m))
@@ -364,7 +387,7 @@ void database_turn(int m)
             become_primary(m, 0);
         if (due(m, db->reload_at))
             db->reload_at = 0;
-        acknowledge(m);
+        database_acknowledge(m);
         return;
     }
     replay(m);

@@ -6,8 +6,6 @@
 
 #include <string.h>
 
-#define RECORD_BYTES 0x100u /* so that a position in a trace shows the number of its record */
-
 static struct repl_position end_of(const struct log *log, int length)
 {
     return (struct repl_position){log->records[length - 1].timeline,
@@ -64,8 +62,10 @@ void driver_look_at_followers(int m, struct repl_database *ret)
             continue;
         int flushed = db->flushed[f];
         int replayed = sim.db[f].replayed < flushed ? sim.db[f].replayed : flushed;
+        int kept = has(sim.keepers, m) ? keeper_confirmed(f, m) : 0;
+        flushed = kept > flushed ? kept : flushed;
         ret->followers[f] = (struct repl_follower){
-            .connected = sim.db[f].connected && sim.db[f].upstream == m,
+            .connected = kept || (sim.db[f].connected && sim.db[f].upstream == m),
             .flush_lag_ms = lag_ms(db, flushed),
             .replay_lag_ms = lag_ms(db, replayed),
             .flush_lag_bytes = (uint64_t)(db->log->length - flushed) * RECORD_BYTES,
@@ -78,13 +78,9 @@ void driver_look_at_followers(int m, struct repl_database *ret)
     }
 }
 
-void driver_look(int m, struct repl_database *ret)
+static void look_at_server(int m, struct repl_database *ret)
 {
     const struct database *db = &sim.db[m];
-    if (sim.in_memory) {
-        redis_look(m, ret);
-        return;
-    }
     *ret = (struct repl_database){.role = db->role, .upstream = REPL_NOBODY, .torn = db->torn};
     if (db->role == REPL_EMPTY)
         return;
@@ -114,6 +110,25 @@ void driver_look(int m, struct repl_database *ret)
     ret->stamped = db->log->records[db->replayed - 1].stamp_timeline == ret->position.timeline;
 }
 
+void driver_look(int m, struct repl_database *ret)
+{
+    const struct database *db = &sim.db[m];
+    if (sim.in_memory) {
+        redis_look(m, ret);
+        return;
+    }
+    look_at_server(m, ret);
+    keeper_look(m, ret);
+    if (!ret->has_keeper)
+        return;
+    if ((ret->clean || (ret->role == REPL_STANDBY && !ret->streaming)) && !one_in(16))
+        ret->received = end_of(db->log, db->log->length);
+    if (ret->role == REPL_STANDBY && db->handed_at <= sim.now) {
+        ret->handed_epoch = db->handed_epoch;
+        ret->handed = db->handed;
+    }
+}
+
 static bool source_answers(int m, const struct repl_action *action)
 {
     int u = action->member;
@@ -135,6 +150,7 @@ static const char *begin_copy(int m, const struct repl_action *action)
         db->can_rewind = false;
         return "it was stopped, but pg_rewind cannot work on it";
     }
+    keeper_drop(m);
     db->torn = db->half_copied = true;
     db->clean = db->writer = db->braked = false;
     if (action->kind == REPL_DO_REBUILD) {
@@ -173,7 +189,8 @@ static const char *end_copy(int m, const struct repl_action *action)
     db->mute = true;
     database_point(m, action->member);
     database_start(m);
-    if (!database_runs(m) || has(sim.frozen, m) || suffers(m, F_SLOW_REPLAY))
+    if (!database_runs(m) || has(sim.frozen, m) || suffers(m, F_SLOW_REPLAY) ||
+        suffers(m, F_REPLAY_STANDS))
         return "it is copied, but has not come up";
     db->ready_at = db->replay_at = sim.now;
     database_turn(m);
@@ -302,7 +319,8 @@ static const char *end(int m, const struct repl_action *action)
         database_append(m, 0, 0);
         break;
     case REPL_DO_STOP:
-        database_stop(m);
+    case REPL_DO_KILL:
+        (action->kind == REPL_DO_STOP ? database_stop : database_crash)(m);
         depose(m);
         break;
     case REPL_DO_BRAKE:
@@ -310,23 +328,23 @@ static const char *end(int m, const struct repl_action *action)
         db->braked = action->kind == REPL_DO_BRAKE;
         db->tended &= db->braked;
         break;
-    case REPL_DO_KILL:
-        database_crash(m);
-        depose(m);
-        break;
     case REPL_DO_START_SEALED:
     case REPL_DO_START_PRIMARY:
         return start(m, action);
     case REPL_DO_SEAL:
-        database_point(m, REPL_NOBODY);
-        break;
     case REPL_DO_FOLLOW:
-        db->mute = true;
-        database_point(m, action->member);
+        db->mute |= action->kind == REPL_DO_FOLLOW;
+        database_point(m, action->kind == REPL_DO_FOLLOW ? action->member : REPL_NOBODY);
         break;
     case REPL_DO_REWIND:
     case REPL_DO_REBUILD:
         return end_copy(m, action);
+    case REPL_DO_KEEP:
+        keeper_start(m, action);
+        break;
+    case REPL_DO_END_KEEPER:
+        keeper_end(m);
+        break;
     default:
         break;
     }

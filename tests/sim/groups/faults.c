@@ -10,17 +10,20 @@
 #define STALL_MS  5000u
 #define EVERYBODY ((UINT32_C(1) << (HOSTS + 1)) - 1)
 
+/* clang-format off */
 const char *const fault_words[FAULTS] = {
-    "host lost",     "region lost",     "process dead",    "process paused",  "host paused",
-    "database hung", "database broken", "region cut",      "host cut",        "link cut",
-    "one way",       "store unheard",   "store unreached", "store down",      "stall",
-    "store stall",   "copy late",       "journal late",    "commits late",    "answers lost",
-    "storm",         "clock jump",      "slow stream",     "slow replay",     "slow reload",
-    "actions fail",  "rewinds fail",    "rewinds refused", "promotes late",   "slow look",
-    "guard dead",    "guard late",      "database killed", "restart by hand", "promotion by hand",
-    "WAL gone",      "restore",         "switchover",      "failover",        "force",
-    "accept loss",   "two operators",   "settings",        "approve",         "maintenance",
-    "rebuild",       "resume",          "abort",           "resolve"};
+    "host lost",       "region lost",       "process dead",    "process paused", "host paused",
+    "database hung",   "database broken",   "region cut",      "host cut",       "link cut",
+    "one way",         "store unheard",     "store unreached", "store down",     "stall",
+    "store stall",     "copy late",         "journal late",    "commits late",   "answers lost",
+    "storm",           "clock jump",        "slow stream",     "slow replay",    "replay stands",
+    "no stream",       "slow reload",       "actions fail",    "rewinds fail",   "rewinds refused",
+    "promotes late",   "slow look",         "guard dead",      "guard late",     "database killed",
+    "restart by hand", "promotion by hand", "WAL gone",        "restore",        "switchover",
+    "failover",        "force",             "accept loss",     "two operators",  "settings",
+    "approve",         "maintenance",       "rebuild",         "resume",         "abort",
+    "resolve"};
+/* clang-format on */
 
 static struct lasting {
     enum fault kind;

@@ -24,6 +24,7 @@ static void move_data_away(void)
         TRACE("operator: moves the data of %s away", sim_name(m));
         cover_help(HELP_EMPTIES);
         database_crash(m);
+        keeper_drop(m);
         sim.db[m] =
             (struct database){.log = sim.db[m].log, .role = REPL_EMPTY, .upstream = REPL_NOBODY};
         sim.db[m].log->length = 0;

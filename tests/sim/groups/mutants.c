@@ -54,6 +54,17 @@ const struct mutant_kind mutant_kinds[] = {
     {"unknown-is-back", M_UNKNOWN_IS_BACK, STAYS_LOST},
     {"any-target", M_ANY_TARGET, ON_TARGET},
     {"no-way-back", M_NO_WAY_BACK, GOES_BACK},
+    {"k1-gap", M_KEEPS_FROM_FORK, NO_GAP},
+    {"k1-in-memory", M_KEEPS_IN_MEMORY, NOTHING_LOST},
+    {"k2-keeps-for-old", M_KEEPS_FOR_OLD, NOTHING_LOST},
+    {"k3-not-replayed", M_SEALS_WITHOUT_KEEPER, NOTHING_LOST},
+    {"k3-not-ended", M_SEALS_BESIDE_KEEPER, SEAL_IS_FINAL},
+    {"k4-counts-twice", M_COUNTS_TWICE, SEAL_MEETS},
+    {"seals-at-replay", M_SEALS_AT_REPLAY, NOTHING_LOST},
+    {"h1-heir-untold", M_HEIR_UNTOLD, NOTHING_LOST},
+    {"h2-follows-heir", M_FOLLOWS_HEIR, HEIR_MEETS},
+    {"h3-drops-old", M_RECORD_DROPS_OLD, SEAL_MEETS},
+    {"h4-claim-undone", M_CLAIM_UNDONE, NOTHING_LOST},
 };
 const int mutant_kinds_count = LENGTH(mutant_kinds);
 
@@ -99,6 +110,11 @@ static void mislead_on_silence(struct repl_world *world, struct repl_view *view)
     own.revocable &= sim.mutant != M_NO_RECALL;
     if (sim.mutant == M_ANY_TARGET)
         own.wanted[0] = '\0';
+    /* It gives up on a silent heir at once, as on a target that cannot have promoted itself. */
+    if (sim.mutant == M_CLAIM_UNDONE && own.state == REPL_HANDING && !repl_fresh(view, own.next)) {
+        own.direct = (struct repl_direct){0};
+        world->op_heard_ms = 1;
+    }
     view->own = &own;
     if (sim.mutant == M_NO_WAY_BACK && world->op) {
         gtm_operation_copy(&op, world->op);
@@ -161,6 +177,9 @@ static bool spoil(const struct repl_view *view, struct repl_change *change)
             own->floor = view->reports[m]->db.position;
             change->sync.seal = change->sync.database = repl_quorum_of(view->spec, m, UINT32_MAX);
         }
+    if (sim.mutant == M_RECORD_DROPS_OLD && promotes && view->own->direct.timeline &&
+        repl_count(change->sync.seal.voters) > 1)
+        change->sync.seal.voters = change->sync.database.voters &= ~repl_bit(view->own->member);
     /* "Grow: the database first; shrink: the key first", with W unchanged. */
     const struct repl_sync *was = view->sync;
     struct repl_sync *sync = &change->sync;
@@ -218,6 +237,55 @@ static void act_wrongly(const struct repl_view *view, const struct repl_database
         action->kind = REPL_DO_REBUILD;
 }
 
+/* Returns the view that the agent goes by. */
+static const struct repl_view *mislead_on_keepers(const struct repl_view *view, int me,
+                                                  struct repl_database *db)
+{
+    static struct repl_view misled;
+    static struct repl_sync sync;
+    const struct repl_own *own = view->own;
+    if (sim.mutant == M_KEEPS_FOR_OLD && own->state >= REPL_PROMOTING) {
+        db->keeper.member = own->member;
+        db->keeper.timeline = own->timeline;
+    }
+    db->keeper.holds &= sim.mutant != M_SEALS_WITHOUT_KEEPER;
+    db->keeper.runs &= sim.mutant != M_SEALS_BESIDE_KEEPER || own->state != REPL_SEALING;
+    if (sim.mutant == M_SEALS_AT_REPLAY && own->state == REPL_SEALING)
+        db->received = db->position;
+    if (sim.mutant == M_HEIR_UNTOLD && repl_is_heir(own, me)) {
+        db->handed_epoch = own->epoch;
+        db->handed = db->position;
+    }
+    if (sim.mutant != M_COUNTS_TWICE || own->member == me || view->sync->database.acks < 2)
+        return view;
+    misled = *view;
+    sync = *view->sync;
+    sync.database.acks = 1;
+    misled.sync = &sync;
+    return &misled;
+}
+
+static void keep_wrongly(const struct repl_view *view, int me, const struct repl_database *db,
+                         struct repl_action *action)
+{
+    const struct repl_own *own = view->own;
+    if (sim.mutant == M_KEEPS_FROM_FORK && action->kind == REPL_DO_KEEP)
+        action->start = action->fork;
+    if (sim.mutant == M_KEEPS_FOR_OLD && action->kind == REPL_DO_KEEP &&
+        own->state == REPL_PROMOTING && own->named != me) {
+        action->member = own->named;
+        action->timeline = action->start.timeline;
+    }
+    if (sim.mutant != M_FOLLOWS_HEIR || !repl_is_heir(own, own->next))
+        return;
+    if (action->kind == REPL_DO_PROMOTE)
+        action->quorum.voters = own->direct.voters;
+    if (me != own->next && db->role == REPL_STANDBY && action->kind != REPL_DO_REMEMBER) {
+        action->kind = db->upstream == own->next ? REPL_DO_NOTHING : REPL_DO_FOLLOW;
+        action->member = own->next;
+    }
+}
+
 void mutant_member_next(struct repl_mind *mind, const struct repl_view *view, int me,
                         struct repl_database *db, struct repl_action *ret_action,
                         struct repl_report *ret_report)
@@ -235,7 +303,11 @@ void mutant_member_next(struct repl_mind *mind, const struct repl_view *view, in
         if (sim.mutant == M_NO_PROMISES || sim.mutant == M_FALSE_PROMISES)
             db->followers[m].promised_ms = sim.mutant == M_NO_PROMISES ? 0 : view->boot_ms;
     }
+    if (sim.mutant >= M_KEEPS_FROM_FORK)
+        view = mislead_on_keepers(view, me, db);
     repl_member_next(mind, view, me, db, ret_action, ret_report);
+    if (sim.mutant >= M_KEEPS_FROM_FORK)
+        keep_wrongly(view, me, db, ret_action);
     if (sim.mutant)
         act_wrongly(view, db, ret_action);
 }

@@ -96,12 +96,20 @@ static int run_mutants(const char *name)
     return tried ? failed : 2;
 }
 
+static const struct scenario *scenario_at(int n)
+{
+    if (n < scenarios_count)
+        return &scenarios[n];
+    n -= scenarios_count;
+    return n < grant_scenarios_count ? &grant_scenarios[n]
+                                     : &keeper_scenarios[n - grant_scenarios_count];
+}
+
 static int run_scenarios(const char *name)
 {
     bool tried = false, failed = false;
-    for (int n = 0; n < scenarios_count + grant_scenarios_count; n++) {
-        const struct scenario *scenario =
-            n < scenarios_count ? &scenarios[n] : &grant_scenarios[n - scenarios_count];
+    for (int n = 0; n < scenarios_count + grant_scenarios_count + keeper_scenarios_count; n++) {
+        const struct scenario *scenario = scenario_at(n);
         if (is_meant(name, scenario->name)) {
             bool passed = all_pass(scenario);
             printf("%s %s\n", passed ? "ok    " : "FAILED", scenario->name);

@@ -106,7 +106,7 @@ static void last_commits_lost_in_a_switchover(void)
     group_of(3);
     EXPECT(begin(&repl_switchover, "b"));
     suffer(F_SLOW_STREAM, B);
-    EXPECT(sim_until(another_acknowledges, 30000) && primary() == B);
+    EXPECT(sim_until(another_acknowledges, 30000) && sim.acked_by == B);
 }
 
 static void lagging_standby_promoted(void)
@@ -429,7 +429,7 @@ static void follower_of_a_former_primary_rebuilt_for_nothing(void)
     group_of(4);
     suffer(F_PROCESS_DEAD, D);
     EXPECT(begin(&repl_switchover, "b"));
-    sim_run(3000);
+    sim_run(sim.keepers ? 6000 : 3000); /* a server beside a keeper connects late */
     EXPECT(log_last(sim.db[D].log).timeline > 1);
     heals_unattended();
     EXPECT(!sim.did[D][REPL_DO_REBUILD]);

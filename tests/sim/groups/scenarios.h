@@ -19,6 +19,7 @@ void suffer(enum fault kind, int host);
 int primary(void);
 bool is_promoting(void);
 bool is_sealing(void);
+bool is_handing(void);
 bool goes_on(void);
 void heals_unattended(void);
 

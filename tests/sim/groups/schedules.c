@@ -97,6 +97,29 @@ static void anything(void)
     suffer_anything(any_repertoire());
 }
 
+/* Faults are aimed at the actions of a few moves, in a group that can hand over directly. */
+void schedule_with_keepers(void)
+{
+    static const enum fault late[] = {F_NO_STREAM,   F_REPLAY_STANDS, F_COMMITS_LATE,
+                                      F_COPY_LATE,   F_PROCESS_DEAD,  F_STORE_UNREACHED,
+                                      F_ACTIONS_FAIL};
+    struct shape shape = any_shape();
+    shape.acks = 1;
+    shape.strict = false;
+    shape.on_store_loss = one_in(2) ? REPL_KEEP : REPL_PROMISE;
+    sim.keepers = one_in(4) ? ~repl_bit(any_of(shape.members)) : UINT32_MAX;
+    sim.before_keepers = false;
+    schedule_found(&shape);
+    sim.repertoire = any_repertoire() | SET(late[any_of(LENGTH(late))]);
+    sim.aim_one_in = sim_between(2, 12);
+    for (int n = 1 + any_of(4); n > 0 && !sim.broken; n--) {
+        sim_run(sim_between(100, one_in(2) ? 1500 : 12000));
+        sim.aims = sim_between(1, 5);
+        fault(one_in(4) ? F_FORCE : F_SWITCHOVER, MEMBERS + any_of(REGIONS), 0);
+    }
+    sim_run(sim_between(0, 20000));
+}
+
 void schedule_in_memory(void)
 {
     struct shape shape = any_shape();
@@ -255,12 +278,18 @@ void schedule_by_chance(void)
                                           schedule_only_its_own_word,
                                           schedule_back_before_promotion,
                                           schedule_lost_and_unheard,
-                                          schedule_silent_target};
+                                          schedule_silent_target,
+                                          schedule_only_a_keeper_holds,
+                                          schedule_handover_breaks,
+                                          schedule_handover_breaks,
+                                          schedule_far_behind};
     int kind = any_of(80);
     if (kind >= 60)
         pooler_begin();
     if (kind < LENGTH(timed))
         timed[kind]();
+    else if (kind >= 44 && kind < 50)
+        schedule_with_keepers();
     else if (kind >= 50 && kind < 60)
         schedule_in_memory();
     else

@@ -160,7 +160,7 @@ void schedule_lost_and_unheard(void)
         sim_fail(STAYS_LOST, "the primary is dead, and the store no longer says the same of it");
 }
 
-static bool is_handing(void)
+bool is_handing(void)
 {
     return sim.head->own->state == REPL_HANDING;
 }
@@ -171,6 +171,8 @@ void schedule_silent_target(void)
     found_with_defaults((struct shape){.acks = 1});
     EXPECT(operator_begins(EU, &(struct repl_request){.machine = &repl_switchover, .to = "b"}));
     EXPECT(sim_until(one_in(2) ? is_handing : is_promoting, 3000));
+    /* An heir that has reported its promotion already is the primary, with or without its agent. */
+    brief |= sim.head->reports[B]->db.role == REPL_PRIMARY;
     fault(F_PROCESS_PAUSED, B, brief ? sim_between(3000, 7000) : FOR_GOOD);
     if (!sim_until(operation_has_ended, 25000) || primary() != (brief ? B : A))
         sim_fail(GOES_BACK, "b was silent %s, and the switchover leaves %s as the primary",

@@ -56,6 +56,8 @@ void sim_reset(uint64_t seed, enum mutant mutant, enum invariant only, bool trac
     sim.only = only;
     sim.trace = trace;
     sim.certifies = seed % 16 == 1; /* JSON is slow */
+    sim.keepers = one_in(4) ? (one_in(2) ? sim_between(0, UINT32_MAX) : 0) : UINT32_MAX;
+    sim.before_keepers = one_in(6);
     sim.now = BIRTH;
     for (int t = 0; t < TIMERS; t++)
         sim.timers[t] = NEVER;
@@ -114,6 +116,8 @@ static void make_spec(const struct shape *shape)
 void sim_build(const struct shape *shape)
 {
     sim.members = shape->members;
+    sim.keepers &= sim.in_memory ? 0 : repl_bit(sim.members) - 1;
+    TRACE("keepers %#x%s", sim.keepers, sim.before_keepers ? ", an older controller" : "");
     for (int host = 0; host < HOSTS; host++) {
         sim.region[host] = host % REGIONS;
         sim.latency_ms[host] = sim_between(1, 40);

@@ -25,6 +25,8 @@
 #define WALL_MS  INT64_C(1800000000000) /* Unix time when sim.now is 0 */
 #define SYSTEM   7001u                  /* the group's system id */
 
+#define RECORD_BYTES 0x100u /* so that a position in a trace shows the number of its record */
+
 #define LENGTH(array) ((int)(sizeof(array) / sizeof((array)[0])))
 #define TRACE(...)    (sim.trace ? sim_trace(__VA_ARGS__) : (void)0)
 
@@ -68,6 +70,9 @@ enum invariant {
     STAYS_LOST,
     ON_TARGET,
     GOES_BACK,
+    NO_GAP,
+    SEAL_IS_FINAL,
+    HEIR_MEETS,
     INVARIANTS,
     STORY = INVARIANTS, /* what one scenario expects */
     RUNAWAY             /* more happens than the world has room for */
@@ -118,7 +123,18 @@ enum mutant {
     M_NO_RECALL,
     M_UNKNOWN_IS_BACK,
     M_ANY_TARGET,
-    M_NO_WAY_BACK
+    M_NO_WAY_BACK,
+    M_KEEPS_FROM_FORK,
+    M_KEEPS_IN_MEMORY,
+    M_KEEPS_FOR_OLD,
+    M_SEALS_WITHOUT_KEEPER,
+    M_SEALS_BESIDE_KEEPER,
+    M_COUNTS_TWICE,
+    M_SEALS_AT_REPLAY,
+    M_HEIR_UNTOLD,
+    M_FOLLOWS_HEIR,
+    M_RECORD_DROPS_OLD,
+    M_CLAIM_UNDONE
 };
 
 /* --- a database --- */
@@ -150,6 +166,10 @@ struct database {
     bool connected, wal_gone, draining;
     uint32_t heard_at; /* from its upstream */
     uint32_t ready_at, replay_at, promote_at, reload_at, drained_at;
+    uint32_t connect_at; /* its stream begins no earlier */
+    uint32_t handed_at;  /* from then on it has the old primary's word of a direct handover */
+    int64_t handed_epoch;
+    struct repl_position handed;
     int64_t epoch;                    /* that it was last promoted or started for */
     bool by_hand;                     /* a primary that no agent has made one */
     bool quorum_known, mute;          /* mute: it waits for a standby that does not exist */
@@ -220,6 +240,8 @@ enum fault {
     F_CLOCK_JUMP,
     F_SLOW_STREAM,
     F_SLOW_REPLAY,
+    F_REPLAY_STANDS,
+    F_NO_STREAM, /* its server cannot connect, but its keeper can */
     F_SLOW_RELOAD,
     F_ACTIONS_FAIL,
     F_REWINDS_FAIL,
@@ -276,8 +298,10 @@ struct world {
 
     struct repl_spec spec; /* as store_spec() publishes it */
     bool pooled, certifies;
-    bool in_memory;  /* redis.c plays the databases and their driver */
-    uint32_t guards; /* members that have one */
+    bool in_memory;      /* redis.c plays the databases and their driver */
+    uint32_t guards;     /* members that have one */
+    uint32_t keepers;    /* the same; the other agents are of an older version */
+    bool before_keepers; /* so is a controller */
     struct clock clocks[HOSTS];
     int members, region[HOSTS];
     uint32_t latency_ms[HOSTS];
@@ -366,6 +390,8 @@ static inline void wake(int timer, uint32_t in_ms)
 void database_begin(int m);
 void database_turn(int m);
 void database_stir(void); /* something has changed for streams */
+void database_wake_stream(int m);
+void database_acknowledge(int m);
 bool database_runs(int m);
 bool database_answers(int m);
 void database_append(int m, uint32_t timeline, int64_t stamp); /* 0 = as the last record */
@@ -387,6 +413,20 @@ void driver_look(int m, struct repl_database *ret);
 void driver_look_at_followers(int m, struct repl_database *ret);
 const char *driver_begin(int m, const struct repl_action *action, uint32_t *ret_ms);
 const char *driver_end(int m, const struct repl_action *action);
+
+/* keeper.c */
+void keeper_start(int m, const struct repl_action *action);
+void keeper_end(int m);
+void keeper_look(int m, struct repl_database *ret); /* after the look at its server */
+void keeper_turn(int m);
+void keeper_hang_up(int m);
+void keeper_stop(int m); /* its WAL stays on the disk */
+void keeper_drop(int m);
+bool keeper_serves(int m, int source);
+int keeper_confirmed(int m, int source); /* so many records; 0 = it is not connected */
+bool keeper_has(int m, int index, uint16_t id);
+bool keeper_is_idle(int m);
+const struct log *member_log(int m); /* the server's, continued by the keeper's */
 
 /* redis.c */
 void redis_begin(int m);
@@ -473,6 +513,7 @@ void check_restore(void);
 void check_waived(void); /* an operator gives up what was acknowledged so far */
 void check_certificate(const struct gtm_json *evidence);
 void check_action(int m, const struct repl_action *action);
+void check_report(int m, const struct repl_report *report, int held); /* records, at its look */
 void check_names(int host, const struct repl_names *names);
 void check_now(void);
 void check_end(void);
@@ -520,12 +561,16 @@ bool operation_has_ended(void);
 
 void schedule_by_chance(void);
 void schedule_in_memory(void);
+void schedule_with_keepers(void);
 struct scenario {
     const char *name;
     void (*play)(void);
 };
-extern const struct scenario scenarios[], grant_scenarios[];
-extern const int scenarios_count, grant_scenarios_count;
+extern const struct scenario scenarios[], grant_scenarios[], keeper_scenarios[];
+extern const int scenarios_count, grant_scenarios_count, keeper_scenarios_count;
+void schedule_only_a_keeper_holds(void);
+void schedule_handover_breaks(void);
+void schedule_far_behind(void);
 
 /* coverage.c */
 void cover_operation(const struct gtm_operation *before, const struct gtm_operation *op);

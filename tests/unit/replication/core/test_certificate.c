@@ -264,6 +264,70 @@ static void a_switchover_is_proven_by_its_clean_stop(void **state)
     forge(edits, sizeof(edits) / sizeof(*edits));
 }
 
+/* a has stopped, and b has promoted itself and written on. No controller has recorded that yet. */
+static void hand_over_directly(void)
+{
+    for (int m = 0; m < MEMBERS; m++)
+        reports[m].db.has_keeper = true;
+    begin_switchover(false);
+    claim_switchover();
+    assert_true(own.state == REPL_HANDING && own.direct.timeline == 2);
+    assert_int_equal(own.direct.voters, repl_bit(A) | repl_bit(C));
+    obey(A);
+    obey(B);
+    reports[A].db.role = REPL_STOPPED;
+    reports[A].db.clean = true;
+    reports[B].db.role = REPL_PRIMARY;
+    reports[B].db.position = (struct repl_position){2, 0xB00};
+    reports[B].db.history = (struct repl_history){1, {{1, 0x978}}};
+}
+
+static void a_direct_handover_is_proven_by_where_the_heir_left_the_timeline(void **state)
+{
+    static const struct edit edits[] = {
+        {"/records/2/members/a/said/db", "clean", NULL, "handover"},
+        {"/records/2/members/a/said/db/position", "lsn", "\"0/979\"", "positions"},
+        {"/records/2/members/b/said/db/history/ends/0", "lsn", "\"0/8FF\"", "positions"},
+        {"/records/2/members/b/said/db", "history", NULL, "positions"},
+        {"/records/2/members/b/said/db/position", "timeline", "3", "positions"},
+        {"/records/2/members/b/said", "sound", NULL, "positions"},
+        {"/records/2/own", "direct", NULL, "positions"},
+        {"/records/2/then/floor", "lsn", "\"0/B00\"", "timeline"},
+        {"/records/2/then", "timeline", "3", "timeline"},
+        {"/records/2/own", "next", "\"c\"", "timeline"},
+    };
+    hand_over_directly();
+    promote(true);
+    assert_true(own.timeline == 2 && own.floor.lsn == 0x978 && !own.direct.timeline);
+    assert_int_equal(voters.seal.voters, repl_bit(A) | repl_bit(C));
+    assert_string_equal(verdict_of(certificate_of(evidence)), "PROVEN");
+    says("positions", REPL_HOLDS, "b was at 0/978 on timeline 1");
+    forge(edits, sizeof(edits) / sizeof(*edits));
+}
+
+static void a_direct_handover_that_breaks_ends_by_a_seal_in_the_next_epoch(void **state)
+{
+    static const struct edit edits[] = {
+        {"/records/2/then", "epoch", "3", "epochs"},
+        {"/records/2/then", "timeline", "1", "epochs"},
+        {"/records/2/then", "state", "\"ACTIVE\"", "epochs"},
+        {"/records/3/members/c/said", "sealed", NULL, "seal"},
+        {"/records/3/then", "timeline", "2", "timeline"},
+    };
+    struct gtm_error err = {0};
+    hand_over_directly();
+    assert_int_equal(repl_say(&world, REPL_ABORT, "ann", &change, &err), GTM_ESTATE);
+    reports[B].db.role = REPL_STANDBY; /* it has crashed, and is back */
+    step(true);
+    assert_true(own.state == REPL_SEALING && own.epoch == 4 && own.timeline == 2);
+    obey(B);
+    obey(C);
+    promote(true);
+    assert_true(own.timeline > 2 && own.floor.lsn == 0xB00);
+    assert_string_equal(verdict_of(certificate_of(evidence)), "PROVEN");
+    forge(edits, sizeof(edits) / sizeof(*edits));
+}
+
 static void no_changed_character_passes(void **state)
 {
     fail_over(true);
@@ -438,6 +502,8 @@ int main(void)
         TEST(a_failover_is_proven_by_votes_seals_and_positions),
         TEST(hashes_that_fit_do_not_save_a_failover_without_proof),
         TEST(a_switchover_is_proven_by_its_clean_stop),
+        TEST(a_direct_handover_is_proven_by_where_the_heir_left_the_timeline),
+        TEST(a_direct_handover_that_breaks_ends_by_a_seal_in_the_next_epoch),
         TEST(no_changed_character_passes),
         TEST(entries_that_are_missing_or_moved_break_the_chain),
         TEST(a_step_of_an_older_node_proves_nothing),

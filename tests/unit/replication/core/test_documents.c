@@ -91,12 +91,48 @@ static void a_report_outlives_a_member_and_a_cut_character(void **state)
                 strlen(report.trouble) == REPL_TEXT_BYTES - 2);
 }
 
+static void what_keepers_have_added_is_stored_and_may_be_missing(void **state)
+{
+    static const struct repl_spec abc = {.members_count = 3,
+                                         .members = {{.name = "a"}, {.name = "b"}, {.name = "c"}}};
+    struct repl_own own;
+    struct repl_report report;
+    char *text = sample(DOC_OWN);
+    assert_int_equal(repl_own_parse(&abc, text, strlen(text), &own, NULL), 0);
+    gtm_free(text);
+    assert_int_equal(own.direct.timeline, 0);
+    own.direct = (struct repl_direct){7, 5};
+    text = repl_own_print(&abc, &own);
+    assert_non_null(strstr(text, "\"direct\":{\"timeline\":7,\"voters\":[\"a\",\"c\"]}"));
+    assert_int_equal(repl_own_parse(&abc, text, strlen(text), &own, NULL), 0);
+    assert_true(own.direct.timeline == 7 && own.direct.voters == 5);
+    strstr(strstr(text, "direct"), "voters")[0] = 'x';
+    assert_int_equal(repl_own_parse(&abc, text, strlen(text), &own, NULL), GTM_EPARSE);
+    gtm_free(text);
+
+    text = sample(DOC_REPORT);
+    assert_int_equal(repl_report_parse(&abc, text, strlen(text), &report, NULL), 0);
+    gtm_free(text);
+    assert_false(report.replays || report.db.has_keeper || report.commit_ms);
+    report.replays = report.db.has_keeper = report.db.keeper.runs = true;
+    report.commit_ms = 160;
+    report.db.followers[1].round_trip_ms = 70;
+    report.db.received = report.db.handed = (struct repl_position){1, 0x900};
+    text = repl_report_print(&abc, &report);
+    assert_int_equal(repl_report_parse(&abc, text, strlen(text), &report, NULL), 0);
+    gtm_free(text);
+    assert_true(report.replays && report.db.has_keeper && report.commit_ms == 160);
+    assert_int_equal(report.db.followers[1].round_trip_ms, 70);
+    assert_false(report.db.keeper.runs || report.db.received.lsn || report.db.handed.lsn);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(stored_texts_come_back_as_they_were),
         cmocka_unit_test(what_is_unsafe_is_refused_with_its_place),
         cmocka_unit_test(a_report_outlives_a_member_and_a_cut_character),
+        cmocka_unit_test(what_keepers_have_added_is_stored_and_may_be_missing),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
