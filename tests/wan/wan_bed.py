@@ -6,6 +6,7 @@ not happen in time raises AssertionError. README.md has the method.
 """
 import contextlib
 import dataclasses
+import glob
 import http.client
 import json
 import os
@@ -68,9 +69,9 @@ def others(region):
 def descendants(pid):
     found = [pid]
     for parent in found:
-        for children in pathlib.Path(f"/proc/{parent}").glob("task/*/children"):
+        for children in glob.glob(f"/proc/{parent}/task/*/children"):  # pathlib's glob fails when the process ends meanwhile
             with contextlib.suppress(OSError):
-                found += map(int, children.read_text().split())
+                found += map(int, pathlib.Path(children).read_text().split())
     return found[1:]
 
 
