@@ -8,6 +8,7 @@ those are not permitted the test is skipped, and says so.
 import ctypes
 import errno
 import itertools
+import math
 import os
 import pathlib
 import signal
@@ -29,6 +30,12 @@ def run(*args):
     done = subprocess.run(args, capture_output=True, text=True, timeout=30, check=False)
     if done.returncode:
         raise OSError(f"{' '.join(args)}: {done.stderr.strip()}")
+
+
+def etcd_timers(round_trips_ms):
+    """As distance.md advises: etcd's defaults up to 150 ms, twice as long up to 300 ms, and so on."""
+    times = max(1, math.ceil(max(round_trips_ms) / 150))
+    return f"--heartbeat-interval={100 * times}", f"--election-timeout={1000 * times}"
 
 
 def in_netns(name, work):

@@ -26,7 +26,7 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "e2e"))
 
 from group_servers import AS_OWNER, PG_BIN, give  # noqa: E402
 from harness import BUILD, ROOT, wait_for  # noqa: E402
-from netns_harness import FAR_MS, MBIT, Wan  # noqa: E402
+from netns_harness import FAR_MS, MBIT, Wan, etcd_timers  # noqa: E402
 from wan_history import History  # noqa: E402
 
 NAMES, ALL = "abc", (0, 1, 2)
@@ -203,7 +203,8 @@ class Bed:
         self.spawn(region, "etcd", "etcd", f"--name={n}", f"--data-dir=data/{n}/etcd", f"--listen-client-urls={url}:2379",
                    f"--advertise-client-urls={url}:2379", f"--listen-peer-urls={url}:2380", f"--initial-advertise-peer-urls={url}:2380",
                    "--initial-cluster=" + ",".join(f"{NAMES[r]}=https://{address(r)}:2380" for r in ALL),
-                   *(f"--{side}{flag}" for side in ("", "peer-") for flag in tls), *ETCD_FLAGS.split(), *self.setup.etcd_flags.split())
+                   *(f"--{side}{flag}" for side in ("", "peer-") for flag in tls), *ETCD_FLAGS.split(),
+                   *etcd_timers(self.setup.round_trips_ms), *self.setup.etcd_flags.split())
 
     def etcd(self, region, path="/v3/maintenance/status", body=None):
         """The member's answer, or {}. The bed asks over a link of its own, which has no delay and no cuts."""

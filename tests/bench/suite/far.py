@@ -9,9 +9,7 @@ os.environ["GTM_BUILD"] = str(common.BUILD)
 sys.path.insert(0, str(common.ROOT / "tests" / "e2e"))
 
 from cluster_harness import REGIONS, OverWan  # noqa: E402
-from netns_harness import Wan  # noqa: E402
-
-ETCD_DEFAULTS = ("--heartbeat-interval=100", "--election-timeout=1000")  # the tests have shorter times
+from netns_harness import Wan, etcd_timers  # noqa: E402
 
 
 def require_root():
@@ -27,4 +25,4 @@ def place(stack, options):
     """The benchmark itself reaches every region without delay, like a client beside each server."""
     wan = stack.enter_context(Wan(REGIONS))
     wan.spread(options.round_trips, options.loss, options.mbit)
-    return OverWan(wan, (*ETCD_DEFAULTS, *options.etcd_flags.split()))
+    return OverWan(wan, (*etcd_timers(options.round_trips), *options.etcd_flags.split()))

@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """Keys and values between regions that are far apart, beside a plain client of the same etcd and beside etcdctl make-mirror.
 
-Each region has a gtmd, a member of gtm's own etcd, and a member of the group's etcd, whose election time-out is ten of the longest round
-trip, as kv.md advises. Two writers a region write one key after the other; a plain one gives up after 3 s. A lost region is cut off and
+Each region has a gtmd, a member of gtm's own etcd, and a member of the group's etcd, with the timings that distance.md advises.
+Two writers a region write one key after the other; a plain one gives up after 3 s. A lost region is cut off and
 its member of the group's etcd is killed, so that nobody is told; its writers do not count.
 The election is timed beside them, from the cut until a member that is left names a new leader; these are asked every 20 ms.
 """
@@ -23,7 +23,8 @@ import cluster_harness as h
 import kv_world
 from common import wait_for
 
-PLAIN_S, SHORTEST_BEAT_MS = 3.0, 60
+PLAIN_S = 3.0
+NEAR_MS, NEAR_TIMERS = 60, ("--heartbeat-interval=60", "--election-timeout=600")
 MOVED_BAR_S, LOST_BAR_S = 0.5, 2.0
 NUMBERS = itertools.count()
 
@@ -68,9 +69,9 @@ class Node(kv_world.Kv, h.Node):
 
 class Bench:
     def __init__(self, stack, options):
-        place, beat_ms = far.place(stack, options), max(SHORTEST_BEAT_MS, round(max(options.round_trips)))
+        place = far.place(stack, options)
         self.wan, self.regions, self.b64, self.acknowledged = place.wan, h.REGIONS, kv_world.b64, set()
-        timers = f"--heartbeat-interval={beat_ms}", f"--election-timeout={10 * beat_ms}"
+        timers = NEAR_TIMERS if max(options.round_trips) <= NEAR_MS else place.etcd_flags
         own, self.source, self.copy, self.mirror = (stack.enter_context(h.Etcd(members, place=at)) for members, at in (
             (3, place), (3, Beside(self.wan, 12, timers)), (1, Beside(self.wan, 13)), (1, Beside(self.wan, 14))))
         self.members = self.source.members
