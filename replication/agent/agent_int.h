@@ -36,6 +36,8 @@ struct agent__reporter {
     bool has_latest;
     bool in_flight, failing;
     uint64_t sent_ms, retry_ms; /* retry: after sent_ms, while it is failing */
+    uint64_t held_ms;           /* since when reports have been premature; 0 = they are not */
+    uint32_t commit_ms;
 };
 
 struct agent__password {

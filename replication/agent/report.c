@@ -15,6 +15,7 @@
 
 #define RETRY_MS            100u
 #define MOMENT_MS           200u
+#define HOLD_MS             250u /* for a stop, a seal or a promotion, and the look after it */
 #define HUNG_MS             2000u
 #define TROUBLES_PER_MINUTE 30u
 
@@ -36,13 +37,14 @@ static void know_nothing(const struct agent__member *m, struct repl_report *repo
     report->epoch = m->mind.memory.epoch;
     report->state = m->mind.memory.state;
     report->sync_version = m->mind.memory.sync_version;
-    report->sealed = report->fenced = report->armed = report->stays = false;
+    report->sealed = report->replays = report->fenced = report->armed = report->stays = false;
     report->down_ms = 0;
     report->outlook.trial = m->trial;
     report->db = (struct repl_database){.upstream = REPL_NOBODY,
                                         .system_id = report->db.system_id,
                                         .writer = report->db.writer,
-                                        .torn = report->db.torn};
+                                        .torn = report->db.torn,
+                                        .has_keeper = report->db.has_keeper};
 }
 
 /* What the last look found does not stay true while the worker is at something. False: there is
@@ -73,6 +75,7 @@ static bool compose(const struct agent__member *m, const struct repl_view *view,
     memcpy(ret->host, m->agent->host, sizeof(ret->host));
     ret->at_ms = view->wall_ms;
     ret->age_ms = look_ms < UINT32_MAX ? (uint32_t)look_ms : UINT32_MAX;
+    ret->commit_ms = m->reporter.commit_ms;
     agent__copier_report(m, ret);
     ret->guarded = repl_grant_guarded(&m->mind.grant);
     if (m->mind.grant.wanted != REPL_KEEP && repl_traits(view->spec)->guardable)
@@ -95,6 +98,8 @@ static void on_written(void *arg, const struct gtm_store_result *result)
     else if (result->code == GTM_OK && r->failing)
         agent__log(m, GTM_LOG_INFO, "it reports again", gtm_kv_int("revision", result->revision));
     r->failing = result->code != GTM_OK;
+    if (!r->failing)
+        r->commit_ms = repl_usual_ms(r->commit_ms, agent__now_ms(m) - r->sent_ms);
     r->retry_ms = r->failing ? gtm_jitter_ms(RETRY_MS, gtm_chance()) : 0;
     r->in_flight = false;
     gtm_timer_soon(r->timer, 0);
@@ -149,8 +154,14 @@ static void on_timer(void *arg)
     if (r->in_flight)
         return;
     uint64_t due_ms = r->sent_ms + (r->failing ? r->retry_ms : REPL_REPORT_MS);
-    if (group.view.now_ms >= due_ms ||
-        (!r->failing && repl_report_is_news(&group.view, me, &r->sent, &report)))
+    if (!repl_report_is_premature(&group.view, me, &report))
+        r->held_ms = 0;
+    else if (!r->held_ms)
+        r->held_ms = group.view.now_ms;
+    if (r->held_ms && group.view.now_ms - r->held_ms < HOLD_MS)
+        gtm_timer_soon(r->timer, r->held_ms + HOLD_MS - group.view.now_ms);
+    else if (group.view.now_ms >= due_ms ||
+             (!r->failing && repl_report_is_news(&group.view, me, &r->sent, &report)))
         send_report(m, group.view.boot_ms, &report);
     else
         gtm_timer_soon(r->timer, due_ms - group.view.now_ms);

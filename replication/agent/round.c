@@ -10,11 +10,10 @@
 #include "gtm/base/fs.h"
 #include "gtm/base/mem.h"
 #include "replication/core/documents.h"
+#include "replication/core/keeper.h"
 
 #include <stdio.h>
 #include <string.h>
-
-#define QUICK_MS 25u /* for an action that is one command, and the look after it */
 
 /* --- the worker's thread --- */
 
@@ -104,6 +103,7 @@ static void run(struct agent__member *m, const struct repl_group *group, int me,
     job->call.changing = own->epoch && own->state != REPL_ACTIVE;
     memcpy(job->call.operation, own->operation, sizeof(own->operation));
     repl_slot_sync_of(&group->view, &job->call.slot_sync);
+    job->call.keeper_peers = repl_keeper_peers(&group->view, me, &m->reporter.latest.db);
     job->call.timeline = own->timeline;
     job->call.floor = own->floor.lsn;
     job->call.primary = own->epoch && own->state != REPL_SEALING ? own->member : REPL_NOBODY;
@@ -246,10 +246,6 @@ static void looked(struct agent__member *m)
     agent__report(m, view->spec, &report);
     if (action.kind == REPL_DO_NOTHING || m->waits)
         return;
-    /* The report that an operation waits for would stand behind this one. */
-    if (repl_traits(view->spec)->in_memory &&
-        (action.kind == REPL_DO_STOP || action.kind == REPL_DO_SEAL))
-        gtm_timer_start(m->reporter.timer, QUICK_MS);
     agent__log(m, GTM_LOG_INFO, "begins", gtm_kv_str("action", repl_action_words[action.kind]),
                gtm_kv_int("epoch", view->own->epoch),
                gtm_kv_str("state", repl_state_words[view->own->state]),

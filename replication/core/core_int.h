@@ -71,6 +71,7 @@ void repl__forecast(const struct repl_world *world, const struct repl_request *r
 /* Those of single steps, of a struct repl__turn with a plan. */
 uint32_t repl__forecast_commit(const void *ctx);
 uint32_t repl__forecast_server(const void *ctx);
+uint32_t repl__forecast_voter(const void *ctx);
 uint32_t repl__forecast_replay(const void *ctx);
 uint32_t repl__forecast_fence(const void *ctx);
 

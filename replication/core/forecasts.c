@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * How long steps take: the work on one host with a fast disk, and the target's lag; no round trips.
+ * How long steps take: the work on one host with a fast disk, the target's lag, and the round trips
+ * that the members have measured, to each other and through etcd.
  */
 #include "replication/core/core_int.h"
 
@@ -8,16 +9,47 @@
 
 #define USUAL_MS 15000 /* a step that took longer may have been PARKED */
 
+#define SERVER_MS 60u
+/* Round trips until a new primary's first commit is acknowledged. */
+#define BY_KEEPER 2u
+#define BY_SERVER 20u /* a login, two timelines, and the segment from its beginning */
+
+/* The slowest counts, since a step waits for the reports of several. */
 uint32_t repl__forecast_commit(const void *ctx)
 {
-    (void)ctx;
-    return 10;
+    const struct repl_view *view = ((const struct repl__turn *)ctx)->view;
+    uint32_t ms = 10;
+    for (int m = 0; m < view->spec->members_count; m++)
+        if (repl_fresh(view, m) && view->reports[m]->commit_ms > ms)
+            ms = view->reports[m]->commit_ms;
+    return ms;
 }
 
+/* An order goes through etcd, a server works, and its report comes back. */
 uint32_t repl__forecast_server(const void *ctx)
 {
-    (void)ctx;
-    return 60;
+    return SERVER_MS + repl__forecast_commit(ctx) * 3 / 2;
+}
+
+/* Only the old primary has measured its standbys. The way between two of those is at most the way
+ * through it. */
+uint32_t repl__forecast_voter(const void *ctx)
+{
+    const struct repl__turn *t = ctx;
+    const struct repl_view *view = t->view;
+    const struct repl_report *old = view->reports[view->own->member];
+    int to = t->plan->to;
+    if (!old || to < 0 || !view->reports[to] || !view->spec->acks)
+        return SERVER_MS;
+    uint32_t other_ms = UINT32_MAX;
+    for (int m = 0; t->plan->seals && m < view->spec->members_count; m++)
+        if (m != to && (view->sync->database.voters & repl_bit(m)) &&
+            old->db.followers[m].round_trip_ms < other_ms)
+            other_ms = old->db.followers[m].round_trip_ms;
+    uint64_t ms =
+        (uint64_t)old->db.followers[to].round_trip_ms + (other_ms < UINT32_MAX ? other_ms : 0);
+    ms *= view->spec->acks == 1 && view->reports[to]->db.has_keeper ? BY_KEEPER : BY_SERVER;
+    return SERVER_MS + (ms < USUAL_MS ? (uint32_t)ms : USUAL_MS);
 }
 
 uint32_t repl__forecast_replay(const void *ctx)

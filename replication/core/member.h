@@ -87,6 +87,13 @@ uint32_t repl_member_pause_ms(const struct repl_view *view, int me,
 /* Is the action that runs of no use any more, so that it should be broken off? */
 bool repl_member_overtaken(const struct repl_mind *mind, const struct repl_view *view,
                            const struct repl_action *action);
+/* Does a move wait for a report that is about to follow? That one would queue behind this one for a
+ * whole commit, so this one is held back for a moment. */
+bool repl_report_is_premature(const struct repl_view *view, int me,
+                              const struct repl_report *report);
+/* What a round trip usually takes, after one more. Queues only add to it, so it follows a shorter
+ * one at once, and a longer one slowly. 0 = unknown. */
+uint32_t repl_usual_ms(uint32_t usual_ms, uint64_t took_ms);
 /* Does somebody wait for this? Then it is written at once, else REPL_REPORT_MS after the last. */
 bool repl_report_is_news(const struct repl_view *view, int me, const struct repl_report *written,
                          const struct repl_report *report);

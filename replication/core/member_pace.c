@@ -58,6 +58,25 @@ bool repl_member_overtaken(const struct repl_mind *mind, const struct repl_view 
     }
 }
 
+bool repl_report_is_premature(const struct repl_view *view, int me,
+                              const struct repl_report *report)
+{
+    const struct repl_own *own = view->own;
+    if (own->state == REPL_HANDING)
+        return own->member == me
+                   ? report->db.role == REPL_PRIMARY
+                   : own->next == me && report->db.role == REPL_STANDBY && own->direct.timeline;
+    if (own->state == REPL_SEALING)
+        return own->member != me && report->db.role == REPL_STANDBY && !report->sealed;
+    return own->state == REPL_PROMOTING && own->member == me && report->db.role == REPL_STANDBY;
+}
+
+uint32_t repl_usual_ms(uint32_t usual_ms, uint64_t took_ms)
+{
+    uint32_t ms = took_ms < REPL_FRESH_MS ? (uint32_t)took_ms : REPL_FRESH_MS;
+    return !usual_ms || ms <= usual_ms ? ms : usual_ms + 1 + (ms - usual_ms) / 16;
+}
+
 bool repl_report_is_news(const struct repl_view *view, int me, const struct repl_report *written,
                          const struct repl_report *report)
 {

@@ -479,7 +479,7 @@ static enum gtm_look_word look_verify(void *ctx, const struct gtm_operation *op,
     {"cutover", "Each node answers the writer's name with the new primary; the first that does ends the step.", \
      "verify claim", VERIFY_MS, NULL, look_cutover, NULL, repl__forecast_commit}, \
     {"verify", "The voters hold the new primary's first write.", \
-     "end claim", VERIFY_MS, NULL, look_verify, NULL, repl__forecast_server}
+     "end claim", VERIFY_MS, NULL, look_verify, NULL, repl__forecast_voter}
 
 static const struct gtm_step_kind failover_steps[] = {
     {"confirm", "Its own agent finds the primary down, or most regions have had no answer for failover.after; and no standby hears from it.",

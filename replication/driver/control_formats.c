@@ -3,6 +3,7 @@
  * global/pg_control as bytes, and as pg_controldata prints it. See formats.h.
  */
 #include "replication/driver/formats.h"
+#include "replication/driver/wal.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -34,17 +35,6 @@ static uint32_t word_at(const uint8_t *bytes, size_t at)
     return word;
 }
 
-static uint32_t crc32c(const uint8_t *bytes, size_t len)
-{
-    uint32_t crc = UINT32_MAX;
-    for (size_t i = 0; i < len; i++) {
-        crc ^= bytes[i];
-        for (int bit = 0; bit < 8; bit++)
-            crc = crc >> 1 ^ (crc & 1 ? 0x82F63B78u : 0);
-    }
-    return ~crc;
-}
-
 /* The data has reached the minimum recovery point, and at least its checkpoint. */
 static void reach_checkpoint(struct pg_control *control)
 {
@@ -60,7 +50,7 @@ bool pg_parse_control(const void *data, size_t len, struct pg_control *ret)
     if (len < AT_CRC_OF_18 + sizeof(uint32_t))
         return false;
     size_t at_crc = word_at(bytes, AT_LAYOUT) == LAYOUT_OF_18 ? AT_CRC_OF_18 : AT_CRC;
-    if (crc32c(bytes, at_crc) != word_at(bytes, at_crc))
+    if (pg_crc32c(0, bytes, at_crc) != word_at(bytes, at_crc))
         return false;
     memcpy(&ret->system_id, bytes, sizeof(uint64_t));
     memcpy(&ret->checkpoint.lsn, bytes + AT_CHECKPOINT, sizeof(uint64_t));

@@ -9,7 +9,7 @@
  *                  `untouched`, members also count where the owner's standbys do
  *   STAMP          primary: writes the epoch into its table of epochs; waits for no voter
  *   ARM            primary: writes wait for `quorum` from now on
- *   CHECKPOINT     primary: so that a STOP is short, and the way of the others to the next timeline
+ *   CHECKPOINT     primary: so that a STOP is short. Writes go on meanwhile
  *   STOP           ends all sessions and stops cleanly. Done when the last record is written, even
  *                  if it is still being sent. Whoever starts it next gets a sealed standby, which
  *                  would acknowledge nothing if it were promoted by hand
@@ -43,8 +43,8 @@
  *                  It keeps nothing of a `timeline` that does not begin at `fork`, as that of an
  *                  heir which somebody has promoted by hand, too early
  *   END_KEEPER     the keeper acknowledges nothing more. A standby that is `still` gets the WAL
- *                  that the keeper holds, and replays it. WAL that does not continue the server's,
- *                  as after a promotion by hand, is dropped instead; so it is by REWIND and REBUILD
+ *                  that the keeper holds, and replays it. If the server has gone another way, as
+ *                  after a promotion by hand, that is dropped; so it is by REWIND and REBUILD
  *
  * A primary that says `has_keeper` counts a voter's keeper as that voter, but only under a quorum
  * of one acknowledgement. Drivers without a keeper are never asked for the last two actions.
@@ -89,10 +89,9 @@ struct repl_call {
     struct repl_position positions[REPL_MEMBERS_MAX];
     uint32_t streaming;    /* standbys that say so of this member, for a store that does not */
     uint32_t keeper_peers; /* to whom its keeper logs in ahead of need */
-    int heir;          /* of the switchover that this member is the primary or heir of; or NOBODY */
-    int primary;       /* who writes `timeline`, or is about to; or REPL_NOBODY */
-    uint32_t timeline; /* the group's */
-    uint64_t floor;    /* where that one began */
+    int primary;           /* who writes `timeline`, or is about to; or REPL_NOBODY */
+    uint32_t timeline;     /* the group's */
+    uint64_t floor;        /* where that one began */
     struct repl_slot_sync slot_sync;
     const struct repl_peers *peers; /* NULL = nothing is known of the others */
     const char *primary_profile;    /* flaws.profile of the primary, if that is another; or NULL */

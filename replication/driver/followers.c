@@ -83,7 +83,8 @@ static void prove_times(const struct pg *pg, const PGresult *r, int row, uint64_
     if (sender != seen->sender)
         seen->promised.count = 0;
     seen->sender = sender;
-    mark(&seen->held, end_lsn, seen->flush_lsn, pg->boot_ms);
+    seen->acked_lsn = pg_parse_lsn(pg_text(r, row, "flushed"));
+    mark(&seen->held, end_lsn, seen->acked_lsn, pg->boot_ms);
     mark(&seen->promised, pg_parse_lsn(pg_text(r, row, "sent")) + 1,
          pg_parse_lsn(pg_text(r, row, "confirmed")), pg->boot_ms);
 }
@@ -103,15 +104,6 @@ static void time_replay(struct pg_seen *seen, uint64_t replay_lsn, uint64_t now_
     }
     seen->replay_lsn = replay_lsn;
     seen->seen_ms = now_ms;
-}
-
-/* Queues only add to a round trip, so it follows shorter samples at once and longer ones slowly. */
-static void time_round_trip(struct pg_seen *seen, uint32_t lag_ms)
-{
-    if (lag_ms)
-        seen->round_trip_ms = !seen->round_trip_ms || lag_ms <= seen->round_trip_ms
-                                  ? lag_ms
-                                  : seen->round_trip_ms + 1;
 }
 
 static uint64_t replay_bytes_per_s(const struct pg_seen *seen)
@@ -144,6 +136,20 @@ static int find_senders(const PGresult *r, const char *name, int *ret_row)
     return count;
 }
 
+/* Of the member's own row (-1 = none) and its keeper's, the one that has acknowledged more. */
+static int further_row(const struct pg *pg, const PGresult *r, int member, int row)
+{
+    char name[REPL_NAME_BYTES];
+    int keepers = -1;
+    if (!pg_keeper_name(pg->call->spec, member, name) || find_senders(r, name, &keepers) != 1 ||
+        !pg_flag(r, keepers, "streams") || !pg_flag(r, keepers, "votes"))
+        return row;
+    return row < 0 || pg_parse_lsn(pg_text(r, keepers, "flushed")) >
+                          pg_parse_lsn(pg_text(r, row, "flushed"))
+               ? keepers
+               : row;
+}
+
 void pg_unsettle(struct pg *pg)
 {
     pg->session.senders_told = pg->session.settled = false;
@@ -151,14 +157,16 @@ void pg_unsettle(struct pg *pg)
 }
 
 /* A walsender releases commits by the setting that it read last. */
-static bool senders_obey(struct pg *pg, const PGresult *r, uint32_t voters)
+static bool senders_obey(struct pg *pg, const PGresult *r, struct repl_quorum quorum)
 {
     bool obey = true;
     for (int row = 0; row < PQntuples(r); row++) {
         if (!pg->session.senders_told)
             pg_signal(pg, (pid_t)pg_number(r, row, "pid"), SIGHUP);
+        bool keeper;
+        int member = pg_voter_find(pg->call->spec, pg_text(r, row, "name"), &keeper);
         if (pg_flag(r, row, "votes") &&
-            !(voters & repl_bit(repl_member_find(pg->call->spec, pg_text(r, row, "name")))))
+            (!(quorum.voters & repl_bit(member)) || (keeper && quorum.acks > 1)))
             obey = false;
     }
     pg->session.senders_told = true;
@@ -178,13 +186,13 @@ static bool is_settled(struct pg *pg, const PGresult *r, const struct repl_datab
     if (!db->quorum_known || !db->quorum.acks || session->settled)
         return db->quorum_known;
     if (!session->settle_lsn) {
-        if (!senders_obey(pg, r, db->quorum.voters) || !pg_commits_wait(pg) || !pg_read_status(pg))
+        if (!senders_obey(pg, r, db->quorum) || !pg_commits_wait(pg) || !pg_read_status(pg))
             return false;
         session->settle_lsn = pg->status.position.lsn;
     }
     unsigned holders = 0;
     for (uint32_t set = db->quorum.voters & current; set; set &= set - 1)
-        holders += pg->lags.seen[__builtin_ctz(set)].flush_lsn >= session->settle_lsn;
+        holders += pg->lags.seen[__builtin_ctz(set)].acked_lsn >= session->settle_lsn;
     session->settled = holders >= db->quorum.acks;
     return session->settled;
 }
@@ -213,12 +221,17 @@ bool pg_look_at_followers(struct pg *pg, struct repl_database *db, struct repl_f
         if (connected) {
             time_replay(seen, pg_parse_lsn(pg_text(r, row, "replayed")), now_ms);
             seen->flush_lsn = pg_parse_lsn(pg_text(r, row, "flushed"));
+            if (*pg_text(r, row, "write_lag"))
+                seen->round_trip_ms =
+                    repl_usual_ms(seen->round_trip_ms, pg_number(r, row, "write_lag"));
+        }
+        row = further_row(pg, r, m, connected ? row : -1);
+        if (row >= 0) {
             current |= pg_flag(r, row, "current") ? repl_bit(m) : 0;
             prove_times(pg, r, row, db->position.lsn, seen);
-            time_round_trip(seen, (uint32_t)pg_number(r, row, "write_lag"));
         }
         db->followers[m] = (struct repl_follower){connected,
-                                                  lag_ms(lags, seen->flush_lsn, now_ms),
+                                                  lag_ms(lags, seen->acked_lsn, now_ms),
                                                   lag_ms(lags, seen->replay_lsn, now_ms),
                                                   lag_bytes(lags, seen->flush_lsn),
                                                   lag_bytes(lags, seen->replay_lsn),

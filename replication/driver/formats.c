@@ -93,20 +93,46 @@ size_t pg_history_prefix(const char *text, uint32_t ancestor)
     return 0;
 }
 
+bool pg_keeper_name(const struct repl_spec *spec, int member, char out[REPL_NAME_BYTES])
+{
+    return snprintf(out, REPL_NAME_BYTES, PG_KEEPER_NAME "%s", repl_member_name(spec, member)) <
+           REPL_NAME_BYTES;
+}
+
+static uint32_t keepers_of(const struct repl_spec *spec, struct repl_quorum quorum)
+{
+    char name[REPL_NAME_BYTES];
+    uint32_t keepers = 0;
+    for (int m = 0; quorum.acks == 1 && m < spec->members_count; m++)
+        if (spec->members_count <= PG_KEEPERS_MAX && pg_keeper_name(spec, m, name))
+            keepers |= quorum.voters & repl_bit(m);
+    return keepers;
+}
+
 void pg_quorum_text(const struct repl_spec *spec, struct repl_quorum quorum,
                     char out[PG_VALUE_BYTES])
 {
-    _Static_assert(REPL_MEMBERS_MAX * (REPL_NAME_BYTES + 3) + 32 < PG_VALUE_BYTES, "all fit");
+    _Static_assert((REPL_MEMBERS_MAX + PG_KEEPERS_MAX) * (REPL_NAME_BYTES + 3) + 32 <
+                       PG_VALUE_BYTES,
+                   "all fit");
     out[0] = '\0';
     if (!quorum.acks)
         return;
-    size_t len = (size_t)snprintf(out, PG_VALUE_BYTES, "ANY %u (", quorum.acks);
+    size_t len = (size_t)snprintf(out, PG_VALUE_BYTES, "ANY %u (%s", quorum.acks,
+                                  quorum.voters ? "" : "\"no voter\",");
     for (uint32_t set = quorum.voters; set; set &= set - 1)
-        len += (size_t)snprintf(out + len, PG_VALUE_BYTES - len, "\"%s\"%s",
-                                repl_member_name(spec, __builtin_ctz(set)),
-                                set & (set - 1) ? "," : ")");
-    if (!quorum.voters)
-        snprintf(out + len, PG_VALUE_BYTES - len, "\"no voter\")");
+        len += (size_t)snprintf(out + len, PG_VALUE_BYTES - len, "\"%s\",",
+                                repl_member_name(spec, __builtin_ctz(set)));
+    for (uint32_t set = keepers_of(spec, quorum); set; set &= set - 1)
+        len += (size_t)snprintf(out + len, PG_VALUE_BYTES - len, "\"" PG_KEEPER_NAME "%s\",",
+                                repl_member_name(spec, __builtin_ctz(set)));
+    out[len - 1] = ')';
+}
+
+int pg_voter_find(const struct repl_spec *spec, const char *name, bool *ret_keeper)
+{
+    *ret_keeper = strncmp(name, PG_KEEPER_NAME, strlen(PG_KEEPER_NAME)) == 0;
+    return repl_member_find(spec, *ret_keeper ? name + strlen(PG_KEEPER_NAME) : name);
 }
 
 bool pg_parse_quorum(const struct repl_spec *spec, const char *text, struct repl_quorum *ret)
@@ -118,22 +144,24 @@ bool pg_parse_quorum(const struct repl_spec *spec, const char *text, struct repl
     unsigned long acks = strtoul(text + 4, &at, 10);
     if (!acks || acks > REPL_MEMBERS_MAX || strncmp(at, " (", 2) != 0)
         return false;
-    uint32_t voters = 0;
+    struct repl_quorum quorum = {(unsigned)acks, 0};
+    uint32_t keepers = 0;
     at++;
     do {
         size_t len = at[1] == '"' ? strcspn(at + 2, "\"") : 0;
+        bool keeper;
         if (!len || len >= sizeof(name) || !at[2 + len])
             return false;
         snprintf(name, sizeof(name), "%.*s", (int)len, at + 2);
-        int member = repl_member_find(spec, name);
+        int member = pg_voter_find(spec, name, &keeper);
         if (member < 0 && strcmp(name, "no voter") != 0)
             return false;
-        voters |= repl_bit(member);
+        *(keeper ? &keepers : &quorum.voters) |= repl_bit(member);
         at += len + 3;
     } while (*at == ',');
-    if (strcmp(at, ")") != 0)
+    if (strcmp(at, ")") != 0 || keepers != keepers_of(spec, quorum))
         return false;
-    *ret = (struct repl_quorum){(unsigned)acks, voters};
+    *ret = quorum;
     return true;
 }
 

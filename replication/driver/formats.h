@@ -25,7 +25,8 @@ enum pg_control_state {
     PG_IN_ARCHIVE_RECOVERY,
     PG_IN_PRODUCTION
 };
-#define PG_LIMITS 5
+#define PG_LIMITS        5
+#define PG_LIMIT_SENDERS 2 /* max_wal_senders */
 struct pg_control {
     uint64_t system_id;
     uint32_t state;
@@ -63,7 +64,15 @@ bool pg_parse_history(const char *text, struct repl_history *ret);
 /* How much of that text is the history of this ancestor; 0: it is none. */
 size_t pg_history_prefix(const char *text, uint32_t ancestor);
 
-/* synchronous_standby_names; only what pg_quorum_text writes is read, in any order. */
+/* The application_name of a member's WAL keeper. False: its name is too long to have one. */
+#define PG_KEEPER_NAME "gtm keeper "
+#define PG_KEEPERS_MAX 8 /* members of a group that has them */
+bool pg_keeper_name(const struct repl_spec *spec, int member, char out[REPL_NAME_BYTES]);
+/* The member that streams under that application_name, itself or by its keeper; or REPL_NOBODY. */
+int pg_voter_find(const struct repl_spec *spec, const char *name, bool *ret_keeper);
+
+/* synchronous_standby_names; only what pg_quorum_text writes is read, in any order. The voters'
+ * keepers are in it only if one acknowledgement is enough, so that no member counts twice. */
 void pg_quorum_text(const struct repl_spec *spec, struct repl_quorum quorum,
                     char out[PG_VALUE_BYTES]);
 bool pg_parse_quorum(const struct repl_spec *spec, const char *text, struct repl_quorum *ret);

@@ -50,6 +50,8 @@ static const char status_sql[] =
     "   AS wal_awaited,"
     "  bool_or(application_name = '" PG_AGENT_NAME "' AND wait_event_type IN ('IO', 'LWLock')"
     "   AND query LIKE 'INSERT INTO gtm.heartbeat%') AS heartbeat_waits,"
+    "  max(application_name) FILTER (WHERE application_name LIKE '" PG_HERALD_NAME "%'"
+    "   AND usesysid = to_regrole('" PG_ROLE "')) AS herald,"
     "  bool_or(wait_event = 'SyncRep' AND wait_event_type = 'IPC') AS a_commit_waits"
     "  FROM pg_stat_get_activity(NULL)) a LEFT JOIN pg_stat_wal_receiver w ON true";
 
@@ -86,6 +88,7 @@ static bool ask_status(struct pg *pg)
                             .follows_latest = pg_flag(r, 0, "latest"),
                             .sender_port = (unsigned)pg_number(r, 0, "sender_port")};
     snprintf(s->sender_host, sizeof(s->sender_host), "%s", pg_text(r, 0, "sender_host"));
+    snprintf(s->herald, sizeof(s->herald), "%s", pg_text(r, 0, "herald"));
     snprintf(s->slot, sizeof(s->slot), "%s", pg_text(r, 0, "slot"));
     snprintf(s->conninfo, sizeof(s->conninfo), "%s", pg_text(r, 0, "conninfo"));
     snprintf(s->standby_names, sizeof(s->standby_names), "%s", pg_text(r, 0, "standby_names"));
@@ -480,6 +483,7 @@ void pg_look(struct pg *pg, struct repl_database *db, struct repl_findings *find
                      "the server recovers from a crash: see its log");
         }
     }
+    pg_look_at_keeper(pg, db, findings);
     pg_find_signs(pg, db, findings);
     pg_tend_settings(pg, db, findings);
     pg_save_environment(pg); /* also of one that does not answer; a check names a failure */

@@ -97,7 +97,7 @@ static void look(struct repl_driver *driver, const struct repl_call *call,
 
 static bool carry_out(struct pg *pg, const struct repl_action *action)
 {
-    if (!pg_survey(pg) && action->kind != REPL_DO_KILL)
+    if (!pg_survey(pg) && action->kind != REPL_DO_KILL && action->kind != REPL_DO_END_KEEPER)
         return false;
     switch (action->kind) {
     case REPL_DO_SET_UP:
@@ -124,11 +124,18 @@ static bool carry_out(struct pg *pg, const struct repl_action *action)
         return pg_promote(pg, action);
     case REPL_DO_REWIND:
     case REPL_DO_REBUILD:
-        return pg_rejoin(pg, action);
+        pg_close_keeper(pg);
+        return pg_rejoin(pg, action) && pg_drop_kept(pg);
     case REPL_DO_BRAKE:
         return pg_brake(pg);
     case REPL_DO_RELEASE:
+        if (!pg->call->system_id)
+            pg_close_keeper(pg);
         return pg_release(pg);
+    case REPL_DO_KEEP:
+        return pg_keep(pg, action);
+    case REPL_DO_END_KEEPER:
+        return pg_end_keeper(pg);
     default:
         return pg_fail(pg, GTM_EINVAL, "action %d is not a driver's", (int)action->kind);
     }
@@ -171,6 +178,7 @@ static void close_driver(struct repl_driver *driver)
     pg_pause_scan(pg);
     pg_end_catch_up(pg);
     pg_end_lookup(pg);
+    pg_close_keeper(pg);
     pg_leave_slots(pg);
     pg_disconnect(pg);
     pg_reap(pg);

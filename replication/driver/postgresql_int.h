@@ -20,6 +20,7 @@
 /* No member's name has a space. */
 #define PG_AGENT_NAME  "gtm agent"
 #define PG_LEDGER_NAME "gtm ledger"
+#define PG_HERALD_NAME "gtm stopped " /* keeper.c */
 /* gtm's own slots; PG_OWN_SLOT is a condition on pg_replication_slots. */
 #define PG_SLOT_PREFIX "gtm_keep_"
 #define PG_SLOT_HASH   "[0-9a-f][0-9a-f][0-9a-f][0-9a-f][0-9a-f][0-9a-f][0-9a-f][0-9a-f]"
@@ -94,7 +95,7 @@ struct pg_status {
     bool replay_idle;     /* it sleeps until it looks for WAL again */
     bool replay_blocked;  /* by a reader */
     bool awaits_stream, checkpointer_idle, a_commit_waits, streaming, restores, follows_latest;
-    char sender_host[REPL_HOST_BYTES], slot[REPL_NAME_BYTES];
+    char sender_host[REPL_HOST_BYTES], slot[REPL_NAME_BYTES], herald[REPL_NAME_BYTES];
     unsigned sender_port;
     char conninfo[PG_VALUE_BYTES], standby_names[PG_VALUE_BYTES];
 };
@@ -118,6 +119,7 @@ struct pg_lags {
     struct pg_seen {
         char name[REPL_NAME_BYTES];
         uint64_t flush_lsn, replay_lsn;
+        uint64_t acked_lsn; /* flush_lsn, or that of its keeper if that is further */
         pid_t sender;
         uint32_t round_trip_ms;
         struct pg_marks held, promised;
@@ -246,6 +248,7 @@ struct pg {
     struct pg_features features;
     struct pg_inquiry inquiry;
     struct pg_rejoin rejoin;
+    struct pg_keeper *keeper; /* keeper_int.h; NULL until it is needed */
 };
 
 static inline bool pg_same(const char *a, const char *b)
@@ -475,6 +478,18 @@ void pg_find_signs(struct pg *pg, struct repl_database *db, struct repl_findings
 bool pg_look_at_followers(struct pg *pg, struct repl_database *db, struct repl_findings *findings);
 void pg_unsettle(struct pg *pg);
 
+/* --- keeper.c --- */
+/* At the end of a look, whatever that has found. */
+void pg_look_at_keeper(struct pg *pg, struct repl_database *db, struct repl_findings *findings);
+/* Logs in to the target of a switchover while writes go on. Nothing depends on its success. */
+void pg_call_heir(struct pg *pg);
+bool pg_keep(struct pg *pg, const struct repl_action *action);
+bool pg_end_keeper(struct pg *pg);
+/* Ends it and its connections. Its file stays. */
+void pg_close_keeper(struct pg *pg);
+/* In keeper_file.c. Removes the file of a keeper that does not run. */
+bool pg_drop_kept(struct pg *pg);
+
 /* --- hazards.c --- */
 /* By the last status, into the session. */
 void pg_check_hazards(struct pg *pg);
@@ -522,6 +537,8 @@ bool pg_expect(struct pg *pg, enum repl_role role);
 bool pg_arm(struct pg *pg, struct repl_quorum quorum);
 bool pg_seal(struct pg *pg);
 bool pg_await_still(struct pg *pg);
+/* May seal and restart a standby, so that it aims at the timeline that it is on. */
+bool pg_leave_unreached_timelines(struct pg *pg);
 /* running: else only its files are changed. */
 bool pg_point_at(struct pg *pg, const struct repl_action *action, bool running);
 bool pg_follow(struct pg *pg, const struct repl_action *action);

@@ -8,8 +8,6 @@
 #include <signal.h>
 #include <stdio.h>
 
-#define SEND_MS 1000u /* for the rest of a segment; a voter that takes longer is not waited for */
-
 #define FOLLOW_SETTINGS 6
 
 bool pg_expect(struct pg *pg, enum repl_role role)
@@ -91,7 +89,7 @@ bool pg_await_still(struct pg *pg)
 
 /* Recovery that aims at a timeline takes only its descendants from then on, and would name it as
  * the parent of its own. Should that one be alive after all, the upstream tells of it again. */
-static bool leave_unreached_timelines(struct pg *pg)
+bool pg_leave_unreached_timelines(struct pg *pg)
 {
     const struct pg_status *s = &pg->status;
     if (pg->target_timeline <= s->position.timeline)
@@ -178,34 +176,18 @@ bool pg_follow(struct pg *pg, const struct repl_action *action)
     return pg_expect(pg, REPL_STANDBY) &&
            (!pg->status.sender_port || action->timeline != pg->status.position.timeline ||
             pg_prove_login(pg, action->member)) &&
-           ((pg->status.delayed && !pg->status.replay_idle) || leave_unreached_timelines(pg)) &&
+           ((pg->status.delayed && !pg->status.replay_idle) || pg_leave_unreached_timelines(pg)) &&
            pg_point_at(pg, action, true);
 }
 
-/* After a promotion each standby fetches the last segment from its beginning, once for either
- * timeline, while commits wait. So one that is well filled is ended before, and sent. */
 bool pg_checkpoint(struct pg *pg)
 {
-    static const char behind_sql[] = "SELECT FROM pg_stat_replication WHERE sync_state <> 'async'"
-                                     " AND flush_lsn < $1::pg_lsn";
+    pg_call_heir(pg);
+    pg_allow(pg, PG_ACT_MS);
     pg_make_slots_last(pg);
     pg_allow(pg, PG_LONG_MS);
-    if (!pg_do(pg, "CHECKPOINT") || !pg_read_status(pg))
-        return false;
+    bool ok = pg_do(pg, "CHECKPOINT");
     pg->slots.tended_ms = pg_now_ms(); /* however long that took, they rest through the stop */
-    if (pg->status.position.lsn % pg->control.segment_bytes < pg->control.segment_bytes / 3)
-        return true;
-    /* The write makes every member create the next segment now. */
-    PGresult *r = pg_do(pg, "SELECT pg_switch_wal(); UPDATE gtm.heartbeat SET at = now()")
-                      ? pg_ask(pg, "SELECT pg_current_wal_flush_lsn() AS lsn", NULL)
-                      : NULL;
-    struct pg_path lsn = pg_path("%s", pg_text(r, 0, "lsn"));
-    for (uint64_t end_ms = pg_now_ms() + SEND_MS; PQntuples(r) && pg_now_ms() < end_ms;) {
-        PQclear(r);
-        r = pg_pause(pg, "the voters") ? pg_ask(pg, behind_sql, lsn.s) : NULL;
-    }
-    bool ok = r != NULL;
-    PQclear(r);
     return ok;
 }
 
@@ -238,7 +220,7 @@ bool pg_promote(struct pg *pg, const struct repl_action *action)
     bool standby = s->standby;
     if (standby) {
         if (pg->heard_timeline < action->timeline &&
-            !(pg_arm(pg, action->quorum) && end_stream(pg) && leave_unreached_timelines(pg)))
+            !(pg_arm(pg, action->quorum) && end_stream(pg) && pg_leave_unreached_timelines(pg)))
             return false;
         if (pg->heard_timeline >= action->timeline) /* also by the last words of its stream */
             return pg_fail(

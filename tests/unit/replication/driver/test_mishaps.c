@@ -88,15 +88,13 @@ static void zeros_are_spared_for_a_move_only(void **state)
     SH("grep -qx \"wal_init_zero = 'off'\" data1/postgresql.auto.conf");
 }
 
-static void a_filled_segment_is_ended_before_a_move(void **state)
+static void no_commit_queues_behind_a_segment_switch_before_a_move(void **state)
 {
     sql(A, "SELECT pg_switch_wal()");
     sql(A, "SELECT pg_logical_emit_message(true, '', repeat('x', 600000))");
     uint64_t segment = look(A)->position.lsn >> 20;
-    for (int round = 0; round < 2; round++) {
-        DO(A, CHECKPOINT);
-        assert_int_equal(look(A)->position.lsn >> 20, segment + 1);
-    }
+    DO(A, CHECKPOINT);
+    assert_int_equal(look(A)->position.lsn >> 20, segment);
 }
 
 static void a_standby_finds_only_the_stamp_of_its_timeline(void **state)
@@ -155,7 +153,7 @@ int main(void)
         cmocka_unit_test_setup(a_name_gets_a_new_address, follow),
         cmocka_unit_test_setup(subtransactions_keep_a_sealed_standby_shut, follow),
         cmocka_unit_test_setup(zeros_are_spared_for_a_move_only, follow),
-        cmocka_unit_test_setup(a_filled_segment_is_ended_before_a_move, follow),
+        cmocka_unit_test_setup(no_commit_queues_behind_a_segment_switch_before_a_move, follow),
         cmocka_unit_test_setup(a_standby_finds_only_the_stamp_of_its_timeline, follow),
         cmocka_unit_test_setup(a_restored_backup_is_not_started_as_the_primary, follow),
     };
