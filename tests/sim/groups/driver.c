@@ -340,10 +340,8 @@ static const char *end(int m, const struct repl_action *action)
     case REPL_DO_REBUILD:
         return end_copy(m, action);
     case REPL_DO_KEEP:
-        keeper_start(m, action);
-        break;
     case REPL_DO_END_KEEPER:
-        keeper_end(m);
+        keeper_act(m, action);
         break;
     default:
         break;

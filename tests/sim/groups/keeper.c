@@ -88,7 +88,7 @@ static void tell_heir(int m, const struct repl_action *action)
     heir->handed_at = sim.now + (one_in(8) ? sim_between(100, 12000) : sim.latency_ms[m]);
 }
 
-void keeper_start(int m, const struct repl_action *action)
+static void start(int m, const struct repl_action *action)
 {
     struct keeper *k = &keepers[m];
     const struct log *log = sim.db[m].log;
@@ -112,7 +112,7 @@ void keeper_start(int m, const struct repl_action *action)
         tell_heir(m, action);
 }
 
-void keeper_end(int m)
+static void end(int m)
 {
     struct keeper *k = &keepers[m];
     struct database *db = &sim.db[m];
@@ -136,6 +136,14 @@ void keeper_end(int m)
         db->newest_timeline = log_last(db->log).timeline;
     k->given = true;
     database_stir();
+}
+
+void keeper_act(int m, const struct repl_action *action)
+{
+    if (action->kind == REPL_DO_KEEP)
+        start(m, action);
+    else
+        end(m);
 }
 
 static bool server_has_it(int m)

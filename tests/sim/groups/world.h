@@ -415,9 +415,8 @@ const char *driver_begin(int m, const struct repl_action *action, uint32_t *ret_
 const char *driver_end(int m, const struct repl_action *action);
 
 /* keeper.c */
-void keeper_start(int m, const struct repl_action *action);
-void keeper_end(int m);
-void keeper_look(int m, struct repl_database *ret); /* after the look at its server */
+void keeper_act(int m, const struct repl_action *action); /* KEEP or END_KEEPER */
+void keeper_look(int m, struct repl_database *ret);       /* after the look at its server */
 void keeper_turn(int m);
 void keeper_hang_up(int m);
 void keeper_stop(int m); /* its WAL stays on the disk */
