@@ -20,6 +20,7 @@
 #include <string.h>
 
 #define FIRST_PROBE_NS    500000000ull
+#define RISE_US           150000u
 #define EJECT_MS          1000u
 #define EJECT_MAX_MS      30000u
 #define RELAPSE_NS        5000000000ull /* after it answered again */
@@ -48,6 +49,9 @@ void etcdc__measure_quorum(struct etcdc *client, size_t endpoint, uint64_t laten
 {
     uint64_t rtt_us = client->endpoints[endpoint].rtt_us, mean_us = client->quorum_us;
     uint64_t us = latency_us > rtt_us ? latency_us - rtt_us : 1;
+    /* One answer that a stall held up says nothing of the distance. */
+    uint64_t most_us = 2 * (mean_us + client->quorum_var_us) + RISE_US;
+    us = mean_us && us > most_us ? most_us : us;
     uint64_t off_us = us > mean_us ? us - mean_us : mean_us - us;
     client->quorum_var_us = mean_us ? (client->quorum_var_us * 3 + off_us) / 4 : us / 2;
     client->quorum_us = mean_us ? (mean_us * 7 + us) / 8 : us;
@@ -171,6 +175,10 @@ void etcdc__eject(struct etcdc *client, size_t endpoint, int code, const char *t
     if (e->failure == ETCDC_OK)
         e->probe_at_ns = now_ns + FIRST_PROBE_NS;
     bool news = e->failure != code;
+    if (news && code == ETCDC_E_STALE_MEMBER) { /* it is back: the outage's back-off is over */
+        e->failures = 0;
+        e->ejected_until_ns = 0;
+    }
     e->failure = code;
     if (now_ns < e->ejected_until_ns) { /* many calls fail of one cause */
         if (news)

@@ -36,6 +36,7 @@ struct etcdc__endpoint {
     struct etcdc__greeting greeting;
     struct gtm_http_request *request; /* of the greeting */
     unsigned failures;                /* in a row */
+    unsigned greetings_failed;        /* in a row */
     int failure;                      /* the code of the last */
     uint64_t ejected_until_ns;
     uint64_t back_ns; /* when it answered again after a time-out; 0 = not since the last */

@@ -14,18 +14,31 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define GREETING_MS    1000u
-#define GREETING_BYTES (64u << 10)
-#define MAJOR_AT_LEAST 3
-#define MINOR_AT_LEAST 4
+#define GREETING_MS     1000u
+#define CONNECT_TRIPS   5u
+#define GUESSED_RTT_US  100000u
+#define FULL_TIME_EVERY 16u /* the way to the member may have become longer */
+#define GREETING_BYTES  (64u << 10)
+#define MAJOR_AT_LEAST  3
+#define MINOR_AT_LEAST  4
+
+/* Connecting has time of its own. But while a member is unreachable, a new connection notices its
+ * return sooner than the kernel's ever rarer retransmissions do. So after a greeting that failed,
+ * most get only the round trips that they need. */
+static unsigned greeting_ms(const struct etcdc *client, const struct etcdc__endpoint *e)
+{
+    unsigned ms = client->call_ms / 2 < GREETING_MS ? client->call_ms / 2 : GREETING_MS;
+    uint64_t trips_ms = CONNECT_TRIPS * (e->rtt_us ? e->rtt_us : GUESSED_RTT_US) / 1000u;
+    bool hurries = e->greetings_failed % FULL_TIME_EVERY != 0 && trips_ms < client->connect_ms;
+    return etcdc__patient_ms(client, ms) + (hurries ? (unsigned)trips_ms : client->connect_ms);
+}
 
 int etcdc__ask(struct etcdc *client, size_t endpoint, const struct etcdc__question *question,
                struct gtm_http_request **ret_request)
 {
     const char *headers[] = {"Content-Type: application/json", NULL, NULL};
     struct gtm_buf url = {0}, token = {0};
-    unsigned ms = client->call_ms / 2 < GREETING_MS ? client->call_ms / 2 : GREETING_MS;
-    ms = question->ms ? question->ms : client->connect_ms + etcdc__patient_ms(client, ms);
+    unsigned ms = question->ms ? question->ms : greeting_ms(client, &client->endpoints[endpoint]);
     gtm_buf_addf(&url, "%s%s", client->endpoints[endpoint].url, question->path);
     if (question->as_user && client->token && *client->token) {
         gtm_buf_addf(&token, "Authorization: %s", client->token);
@@ -85,6 +98,7 @@ static void end(struct etcdc__greeting *g, int code, const char *text)
     struct etcdc__endpoint *e = of(g);
     e->greeted = code == ETCDC_OK ? ETCDC__KNOWN : ETCDC__UNKNOWN;
     e->request = NULL;
+    e->greetings_failed = code == ETCDC_OK ? 0 : e->greetings_failed + 1;
     /* A greeting may last longer than the calls that waited for it. */
     if (etcdc__endpoint_failed(code) || code == ETCDC_E_DENIED)
         etcdc__eject(g->client, g->endpoint, code, text);

@@ -351,7 +351,7 @@ static bool stream_is_far(const struct etcdc_watch *w)
 {
     size_t at = etcdc__stream_endpoint(w->stream), best = etcdc__choose(w->client, 0);
     return at != ETCDC__NOWHERE && w->stream->heard && !w->client->endpoints[best].failure &&
-           etcdc__nearer(w->client, best, at);
+           !w->client->endpoints[best].stalled_ns && etcdc__nearer(w->client, best, at);
 }
 
 static void on_beat(void *arg)
