@@ -152,6 +152,12 @@ void etcdc__timed_out(struct etcdc *client, size_t endpoint)
     e->back_ns = 0;
 }
 
+/* A member that is cut off fails in both ways by turns. */
+static bool is_silence(int code)
+{
+    return code == ETCDC_E_CONNECT || code == ETCDC_E_TIMEOUT;
+}
+
 /* Once for each cause: one that is away for days is asked now and then. */
 static void log_failure(const struct etcdc__endpoint *e, int code, uint64_t ms, bool news)
 {
@@ -174,7 +180,7 @@ void etcdc__eject(struct etcdc *client, size_t endpoint, int code, const char *t
     etcdc__look_soon(client, 0);
     if (e->failure == ETCDC_OK)
         e->probe_at_ns = now_ns + FIRST_PROBE_NS;
-    bool news = e->failure != code;
+    bool news = e->failure != code && !(is_silence(e->failure) && is_silence(code));
     if (news && code == ETCDC_E_STALE_MEMBER) { /* it is back: the outage's back-off is over */
         e->failures = 0;
         e->ejected_until_ns = 0;
