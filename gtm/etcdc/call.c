@@ -245,14 +245,19 @@ static bool blame(struct etcdc__try *try, int code, const char *text, bool tls)
     struct etcdc__call *call = try->call;
     struct etcdc *client = call->client;
     bool sent = try->state == ETCDC__SENT;
+    bool may_wait = repeatable(call) && !try->replaced && call->only == ETCDC__NOWHERE;
     try->state = ETCDC__OVER;
     if (tells_of_election(code, text)) {
         client->endpoints[try->endpoint].leaderless |= code == ETCDC_E_NO_LEADER;
-        if (repeatable(call) && !try->replaced && call->only == ETCDC__NOWHERE)
+        if (may_wait)
             try->state = ETCDC__AWAITS_LEADER;
         etcdc__look_soon(client, 0);
     } else if (code == ETCDC_E_TIMEOUT && sent) {
         blame_silence(try, text);
+        /* The deadline may have moved since the server was told it. */
+        if (may_wait && client->endpoints[try->endpoint].failure == ETCDC_OK)
+            try->state = ETCDC__AWAITS_LEADER;
+        etcdc__look_soon(client, 0);
     } else if (etcdc__endpoint_failed(code) || tls) {
         etcdc__eject(client, try->endpoint, code, text);
     } else {

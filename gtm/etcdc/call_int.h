@@ -36,7 +36,7 @@ struct etcdc__try {
         ETCDC__AWAITS_GREETING,
         ETCDC__AWAITS_TOKEN,
         ETCDC__SENT,
-        ETCDC__AWAITS_LEADER, /* refused during an election; sent again after it */
+        ETCDC__AWAITS_LEADER, /* refused or timed out there; sent again when it has a leader */
         ETCDC__OVER
     } state;
     struct gtm_http_request *request;

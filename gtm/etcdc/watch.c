@@ -21,7 +21,8 @@
 #define STALE_MS    3000u
 #define RELIST_MS   300000u
 #define QUEUE_BYTES ((size_t)64 << 20)
-#define FAILED_MS   5000u /* until a permanent failure is tried again */
+#define FAILED_MS   5000u          /* until a permanent failure is tried again */
+#define LAGGED_NS   30000000000ull /* that a member serves reads says nothing of its watches */
 #define BEHIND_MS   100u
 #define BACKOFF_MS  100u
 #define BACKOFF_MAX 2000u
@@ -210,6 +211,8 @@ static void listed(struct etcdc_watch *w, const struct etcdc_answer *answer)
     if (w->closed)
         return;
     if (w->stream && w->catching_up && changed && !w->queue) {
+        w->lagged = etcdc__stream_endpoint(w->stream);
+        w->lagged_until_ns = etcdc__watch_now_ns(w) + LAGGED_NS;
         switch_endpoint(w, "a watch was behind what others have");
     } else if (!w->stream) {
         gtm_timer_start(w->retry, 0);
@@ -346,12 +349,14 @@ static bool stream_is_ejected(const struct etcdc_watch *w, uint64_t now)
     return at != ETCDC__NOWHERE && w->client->endpoints[at].ejected_until_ns > now;
 }
 
-/* Events from a far member come late, and stop when that member's region is lost. */
-static bool stream_is_far(const struct etcdc_watch *w)
+/* The stream follows the calls back to the nearest member: events from a far one come late, and
+ * stop when that member's region is lost. */
+static bool stream_is_astray(const struct etcdc_watch *w, uint64_t now)
 {
-    size_t at = etcdc__stream_endpoint(w->stream), best = etcdc__choose(w->client, 0);
-    return at != ETCDC__NOWHERE && w->stream->heard && !w->client->endpoints[best].failure &&
-           !w->client->endpoints[best].stalled_ns && etcdc__nearer(w->client, best, at);
+    size_t best = etcdc__choose(w->client, 0);
+    const struct etcdc__endpoint *e = &w->client->endpoints[best];
+    return w->stream->heard && etcdc__stream_endpoint(w->stream) != best && !e->failure &&
+           !e->stalled_ns && (best != w->lagged || now >= w->lagged_until_ns);
 }
 
 static void on_beat(void *arg)
@@ -359,7 +364,8 @@ static void on_beat(void *arg)
     struct etcdc_watch *w = arg;
     uint64_t now = etcdc__watch_now_ns(w);
     w->busy++;
-    if (w->stream && !etcdc__watch_backlog(w) && (stream_is_ejected(w, now) || stream_is_far(w))) {
+    if (w->stream && !etcdc__watch_backlog(w) &&
+        (stream_is_ejected(w, now) || stream_is_astray(w, now))) {
         /* Other calls found that its member hangs or lost its quorum, or that a nearer one works.
          */
         etcdc__watch_count_end(w);

@@ -37,6 +37,8 @@ struct etcdc_watch {
     uint64_t looked_ns; /* when it was last settled: a beat apart, unless the loop stood still */
     int64_t check_next; /* core.next when the check was asked */
     int64_t look_next;  /* the same, of the question whether anything has changed */
+    size_t lagged;      /* the endpoint whose stream was behind: not returned to for a while */
+    uint64_t lagged_until_ns;
     struct etcdc__queued *queue, **queue_end;
     size_t queue_bytes;
     struct etcdc__watch_job *job;

@@ -115,6 +115,20 @@ static void no_leader_is_not_held_against_a_member(void **state)
     assert_near_answered();
 }
 
+static void a_try_that_the_server_gave_up_is_sent_again(void **state)
+{
+    const struct fake_script gives_up = {
+        .status = 504,
+        .body = "{\"code\":4,\"message\":\"context deadline exceeded\"}",
+        .delay_ms = 900,
+        .times = 1,
+        .then = &ok};
+    open_both(&(struct etcdc_opts){.call_ms = 15000});
+    fake_gateway_set(near, &gives_up);
+    start_put(ETCDC_IDEMPOTENT);
+    assert_near_answered();
+}
+
 static void it_returns_to_the_first_member_by_itself(void **state)
 {
     open_both(&(struct etcdc_opts){.call_ms = 15000});
@@ -154,6 +168,7 @@ int main(void)
         cmocka_unit_test_teardown(what_the_old_leader_lost_is_sent_again, close_both),
         cmocka_unit_test_teardown(a_plain_write_is_never_sent_again, close_both),
         cmocka_unit_test_teardown(no_leader_is_not_held_against_a_member, close_both),
+        cmocka_unit_test_teardown(a_try_that_the_server_gave_up_is_sent_again, close_both),
         cmocka_unit_test_teardown(it_returns_to_the_first_member_by_itself, close_both),
         cmocka_unit_test_teardown(deadlines_follow_answer_times, close_both),
         cmocka_unit_test_teardown(a_reset_in_the_handshake_is_not_a_denial, close_both),
