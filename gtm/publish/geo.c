@@ -122,6 +122,18 @@ struct head {
 };
 static const char magic[8] = "gtmgeo1";
 
+/* Stands after the tables, where earlier versions do not look. Another version may read more from
+ * the same databases, so only the one that wrote the file takes it in their place. */
+static const char writer[] = "by gtmd " GTM_VERSION;
+
+static bool written_by_this_version(int fd)
+{
+    char end[sizeof(writer)];
+    off_t at = lseek(fd, -(off_t)sizeof(end), SEEK_END);
+    return at >= 0 && pread(fd, end, sizeof(end), at) == (ssize_t)sizeof(end) &&
+           memcmp(end, writer, sizeof(end)) == 0;
+}
+
 static uint64_t hash_of(const struct dns_geodb *db)
 {
     uint64_t h = gtm__hash_bytes(1, db->locations, db->locations_count * sizeof(*db->locations));
@@ -158,7 +170,8 @@ static void keep(const struct gtm_geo *geo, const char *path)
     memcpy(head.magic, magic, sizeof(magic));
     memcpy(head.infos, geo->infos, sizeof(head.infos));
     int fd = open(path, O_RDONLY | O_CLOEXEC);
-    bool same = read_head(fd, &old) && old.hash == head.hash && old.print == head.print;
+    bool same = read_head(fd, &old) && old.hash == head.hash && old.print == head.print &&
+                written_by_this_version(fd);
     if (fd >= 0)
         close(fd);
     char *temp = same ? NULL : gtm_asprintf("%s.new", path);
@@ -166,10 +179,12 @@ static void keep(const struct gtm_geo *geo, const char *path)
         (void)unlink(temp); /* of a process that was killed */
     fd = temp ? open(temp, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600) : -1;
     if (fd >= 0) {
-        bool whole = write_all(fd, &head, sizeof(head), 0) &&
-                     write_all(fd, db->locations, loc_bytes, sizeof(head)) &&
-                     write_all(fd, db->v4, v4_bytes, sizeof(head) + loc_bytes) &&
-                     write_all(fd, db->v6, v6_bytes, sizeof(head) + loc_bytes + v4_bytes);
+        bool whole =
+            write_all(fd, &head, sizeof(head), 0) &&
+            write_all(fd, db->locations, loc_bytes, sizeof(head)) &&
+            write_all(fd, db->v4, v4_bytes, sizeof(head) + loc_bytes) &&
+            write_all(fd, db->v6, v6_bytes, sizeof(head) + loc_bytes + v4_bytes) &&
+            write_all(fd, writer, sizeof(writer), sizeof(head) + loc_bytes + v4_bytes + v6_bytes);
         if (close(fd) || !whole || rename(temp, path))
             (void)unlink(temp);
     }
@@ -270,13 +285,16 @@ fail:
     return NULL;
 }
 
-/* Of the databases that the kept file was made of; 0: there is none. */
-static uint64_t kept_print(const char *data_dir)
+/* Of the databases that the kept file was made of; 0: there is none. *ret_ours (may be NULL): this
+ * version wrote it. */
+static uint64_t kept_print(const char *data_dir, bool *ret_ours)
 {
     struct head head;
     char *path = gtm_fs_join(data_dir, GTM_GEO_KEPT);
     int fd = path ? open(path, O_RDONLY | O_CLOEXEC) : -1;
     uint64_t print = read_head(fd, &head) ? head.print : 0;
+    if (ret_ours)
+        *ret_ours = print && written_by_this_version(fd);
     if (fd >= 0)
         close(fd);
     gtm_free(path);
@@ -286,7 +304,9 @@ static uint64_t kept_print(const char *data_dir)
 struct gtm_geo *gtm_geo_load_noted(char *const *paths, size_t count, const char *data_dir,
                                    struct gtm_kept *kept, struct gtm_error *err)
 {
-    struct gtm_kept_version version = {.kind = GTM_KEPT_GEO, .print = kept_print(data_dir)};
+    bool ours;
+    uint64_t was = kept_print(data_dir, &ours);
+    struct gtm_kept_version version = {.kind = GTM_KEPT_GEO, .print = was};
     struct gtm_error why = {0};
     gtm_kept_adopt(kept, &version);
     version.print = gtm_geo_fingerprint(paths, count).hash;
@@ -294,8 +314,14 @@ struct gtm_geo *gtm_geo_load_noted(char *const *paths, size_t count, const char 
         gtm_error_at(err, why.code, paths[0], 0, 0, "%s", why.text);
         return NULL;
     }
-    struct gtm_geo *geo = gtm_geo_load(paths, count, data_dir, err);
-    if (geo && kept_print(data_dir) == version.print)
+    /* Reading the databases takes seconds, in which a node that starts answers nothing. */
+    struct gtm_geo *geo =
+        ours && was == version.print ? gtm_geo_load_kept(paths, count, data_dir) : NULL;
+    if (geo)
+        geo->print.hash = was;
+    else
+        geo = gtm_geo_load(paths, count, data_dir, err);
+    if (geo && kept_print(data_dir, NULL) == version.print)
         gtm_kept_saved(kept, &version);
     gtm_kept_read_ends(kept, &version, geo != NULL);
     return geo;

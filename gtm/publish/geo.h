@@ -43,7 +43,8 @@ struct gtm_geo {
  * wrong. NULL on failure (err names the file). Returns one reference. */
 struct gtm_geo *gtm_geo_load(char *const *paths, size_t count, const char *data_dir,
                              struct gtm_error *err);
-/* The same on probation (gtm/publish/kept.h): databases that are suspects are a failure. */
+/* The same on probation (gtm/publish/kept.h): databases that are suspects are a failure. When
+ * they have not changed since they were kept in data_dir, that copy is read instead. */
 struct gtm_geo *gtm_geo_load_noted(char *const *paths, size_t count, const char *data_dir,
                                    struct gtm_kept *kept, struct gtm_error *err);
 /* What was loaded last on this data_dir, whatever the databases are now; paths as above, for

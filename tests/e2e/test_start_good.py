@@ -311,6 +311,14 @@ def test_geography(node, tmp_path, damage):
         return node.addresses("www.example.com", subnet="198.51.100.0/24")
     wait_for(lambda: irish() == [address(12)], "the nearest region")
     assert node.stop() == 0
+    # A start does not read a database again whose size and time are unchanged.
+    whole, was = database.read_bytes(), database.stat()
+    database.write_bytes(bytes(len(whole)))
+    os.utime(database, ns=(was.st_atime_ns, was.st_mtime_ns))
+    node.start()
+    assert irish() == [address(12)] and "GeoDatabaseMissing" not in problem_names(node)
+    assert node.stop() == 0
+    database.write_bytes(whole)
     if damage == "broken":
         database.write_bytes(database.read_bytes()[:100])
     else:
