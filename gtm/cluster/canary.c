@@ -4,8 +4,6 @@
  */
 #include "gtm/cluster/canary.h"
 
-#include "gtm/base/assert.h"
-#include "gtm/base/clock.h"
 #include "gtm/base/loop.h"
 #include "gtm/base/mem.h"
 
@@ -16,18 +14,18 @@
 #include <unistd.h>
 
 #define EVERY_MS  1000u
-#define WAIT_MS   1000u
-#define FAILS_OUT 2u
+#define AGAIN_MS  500u /* a further try goes out beside those that have no answer yet */
+#define TRIES_MAX 5u   /* when none of so many is answered, the canary is silent */
+#define FAILS_OUT 2u   /* errors in a row, such as "no route" */
 
 struct canary {
     struct gtm_canaries *all;
     struct gtm_canary_target target;
-    struct gtm_timer *timer; /* the next connect, or the end of waiting for this one */
-    struct event *ev;        /* NULL: none under way */
-    int fd;
-    unsigned fails; /* in a row */
+    struct gtm_timer *timer;        /* the next connect */
+    struct event *tries[TRIES_MAX]; /* NULL: not under way */
+    unsigned begun;                 /* tries since the last result */
+    unsigned fails;                 /* in a row */
     bool known;
-    uint64_t began_ms, took_ms; /* of this connect; of the last one that was answered */
 };
 
 struct gtm_canaries {
@@ -69,24 +67,29 @@ static void judge(struct gtm_canaries *all)
         all->on_change(all->arg);
 }
 
-static void close_attempt(struct canary *c)
+static void close_try(struct event **ev)
 {
-    if (c->ev)
-        event_free(c->ev);
-    if (c->fd >= 0)
-        close(c->fd);
-    c->ev = NULL;
-    c->fd = -1;
+    if (!*ev)
+        return;
+    int fd = event_get_fd(*ev);
+    event_free(*ev);
+    close(fd);
+    *ev = NULL;
+}
+
+static void close_tries(struct canary *c)
+{
+    for (unsigned i = 0; i < TRIES_MAX; i++)
+        close_try(&c->tries[i]);
+    c->begun = 0;
 }
 
 static void ended(struct canary *c, bool answered)
 {
-    close_attempt(c);
-    if (answered)
-        c->took_ms = gtm_mono_ms(gtm_clock_system()) - c->began_ms;
+    close_tries(c);
     c->fails = answered ? 0 : c->fails + 1;
     c->known = true;
-    gtm_timer_start(c->timer, answered ? EVERY_MS : EVERY_MS / 2);
+    gtm_timer_start(c->timer, answered ? EVERY_MS : AGAIN_MS);
     judge(c->all);
 }
 
@@ -104,40 +107,45 @@ static void on_connected(evutil_socket_t fd, short what, void *arg)
 static void start(struct canary *c)
 {
     const struct sockaddr *addr = (const struct sockaddr *)&c->target.addr;
-    gtm_invariant(!c->ev && c->fd < 0, "a canary has one connection under way");
-    c->began_ms = gtm_mono_ms(gtm_clock_system());
-    c->fd = socket(addr->sa_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-    int rc = c->fd < 0 ? -1 : connect(c->fd, addr, c->target.addr_len), e = rc ? errno : 0;
-    if (c->fd >= 0 && e == EINPROGRESS) {
-        c->ev = event_new(gtm_loop_base(c->all->loop), c->fd, EV_WRITE, on_connected, c);
-        if (c->ev && event_add(c->ev, NULL) == 0) {
-            /* The kernel repeats a lost SYN after a second; its answer needs a round trip more. */
-            gtm_timer_start(c->timer,
-                            WAIT_MS + (2 * c->took_ms < WAIT_MS ? 2 * c->took_ms : WAIT_MS));
-            return;
-        }
-    } else if (c->fd >= 0) {
+    struct event **ev = &c->tries[c->begun % TRIES_MAX];
+    close_try(ev);
+    gtm_timer_start(c->timer, AGAIN_MS);
+    int fd = socket(addr->sa_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+    if (fd < 0)
+        return;
+    int e = connect(fd, addr, c->target.addr_len) ? errno : 0;
+    if (e != EINPROGRESS) {
+        close(fd);
         ended(c, e == 0 || e == ECONNREFUSED);
         return;
     }
-    close_attempt(c);
-    gtm_timer_start(c->timer, EVERY_MS);
+    *ev = event_new(gtm_loop_base(c->all->loop), fd, EV_WRITE, on_connected, c);
+    if (!*ev)
+        close(fd);
+    else if (event_add(*ev, NULL))
+        close_try(ev);
+    else
+        c->begun++;
 }
 
 static void on_timer(void *arg)
 {
     struct canary *c = arg;
-    if (c->ev)
-        ended(c, false);
-    else
-        start(c);
+    bool silent = c->begun >= TRIES_MAX;
+    if (silent) {
+        c->fails = FAILS_OUT;
+        c->known = true;
+    }
+    start(c);
+    if (silent)
+        judge(c->all);
 }
 
 static void canary_free(struct canary *c)
 {
     if (!c)
         return;
-    close_attempt(c);
+    close_tries(c);
     gtm_timer_free(c->timer);
     gtm_free(c);
 }
@@ -147,7 +155,7 @@ static struct canary *canary_new(struct gtm_canaries *all, const struct gtm_cana
     struct canary *c = gtm_calloc(1, sizeof(*c));
     if (!c)
         return NULL;
-    *c = (struct canary){.all = all, .target = *target, .fd = -1};
+    *c = (struct canary){.all = all, .target = *target};
     c->timer = gtm_timer_new(all->loop, on_timer, c);
     if (!c->timer) {
         canary_free(c);

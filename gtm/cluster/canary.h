@@ -31,9 +31,9 @@ void gtm_canaries_free(struct gtm_canaries *canaries); /* NULL is fine */
  * what is known of them. */
 void gtm_canaries_set(struct gtm_canaries *canaries, const struct gtm_canary_target *targets,
                       size_t count);
-/* At least half of those whose last two connects are known answer (a refusal is an answer: the
- * network carried it). True without targets. *ret_why (may be NULL): for people, valid until the
- * next change. */
+/* At least half of those that have a result answer (a refusal is an answer: the network carried
+ * it). One stops answering after two errors in a row, or 2.5 s of silence. True without targets.
+ * *ret_why (may be NULL): for people, valid until the next change. */
 bool gtm_canaries_fit(const struct gtm_canaries *canaries, const char **ret_why);
 size_t gtm_canaries_count(const struct gtm_canaries *canaries);
 
