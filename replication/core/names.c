@@ -4,6 +4,22 @@
  */
 #include "replication/core/machine.h"
 
+#include "replication/core/voters.h"
+
+/* A PostgreSQL standby reaches a new primary in steps: it connects, streams the rest of the old
+ * timeline, pauses, and streams the new one. Readers must not follow these steps. So until it has
+ * confirmed a write, a voter keeps its readers for a while, and another standby gets none yet. */
+static bool follows(const struct repl_view *view, const struct repl_report *primary, int m)
+{
+    const struct repl_follower *follower = &primary->db.followers[m];
+    if (view->spec->driver != REPL_POSTGRESQL || follower->held_ms)
+        return follower->connected;
+    if (view->sync->database.voters & repl_bit(m))
+        return follower->connected || follower->replay_lag_ms < REPL_AWAY_MS;
+    return follower->connected &&
+           view->reports[m]->db.position.timeline >= primary->db.position.timeline;
+}
+
 void repl_names(const struct repl_view *view, struct repl_names *ret)
 {
     const struct repl_own *own = view->own;
@@ -17,7 +33,7 @@ void repl_names(const struct repl_view *view, struct repl_names *ret)
         if (!report || m == own->named || !report->sound || report->db.role != REPL_STANDBY ||
             view->spec->members[m].leaving || ((own->resting | own->rebuilding) & repl_bit(m)))
             continue;
-        if (measures && primary->db.followers[m].connected)
+        if (measures && follows(view, primary, m))
             ret->lag_ms[m] = primary->db.followers[m].replay_lag_ms;
         /* Nobody writes now, and who was a voter until then is as close as anybody. */
         else if (!measures && (view->sync->database.voters & repl_bit(m)))
