@@ -19,7 +19,7 @@
 #define EVERY_MS   500u  /* each costs the server a process */
 #define CHEAP_MS   200u  /* where it does not */
 #define AGAIN_MS   150u  /* while an answer is overdue */
-#define WAIT_MS    1000u /* for two round trips */
+#define WAIT_MS    1000u /* for two round trips, when nothing is known of the distance */
 #define WATCHED_MS 500u  /* of the time between two looks: the rest may be this node's own pause */
 #define TRIES_MAX  8
 
@@ -40,6 +40,7 @@ struct probe {
     uint64_t answered_ms; /* 0 = never */
     uint64_t back_ms;     /* as in struct repl_probe */
     uint32_t usual_ms;    /* that an answer takes */
+    uint32_t dialed_ms;   /* that the last connection took to make, at least 1; 0 = none was made */
     uint32_t silent_ms;   /* as of the last look */
     bool unable;          /* this node could not make the last try */
     int error;
@@ -103,6 +104,10 @@ static void on_socket(evutil_socket_t fd, short what, void *arg)
     socklen_t len = sizeof(error);
     if (getsockopt(fd, SOL_SOCKET, SO_ERROR, &error, &len))
         error = errno;
+    if (!error && (what & EV_WRITE)) {
+        uint64_t took_ms = gtm_mono_ms(gtm_clock_system()) - t->began_ms + 1;
+        t->probe->dialed_ms = took_ms < WAIT_MS / 2 ? (uint32_t)took_ms : WAIT_MS / 2;
+    }
     if (error || (what & EV_READ))
         ended(t, error);
     else if (shutdown(fd, SHUT_WR))
@@ -151,7 +156,8 @@ static bool due(struct probe *p, const struct repl_view *view, uint64_t unwatche
     uint64_t now_ms = view->now_ms;
     uint32_t after_ms = repl_after_ms(view->spec);
     for (int i = 0; i < TRIES_MAX; i++)
-        if (p->tries[i].event && now_ms - p->tries[i].began_ms >= (i ? WAIT_MS : after_ms))
+        if (p->tries[i].event &&
+            now_ms - p->tries[i].began_ms >= (i ? WAIT_MS + p->usual_ms : after_ms))
             ended(&p->tries[i], ETIMEDOUT);
     p->due_ms += p->due_ms ? unwatched_ms : 0;
     uint64_t silent_ms = p->due_ms && now_ms > p->due_ms ? now_ms - p->due_ms : 0;
@@ -205,6 +211,23 @@ static const struct repl_sighting *standing(const struct repl_view *view, const 
     return NULL;
 }
 
+uint32_t gtm_vantage_doubt_ms(uint32_t after_ms, uint32_t usual_ms, uint32_t dialed_ms)
+{
+    /* The distance may be unknown, or greater than usual_ms has learnt yet. */
+    uint32_t takes_ms = dialed_ms ? 2 * dialed_ms : WAIT_MS;
+    uint32_t unlearnt_ms = dialed_ms && takes_ms > usual_ms ? takes_ms - usual_ms : 0;
+    /* After a lost packet several further tries must have had the time to come back. */
+    uint32_t want_ms = REPL_DOUBT_MS + 3 * (takes_ms > usual_ms ? takes_ms : usual_ms);
+    /* The deciding node may have noticed the silence a probe earlier, and the vote must reach it.
+     */
+    uint32_t lead_ms = EVERY_MS + AGAIN_MS + (usual_ms > AGAIN_MS ? usual_ms : AGAIN_MS);
+    uint32_t most_ms = after_ms > lead_ms ? after_ms - lead_ms : 0;
+    uint32_t least_ms =
+        unlearnt_ms + AGAIN_MS > REPL_DOUBT_MS ? unlearnt_ms + AGAIN_MS : REPL_DOUBT_MS;
+    want_ms = want_ms < most_ms ? want_ms : most_ms;
+    return want_ms > least_ms ? want_ms : least_ms;
+}
+
 /* A vote is withdrawn only when the primary has answered: by the node that cast it, or by any of
  * its region once nobody repeats it. */
 static bool vote(struct gtm_vantage *v, const struct repl_view *view, struct repl_sighting *ret)
@@ -213,7 +236,11 @@ static bool vote(struct gtm_vantage *v, const struct repl_view *view, struct rep
     const struct repl_sighting *seen = standing(view, v->region);
     uint32_t after_ms = repl_after_ms(view->spec);
     uint64_t heard_ms = !seen ? 0 : seen->heard_ms ? seen->heard_ms : view->linked_ms;
-    bool down = p->silent_ms >= REPL_DOUBT_MS && v->other.answered_ms &&
+    /* A refusal is no lost packet. */
+    uint32_t doubt_ms = p->error == ECONNREFUSED
+                            ? REPL_DOUBT_MS
+                            : gtm_vantage_doubt_ms(after_ms, p->usual_ms, p->dialed_ms);
+    bool down = p->silent_ms >= doubt_ms && v->other.answered_ms &&
                 view->now_ms <= v->other.answered_ms + REPL_FRESH_MS;
     v->said_down = down || (v->said_down && seen);
     bool news = !seen || !seen->heard_ms || view->now_ms - heard_ms >= REPL_REPORT_MS ||

@@ -20,5 +20,9 @@ void gtm_vantage_free(struct gtm_vantage *vantage); /* NULL is fine */
  * probes only while a region votes "down". True: *ret is to be written under seen/<region>. */
 bool gtm_vantage_look(struct gtm_vantage *vantage, struct repl_view *view, bool votes,
                       struct repl_sighting *ret);
+/* For how long an answer must be overdue before the node votes "down": REPL_DOUBT_MS for a primary
+ * nearby and longer for a far one, as far as failover.after leaves time. usual_ms is what a probe
+ * has taken so far, dialed_ms what its last connection took to make (0 = none was made). Pure. */
+uint32_t gtm_vantage_doubt_ms(uint32_t after_ms, uint32_t usual_ms, uint32_t dialed_ms);
 
 #endif
