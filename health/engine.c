@@ -110,6 +110,13 @@ static void on_done(void *ctx, struct health_probe *probe)
     arm(engine);
 }
 
+static void on_connected(void *ctx, struct health_probe *probe, bool reused)
+{
+    note_lag(ctx); /* a pause of this process is no part of the round trip */
+    health__item_connected(ctx, probe, reused);
+    arm(ctx);
+}
+
 /* --- commands --- */
 
 static void command_free(struct health_command *command)
@@ -301,6 +308,7 @@ static int open_engine(struct health_engine *engine)
     engine->io.exec_dir = engine->exec_dir;
     engine->io.on_done = on_done;
     engine->io.on_begun = health__item_begun;
+    engine->io.on_connected = on_connected;
     engine->io.ctx = engine;
     if (health__io_init(&engine->io, gtm_loop_base(engine->loop), engine->clock) != GTM_OK)
         return GTM_ENOMEM;

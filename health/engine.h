@@ -154,9 +154,10 @@ void health__item_publish(struct health_item *item, struct health_outcome *outco
 void health__item_align(struct health_item *item);
 /* A load report came in. */
 void health__item_load(struct health_item *item, const struct health_load *load);
-/* For io.on_done and io.on_begun: a probe of an item ended, or began after it had to wait. */
+/* For the callbacks of io: a probe of an item ended, began after it had to wait, or connected. */
 void health__item_done(void *engine, struct health_probe *probe);
 void health__item_begun(void *engine, struct health_probe *probe);
+void health__item_connected(void *engine, struct health_probe *probe, bool reused);
 
 /* --- push.c: the engine's thread --- */
 

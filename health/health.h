@@ -51,6 +51,8 @@ struct health_report {
     char evidence[HEALTH_EVIDENCE_BYTES];     /* "HTTP 503, wanted 200..299"; "" */
     uint64_t last_latency_us;                 /* of that probe; 0 = none */
     uint64_t average_latency_us;              /* moving, of passes; 0 = none yet */
+    uint32_t round_trip_us;                   /* to the target, as measured last; 0 = unknown */
+    bool too_far;                             /* the last probe's time-out was too short for that */
     int64_t last_wall_ms;                     /* when it ended; 0 = none yet */
     uint64_t probes_total, probes_failed;     /* since the target was added */
     uint64_t probes_local;                    /* that could not be made here */
@@ -129,8 +131,8 @@ void health_engine_deaf(struct health_engine *engine, bool deaf);
 int health_engine_snapshot(struct health_engine *engine, struct health_report **ret_reports,
                            size_t *ret_count) GTM_MUST_CHECK;
 /* Only those that deserve a look, at most max: whose certificate expires at or before
- * cert_before_wall_ms, or whose last probe could not be made here. As health_engine_snapshot, but
- * cheap when there are few. */
+ * cert_before_wall_ms, whose last probe could not be made here, or that are down and too_far. As
+ * health_engine_snapshot, but cheap when there are few. */
 int health_engine_notable(struct health_engine *engine, int64_t cert_before_wall_ms, size_t max,
                           struct health_report **ret_reports, size_t *ret_count) GTM_MUST_CHECK;
 /* One target. GTM_ENOTFOUND. */
@@ -153,7 +155,8 @@ void health_engine_metrics(struct health_engine *engine, struct gtm_metrics *met
 void health_monitor_files(const struct gtm_monitor *monitor, const char **ret_ca,
                           const char **ret_cert, const char **ret_key);
 
-/* Certificates that end soon, and checks that this node cannot make. */
+/* Certificates that end soon, checks that this node cannot make, and time-outs that are too short
+ * for the distance. */
 void health_engine_problems(struct health_engine *engine, struct gtm_problem_list *list);
 
 #endif

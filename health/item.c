@@ -220,6 +220,7 @@ static void publish(struct health_item *item, struct health_outcome *outcome)
     gtm_free(pub->last.text);
     pub->last = *outcome;
     pub->last.body = NULL;
+    pub->last.round_trip_us = item->schedule.round_trip_us;
     outcome->text = NULL;
     pub->last_wall_ms = gtm_wall_ms(item->engine->clock);
     pub->passes = damping->passes;
@@ -375,6 +376,14 @@ void health__item_begun(void *ctx, struct health_probe *probe)
     health_queue_set(&engine->queue, &item->node, health_schedule_wake_ns(&item->schedule));
 }
 
+void health__item_connected(void *ctx, struct health_probe *probe, bool reused)
+{
+    struct health_engine *engine = ctx;
+    struct health_item *item = probe->owner;
+    health_schedule_connected(&item->schedule, probe->slot, health__now_ns(engine), reused);
+    health_queue_set(&engine->queue, &item->node, health_schedule_wake_ns(&item->schedule));
+}
+
 void health__item_done(void *ctx, struct health_probe *probe)
 {
     struct health_engine *engine = ctx;
@@ -386,5 +395,9 @@ void health__item_done(void *ctx, struct health_probe *probe)
         kind = HEALTH_VOID;
     engine->in_flight--;
     health_schedule_result(&item->schedule, probe->slot, kind, probe->outcome.latency_us);
+    if (item->schedule.flights[probe->slot].expired) {
+        health_outcome_clear(&probe->outcome);
+        probe->outcome.result = HEALTH_RESULT_TIMEOUT;
+    }
     health__item_run(item, health__now_ns(engine));
 }

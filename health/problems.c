@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Certificates of endpoints that end soon, and checks that this node cannot make. See health.h.
+ * The problems that health checks raise by themselves. See health.h.
  */
 #include "gtm/base/mem.h"
 #include "health/health.h"
@@ -19,6 +19,18 @@ static void add_unmade(struct gtm_problem_list *c, const char *subject,
                         "its health stays what it was; for kind exec see exec_dir of the node file",
                         report->last_wall_ms},
                     "this node cannot make the check: %s", report->evidence);
+}
+
+static void add_too_far(struct gtm_problem_list *c, const char *subject,
+                        const struct health_report *report)
+{
+    gtm_problem_add(
+        c,
+        &(struct gtm_problem){
+            GTM_PROBLEM_WARNING, "TimeoutTooShort", subject,
+            "remove the monitor's timeout, so that it follows the distance, or raise it",
+            report->since_wall_ms},
+        "this node sees the server down: %s", report->evidence);
 }
 
 /* Every address of a target has a report of its own: one finding for both. */
@@ -43,6 +55,8 @@ void health_engine_problems(struct health_engine *engine, struct gtm_problem_lis
             gtm_problem_add_certificate(c, subject, reports[i].cert_expires_wall_ms);
         if (reports[i].last == HEALTH_RESULT_LOCAL)
             add_unmade(c, subject, &reports[i]);
+        if (reports[i].too_far && reports[i].health == GTM_HEALTH_DOWN)
+            add_too_far(c, subject, &reports[i]);
     }
     gtm_free(reports);
 }

@@ -38,6 +38,8 @@ void health__report_fill(const struct health_member *member, struct health_repor
     health_outcome_text(&pub->last, item->spec, r->evidence);
     r->last_latency_us = pub->last.latency_us;
     r->average_latency_us = pub->average_us;
+    r->round_trip_us = pub->last.round_trip_us;
+    r->too_far = health_outcome_too_far(&pub->last, item->spec);
     r->last_wall_ms = pub->last_wall_ms;
     r->probes_total = pub->probes_total;
     r->probes_failed = pub->probes_failed;
@@ -71,7 +73,9 @@ static bool notable(const struct health_member *member, int64_t cert_before_wall
 {
     const struct health_public *pub = &member->item->pub;
     return (pub->cert_expires_wall_ms != 0 && pub->cert_expires_wall_ms <= cert_before_wall_ms) ||
-           pub->last.result == HEALTH_RESULT_LOCAL;
+           pub->last.result == HEALTH_RESULT_LOCAL ||
+           (member->health == GTM_HEALTH_DOWN &&
+            health_outcome_too_far(&pub->last, member->item->spec));
 }
 
 int health_engine_notable(struct health_engine *engine, int64_t cert_before_wall_ms, size_t max,

@@ -37,7 +37,7 @@ void health_schedule_init(struct health_schedule *s, const struct health_rules *
                           enum gtm_health known, uint64_t now_ns, unsigned first_ms,
                           struct gtm_rand *rand)
 {
-    *s = (struct health_schedule){.rules = *rules};
+    *s = (struct health_schedule){.rules = *rules, .failing_ns = HEALTH_NEVER};
     unsigned interval = rules->interval_ms ? rules->interval_ms : 1;
     s->rules.interval_ms = interval;
     if (first_ms > interval)
@@ -87,15 +87,38 @@ static const struct health_flight *newest(const struct health_schedule *s, unsig
     return found;
 }
 
+static uint64_t deadline_of(const struct health_schedule *s, const struct health_flight *f)
+{
+    uint64_t distance_ns = s->round_trip_us * UINT64_C(1000) * HEALTH_ROUND_TRIPS;
+    return f->deadline_ns +
+           (s->rules.adaptive ? min_u64(distance_ns, ms(HEALTH_DISTANCE_MAX_MS)) : 0);
+}
+
+/* When the present silence will have outlasted a stall. NEVER: there is none, or it is no matter.
+ */
+static uint64_t stall_ends_ns(const struct health_schedule *s)
+{
+    if (!s->rules.adaptive || s->damping.health == GTM_HEALTH_DOWN)
+        return HEALTH_NEVER;
+    uint64_t since_ns = s->failing_ns;
+    for (unsigned i = 0; i < HEALTH_FLIGHTS_MAX; i++)
+        if (s->flights[i].state != HEALTH_FLIGHT_FREE && !s->flights[i].cancel)
+            since_ns = min_u64(since_ns, s->flights[i].start_ns);
+    return since_ns == HEALTH_NEVER ? HEALTH_NEVER : since_ns + ms(HEALTH_STALL_MS);
+}
+
 /* A running flight over its deadline becomes a failure. */
 static bool expire(struct health_schedule *s, uint64_t now_ns, unsigned *ret_slot)
 {
     for (unsigned i = 0; i < HEALTH_FLIGHTS_MAX; i++) {
         struct health_flight *f = &s->flights[i];
-        if (f->state != HEALTH_FLIGHT_RUNNING || f->cancel || now_ns < f->deadline_ns)
+        if (f->state != HEALTH_FLIGHT_RUNNING || f->cancel || now_ns < deadline_of(s, f))
             continue;
         f->state = HEALTH_FLIGHT_DONE;
         f->outcome = HEALTH_FAIL;
+        f->expired = true;
+        if (f->measures && !f->connected)
+            s->round_trip_us = 0;
         f->latency_us = (uint32_t)((now_ns - f->start_ns) / 1000u);
         *ret_slot = i;
         return true;
@@ -106,6 +129,7 @@ static bool expire(struct health_schedule *s, uint64_t now_ns, unsigned *ret_slo
 static void count_pass(struct health_schedule *s, const struct health_flight *f)
 {
     uint32_t us = f->latency_us ? f->latency_us : 1;
+    s->failing_ns = HEALTH_NEVER;
     if (s->average_us == 0)
         s->average_us = us;
     else
@@ -120,6 +144,14 @@ static void count_pass(struct health_schedule *s, const struct health_flight *f)
     }
 }
 
+/* Would this failure make the target down, although a stall can explain it? */
+static bool is_excused(const struct health_schedule *s, const struct health_flight *f)
+{
+    return s->rules.adaptive && f->expired && s->damping.health != GTM_HEALTH_DOWN &&
+           s->damping.fails + 1 >= s->rules.fall &&
+           f->start_ns < s->failing_ns + ms(HEALTH_STALL_MS);
+}
+
 /* Counts the oldest flight if it has ended. */
 static bool settle(struct health_schedule *s, unsigned *ret_slot, bool *ret_changed)
 {
@@ -129,7 +161,9 @@ static bool settle(struct health_schedule *s, unsigned *ret_slot, bool *ret_chan
     f->state = HEALTH_FLIGHT_FREE;
     if (f->outcome == HEALTH_PASS)
         count_pass(s, f);
-    if (f->outcome != HEALTH_VOID)
+    if (f->outcome == HEALTH_FAIL)
+        s->failing_ns = min_u64(s->failing_ns, f->start_ns);
+    if (f->outcome != HEALTH_VOID && !is_excused(s, f))
         *ret_changed = health_damping_count(&s->damping, f->outcome == HEALTH_PASS, s->rules.fall,
                                             s->rules.rise);
     return true;
@@ -176,6 +210,16 @@ static uint64_t confirm_at(const struct health_schedule *s)
     return last->outcome == HEALTH_FAIL ? after_gap(s) : HEALTH_NEVER;
 }
 
+/* When the probe is to start that tells a stall from a loss. The earlier ones cannot: TCP sends
+ * their lost packets again only after seconds. */
+static uint64_t decide_at(const struct health_schedule *s)
+{
+    unsigned in_flight;
+    uint64_t at_ns = stall_ends_ns(s);
+    newest(s, &in_flight);
+    return s->last_start_ns < at_ns && in_flight < HEALTH_FLIGHTS_MAX ? at_ns : HEALTH_NEVER;
+}
+
 static uint64_t regular_at(const struct health_schedule *s)
 {
     unsigned in_flight;
@@ -190,9 +234,27 @@ static uint64_t late_after_ns(const struct health_schedule *s)
     uint64_t late_us = (uint64_t)s->average_us * HEALTH_LATE_FACTOR;
     if (s->average_us == 0) /* nothing to compare with yet: a quarter of what is allowed */
         late_us = (uint64_t)s->rules.timeout_ms * 1000u / 4;
+    /* A confirmation must be able to connect through a delay before the silence is over. */
+    uint64_t most_us = (uint64_t)s->average_us * 4 / 3;
+    most_us = most_us > HEALTH_LATE_FAR_MS * 1000u ? most_us : HEALTH_LATE_FAR_MS * 1000u;
+    if (s->rules.adaptive)
+        late_us = min_u64(late_us, most_us);
     if (late_us < HEALTH_LATE_MIN_MS * 1000u)
         late_us = HEALTH_LATE_MIN_MS * 1000u;
     return late_us * 1000u;
+}
+
+/* The probes of one silence give up together, but each has at least as long as the deciding one. */
+static void set_times(struct health_schedule *s, struct health_flight *f, uint64_t now_ns)
+{
+    f->start_ns = now_ns;
+    f->late_ns = now_ns + late_after_ns(s);
+    f->deadline_ns = now_ns + ms(f->measures ? HEALTH_MEASURE_MS : s->rules.timeout_ms);
+    if (!s->rules.adaptive)
+        return;
+    uint64_t from_ns = min_u64(stall_ends_ns(s), now_ns + ms(HEALTH_STALL_MS));
+    f->deadline_ns =
+        (from_ns > now_ns ? from_ns : now_ns) + ms(HEALTH_CONNECT_MS - HEALTH_STALL_MS);
 }
 
 static void launch(struct health_schedule *s, unsigned slot, bool confirm, uint64_t now_ns)
@@ -200,22 +262,28 @@ static void launch(struct health_schedule *s, unsigned slot, bool confirm, uint6
     struct health_flight *f = &s->flights[slot];
     *f = (struct health_flight){.state = HEALTH_FLIGHT_RUNNING, .confirm = confirm};
     f->seq = s->next_seq++;
-    f->start_ns = now_ns;
-    f->late_ns = now_ns + late_after_ns(s);
-    f->deadline_ns = now_ns + ms(s->rules.timeout_ms);
+    f->measures = !s->rules.adaptive && s->rules.remote && s->damping.health == GTM_HEALTH_DOWN &&
+                  s->rules.timeout_ms < HEALTH_MEASURE_MS && f->seq % HEALTH_MEASURE_EVERY == 0;
+    set_times(s, f, now_ns);
     s->last_start_ns = now_ns;
 }
 
 static bool start(struct health_schedule *s, uint64_t now_ns, unsigned *ret_slot)
 {
-    uint64_t regular = regular_at(s);
-    if (now_ns < regular && now_ns < confirm_at(s))
+    uint64_t regular = regular_at(s), decide = decide_at(s);
+    bool confirms = now_ns >= min_u64(confirm_at(s), decide);
+    if (now_ns < regular && !confirms)
         return false;
 
-    unsigned slot = 0;
+    unsigned slot = 0, in_flight;
     while (slot < HEALTH_FLIGHTS_MAX && s->flights[slot].state != HEALTH_FLIGHT_FREE)
         slot++;
-    if (slot == HEALTH_FLIGHTS_MAX) { /* only a regular one can be due: skip it */
+    newest(s, &in_flight);
+    bool reserved = !confirms && decide != HEALTH_NEVER && in_flight == HEALTH_FLIGHTS_MAX - 1;
+    /* Few programs may run at a time, so one that keeps hanging gets only one place. */
+    bool hangs = s->rules.adaptive && !s->rules.remote && s->damping.health == GTM_HEALTH_DOWN &&
+                 in_flight > 0;
+    if (slot == HEALTH_FLIGHTS_MAX || reserved || hangs) { /* only a regular one is due: skip it */
         s->due_ns = next_due(s, now_ns);
         return false;
     }
@@ -247,6 +315,18 @@ enum health_step health_schedule_step(struct health_schedule *s, uint64_t now_ns
     return HEALTH_STEP_NONE;
 }
 
+void health_schedule_connected(struct health_schedule *s, unsigned slot, uint64_t now_ns,
+                               bool reused)
+{
+    struct health_flight *f = &s->flights[slot];
+    if (f->state != HEALTH_FLIGHT_RUNNING)
+        return;
+    f->connected = true;
+    f->deadline_ns = (s->rules.adaptive ? now_ns : f->start_ns) + ms(s->rules.timeout_ms);
+    if (!reused)
+        s->round_trip_us = (uint32_t)((now_ns - f->start_ns) / 1000u);
+}
+
 void health_schedule_result(struct health_schedule *s, unsigned slot,
                             enum health_outcome_kind outcome, uint32_t latency_us)
 {
@@ -256,6 +336,14 @@ void health_schedule_result(struct health_schedule *s, unsigned slot,
     f->state = HEALTH_FLIGHT_DONE;
     f->outcome = outcome;
     f->latency_us = latency_us;
+    if (outcome != HEALTH_PASS)
+        return;
+    /* A whole probe takes at least one round trip, which corrects a connection that lost a SYN. */
+    if (!f->connected || latency_us < s->round_trip_us)
+        s->round_trip_us = latency_us;
+    f->expired = f->measures && latency_us > s->rules.timeout_ms * UINT64_C(1000);
+    if (f->expired)
+        f->outcome = HEALTH_FAIL;
 }
 
 void health_schedule_hold(struct health_schedule *s, unsigned slot)
@@ -272,11 +360,8 @@ void health_schedule_hold(struct health_schedule *s, unsigned slot)
 void health_schedule_begun(struct health_schedule *s, unsigned slot, uint64_t now_ns)
 {
     struct health_flight *f = &s->flights[slot];
-    if (f->state != HEALTH_FLIGHT_RUNNING)
-        return;
-    f->start_ns = now_ns;
-    f->late_ns = now_ns + late_after_ns(s);
-    f->deadline_ns = now_ns + ms(s->rules.timeout_ms);
+    if (f->state == HEALTH_FLIGHT_RUNNING)
+        set_times(s, f, now_ns);
 }
 
 void health_schedule_void(struct health_schedule *s, unsigned slot)
@@ -294,9 +379,9 @@ void health_schedule_check_now(struct health_schedule *s, uint64_t now_ns)
 
 uint64_t health_schedule_wake_ns(const struct health_schedule *s)
 {
-    uint64_t wake = min_u64(regular_at(s), confirm_at(s));
+    uint64_t wake = min_u64(regular_at(s), min_u64(confirm_at(s), decide_at(s)));
     for (unsigned i = 0; i < HEALTH_FLIGHTS_MAX; i++)
         if (s->flights[i].state == HEALTH_FLIGHT_RUNNING)
-            wake = min_u64(wake, s->flights[i].deadline_ns);
+            wake = min_u64(wake, deadline_of(s, &s->flights[i]));
     return wake;
 }

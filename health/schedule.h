@@ -14,6 +14,15 @@
  *   cancels the confirmations it caused.
  * - A target of unknown health is decided by probes in a row, not one per interval. A target that
  * is down and passes once is probed every min(interval, HEALTH_RISE_MS) until it is up or fails.
+ *
+ * A time-out that the owner wrote covers the whole probe. Adaptive rules tell a slow path from a
+ * slow server instead:
+ *
+ * - A probe that has no connection fails when the target has been silent for HEALTH_CONNECT_MS, and
+ *   one that has a connection fails a time-out after it got it. Both limits grow by
+ *   HEALTH_ROUND_TRIPS times the round trip, which is what the latest connection took to make.
+ * - Time-outs alone make a target down only when a probe fails that began HEALTH_STALL_MS or more
+ *   after the first failed one. One is started at that moment. Other failures count at once.
  */
 #ifndef GTM_HEALTH_SCHEDULE_H
 #define GTM_HEALTH_SCHEDULE_H
@@ -25,14 +34,21 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#define HEALTH_FLIGHTS_MAX    4   /* probes of one target at a time */
-#define HEALTH_LATE_MIN_MS    50  /* a probe younger than this is never late */
-#define HEALTH_LATE_FACTOR    4   /* × moving average */
-#define HEALTH_CONFIRM_GAP_MS 50  /* between starts, from the second confirmation on */
-#define HEALTH_RISE_MS        250 /* between probes of a target that is coming back */
-#define HEALTH_FIRST_MS       200 /* the first probe starts within this, or within the interval */
-#define HEALTH_PHASE_SLACK_MS 10  /* a phase that is off by less is left alone */
-#define HEALTH_NEVER          UINT64_MAX
+#define HEALTH_FLIGHTS_MAX     4    /* probes of one target at a time */
+#define HEALTH_LATE_MIN_MS     50   /* a probe younger than this is never late */
+#define HEALTH_LATE_FACTOR     4    /* × moving average */
+#define HEALTH_LATE_FAR_MS     400  /* adaptive: beyond this, a third over the average is late */
+#define HEALTH_CONFIRM_GAP_MS  50   /* between starts, from the second confirmation on */
+#define HEALTH_RISE_MS         250  /* between probes of a target that is coming back */
+#define HEALTH_FIRST_MS        200  /* the first probe starts within this, or within the interval */
+#define HEALTH_PHASE_SLACK_MS  10   /* a phase that is off by less is left alone */
+#define HEALTH_STALL_MS        1500 /* a silence that ends within this changes nothing */
+#define HEALTH_CONNECT_MS      GTM_MONITOR_SILENCE_MS /* fits a lost SYN, or a delay of 2 s */
+#define HEALTH_ROUND_TRIPS     4 /* TLS 1.2, the request, and one for a long certificate or body */
+#define HEALTH_DISTANCE_MAX_MS 3000 /* the most that those round trips add */
+#define HEALTH_MEASURE_MS      900  /* see `measures`; it ends before a lost SYN is sent again */
+#define HEALTH_MEASURE_EVERY   8    /* probes */
+#define HEALTH_NEVER           UINT64_MAX
 
 enum health_outcome_kind { HEALTH_VOID = 0 /* could not be made here */, HEALTH_PASS, HEALTH_FAIL };
 
@@ -45,9 +61,15 @@ struct health_flight {
     enum health_outcome_kind outcome; /* once done */
     bool confirm;                     /* started because of another one's failure or lateness */
     bool cancel;                      /* no longer wanted */
-    uint32_t seq;                     /* order of start */
-    uint32_t latency_us;              /* once done */
-    uint64_t start_ns, late_ns, deadline_ns;
+    bool connected;
+    bool expired; /* it failed by its time-out */
+    /* A target that is farther away than a written time-out is never heard. So while it is down, an
+     * occasional probe waits longer to learn the round trip. It fails all the same. */
+    bool measures;
+    uint32_t seq;        /* order of start */
+    uint32_t latency_us; /* once done */
+    uint64_t start_ns, late_ns;
+    uint64_t deadline_ns; /* without what adaptive rules add for the distance */
 };
 
 /* Embedded by its owner; fields are for reading only, but slack_us. */
@@ -60,6 +82,8 @@ struct health_schedule {
     uint64_t last_start_ns;  /* of the probe started last */
     uint64_t started_due_ns; /* when the probe started last had been due */
     uint32_t average_us;     /* moving average of passes' latency; 0 = none yet */
+    uint64_t failing_ns;    /* start of the first probe that failed since the last pass, or NEVER */
+    uint32_t round_trip_us; /* 0 = unknown */
     uint32_t next_seq;
     /* How slow the owner itself is just now; set by it, and added to what counts as late, or a busy
      * owner would make itself busier by confirming. */
@@ -91,7 +115,12 @@ void health_schedule_phase(struct health_schedule *schedule, uint64_t now_ns, un
 enum health_step health_schedule_step(struct health_schedule *schedule, uint64_t now_ns,
                                       unsigned *ret_slot, bool *ret_changed);
 
-/* The probe of a running slot ended by itself. Then step. */
+/* The probe of a running slot has a connection: a new one, or one that was kept (`reused`). */
+void health_schedule_connected(struct health_schedule *schedule, unsigned slot, uint64_t now_ns,
+                               bool reused);
+
+/* The probe of a running slot ended by itself; the flight is `expired` if that was too late. Then
+ * step. */
 void health_schedule_result(struct health_schedule *schedule, unsigned slot,
                             enum health_outcome_kind outcome, uint32_t latency_us);
 

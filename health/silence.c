@@ -10,8 +10,7 @@
 uint64_t health_silence_ms(const struct gtm_monitor *monitor, const struct health_report *report,
                            int64_t now_wall_ms)
 {
-    const struct health_rules rules = {monitor->interval_ms, monitor->timeout_ms, monitor->fall,
-                                       monitor->rise};
+    const struct health_rules rules = health_rules_of(monitor);
     int64_t ago_ms = now_wall_ms - report->last_wall_ms + (int64_t)(report->last_latency_us / 1000);
     uint64_t wait_ms = ago_ms < 0                   ? rules.interval_ms
                        : ago_ms < rules.interval_ms ? rules.interval_ms - (uint64_t)ago_ms
@@ -27,6 +26,7 @@ uint64_t health_silence_ms(const struct gtm_monitor *monitor, const struct healt
     health_schedule_init(&schedule, &rules, GTM_HEALTH_UP, now_ns, 1, &rand);
     schedule.phase_ns = schedule.due_ns = now_ns;
     schedule.average_us = (uint32_t)report->average_latency_us;
+    schedule.round_trip_us = report->round_trip_us;
     while (schedule.damping.health != GTM_HEALTH_DOWN)
         if (health_schedule_step(&schedule, now_ns, &slot, &changed) == HEALTH_STEP_NONE)
             now_ns = health_schedule_wake_ns(&schedule);

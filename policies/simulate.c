@@ -108,6 +108,8 @@ static double detection_of(const struct gtm_intent *intent, const struct gtm_poo
     for (size_t i = 0; i < pool->monitors_count; i++) {
         const struct gtm_monitor *m = &intent->monitors[pool->monitors[i]];
         double s = ((double)m->interval_ms * m->fall + m->timeout_ms) / 1000;
+        if (m->adaptive)
+            s = fmax(s, ((double)m->interval_ms + GTM_MONITOR_SILENCE_MS) / 1000);
         least = fmin(least, s);
         most = fmax(most, s);
     }

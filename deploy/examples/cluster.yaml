@@ -6,7 +6,7 @@ regions:
   - {name: ap-south, location: [1.35, 103.8]}
 health: {vantages: [us-east, eu-west, ap-south], quorum: majority, local_verdicts: true}      # configured vantage regions, not those that report
 monitors:
-  - {name: web, kind: https, port: 443, path: /healthz, expect: {status: [200], body: ok}, interval: 1s, timeout: 800ms, fall: 2, rise: 3}
+  - {name: web, kind: https, port: 443, path: /healthz, expect: {status: [200], body: ok}, interval: 1s, fall: 2, rise: 3}
 pools:
   - name: www
     monitors: [web]

@@ -178,6 +178,7 @@ static const struct title {
     {"StoreNotWritable", "etcd refuses writes"},
     {"StoreRefused", "etcd is not what this cluster left"},
     {"TailKept", "@ kept writes that its group lacks"},
+    {"TimeoutTooShort", "A check's timeout is too short for the distance"},
     {"TracesFailing", "Traces do not arrive"},
     {"TrialNotPossible", "Changes are taken without a trial"},
     {"UpdateRefused", "A DNS update was refused"},

@@ -120,6 +120,8 @@ enum gtm_load {
 };
 extern const char *const gtm_load_words[GTM_LOAD_COUNT]; /* "load", "connections", … */
 
+/* How long an adaptive monitor waits for a server that sends nothing, its distance aside. */
+#define GTM_MONITOR_SILENCE_MS 2500
 struct gtm_monitor {
     char *name;
     enum gtm_monitor_kind kind;
@@ -157,6 +159,7 @@ struct gtm_monitor {
     bool has_above, has_below;
     double above, below;
     unsigned interval_ms, timeout_ms, fall, rise;
+    bool adaptive; /* no timeout was written: checks allow for distance and stalls on top of it */
     struct gtm_srcpos pos;
 };
 /* Is it probed? Of kind prometheus only those that name their server by `prometheus`: with `url`

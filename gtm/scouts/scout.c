@@ -16,7 +16,8 @@
 /* Users wait longer than a monitor that is set to be quick. */
 #define TIMEOUT_MIN_MS 2000u
 #define TIMEOUT_MAX_MS ((SCOUTS_FLIGHTS_MAX - 1) * POLICY_OUTAGE_INTERVAL_MS)
-#define QUERY_TICKS    8 /* then the resolver is asked again */
+#define TIMEOUT_FAR_MS 3500u /* without a written one: a lost SYN, and TLS 1.2 from 600 ms away */
+#define QUERY_TICKS    8     /* then the resolver is asked again */
 
 static unsigned ticks_of(unsigned timeout_ms)
 {
@@ -145,7 +146,8 @@ static void send_off(struct scouts__flight *f)
         target.addr.v4 = e->v4;
     else
         target.addr.v6 = e->v6;
-    s->timeout_ticks = ticks_of(server.monitor->timeout_ms);
+    s->timeout_ticks =
+        ticks_of(server.monitor->adaptive ? TIMEOUT_FAR_MS : server.monitor->timeout_ms);
     if (health_line_point(s->party->asker, &target, &s->line, &err) == GTM_OK)
         health_request_start(&f->request, s->line);
     else

@@ -40,8 +40,10 @@ static bool prepare_grpc(struct http_prober *p)
 {
     p->request = health_grpc_request(p->spec->grpc_service, &p->request_len);
     char *timeout = gtm_asprintf("%um", p->spec->rules.timeout_ms);
+    /* A server that knew an adaptive time-out would turn its own stall into a wrong answer. */
     bool ok = p->request && timeout && add_header(p, "Content-Type", "application/grpc") &&
-              add_header(p, "TE", "trailers") && add_header(p, "grpc-timeout", timeout);
+              add_header(p, "TE", "trailers") &&
+              (p->spec->rules.adaptive || add_header(p, "grpc-timeout", timeout));
     gtm_free(timeout);
     return ok;
 }
@@ -127,6 +129,7 @@ static CURLcode on_ssl_ctx(CURL *easy, void *ssl_ctx, void *ctx)
     (void)easy;
     struct http_transfer *t = ctx;
     t->extra->shaking = true;
+    health__probe_connected(t->probe, false);
     return health_trust_apply(t->prober->spec->trust, ssl_ctx, &t->extra->peer)
                ? CURLE_OK
                : CURLE_OUT_OF_MEMORY;

@@ -6,6 +6,7 @@
 
 #include "gtm/base/mem.h"
 #include "gtm/base/utf8.h"
+#include "health/probe/dns_message.h"
 #include "health/probe/spec.h"
 
 #include <errno.h>
@@ -140,6 +141,24 @@ static void wanted(const struct health_spec *spec, char *out, size_t bytes)
     }
 }
 
+/* Of a probe on a new connection: TCP, TLS 1.2, the request. */
+static unsigned round_trips(const struct health_outcome *o, const struct health_spec *spec)
+{
+    bool plain = spec->kind == GTM_MONITOR_TCP || spec->kind == GTM_MONITOR_TLS;
+    if (o->phase == HEALTH_PHASE_CONNECT || spec->kind == GTM_MONITOR_ICMP ||
+        (spec->ask && !spec->ask->tcp))
+        return 1;
+    return 1u + (spec->tls ? 2 : 0) + (!plain || spec->expect_body);
+}
+
+bool health_outcome_too_far(const struct health_outcome *o, const struct health_spec *spec)
+{
+    /* A tenth is left for the server's own work. */
+    return o->result == HEALTH_RESULT_TIMEOUT && !spec->rules.adaptive && spec->rules.remote &&
+           (uint64_t)o->round_trip_us * round_trips(o, spec) >=
+               spec->rules.timeout_ms * UINT64_C(900);
+}
+
 static void timeout_text(const struct health_outcome *o, const struct health_spec *spec, char *out)
 {
     static const char *const what[] = {
@@ -151,8 +170,13 @@ static void timeout_text(const struct health_outcome *o, const struct health_spe
     };
     if (o->os_error == ETIMEDOUT)
         snprintf(out, HEALTH_EVIDENCE_BYTES, "connection timed out in the network");
+    else if (health_outcome_too_far(o, spec))
+        snprintf(out, HEALTH_EVIDENCE_BYTES,
+                 "%s in %u ms; the timeout is too short for a round trip of %u ms", what[o->phase],
+                 spec->rules.timeout_ms, o->round_trip_us / 1000);
     else
-        snprintf(out, HEALTH_EVIDENCE_BYTES, "%s in %u ms", what[o->phase], spec->rules.timeout_ms);
+        snprintf(out, HEALTH_EVIDENCE_BYTES, "%s in %u ms", what[o->phase],
+                 spec->rules.adaptive ? o->latency_us / 1000 : spec->rules.timeout_ms);
 }
 
 static void garbage_text(const struct health_outcome *o, char *out)

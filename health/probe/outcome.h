@@ -33,6 +33,7 @@ struct health_outcome {
     int os_error;    /* errno, or 0 */
     unsigned status; /* HTTP, or 0 */
     uint32_t latency_us;
+    uint32_t round_trip_us; /* to the target, as far as the engine knows; 0 = unknown */
     /* What only some kinds have. Both texts are gtm_alloc'ed and belong to whoever holds the
      * outcome: to the engine once the kind has told it. */
     char *text;                   /* evidence in the kind's own words, or NULL: see _text */
@@ -47,6 +48,9 @@ void health_outcome_clear(struct health_outcome *outcome);
 
 /* Sets result (refused, reset, timeout, unreachable, local) from the errno of a socket call. */
 void health_outcome_from_errno(struct health_outcome *outcome, int os_error);
+
+/* True for a time-out that the owner wrote and that the round trips of a new connection use up. */
+bool health_outcome_too_far(const struct health_outcome *outcome, const struct health_spec *spec);
 
 /* Writes the evidence: "HTTP 503, wanted 200..299", "connection refused", "no answer in 800 ms",
  * or outcome->text when there is one, printable. Returns out; "" for none. */

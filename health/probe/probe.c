@@ -106,6 +106,12 @@ void health__probe_begin(struct health_probe *probe)
     probe->outcome = (struct health_outcome){0};
 }
 
+void health__probe_connected(struct health_probe *probe, bool reused)
+{
+    if (probe->io->on_connected)
+        probe->io->on_connected(probe->io->ctx, probe, reused);
+}
+
 void health__probe_complete(struct health_probe *probe, const struct health_outcome *outcome)
 {
     struct health_io *io = probe->io;

@@ -19,6 +19,9 @@
 #include <stdatomic.h>
 #include <stdbool.h>
 
+/* An adaptive probe repeats a datagram that has no answer, as TCP would. */
+#define HEALTH_RESEND_US 500000
+
 struct event;
 struct event_base;
 struct health_icmp;
@@ -39,6 +42,8 @@ struct health_io {
     void (*on_done)(void *ctx, struct health_probe *probe);
     /* A probe that was `waiting` on return from its start began just now. */
     void (*on_begun)(void *ctx, struct health_probe *probe);
+    /* See health__probe_connected. It must not call into a kind. May be NULL. */
+    void (*on_connected)(void *ctx, struct health_probe *probe, bool reused);
     void *ctx;
 };
 
@@ -83,6 +88,8 @@ void health__io_soon(struct health_io *io);
 
 /* The engine, before a kind's start: marks the beginning. */
 void health__probe_begin(struct health_probe *probe);
+/* A kind, from anywhere: the probe's TCP connection stands; `reused` when it did before. */
+void health__probe_connected(struct health_probe *probe, bool reused);
 /* A kind, from anywhere: the probe ended with this outcome (latency is filled here). The kind has
  * let go of it. */
 void health__probe_complete(struct health_probe *probe, const struct health_outcome *outcome);

@@ -91,10 +91,12 @@ static void on_event(evutil_socket_t fd, short what, void *ctx);
 
 static void watch(struct run *run, short flags)
 {
+    static const struct timeval again = {.tv_usec = HEALTH_RESEND_US};
+    bool repeats = !run->tcp && run->prober->spec->rules.adaptive;
     event_del(&run->ev);
     event_assign(&run->ev, run->prober->io->base, run->fd, (short)(flags | EV_PERSIST), on_event,
                  run);
-    if (event_add(&run->ev, NULL) != 0)
+    if (event_add(&run->ev, repeats ? &again : NULL) != 0)
         finish_errno(run, ENOMEM);
 }
 
@@ -223,8 +225,11 @@ static void on_event(evutil_socket_t fd, short what, void *ctx)
             return;
         }
         run->connected = true;
+        health__probe_connected(run->probe, false);
     }
-    if (what & EV_WRITE)
+    if (what == EV_TIMEOUT)
+        run->sent = 0;
+    if ((what & EV_WRITE) || what == EV_TIMEOUT)
         send_query(run);
     else if (run->tcp)
         receive_tcp(run);

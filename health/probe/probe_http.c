@@ -135,11 +135,23 @@ static curl_socket_t on_open_socket(void *ctx, curlsocktype purpose, struct curl
         t->socket_error = errno;
         return CURL_SOCKET_BAD;
     }
+    t->dialed = true;
     if (!t->fresh) {
         t->prober->kept_fd = fd;
         t->prober->kept_cookie = cookie_of(fd);
     }
     return fd;
+}
+
+/* The request is about to be sent. A new TLS connection was reported when its handshake began. */
+/* NOLINTNEXTLINE(readability-non-const-parameter): curl's type */
+static int on_request(void *ctx, char *peer, char *local, int peer_port, int local_port)
+{
+    (void)peer, (void)local, (void)peer_port, (void)local_port;
+    struct http_transfer *t = ctx;
+    if (!t->dialed || !t->prober->spec->tls)
+        health__probe_connected(t->probe, !t->dialed);
+    return CURL_PREREQFUNC_OK;
 }
 
 /* False when out of memory. The transfer must stay where it is. */
@@ -163,6 +175,8 @@ static bool open_transfer(struct http_transfer *t, struct http_prober *p)
     curl_easy_setopt(easy, CURLOPT_HEADERDATA, t);
     curl_easy_setopt(easy, CURLOPT_OPENSOCKETFUNCTION, on_open_socket);
     curl_easy_setopt(easy, CURLOPT_OPENSOCKETDATA, t);
+    curl_easy_setopt(easy, CURLOPT_PREREQFUNCTION, on_request);
+    curl_easy_setopt(easy, CURLOPT_PREREQDATA, t);
     return true;
 }
 
@@ -238,6 +252,7 @@ static void finish(struct http_transfer *t)
 static bool launch(struct http_transfer *t)
 {
     bool only_once = t->fresh || t->retried;
+    t->dialed = false;
     t->headers_done = false;
     t->ours = false;
     t->header_bytes = 0;

@@ -31,6 +31,7 @@ struct http_transfer {
     CURL *easy;
     struct health_probe *probe; /* NULL while idle */
     bool fresh, retried;
+    bool dialed;             /* it has made a connection of its own */
     bool headers_done, ours; /* ours: we ended it, `outcome` is decided */
     size_t header_bytes, body_bytes;
     int socket_error; /* errno of a socket that could not be made */

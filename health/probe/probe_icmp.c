@@ -40,6 +40,7 @@ struct run {
     uint32_t index;
     uint16_t seq;
     uint8_t nonce[HEALTH_NONCE_BYTES];
+    struct event again; /* repeats the request */
 };
 
 struct place { /* of a request that waits */
@@ -95,6 +96,7 @@ static void release(struct run *run)
     struct health_icmp *icmp = run->prober->icmp;
     icmp->places[run->index] = (struct place){.next_free = icmp->free_place};
     icmp->free_place = run->index;
+    event_del(&run->again);
     run->probe->run = NULL;
     gtm_free(run);
 }
@@ -306,6 +308,16 @@ static int send_echo(const struct port *port, const struct run *run)
     }
 }
 
+/* A request that cannot be sent is as good as lost. */
+static void on_again(evutil_socket_t fd, short what, void *ctx)
+{
+    (void)fd;
+    (void)what;
+    const struct run *run = ctx;
+    const struct prober *p = run->prober;
+    (void)send_echo(&p->icmp->ports[p->spec->addr.ss_family == AF_INET ? 0 : 1], run);
+}
+
 static void fail_here(struct health_probe *probe, int os_error)
 {
     struct health_outcome o = {0};
@@ -336,6 +348,9 @@ static void icmp_start(void *ctx, struct health_probe *probe, bool fresh)
     run->probe = probe;
     run->seq = ++p->icmp->seq;
     probe->run = run;
+    event_assign(&run->again, p->io->base, -1, EV_PERSIST, on_again, run);
+    if (p->spec->rules.adaptive) /* without the timer it is sent once */
+        (void)event_add(&run->again, &(struct timeval){.tv_usec = HEALTH_RESEND_US});
     os_error = send_echo(port, run);
     if (os_error != 0)
         finish(run, HEALTH_RESULT_NONE, os_error);

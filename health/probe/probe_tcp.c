@@ -67,6 +67,7 @@ static bool check_connected(struct run *run)
         return false;
     }
     run->connected = true;
+    health__probe_connected(run->probe, false);
     return true;
 }
 

@@ -185,6 +185,7 @@ static void on_event(evutil_socket_t fd, short what, void *ctx)
             return;
         }
         run->connected = true;
+        health__probe_connected(run->probe, false);
     }
     ERR_clear_error();
     errno = 0;

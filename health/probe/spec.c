@@ -149,6 +149,16 @@ static bool copy_load(struct health_spec *spec, const struct gtm_monitor *m)
     return true;
 }
 
+struct health_rules health_rules_of(const struct gtm_monitor *m)
+{
+    return (struct health_rules){.interval_ms = m->interval_ms,
+                                 .timeout_ms = m->timeout_ms,
+                                 .fall = m->fall,
+                                 .rise = m->rise,
+                                 .adaptive = m->adaptive,
+                                 .remote = m->kind != GTM_MONITOR_EXEC && !m->prometheus};
+}
+
 struct health_spec *health_spec_new(const struct health_target *target, struct gtm_error *err)
 {
     if (check(target, err) != GTM_OK)
@@ -168,10 +178,7 @@ struct health_spec *health_spec_new(const struct health_target *target, struct g
         return NULL;
     }
     spec->initial = target->initial;
-    spec->rules = (struct health_rules){.interval_ms = m->interval_ms,
-                                        .timeout_ms = m->timeout_ms,
-                                        .fall = m->fall,
-                                        .rise = m->rise};
+    spec->rules = health_rules_of(m);
     struct health_target peer = health__spec_peer(target);
     set_address(spec, &peer);
     return spec;
@@ -235,7 +242,7 @@ bool health_spec_equal(const struct health_spec *a, const struct health_spec *b)
                    a->expect_status_count * sizeof(*a->expect_status)) == 0) &&
            a->rules.interval_ms == b->rules.interval_ms &&
            a->rules.timeout_ms == b->rules.timeout_ms && a->rules.fall == b->rules.fall &&
-           a->rules.rise == b->rules.rise;
+           a->rules.rise == b->rules.rise && a->rules.adaptive == b->rules.adaptive;
 }
 
 bool health_spec_expects(const struct health_spec *spec, long status)

@@ -60,6 +60,9 @@ struct health_target {
 /* How often, and how many results in a row decide. */
 struct health_rules {
     unsigned interval_ms, timeout_ms, fall, rise; /* all at least 1 */
+    bool adaptive; /* timeout_ms is the server's time alone; see health/schedule.h */
+    bool remote;   /* a probe's time is spent on the way to the target, not in a program here */
 };
+struct health_rules health_rules_of(const struct gtm_monitor *monitor);
 
 #endif

@@ -2,6 +2,7 @@
 """dns checks of Knot, NSD and gtmd itself, icmp checks of this host, grpc checks of the gRPC library's own server, with
 and without TLS."""
 import contextlib
+import signal
 import subprocess
 import sys
 import tempfile
@@ -195,3 +196,24 @@ def test_a_hundred_checks_that_hang_harm_nobody():
             assert now["hang4"][1] in ("no answer in 300 ms", "headers not complete in 300 ms")
             start = time.monotonic()
             assert node.get("/status").item["state"] == "serving" and time.monotonic() - start < 5
+
+
+def test_a_stopped_server_goes_down_only_after_a_stall_would_be_over():
+    """That holds for a monitor without a timeout, also beside one that has a short one."""
+    serve = [sys.executable, "-m", "http.server", "--bind", SERVER, "--protocol", "HTTP/1.1", str(PORT + 31)]
+    text = checks_intent({"patient": (PORT + 31, "kind: http, fall: 2"), "hasty": (PORT + 31, "kind: http")})
+    text = text.replace("timeout: 2s, rise: 1, kind: http, fall", "rise: 1, kind: http, fall")
+    text = text.replace("1s, timeout: 2s", "100ms, timeout: 200ms")
+    with tempfile.TemporaryDirectory() as empty, subprocess.Popen(serve, cwd=empty, stderr=subprocess.DEVNULL) as server:
+        try:
+            wait_for(lambda: listens(SERVER, PORT + 31), "the server listens")
+            with gtmd(text) as node:
+                expect_told(node, {"patient": ("up", ""), "hasty": ("up", "")})
+                server.send_signal(signal.SIGSTOP)
+                stopped = time.monotonic()
+                expect_told(node, {"patient": ("down", "no "), "hasty": ("down", "no ")})
+                assert time.monotonic() - stopped > 2  # a check that began 1.5 s into the silence has failed too
+                server.send_signal(signal.SIGCONT)
+                expect_told(node, {"patient": ("up", "HTTP 200")})
+        finally:
+            server.kill()

@@ -19,7 +19,6 @@ monitors:
     host: service.example.com         # the Host header; the address itself when left out
     expect: {status: [200, 204], body: '"status":"ok"'}
     interval: 500ms
-    timeout: 500ms
     fall: 2
     rise: 2
 pools:

@@ -9,7 +9,7 @@
 regions:
   - {name: us-east, location: [38.9, -77.0]}
 monitors:
-  - {name: ping, kind: icmp, interval: 1s, timeout: 500ms}
+  - {name: ping, kind: icmp, interval: 1s}
   - {name: open, kind: tcp, port: 443}
 pools:
   - name: service

@@ -18,7 +18,7 @@ health:
   canaries: [{address: 9.9.9.9, port: 53}, {address: 1.1.1.1, port: 53}, {address: 8.8.8.8, port: 53}]
 
 monitors:
-  - {name: web, kind: http, port: 80, path: /healthz, interval: 1s, timeout: 800ms, fall: 2, rise: 3}
+  - {name: web, kind: http, port: 80, path: /healthz, interval: 1s, fall: 2, rise: 3}
 
 pools:
   - name: www

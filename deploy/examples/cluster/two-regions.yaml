@@ -15,7 +15,7 @@ health:
   local_verdicts: true     # what only one region does not reach is taken out for that region's users
 
 monitors:
-  - {name: web, kind: http, port: 80, path: /healthz, interval: 1s, timeout: 800ms}
+  - {name: web, kind: http, port: 80, path: /healthz, interval: 1s}
 
 pools:
   - name: www

@@ -10,7 +10,7 @@ regions:
   - {name: us-east, location: [38.9, -77.0]}
   - {name: eu-west, location: [53.3, -6.3]}
 monitors:
-  - {name: web, kind: http, port: 80, path: /healthz, interval: 1s, timeout: 800ms}
+  - {name: web, kind: http, port: 80, path: /healthz, interval: 1s}
 pools:
   - name: www
     monitors: [web]

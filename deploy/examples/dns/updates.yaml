@@ -9,7 +9,7 @@ regions:
   - {name: us-east, location: [38.9, -77.0]}
   - {name: eu-west, location: [53.3, -6.3]}
 monitors:
-  - {name: web, kind: http, port: 80, path: /healthz, interval: 1s, timeout: 800ms}
+  - {name: web, kind: http, port: 80, path: /healthz, interval: 1s}
 keys:                                 # one for each program; the files are on every node
   - {name: acme, secret: {file: acme.key}}   # base64, from: openssl rand -base64 32
   - {name: terraform, secret: {file: terraform.key}}

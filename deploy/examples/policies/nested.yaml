@@ -11,7 +11,7 @@ regions:
   - {name: eu-west, location: [53.3, -6.3]}
   - {name: ap-south, location: [1.35, 103.8]}
 monitors:
-  - {name: web, kind: http, port: 80, path: /healthz, interval: 1s, timeout: 800ms}
+  - {name: web, kind: http, port: 80, path: /healthz, interval: 1s}
 pools:
   - name: www
     monitors: [web]

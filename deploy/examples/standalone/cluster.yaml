@@ -20,7 +20,6 @@ monitors:
     host: www.example.com
     expect: {status: [200], body: ok}
     interval: 1s
-    timeout: 800ms
     fall: 2
     rise: 3
 

@@ -205,6 +205,7 @@ static void fill_times(struct gtm_parse *p, struct gtm_monitor *m, const struct 
     if (m->interval_ms == 0)
         m->interval_ms = m->prometheus ? 10000 : m->kind == GTM_MONITOR_PUSH ? 5000 : 1000;
     unsigned usual_ms = m->prometheus ? 5000 : 800;
+    m->adaptive = m->timeout_ms == 0 && !m->prometheus && m->kind != GTM_MONITOR_PUSH;
     if (m->timeout_ms == 0)
         m->timeout_ms = m->interval_ms < usual_ms ? m->interval_ms : usual_ms;
     uint64_t longest = (uint64_t)m->interval_ms * m->fall;

@@ -222,8 +222,9 @@ static const struct gtm_field monitor_fields[] = {
      .min = 100,
      .max = HOUR},
     {.key = "timeout",
-     .doc = "a check without a result by then has failed; default: the interval, at most 800ms, "
-            "prometheus 5s",
+     .doc = "a check without a result by then has failed, connecting included; without this key "
+            "the server has the interval, at most 800ms, plus time for its distance, and a short "
+            "stall is waited out; prometheus: default 5s",
      .type = GTM_T_DURATION,
      GTM_AT(struct gtm_monitor, timeout_ms),
      .min = 10,

@@ -110,6 +110,12 @@ static void sentences_say_what_was_wanted(void **state)
     assert_string_equal(health_outcome_text(&o, spec, text), "no connection in 800 ms");
     o.phase = HEALTH_PHASE_HEADERS;
     assert_string_equal(health_outcome_text(&o, spec, text), "headers not complete in 800 ms");
+    o.round_trip_us = 300000; /* two of them fit */
+    assert_string_equal(health_outcome_text(&o, spec, text), "headers not complete in 800 ms");
+    o.round_trip_us = 400000;
+    assert_string_equal(
+        health_outcome_text(&o, spec, text),
+        "headers not complete in 800 ms; the timeout is too short for a round trip of 400 ms");
     o = (struct health_outcome){0};
     assert_string_equal(health_outcome_text(&o, spec, text), "");
     health_spec_free(spec);

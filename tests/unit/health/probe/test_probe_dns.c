@@ -277,6 +277,23 @@ static void answers_of_every_kind(void **state)
         server_close(&servers[i]);
 }
 
+static void a_query_without_an_answer_is_repeated(void **state)
+{
+    static struct world w;
+    static struct name_server s;
+    server_open_at(&s, SILENT);
+    world_init(&w);
+    struct gtm_monitor *m = add_check(&w, "udp", s.port);
+    m->adaptive = true;
+    m->interval_ms = 3600000;
+    m->fall = 1;
+    world_apply(&w);
+    world_wait(&w, "udp", GTM_HEALTH_DOWN);
+    assert_true(s.udp > 4); /* it takes two probes, and a regular one may come between */
+    world_fini(&w);
+    server_close(&s);
+}
+
 static void nobody_there(void **state)
 {
     static struct world w;
@@ -355,6 +372,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(answers_of_every_kind),
+        cmocka_unit_test(a_query_without_an_answer_is_repeated),
         cmocka_unit_test(nobody_there),
         cmocka_unit_test(questions_are_what_was_asked),
         cmocka_unit_test(malformed_wishes_are_refused),
