@@ -355,6 +355,8 @@ static bool stream_is_astray(const struct etcdc_watch *w, uint64_t now)
 {
     size_t best = etcdc__choose(w->client, 0);
     const struct etcdc__endpoint *e = &w->client->endpoints[best];
+    if (w->life.state != ETCDC__LIFE_FRESH) /* a stream that catches up is left alone */
+        return false;
     return w->stream->heard && etcdc__stream_endpoint(w->stream) != best && !e->failure &&
            !e->stalled_ns && (best != w->lagged || now >= w->lagged_until_ns);
 }
