@@ -73,7 +73,7 @@ static bool has_keeper(const struct pg *pg)
 static bool server_has(const struct pg *pg, const struct repl_database *db, uint64_t lsn)
 {
     const struct pg_kept *kept = &pg->keeper->kept;
-    struct repl_position end = {lsn > kept->fork_lsn ? kept->timeline : kept->parent, lsn};
+    struct repl_position end = {kept->timeline, lsn};
     if (db->role != REPL_STANDBY && db->role != REPL_PRIMARY)
         return false;
     return repl_position_compare(db->position, end) >= 0 ||
@@ -107,7 +107,7 @@ static bool tend_file(struct pg *pg, const struct repl_database *db)
         return pg_load_kept(pg);
     }
     return keeper->source[0] ||
-           (keeper->end_lsn != keeper->kept.start_lsn && !server_has(pg, db, keeper->end_lsn)) ||
+           (keeper->end_lsn > keeper->kept.fork_lsn && !server_has(pg, db, keeper->end_lsn)) ||
            pg_drop_kept(pg);
 }
 

@@ -123,7 +123,7 @@ bool pg_load_kept(struct pg *pg)
         ok = pg_fail(pg, GTM_ECORRUPT,
                      "%s is damaged, and may have held acknowledged writes: rebuild the member",
                      path.s);
-    struct pg_wal wal = pg_wal_begin(pg->control.segment_bytes, kept.start_lsn, false);
+    struct pg_wal wal = pg_kept_reader(&kept, pg->control.segment_bytes, kept.start_lsn);
     ok = ok && (empty || read_file(&wal, fd, sizeof(kept), UINT64_MAX) ||
                 pg_fail_errno(pg, "read", path.s));
     if (ok)
@@ -218,7 +218,7 @@ bool pg_deliver_kept(struct pg *pg)
     const struct pg_kept *kept = &pg->keeper->kept;
     struct repl_position at = pg->status.position;
     uint64_t step = pg->control.segment_bytes, end_lsn = pg->keeper->end_lsn;
-    bool forks = end_lsn > kept->fork_lsn && at.timeline != kept->timeline;
+    bool forks = at.timeline != kept->timeline;
     /* Only a server that was made a primary by hand goes another way, and that is no witness. */
     if ((at.timeline != kept->parent && at.timeline != kept->timeline) ||
         (forks && at.lsn > kept->fork_lsn))
@@ -231,8 +231,7 @@ bool pg_deliver_kept(struct pg *pg)
         return false;
     pg_allow(pg, PG_LONG_MS);
     for (uint64_t lsn = at.lsn - at.lsn % step; lsn < end_lsn; lsn += step) {
-        bool after = lsn + step > kept->fork_lsn && end_lsn > kept->fork_lsn;
-        if (!write_segment(pg, after ? kept->timeline : kept->parent, lsn))
+        if (!write_segment(pg, lsn + step > kept->fork_lsn ? kept->timeline : kept->parent, lsn))
             return false;
     }
     return pg_sync(pg, pg_in_data(pg, "pg_wal").s) && (!forks || write_history(pg, kept));

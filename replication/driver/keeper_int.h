@@ -18,12 +18,21 @@
 
 #include <pthread.h>
 
-/* The beginning of the file. WAL follows, from start_lsn on, without a gap. */
+/* The beginning of the file. WAL follows, from start_lsn on, without a gap. It counts only if it
+ * goes beyond fork_lsn, since no earlier commit waits for it. */
 struct pg_kept {
     char magic[8];
     uint32_t parent, timeline; /* before and after fork_lsn; they may be the same */
     uint64_t start_lsn, fork_lsn;
 };
+
+static inline struct pg_wal pg_kept_reader(const struct pg_kept *kept, uint32_t segment_bytes,
+                                           uint64_t lsn)
+{
+    struct pg_wal wal = pg_wal_begin(segment_bytes, lsn, false);
+    wal.fork_lsn = kept->parent != kept->timeline ? kept->fork_lsn : 0;
+    return wal;
+}
 
 struct pg_line;
 struct pg_keeper {

@@ -62,7 +62,7 @@ static bool read_order(struct pg_line *line)
     pthread_mutex_lock(&keeper->lock);
     unsigned order = pg_same(keeper->source, line->member) ? keeper->order : 0;
     line->kept = keeper->kept;
-    line->wal = pg_wal_begin(line->segment_bytes, keeper->end_lsn, false);
+    line->wal = pg_kept_reader(&line->kept, line->segment_bytes, keeper->end_lsn);
     pthread_mutex_unlock(&keeper->lock);
     if (order != line->order)
         line->since_ms = pg_now_ms();

@@ -17,7 +17,10 @@ enum {
 };
 #define CONTINUES_RECORD 0x1u
 #define ABANDONS_RECORD  0x8u /* the primary crashed before it had written the rest */
+/* Kinds of the WAL's own records. A promotion writes the last, perhaps after the one before. */
 #define SWITCHES_SEGMENT 0x40u
+#define SETS_FULL_PAGES  0x80u
+#define ENDS_RECOVERY    0x90u
 #define ALIGNMENT        8u
 
 uint32_t pg_crc32c(uint32_t crc, const void *data, size_t len)
@@ -81,9 +84,12 @@ static bool enter_page(struct pg_wal *wal)
 
 static bool end_record(struct pg_wal *wal)
 {
-    bool switches = !wal->seeks && !wal->header[RECORD_AT_MANAGER] &&
-                    (wal->header[RECORD_AT_INFO] & 0xF0u) == SWITCHES_SEGMENT;
-    uint64_t unit = switches ? wal->segment_bytes : ALIGNMENT;
+    unsigned kind =
+        wal->seeks || wal->header[RECORD_AT_MANAGER] ? 0 : wal->header[RECORD_AT_INFO] & 0xF0u;
+    uint64_t unit = kind == SWITCHES_SEGMENT ? wal->segment_bytes : ALIGNMENT;
+    if (wal->fork_lsn && wal->end_lsn <= wal->fork_lsn && wal->lsn > wal->fork_lsn &&
+        (wal->end_lsn != wal->fork_lsn || (kind != ENDS_RECOVERY && kind != SETS_FULL_PAGES)))
+        return false;
     wal->got = 0;
     wal->padded_lsn = (wal->lsn + unit - 1) / unit * unit;
     return wal->seeks ||

@@ -15,9 +15,10 @@
 #define PG_WAL_PAGE_BYTES 8192u
 
 struct pg_wal {
-    uint64_t lsn;     /* of the next byte */
-    uint64_t end_lsn; /* the end of the last whole record, as replay would report it; 0 = none */
-    bool damaged;     /* nothing after `end_lsn` is read any more */
+    uint64_t lsn;      /* of the next byte */
+    uint64_t end_lsn;  /* the end of the last whole record, as replay would report it; 0 = none */
+    bool damaged;      /* nothing after `end_lsn` is read any more */
+    uint64_t fork_lsn; /* the caller may set it: unless a timeline begins there, that is damage */
 
     uint32_t segment_bytes;
     uint64_t padded_lsn; /* the last record is complete, and its padding ends there */

@@ -131,6 +131,23 @@ static void it_ends_when_the_server_has_overtaken_it(void **state)
     seal(A);
 }
 
+static void a_timeline_that_begins_elsewhere_is_not_kept(void **state)
+{
+    sql(B, "ALTER SYSTEM SET log_replication_commands = on");
+    sql(B, "SELECT pg_reload_conf()");
+    UNTIL(sql(B, "SELECT current_setting('log_replication_commands')::bool::int"));
+    const struct repl_position later = {1, look(B)->position.lsn};
+    DO(C, KEEP, .member = B, .timeline = 3, .start = later, .fork = later);
+    PGconn *conn = begin_commit(B, "on", 0);
+    UNTIL(!shell("grep -q 'command: START_REPLICATION' state1/postgresql.log") &&
+          waiting_commits(B) == 1 && !sql(B, KEEPERS));
+    assert_false(is_acknowledged(conn));
+    DO(C, END_KEEPER);
+    assert_false(look(C)->keeper.holds);
+    sql(B, "SELECT pg_cancel_backend(pid) FROM pg_stat_activity WHERE wait_event = 'SyncRep'");
+    PQfinish(conn);
+}
+
 static void what_only_a_keeper_holds_outlives_the_primary_and_the_agent(void **state)
 {
     DO(C, KEEP, .member = B, .timeline = 3, .start = c_ends_at, .fork = fork_at);
@@ -203,6 +220,7 @@ int main(void)
         cmocka_unit_test(the_heir_hears_of_the_stop_and_the_old_primary_acknowledges),
         cmocka_unit_test(a_keeper_is_no_second_acknowledgement_and_replays_nothing),
         cmocka_unit_test(it_ends_when_the_server_has_overtaken_it),
+        cmocka_unit_test(a_timeline_that_begins_elsewhere_is_not_kept),
         cmocka_unit_test(what_only_a_keeper_holds_outlives_the_primary_and_the_agent),
         cmocka_unit_test(it_reads_past_a_record_that_a_crash_has_cut_off),
         cmocka_unit_test(a_damaged_file_bars_the_seal),
