@@ -474,7 +474,7 @@ static enum gtm_look_word look_verify(void *ctx, const struct gtm_operation *op,
      "activate claim", 2 * PROMOTE_MS, act_promote, look_promote, NULL, repl__forecast_server}, \
     {"activate", "The epoch and its history go into the lineage.", \
      "cutover reconnect", 0, act_activate, look_activate, NULL, NULL}, \
-    {"reconnect", "Poolers point at the new primary, and let their clients go on. Not waited for beyond two seconds.", \
+    {"reconnect", "Poolers point at the new primary, and let their clients go on. Not waited for beyond two seconds and four commits in etcd.", \
      "cutover", 0, repl__act_reconnect, repl__look_reconnect, NULL, repl__forecast_commit}, \
     {"cutover", "Each node answers the writer's name with the new primary; the first that does ends the step.", \
      "verify claim", VERIFY_MS, NULL, look_cutover, NULL, repl__forecast_commit}, \
@@ -497,9 +497,9 @@ static const struct gtm_step_kind switchover_steps[] = {
      "prepare", 0, NULL, repl__look_gate, undo, NULL},
     {"prepare", "The primary makes a checkpoint and the target catches up, while writes go on. Gives up after ten minutes.",
      "claim pause", 0, NULL, repl__look_prepare, undo, repl__forecast_replay},
-    {"pause", "Poolers hold new transactions back, and open ones end. After two seconds it goes on anyway.",
+    {"pause", "Poolers hold new transactions back, and open ones end. After two seconds and four commits in etcd it goes on anyway.",
      "claim", 0, repl__act_pause, repl__look_pause, undo, repl__forecast_commit},
-    {"claim", "Takes the next epoch. Where WAL keepers allow it, the target is also told to promote itself once it has the last record.",
+    {"claim", "Takes the next epoch. In a direct handover, the target is also told to promote itself once it has the last record.",
      "handover seal", 0, act_claim, look_claim, undo, repl__forecast_commit},
     {"handover", "The primary ends its sessions and stops, and the target gets its last record. After ten seconds the seal does it instead; if the target is silent, the old primary takes the writes again.",
      "promote seal claim", 0, NULL, repl__look_handover, undo, repl__forecast_server},
