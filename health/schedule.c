@@ -339,7 +339,7 @@ void health_schedule_result(struct health_schedule *s, unsigned slot,
     if (outcome != HEALTH_PASS)
         return;
     /* A whole probe takes at least one round trip, which corrects a connection that lost a SYN. */
-    if (!f->connected || latency_us < s->round_trip_us)
+    if (s->rules.remote && (!f->connected || latency_us < s->round_trip_us))
         s->round_trip_us = latency_us;
     f->expired = f->measures && latency_us > s->rules.timeout_ms * UINT64_C(1000);
     if (f->expired)

@@ -365,7 +365,8 @@ static void complete_monitor(struct gtm_json *out, const struct gtm_monitor *m)
         gtm_json_add_i64(out, "port", m->port);
     if (!gtm_json_get(out, "interval"))
         add_duration(out, "interval", m->interval_ms);
-    if (!gtm_json_get(out, "timeout") && m->kind != GTM_MONITOR_PUSH)
+    /* A time-out that is written does not follow the distance, so this one would change meaning. */
+    if (!gtm_json_get(out, "timeout") && m->kind != GTM_MONITOR_PUSH && !m->adaptive)
         add_duration(out, "timeout", m->timeout_ms);
     if (!gtm_json_get(out, "path") && m->path)
         gtm_json_add_str(out, "path", m->path);
