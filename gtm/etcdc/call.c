@@ -367,6 +367,19 @@ static bool pause_call(struct etcdc__call *call, uint64_t now_ns)
            (call->next_ns < call->rounds_until_ns && call->only == ETCDC__NOWHERE);
 }
 
+/* A write that may not be repeated cannot go out beside its first try. But one that is still
+ * connecting to a silent member after half of its time can be taken back. */
+static void withdraw_unsent(struct etcdc__call *call, uint64_t now_ns)
+{
+    for (struct etcdc__try *try = call->tries; try; try = try->next)
+        if (try->state == ETCDC__SENT && !gtm_http_was_sent(try->request) &&
+            call->client->endpoints[try->endpoint].heard_ns < try->began_ns &&
+            now_ns - try->began_ns >= (call->deadline_ns - try->began_ns) / 2) {
+            etcdc__eject(call->client, try->endpoint, ETCDC_E_CONNECT, "it has not answered yet");
+            end_try(try);
+        }
+}
+
 /* The next endpoint's turn has come. False: the call has ended. */
 static bool try_next(struct etcdc__call *call, uint64_t now_ns)
 {
@@ -380,6 +393,8 @@ static bool try_next(struct etcdc__call *call, uint64_t now_ns)
     size_t endpoint = call->only == ETCDC__NOWHERE ? etcdc__choose(call->client, call->tried)
                       : call->tried                ? ETCDC__NOWHERE
                                                    : call->only;
+    if (!repeatable(call) && endpoint != ETCDC__NOWHERE)
+        withdraw_unsent(call, now_ns);
     /* A token is for all endpoints, so no other would be quicker. */
     if (has_try(call, ETCDC__AWAITS_TOKEN) || (has_try(call, ETCDC__SENT) && !repeatable(call))) {
         call->next_ns = now_ns + overdue_ns(call, call->endpoint);
@@ -445,7 +460,8 @@ void etcdc__leader_known(struct etcdc *client, size_t endpoint, bool is_new)
         while (try && try->endpoint != endpoint)
             try = try->next;
         bool lost = try && try->state == ETCDC__SENT && is_new && repeatable(call) &&
-                    call->leader_check && call->kind != ETCDC__STREAM;
+                    call->leader_check && call->kind != ETCDC__STREAM &&
+                    call->kind != ETCDC__MOVE_LEADER; /* which has caused the new leader */
         bool waits = try && try->state == ETCDC__AWAITS_LEADER;
         if (!(lost || waits) || !add_try(call, endpoint, is_new))
             continue;

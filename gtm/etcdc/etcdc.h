@@ -129,7 +129,7 @@ void etcdc_ask_others(struct etcdc *client, const char *endpoint, const char *wh
 struct etcdc_endpoint_info {
     const char *url;
     bool chosen;         /* the one that calls go to now */
-    uint64_t ejected_ms; /* how much longer it is left out; 0 = it is not */
+    uint64_t ejected_ms; /* until it is probed, if it is left out; else 0 */
     uint64_t latency_us; /* moving average; 0 = unknown */
     uint64_t member_id, raft_term;
     char version[24]; /* "3.4.23"; "" = not asked yet */

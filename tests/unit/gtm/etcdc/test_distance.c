@@ -103,6 +103,24 @@ static void a_plain_write_is_never_sent_again(void **state)
     assert_int_equal(fake_gateway_requests(near) + fake_gateway_requests(far), 1);
 }
 
+static void ignore_answer(void *arg, const struct etcdc_answer *answer)
+{
+}
+
+/* The first write takes the only connection, so the second never gets onto the wire. */
+static void a_plain_write_that_was_not_sent_goes_to_the_next_member(void **state)
+{
+    open_both(&(struct etcdc_opts){.call_ms = 4000, .connections = 1});
+    assert_int_equal(etcd_client_put(&c, "k", "v"), ETCDC_OK);
+    fake_gateway_set(near, &(struct fake_script){.mood = FAKE_SILENT, .greetings = true});
+    fake_gateway_set(far, &ok);
+    assert_int_equal(
+        etcdc_put(c.etcdc, etcdc_str("first"), etcdc_str("v"), 0, 0, ignore_answer, NULL),
+        ETCDC_OK);
+    assert_int_equal(etcd_client_put(&c, "k", "v"), ETCDC_OK);
+    assert_string_equal(c.endpoint, fake_gateway_url(far));
+}
+
 /* The far member was the leader, and is dead. */
 static void no_leader_is_not_held_against_a_member(void **state)
 {
@@ -167,6 +185,8 @@ int main(void)
         cmocka_unit_test_teardown(a_second_try_goes_beside_the_first, close_both),
         cmocka_unit_test_teardown(what_the_old_leader_lost_is_sent_again, close_both),
         cmocka_unit_test_teardown(a_plain_write_is_never_sent_again, close_both),
+        cmocka_unit_test_teardown(a_plain_write_that_was_not_sent_goes_to_the_next_member,
+                                  close_both),
         cmocka_unit_test_teardown(no_leader_is_not_held_against_a_member, close_both),
         cmocka_unit_test_teardown(a_try_that_the_server_gave_up_is_sent_again, close_both),
         cmocka_unit_test_teardown(it_returns_to_the_first_member_by_itself, close_both),
