@@ -128,6 +128,19 @@ static void act_seal(void *ctx, struct gtm_operation *op)
         own->timeline = own->direct.timeline;
 }
 
+/* A replay may hang, or take far longer than forecast. So it is waited for without end only if
+ * nobody else could take over, or if an operator has named that member for a failover. */
+static int awaits_replay(const struct repl__turn *t, const struct gtm_operation *op, uint32_t ready,
+                         uint64_t waited_ms)
+{
+    const struct repl_own *own = &t->change->own;
+    uint32_t quick = ready & ~repl__replaying(t->view, ready);
+    bool another = planned(op) ? quick & repl_bit(own->named)
+                               : own->next < 0 && waited_ms > LATECOMER_MS &&
+                                     (quick & repl__candidates(t->view, own->named));
+    return another ? REPL_NOBODY : repl__awaits_replay(t->view, own, ready);
+}
+
 static enum gtm_look_word look_seal(void *ctx, const struct gtm_operation *op,
                                     struct gtm_look *look)
 {
@@ -138,7 +151,7 @@ static enum gtm_look_word look_seal(void *ctx, const struct gtm_operation *op,
     bool fenced = taken(op, "fence");
     bool lossy = in_place(t) && !planned(op); /* nobody catches up from the old primary */
     const char *next = (t->view->spec->strict || lossy) && !fenced ? "fence" : "elect";
-    int slow = repl__awaits_replay(t->view, &t->change->own, proof.sealed & present);
+    int slow = awaits_replay(t, op, proof.sealed & present, look->waited_ms);
     if (slow >= 0) {
         repl__say(look->text, "%s is sealed, and still replays its WAL", repl__name(t, slow));
         return GTM_LOOK_WAIT;

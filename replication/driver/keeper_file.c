@@ -59,8 +59,10 @@ struct repl_position pg_end_of_wal(struct pg *pg, struct repl_position from, uin
         bool seeks = limit_lsn - from.lsn > back + PG_WAL_PAGE_BYTES;
         uint64_t lsn = seeks ? limit_lsn - back - limit_lsn % PG_WAL_PAGE_BYTES : from.lsn;
         struct pg_wal wal = pg_wal_begin(pg->control.segment_bytes, lsn, seeks);
+        /* Replay takes a switch of segments without its padding, and ends beyond what is there. */
         if (read_segments(pg, &wal, from.timeline, limit_lsn) && wal.end_lsn)
-            return (struct repl_position){from.timeline, wal.end_lsn};
+            return wal.padded_lsn ? (struct repl_position){0}
+                                  : (struct repl_position){from.timeline, wal.end_lsn};
         if (!seeks)
             break;
     }
@@ -219,14 +221,14 @@ bool pg_deliver_kept(struct pg *pg)
     struct repl_position at = pg->status.position;
     uint64_t step = pg->control.segment_bytes, end_lsn = pg->keeper->end_lsn;
     bool forks = at.timeline != kept->timeline;
-    /* Only a server that was made a primary by hand goes another way, and that is no witness. */
-    if ((at.timeline != kept->parent && at.timeline != kept->timeline) ||
-        (forks && at.lsn > kept->fork_lsn))
+    /* Only a server that was made a primary by hand goes to another timeline, and that is no
+     * witness. */
+    if (at.timeline != kept->parent && at.timeline != kept->timeline)
         return pg_drop_kept(pg);
-    if (at.lsn < kept->start_lsn)
+    if (at.lsn < kept->start_lsn || (forks && at.lsn > kept->fork_lsn))
         return pg_fail(pg, GTM_ECORRUPT,
-                       "its server lacks WAL from before what its keeper has acknowledged: rebuild "
-                       "the member");
+                       "the WAL that its keeper has acknowledged does not continue its server's: "
+                       "rebuild the member");
     if (pg->target_timeline != kept->timeline && !pg_leave_unreached_timelines(pg))
         return false;
     pg_allow(pg, PG_LONG_MS);

@@ -80,6 +80,17 @@ void schedule_far_behind(void)
     EXPECT(keeper_confirmed(C, B) && sim.db[C].replayed < sim.db[C].log->length);
 }
 
+/* The primary's last report says that c has almost nothing to replay. */
+static void replay_that_stands_is_not_waited_for(void)
+{
+    group_with_keepers(3);
+    suffer(F_REPLAY_STANDS, C);
+    fault_between(F_LINK_CUT, A, B, FOR_GOOD);
+    sim_run(700);
+    suffer(F_HOST_LOST, A);
+    EXPECT(sim_until(another_acknowledges, 12000) && primary() == B);
+}
+
 static bool a_starts_and_d_knows(void)
 {
     return sim.db[A].role == REPL_STARTING && sim.head->reports[D]->epoch == 2;
@@ -118,6 +129,15 @@ static void twin_in_the_backlog_counts_in_a_seal(void)
 }
 
 /* --- direct handovers --- */
+
+static void heir_whose_replay_stands_gives_the_writes_back(void)
+{
+    group_with_keepers(3);
+    begin_switchover("b");
+    suffer(F_REPLAY_STANDS, B);
+    EXPECT(sim_until(operation_has_ended, 20000) && sim.head->own->epoch > 1);
+    EXPECT(primary() == A || sim.head->op->state == GTM_OPERATION_DONE);
+}
 
 static void switchover_waits_for_the_store(void)
 {
@@ -234,6 +254,8 @@ const struct scenario keeper_scenarios[] = {
     SCENARIO(writes_lost_that_only_a_keeper_held),
     SCENARIO(writes_lost_with_the_keepers_agent),
     SCENARIO(schedule_far_behind),
+    SCENARIO(replay_that_stands_is_not_waited_for),
+    SCENARIO(heir_whose_replay_stands_gives_the_writes_back),
     SCENARIO(twin_in_the_backlog_counts_in_a_seal),
     SCENARIO(switchover_waits_for_the_store),
     SCENARIO(heir_lost_in_a_handover),

@@ -3,6 +3,7 @@
  * The WAL keeper on real servers with segments of 1 MB. Each test begins where the one before has
  * left them.
  */
+#include "replication/driver/keeper_int.h"
 #include "tests/unit/replication/driver/servers.h"
 
 #define BIG_RECORD "SELECT pg_logical_emit_message(true, '', repeat('x', 1500000))"
@@ -81,6 +82,16 @@ static void the_end_of_the_wal_is_known_before_it_is_replayed(void **state)
     assert_false(db[C].still);
     assert_true(db[C].position.lsn + 1000000 < sent_lsn && c_ends_at.lsn >= sent_lsn);
     assert_int_equal(c_ends_at.lsn, sql(C, "SELECT pg_last_wal_receive_lsn() - '0/0'"));
+}
+
+static void a_switch_of_segments_without_all_its_padding_is_no_known_end(void **state)
+{
+    struct pg *pg = (struct pg *)drivers[A];
+    struct repl_position from = look(A)->position;
+    sql(A, "INSERT INTO orders VALUES (0)");
+    uint64_t lsn = sql(A, "SELECT pg_switch_wal() - '0/0'"), boundary = (lsn | 0xFFFFF) + 1;
+    assert_int_equal(pg_end_of_wal(pg, from, boundary).lsn, boundary);
+    assert_int_equal(pg_end_of_wal(pg, from, lsn + 8).timeline, 0);
 }
 
 static void the_heir_hears_of_the_stop_and_the_old_primary_acknowledges(void **state)
@@ -217,6 +228,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_end_of_the_wal_is_known_before_it_is_replayed),
+        cmocka_unit_test(a_switch_of_segments_without_all_its_padding_is_no_known_end),
         cmocka_unit_test(the_heir_hears_of_the_stop_and_the_old_primary_acknowledges),
         cmocka_unit_test(a_keeper_is_no_second_acknowledgement_and_replays_nothing),
         cmocka_unit_test(it_ends_when_the_server_has_overtaken_it),
