@@ -34,7 +34,8 @@ AUTO, MANUAL = "{mode: auto, cooldown: 0s}", "{mode: manual}"
 STRICT = "{mode: auto, cooldown: 0s, strict: true}"
 WHOLE_S = 3 * DEADLINE_S  # a rebuild on a busy machine
 PARKED_S = 10  # for an operator's word to arrive
-STREAMS = "SELECT count(*) FROM pg_stat_replication r JOIN pg_stat_activity USING (pid) WHERE r.state = 'streaming' AND datid IS NULL"
+STREAMS = ("SELECT count(*) FROM pg_stat_replication r JOIN pg_stat_activity USING (pid) WHERE r.state = 'streaming' AND datid IS NULL"
+           " AND r.application_name NOT LIKE 'gtm keeper %%'")
 SANITIZER = re.compile(r"(ERROR|WARNING): \w+Sanitizer|: runtime error: ")
 
 

@@ -96,8 +96,8 @@ def clock_is_off(world, node, ahead_ms):
     order_ends_in_time(world, node)
     for other in others:
         assert "ClockOff" not in problem_names(other), f"{other.name} is right"
-        ahead_s = other.metrics()[f'gtm_peer_clock_ahead_seconds{{peer="{node.name}"}}']
-        assert abs(ahead_s - ahead_ms / 1000) < 5
+        metric = f'gtm_peer_clock_ahead_seconds{{peer="{node.name}"}}'
+        wait_for(lambda: abs(other.metrics()[metric] - ahead_ms / 1000) < 5, f"{other.name} has asked {node.name} again")
 
 
 def alone_with_its_clock(world, node):

@@ -4,6 +4,7 @@ import json
 import signal
 import time
 
+import psycopg2
 import pytest
 
 import gtmctl
@@ -306,13 +307,19 @@ def test_a_writer_that_hangs_misses_its_rto(group, node):
     run = start(group, node, duration_s=15)
     reach(node, run, "soak")
     group.wait_whole()
-    senders = [row[0] for row in group.primary().sql("SELECT pid FROM pg_stat_replication")]
+    primary = group.primary()
+    senders = [row[0] for row in primary.sql("SELECT pid FROM pg_stat_replication")]
+    # With a free WAL sender, the agents' keepers would acknowledge in place of the streams that hang.
+    idle = [psycopg2.connect(host=str(primary.dir), port=primary.port, user="tester", dbname="postgres", replication="database")
+            for _ in range(int(primary.value("SHOW max_wal_senders")) - len(senders))]
     send(senders, signal.SIGSTOP)
     try:
         wait_for(lambda: group.primary().value("SELECT max(now() - xact_start) > '3.5 s' FROM pg_stat_activity WHERE wait_event = 'SyncRep'"),
                  "rows have waited", every_s=0.1)
     finally:
         send(senders, signal.SIGCONT)
+        for connection in idle:
+            connection.close()
     found = measures(end(node, run, "FAIL", "time without writes"))
     assert found["time without writes, while away"]["actual"] >= 3500 and found["acknowledged rows lost"]["actual"] == 0
     assert next(m for what, m in found.items() if "without an answer" in what and m["unit"] == "rows")["actual"] > 0

@@ -149,7 +149,8 @@ def role_gets_in(host, options):
 
 def check_protection(group):
     primary = group.wait_whole()
-    assert primary.sql("SELECT ssl, client_dn FROM pg_stat_replication JOIN pg_stat_ssl USING (pid)") == [(True, "/CN=copier")] * 2
+    senders = primary.sql("SELECT ssl, client_dn FROM pg_stat_replication JOIN pg_stat_ssl USING (pid)")  # WAL keepers may be among them
+    assert len(senders) >= 2 and set(senders) == {(True, "/CN=copier")}
     for host in group.standbys():
         conninfo = host.value("SHOW primary_conninfo")
         assert all(option in conninfo for option in ("sslmode=verify-full", "sslcert=client.crt", "keepalives_idle=17")), conninfo
