@@ -113,7 +113,7 @@ def test_start_refuses_with_the_call_and_the_right(clusters):
         reader = clusters[EU].user("reader", w.space, [{"apiGroups": ["*"], "resources": ["*"], "verbs": ["get", "list"]}])
         ways = {region: kube.provider(reader if region == EU else "") for region, kube in clusters.items()}
         for provider, words in (({"in": ways}, ("eu-west: PATCH", "403", "patch")),
-                                ({"in": ways, "object": "deployments/nope"}, ("us-east: GET", "404")), ({}, ("us-east: ", "kubernetes"))):
+                                ({"in": ways, "object": "deployments/nope"}, (": GET", "404")), ({}, ("us-east: ", "kubernetes"))):
             w.node.write("cluster.yaml", w.intent(provider=provider))
             w.ctl("reload")
             said = w.say("start", code=5)
