@@ -41,7 +41,7 @@ struct fake_gateway {
     uint64_t cluster, term, leader;
     char version[24];
     bool learner;
-    unsigned requests, tokens, greetings;
+    unsigned requests, tokens, greetings, versions;
     char last[8192];
     struct connection connections[CONNECTIONS];
     unsigned count;
@@ -114,6 +114,7 @@ static bool greets(struct fake_gateway *f, int fd, const char *request)
         snprintf(body, sizeof(body), "{\"token\":\"token-%u\"}", ++f->tokens);
     else
         return false;
+    f->versions += strstr(request, " /version ") != NULL;
     f->greetings += !strstr(request, "authenticate");
     answer(fd, 200, body, NULL);
     return true;
@@ -299,6 +300,11 @@ unsigned fake_gateway_tokens(struct fake_gateway *f)
 unsigned fake_gateway_greetings(struct fake_gateway *f)
 {
     return read_count(f, &f->greetings);
+}
+
+unsigned fake_gateway_versions(struct fake_gateway *f)
+{
+    return read_count(f, &f->versions);
 }
 
 void fake_gateway_last(struct fake_gateway *f, char *out, size_t max)

@@ -46,6 +46,8 @@ void fake_gateway_leader(struct fake_gateway *fake, uint64_t leader);
 unsigned fake_gateway_requests(struct fake_gateway *fake);
 unsigned fake_gateway_tokens(struct fake_gateway *fake);
 unsigned fake_gateway_greetings(struct fake_gateway *fake);
+/* Each greeting asks for the version once. The status is also asked for while a call is late. */
+unsigned fake_gateway_versions(struct fake_gateway *fake);
 /* Of the last request that is no greeting: all of it. Copies. */
 void fake_gateway_last(struct fake_gateway *fake, char *out, size_t max);
 

@@ -72,7 +72,7 @@ static void what_is_sent(void **state)
     fake_gateway_last(w.a, last, sizeof(last));
     assert_null(strstr(last, "hasleader")); /* from one member's copy, whatever it knows */
     assert_non_null(strstr(last, "{\"key\":\"aw==\",\"serializable\":true}"));
-    assert_int_equal(fake_gateway_greetings(w.a), 2); /* version and status, once */
+    assert_int_equal(fake_gateway_versions(w.a), 1);
     assert_int_equal(fake_gateway_requests(w.b), 0);  /* sticky, in the order given */
     close_world(&w);
 }
@@ -559,7 +559,7 @@ static void too_many(void **state)
     assert_int_equal(etcdc_range(w.c.etcdc, etcdc_str("k"), none, 0, 0, 0, etcd_client_done, &w.c),
                      ETCDC_E_TOO_MANY);
     etcd_client_wait(&w.c, &w.c.done, 4096);
-    assert_int_equal(fake_gateway_greetings(w.a), 2); /* all waited for the same */
+    assert_int_equal(fake_gateway_versions(w.a), 1); /* all waited for the same */
     close_world(&w);
 }
 
