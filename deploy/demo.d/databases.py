@@ -123,7 +123,8 @@ agent: {{members: [{{group: orders, member: {member(region)}, data: {servers.dat
         """By gtm's word, and by PostgreSQL's own."""
         group = self.item("replication")
         return bool(group.get("writer") == member(primary) and group["health"] == "up" and group["settled"] and self.servers.sql(
-            primary, "SELECT state, sync_state FROM pg_stat_replication WHERE replay_lsn IS NOT NULL") == [("streaming", "quorum")] * (len(self.regions) - 1))
+            primary, "SELECT state, sync_state FROM pg_stat_replication WHERE replay_lsn IS NOT NULL"
+        ) == [("streaming", "quorum")] * (len(self.regions) - 1))
 
     def written_to(self) -> str:
         """The region that has acknowledged the latest rows of both writers, or ""."""

@@ -303,7 +303,8 @@ def test_a_group_that_has_left_needs_nothing_of_the_agents(group):
         host.start()
         assert host.value("SHOW restore_command") == group.restore_command and not list(host.dir.glob(".*.gtm"))
     assert primary.role() == "primary"
-    wait_for(lambda: primary.value("SELECT count(*) FROM pg_stat_replication WHERE sync_state = 'quorum' AND replay_lsn > '0/0'") == 2, "both standbys stream")
+    wait_for(lambda: primary.value("SELECT count(*) FROM pg_stat_replication WHERE sync_state = 'quorum' AND replay_lsn > '0/0'") == 2,
+             "both standbys stream")
     group.found(failover=MANUAL)
     for host in group.hosts:
         wait_moved_out(host)
