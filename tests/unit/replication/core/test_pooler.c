@@ -134,6 +134,8 @@ static void a_far_pooler_has_longer_to_answer(void **state)
     assert_false(repl__poolers_are_heard(&view, &op, 3000));
     report.commit_ms = UINT32_MAX;
     assert_true(repl__poolers_are_heard(&view, &op, 5001));
+    view.poolers = NULL;
+    view.poolers_count = 0;
 }
 
 static void a_primary_serves_while_it_holds_the_epoch(void **state)
