@@ -151,7 +151,7 @@ static void a_timeline_that_begins_elsewhere_is_not_kept(void **state)
     DO(C, KEEP, .member = B, .timeline = 3, .start = later, .fork = later);
     PGconn *conn = begin_commit(B, "on", 0);
     UNTIL(!shell("grep -q 'command: START_REPLICATION' state1/postgresql.log") &&
-          waiting_commits(B) == 1 && !sql(B, KEEPERS));
+          waiting_commits(B) == 1 && !sql(B, KEEPERS " AND application_name LIKE '% any'"));
     assert_false(is_acknowledged(conn));
     DO(C, END_KEEPER);
     assert_false(look(C)->keeper.holds);
