@@ -181,13 +181,13 @@ struct etcdc_answer {
     int code; /* enum etcdc_code */
     struct etcdc_header header;
     bool succeeded;           /* txn: the comparisons held */
+    bool repeated;            /* ETCDC_IDEMPOTENT: another copy has happened, or still may */
     struct etcdc_part *parts; /* txn: one for each operation of the branch taken; others: one */
     size_t parts_count;
     int64_t lease, ttl_s; /* grant, keep-alive, time-to-live (ttl_s -1: there is no such lease) */
     int64_t compact_revision; /* with ETCDC_E_COMPACTED; 0 = unknown */
     const char *endpoint;     /* that answered, or failed last */
     const char *text;         /* of the error, for people: what, where; "" when none */
-    bool repeated; /* ETCDC_IDEMPOTENT: another copy of this write has happened, or still may */
 };
 /* Borrowed for the call. */
 typedef void etcdc_done_fn(void *arg, const struct etcdc_answer *answer);
