@@ -73,7 +73,7 @@ static void what_is_sent(void **state)
     assert_null(strstr(last, "hasleader")); /* from one member's copy, whatever it knows */
     assert_non_null(strstr(last, "{\"key\":\"aw==\",\"serializable\":true}"));
     assert_int_equal(fake_gateway_versions(w.a), 1);
-    assert_int_equal(fake_gateway_requests(w.b), 0);  /* sticky, in the order given */
+    assert_int_equal(fake_gateway_requests(w.b), 0); /* sticky, in the order given */
     close_world(&w);
 }
 
