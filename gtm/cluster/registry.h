@@ -42,7 +42,8 @@ enum gtm_node_can {
     GTM_CAN_DNSSEC = 32,
     GTM_CAN_RECORDS = 64,
     GTM_CAN_DB_SAFETY = 128, /* the timeouts of a group's failover, and what came with them */
-    GTM_CAN_DISTANCE = 256   /* the direct handover of a switchover */
+    GTM_CAN_DISTANCE = 256,  /* the direct handover of a switchover */
+    GTM_CAN_TAKEOVER = 512   /* the direct failover */
 };
 
 /* An entry, parsed; texts cut to fit. */

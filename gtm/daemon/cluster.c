@@ -90,7 +90,7 @@ static bool older_than_groups(void *ctx, enum gtm_groups_level level,
 static bool before_keepers(void *ctx)
 {
     char node[REPL_NAME_BYTES];
-    return gtm_nodes_older(((const struct gtmd *)ctx)->store, GTM_CAN_DISTANCE, node);
+    return gtm_nodes_older(((const struct gtmd *)ctx)->store, GTM_CAN_TAKEOVER, node);
 }
 
 static const struct policy_survey *survey(void *ctx)

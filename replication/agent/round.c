@@ -104,6 +104,7 @@ static void run(struct agent__member *m, const struct repl_group *group, int me,
     memcpy(job->call.operation, own->operation, sizeof(own->operation));
     repl_slot_sync_of(&group->view, &job->call.slot_sync);
     job->call.keeper_peers = repl_keeper_peers(&group->view, me, &m->reporter.latest.db);
+    job->call.keeper_heirs = repl_keeper_heirs(&group->view, me, &m->reporter.latest.db);
     job->call.timeline = own->timeline;
     job->call.floor = own->floor.lsn;
     job->call.primary = own->epoch && own->state != REPL_SEALING ? own->member : REPL_NOBODY;

@@ -227,7 +227,11 @@ enum repl_action_kind repl__keep(const struct repl__round *r, const struct repl_
 bool repl__is_final(const struct repl__round *r, const struct repl_memory *memory,
                     struct repl_position *ret);
 
-/* handover.c. The voters that this member would get in a direct handover; 0: there can be none. */
+/* handover.c. Do the group's settings let a member promote itself? */
+bool repl__allows_heir(const struct repl_view *view);
+/* Who tells the heir that it may, and acknowledges its first commits; REPL_NOBODY without one. */
+int repl__sponsor(const struct repl_own *own, const struct repl_sync *sync);
+/* The voters that this member would get in a direct handover; 0: there can be none. */
 uint32_t repl__direct_voters(const struct repl_world *world, int heir);
 struct repl_quorum repl__direct_quorum(const struct repl_own *own);
 /* How far the target of a switchover has come on the old timeline; unknown if it cannot say. */
@@ -236,6 +240,15 @@ struct repl_position repl__heir_position(const struct repl_own *own,
 /* True: the member is the heir, and *ret is what it does next. */
 bool repl__inherit(const struct repl__round *r, struct repl_memory *memory,
                    enum repl_action_kind *ret);
+
+/* takeover.c. Could an automatic failover of this group be direct, and would that pay? */
+bool repl__suits_takeover(const struct repl_view *view);
+bool repl__is_within_fork(const struct repl_own *own, struct repl_position end);
+/* For the claim, before it takes the next epoch: makes the failover direct, if it can be. */
+void repl__name_heir(const struct repl__turn *t, uint32_t timeline);
+/* The same for the claim that follows a direct one, also that of a switchover. */
+void repl__drop_heir(const struct repl__turn *t);
+enum gtm_look_word repl__look_takeover(struct repl__turn *t, struct gtm_look *look);
 
 /* condition.c: notes the look, and completes the report that was made of it. */
 void repl__keep_clocks(const struct repl__round *r, struct repl_report *report);

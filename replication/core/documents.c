@@ -244,6 +244,7 @@ static const struct gtm_codec_field moment_fields[] = {
 static const struct gtm_codec_field direct_fields[] = {
     {GTM_CODEC(repl_direct, timeline, gtm_codec_number), .required = true},
     {GTM_CODEC(repl_direct, voters, set_kind), .required = true},
+    {GTM_CODEC_OBJECT(repl_direct, fork, position_fields)},
     {0},
 };
 static const struct gtm_codec_field own_fields[] = {

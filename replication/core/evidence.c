@@ -75,7 +75,7 @@ static char *print_report(const struct repl_spec *spec, const struct repl_report
                                      .streaming = db->streaming,
                                      .stamped_epoch = db->stamped_epoch}};
     /* Where an heir that has promoted itself left the old timeline. */
-    if (report->state == REPL_HANDING && db->history.count)
+    if (report->state < REPL_PROMOTING && db->history.count)
         cut.db.history = (struct repl_history){1, {db->history.ends[db->history.count - 1]}};
     /* Those that void a seal, without their details. */
     for (enum repl_flaw kind = REPL_FLAW_FSYNC; kind <= REPL_FLAW_COMMIT_OVERRIDE; kind++)

@@ -68,7 +68,7 @@ int64_t repl__loss(const struct repl_view *view, uint32_t members, char out[REPL
     int64_t bytes = -1, ms = repl__loss_ms(view, view->own, members);
     if (view->own->direct.timeline) {
         repl__say(out,
-                  "nobody knows how much is lost, since the target of the switchover may have "
+                  "nobody knows how much is lost, since the target of the move may have "
                   "taken writes; make sure that it and %s are off",
                   name);
         return -1;
@@ -166,8 +166,9 @@ void repl__note_loss(const struct repl__turn *t, const struct gtm_operation *op)
     struct repl_own *own = &t->change->own;
     const struct repl_report *chosen = t->view->reports[t->chosen];
     struct repl__proof proof = repl__prove(t->view, own);
-    if (own->state != REPL_SEALING || (proof.whole && chosen->sound &&
-                                       repl_position_compare(chosen->db.position, proof.need) >= 0))
+    if (own->state != REPL_SEALING || repl_is_heir(own, t->chosen) ||
+        (proof.whole && chosen->sound &&
+         repl_position_compare(chosen->db.position, proof.need) >= 0))
         return;
     /* What holds for one that is no further holds for the chosen one. */
     uint32_t sealed = proof.sealed & repl__present(t->view),

@@ -157,10 +157,12 @@ struct repl_loss {
 struct repl_moment {
     int64_t at_ms; /* Unix time */
 };
-/* What the claim of a direct handover gives `next` (handover.c). It stands until a promotion. */
+/* What the claim of a direct handover (handover.c) or a direct failover (takeover.c) gives `next`.
+ * It stands until a promotion, unless it is found void. */
 struct repl_direct {
-    uint32_t timeline; /* 0 = the handover is not direct */
-    uint32_t voters;   /* one of whom must acknowledge */
+    uint32_t timeline;         /* 0 = the move is not direct */
+    uint32_t voters;           /* one of whom must acknowledge */
+    struct repl_position fork; /* a failover: where `timeline` must begin; else zero */
 };
 struct repl_own {
     int64_t epoch; /* 0 = there is no such key: the group is not founded */
@@ -280,19 +282,20 @@ struct repl_database {
     /* A STANDBY that does not stream, or STOPPED and `clean`: the end of the last whole record in
      * the server's WAL, whether or not that is replayed. May be unknown. Not in the document. */
     struct repl_position received;
-    /* STANDBY: in that epoch the primary's agent has told it of a clean stop, with that `position`.
-     * Not in the document. */
+    /* STANDBY: in that epoch its sponsor's agent has told it of a clean stop or a seal, at that
+     * position. Not in the document. */
     int64_t handed_epoch;
     struct repl_position handed;
 
     /* STANDBY */
     int upstream;   /* REPL_NOBODY only when nothing comes in, nor would after a reload or start */
     bool streaming; /* from its upstream, with a message within REPL_SILENT_MS */
-    bool inherited; /* its upstream is a stranger, and has let it in */
-    bool still;     /* without upstream, and all that it has is replayed: `position` is final */
-    bool wal_gone;  /* its upstream no longer has what it needs next */
-    bool delayed;   /* replays late on purpose: no voter, no candidate */
-    bool stamped;   /* its table of epochs has a row of its timeline. Not in the document */
+    uint32_t silent_ms; /* `streaming`: since its last message. Not in the document */
+    bool inherited;     /* its upstream is a stranger, and has let it in */
+    bool still;         /* without upstream, and all that it has is replayed: `position` is final */
+    bool wal_gone;      /* its upstream no longer has what it needs next */
+    bool delayed;       /* replays late on purpose: no voter, no candidate */
+    bool stamped;       /* its table of epochs has a row of its timeline. Not in the document */
 
     /* PRIMARY */
     int64_t stamped_epoch; /* the newest in its table of epochs */

@@ -24,6 +24,30 @@
  */
 #include "replication/core/core_int.h"
 
+bool repl__allows_heir(const struct repl_view *view)
+{
+    /* The step fence knows of one writer only. */
+    return repl_guard_wanted(view->spec) == REPL_KEEP && !view->spec->strict &&
+           view->spec->acks == 1 && view->sync->seal.acks == 1;
+}
+
+/* The next claim uses the heir's timeline up. */
+bool repl_is_heir(const struct repl_own *own, int member)
+{
+    return own->state < REPL_PROMOTING && own->direct.timeline > own->timeline && member >= 0 &&
+           own->next == member;
+}
+
+int repl__sponsor(const struct repl_own *own, const struct repl_sync *sync)
+{
+    uint32_t other = sync->seal.voters & ~repl_bit(own->next);
+    if (!repl_is_heir(own, own->next))
+        return REPL_NOBODY;
+    if (own->state == REPL_HANDING)
+        return own->member;
+    return repl_count(other) == 1 ? __builtin_ctz(other) : REPL_NOBODY;
+}
+
 /* --- a controller --- */
 
 struct repl_quorum repl__direct_quorum(const struct repl_own *own)
@@ -36,11 +60,8 @@ uint32_t repl__direct_voters(const struct repl_world *world, int heir)
     const struct repl_view *view = world->view;
     const struct repl_own *own = view->own;
     const struct repl_report *old = repl_fresh(view, own->member), *next = repl_fresh(view, heir);
-    struct repl_quorum seal = view->sync->seal;
-    /* The step fence knows of one writer only. */
-    if (world->before_keepers || repl_guard_wanted(view->spec) != REPL_KEEP || view->spec->strict ||
-        !old || !old->db.has_keeper || !next || !next->db.has_keeper || next->set_back ||
-        view->spec->acks != 1 || seal.acks != 1 || !(seal.voters & repl_bit(heir)))
+    if (world->before_keepers || !repl__allows_heir(view) || !old || !old->db.has_keeper || !next ||
+        !next->db.has_keeper || next->set_back || !(view->sync->seal.voters & repl_bit(heir)))
         return 0;
     uint32_t voters = repl_quorum_of(view->spec, heir, repl__present(view) & ~own->resting).voters;
     return voters & repl_bit(own->member) ? voters : 0;
@@ -57,11 +78,6 @@ struct repl_position repl__heir_position(const struct repl_own *own, const struc
 
 /* --- the heir's agent --- */
 
-bool repl_is_heir(const struct repl_own *own, int member)
-{
-    return own->state == REPL_HANDING && own->direct.timeline && own->next == member;
-}
-
 /* The old primary's word comes straight from its agent, or else with its report (H1). */
 static bool has_last_record(const struct repl__round *r)
 {
@@ -77,12 +93,28 @@ static bool has_last_record(const struct repl__round *r)
            r->db->position.lsn >= last.lsn;
 }
 
+/* The same for the other voter's word in a direct failover (T1 in takeover.c). */
+static bool has_whole_seal(const struct repl__round *r, const struct repl_memory *memory,
+                           int sponsor)
+{
+    const struct repl_own *own = r->own;
+    const struct repl_report *other = r->view->reports[sponsor];
+    struct repl_position mine, theirs = {0};
+    if (r->db->handed_epoch == own->epoch)
+        theirs = r->db->handed;
+    else if (other && other->epoch == own->epoch && other->sealed && !other->set_back)
+        theirs = other->db.position;
+    return repl__is_final(r, memory, &mine) && r->db->still && !r->set_back &&
+           repl_position_compare(mine, own->direct.fork) == 0 && repl__is_within_fork(own, theirs);
+}
+
 bool repl__inherit(const struct repl__round *r, struct repl_memory *memory,
                    enum repl_action_kind *ret)
 {
     const struct repl_database *db = r->db;
     uint32_t timeline = r->own->direct.timeline;
-    if (!repl_is_heir(r->own, r->me) || memory->tainted || db->torn)
+    int sponsor = repl__sponsor(r->own, r->view->sync);
+    if (sponsor < 0 || r->own->next != r->me || memory->tainted || db->torn)
         return false;
     *ret = REPL_DO_NOTHING;
     if (db->role == REPL_PRIMARY && memory->led == timeline) {
@@ -92,12 +124,13 @@ bool repl__inherit(const struct repl__round *r, struct repl_memory *memory,
             *ret = REPL_DO_BRAKE;
         return true;
     }
-    if (db->role != REPL_STANDBY || db->keeper.runs || !has_last_record(r))
+    if (db->role != REPL_STANDBY || db->keeper.runs ||
+        !(r->own->state == REPL_HANDING ? has_last_record(r) : has_whole_seal(r, memory, sponsor)))
         return false;
     if (repl__granted(&r->mind->grant, r->view)) {
         memory->led = r->action->timeline = timeline;
         memory->promoting = true;
-        r->action->quorum = (struct repl_quorum){1, repl_bit(r->own->member)}; /* H2 */
+        r->action->quorum = (struct repl_quorum){1, repl_bit(sponsor)}; /* H2, T2 */
         *ret = REPL_DO_PROMOTE;
     }
     return true;

@@ -9,6 +9,14 @@
 /* A server that replays what it has needs a moment; only a backlog is worth a seal without it. */
 #define BACKLOG_MS 100u
 
+/* A login takes nine round trips, so it begins when half of failover.after is still left. */
+static bool is_calm(const struct repl_view *view, const struct repl_database *db)
+{
+    return view->own->state == REPL_ACTIVE &&
+           (db->role != REPL_STANDBY ||
+            (db->streaming && db->silent_ms < repl_after_ms(view->spec) / 2));
+}
+
 uint32_t repl_keeper_peers(const struct repl_view *view, int me, const struct repl_database *db)
 {
     const struct repl_own *own = view->own;
@@ -19,7 +27,7 @@ uint32_t repl_keeper_peers(const struct repl_view *view, int me, const struct re
         return repl_bit(own->next) & ~repl_bit(me);
     if (own->state == REPL_PROMOTING)
         return repl_bit(own->member) & ~repl_bit(me);
-    if (own->state == REPL_ACTIVE && (db->role != REPL_STANDBY || db->streaming))
+    if (is_calm(view, db))
         return 0;
     for (int m = 0; m < view->spec->members_count; m++)
         if (m != me && view->reports[m] && view->reports[m]->db.role == REPL_STANDBY &&
@@ -28,12 +36,26 @@ uint32_t repl_keeper_peers(const struct repl_view *view, int me, const struct re
     return standbys;
 }
 
+uint32_t repl_keeper_heirs(const struct repl_view *view, int me, const struct repl_database *db)
+{
+    const struct repl_own *own = view->own;
+    uint32_t peers = repl_keeper_peers(view, me, db);
+    if (!peers)
+        return 0;
+    if (own->state != REPL_ACTIVE)
+        return repl__sponsor(own, view->sync) == me ? repl_bit(own->next) : 0;
+    if (own->next >= 0)
+        return own->member == me ? peers : 0;
+    uint32_t voters = view->sync->seal.voters;
+    return (voters & repl_bit(me)) && repl__suits_takeover(view) ? peers & voters : 0;
+}
+
 /* For whom this member's keeper may acknowledge (K2), and on which timeline. */
 static int source(const struct repl__round *r, uint32_t *ret_timeline)
 {
     const struct repl_own *own = r->own;
     struct repl_quorum quorum = r->view->sync->database;
-    if (own->state == REPL_HANDING && own->direct.timeline && own->member == r->me) {
+    if (repl__sponsor(own, r->view->sync) == r->me) {
         *ret_timeline = own->direct.timeline;
         return own->next;
     }
@@ -77,6 +99,11 @@ static bool find_start(const struct repl__round *r, const struct repl_memory *me
         fork = end;
         ret->stopped = db->position;
         if (db->role != REPL_STOPPED || end.timeline != r->own->timeline || r->set_back)
+            return false;
+    } else if (r->own->state == REPL_SEALING) { /* T1 in takeover.c */
+        fork = r->own->direct.fork;
+        ret->stopped = end;
+        if (db->role != REPL_STANDBY || r->set_back)
             return false;
     }
     ret->start = end;
@@ -122,7 +149,10 @@ bool repl__is_final(const struct repl__round *r, const struct repl_memory *memor
 {
     const struct repl_database *db = r->db;
     *ret = final_end(r, memory);
-    if (db->role != REPL_STANDBY || !ret->timeline || db->keeper.runs || db->keeper.holds) /* K3 */
+    bool for_heir = repl_is_heir(r->own, db->keeper.member) &&
+                    db->keeper.timeline == r->own->direct.timeline; /* T4 in takeover.c */
+    if (db->role != REPL_STANDBY || !ret->timeline || (db->keeper.runs && !for_heir) ||
+        db->keeper.holds) /* K3 */
         return false;
     return db->still || (!db->delayed && r->view->now_ms - r->mind->sealing_ms >= BACKLOG_MS);
 }

@@ -10,8 +10,8 @@
  *
  * Why nothing acknowledged is lost: a write is on W of N voters, a seal has N - W + 1, so one of
  * the sealed has it, and the old primary can never find W again. That proof rests on no clock.
- * keeper.h and handover.c show that it still holds when an agent acknowledges for its database, and
- * when the target of a switchover promotes itself.
+ * keeper.h, handover.c and takeover.c show that it still holds when an agent acknowledges for its
+ * database, and when the target of a switchover or failover promotes itself.
  * Between seal and elect a strict group has the step fence, which may (grant.h); and a failover
  * that may not begin by itself has the step approve before its gate.
  */
@@ -54,7 +54,7 @@ struct repl_world {
         *closed; /* "a,b": rules that refuse a planned move, overridden or not; may be NULL */
     const char *unwritable; /* why the store surely refuses a commit; NULL: it may take one */
     bool older;             /* a node runs that knows neither approvals nor poolers */
-    bool before_keepers;    /* a node runs that knows no direct handover */
+    bool before_keepers;    /* a node runs that knows no direct handover or failover */
     /* The capacity gate: has that region room for a planned move? From memory, with the evidence
      * either way. NULL: nobody knows. */
     enum repl_gate_word (*has_room)(const void *ctx, const char *region, char why[REPL_TEXT_BYTES]);

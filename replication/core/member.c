@@ -456,8 +456,9 @@ static void describe(const struct repl__round *r, bool told, bool sound, struct 
     ret->fenced = told && r->own->state == REPL_SEALING && !memory->promoting && !db->writer &&
                   db->role != REPL_UNKNOWN;
     struct repl_position end;
-    ret->sealed =
-        ret->fenced && sound && repl__is_final(r, memory, &end) && end.timeline <= r->own->timeline;
+    bool inherits = told && r->own->state == REPL_SEALING && repl_is_heir(r->own, r->me); /* T4 */
+    ret->sealed = (ret->fenced || inherits) && sound && repl__is_final(r, memory, &end) &&
+                  end.timeline <= r->own->timeline;
     ret->replays = ret->sealed && !db->still;
     ret->armed =
         told && sound && leads(r) && db->role == REPL_PRIMARY && set_as_wanted(r) && db->settled;

@@ -30,15 +30,14 @@ struct repl_memory {
 
 struct repl_action {
     enum repl_action_kind kind;
-    int member;                 /* FOLLOW, REWIND, REBUILD, KEEP: from whom */
-    int64_t epoch;              /* own.epoch */
-    uint32_t timeline;          /* PROMOTE begins it; REWIND, REBUILD, KEEP: the source's */
-    struct repl_quorum quorum;  /* ARM, PROMOTE, START_PRIMARY */
-    struct repl_position fork;  /* REWIND, REBUILD: where its own tail begins; may be unknown */
-    struct repl_position start; /* KEEP: from where; and a new `timeline` begins at `fork` */
-    struct repl_position
-        stopped;               /* KEEP in a direct handover: for `member` to be told; else zero */
-    uint32_t rebuilds;         /* own.rebuilds */
+    int member;                   /* FOLLOW, REWIND, REBUILD, KEEP: from whom */
+    int64_t epoch;                /* own.epoch */
+    uint32_t timeline;            /* PROMOTE begins it; REWIND, REBUILD, KEEP: the source's */
+    struct repl_quorum quorum;    /* ARM, PROMOTE, START_PRIMARY */
+    struct repl_position fork;    /* REWIND, REBUILD: where its own tail begins; may be unknown */
+    struct repl_position start;   /* KEEP: from where; and a new `timeline` begins at `fork` */
+    struct repl_position stopped; /* KEEP for an heir: for `member` to be told; else zero */
+    uint32_t rebuilds;            /* own.rebuilds */
     bool guarded;              /* START_PRIMARY: a proof rests on the guard; without one it fails */
     bool untouched;            /* SET_UP: no quorum is gtm's yet, so no seal rests on one */
     bool tether;               /* ARM of a database in memory: no write without a standby */
@@ -79,7 +78,7 @@ void repl_member_next(struct repl_mind *mind, const struct repl_view *view, int 
 /* failure NULL: it went well. */
 void repl_member_did(struct repl_mind *mind, const struct repl_action *action, const char *failure,
                      uint64_t now_ms);
-/* Is it the target of a direct handover, which the old primary's agent tells of its stop? */
+/* May it promote itself in this epoch, as the target of a direct handover or failover? */
 bool repl_is_heir(const struct repl_own *own, int member);
 /* Until the next look, when nothing was done. */
 uint32_t repl_member_pause_ms(const struct repl_view *view, int me,

@@ -16,7 +16,7 @@ static bool awaited(const struct repl_own *own, int me, const struct repl_report
     if (own->state == REPL_HANDING)
         return own->next == me;
     if (own->state == REPL_SEALING)
-        return !report->sealed;
+        return !report->sealed || repl_is_heir(own, me);
     return own->member == me ? !report->armed : report->db.upstream != own->member;
 }
 
@@ -44,9 +44,8 @@ bool repl_member_overtaken(const struct repl_mind *mind, const struct repl_view 
     case REPL_DO_STOP:
         return own->state == REPL_SEALING;
     case REPL_DO_FOLLOW: /* it may wait for a login at a primary that is lost */
+    case REPL_DO_PROMOTE:
         return action->epoch != own->epoch;
-    case REPL_DO_PROMOTE: /* an heir is sealed within its epoch */
-        return action->epoch != own->epoch || own->state == REPL_SEALING;
     case REPL_DO_REWIND:
     case REPL_DO_REBUILD: /* in place it is a stream, which a seal must end */
         return action->timeline != own->timeline ||

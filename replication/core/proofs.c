@@ -122,11 +122,16 @@ static void check_settings(const struct repl_record *r, struct gtm_json *result)
 
 /* --- a promotion --- */
 
-/* Where the chosen one's log ended. The heir of a direct handover may have gone on from there. */
+static bool has_heir(const struct repl_own *own)
+{
+    return own->direct.timeline > own->timeline;
+}
+
+/* Where the chosen one's log ended. An heir may have gone on from there. */
 static struct repl_position end_of_chosen(const struct repl_record *r)
 {
     const struct repl_database *db = &r->reports[r->then.member].db;
-    bool promoted = r->own.state == REPL_HANDING && db->role == REPL_PRIMARY &&
+    bool promoted = has_heir(&r->own) && db->role == REPL_PRIMARY &&
                     db->position.timeline == r->own.direct.timeline && db->history.count;
     return promoted ? db->history.ends[db->history.count - 1] : db->position;
 }
@@ -167,7 +172,21 @@ static void check_handover(const struct repl_record *r, struct gtm_json *result)
 static bool is_sealed(const struct repl_record *r, int member)
 {
     const struct repl_report *said = &r->reports[member];
-    return said->sealed && said->epoch == r->own.epoch && said->state == REPL_SEALING;
+    bool promoted = member == r->then.member && said->sound &&
+                    end_of_chosen(r).timeline != said->db.position.timeline;
+    return (said->sealed || promoted) && said->epoch == r->own.epoch && said->state == REPL_SEALING;
+}
+
+/* Was a voter sealed beyond the place where the heir of a direct failover was to begin? */
+static bool is_void(const struct repl_record *r)
+{
+    struct repl_position fork = r->own.direct.fork;
+    for (int m = 0; fork.timeline && m < r->spec.members_count; m++)
+        if ((r->sync.seal.voters & repl_bit(m)) && is_sealed(r, m) &&
+            r->reports[m].db.position.timeline == fork.timeline &&
+            r->reports[m].db.position.lsn > fork.lsn)
+            return true;
+    return false;
 }
 
 /* Who vouches for all that was acknowledged; 0: nobody can. */
@@ -190,7 +209,8 @@ static uint32_t check_seal(const struct repl_record *r, enum repl_claim_word lac
               quorum.acks, all, has, set, r->own.epoch, name_of(r, r->own.member));
         return sealed & quorum.voters;
     }
-    if (sealed & old) {
+    /* After the claim of a direct failover, its heir may have written with the other voter. */
+    if ((sealed & old) && (!r->own.direct.fork.timeline || (has && !has_heir(&r->own)))) {
         claim(result, "seal", REPL_HOLDS,
               "%s itself was stopped and read to its end in epoch %" PRId64,
               name_of(r, r->own.member), r->own.epoch);
@@ -228,15 +248,17 @@ static void check_election(const struct gtm_operation *op, const struct repl_rec
     bool admitted =
         r->then.loss.epoch == r->own.epoch && strcmp(r->then.loss.operation, op->id) == 0;
     enum repl_claim_word lacks = admitted ? REPL_UNPROVEN : REPL_FALSE;
-    struct repl_position need = r->own.floor;
+    struct repl_position need = r->own.floor, end = end_of_chosen(r);
     char has[REPL_POSITION_BYTES], most[REPL_POSITION_BYTES];
     uint32_t witnesses = check_seal(r, lacks, result);
-    for (int m = 0; m < r->spec.members_count; m++)
-        if ((witnesses & repl_bit(m)) && repl_position_compare(r->reports[m].db.position, need) > 0)
-            need = r->reports[m].db.position;
-    repl_place_text(&r->spec, next->db.position, has);
+    for (int m = 0; m < r->spec.members_count; m++) {
+        struct repl_position at = m == r->then.member ? end : r->reports[m].db.position;
+        if ((witnesses & repl_bit(m)) && repl_position_compare(at, need) > 0)
+            need = at;
+    }
+    repl_place_text(&r->spec, end, has);
     if (witnesses && next->sound && is_sealed(r, r->then.member) &&
-        repl_position_compare(next->db.position, need) >= 0)
+        repl_position_compare(end, need) >= 0)
         claim(result, "positions", REPL_HOLDS,
               "nothing beyond %s was acknowledged, and %s was at %s: no such write is lost",
               repl_place_text(&r->spec, need, most), to, has);
@@ -258,7 +280,7 @@ static void check_promotion(const struct gtm_operation *op, const struct repl_re
     bool sound = r->then.timeline > r->own.timeline && r->then.timeline > end.timeline &&
                  db->system_id == r->own.system_id && r->then.system_id == r->own.system_id &&
                  repl_position_compare(r->then.floor, end) == 0;
-    if (r->own.state == REPL_HANDING && r->own.direct.timeline) /* the claim has decided both */
+    if (has_heir(&r->own)) /* the claim has decided both */
         sound &= r->then.timeline == r->own.direct.timeline && r->then.member == r->own.next;
     claim(result, "timeline", sound ? REPL_HOLDS : REPL_FALSE,
           "%s was to begin %s %" PRIu32 ", after %" PRIu32 ", %s", name_of(r, r->then.member),
@@ -299,15 +321,16 @@ void repl__check_record(const struct gtm_operation *op, const struct repl_record
                         struct gtm_json *result)
 {
     const struct repl_own *own = &r->own, *then = &r->then;
-    /* The seal after a direct handover takes the next epoch, and uses the heir's timeline up. */
-    bool used = own->direct.timeline && then->state == REPL_SEALING;
+    /* The seal after a direct claim takes the next epoch, and uses the heir's timeline up. */
+    bool again = has_heir(own) && then->state == REPL_SEALING;
+    bool used = again && (then->direct.timeline || !is_void(r));
     bool same = then->member == own->member &&
                 then->timeline == (used ? own->direct.timeline : own->timeline);
     bool stays = then->epoch == own->epoch, next = then->epoch - 1 == own->epoch;
     bool closed = own->state < REPL_PROMOTING;
-    bool claims = !closed || (used && own->state == REPL_HANDING);
+    bool claims = !closed || again;
     if (next && same && claims && then->state < REPL_PROMOTING) {
-        if (strcmp(op->kind, repl_failover.kind) == 0 && !own->promotions)
+        if (strcmp(op->kind, repl_failover.kind) == 0 && !own->promotions && !again)
             check_votes(op, r, result);
     } else if (stays && closed && then->state == REPL_PROMOTING) {
         check_promotion(op, r, result);

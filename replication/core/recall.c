@@ -27,9 +27,11 @@ bool repl__is_revocable(const struct repl_view *view, const struct repl_request 
             view->reports[primary]->db.role == REPL_UNKNOWN);
 }
 
+/* A direct claim may still turn out void (takeover.c), until the next one has used it up. */
 static bool can_be_called_off(const struct repl_own *own)
 {
-    return own->revocable && own->state == REPL_SEALING && !own->promotions && !own->parked;
+    return own->revocable && own->state == REPL_SEALING && !own->promotions && !own->parked &&
+           own->direct.timeline != own->timeline;
 }
 
 /* --- the old primary's agent --- */
@@ -58,7 +60,8 @@ enum gtm_look_word repl__look_back(const struct repl_view *view, char out[REPL_T
     const struct repl_report *old = view->reports[own->member];
     const char *name = repl_member_name(view->spec, own->member);
     bool told = old && old->epoch == own->epoch;
-    if (!can_be_called_off(own) || (probe->runs && probe->silent_ms >= REPL_DOUBT_MS))
+    if (!can_be_called_off(own) || own->direct.timeline ||
+        (probe->runs && probe->silent_ms >= REPL_DOUBT_MS))
         return GTM_LOOK_DONE;
     if (told && old->stays && repl_report_age_ms(view, own->member) < STAY_MS) {
         repl__say(out, "%s answers again, and stays the primary: nobody was promoted", name);

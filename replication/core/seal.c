@@ -44,8 +44,11 @@ static bool enough_voters(const struct repl_view *view, uint32_t members)
 
 bool repl__would_prove(const struct repl_view *view, uint32_t members)
 {
+    /* The old primary has nothing of what the heir of a direct failover has written (T2). */
+    bool meets_heir =
+        !view->own->direct.fork.timeline || witnesses_of(view, members & view->sync->seal.voters);
     return enough_voters(view, members) ||
-           witnesses_of(view, members & repl_bit(view->own->member));
+           (meets_heir && witnesses_of(view, members & repl_bit(view->own->member)));
 }
 
 struct repl__proof repl__prove(const struct repl_view *view, const struct repl_own *own)

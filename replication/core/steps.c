@@ -88,12 +88,17 @@ static uint32_t next_timeline(const struct repl__turn *t)
 static void act_claim(void *ctx, struct gtm_operation *op)
 {
     struct repl__turn *t = ctx;
-    bool hands = planned(op) && !t->change->own.promotions && !t->change->own.direct.timeline;
-    uint32_t voters = hands ? repl__direct_voters(t->world, t->change->own.next) : 0;
+    struct repl_own *own = &t->change->own;
+    bool first = own->state == REPL_ACTIVE && !own->promotions, hands = first && planned(op);
+    uint32_t voters = hands ? repl__direct_voters(t->world, own->next) : 0;
     if (voters)
-        t->change->own.direct = (struct repl_direct){next_timeline(t), voters};
+        own->direct = (struct repl_direct){.timeline = next_timeline(t), .voters = voters};
+    else if (own->direct.timeline)
+        repl__drop_heir(t);
+    else if (first && op->automatic && own->next < 0 && !op->accept_loss)
+        repl__name_heir(t, next_timeline(t));
     enter(t, hands ? REPL_HANDING : REPL_SEALING)->epoch++;
-    t->change->own.rebuilding = 0;
+    own->rebuilding = 0;
     t->change->verb = "operation claim";
 }
 
@@ -124,8 +129,6 @@ static void act_seal(void *ctx, struct gtm_operation *op)
     struct repl_own *own = enter(ctx, REPL_SEALING);
     (void)op;
     own->source = REPL_NOBODY;
-    if (own->direct.timeline) /* the heir may have begun it */
-        own->timeline = own->direct.timeline;
 }
 
 /* A replay may hang, or take far longer than forecast. So it is waited for without end only if
@@ -144,7 +147,9 @@ static int awaits_replay(const struct repl__turn *t, const struct gtm_operation 
 static enum gtm_look_word look_seal(void *ctx, const struct gtm_operation *op,
                                     struct gtm_look *look)
 {
-    const struct repl__turn *t = ctx;
+    struct repl__turn *t = ctx;
+    if (repl_is_heir(&t->change->own, t->change->own.next))
+        return repl__look_takeover(t, look);
     struct repl__proof proof = repl__prove(t->view, &t->change->own);
     uint32_t present = repl__present(t->view);
     char set[REPL_SET_BYTES], at[REPL_POSITION_BYTES];
@@ -476,7 +481,7 @@ static enum gtm_look_word look_verify(void *ctx, const struct gtm_operation *op,
 /* clang-format off */
 #define SHARED_STEPS \
     {"seal", "Standbys drop the old primary, and say what they hold. With N - W + 1 voters sealed it can acknowledge nothing more.", \
-     "elect fence", REPLAY_MS, act_seal, look_seal, undo, repl__forecast_replay}, \
+     "elect fence promote claim", REPLAY_MS, act_seal, look_seal, undo, repl__forecast_replay}, \
     {"fence", "Where the seal is not enough: the old primary's agent says that it has stopped, or its grant is waited out.", \
      "elect seal", MISSED_MS, NULL, repl__look_fence, undo, repl__forecast_fence}, \
     {"elect", "Chooses a member that holds every acknowledged write: the one asked for, else the old primary of a switchover, else the furthest.", \
@@ -501,7 +506,7 @@ static const struct gtm_step_kind failover_steps[] = {
      "gate", 0, NULL, repl__look_approve, undo, NULL},
     {"gate", "Rules, mode and cool-down allow it; a target is there, and the voters that the seal needs.",
      "claim", 0, NULL, repl__look_gate, undo, NULL},
-    {"claim", "Takes the next epoch, if all that the gate read still stands.",
+    {"claim", "Takes the next epoch, if all that the gate read still stands. In a direct failover, the furthest standby is also told to promote itself once both voters are sealed.",
      "seal", 0, act_claim, look_claim, undo, repl__forecast_commit},
     SHARED_STEPS,
 };

@@ -89,6 +89,7 @@ struct repl_call {
     struct repl_position positions[REPL_MEMBERS_MAX];
     uint32_t streaming;    /* standbys that say so of this member, for a store that does not */
     uint32_t keeper_peers; /* to whom its keeper logs in ahead of need */
+    uint32_t keeper_heirs; /* of those, whom a KEEP with `stopped` may have to tell */
     int primary;           /* who writes `timeline`, or is about to; or REPL_NOBODY */
     uint32_t timeline;     /* the group's */
     uint64_t floor;        /* where that one began */

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * The WAL keeper as the driver sees it, and the word from an old primary's agent to its heir's.
+ * The WAL keeper as the driver sees it, and the word from a sponsor's agent to its heir's.
  * See keeper_int.h.
  */
 #include "replication/driver/keeper_int.h"
@@ -48,7 +48,6 @@ void pg_close_keeper(struct pg *pg)
         return;
     end_order(keeper);
     pg_end_lines(keeper, true);
-    PQfinish(keeper->herald);
     if (keeper->fd >= 0)
         close(keeper->fd);
     pthread_mutex_destroy(&keeper->lock);
@@ -153,36 +152,33 @@ void pg_look_at_keeper(struct pg *pg, struct repl_database *db, struct repl_find
     if (db->role == REPL_STANDBY)
         hear_herald(pg->status.herald, db);
     for (uint32_t set = db->has_keeper ? pg->call->keeper_peers : 0; set; set &= set - 1)
-        pg_want_line(pg, __builtin_ctz(set)); /* KEEP says so if that fails */
+        pg_want_line(pg, __builtin_ctz(set), PG_STREAM); /* KEEP says so if that fails */
+    for (uint32_t set = db->has_keeper ? pg->call->keeper_heirs : 0; set; set &= set - 1)
+        pg_want_line(pg, __builtin_ctz(set), PG_HERALD);
     pg_end_lines(keeper, false);
-    if (!pg->call->moving) {
-        PQfinish(keeper->herald);
-        keeper->herald = NULL;
-    }
 }
 
 /* --- actions --- */
 
 void pg_call_heir(struct pg *pg)
 {
-    uint32_t peers = pg->call->keeper_peers;
-    if (repl_count(peers) != 1 || !has_keeper(pg) || !open_keeper(pg))
+    uint32_t heirs = pg->call->keeper_heirs;
+    if (!heirs || !has_keeper(pg) || !open_keeper(pg))
         return;
-    pg_want_line(pg, __builtin_ctz(peers));
-    PQfinish(pg->keeper->herald);
+    const struct pg_line *stream = pg_want_line(pg, __builtin_ctz(heirs), PG_STREAM);
     pg_allow(pg, PG_FAR_MS);
-    pg->keeper->herald = pg_connect_member(pg, __builtin_ctz(peers));
+    pg_await_line(pg, pg_want_line(pg, __builtin_ctz(heirs), PG_HERALD));
+    pg_await_line(pg, stream);
 }
 
 /* The word is the name of a session on the heir's server, which only gtm's role can have. If it
  * gets lost, the heir reads the same in this member's report. */
 static void tell_heir(struct pg *pg, const struct repl_action *action)
 {
-    struct pg_path sql =
-        pg_path("SET application_name = '" PG_HERALD_NAME "%016" PRIX64 " %X %" PRIX64 "'",
-                (uint64_t)action->epoch, action->stopped.timeline, action->stopped.lsn);
-    if (PQsendQuery(pg->keeper->herald, sql.s))
-        PQflush(pg->keeper->herald);
+    struct pg_path name =
+        pg_path(PG_HERALD_NAME "%016" PRIX64 " %X %" PRIX64, (uint64_t)action->epoch,
+                action->stopped.timeline, action->stopped.lsn);
+    pg_name_line(pg_want_line(pg, action->member, PG_HERALD), name.s);
 }
 
 bool pg_keep(struct pg *pg, const struct repl_action *action)
@@ -191,7 +187,7 @@ bool pg_keep(struct pg *pg, const struct repl_action *action)
         return false;
     if (action->stopped.timeline)
         tell_heir(pg, action);
-    if (!pg_want_line(pg, action->member) || !pg_create_kept(pg, action))
+    if (!pg_want_line(pg, action->member, PG_STREAM) || !pg_create_kept(pg, action))
         return false;
     give_order(pg->keeper, repl_member_name(pg->call->spec, action->member));
     pg_wake_lines(pg->keeper);

@@ -34,6 +34,10 @@ static inline struct pg_wal pg_kept_reader(const struct pg_kept *kept, uint32_t 
     return wal;
 }
 
+/* A line streams WAL from another member, or carries a sponsor's word to its heir. */
+enum pg_line_kind { PG_STREAM, PG_HERALD };
+#define PG_LINES_MAX (PG_KEEPERS_MAX + 2)
+
 struct pg_line;
 struct pg_keeper {
     /* A line writes and acknowledges only under the lock, and only while `order` is the one that it
@@ -46,14 +50,17 @@ struct pg_keeper {
     _Atomic uint64_t end_lsn; /* of the last whole record that is on disk */
 
     /* The driver's alone. */
-    struct pg_line *lines[PG_KEEPERS_MAX];
+    struct pg_line *lines[PG_LINES_MAX];
     uint64_t seen_lsn; /* end_lsn at the last look */
-    PGconn *herald;    /* to the target of a switchover */
 };
 
 /* --- keeper_line.c --- */
-/* Keeps a line to that member, or makes one. */
-bool pg_want_line(struct pg *pg, int member);
+/* Keeps a line to that member, or makes one. It lives until pg_end_lines; NULL is a failure. */
+struct pg_line *pg_want_line(struct pg *pg, int member, enum pg_line_kind kind);
+/* Until its first login has succeeded or failed, or the time is over. line may be NULL. */
+void pg_await_line(struct pg *pg, const struct pg_line *line);
+/* Gives a herald's session that name, as soon as it is logged in. line may be NULL. */
+void pg_name_line(struct pg_line *line, const char *name);
 /* The order has changed. */
 void pg_wake_lines(const struct pg_keeper *keeper);
 /* Ends those that nobody has wanted for a while. With `all` it ends all, and waits for them. */

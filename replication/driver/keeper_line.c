@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * A line is a replication connection to another member. It waits, logged in, until the keeper is
- * told to stream from that member. Each has a thread, because a lost member or resolver must hold
- * up neither the line to another nor a seal. See keeper_int.h.
+ * A line is a connection to another member. It waits, logged in, until the keeper is told to stream
+ * from that member, or to tell it something. Each has a thread, because a lost member or resolver
+ * must hold up neither the line to another nor a seal. See keeper_int.h.
  */
 #include "replication/driver/keeper_int.h"
 
@@ -11,6 +11,7 @@
 
 #include <endian.h>
 #include <poll.h>
+#include <stdio.h>
 #include <sys/eventfd.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
@@ -31,11 +32,13 @@ enum { STATUS_AT_WRITTEN = 1, STATUS_AT_FLUSHED = 9, STATUS_BYTES = 34 };
 struct pg_line {
     struct pg_keeper *keeper;
     char member[REPL_NAME_BYTES], conninfo[PG_VALUE_BYTES];
+    enum pg_line_kind kind;
+    char name[REPL_NAME_BYTES]; /* for a herald's session, under the keeper's lock; "" = none */
     uint64_t system_id;
     uint32_t segment_bytes;
     pthread_t thread;
     int wake_fd;
-    atomic_bool cancel, ended;
+    atomic_bool cancel, tried, ended;
     uint64_t wanted_ms; /* the driver's; all below is the thread's */
 
     struct repl_call call;
@@ -209,10 +212,13 @@ static bool stream(struct pg_line *line)
 static bool log_in(struct pg_line *line)
 {
     struct gtm_buf conninfo = {0};
-    gtm_buf_addf(&conninfo, "%s replication=true", line->conninfo);
+    bool streams = line->kind == PG_STREAM;
+    gtm_buf_addf(&conninfo, "%s%s", line->conninfo, streams ? " replication=true" : "");
     pg_allow(&line->pg, PG_ACT_MS);
-    line->conn = pg_open(&line->pg, &conninfo);
-    return line->conn && is_of_the_group(line);
+    line->conn = streams ? pg_open(&line->pg, &conninfo) : pg_open_session(&line->pg, &conninfo);
+    bool ok = line->conn && (!streams || is_of_the_group(line));
+    atomic_store(&line->tried, true);
+    return ok;
 }
 
 static void hang_up(struct pg_line *line)
@@ -221,9 +227,34 @@ static void hang_up(struct pg_line *line)
     line->conn = NULL;
 }
 
-static void *run(void *arg)
+static bool take_name(struct pg_line *line)
 {
-    struct pg_line *line = arg;
+    pthread_mutex_lock(&line->keeper->lock);
+    struct pg_path name = pg_path("%s", line->name);
+    pthread_mutex_unlock(&line->keeper->lock);
+    const char *had = PQparameterStatus(line->conn, "application_name");
+    if (!name.s[0] || (had && pg_same(had, name.s)))
+        return true;
+    pg_allow(&line->pg, PG_FAR_MS);
+    PGresult *r =
+        pg_query(&line->pg, line->conn, "SELECT set_config('application_name', $1, false)", name.s);
+    bool ok = r != NULL;
+    PQclear(r);
+    return ok;
+}
+
+static void run_herald(struct pg_line *line)
+{
+    while (!atomic_load(&line->cancel)) {
+        if (!(line->conn || log_in(line)) || !take_name(line))
+            hang_up(line);
+        if (!rest(line, AGAIN_MAX_MS))
+            hang_up(line);
+    }
+}
+
+static void run_stream(struct pg_line *line)
+{
     while (!atomic_load(&line->cancel)) {
         uint64_t began_ms = pg_now_ms(), pause_ms = AGAIN_MAX_MS;
         bool ordered = read_order(line), ok = true;
@@ -242,6 +273,12 @@ static void *run(void *arg)
         if (!rest(line, pause_ms))
             hang_up(line);
     }
+}
+
+static void *run(void *arg)
+{
+    struct pg_line *line = arg;
+    (line->kind == PG_STREAM ? run_stream : run_herald)(line);
     hang_up(line);
     atomic_store(&line->ended, true);
     return NULL;
@@ -256,7 +293,7 @@ static void free_line(struct pg_line *line)
     gtm_free(line);
 }
 
-static struct pg_line *start_line(struct pg *pg, int member)
+static struct pg_line *start_line(struct pg *pg, int member, enum pg_line_kind kind)
 {
     const struct repl_spec *spec = pg->call->spec;
     char name[REPL_NAME_BYTES];
@@ -264,54 +301,75 @@ static struct pg_line *start_line(struct pg *pg, int member)
     if (!line)
         return NULL;
     line->keeper = pg->keeper;
+    line->kind = kind;
     memcpy(line->member, spec->members[member].name, sizeof(line->member));
     line->system_id = pg->control.system_id;
     line->segment_bytes = pg->control.segment_bytes;
     line->wake_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     line->call.cancel = &line->cancel;
     line->pg.call = &line->call;
+    line->pg.version = pg->version;
     line->since_ms = pg_now_ms();
     if (line->wake_fd >= 0 && pg_keeper_name(spec, pg->call->me, name) &&
-        pg_conninfo(pg, member, name, line->conninfo) && pg_write_passfile(pg) &&
-        gtm_thread_start(&line->thread, run, line) == 0)
+        pg_conninfo(pg, member, kind == PG_STREAM ? name : PG_AGENT_NAME, line->conninfo) &&
+        pg_write_passfile(pg) && gtm_thread_start(&line->thread, run, line) == 0)
         return line;
     free_line(line);
     return NULL;
 }
 
-bool pg_want_line(struct pg *pg, int member)
+struct pg_line *pg_want_line(struct pg *pg, int member, enum pg_line_kind kind)
 {
     struct pg_line **place = NULL;
-    for (struct pg_line **at = pg->keeper->lines; at < pg->keeper->lines + PG_KEEPERS_MAX; at++) {
-        if (*at && !atomic_load(&(*at)->cancel) &&
+    for (struct pg_line **at = pg->keeper->lines; at < pg->keeper->lines + PG_LINES_MAX; at++) {
+        if (*at && (*at)->kind == kind && !atomic_load(&(*at)->cancel) &&
             pg_same((*at)->member, pg->call->spec->members[member].name)) {
             place = at;
             break;
         }
         place = *at ? place : at;
     }
-    if (!place || (!*place && !(*place = start_line(pg, member))))
-        return pg_fail(pg, GTM_ELIMIT, "its WAL keeper cannot open a connection to %s",
-                       pg->call->spec->members[member].name);
+    if (!place || (!*place && !(*place = start_line(pg, member, kind)))) {
+        gtm_error_set(&pg->err, GTM_ELIMIT, "its WAL keeper cannot open a connection to %s",
+                      pg->call->spec->members[member].name);
+        return NULL;
+    }
     (*place)->wanted_ms = pg_now_ms();
-    return true;
+    return *place;
+}
+
+void pg_await_line(struct pg *pg, const struct pg_line *line)
+{
+    while (line && !atomic_load(&line->tried))
+        if (!pg_pause(pg, "a login at the target"))
+            return;
+}
+
+void pg_name_line(struct pg_line *line, const char *name)
+{
+    if (!line)
+        return;
+    pthread_mutex_lock(&line->keeper->lock);
+    snprintf(line->name, sizeof(line->name), "%s", name);
+    pthread_mutex_unlock(&line->keeper->lock);
+    eventfd_write(line->wake_fd, 1);
 }
 
 void pg_wake_lines(const struct pg_keeper *keeper)
 {
-    for (size_t i = 0; i < PG_KEEPERS_MAX; i++)
+    for (size_t i = 0; i < PG_LINES_MAX; i++)
         if (keeper->lines[i])
             eventfd_write(keeper->lines[i]->wake_fd, 1);
 }
 
 void pg_end_lines(struct pg_keeper *keeper, bool all)
 {
-    for (struct pg_line **at = keeper->lines; at < keeper->lines + PG_KEEPERS_MAX; at++) {
+    for (struct pg_line **at = keeper->lines; at < keeper->lines + PG_LINES_MAX; at++) {
         struct pg_line *line = *at;
         if (!line)
             continue;
-        bool ends = all || (!pg_same(line->member, keeper->source) &&
-                            pg_now_ms() - line->wanted_ms > LINGER_MS);
+        bool streams = line->kind == PG_STREAM && pg_same(line->member, keeper->source);
+        bool ends = all || (!streams && pg_now_ms() - line->wanted_ms > LINGER_MS);
         if (ends && !atomic_exchange(&line->cancel, true))
             eventfd_write(line->wake_fd, 1);
         if (all || atomic_load(&line->ended)) {

@@ -84,6 +84,7 @@ static bool ask_status(struct pg *pg)
                             .a_commit_waits = pg_flag(r, 0, "a_commit_waits"),
                             .streaming = *pg_text(r, 0, "silent_ms") &&
                                          pg_number(r, 0, "silent_ms") <= REPL_SILENT_MS,
+                            .silent_ms = (uint32_t)pg_number(r, 0, "silent_ms"),
                             .restores = pg_flag(r, 0, "restores"),
                             .follows_latest = pg_flag(r, 0, "latest"),
                             .sender_port = (unsigned)pg_number(r, 0, "sender_port")};
@@ -255,6 +256,7 @@ static bool look_at_standby(struct pg *pg, const char *conf, struct repl_databas
     db->delayed = pg->status.delayed;
     db->upstream = find_upstream(pg, conf);
     db->streaming = pg->status.streaming;
+    db->silent_ms = pg->status.silent_ms;
     db->inherited = db->upstream == REPL_STRANGER && pg->status.sender_port && *pg->status.conninfo;
     db->still = db->upstream == REPL_NOBODY && pg_is_still(pg);
     if (!find_stamp(pg, db, findings))

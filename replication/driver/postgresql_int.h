@@ -95,6 +95,7 @@ struct pg_status {
     bool replay_idle;     /* it sleeps until it looks for WAL again */
     bool replay_blocked;  /* by a reader */
     bool awaits_stream, checkpointer_idle, a_commit_waits, streaming, restores, follows_latest;
+    uint32_t silent_ms;
     char sender_host[REPL_HOST_BYTES], slot[REPL_NAME_BYTES], herald[REPL_NAME_BYTES];
     unsigned sender_port;
     char conninfo[PG_VALUE_BYTES], standby_names[PG_VALUE_BYTES];
@@ -360,6 +361,8 @@ bool pg_forget_foreign_timelines(struct pg *pg);
 /* " -c statement_timeout=0" and its like, as far as that major version knows them. */
 const char *pg_no_timeouts(unsigned version);
 PGconn *pg_open(struct pg *pg, struct gtm_buf *conninfo); /* frees conninfo */
+/* The same for SQL, without the owner's time-outs. */
+PGconn *pg_open_session(struct pg *pg, struct gtm_buf *conninfo);
 PGconn *pg_connect_member(struct pg *pg, int member);
 /* As a standby would. */
 PGconn *pg_connect_sender(struct pg *pg, int member);

@@ -138,6 +138,11 @@ static PGconn *open_session(struct pg *pg, struct gtm_buf *conninfo, const char 
     return conn;
 }
 
+PGconn *pg_open_session(struct pg *pg, struct gtm_buf *conninfo)
+{
+    return open_session(pg, conninfo, OPTIONS);
+}
+
 static PGconn *connect_member(struct pg *pg, int member, bool replication)
 {
     char conninfo[PG_VALUE_BYTES];
@@ -145,7 +150,7 @@ static PGconn *connect_member(struct pg *pg, int member, bool replication)
     if (!pg_conninfo(pg, member, PG_AGENT_NAME, conninfo))
         return NULL;
     gtm_buf_addf(&buf, "%s%s", conninfo, replication ? " replication=true" : "");
-    return replication ? pg_open(pg, &buf) : open_session(pg, &buf, OPTIONS);
+    return replication ? pg_open(pg, &buf) : pg_open_session(pg, &buf);
 }
 
 PGconn *pg_connect_member(struct pg *pg, int member)

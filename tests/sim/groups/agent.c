@@ -19,7 +19,8 @@ static struct agent {
     uint32_t written_at;
     struct repl_action action; /* REPL_DO_NOTHING: the next turn is a look */
     struct repl_database found;
-    int held; /* records, at that look; a keeper that runs may get any number */
+    int held;        /* records, at that look; a keeper that runs may get any number */
+    int held_itself; /* its server alone */
     bool looks, begun;
     uint32_t looked_at, due_at;
     const char *failure;
@@ -110,6 +111,7 @@ static void report(int m, const struct repl_view *view)
             wake(T_PROCESS + m, agent->written_at + sim.latency_ms[m] - sim.now);
         return;
     }
+    agent->report.commit_ms = sim.far ? 40 : 0;
     agent->report.at_ms = view->wall_ms;
     repl_grant_stamp(&agent->mind.grant, view->boot_ms, &agent->report);
     if (sim.mutant == M_CONTROLLER_GRANTS && sim.suffers[F_STORM])
@@ -133,6 +135,7 @@ static void look(int m, const struct repl_view *view)
     if (!agent->looks) {
         driver_look(m, &agent->found);
         agent->held = agent->found.keeper.runs ? RECORDS : member_log(m)->length;
+        agent->held_itself = sim.db[m].log->length;
         check_served();
         agent->due_at =
             sim.now + (suffers(m, F_SLOW_LOOK) ? sim_between(0, one_in(4) ? 9000 : 900) : 0);
@@ -144,7 +147,8 @@ static void look(int m, const struct repl_view *view)
     }
     agent->looked_at = sim.now;
     mutant_member_next(&agent->mind, view, m, &agent->found, &agent->action, &agent->report);
-    check_report(m, &agent->report, agent->held);
+    bool sponsors = agent->found.keeper.runs && repl_is_heir(view->own, agent->found.keeper.member);
+    check_report(m, &agent->report, sponsors ? agent->held_itself : agent->held);
     if (agent->report.armed && !agent->action.kind && !agent->mind.last &&
         !has(view->own->resting, m))
         sim.db[m].tended = true;

@@ -35,9 +35,9 @@ static struct {
     int64_t lineage;         /* its last row */
     int8_t promoted[EPOCHS]; /* the member + 1 */
     uint64_t keyed[MEMBERS]; /* by acks: each set of voters that `sync` has asked for */
-    int8_t heirs[EPOCHS];    /* the same, of direct handovers, and whom each inherits from */
-    int8_t handers[EPOCHS];
-    int heir;             /* of the last */
+    int8_t heirs[EPOCHS];    /* the same, of direct moves, and the sponsor of each */
+    int8_t sponsors[EPOCHS];
+    int heir, sponsor;    /* of the last */
     uint32_t active;      /* members that have been ACTIVE */
     uint32_t promoted_at; /* automatically */
     uint32_t moved_at, rogue_since[MEMBERS];
@@ -97,10 +97,10 @@ static void check_seal_meets(void)
     bool inherited = timeline == own->direct.timeline;
     if (!inherited && (last->member != own->member || timeline != own->timeline))
         return;
-    /* The member that the store calls the primary is a seal by itself. */
-    if (inherited && !keeps(own->member, last) && sim.db[own->member].log->length)
+    /* The sponsor is a seal without the heir: by itself, or together with the old primary. */
+    if (inherited && !keeps(seen.sponsor, last) && sim.db[seen.sponsor].log->length)
         sim_fail(HEIR_MEETS, "%s lacks record %d of its heir, and would be a seal",
-                 sim_name(own->member), last->index + 1);
+                 sim_name(seen.sponsor), last->index + 1);
     unsigned lacking = 0;
     for (int m = 0; m < sim.members; m++)
         lacking += has(seal.voters & ~sim.put_back, m) && sim.db[m].log->length && !keeps(m, last);
@@ -178,7 +178,7 @@ static void check_promotion(const struct revision *before)
         }
     accepted &= before->op->accept_loss;
     bool lossy = own->loss.epoch == own->epoch;
-    bool two = before->own->direct.timeline && before->own->state == REPL_SEALING;
+    bool two = before->own->direct.timeline == before->own->timeline;
     if (lossy && !seen.restored)
         check_loss(before->own->member, accepted);
     if (lossy && !seen.restored && two)
@@ -247,7 +247,10 @@ void check_commit(const struct revision *before, bool lineage)
     if (moved && repl_is_heir(own, own->next)) {
         seen.heir = own->next;
         seen.heirs[own->epoch % EPOCHS] = (int8_t)(own->next + 1);
-        seen.handers[own->epoch % EPOCHS] = (int8_t)own->member;
+        seen.sponsor = own->state == REPL_HANDING
+                           ? own->member
+                           : __builtin_ctz(sync->seal.voters & ~repl_bit(own->next));
+        seen.sponsors[own->epoch % EPOCHS] = (int8_t)seen.sponsor;
     }
     if (moved && own->state == REPL_PROMOTING)
         check_promotion(before);
@@ -301,10 +304,10 @@ void check_action(int m, const struct repl_action *action)
                      sim_name(m), (int)action->epoch);
         *promoted = (int8_t)(m + 1);
     }
-    /* The claim of a direct handover is the key for one quorum: the old primary alone. */
+    /* The claim of a direct move is the key for one quorum: the sponsor alone. */
     bool inherits = action->kind == REPL_DO_PROMOTE &&
                     seen.heirs[action->epoch % EPOCHS] == m + 1 && action->quorum.acks == 1 &&
-                    action->quorum.voters == repl_bit(seen.handers[action->epoch % EPOCHS]);
+                    action->quorum.voters == repl_bit(seen.sponsors[action->epoch % EPOCHS]);
     if ((action->kind == REPL_DO_PROMOTE || action->kind == REPL_DO_ARM) && !inherits &&
         !(seen.keyed[action->quorum.acks] >> action->quorum.voters & 1))
         sim_fail(KEY_FIRST, "%s is set to %u acks of voters that the store never had", sim_name(m),

@@ -70,6 +70,7 @@ void driver_look_at_followers(int m, struct repl_database *ret)
             .replay_lag_ms = lag_ms(db, replayed),
             .flush_lag_bytes = (uint64_t)(db->log->length - flushed) * RECORD_BYTES,
             .replay_lag_bytes = (uint64_t)(db->log->length - replayed) * RECORD_BYTES,
+            .round_trip_ms = sim.far ? 40 : 0,
             .promised_ms = look_ms(m, db->confirmed_after[f])};
         if (ret->followers[f].connected)
             ret->followers[f].held_ms = look_ms(

@@ -65,6 +65,11 @@ const struct mutant_kind mutant_kinds[] = {
     {"h2-follows-heir", M_FOLLOWS_HEIR, HEIR_MEETS},
     {"h3-drops-old", M_RECORD_DROPS_OLD, SEAL_MEETS},
     {"h4-claim-undone", M_CLAIM_UNDONE, NOTHING_LOST},
+    {"t1-heir-untold", M_TAKES_OVER_UNTOLD, NOTHING_LOST},
+    {"t2-old-is-a-seal", M_OLD_IS_A_SEAL, NOTHING_LOST},
+    {"t3-drops-sponsor", M_RECORD_DROPS_SPONSOR, SEAL_MEETS},
+    {"t4-elects-another", M_ELECTS_BESIDE_HEIR, ONE_PROMOTION},
+    {"t5-void-by-silence", M_VOID_BY_SILENCE, NOTHING_LOST},
 };
 const int mutant_kinds_count = LENGTH(mutant_kinds);
 
@@ -114,6 +119,13 @@ static void mislead_on_silence(struct repl_world *world, struct repl_view *view)
     if (sim.mutant == M_CLAIM_UNDONE && own.state == REPL_HANDING && !repl_fresh(view, own.next)) {
         own.direct = (struct repl_direct){0};
         world->op_heard_ms = 1;
+    }
+    if (sim.mutant == M_OLD_IS_A_SEAL && own.direct.timeline == own.timeline)
+        own.direct.fork = (struct repl_position){0};
+    if (sim.mutant == M_ELECTS_BESIDE_HEIR && own.direct.fork.timeline &&
+        repl_is_heir(&own, own.next) && !repl_fresh(view, own.next)) {
+        own.direct = (struct repl_direct){0};
+        own.next = REPL_NOBODY;
     }
     view->own = &own;
     if (sim.mutant == M_NO_WAY_BACK && world->op) {
@@ -180,6 +192,14 @@ static bool spoil(const struct repl_view *view, struct repl_change *change)
     if (sim.mutant == M_RECORD_DROPS_OLD && promotes && view->own->direct.timeline &&
         repl_count(change->sync.seal.voters) > 1)
         change->sync.seal.voters = change->sync.database.voters &= ~repl_bit(view->own->member);
+    const struct repl_position fork = view->own->direct.fork;
+    if (sim.mutant == M_RECORD_DROPS_SPONSOR && promotes && fork.timeline &&
+        repl_is_heir(view->own, own->member))
+        change->sync.seal.voters = change->sync.database.voters = repl_bit(view->own->member);
+    if (sim.mutant == M_VOID_BY_SILENCE && fork.timeline && own->state == REPL_SEALING) {
+        own->direct = (struct repl_direct){0};
+        own->timeline = fork.timeline;
+    }
     /* "Grow: the database first; shrink: the key first", with W unchanged. */
     const struct repl_sync *was = view->sync;
     struct repl_sync *sync = &change->sync;
@@ -252,7 +272,8 @@ static const struct repl_view *mislead_on_keepers(const struct repl_view *view, 
     db->keeper.runs &= sim.mutant != M_SEALS_BESIDE_KEEPER || own->state != REPL_SEALING;
     if (sim.mutant == M_SEALS_AT_REPLAY && own->state == REPL_SEALING)
         db->received = db->position;
-    if (sim.mutant == M_HEIR_UNTOLD && repl_is_heir(own, me)) {
+    if (sim.mutant == (own->state == REPL_HANDING ? M_HEIR_UNTOLD : M_TAKES_OVER_UNTOLD) &&
+        repl_is_heir(own, me)) {
         db->handed_epoch = own->epoch;
         db->handed = db->position;
     }

@@ -135,7 +135,7 @@ static void unapplied_changes_thrown_away(void)
     fault_between(F_LINK_CUT, A, C, FOR_GOOD);
     sim_run(2000);
     suffer(F_HOST_LOST, A);
-    EXPECT(sim_until(another_acknowledges, 10000) && primary() == B);
+    EXPECT(sim_until(another_acknowledges, 10000) && sim.acked_by == B);
 }
 
 static void primary_demoted_without_the_store(void)
@@ -186,13 +186,19 @@ static void cut_off_primary_serves_its_side(void)
     EXPECT(sim.db[A].role == REPL_PRIMARY && sim.db[A].waiting_from == waiting_from);
 }
 
+/* An heir is waited for first, since it may be taking writes. */
+static bool parks_in_time(void)
+{
+    return sim_until(operation_is_parked, sim.head->own->direct.timeline ? 30000 : 20000);
+}
+
 static void second_site_waits_for_ever(void)
 {
     schedule_found(&(struct shape){.members = 3, .acks = 1, .go_on_alone = true});
     suffer(F_HOST_LOST, A);
     EXPECT(sim_until(is_sealing, 4000));
     suffer(F_HOST_LOST, B);
-    EXPECT(sim_until(operation_is_parked, 20000) && strstr(sim.head->op->why, "agent of b"));
+    EXPECT(parks_in_time() && strstr(sim.head->op->why, "agent of b"));
     sim_run(100);
     EXPECT(operator_says(AP, REPL_RESOLVE) && sim_until(another_acknowledges, 3000));
 }
@@ -220,7 +226,7 @@ static void failing_over_for_days(void)
     suffer(F_HOST_LOST, A);
     EXPECT(sim_until(is_sealing, 4000));
     suffer(F_DATABASE_HUNG, B);
-    EXPECT(sim_until(operation_is_parked, 20000));
+    EXPECT(parks_in_time());
     heals_unattended();
 }
 
@@ -277,7 +283,7 @@ static void way_back_refused(void)
     group_of(3);
     cut_off_a();
     heals_unattended();
-    EXPECT(begin(&repl_switchover, "a") && sim_until(group_is_whole, 5000) && primary() == A);
+    EXPECT(begin(&repl_switchover, "a") && sim_until(group_is_whole, 7000) && primary() == A);
 }
 
 static void standby_without_wal_stays_dead(void)

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Directed schedules for WAL keepers and direct handovers. Every agent has a keeper in them.
+ * Directed schedules for WAL keepers and direct moves. Every agent has a keeper in them.
  */
 #include "tests/sim/groups/scenarios.h"
 
@@ -76,7 +76,7 @@ void schedule_far_behind(void)
         fault_between(F_LINK_CUT, A, B, FOR_GOOD);
     sim_run(sim_between(0, 2000));
     suffer(F_HOST_LOST, A);
-    EXPECT(sim_until(another_acknowledges, 5000) && primary() == B);
+    EXPECT(sim_until(another_acknowledges, 5000) && sim.acked_by == B);
     EXPECT(keeper_confirmed(C, B) && sim.db[C].replayed < sim.db[C].log->length);
 }
 
@@ -250,6 +250,94 @@ void schedule_handover_breaks(void)
     }
 }
 
+/* --- direct failovers --- */
+
+static int sponsor_of(int heir)
+{
+    return heir == B ? C : B;
+}
+
+/* Returns the heir. */
+static int begin_takeover(enum fault loss)
+{
+    sim.far = true;
+    group_with_keepers(3);
+    suffer(loss, A);
+    EXPECT(sim_until(is_sealing, 5000) && sim.head->own->direct.fork.timeline);
+    return sim.broken ? B : sim.head->own->next;
+}
+
+static void failover_waits_for_the_store(void)
+{
+    int heir = begin_takeover(F_HOST_LOST);
+    hold_up_controllers(3000);
+    EXPECT(sim_until(another_acknowledges, 2500) && is_sealing());
+    EXPECT(sim_until(operation_has_ended, 6000) && primary() == heir && sim.head->own->epoch == 2);
+}
+
+/* The heir has written, and then only the old primary is left: that must wait for one of the two.
+ */
+static void old_primary_alone_replaces_an_heir(void)
+{
+    int heir = begin_takeover(F_HOST_CUT);
+    suffer(F_STORE_UNREACHED, heir);
+    sim_run(1500);
+    faults_heal();
+    suffer(F_HOST_LOST, heir);
+    fault(F_HOST_LOST, sponsor_of(heir), 30000);
+    sim_run(29000);
+    EXPECT(is_sealing());
+    sim_run(10000);
+    EXPECT(sim_until(goes_on, 10000));
+}
+
+/* The standbys hear of the claim only when the primary sends to them again. */
+static void primary_back_before_a_direct_seal_is_deposed(void)
+{
+    begin_takeover(F_STALL);
+    faults_heal();
+    fault(F_PROCESS_PAUSED, B, 1200);
+    fault(F_PROCESS_PAUSED, C, 1200);
+    bool revocable = sim.head->own->revocable;
+    EXPECT(sim_until(operation_has_ended, 8000));
+    EXPECT(!revocable || (primary() == A && !sim.did[A][REPL_DO_KILL]));
+}
+
+void schedule_takeover_breaks(void)
+{
+    static const enum fault losses[] = {F_HOST_LOST, F_HOST_CUT, F_STALL, F_DATABASE_HUNG};
+    static const enum fault kinds[] = {
+        F_HOST_LOST,       F_HOST_CUT,        F_PROCESS_DEAD,    F_PROCESS_PAUSED, F_ABORT,
+        F_NO_STREAM,       F_DATABASE_KILLED, F_RESTART_BY_HAND, F_REPLAY_STANDS,  F_STORE_UNHEARD,
+        F_STORE_UNREACHED, F_COPY_LATE,       F_PROMOTES_LATE,   F_ACTIONS_FAIL,   F_SLOW_LOOK,
+        F_RESOLVE,         F_RESTORE};
+    sim.far = true;
+    group_with_keepers(3);
+    if (one_in(2)) { /* so that the two differ */
+        fault(one_in(2) ? F_REPLAY_STANDS : F_SLOW_STREAM, B + any_of(2), 8000);
+        sim_run(sim_between(0, 1500));
+    }
+    suffer(losses[any_of(LENGTH(losses))], A);
+    sim_until(is_sealing, 5000);
+    if (!one_in(3))
+        faults_heal();
+    if (one_in(3))
+        hold_up_controllers(sim_between(500, 5000));
+    else if (!one_in(3))
+        fault(one_in(2) ? F_STORE_UNREACHED : F_STORE_UNHEARD, B + any_of(2),
+              sim_between(500, 25000));
+    for (int n = any_of(4); n > 0; n--) {
+        enum fault kind = kinds[any_of(LENGTH(kinds))];
+        sim_run(sim_between(0, one_in(2) ? 300 : one_in(2) ? 1500 : 12000));
+        fault(kind,
+              kind == F_ABORT || kind == F_RESOLVE ? EU
+              : one_in(5)                          ? A
+                                                   : B + any_of(2),
+              sim_between(10, 25000));
+    }
+    sim_run(sim_between(0, 25000));
+}
+
 const struct scenario keeper_scenarios[] = {
     SCENARIO(writes_lost_that_only_a_keeper_held),
     SCENARIO(writes_lost_with_the_keepers_agent),
@@ -266,6 +354,10 @@ const struct scenario keeper_scenarios[] = {
     SCENARIO(store_restored_in_a_handover),
     SCENARIO(heir_acknowledged_by_a_leftover_follower),
     SCENARIO(schedule_handover_breaks),
+    SCENARIO(failover_waits_for_the_store),
+    SCENARIO(old_primary_alone_replaces_an_heir),
+    SCENARIO(primary_back_before_a_direct_seal_is_deposed),
+    SCENARIO(schedule_takeover_breaks),
     SCENARIO(schedule_with_keepers),
 };
 const int keeper_scenarios_count = LENGTH(keeper_scenarios);

@@ -288,6 +288,8 @@ void schedule_by_chance(void)
         pooler_begin();
     if (kind < LENGTH(timed))
         timed[kind]();
+    else if (kind >= 38 && kind < 44)
+        schedule_takeover_breaks();
     else if (kind >= 44 && kind < 50)
         schedule_with_keepers();
     else if (kind >= 50 && kind < 60)

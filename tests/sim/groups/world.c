@@ -58,6 +58,7 @@ void sim_reset(uint64_t seed, enum mutant mutant, enum invariant only, bool trac
     sim.certifies = seed % 16 == 1; /* JSON is slow */
     sim.keepers = one_in(4) ? (one_in(2) ? sim_between(0, UINT32_MAX) : 0) : UINT32_MAX;
     sim.before_keepers = one_in(6);
+    sim.far = seed % 5 != 0;
     sim.now = BIRTH;
     for (int t = 0; t < TIMERS; t++)
         sim.timers[t] = NEVER;

@@ -134,7 +134,12 @@ enum mutant {
     M_HEIR_UNTOLD,
     M_FOLLOWS_HEIR,
     M_RECORD_DROPS_OLD,
-    M_CLAIM_UNDONE
+    M_CLAIM_UNDONE,
+    M_TAKES_OVER_UNTOLD,
+    M_OLD_IS_A_SEAL,
+    M_RECORD_DROPS_SPONSOR,
+    M_ELECTS_BESIDE_HEIR,
+    M_VOID_BY_SILENCE
 };
 
 /* --- a database --- */
@@ -302,6 +307,7 @@ struct world {
     uint32_t guards;     /* members that have one */
     uint32_t keepers;    /* the same; the other agents are of an older version */
     bool before_keepers; /* so is a controller */
+    bool far;            /* agents report round trips at which a direct failover pays */
     struct clock clocks[HOSTS];
     int members, region[HOSTS];
     uint32_t latency_ms[HOSTS];
@@ -570,6 +576,7 @@ extern const int scenarios_count, grant_scenarios_count, keeper_scenarios_count;
 void schedule_only_a_keeper_holds(void);
 void schedule_handover_breaks(void);
 void schedule_far_behind(void);
+void schedule_takeover_breaks(void);
 
 /* coverage.c */
 void cover_operation(const struct gtm_operation *before, const struct gtm_operation *op);

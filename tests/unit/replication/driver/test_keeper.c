@@ -98,9 +98,9 @@ static void the_heir_hears_of_the_stop_and_the_old_primary_acknowledges(void **s
 {
     sql(A, BIG_RECORD); /* so that C's WAL ends in an earlier segment than the timeline */
     call.moving = true;
-    call.keeper_peers = repl_bit(B);
+    call.keeper_peers = call.keeper_heirs = repl_bit(B);
     DO(A, CHECKPOINT);
-    call.keeper_peers = 0;
+    call.keeper_peers = call.keeper_heirs = 0;
     leader = REPL_NOBODY;
     DO(A, STOP);
     fork_at = look(A)->received;

@@ -1,0 +1,145 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * The direct failover: with two voters that are far away, the seal goes from one agent to the
+ * other, and the claim is the only commit in etcd that writes wait for. See core_int.h.
+ *
+ *     the claim names the heir, its timeline, and where its WAL ended by its last report (the fork)
+ *       ► both voters seal themselves; the other one, the sponsor, tells the heir's server so
+ *       ► the heir promotes itself, and the sponsor's WAL keeper acknowledges its commits
+ *       ► meanwhile a controller finds both sealed, and records the promotion
+ *
+ * The agents' side is that of a direct handover (handover.c), with the other voter in the old
+ * primary's place. No write is lost, because of these invariants:
+ *
+ *   T1  The heir promotes itself only when it is sealed exactly at the fork, and on the sponsor's
+ *       word, of this epoch, that it is sealed at the fork or before. These are all the voters, so
+ *       the heir has every earlier write, and the old primary can acknowledge no more.
+ *   T2  Until the promotion is recorded, the heir's only voter is the sponsor, so every such write
+ *       is on both. The old primary lacks them, so it is a seal only together with one of the two.
+ *   T3  The record gives the heir the timeline and the voters of the claim, among them the sponsor.
+ *   T4  Nobody else is promoted in this epoch. That is why the two may count as sealed while they
+ *       begin the heir's timeline. Any other outcome needs a new seal in the next epoch.
+ *   T5  The claim is void only when a voter is sealed beyond the fork, since T1 can then never
+ * hold. That happens when the old primary is back, so its failover can still be called off.
+ */
+#include "replication/core/core_int.h"
+
+/* Between nearer members two commits cost less than the chance to call the failover off. */
+#define FAR_MS 30u
+
+bool repl__suits_takeover(const struct repl_view *view)
+{
+    const struct repl_report *old = view->reports[view->own->member];
+    uint32_t voters = view->sync->seal.voters;
+    bool far = false;
+    if (!old || !view->spec->automatic || !repl__allows_heir(view) || repl_count(voters) != 2)
+        return false;
+    for (; voters; voters &= voters - 1) {
+        int m = __builtin_ctz(voters);
+        const struct repl_report *report = view->reports[m];
+        if (!report || !report->db.has_keeper)
+            return false;
+        far |= old->db.followers[m].round_trip_ms >= FAR_MS && report->commit_ms >= FAR_MS;
+    }
+    return far;
+}
+
+bool repl__is_within_fork(const struct repl_own *own, struct repl_position end)
+{
+    return end.timeline == own->direct.fork.timeline && end.lsn <= own->direct.fork.lsn;
+}
+
+/* --- the claim --- */
+
+/* A wrong guess is safe, but costs a second claim. */
+static bool is_ready(const struct repl__turn *t, int member, struct repl_position fork)
+{
+    const struct repl_report *report = repl__current(t, member);
+    return report && (repl__present(t->view) & ~t->view->own->resting & repl_bit(member)) &&
+           report->db.role == REPL_STANDBY && !report->db.streaming && !report->set_back &&
+           report->db.position.timeline == t->view->own->timeline &&
+           report->db.position.lsn <= fork.lsn;
+}
+
+void repl__name_heir(const struct repl__turn *t, uint32_t timeline)
+{
+    const struct repl_view *view = t->view;
+    struct repl_own *own = &t->change->own;
+    uint32_t well = repl__present(view) & ~own->resting & ~repl_bit(own->member);
+    int heir =
+        repl__furthest(view, repl__candidates(view, own->named) & well & ~repl__barred(view));
+    uint32_t other = view->sync->seal.voters & ~repl_bit(heir);
+    if (t->world->before_keepers || !repl__suits_takeover(view) || heir < 0 ||
+        repl_count(other) != 1)
+        return;
+    struct repl_position fork = view->reports[heir]->db.position;
+    uint32_t voters = repl_quorum_of(view->spec, heir, well).voters;
+    if (!is_ready(t, heir, fork) || !is_ready(t, __builtin_ctz(other), fork) ||
+        repl__replay_ms(view, heir) > REPL_SILENT_MS || !(voters & other) /* T3 */)
+        return;
+    own->next = heir;
+    own->direct = (struct repl_direct){timeline, voters, fork};
+}
+
+/* --- the step seal --- */
+
+/* Where that member's WAL of earlier epochs ends for good; zero if it has not said so. */
+static struct repl_position sealed_at(const struct repl__turn *t, int member)
+{
+    const struct repl_own *own = &t->change->own;
+    const struct repl_report *report = repl__current(t, member);
+    bool promoted = report && member == own->next && report->db.role == REPL_PRIMARY;
+    return promoted || (report && report->sealed && !report->set_back)
+               ? repl__heir_position(own, &report->db)
+               : (struct repl_position){0};
+}
+
+/* The voter that makes the claim void (T5), or REPL_NOBODY. */
+static int beyond_fork(const struct repl__turn *t)
+{
+    struct repl_position fork = t->change->own.direct.fork;
+    for (uint32_t set = t->view->sync->seal.voters; set; set &= set - 1) {
+        int m = __builtin_ctz(set);
+        struct repl_position end = sealed_at(t, m);
+        if (end.timeline == fork.timeline && end.lsn > fork.lsn && t->view->reports[m]->sealed)
+            return m;
+    }
+    return REPL_NOBODY;
+}
+
+enum gtm_look_word repl__look_takeover(struct repl__turn *t, struct gtm_look *look)
+{
+    const struct repl_own *own = &t->change->own;
+    const struct repl_spec *spec = t->view->spec;
+    int sponsor = repl__sponsor(own, t->view->sync), ahead = beyond_fork(t);
+    bool heir_is = repl_position_compare(sealed_at(t, own->next), own->direct.fork) == 0;
+    char set[REPL_SET_BYTES], at[REPL_POSITION_BYTES];
+    repl_place_text(spec, own->direct.fork, at);
+    if (ahead >= 0) {
+        repl__say(look->text, "%s has received WAL beyond %s, so %s does not promote itself",
+                  repl__name(t, ahead), at, repl__name(t, own->next));
+        return repl__done(look, "claim");
+    }
+    if (heir_is && repl__is_within_fork(own, sealed_at(t, sponsor))) {
+        t->chosen = own->next;
+        repl__say(look->text, "sealed: %s; nothing beyond %s was acknowledged, and %s takes over",
+                  repl_set_text(spec, t->view->sync->seal.voters, set), at,
+                  repl__name(t, own->next));
+        return repl__done(look, "promote");
+    }
+    repl__say(look->text, "%s has not said yet what it holds",
+              repl__name(t, heir_is ? sponsor : own->next));
+    return look->waited_ms > REPL_OVERDUE_MS ? repl__done(look, "claim") : GTM_LOOK_WAIT; /* T4 */
+}
+
+void repl__drop_heir(const struct repl__turn *t)
+{
+    struct repl_own *own = &t->change->own;
+    bool takeover = own->direct.fork.timeline;
+    if (takeover && beyond_fork(t) >= 0)
+        own->direct = (struct repl_direct){0};
+    else /* the heir may have begun it */
+        own->timeline = own->direct.timeline;
+    if (takeover) /* nobody has asked for that member */
+        own->next = REPL_NOBODY;
+}
