@@ -343,6 +343,7 @@ static bool add_try(struct etcdc__call *call, size_t endpoint, bool extends)
                                .next = call->tries,
                                .endpoint = endpoint,
                                .began_ns = gtm_mono_ns(call->client->clock),
+                               .known_term = call->client->raft_term,
                                .extends = extends};
     call->tries = try;
     call->tried |= 1u << endpoint;

@@ -41,8 +41,9 @@ struct etcdc__try {
     } state;
     struct gtm_http_request *request;
     uint64_t began_ns, token_made;
-    bool replaced; /* by a later try at the same endpoint; its answer still counts */
-    bool extends;  /* sending it may move the call's deadline */
+    uint64_t known_term; /* the highest raft term that the client knew when this began */
+    bool replaced;       /* by a later try at the same endpoint; its answer still counts */
+    bool extends;        /* sending it may move the call's deadline */
 };
 
 struct etcdc__call {

@@ -76,10 +76,15 @@ static void answered(struct etcdc__try *try, const struct gtm_http_result *resul
         code = etcdc__decode(call->kind, json, result->body_len, &got);
     gtm_json_free(json);
     bool whole = !said && (code == ETCDC_OK || code == ETCDC_E_LEASE_NOT_FOUND);
+    /* An answer that has waited through an election may carry the term of its beginning. */
+    struct etcdc_header header = got.answer.header;
+    if (try->known_term && header.raft_term >= try->known_term &&
+        header.raft_term < client->raft_term)
+        header.raft_term = 0;
     if (whole && call->leader_check)
-        etcdc__quorum_says(client, &got.answer.header);
+        etcdc__quorum_says(client, &header);
     if (whole) {
-        int judged = etcdc__check_header(client, try->endpoint, &got.answer.header, text);
+        int judged = etcdc__check_header(client, try->endpoint, &header, text);
         /* A write that was agreed on is a fact, whoever told it. */
         if (judged == ETCDC_OK)
             answered_well(try, result);

@@ -67,6 +67,17 @@ static void assert_near_answered(void)
     assert_string_equal(near_info().error, "");
 }
 
+static void an_answer_that_waited_through_an_election_is_not_stale(void **state)
+{
+    open_both(&(struct etcdc_opts){.call_ms = 15000});
+    assert_int_equal(etcd_client_get(&c, "k", 0), ETCDC_OK);
+    fake_gateway_set(near, &(struct fake_script){.body = OK_BODY, .delay_ms = 1500});
+    fake_gateway_is(far, 77, 6, "3.4.23", false); /* the second try learns of that term */
+    c.done = 0;
+    start_put(ETCDC_IDEMPOTENT);
+    assert_near_answered();
+}
+
 static void a_second_try_goes_beside_the_first(void **state)
 {
     open_both(&(struct etcdc_opts){.call_ms = 15000});
@@ -183,6 +194,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_teardown(a_second_try_goes_beside_the_first, close_both),
+        cmocka_unit_test_teardown(an_answer_that_waited_through_an_election_is_not_stale,
+                                  close_both),
         cmocka_unit_test_teardown(what_the_old_leader_lost_is_sent_again, close_both),
         cmocka_unit_test_teardown(a_plain_write_is_never_sent_again, close_both),
         cmocka_unit_test_teardown(a_plain_write_that_was_not_sent_goes_to_the_next_member,
