@@ -97,6 +97,10 @@ int gtm_store_etcd_open(const struct gtm_store_etcd_opts *opts, int lock_fd,
                         struct gtm_store **ret_store, struct gtm_error *ret_damage,
                         struct gtm_error *err) GTM_MUST_CHECK;
 void gtm_store_etcd_info(const struct gtm_store *store, struct gtm_store_etcd_info *ret_info);
+/* Gives a commit that waits for etcd, and whose first change puts `key`, a newer value for it. If
+ * it then succeeds, either value was written: read the key. Copies value. False: no such commit is
+ * on the wire, or it was amended before. */
+bool gtm_store_etcd_amend(struct gtm_store *store, const char *key, const char *value);
 /* Since when it is FRESH, by the monotonic clock; 0 = it is not. */
 uint64_t gtm_store_etcd_linked_ms(const struct gtm_store *store);
 /* Of "store/id", as in the info. */

@@ -213,7 +213,7 @@ static void on_commit(void *arg, const struct etcdc_answer *answer)
     struct etcd__store *store = txn->store;
     uint64_t now = gtm_mono_ms(store->clock);
     etcd__wrote(store, txn->leased, answer->code, answer->text);
-    txn->maybe = answer->repeated || etcdc_class(answer->code) == ETCDC_AMBIGUOUS;
+    txn->maybe = txn->amended || answer->repeated || etcdc_class(answer->code) == ETCDC_AMBIGUOUS;
     if (answer->code == ETCDC_OK && answer->succeeded) {
         etcd__happened(txn, answer->header.revision);
     } else if (answer->code == ETCDC_OK) {
@@ -253,6 +253,10 @@ static void send(struct etcd__txn *txn)
         out ? etcdc_commit(store->client, out, ETCDC_IDEMPOTENT, on_commit, txn) : ETCDC_E_NOMEM;
     if (rc == ETCDC_OK)
         return;
+    if (txn->amended) {
+        look_next(txn);
+        return;
+    }
     etcd__error(rc, rc == ETCDC_E_ARG ? "too large for one transaction" : "", &txn->commit->err);
     etcd__settled(txn, ETCD__DONE);
 }
@@ -433,6 +437,29 @@ int etcd__commit(struct gtm_store *base, const struct gtm_store_change *changes,
     store->queued_bytes += c->bytes;
     gtm_timer_soon(store->commit_timer, 0);
     return GTM_OK;
+}
+
+/* Both copies compare the same revision of their slot, so at most one of them happens. */
+bool gtm_store_etcd_amend(struct gtm_store *base, const char *key, const char *value)
+{
+    struct etcd__store *store = etcd__of(base);
+    struct etcd__txn *txn = store->flight;
+    while (txn && (txn->stage != ETCD__SENT || strcmp(txn->commit->changes[0].key, key) != 0))
+        txn = txn->next;
+    size_t len = strlen(value);
+    if (!txn || txn->amended || txn->leased || txn->commit->changes[0].kind != GTM_STORE_PUT ||
+        !etcd__may_write(store) || !gtm_store_value_ok(value, len))
+        return false;
+    char *copy = gtm_strdup(value);
+    if (!copy)
+        return false;
+    gtm_free(txn->commit->values[0]);
+    txn->commit->values[0] = copy;
+    txn->commit->changes[0].value_len = len;
+    txn->amended = true;
+    etcdc_cancel(store->client, txn);
+    send(txn);
+    return true;
 }
 
 void etcd__commits_stop(struct etcd__store *store)

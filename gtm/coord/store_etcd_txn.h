@@ -33,6 +33,7 @@ struct etcd__txn {
     bool marked;   /* its keys, in store->busy */
     bool leased;   /* it writes something with this node's lease */
     bool maybe;    /* a copy of it whose answer is not known may have happened, or may yet */
+    bool amended;  /* a copy with another value was taken off the wire */
     int64_t as_of; /* WAIT: until the copy is of this revision, or shows: */
     int64_t see[]; /* each change's key at this revision or a later one, ABSENT, or as ANY */
 };

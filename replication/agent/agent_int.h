@@ -35,8 +35,10 @@ struct agent__reporter {
     struct repl_report latest, sent;
     bool has_latest;
     bool in_flight, failing;
+    bool amended;               /* the last commit has written `sent`, or the one before */
     uint64_t sent_ms, retry_ms; /* retry: after sent_ms, while it is failing */
     uint64_t held_ms;           /* since when reports have been premature; 0 = they are not */
+    uint64_t written_ms;        /* when the last commit ended */
     uint32_t commit_ms;
 };
 

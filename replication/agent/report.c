@@ -8,6 +8,7 @@
 
 #include "gtm/base/backoff.h"
 #include "gtm/base/mem.h"
+#include "gtm/coord/store_etcd.h"
 #include "replication/core/documents.h"
 
 #include <stdio.h>
@@ -102,6 +103,7 @@ static void on_written(void *arg, const struct gtm_store_result *result)
         r->commit_ms = repl_usual_ms(r->commit_ms, agent__now_ms(m) - r->sent_ms);
     r->retry_ms = r->failing ? gtm_jitter_ms(RETRY_MS, gtm_chance()) : 0;
     r->in_flight = false;
+    r->written_ms = agent__now_ms(m);
     gtm_timer_soon(r->timer, 0);
 }
 
@@ -121,12 +123,44 @@ static void send_report(struct agent__member *m, uint64_t boot_ms, struct repl_r
     r->sent = *report;
     r->sent_ms = agent__now_ms(m);
     r->in_flight = true;
+    r->amended = false;
     int rc = text ? gtm_store_commit(m->agent->store, &put, 1, on_written, m) : GTM_ENOMEM;
     gtm_free(text);
     if (rc != GTM_OK) {
         gtm_error_set(&err, rc, "%s", gtm_err_text(rc));
         on_written(m, &(struct gtm_store_result){.code = rc, .err = &err});
     }
+}
+
+/* When etcd's leader is lost with the primary, a standby's report waits for the election. It would
+ * then say that the primary still sends, and the failover would wait for a second commit. */
+static void amend_report(struct agent__member *m, const struct repl_view *view,
+                         struct repl_report *report)
+{
+    struct agent__reporter *r = &m->reporter;
+    char key[REPL_KEY_BYTES];
+    if (r->amended || view->now_ms - r->sent_ms < MOMENT_MS + (uint64_t)r->commit_ms ||
+        report->db.role != REPL_STANDBY || r->sent.db.streaming == report->db.streaming)
+        return;
+    repl_key(m->config->group, "member", m->config->member, key);
+    repl_grant_stamp(&m->mind.grant, view->boot_ms, report);
+    char *text = repl_report_print(&r->spec, report);
+    r->amended = true;
+    r->sent = *report;
+    if (text)
+        gtm_store_etcd_amend(m->agent->store, key, text); /* next_ms sees whether it did */
+    gtm_free(text);
+}
+
+/* When the next report is due if it has no news. */
+static uint64_t next_ms(const struct agent__reporter *r, const struct repl_report *stored)
+{
+    if (r->failing)
+        return r->sent_ms + r->retry_ms;
+    if (!r->amended)
+        return r->sent_ms + REPL_REPORT_MS;
+    /* The report of a seal must not queue behind one that says nothing new. */
+    return stored && stored->sent_ms == r->sent.sent_ms ? r->written_ms + REPL_REPORT_MS / 2 : 0;
 }
 
 static void on_timer(void *arg)
@@ -151,9 +185,11 @@ static void on_timer(void *arg)
     agent__tell(m, report.trouble);
     if (!group.trial)
         repl_grant_renew(&m->mind, &group.view, me);
-    if (r->in_flight)
+    if (r->in_flight) {
+        amend_report(m, &group.view, &report);
         return;
-    uint64_t due_ms = r->sent_ms + (r->failing ? r->retry_ms : REPL_REPORT_MS);
+    }
+    uint64_t due_ms = next_ms(r, group.view.reports[me]);
     if (!repl_report_is_premature(&group.view, me, &report))
         r->held_ms = 0;
     else if (!r->held_ms)

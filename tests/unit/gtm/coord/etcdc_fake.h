@@ -47,7 +47,7 @@ struct fake_answer {
     char *bytes[FAKE_OPS * 2];
     size_t kvs_count, bytes_count;
 };
-enum fake_loss { FAKE_NONE = 0, FAKE_LOST_BEFORE, FAKE_LOST_AFTER, FAKE_LATE };
+enum fake_loss { FAKE_NONE = 0, FAKE_LOST_BEFORE, FAKE_LOST_AFTER, FAKE_LATE, FAKE_STUCK };
 
 struct etcdc_watch {
     etcdc_watch_fn *cb;
@@ -487,6 +487,11 @@ static inline void fake_apply(struct etcdc_txn *txn, struct fake_answer *a)
 int etcdc_commit(struct etcdc *client, struct etcdc_txn *txn, unsigned flags, etcdc_done_fn *done,
                  void *arg)
 {
+    if (fake.losses && fake.loss == FAKE_STUCK) { /* as FAKE_LATE, but without any answer */
+        fake.losses--;
+        fake.late = txn;
+        return ETCDC_OK;
+    }
     struct fake_answer *a = fake_answer(arg, done);
     bool spared = fake.others && fake.commits % 2;
     enum fake_loss loss = fake.losses && !spared ? fake.loss : FAKE_NONE;

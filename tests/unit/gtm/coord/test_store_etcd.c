@@ -158,6 +158,30 @@ static void what_was_said_not_to_happen_never_does(void **state)
     assert_value("d/1", "2");
 }
 
+static void an_amended_commit_writes_one_of_its_values_once(void **state)
+{
+    for (int first_wins = 0; first_wins < 2; first_wins++) {
+        struct outcome o = {0};
+        struct gtm_store_change c = put("d/1", "1", GTM_STORE_ANY);
+        must_put("d/1", "0");
+        assert_false(gtm_store_etcd_amend(store, "d/1", "2"));
+        fake.loss = FAKE_STUCK;
+        fake.losses = 1;
+        assert_int_equal(gtm_store_commit(store, &c, 1, done, &o), 0);
+        for (int i = 0; i < 1000 && !fake.late; i++)
+            run(5);
+        if (first_wins)
+            fake_land();
+        assert_true(gtm_store_etcd_amend(store, "d/1", "2"));
+        assert_false(gtm_store_etcd_amend(store, "d/1", "3"));
+        wait_done(&o);
+        if (!first_wins)
+            fake_land();
+        assert_true(o.code == 0 && o.calls == 1 && o.revision == fake_get("d/1")->mod);
+        assert_value("d/1", first_wins ? "1" : "2");
+    }
+}
+
 static void unanswered_questions_end(void **state)
 {
     fake.loss = FAKE_LOST_BEFORE;
@@ -404,6 +428,7 @@ int main(void)
         OPEN_TEST(done_does_not_wait_for_ever),
         OPEN_TEST(leased_keys_need_a_session),
         OPEN_TEST(a_lost_answer_is_looked_up),
+        OPEN_TEST(an_amended_commit_writes_one_of_its_values_once),
         OPEN_TEST(what_was_said_not_to_happen_never_does),
         OPEN_TEST(unanswered_questions_end),
         OPEN_TEST(order_is_kept_for_a_key),
