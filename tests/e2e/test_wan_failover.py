@@ -1,17 +1,19 @@
 # SPDX-License-Identifier: Apache-2.0
 """A PostgreSQL group on the WAN bed (tests/wan) moves safely at the default settings, and the bed's checks can fail."""
+import pathlib
 import random
+import signal
 import sys
 
-from harness import ROOT
+from harness import ROOT, wait_for
 from lengths import long
 
 sys.path.insert(0, str(ROOT / "tests" / "wan"))
 
-from wan_bed import Setup  # noqa: E402
+from wan_bed import NAMES, PATIENCE_S, Setup  # noqa: E402
 from wan_gtm import GtmBed  # noqa: E402
 from wan_history import History, longest_gap  # noqa: E402
-from wan_rounds import A, B, Round  # noqa: E402
+from wan_rounds import A, B, C, Round  # noqa: E402
 
 
 def history(*lines):
@@ -42,6 +44,7 @@ def assert_safe(bed, primary):
 
 def test_a_switchover_and_a_lost_region_keep_every_row():
     with GtmBed(Setup(rate=0)) as bed:
+        assert bed.prepare_switch(A, B) > 0.35  # the first forecast knows that it takes five round trips at least
         bed.switch(A, B)
         bed.wait_writes(0, but=A)
         assert bed.wait_whole() == B
@@ -61,5 +64,24 @@ def test_a_switchover_and_a_lost_region_keep_every_row():
 def test_cuts_and_a_second_failure_under_load_keep_every_row():
     with GtmBed(Setup(rate=20, scale=1)) as bed:
         for event in ("cut_out", "cut_in", "after_switchover", "after_failover"):
-            found = Round(bed, random.Random(1), {}).play(event)
+            found = Round(bed, random.Random(event), {}).play(event)
             assert found["rows"] and (found["lost"], found["second_primary"]) == (0, 0), (event, found)
+
+
+@long
+def test_the_heir_of_a_failover_writes_while_no_node_runs():
+    with GtmBed(Setup(rate=0)) as bed:
+        def claimed():
+            return any('"state":"SEALING"' in (bed.dir / f"agent-{NAMES[r]}.log").read_text() for r in (B, C))
+        nodes = [pid for r in (B, C) for pid in bed.pids(r, "gtmd") if f"gtm-{NAMES[r]}.yaml" in pathlib.Path(f"/proc/{pid}/cmdline").read_text()]
+        bed.lose_region(A)
+        wait_for(claimed, "an agent has heard of the claim", PATIENCE_S, every_s=0.005)
+        bed.signal(nodes, signal.SIGSTOP)
+        heir = bed.wait_writes(0, but=A, deadline_s=20, everybody=False).member
+        bed.signal(nodes, signal.SIGCONT)
+        done, = wait_for(lambda: [o for o in bed.operations(heir, 0) if o["state"] == "DONE"], "the failover is done", PATIENCE_S, every_s=0.2)
+        assert done["to"] == f"pg-{NAMES[heir]}" and "direct" in [step["name"] for step in done["steps"]]
+        assert_safe(bed, heir)
+        bed.write("proof.json", bed.ctl(heir, "operation", "export", done["id"]).stdout)
+        checked = bed.ctl(heir, "operation", "verify", "proof.json")
+        assert checked.returncode == 0 and "PROVEN" in checked.stdout, checked

@@ -177,6 +177,11 @@ class GtmBed(Bed):
                 len(group["voters"]) == voters and (not self.guards or all(m["guarded"] for m in group["members"])) and
                 all(p["member"] == group["writer"] for p in group.get("poolers", ())))
 
+    def prepare_switch(self, source, target):
+        """A dry run. Returns its forecast."""
+        ran = self.ctl(source, "switchover", "run", "orders", "--to", f"pg-{NAMES[target]}", "--dry-run", "-o", "json")
+        return None if ran.returncode else json.loads(ran.stdout)["item"]["forecast"]["outage_seconds"]
+
     def switch(self, source, target, *flags):
         member = f"pg-{NAMES[target]}"
         self.insist(source, "switchover", "run", "orders", "--to", member, "--yes", *flags, done=lambda: self.group(source).get("writer") == member)

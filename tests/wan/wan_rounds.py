@@ -30,8 +30,8 @@ class Round:
 
     def play(self, event):
         bed = self.bed
+        lost, doubled = set(bed.lost(bed.wait_whole())), len(bed.history.second_primary())  # so the way home counts, too
         self.prepare(B if event == "switchback" else A, {"switchback": A, "switchover": B, "after_switchover": B}.get(event))
-        lost, doubled = set(bed.lost(self.primary)), len(bed.history.second_primary())
         start = self.began = time.time()
         bed.wan.late_ms()
         getattr(self, event)()
@@ -58,8 +58,8 @@ class Round:
             bed.switch(primary, home)
             bed.wait_writes(time.time(), but=primary)
         self.primary = home
-        if target is not None:
-            bed.prepare_switch(home, target)
+        if target is not None and (forecast_s := bed.prepare_switch(home, target)):
+            self.found["forecast_s"] = forecast_s
         bed.move_etcd_leader(A)
         bed.fill_segment(home, self.chance.random())
         bed.wait_whole()
@@ -158,7 +158,8 @@ class Round:
         self.second_failure(self.bed.wait_writes(time.time(), but=A, everybody=False), returning=A)
 
     def second_failure(self, first_write, returning=None):
-        time.sleep(max(0.0, first_write.ended + 2 * self.chance.random() - time.time()))
+        """Half of them come within 0.25 s, when etcd may have no record of the promotion yet."""
+        time.sleep(max(0.0, first_write.ended + 2 * self.chance.random() ** 3 - time.time()))
         self.lose(first_write.member)
         self.found["after_first_write_s"] = self.began - first_write.ended
         if returning is not None:

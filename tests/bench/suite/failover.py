@@ -157,6 +157,7 @@ def unsafe(scenario, found):
 
 def line(found):
     words = {"gap_s": "gap {:.2f} s", "named_s": "by name {:.2f}", "pooled_s": "pooled {:.2f}", "pooled_failed": "{} failed", "to": "to {}",
+             "forecast_s": "forecast {:.2f}",
              "rejoin_s": "rejoin {:.1f}", "after_first_write_s": "{:.2f} s after the first write", "waited_for_region": "waited for the region: {}",
              "lost": "lost {}", "second_primary": "by a second primary {}", "stale_reads": "stale reads {}", "late_ms": "wire late {:.0f} ms",
              "load": "load {:.1f}", "failed": "FAILED: {}", "logs": "logs in {}"}
@@ -190,16 +191,16 @@ def tell(report, results):
     def bar(what, pair, most):
         report.bar(what, cell(pair) + " s", pair[0] <= most[0] and pair[1] <= most[1], "median ≤ {:g} s, worst ≤ {:g} s".format(*most))
     for (name, event, system), rounds in groups.items():
-        title = SCENARIOS[name].title + WAYS.get(event, "")
+        title, whole = SCENARIOS[name].title + WAYS.get(event, ""), not any("failed" in r for r in rounds)
         rows.append([title, system, len(rounds), sum("failed" in r for r in rounds),
                      *(cell(times(rounds, key)) for key in ("gap_s", "named_s", "pooled_s", "rejoin_s")),
                      *(total(rounds, key) for key in ("rows", "lost", "second_primary"))])
         if system == GTM and SCENARIOS[name].bar_s:
             bar(title, times(rounds, "gap_s"), SCENARIOS[name].bar_s)
         if name == "pooled-switchover":
-            report.bar(f"{title}: failed transactions", str(total(rounds, "pooled_failed")), not total(rounds, "pooled_failed"), "0")
+            report.bar(f"{title}: failed transactions", str(total(rounds, "pooled_failed")), whole and not total(rounds, "pooled_failed"), "0")
         if name == "etcd" and system == GTM:
-            report.bar(f"{title}: promotions", str(total(rounds, "promotions")), not total(rounds, "promotions"), "0")
+            report.bar(f"{title}: promotions", str(total(rounds, "promotions")), whole and not total(rounds, "promotions"), "0")
     if rejoin := times([r for r in ours if SCENARIOS[r["scenario"]].bar_s in (LOST_S, SOON_S)], "rejoin_s"):
         bar("old primary back → two voters again", rejoin, REJOIN_S)
     wrong, unchecked = sum(unsafe(r["scenario"], r) for r in ours), sum("failed" in r for r in ours)
