@@ -41,7 +41,7 @@ struct gtm_groups_opts {
     bool (*serves)(void *ctx, int64_t rev, const char *sha256);
     /* Is a node registered whose version does not run such groups? */
     bool (*older)(void *ctx, enum gtm_groups_level level, char ret_node[REPL_NAME_BYTES]);
-    /* Is one registered that knows no direct handover? NULL: none is. */
+    /* Is one registered that knows no direct handover or failover? NULL: none is. */
     bool (*before_keepers)(void *ctx);
     /* All agents have fallen silent: a write of this node's shows whether etcd is the cause. */
     void (*try_store)(void *ctx);

@@ -63,7 +63,8 @@ bool repl__set_back(struct repl_mind *mind, const struct repl_view *view, int me
     bool runs = db->role == REPL_PRIMARY || db->role == REPL_STANDBY;
     bool less = repl_position_compare(db->position, mind->reached) < 0;
     if (runs && db->system_id == own->system_id && !mind->memory.tainted &&
-        db->position.timeline <= own->timeline && (!less || has_caught_up(view, db))) {
+        (db->position.timeline <= own->timeline || db->position.timeline == own->direct.timeline) &&
+        (!less || has_caught_up(view, db))) {
         mind->reached = db->position;
         return false;
     }

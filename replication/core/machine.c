@@ -384,8 +384,9 @@ static int resolve(const struct repl_view *view, struct repl_change *ret, struct
         if (repl__by_hand(view, m) && (m == view->own->named || m == view->own->member ||
                                        (repl__candidates(view, view->own->named) & repl_bit(m))))
             to = ret->own.next = m;
-    /* It is back from its disk: no seal reads from that what it had acknowledged. */
-    if (to < 0 && repl_traits(view->spec)->in_memory)
+    /* It is back from its disk: no seal reads from that what it had acknowledged. Or it lacks
+     * what the heir of a direct failover may have written. */
+    if (to < 0 && (repl_traits(view->spec)->in_memory || view->own->direct.fork.timeline))
         to = repl__furthest(view, repl__present(view));
     if (to < 0)
         return gtm_error_set(err, GTM_ESTATE, "no member is there to go on with: start one");

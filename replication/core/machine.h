@@ -13,7 +13,8 @@
  * keeper.h, handover.c and takeover.c show that it still holds when an agent acknowledges for its
  * database, and when the target of a switchover or failover promotes itself.
  * Between seal and elect a strict group has the step fence, which may (grant.h); and a failover
- * that may not begin by itself has the step approve before its gate.
+ * that may not begin by itself has the step approve before its gate. A direct failover has the step
+ * direct in the place of elect.
  */
 #ifndef GTM_REPLICATION_CORE_MACHINE_H
 #define GTM_REPLICATION_CORE_MACHINE_H

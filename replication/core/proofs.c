@@ -240,6 +240,15 @@ static void check_fence(const struct repl_record *r, bool whole, struct gtm_json
                             : "an operator's word");
 }
 
+static bool rests_on_heir(const struct repl_record *r)
+{
+    int heir = r->then.member;
+    uint32_t other = r->sync.seal.voters & ~repl_bit(heir);
+    return r->reports[heir].db.role == REPL_PRIMARY && is_sealed(r, heir) &&
+           repl_position_compare(end_of_chosen(r), r->own.direct.fork) == 0 && other &&
+           (!is_sealed(r, __builtin_ctz(other)) || r->reports[__builtin_ctz(other)].set_back);
+}
+
 static void check_election(const struct gtm_operation *op, const struct repl_record *r,
                            struct gtm_json *result)
 {
@@ -250,6 +259,13 @@ static void check_election(const struct gtm_operation *op, const struct repl_rec
     enum repl_claim_word lacks = admitted ? REPL_UNPROVEN : REPL_FALSE;
     struct repl_position need = r->own.floor, end = end_of_chosen(r);
     char has[REPL_POSITION_BYTES], most[REPL_POSITION_BYTES];
+    if (rests_on_heir(r)) {
+        claim(result, "seal", REPL_UNPROVEN,
+              "%s had promoted itself, which its agent does only when the other voter is sealed; "
+              "but that one's report is missing",
+              to);
+        return;
+    }
     uint32_t witnesses = check_seal(r, lacks, result);
     for (int m = 0; m < r->spec.members_count; m++) {
         struct repl_position at = m == r->then.member ? end : r->reports[m].db.position;

@@ -144,12 +144,9 @@ static int awaits_replay(const struct repl__turn *t, const struct gtm_operation 
     return another ? REPL_NOBODY : repl__awaits_replay(t->view, own, ready);
 }
 
-static enum gtm_look_word look_seal(void *ctx, const struct gtm_operation *op,
-                                    struct gtm_look *look)
+static enum gtm_look_word await_seal(const struct repl__turn *t, const struct gtm_operation *op,
+                                     struct gtm_look *look)
 {
-    struct repl__turn *t = ctx;
-    if (repl_is_heir(&t->change->own, t->change->own.next))
-        return repl__look_takeover(t, look);
     struct repl__proof proof = repl__prove(t->view, &t->change->own);
     uint32_t present = repl__present(t->view);
     char set[REPL_SET_BYTES], at[REPL_POSITION_BYTES];
@@ -191,6 +188,25 @@ static enum gtm_look_word look_seal(void *ctx, const struct gtm_operation *op,
     }
     repl__say_missed(t->view, coming ? proof.sealed : working, look->text);
     return coming || look->waited_ms <= MISSED_MS ? GTM_LOOK_WAIT : GTM_LOOK_STUCK;
+}
+
+/* An older node that starts now knows of no heir. It leaves alone a step that it does not know. */
+static enum gtm_look_word look_seal(void *ctx, const struct gtm_operation *op,
+                                    struct gtm_look *look)
+{
+    const struct repl__turn *t = ctx;
+    if (!t->change->own.direct.timeline)
+        return await_seal(t, op, look);
+    repl__say(look->text, "the standbys are told to drop %s", repl__name(t, t->change->own.member));
+    return repl__done(look, "direct");
+}
+
+static enum gtm_look_word look_direct(void *ctx, const struct gtm_operation *op,
+                                      struct gtm_look *look)
+{
+    struct repl__turn *t = ctx;
+    const struct repl_own *own = &t->change->own;
+    return repl_is_heir(own, own->next) ? repl__look_takeover(t, look) : await_seal(t, op, look);
 }
 
 /* --- who is next --- */
@@ -481,7 +497,9 @@ static enum gtm_look_word look_verify(void *ctx, const struct gtm_operation *op,
 /* clang-format off */
 #define SHARED_STEPS \
     {"seal", "Standbys drop the old primary, and say what they hold. With N - W + 1 voters sealed it can acknowledge nothing more.", \
-     "elect fence promote claim", REPLAY_MS, act_seal, look_seal, undo, repl__forecast_replay}, \
+     "elect fence direct", REPLAY_MS, act_seal, look_seal, undo, repl__forecast_replay}, \
+    {"direct", "Waits for the seal when a claim has let a member promote itself. If that member does not within ten seconds, the next epoch seals it too.", \
+     "promote claim elect fence", REPLAY_MS, NULL, look_direct, NULL, NULL}, \
     {"fence", "Where the seal is not enough: the old primary's agent says that it has stopped, or its grant is waited out.", \
      "elect seal", MISSED_MS, NULL, repl__look_fence, undo, repl__forecast_fence}, \
     {"elect", "Chooses a member that holds every acknowledged write: the one asked for, else the old primary of a switchover, else the furthest.", \

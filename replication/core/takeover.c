@@ -19,8 +19,11 @@
  *   T3  The record gives the heir the timeline and the voters of the claim, among them the sponsor.
  *   T4  Nobody else is promoted in this epoch. That is why the two may count as sealed while they
  *       begin the heir's timeline. Any other outcome needs a new seal in the next epoch.
- *   T5  The claim is void only when a voter is sealed beyond the fork, since T1 can then never
- * hold. That happens when the old primary is back, so its failover can still be called off.
+ *   T5  The claim is void only when a voter is sealed beyond the fork, so that T1 can never hold.
+ *       That happens when the old primary is back, whose failover can then still be called off, or
+ *       when a report was behind. The timeline may be handed out again; a keeper that still waits
+ *       for it checks where it begins (K1). T5 assumes that nobody puts more of the old primary's
+ *       WAL on a sealed voter by hand while the heir cannot report.
  */
 #include "replication/core/core_int.h"
 
@@ -58,7 +61,8 @@ static bool is_ready(const struct repl__turn *t, int member, struct repl_positio
     return report && (repl__present(t->view) & ~t->view->own->resting & repl_bit(member)) &&
            report->db.role == REPL_STANDBY && !report->db.streaming && !report->set_back &&
            report->db.position.timeline == t->view->own->timeline &&
-           report->db.position.lsn <= fork.lsn;
+           report->db.position.lsn <= fork.lsn &&
+           repl__replay_ms(t->view, member) <= REPL_SILENT_MS;
 }
 
 void repl__name_heir(const struct repl__turn *t, uint32_t timeline)
@@ -75,68 +79,91 @@ void repl__name_heir(const struct repl__turn *t, uint32_t timeline)
     struct repl_position fork = view->reports[heir]->db.position;
     uint32_t voters = repl_quorum_of(view->spec, heir, well).voters;
     if (!is_ready(t, heir, fork) || !is_ready(t, __builtin_ctz(other), fork) ||
-        repl__replay_ms(view, heir) > REPL_SILENT_MS || !(voters & other) /* T3 */)
+        !(voters & other) /* T3 */)
         return;
     own->next = heir;
     own->direct = (struct repl_direct){timeline, voters, fork};
 }
 
-/* --- the step seal --- */
+/* --- the step direct --- */
 
 /* Where that member's WAL of earlier epochs ends for good; zero if it has not said so. */
 static struct repl_position sealed_at(const struct repl__turn *t, int member)
 {
     const struct repl_own *own = &t->change->own;
-    const struct repl_report *report = repl__current(t, member);
-    bool promoted = report && member == own->next && report->db.role == REPL_PRIMARY;
-    return promoted || (report && report->sealed && !report->set_back)
-               ? repl__heir_position(own, &report->db)
-               : (struct repl_position){0};
+    const struct repl_report *report = member < 0 ? NULL : t->view->reports[member];
+    bool says = report && report->epoch == own->epoch && report->sound && !report->set_back &&
+                (report->sealed || (member == own->next && report->db.role == REPL_PRIMARY));
+    return says ? repl__heir_position(own, &report->db) : (struct repl_position){0};
 }
 
-/* The voter that makes the claim void (T5), or REPL_NOBODY. */
 static int beyond_fork(const struct repl__turn *t)
 {
     struct repl_position fork = t->change->own.direct.fork;
     for (uint32_t set = t->view->sync->seal.voters; set; set &= set - 1) {
-        int m = __builtin_ctz(set);
-        struct repl_position end = sealed_at(t, m);
-        if (end.timeline == fork.timeline && end.lsn > fork.lsn && t->view->reports[m]->sealed)
-            return m;
+        struct repl_position end = sealed_at(t, __builtin_ctz(set));
+        if (end.timeline == fork.timeline && end.lsn > fork.lsn)
+            return __builtin_ctz(set);
     }
     return REPL_NOBODY;
+}
+
+/* T5 */
+static bool is_void(const struct repl__turn *t)
+{
+    for (int m = 0; m < t->view->spec->members_count; m++)
+        if (t->view->reports[m] &&
+            t->view->reports[m]->db.newest_timeline >= t->change->own.direct.timeline)
+            return false;
+    return beyond_fork(t) >= 0;
+}
+
+/* Would waiting for that voter be of no use? An heir may have stopped after its promotion. */
+static bool has_failed(const struct repl__turn *t, int member)
+{
+    const struct repl_own *own = &t->change->own;
+    const struct repl_report *report = repl_fresh(t->view, member);
+    return report && report->epoch == own->epoch &&
+           (!report->sound || report->set_back ||
+            (member == own->next && report->db.role == REPL_STANDBY &&
+             report->db.position.timeline == own->direct.timeline));
 }
 
 enum gtm_look_word repl__look_takeover(struct repl__turn *t, struct gtm_look *look)
 {
     const struct repl_own *own = &t->change->own;
-    const struct repl_spec *spec = t->view->spec;
+    const struct repl_report *heir = repl__current(t, own->next);
+    const char *name = repl__name(t, own->next);
     int sponsor = repl__sponsor(own, t->view->sync), ahead = beyond_fork(t);
-    bool heir_is = repl_position_compare(sealed_at(t, own->next), own->direct.fork) == 0;
-    char set[REPL_SET_BYTES], at[REPL_POSITION_BYTES];
-    repl_place_text(spec, own->direct.fork, at);
+    bool level = heir && repl_position_compare(sealed_at(t, own->next), own->direct.fork) == 0;
+    bool writes = level && heir->db.role == REPL_PRIMARY;
+    char at[REPL_POSITION_BYTES];
+    repl_place_text(t->view->spec, own->direct.fork, at);
     if (ahead >= 0) {
-        repl__say(look->text, "%s has received WAL beyond %s, so %s does not promote itself",
-                  repl__name(t, ahead), at, repl__name(t, own->next));
+        repl__say(look->text, "%s has WAL beyond %s, where %s was to take over",
+                  repl__name(t, ahead), at, name);
         return repl__done(look, "claim");
     }
-    if (heir_is && repl__is_within_fork(own, sealed_at(t, sponsor))) {
+    /* An heir that writes has had the sponsor's word. Only the certificate needs the report. */
+    if ((level && repl__is_within_fork(own, sealed_at(t, sponsor))) ||
+        (writes && look->waited_ms > REPL_FRESH_MS)) {
         t->chosen = own->next;
-        repl__say(look->text, "sealed: %s; nothing beyond %s was acknowledged, and %s takes over",
-                  repl_set_text(spec, t->view->sync->seal.voters, set), at,
-                  repl__name(t, own->next));
+        repl__say(look->text, "%s and %s are sealed; nothing beyond %s was acknowledged", name,
+                  repl__name(t, sponsor), at);
         return repl__done(look, "promote");
     }
-    repl__say(look->text, "%s has not said yet what it holds",
-              repl__name(t, heir_is ? sponsor : own->next));
-    return look->waited_ms > REPL_OVERDUE_MS ? repl__done(look, "claim") : GTM_LOOK_WAIT; /* T4 */
+    repl__say(look->text, "%s has not reported a seal within %s",
+              repl__name(t, level ? sponsor : own->next), at);
+    bool over = has_failed(t, own->next) || (!writes && has_failed(t, sponsor)) ||
+                look->waited_ms > REPL_OVERDUE_MS;
+    return over ? repl__done(look, "claim") : GTM_LOOK_WAIT; /* T4 */
 }
 
 void repl__drop_heir(const struct repl__turn *t)
 {
     struct repl_own *own = &t->change->own;
     bool takeover = own->direct.fork.timeline;
-    if (takeover && beyond_fork(t) >= 0)
+    if (takeover && is_void(t))
         own->direct = (struct repl_direct){0};
     else /* the heir may have begun it */
         own->timeline = own->direct.timeline;

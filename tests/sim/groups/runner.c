@@ -63,7 +63,7 @@ static bool caught(const struct mutant_kind *kind)
     const char *by = invariant_words[kind->caught_by];
     /* These catch the mutants that take longest to find, so they are tried first. A change of the
      * world outdates them, which only costs time. */
-    static const unsigned long long hints[] = {1913, 2214, 3766, 4414};
+    static const unsigned long long hints[] = {1913, 2214, 2433, 3766, 4414, 4526};
     unsigned long long first = from == 1 && !trace ? LENGTH(hints) : 0;
     for (unsigned long long n = 0; n < first + seeds; n++) {
         unsigned long long seed = n < first ? hints[n] : from + n - first;

@@ -283,6 +283,7 @@ static void way_back_refused(void)
     group_of(3);
     cut_off_a();
     heals_unattended();
+    /* b stays down for 1.5 s, and its server may then take 2.5 s to connect. */
     EXPECT(begin(&repl_switchover, "a") && sim_until(group_is_whole, 7000) && primary() == A);
 }
 

@@ -275,20 +275,35 @@ static void failover_waits_for_the_store(void)
     EXPECT(sim_until(operation_has_ended, 6000) && primary() == heir && sim.head->own->epoch == 2);
 }
 
-/* The heir has written, and then only the old primary is left: that must wait for one of the two.
- */
+static void writing_heir_is_stopped_for_a_missing_report(void)
+{
+    int heir = begin_takeover(F_HOST_LOST);
+    suffer(F_STORE_UNREACHED, sponsor_of(heir));
+    if (!sim_until(another_acknowledges, 1500))
+        return; /* the sponsor's word got lost */
+    EXPECT(sim_until(operation_has_ended, 6000) && primary() == heir && sim.head->own->epoch == 2);
+}
+
+/* The heir has written, and then only the old primary is left. That must wait for one of the two,
+ * or for an operator who accepts the loss. */
 static void old_primary_alone_replaces_an_heir(void)
 {
     int heir = begin_takeover(F_HOST_CUT);
+    bool returns = one_in(2);
     suffer(F_STORE_UNREACHED, heir);
-    sim_run(1500);
+    EXPECT(sim_until(another_acknowledges, 2500));
     faults_heal();
     suffer(F_HOST_LOST, heir);
-    fault(F_HOST_LOST, sponsor_of(heir), 30000);
+    fault(F_HOST_LOST, sponsor_of(heir), returns ? 30000 : FOR_GOOD);
     sim_run(29000);
-    EXPECT(is_sealing());
-    sim_run(10000);
-    EXPECT(sim_until(goes_on, 10000));
+    EXPECT(is_sealing() && operation_is_parked());
+    if (returns) {
+        sim_run(10000);
+        EXPECT(sim_until(goes_on, 10000));
+    } else {
+        EXPECT(operator_says(EU, REPL_RESOLVE) && sim_until(is_promoting, 8000));
+        EXPECT(primary() == A && sim.head->own->loss.epoch);
+    }
 }
 
 /* The standbys hear of the claim only when the primary sends to them again. */
@@ -298,9 +313,7 @@ static void primary_back_before_a_direct_seal_is_deposed(void)
     faults_heal();
     fault(F_PROCESS_PAUSED, B, 1200);
     fault(F_PROCESS_PAUSED, C, 1200);
-    bool revocable = sim.head->own->revocable;
-    EXPECT(sim_until(operation_has_ended, 8000));
-    EXPECT(!revocable || (primary() == A && !sim.did[A][REPL_DO_KILL]));
+    EXPECT(sim_until(operation_has_ended, 8000) && primary() == A && !sim.did[A][REPL_DO_KILL]);
 }
 
 void schedule_takeover_breaks(void)
@@ -355,6 +368,7 @@ const struct scenario keeper_scenarios[] = {
     SCENARIO(heir_acknowledged_by_a_leftover_follower),
     SCENARIO(schedule_handover_breaks),
     SCENARIO(failover_waits_for_the_store),
+    SCENARIO(writing_heir_is_stopped_for_a_missing_report),
     SCENARIO(old_primary_alone_replaces_an_heir),
     SCENARIO(primary_back_before_a_direct_seal_is_deposed),
     SCENARIO(schedule_takeover_breaks),

@@ -328,6 +328,57 @@ static void a_direct_handover_that_breaks_ends_by_a_seal_in_the_next_epoch(void 
     forge(edits, sizeof(edits) / sizeof(*edits));
 }
 
+static void claim_direct_failover(void)
+{
+    for (int m = 0; m < MEMBERS; m++) {
+        reports[m].db.has_keeper = true;
+        reports[m].commit_ms = reports[A].db.followers[m].round_trip_ms = 70;
+    }
+    lose_primary();
+    step(true);
+    assert_true(own.next == B && own.direct.timeline == 2 && own.direct.fork.lsn == 0x8FF);
+    obey(B);
+    obey(C);
+}
+
+static void a_direct_failover_is_proven_also_when_its_heir_writes_already(void **state)
+{
+    static const struct edit edits[] = {
+        {"/records/1/members/b/said", "sound", NULL, "seal"},
+        {"/records/1/members/c/said/db/position", "lsn", "\"0/900\"", "positions"},
+        {"/records/1/members/b/said/db", "history", NULL, "seal"},
+        {"/records/1/own", "next", "\"c\"", "timeline"},
+    };
+    struct gtm_error err = {0};
+    claim_direct_failover();
+    assert_int_equal(repl_say(&world, REPL_ABORT, "ann", &change, &err), GTM_ESTATE);
+    reports[B].sealed = false;
+    reports[B].db.role = REPL_PRIMARY;
+    reports[B].db.position = (struct repl_position){2, 0xB00};
+    reports[B].db.history = (struct repl_history){1, {{1, 0x8FF}}};
+    promote(true);
+    assert_true(own.epoch == 3 && own.timeline == 2 && own.floor.lsn == 0x8FF && !own.loss.epoch);
+    assert_string_equal(verdict_of(certificate_of(evidence)), "PROVEN");
+    forge(edits, sizeof(edits) / sizeof(*edits));
+}
+
+static void a_direct_claim_is_void_only_by_a_seal_beyond_its_fork(void **state)
+{
+    static const struct edit edits[] = {
+        {"/records/1/members/b/said", "sealed", NULL, "epochs"},
+        {"/records/1/members/b/said/db/position", "lsn", "\"0/8FF\"", "epochs"},
+    };
+    claim_direct_failover();
+    reports[B].db.position.lsn = 0x900;
+    step(true);
+    assert_true(own.epoch == 4 && own.timeline == 1 && !own.direct.timeline && own.next < 0);
+    obey(B);
+    obey(C);
+    promote(true);
+    assert_string_equal(verdict_of(certificate_of(evidence)), "PROVEN");
+    forge(edits, sizeof(edits) / sizeof(*edits));
+}
+
 static void no_changed_character_passes(void **state)
 {
     fail_over(true);
@@ -504,6 +555,8 @@ int main(void)
         TEST(a_switchover_is_proven_by_its_clean_stop),
         TEST(a_direct_handover_is_proven_by_where_the_heir_left_the_timeline),
         TEST(a_direct_handover_that_breaks_ends_by_a_seal_in_the_next_epoch),
+        TEST(a_direct_failover_is_proven_also_when_its_heir_writes_already),
+        TEST(a_direct_claim_is_void_only_by_a_seal_beyond_its_fork),
         TEST(no_changed_character_passes),
         TEST(entries_that_are_missing_or_moved_break_the_chain),
         TEST(a_step_of_an_older_node_proves_nothing),
