@@ -87,11 +87,11 @@ static bool end_record(struct pg_wal *wal)
     unsigned kind =
         wal->seeks || wal->header[RECORD_AT_MANAGER] ? 0 : wal->header[RECORD_AT_INFO] & 0xF0u;
     uint64_t unit = kind == SWITCHES_SEGMENT ? wal->segment_bytes : ALIGNMENT;
-    if (wal->fork_lsn && wal->end_lsn <= wal->fork_lsn && wal->lsn > wal->fork_lsn &&
+    wal->padded_lsn = (wal->lsn + unit - 1) / unit * unit;
+    if (wal->fork_lsn && wal->end_lsn <= wal->fork_lsn && wal->padded_lsn > wal->fork_lsn &&
         (wal->end_lsn != wal->fork_lsn || (kind != ENDS_RECOVERY && kind != SETS_FULL_PAGES)))
         return false;
     wal->got = 0;
-    wal->padded_lsn = (wal->lsn + unit - 1) / unit * unit;
     return wal->seeks ||
            pg_crc32c(wal->crc, wal->header, RECORD_AT_CRC) == word_at(wal->header, RECORD_AT_CRC);
 }
