@@ -19,6 +19,9 @@
 #define LINK_FILE "connection"
 /* A dead standby must not hold its walsender for as long as the owner lets other readers rest. */
 #define SENDER_OPTIONS "-c wal_sender_timeout=10s"
+/* The agent's side of PG_PROBES. A rewind that is broken off costs a rebuild, so it waits out a
+ * longer cut than a standby does. */
+#define TOOL_PROBES " keepalives_idle=2 keepalives_interval=2 tcp_user_timeout=60000"
 
 static const char *const file_keys[] = {"sslrootcert", "sslcert", "sslkey", "sslcrl", NULL};
 
@@ -198,7 +201,7 @@ static void add_kept(struct pg *pg, const char *options, bool tool, struct gtm_b
     }
     pg_option_get(options, "options", &one);
     pg_option_add(buf, "options",
-                  tool ? pg_path(SENDER_OPTIONS "%s", pg_no_timeouts(pg->version)).s
+                  tool ? pg_path(SENDER_OPTIONS PG_PROBES "%s", pg_no_timeouts(pg->version)).s
                        : pg_path(SENDER_OPTIONS "%s%s", *one.value ? " " : "", one.value).s);
 }
 
@@ -225,6 +228,7 @@ bool pg_conninfo_to(struct pg *pg, const struct repl_member *to, const char *nam
     pg_option_add(&buf, "passfile", pg_in_state(pg, "passfile").s);
     pg_option_add(&buf, "application_name", name);
     bool ok = pg_link_options(pg, to, &options), tool = pg_begins(name, "gtm ");
+    gtm_buf_adds(&buf, tool ? TOOL_PROBES : "");
     if (ok)
         add_kept(pg, options.data, tool, &buf);
     /* A standby cuts it at 1024. */

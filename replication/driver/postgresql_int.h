@@ -358,6 +358,11 @@ bool pg_forget_timelines(struct pg *pg, uint32_t above);
 bool pg_forget_foreign_timelines(struct pg *pg);
 
 /* --- session.c --- */
+/* A server ends a session whose agent has been cut off for a minute. Otherwise an idle one would
+ * hold its connection or walsender for two hours. The probes are frequent so that a single lost one
+ * ends nothing where the owner has set a short tcp_user_timeout. */
+#define PG_PROBES \
+    " -c tcp_keepalives_idle=2 -c tcp_keepalives_interval=2 -c tcp_keepalives_count=30"
 /* " -c statement_timeout=0" and its like, as far as that major version knows them. */
 const char *pg_no_timeouts(unsigned version);
 PGconn *pg_open(struct pg *pg, struct gtm_buf *conninfo); /* frees conninfo */
@@ -522,7 +527,7 @@ void pg_end_lookup(struct pg *pg);
 
 /* --- ledger.c --- */
 /* A row that waits for a lock would keep its session after we have given it up. */
-#define PG_LEDGER_OPTIONS "-c search_path=pg_catalog,pg_temp -c lock_timeout=1000"
+#define PG_LEDGER_OPTIONS "-c search_path=pg_catalog,pg_temp -c lock_timeout=1000" PG_PROBES
 bool pg_ledger(struct pg *pg, struct repl_ledger_task *task);
 /* WRITE and READ, in pg->session.conn, which ends if they fail. */
 bool pg_ledger_rows(struct pg *pg, struct repl_ledger_task *task);

@@ -120,7 +120,8 @@ PGconn *pg_open(struct pg *pg, struct gtm_buf *conninfo)
  * that it does not know, so those of a later version than expected are set afterwards. */
 static PGconn *open_session(struct pg *pg, struct gtm_buf *conninfo, const char *options)
 {
-    pg_option_add(conninfo, "options", pg_path("%s%s", options, pg_no_timeouts(pg->version)).s);
+    pg_option_add(conninfo, "options",
+                  pg_path("%s" PG_PROBES "%s", options, pg_no_timeouts(pg->version)).s);
     PGconn *conn = pg_open(pg, conninfo);
     unsigned version = (unsigned)PQserverVersion(conn) / 10000;
     if (version <= pg->version || version < 14)
