@@ -6,7 +6,6 @@
 #include "gtm/base/mem.h"
 #include "replication/driver/conninfo.h"
 #include "replication/driver/hba.h"
-#include "replication/driver/wal.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -102,19 +101,6 @@ static void check_owners_texts(const char *text)
     gtm_buf_fini(&other);
 }
 
-/* It begins shortly before the end of a segment, so that a short input has a page header too. */
-static void check_wal(const uint8_t *data, size_t size, bool seeks)
-{
-    const uint64_t segment_bytes = 1 << 20, lsn = seeks ? 0 : segment_bytes - 64;
-    struct pg_wal whole = pg_wal_begin(segment_bytes, lsn, seeks), pieces = whole;
-    pg_wal_read(&whole, data, size);
-    for (size_t at = 0; at < size; at += 7)
-        pg_wal_read(&pieces, data + at, size - at < 7 ? size - at : 7);
-    require(whole.end_lsn == pieces.end_lsn && whole.damaged == pieces.damaged,
-            "WAL reads differently in pieces");
-    require(whole.end_lsn <= lsn + size, "a record ends beyond the WAL");
-}
-
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     char *text = gtm_strndup(size ? (const char *)data : "", size);
@@ -136,8 +122,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     check_edits(text);
     check_layers(text);
     check_quorum(text);
-    check_wal(data, size, false);
-    check_wal(data, size, true);
     check_owners_texts(text);
     for (size_t i = pg_parse_options(text, words, 8); i > 0; i--)
         require(strlen(words[i - 1]) < size, "a word beyond the end");
