@@ -6,6 +6,7 @@ not happen in time raises AssertionError. README.md has the method.
 """
 import contextlib
 import dataclasses
+import functools
 import glob
 import http.client
 import json
@@ -206,12 +207,16 @@ class Bed:
                    *(f"--{side}{flag}" for side in ("", "peer-") for flag in tls), *ETCD_FLAGS.split(),
                    *etcd_timers(self.setup.round_trips_ms), *self.setup.etcd_flags.split())
 
-    def etcd(self, region, path="/v3/maintenance/status", body=None):
-        """The member's answer, or {}. The bed asks over a link of its own, which has no delay and no cuts."""
+    @functools.cached_property
+    def etcd_tls(self):
         tls = ssl.create_default_context(cafile=self.dir / "ca.pem")
         tls.load_cert_chain(self.dir / "gtm-a.pem", self.dir / "gtm-a.key")
+        return tls
+
+    def etcd(self, region, path="/v3/maintenance/status", body=None):
+        """The member's answer, or {}. The bed asks over a link of its own, which has no delay and no cuts."""
         with contextlib.suppress(OSError, ValueError, http.client.HTTPException), \
-                contextlib.closing(http.client.HTTPSConnection(address(region), 2379, timeout=5, context=tls)) as con:
+                contextlib.closing(http.client.HTTPSConnection(address(region), 2379, timeout=5, context=self.etcd_tls)) as con:
             con.request(*(("POST", path, json.dumps(body or {})) if path.startswith("/v3") else ("GET", path)))
             return json.load(con.getresponse())
         return {}
@@ -239,7 +244,8 @@ class Bed:
 
     def server_settings(self, region):
         host = f"{self.dir}/host-{NAMES[region]}"
-        return {"ssl": "on", "ssl_cert_file": f"{host}.pem", "ssl_key_file": f"{host}.key", "wal_log_hints": "on"}
+        return {"ssl": "on", "ssl_cert_file": f"{host}.pem", "ssl_key_file": f"{host}.key", "wal_log_hints": "on",
+                "wal_compression": "on" if self.setup.loss_percent else "off"}  # as distance.md says
 
     def make_tables(self):
         self.sql(0, "CREATE ROLE app LOGIN PASSWORD 'trial'; CREATE TABLE history (id bigint PRIMARY KEY)")
@@ -299,9 +305,11 @@ class Bed:
 
     def keep_pgbench(self, over):
         """pgbench ends with its connections, so it is started again in the region that has last acknowledged a write."""
+        running = dict.fromkeys(ALL, ())
         while self.setup.rate and not over.wait(0.25):
             for region in {a.member for a in self.history.since(time.time() - 0.25)[-1:]}:
-                if not self.pids(region, "pgbench"):
+                running[region] = [pid for pid in running[region] if os.path.exists(f"/proc/{pid}")] or self.pids(region, "pgbench")
+                if not running[region]:
                     self.spawn(region, "pgbench", PG_BIN / "pgbench", "--no-vacuum", "--builtin=simple-update", f"--client={PGBENCH_CLIENTS}",
                                f"--rate={self.setup.rate}", "--latency-limit=1000", "--time=600", "--progress=5", "--progress-timestamp",
                                f"host={address(region)} user=app password=trial")

@@ -3,7 +3,10 @@
 import collections
 import contextlib
 import datetime
+import itertools
 import json
+import math
+import os
 import time
 
 import common
@@ -12,6 +15,10 @@ from wan_bed import ALL, NAMES
 from wan_gtm import GtmBed
 
 SETTLE_S, LOOK_S, PROGRESS_S = 10, 1.0, 300
+TERM_LOOKS = 10  # etcd's term only rises, so no election is missed when it is read in every tenth look
+SEGMENT_BYTES = 1448
+TRANSACTION_BYTES = 4000  # of WAL after a checkpoint: the compressed images of a table's page and an index page
+PGBENCH_SHARE = 0.25      # of what TCP carries; the other clients and autovacuum's bursts need the rest
 PROBLEMS, ETCD, LEADERS, MOVES, ANSWERS, EVENTS = "problems", "elections of etcd", "elections of gtm", "moves", "changed answers", "other events"
 
 
@@ -29,7 +36,7 @@ class Observer:
 
     def note(self, kind, text):
         self.counts[kind] += 1
-        common.say(f"{datetime.datetime.now(datetime.timezone.utc):%T} {kind} {self.counts[kind]}: {text}")
+        common.say(f"{datetime.datetime.now(datetime.timezone.utc):%T} {kind} {self.counts[kind]}: {text} (load {os.getloadavg()[0]:.0f})")
 
     def etcd_term(self):
         return max(int(self.bed.etcd(r).get("raftTerm", 0)) for r in ALL)
@@ -43,12 +50,14 @@ class Observer:
             *lines, self.unread[log] = (self.unread[log] + log.read()).split("\n")
             yield from (json.loads(line) for line in lines if '"subsystem":"event"' in line)
 
+    def look_at_etcd(self):
+        for self.term in range(self.term + 1, self.etcd_term() + 1):
+            self.note(ETCD, f"term {self.term}")
+
     def look(self):
         before, self.problems = self.problems, self.present_problems()
         for key in self.problems.keys() - before.keys():
             self.note(PROBLEMS, self.problems[key])
-        for self.term in range(self.term + 1, self.etcd_term() + 1):
-            self.note(ETCD, f"term {self.term}")
         for event in self.new_events():
             text = f"{event['node']}: {event['msg']} of {event['subject']}, {event['from']} → {event['to']}: {event['cause']}"
             if event["msg"] == "OperationChanged" and event["subject"] not in self.operations:
@@ -67,12 +76,15 @@ def soak(bed, seconds, report):
     with contextlib.ExitStack() as stack:
         observer, began, told = Observer(bed, stack), time.time(), time.time()
         bed.wan.late_ms()
-        while time.time() < began + seconds:
+        for n in itertools.takewhile(lambda _: time.time() < began + seconds, itertools.count()):
             time.sleep(LOOK_S)
             observer.look()
+            if n % TERM_LOOKS == 0:
+                observer.look_at_etcd()
             if time.time() > told + PROGRESS_S:
                 told = time.time()
                 common.say(f"after {told - began:.0f} s: {dict(observer.counts) or 'nothing'}")
+        observer.look_at_etcd()
     gap_s = failover.wan_rounds.longest_gap([a for a in bed.history.since(began - SETTLE_S) if a.kind == "local"], began, time.time())
     counts, late_ms = {kind: observer.counts[kind] for kind in (PROBLEMS, ETCD, LEADERS, MOVES, ANSWERS, EVENTS)}, bed.wan.late_ms()
     counts.update({"rows lost": len(bed.lost(bed.wait_whole())), "rows by a second primary": len(bed.history.second_primary())})
@@ -84,8 +96,19 @@ def soak(bed, seconds, report):
             report.bar(f"calm: {kind}", str(count), not count, "0")
 
 
+def carried_rate(setup):
+    """pgbench's rate, lowered so that its WAL fits through one TCP connection to the farther standby (the formula of Mathis et al.).
+    Commits wait only for the faster standby, so at a higher rate the other one really falls behind, and gtm is right to say so."""
+    seconds = max(setup.round_trips_ms[:2]) / 1000
+    if not setup.loss_percent or not seconds:
+        return setup.rate
+    bytes_per_s = SEGMENT_BYTES / seconds * math.sqrt(1.5 / (setup.loss_percent / 100))
+    return min(setup.rate, math.ceil(PGBENCH_SHARE * bytes_per_s / TRANSACTION_BYTES))
+
+
 def run(options, report, _scratch, _net):
     setup = failover.setup_of(options, logs=f"{options.keep_logs or common.BENCH}/calm")
+    setup.rate = carried_rate(setup)
     print(f"{failover.describe(setup)} The logs go to {setup.logs}.", flush=True)
     try:
         with GtmBed(setup) as bed:
