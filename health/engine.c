@@ -13,6 +13,7 @@
 #include "gtm/base/mem.h"
 #include "gtm/base/thread.h"
 #include "health/probe/exec.h"
+#include "health/probe/hangup.h"
 #include "health/probe/probe_http.h"
 #include "health/probe/shard.h"
 
@@ -115,6 +116,16 @@ static void on_connected(void *ctx, struct health_probe *probe, bool reused)
     note_lag(ctx); /* a pause of this process is no part of the round trip */
     health__item_connected(ctx, probe, reused);
     arm(ctx);
+}
+
+static void on_hangup(void *ctx, void *owner)
+{
+    struct health_engine *engine = ctx;
+    struct health_item *item = owner;
+    note_lag(engine);
+    health_schedule_hangup(&item->schedule, health__now_ns(engine));
+    health_queue_set(&engine->queue, &item->node, health_schedule_wake_ns(&item->schedule));
+    arm(engine);
 }
 
 /* --- commands --- */
@@ -309,12 +320,14 @@ static int open_engine(struct health_engine *engine)
     engine->io.on_done = on_done;
     engine->io.on_begun = health__item_begun;
     engine->io.on_connected = on_connected;
+    engine->io.on_hangup = on_hangup;
     engine->io.ctx = engine;
     if (health__io_init(&engine->io, gtm_loop_base(engine->loop), engine->clock) != GTM_OK)
         return GTM_ENOMEM;
     engine->io.shards = health__shards_new(&engine->io, health__http_on_end);
+    engine->io.hangups = health__hangups_new(&engine->io);
     engine->tick = gtm_timer_new(engine->loop, on_tick, engine);
-    if (!engine->io.shards || !engine->tick)
+    if (!engine->io.shards || !engine->io.hangups || !engine->tick)
         return GTM_ENOMEM;
     return start_thread(engine);
 }
@@ -363,6 +376,7 @@ void health_engine_free(struct health_engine *engine)
     }
     health_queue_fini(&engine->queue);
     health__shards_free(engine->io.shards);
+    health__hangups_free(engine->io.hangups);
     health__exec_free(engine->io.exec);
     gtm_timer_free(engine->tick);
     health__io_fini(&engine->io);

@@ -377,6 +377,18 @@ void health_schedule_check_now(struct health_schedule *s, uint64_t now_ns)
         s->due_ns = now_ns;
 }
 
+/* The probe waits, or even the quickest restart would always take a server down. The distance is
+ * part of that wait: the deciding probe reaches the server `fall` round trips after it closed. */
+void health_schedule_hangup(struct health_schedule *s, uint64_t now_ns)
+{
+    if (s->damping.health != GTM_HEALTH_UP || now_ns < s->next_hangup_ns)
+        return;
+    uint64_t restart_ns = ms(s->rules.interval_ms) / HEALTH_RESTART_PARTS;
+    uint64_t distance_ns = s->round_trip_us * UINT64_C(1000) * s->rules.fall;
+    s->due_ns = min_u64(s->due_ns, now_ns + restart_ns - min_u64(restart_ns, distance_ns));
+    s->next_hangup_ns = now_ns + ms(s->rules.interval_ms);
+}
+
 uint64_t health_schedule_wake_ns(const struct health_schedule *s)
 {
     uint64_t wake = min_u64(regular_at(s), min_u64(confirm_at(s), decide_at(s)));

@@ -14,6 +14,7 @@
  *   cancels the confirmations it caused.
  * - A target of unknown health is decided by probes in a row, not one per interval. A target that
  * is down and passes once is probed every min(interval, HEALTH_RISE_MS) until it is up or fails.
+ * - A target that is up and closes a kept connection gets an early probe, at most once an interval.
  *
  * A time-out that the owner wrote covers the whole probe. Adaptive rules tell a slow path from a
  * slow server instead:
@@ -48,6 +49,7 @@
 #define HEALTH_DISTANCE_MAX_MS 3000 /* the most that those round trips add */
 #define HEALTH_MEASURE_MS      900  /* see `measures`; it ends before a lost SYN is sent again */
 #define HEALTH_MEASURE_EVERY   8    /* probes */
+#define HEALTH_RESTART_PARTS   5    /* a server may take one such part of the interval to restart */
 #define HEALTH_NEVER           UINT64_MAX
 
 enum health_outcome_kind { HEALTH_VOID = 0 /* could not be made here */, HEALTH_PASS, HEALTH_FAIL };
@@ -81,6 +83,7 @@ struct health_schedule {
     uint64_t due_ns;         /* the next regular probe */
     uint64_t last_start_ns;  /* of the probe started last */
     uint64_t started_due_ns; /* when the probe started last had been due */
+    uint64_t next_hangup_ns; /* a connection that is closed before this causes no probe */
     uint32_t average_us;     /* moving average of passes' latency; 0 = none yet */
     uint64_t failing_ns;    /* start of the first probe that failed since the last pass, or NEVER */
     uint32_t round_trip_us; /* 0 = unknown */
@@ -133,6 +136,9 @@ void health_schedule_void(struct health_schedule *schedule, unsigned slot);
 
 /* Makes a probe due now, besides the schedule. Then step. */
 void health_schedule_check_now(struct health_schedule *schedule, uint64_t now_ns);
+
+/* The server has closed a kept connection. Then ask for the time to wake. */
+void health_schedule_hangup(struct health_schedule *schedule, uint64_t now_ns);
 
 /* When to step again if no result comes before. */
 uint64_t health_schedule_wake_ns(const struct health_schedule *schedule);

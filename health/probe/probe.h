@@ -24,6 +24,7 @@
 
 struct event;
 struct event_base;
+struct health_hangups;
 struct health_icmp;
 struct health_probe;
 struct health_shards;
@@ -44,6 +45,9 @@ struct health_io {
     void (*on_begun)(void *ctx, struct health_probe *probe);
     /* See health__probe_connected. It must not call into a kind. May be NULL. */
     void (*on_connected)(void *ctx, struct health_probe *probe, bool reused);
+    struct health_hangups *hangups; /* or NULL; owned by the engine */
+    /* The server has closed a connection kept for this target. It must not call into a kind. */
+    void (*on_hangup)(void *ctx, void *owner);
     void *ctx;
 };
 

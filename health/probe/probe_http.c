@@ -15,6 +15,7 @@
 #include "health/probe/probe.h"
 
 #include "gtm/base/mem.h"
+#include "gtm/base/rand.h"
 #include "health/probe/probe_http.h"
 #include "health/probe/probe_http_int.h"
 #include "health/probe/prometheus.h"
@@ -117,11 +118,16 @@ static uint64_t cookie_of(int fd)
     return getsockopt(fd, SOL_SOCKET, SO_COOKIE, &cookie, &len) == 0 ? cookie : 0;
 }
 
+static bool kept_is_open(const struct http_prober *p)
+{
+    return p->kept_cookie != 0 && cookie_of(p->kept_fd) == p->kept_cookie;
+}
+
 /* A target that is gone is let go of: its idle connection is shut down (curl, which owns it and has
  * no call for this, then finds it dead), unless the descriptor is another socket's by now. */
 static void close_kept(const struct http_prober *p)
 {
-    if (p->kept_cookie != 0 && cookie_of(p->kept_fd) == p->kept_cookie)
+    if (kept_is_open(p))
         shutdown(p->kept_fd, SHUT_RDWR);
 }
 
@@ -139,8 +145,32 @@ static curl_socket_t on_open_socket(void *ctx, curlsocktype purpose, struct curl
     if (!t->fresh) {
         t->prober->kept_fd = fd;
         t->prober->kept_cookie = cookie_of(fd);
+        t->prober->kept_watched = false;
     }
     return fd;
+}
+
+/* A closed connection is news only from a server that keeps them from one probe to the next. */
+static void watch_kept(const struct http_transfer *t)
+{
+    struct http_prober *p = t->prober;
+    bool keeps = !t->dialed || p->reused;
+    p->reused = !t->dialed;
+    if (!keeps)
+        return;
+    health__hangup_join(p->io, &p->hangup, t->probe->owner);
+    if (!p->kept_watched && kept_is_open(p))
+        health__hangup_watch(p->io, &p->hangup, p->kept_fd);
+    p->kept_watched = true;
+}
+
+/* Without TLS, the targets of one shard share their connections to a server. */
+static uint64_t group_of(const struct http_prober *p)
+{
+    uint64_t group = gtm_scatter64(p->spec->tls ? (uintptr_t)p : (uintptr_t)p->shard);
+    for (const char *at = p->spec->authority; *at; at++)
+        group = gtm_scatter64(group + (unsigned char)*at);
+    return group;
 }
 
 /* The request is about to be sent. A new TLS connection was reported when its handshake began. */
@@ -151,6 +181,8 @@ static int on_request(void *ctx, char *peer, char *local, int peer_port, int loc
     struct http_transfer *t = ctx;
     if (!t->dialed || !t->prober->spec->tls)
         health__probe_connected(t->probe, !t->dialed);
+    if (!t->fresh && !t->prober->spec->prometheus)
+        watch_kept(t);
     return CURL_PREREQFUNC_OK;
 }
 
@@ -195,6 +227,7 @@ static void http_close(void *ctx)
     struct http_prober *p = ctx;
     if (!p)
         return;
+    health__hangup_leave(p->io, &p->hangup);
     close_kept(p);
     close_transfer(&p->main);
     if (p->shard)
@@ -215,6 +248,7 @@ static void *http_open(struct health_io *io, const struct health_spec *spec)
         http_close(p);
         return NULL;
     }
+    p->hangup.group = group_of(p);
     return p;
 }
 

@@ -8,6 +8,7 @@
 #define GTM_HEALTH_PROBE_PROBE_HTTP_INT_H
 
 #include "health/probe/grpc.h"
+#include "health/probe/hangup.h"
 #include "health/probe/probe.h"
 #include "health/probe/verify.h"
 
@@ -55,6 +56,9 @@ struct http_prober {
     size_t request_len;
     int kept_fd; /* the last connection that may have been kept; see close_kept */
     uint64_t kept_cookie;
+    bool kept_watched;
+    bool reused; /* the last regular probe found a connection */
+    struct health_hangup hangup;
     struct http_transfer main;
 };
 
