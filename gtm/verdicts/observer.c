@@ -17,6 +17,8 @@
 
 #define OBJECTS_MAX    100u
 #define BYTES_MAX      (1u << 20) /* of one commit */
+#define FLIGHTS_MAX    4u
+#define SMALL_BYTES    (16u << 10) /* with more than this under way, the next commit waits */
 #define RETRY_MS       1000
 #define COALESCE_MS    2
 #define REFRESH_MS     60000
@@ -30,11 +32,14 @@ struct written {
     uint64_t at_ms;   /* monotonic, of the last writing, or of finding that none was needed */
     int64_t revision; /* of the last writing; 0 = the store may have another */
     int64_t lease;    /* likewise */
+    const struct flight *flight; /* the commit under way that has it, or NULL */
 };
 
-/* The commit under way: outlives an observer that is freed meanwhile. */
+/* A commit under way: outlives an observer that is freed meanwhile. */
 struct flight {
     struct gtm_observer *observer; /* NULL: gone */
+    size_t bytes;
+    struct flight *next;
 };
 
 struct gtm_observer {
@@ -46,8 +51,8 @@ struct gtm_observer {
     struct gtm_map *pools;   /* name → struct written */
     struct gtm_map *prompts; /* key of a target → monotonic time of the last prompt, as a number */
     struct gtm_timer *timer, *refresh;
-    struct flight *flight;     /* NULL: none */
-    struct gtm_map *in_flight; /* names that the commit under way has */
+    struct flight *flights;
+    struct gtm_map *in_flight; /* names that the commits under way have */
     struct gtm_observer_info info;
 };
 
@@ -70,9 +75,21 @@ static struct written *written_of(struct gtm_observer *observer, const char *poo
     return w;
 }
 
+/* A commit to a far etcd takes hundreds of milliseconds, which news of another pool must not wait
+ * for. In a storm, waiting makes for fewer and fuller commits. */
+static bool may_commit(const struct gtm_observer *observer)
+{
+    size_t count = 0, bytes = 0;
+    for (const struct flight *flight = observer->flights; flight; flight = flight->next) {
+        count++;
+        bytes += flight->bytes;
+    }
+    return count < FLIGHTS_MAX && bytes <= SMALL_BYTES;
+}
+
 static void soon(struct gtm_observer *observer, uint64_t wait_ms)
 {
-    if (!observer->flight)
+    if (may_commit(observer))
         gtm_timer_soon(observer->timer, wait_ms);
 }
 
@@ -96,6 +113,7 @@ struct batch {
     char keys[OBJECTS_MAX][KEY_BYTES];
     struct gtm_buf texts[OBJECTS_MAX];
     size_t count, bytes;
+    const struct flight *flight;
 };
 
 static void batch_free(struct batch *batch)
@@ -131,7 +149,8 @@ static bool needless(const struct gtm_observer *observer, const struct batch *ba
                      const struct written *w, const struct gtm_buf *text)
 {
     struct gtm_store_entry entry;
-    if (batch->count == 0 && gtm_mono_ms(observer->clock) >= observer->wrote_ms + REFRESH_MS)
+    if (batch->count == 0 && !observer->flights &&
+        gtm_mono_ms(observer->clock) >= observer->wrote_ms + REFRESH_MS)
         return false;
     return text->data && w->lease == observer->lease &&
            !gtm_store_get(observer->opts.store, batch->keys[batch->count], &entry) &&
@@ -156,6 +175,7 @@ static int batch_add(struct gtm_observer *observer, struct batch *batch, const c
         gtm_buf_fini(&text);
         return GTM_ENOMEM;
     }
+    w->flight = batch->flight;
     w->revision = 0;
     w->lease = observer->lease;
     batch->texts[i] = text;
@@ -172,18 +192,24 @@ static int batch_add(struct gtm_observer *observer, struct batch *batch, const c
 }
 
 /* The commit did not come to pass: all of it waits again. */
-static void put_back(struct gtm_observer *observer)
+static void put_back(struct gtm_observer *observer, const struct flight *flight)
 {
     size_t it = 0;
     const char *name;
     void *value;
     while (gtm_map_next(observer->in_flight, &it, &name, &value)) {
+        struct written *w = value;
+        if (w->flight != flight)
+            continue;
+        w->flight = NULL;
         mark(observer, name);
         gtm_map_remove(observer->in_flight, name);
     }
+    observer->info.failures++;
+    soon(observer, gtm_jitter_ms(RETRY_MS, gtm_chance()));
 }
 
-static void settle(struct gtm_observer *observer, int64_t revision)
+static void settle(struct gtm_observer *observer, const struct flight *flight, int64_t revision)
 {
     size_t it = 0;
     const char *name;
@@ -191,6 +217,9 @@ static void settle(struct gtm_observer *observer, int64_t revision)
     const struct gtm_intent *intent = intent_of(observer);
     while (gtm_map_next(observer->in_flight, &it, &name, &value)) {
         struct written *w = value;
+        if (w->flight != flight)
+            continue;
+        w->flight = NULL;
         w->there = intent && gtm_intent_pool(intent, name) >= 0;
         w->at_ms = observer->wrote_ms = gtm_mono_ms(observer->clock);
         w->revision = revision;
@@ -198,40 +227,40 @@ static void settle(struct gtm_observer *observer, int64_t revision)
             gtm_free(gtm_map_remove(observer->pools, name));
         gtm_map_remove(observer->in_flight, name);
     }
+    if (observer->info.waiting > 0)
+        soon(observer, 0);
 }
 
 static void on_written(void *arg, const struct gtm_store_result *result)
 {
     struct flight *flight = arg;
     struct gtm_observer *observer = flight->observer;
-    gtm_free(flight);
-    if (!observer)
-        return;
-    observer->flight = NULL;
-    if (result->code) {
-        observer->info.failures++;
-        put_back(observer);
-        soon(observer, gtm_jitter_ms(RETRY_MS, gtm_chance()));
-        return;
+    if (observer) {
+        struct flight **at = &observer->flights;
+        while (*at != flight)
+            at = &(*at)->next;
+        *at = flight->next;
+        if (result->code)
+            put_back(observer, flight);
+        else
+            settle(observer, flight, result->revision);
     }
-    settle(observer, result->revision);
-    if (observer->info.waiting > 0)
-        soon(observer, 0);
+    gtm_free(flight);
 }
 
-static void collect(struct gtm_observer *observer, struct batch *batch)
+/* True: it has stopped before the last pool. */
+static bool collect(struct gtm_observer *observer, struct batch *batch)
 {
     size_t it = 0;
     const char *name;
     void *value;
     struct gtm_turn turn = gtm_turn_begin(observer->clock);
-    while (batch->count < OBJECTS_MAX && batch->bytes < BYTES_MAX &&
-           gtm_map_next(observer->pools, &it, &name, &value)) {
+    while (gtm_map_next(observer->pools, &it, &name, &value)) {
         struct written *w = value;
-        if (!w->dirty)
+        if (!w->dirty || w->flight)
             continue;
-        if (!gtm_turn_step(&turn))
-            return;
+        if (batch->count == OBJECTS_MAX || batch->bytes >= BYTES_MAX || !gtm_turn_step(&turn))
+            return true;
         gtm_invariant(observer->info.waiting > 0, "pools that wait are counted");
         w->dirty = false;
         observer->info.waiting--;
@@ -240,12 +269,13 @@ static void collect(struct gtm_observer *observer, struct batch *batch)
             gtm_log(GTM_LOG_ERROR, "observer", "what is seen of a pool cannot be told",
                     gtm_kv_str("pool", name), gtm_kv_str("error", gtm_err_text(rc)));
     }
+    return false;
 }
 
 static void on_timer(void *arg)
 {
     struct gtm_observer *observer = arg;
-    if (observer->flight || observer->info.waiting == 0 || observer->lease == 0)
+    if (!may_commit(observer) || observer->info.waiting == 0 || observer->lease == 0)
         return;
     struct batch *batch = gtm_calloc(1, sizeof(*batch));
     struct flight *flight = gtm_calloc(1, sizeof(*flight));
@@ -255,24 +285,22 @@ static void on_timer(void *arg)
         soon(observer, gtm_jitter_ms(RETRY_MS, gtm_chance()));
         return;
     }
-    collect(observer, batch);
+    batch->flight = flight;
+    bool more = collect(observer, batch);
     if (batch->count > 0) {
-        flight->observer = observer;
-        int rc = gtm_store_commit(observer->opts.store, batch->changes, batch->count, on_written,
-                                  flight);
-        observer->flight = rc ? NULL : flight;
+        *flight = (struct flight){observer, batch->bytes, observer->flights};
         observer->info.commits++;
         observer->info.objects += batch->count;
         observer->info.bytes += batch->bytes;
-        if (rc) {
-            observer->info.failures++;
-            put_back(observer);
-            soon(observer, gtm_jitter_ms(RETRY_MS, gtm_chance()));
-        }
-    } else if (observer->info.waiting > 0) {
+        if (gtm_store_commit(observer->opts.store, batch->changes, batch->count, on_written,
+                             flight))
+            put_back(observer, flight);
+        else
+            observer->flights = flight;
+    } else if (more) {
         soon(observer, 0);
     }
-    if (!observer->flight)
+    if (observer->flights != flight)
         gtm_free(flight);
     batch_free(batch);
 }
@@ -388,7 +416,7 @@ void gtm_observer_info(const struct gtm_observer *observer, struct gtm_observer_
 
 bool gtm_observer_idle(const struct gtm_observer *observer)
 {
-    return observer->lease && !observer->flight && observer->info.waiting == 0;
+    return observer->lease && !observer->flights && observer->info.waiting == 0;
 }
 
 bool gtm_observer_told(const struct gtm_observer *observer)
@@ -423,8 +451,8 @@ void gtm_observer_free(struct gtm_observer *observer)
 {
     if (!observer)
         return;
-    if (observer->flight)
-        observer->flight->observer = NULL;
+    for (struct flight *flight = observer->flights; flight; flight = flight->next)
+        flight->observer = NULL;
     gtm_timer_free(observer->timer);
     gtm_timer_free(observer->refresh);
     gtm_map_free(observer->pools, gtm_free);

@@ -2,9 +2,9 @@
  *
  * What this vantage sees, for the others: packs the slots of touched pools into obs/<node>/<pool>
  * (gtm/model/obs.h), leased, all that one turn of the loop brings together, at most 100 objects a
- * commit and one commit at a time. And the other way: when another vantage sees a target change,
- * this one looks at once, so that a quorum needs about one detection and not as many. Control
- * thread.
+ * commit. A few small commits may be under way at once, each with other pools. And the other way:
+ * when another vantage sees a target change, this one looks at once, so that a quorum needs about
+ * one detection and not as many. Control thread.
  *
  * Happy path: new → touched … → session(lease) whenever it changes → intent after each commit →
  * free (the objects go with the lease).

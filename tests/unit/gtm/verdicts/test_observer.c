@@ -98,6 +98,46 @@ static void a_turn_of_changes_is_few_commits(void **state)
     assert_int_equal(after.waiting, 0);
 }
 
+/* A store that answers only when the test says so. */
+static struct {
+    gtm_store_done_fn *done;
+    void *arg;
+} held[8];
+static size_t held_count;
+
+static int hold(struct gtm_store *store, const struct gtm_store_change *changes, size_t count,
+                gtm_store_done_fn *done, void *arg)
+{
+    assert_true(held_count < 8);
+    held[held_count].done = done;
+    held[held_count++].arg = arg;
+    return 0;
+}
+
+static void a_pool_does_not_wait_for_the_commit_of_another(void **state)
+{
+    struct cluster *w = *state;
+    const struct gtm_store_ops *ops = w->store->ops;
+    static struct gtm_store_ops slow;
+    slow = *ops;
+    slow.commit = hold;
+    w->store->ops = &slow;
+    cluster_see(w, 0, "p0/e/m/4", UP);
+    CLUSTER_UNTIL(w, held_count == 1);
+    cluster_see(w, 0, "p0/e/m/4", REFUSED);
+    cluster_see(w, 0, "p1/e/m/4", REFUSED);
+    CLUSTER_UNTIL(w, held_count == 2);
+    assert_int_equal(info(w, 0).waiting, 1); /* p0 waits for its own commit */
+    w->store->ops = ops;
+    held[1].done(held[1].arg, &(struct gtm_store_result){.code = GTM_EIO});
+    assert_int_equal(info(w, 0).waiting, 2);
+    held[0].done(held[0].arg, &(struct gtm_store_result){.revision = 1});
+    cluster_settle(w);
+    assert_non_null(strstr(cluster_get(w, "obs/n0/p0"), "refused"));
+    assert_non_null(strstr(cluster_get(w, "obs/n0/p1"), "refused"));
+    assert_true(gtm_observer_idle(w->nodes[0].observer));
+}
+
 static void another_lease_writes_all_again(void **state)
 {
     struct cluster *w = *state;
@@ -205,6 +245,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(what_is_known_is_told_and_nothing_else, setup, teardown),
         cmocka_unit_test_setup_teardown(a_turn_of_changes_is_few_commits, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_pool_does_not_wait_for_the_commit_of_another, setup,
+                                        teardown),
         cmocka_unit_test_setup_teardown(another_lease_writes_all_again, setup, teardown),
         cmocka_unit_test_setup_teardown(pools_that_are_gone_are_removed, setup, teardown),
         cmocka_unit_test_setup_teardown(another_vantage_prompts_a_look_once, setup, teardown),
