@@ -234,6 +234,15 @@ static void add_poolers(struct gtm_json *item, const struct repl_view *view)
 enum health { UP = 0, DEGRADED, DOWN, UNKNOWN, HEALTHS };
 static const char *const health_words[HEALTHS] = {"up", "degraded", "down", "unknown"};
 
+/* PostgreSQL sends WAL in messages of up to 128 kB, and on a path that loses packets one of them
+ * takes seconds. So a voter that hears nothing for a moment is judged by what it has confirmed. */
+static bool only_pauses(const struct repl_view *view, int m, const struct repl_follower *seen)
+{
+    return view->spec->driver == REPL_POSTGRESQL && (view->sync->database.voters & repl_bit(m)) &&
+           view->reports[m]->db.upstream == view->own->member && seen->held_ms &&
+           seen->flush_lag_ms < REPL_AWAY_MS;
+}
+
 /* What is the matter with a member of an ACTIVE group; NULL = nothing. */
 static const char *ailment(const struct repl_view *view, int m)
 {
@@ -255,7 +264,8 @@ static const char *ailment(const struct repl_view *view, int m)
         return "its program has no look, so nobody knows whether it follows";
     if (gtm_group_handed_over(view, m))
         return "it has handed over, and follows in a moment";
-    if (now->db.role != REPL_STANDBY || !now->db.streaming || !seen->connected)
+    if (now->db.role != REPL_STANDBY || !seen->connected ||
+        !(now->db.streaming || only_pauses(view, m, seen)))
         return "it does not follow the primary";
     return seen->flush_lag_ms >= REPL_AWAY_MS &&
                    (view->spec->acks || seen->flush_lag_ms > view->spec->rpo_ms)

@@ -242,7 +242,7 @@ static void check_commits(struct check *c, bool moving)
     uint32_t answer = 0;
     for (int m = 0; m < view->spec->members_count; m++)
         if ((moving || primary->db.followers[m].connected) &&
-            primary->db.followers[m].flush_lag_ms < REPL_FRESH_MS)
+            primary->db.followers[m].flush_lag_ms < REPL_AWAY_MS)
             answer |= repl_bit(m) & quorum.voters;
     if (repl_count(answer) < quorum.acks)
         gtm_problem_add(c->list,

@@ -26,7 +26,7 @@ from test_routes import Asked, listening, odd_bodies
 MEMBERS = ("pg-us", "pg-eu", "pg-ap")
 GROUPS = ("idle", "shown", "planned", "raced", "again", "asked", "parked", "ruled", "twice", "broken")  # no test needs what another has left
 ASYNC = "mode: asynchronous\n    on_store_loss: fence\n    targets: {rpo: 2s, rto: 1s}"
-TERMS = {**dict.fromkeys((*GROUPS, "manual"), "mode: synchronous\n    failover: {mode: manual}"),
+TERMS = {**dict.fromkeys((*GROUPS, "manual", "paused"), "mode: synchronous\n    failover: {mode: manual}"),
          **dict.fromkeys(("approved", "declined", "withdrawn", "mixed", "streamed"), "mode: synchronous"), "lagging": ASYNC, "lossy": ASYNC,
          **dict.fromkeys(("cooled", "unrehearsed"), "mode: synchronous\n    failover: {mode: auto}")}
 INTENT = cluster(extra="groups:\n" + "".join(
@@ -189,6 +189,15 @@ def test_members_are_shown_and_unknown_is_not_zero(world):
         assert [m["lag_seconds"] for m in group["members"]] == [None] * 3
         assert [(m["role"], m["position"]) for m in group["members"] if m["agent"] == "silent"] == [("unknown", None)]
         assert " ms" not in world.ctl("replication", "lag", "shown") and "pg-us: last heard" in world.ctl("replication", "show", "shown")
+
+
+def test_a_voter_whose_stream_pauses_follows_until_it_lags(world):
+    with world.playing("paused") as reports:
+        follower = reports["pg-us"]["db"]["followers"]["pg-eu"] = {"connected": True, "held_ms": 1, "flush_lag_ms": 2000}
+        reports["pg-eu"]["db"]["streaming"] = False
+        world.wait("paused", lambda g: g["health"] == "up" and g["members"][1]["stream"] == "stalled")
+        follower["flush_lag_ms"] = 5000
+        world.wait("paused", lambda g: g["health"] == "degraded")
 
 
 def test_plans_refusals_and_bad_input_change_nothing(world):

@@ -156,6 +156,9 @@ static void voters_that_are_away_or_hang(void **state)
     reports[0].db.followers[1].connected = false;
     write_all();
     assert_null(strstr(problems(), "WritesWait"));
+    reports[0].db.followers[2].flush_lag_ms = 4000;
+    write_all();
+    assert_null(strstr(problems(), "WritesWait"));
     reports[0].db.followers[2].flush_lag_ms = 9000;
     write_all();
     HAS(problems(), "critical WritesWait group/g: commits on a hang");
