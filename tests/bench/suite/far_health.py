@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Web servers on the WAN bed (tests/wan): how soon a failed one leaves the answers of every node, and whether a stall changes any."""
+import os
 import random
 import signal
 import statistics
@@ -18,7 +19,8 @@ STALLS = ("web-stalled", "web-network")
 # Otherwise a server that fails in every third round would be held out of the answers. Neither key affects how soon one leaves.
 POOL = {"flap": {"half_life": "0s"}, "failback": {"hold": "0s", "ramp": "0s"}}
 METHOD = """Each region has nginx, checked by HTTP and by HTTPS with the default monitor from all three regions. The regions fail in turn. Every
-node is asked every 50 ms; the time is that of the last change of an answer at any node that survives."""
+node is asked every 50 ms; the time is that of the last change of an answer at any node that survives. etcd's leader moves on every
+three rounds, since its place decides how long a commit takes."""
 
 
 def settle(bed):
@@ -72,12 +74,13 @@ def measure(bed, event, count):
     chance = random.Random(1)
     for n in range(count):
         region = ALL[n % len(ALL)]
-        if event == "web-region":
-            bed.move_etcd_leader(region)
+        leader = region if event == "web-region" else ALL[n // len(ALL) % len(ALL)]
+        bed.move_etcd_leader(leader)
         settle(bed)
         time.sleep(chance.random())  # at any phase of the checks
         found = (stall if event in STALLS else fail)(bed, event, region)
-        common.say(f"{event}, round {n + 1}, region {NAMES[region]}: " + ", ".join(f"{key} {value:.3g}" for key, value in found.items()))
+        common.say(f"{event}, round {n + 1}, region {NAMES[region]}, etcd's leader in {NAMES[leader]}, load {os.getloadavg()[0]:.0f}: " +
+                   ", ".join(f"{key} {value:.3g}" for key, value in found.items()))
         yield found
 
 
@@ -86,7 +89,7 @@ def run(options, report, _scratch, _net):
     print(f"{failover.describe(setup)} The logs go to {setup.logs}.", flush=True)
     try:
         with GtmBed(setup) as bed:
-            for event in [e for e in EVENTS if e in (options.scenario or EVENTS)]:
+            for event in [e for e in options.scenario or EVENTS if e in EVENTS]:
                 rounds = list(measure(bed, event, options.failover_rounds))
                 report.json(bench="far-health", event=event, rounds=rounds)
                 needless, times = sum(r["changes"] for r in rounds), [[r[name] for r in rounds if name in r] for name in POOLS]
