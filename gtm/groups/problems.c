@@ -263,8 +263,12 @@ static const char *agent_unit(const struct check *c)
     return repl_traits(c->view->spec)->unit;
 }
 
+/* A report is too old for decisions after REPL_FRESH_MS, which a few lost packets or an election of
+ * etcd can bring about. The operator hears of it only when the member would also lose its vote. */
 static void check_silent(struct check *c, int m)
 {
+    if (c->view->heard_ms[m] && c->view->now_ms - c->view->heard_ms[m] <= REPL_AWAY_MS)
+        return;
     const struct repl_report *last = c->view->reports[m];
     struct gtm_problem *silent =
         problem(c, GTM_PROBLEM_WARNING, "AgentSilent", "on %s: systemctl status %s",

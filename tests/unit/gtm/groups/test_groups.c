@@ -146,6 +146,10 @@ static void a_silent_primary_has_no_lags(void **state)
     HAS(metrics(), "gtm_group_voters{group=\"g\"} 2\n");
     HAS(metrics(), "gtm_group_target_rto_seconds{group=\"g\"} 30\n");
     fake.mono_ns += UINT64_C(600000000000);
+    write_all();
+    fake.mono_ns += UINT64_C(4000000000);
+    assert_null(strstr(problems(), "AgentSilent"));
+    fake.mono_ns += UINT64_C(1001000000);
     HAS(problems(), "warning AgentSilent group/g/a");
     assert_null(strstr(metrics(), "gtm_group_lag_bytes{"));
 }
