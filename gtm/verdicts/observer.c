@@ -21,6 +21,8 @@
 #define SMALL_BYTES    (16u << 10) /* with more than this under way, the next commit waits */
 #define RETRY_MS       1000
 #define COALESCE_MS    2
+#define GATHER_PARTS   8 /* news waits for more news for one such part of a commit's time */
+#define GATHER_MAX_MS  25
 #define REFRESH_MS     60000
 #define KEY_BYTES      (4 + 64 + GTM_NAME_MAX + 2)
 #define PROMPT_DEFAULT 1000
@@ -39,6 +41,7 @@ struct written {
 struct flight {
     struct gtm_observer *observer; /* NULL: gone */
     size_t bytes;
+    uint64_t sent_ms; /* monotonic */
     struct flight *next;
 };
 
@@ -48,6 +51,7 @@ struct gtm_observer {
     char node[64], region[64];
     int64_t lease;
     uint64_t wrote_ms;       /* anything; monotonic */
+    uint64_t commit_ms;      /* how long the last commit took */
     struct gtm_map *pools;   /* name → struct written */
     struct gtm_map *prompts; /* key of a target → monotonic time of the last prompt, as a number */
     struct gtm_timer *timer, *refresh;
@@ -240,6 +244,7 @@ static void on_written(void *arg, const struct gtm_store_result *result)
         while (*at != flight)
             at = &(*at)->next;
         *at = flight->next;
+        observer->commit_ms = gtm_mono_ms(observer->clock) - flight->sent_ms;
         if (result->code)
             put_back(observer, flight);
         else
@@ -288,7 +293,8 @@ static void on_timer(void *arg)
     batch->flight = flight;
     bool more = collect(observer, batch);
     if (batch->count > 0) {
-        *flight = (struct flight){observer, batch->bytes, observer->flights};
+        *flight = (struct flight){observer, batch->bytes, gtm_mono_ms(observer->clock),
+                                  observer->flights};
         observer->info.commits++;
         observer->info.objects += batch->count;
         observer->info.bytes += batch->bytes;
@@ -307,13 +313,21 @@ static void on_timer(void *arg)
 
 /* --- what others call --- */
 
+/* The checks of one server in several pools fail some milliseconds apart. Told apart, they get two
+ * verdicts, and the leader writes the second only when the first is committed. */
+static uint64_t gather_ms(const struct gtm_observer *observer)
+{
+    uint64_t ms = observer->commit_ms / GATHER_PARTS;
+    return ms < COALESCE_MS ? COALESCE_MS : ms > GATHER_MAX_MS ? GATHER_MAX_MS : ms;
+}
+
 void gtm_observer_touched(struct gtm_observer *observer, size_t pool)
 {
     const struct gtm_intent *intent = intent_of(observer);
     if (!intent || pool >= intent->pools_count)
         return;
     mark(observer, intent->pools[pool].name);
-    soon(observer, COALESCE_MS);
+    soon(observer, gather_ms(observer));
 }
 
 static void mark_all(struct gtm_observer *observer)

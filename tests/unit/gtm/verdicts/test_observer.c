@@ -114,14 +114,37 @@ static int hold(struct gtm_store *store, const struct gtm_store_change *changes,
     return 0;
 }
 
-static void a_pool_does_not_wait_for_the_commit_of_another(void **state)
+/* Returns what the store did before. */
+static const struct gtm_store_ops *hold_commits(struct cluster *w)
 {
-    struct cluster *w = *state;
     const struct gtm_store_ops *ops = w->store->ops;
     static struct gtm_store_ops slow;
     slow = *ops;
     slow.commit = hold;
     w->store->ops = &slow;
+    held_count = 0;
+    return ops;
+}
+
+static void news_is_gathered_longer_for_a_far_store(void **state)
+{
+    struct cluster *w = *state;
+    const struct gtm_store_ops *ops = hold_commits(w);
+    cluster_see(w, 0, "p0/e/m/4", UP);
+    CLUSTER_UNTIL(w, held_count == 1);
+    w->store->ops = ops;
+    w->clock.mono_ns += UINT64_C(200000000);
+    held[0].done(held[0].arg, &(struct gtm_store_result){.revision = 1});
+    uint64_t seen_ms = gtm_mono_ms(gtm_clock_system());
+    cluster_see(w, 0, "p0/e/m/4", REFUSED);
+    CLUSTER_UNTIL(w, info(w, 0).commits == 2);
+    assert_true(gtm_mono_ms(gtm_clock_system()) - seen_ms >= 20);
+}
+
+static void a_pool_does_not_wait_for_the_commit_of_another(void **state)
+{
+    struct cluster *w = *state;
+    const struct gtm_store_ops *ops = hold_commits(w);
     cluster_see(w, 0, "p0/e/m/4", UP);
     CLUSTER_UNTIL(w, held_count == 1);
     cluster_see(w, 0, "p0/e/m/4", REFUSED);
@@ -247,6 +270,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_turn_of_changes_is_few_commits, setup, teardown),
         cmocka_unit_test_setup_teardown(a_pool_does_not_wait_for_the_commit_of_another, setup,
                                         teardown),
+        cmocka_unit_test_setup_teardown(news_is_gathered_longer_for_a_far_store, setup, teardown),
         cmocka_unit_test_setup_teardown(another_lease_writes_all_again, setup, teardown),
         cmocka_unit_test_setup_teardown(pools_that_are_gone_are_removed, setup, teardown),
         cmocka_unit_test_setup_teardown(another_vantage_prompts_a_look_once, setup, teardown),
