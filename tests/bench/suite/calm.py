@@ -20,6 +20,7 @@ SEGMENT_BYTES = 1448
 TRANSACTION_BYTES = 4000  # of WAL after a checkpoint: the compressed images of a table's page and an index page
 PGBENCH_SHARE = 0.25      # of what TCP carries; the other clients and autovacuum's bursts need the rest
 PROBLEMS, ETCD, LEADERS, MOVES, ANSWERS, EVENTS = "problems", "elections of etcd", "elections of gtm", "moves", "changed answers", "other events"
+UNANSWERED = {"name": "no answer", "subject": "the API", "severity": "unknown", "detail": "its problems could not be read"}
 
 
 class Observer:
@@ -43,7 +44,7 @@ class Observer:
 
     def present_problems(self):
         return {(p["name"], p["subject"]): f"{p['severity']} {p['name']} of {p['subject']}, at {NAMES[r]}: {p['detail']}"
-                for r in ALL for p in self.bed.get(r, "/problems").get("items", ())}
+                for r in ALL for p in self.bed.get(r, "/problems").get("items", [UNANSWERED])}
 
     def new_events(self):
         for log in self.logs:
