@@ -112,7 +112,7 @@ static int beyond_fork(const struct repl__turn *t)
 static bool is_void(const struct repl__turn *t)
 {
     for (int m = 0; m < t->view->spec->members_count; m++)
-        if (t->view->reports[m] &&
+        if (t->view->reports[m] && t->view->reports[m]->db.system_id == t->view->own->system_id &&
             t->view->reports[m]->db.newest_timeline >= t->change->own.direct.timeline)
             return false;
     return beyond_fork(t) >= 0;
