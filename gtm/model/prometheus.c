@@ -64,6 +64,19 @@ static GTM_PRINTF(2, 3) bool unknown(char why[GTM_PROMETHEUS_WHY_BYTES], const c
     return false;
 }
 
+/* Thanos and remote reads warn when a store is away, and VictoriaMetrics says isPartial. Remarks on
+ * the query itself come as warnings too. NULL: the answer is whole. */
+static const char *why_partial(const struct gtm_json *root)
+{
+    const struct gtm_json *warning = gtm_json_first(gtm_json_get(root, "warnings"));
+    for (; warning; warning = gtm_json_next(warning)) {
+        const char *text = gtm_json_as_str(warning);
+        if (text && strncmp(text, "PromQL ", strlen("PromQL ")) != 0)
+            return text;
+    }
+    return gtm_json_bool(root, "isPartial", false) ? "a storage node did not answer" : NULL;
+}
+
 bool gtm_prometheus_read(int status, const char *body, size_t len, bool range,
                          struct gtm_prometheus_answer *ret, char why[GTM_PROMETHEUS_WHY_BYTES])
 {
@@ -80,6 +93,9 @@ bool gtm_prometheus_read(int status, const char *body, size_t len, bool range,
         gtm_json_type(result) != GTM_JSON_ARRAY)
         return unknown(why, "the answer (HTTP %d) is not one of Prometheus: check the address",
                        status);
+    const char *partial = why_partial(ret->root);
+    if (partial)
+        return unknown(why, "the answer may be partial: %s", partial);
     if (!range && strcmp(type, "scalar") == 0) {
         ret->scalar = result;
         ret->count = 1;

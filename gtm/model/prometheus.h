@@ -25,7 +25,7 @@ struct gtm_prometheus_answer {
     const struct gtm_json *scalar; /* a point, or NULL */
     size_t count;                  /* of series; a scalar is one */
 };
-/* False: the server refused, or this is no answer of the kind that was asked for. */
+/* False: the server refused, or the answer is partial or not of the kind that was asked for. */
 bool gtm_prometheus_read(int status, const char *body, size_t len, bool range,
                          struct gtm_prometheus_answer *ret, char why[GTM_PROMETHEUS_WHY_BYTES]);
 
