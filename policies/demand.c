@@ -50,11 +50,14 @@ static void put_room(struct policy_site *site, struct policy_figures *f,
     site->grows = f->fleet && m->supply.acts;
     f->units = f->fleet ? m->supply.replicas[POLICY_HOT] : site->serving;
     /* What stands with an endpoint does not grow with the replicas behind it. */
-    if (f->fleet && m->supply.per_replica > 0) {
-        f->per_unit = m->supply.per_replica;
-        f->capacity_from = POLICY_CAPACITY_CONFIGURED;
-    } else if (configured >= 0 && f->units > 0 && !(f->fleet && f->learned > 0)) {
-        f->per_unit = configured / f->units;
+    if (f->fleet && m->supply.per_replica > 0)
+        f->configured = m->supply.per_replica;
+    else if (configured >= 0 && f->units > 0 && !(f->fleet && f->learned > 0))
+        f->configured = configured / f->units;
+    else
+        f->configured = -1;
+    if (f->configured >= 0 && !policy_learned_wins(f->configured, f->learned, f->seen_up_to)) {
+        f->per_unit = f->configured;
         f->capacity_from = POLICY_CAPACITY_CONFIGURED;
     } else if (f->learned > 0 && (site->serves || f->fleet)) {
         f->per_unit = f->learned;
@@ -271,6 +274,7 @@ void policy_demand_step(struct policy_service *s, struct policy_figures *figures
     for (size_t i = 0; i < s->sites_count; i++) {
         figures[i].load = load_of(&s->sites[i], &memory[i].report);
         figures[i].latency_ms = memory[i].report.heard > 0 ? memory[i].report.latency_ms : -1;
+        figures[i].utilisation = memory[i].report.heard > 0 ? memory[i].report.utilisation : -1;
         figures[i].shed = split->shed[i];
     }
     bool still = stands_still(s, figures, memory, split, now_ms), silent = is_silent(s, figures);

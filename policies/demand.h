@@ -17,6 +17,8 @@
 #define POLICY_LEARN_FROM  0.05 /* utilisation: below it, it is mostly idling */
 #define POLICY_LEARN_SPANS 48   /* of half an hour */
 #define POLICY_DIFFERS     0.25 /* a capacity that is so much off is another one */
+#define POLICY_SURE_FROM   0.2  /* utilisation from which a learned capacity may contradict */
+#define POLICY_SATURATED   0.9
 
 /* What the endpoints of a site that serve have reported, as if all of them had. Negative = unknown.
  */
@@ -38,6 +40,10 @@ struct policy_learning {
  * known. Either figure may be unknown. */
 double policy_learn(struct policy_learning *l, double requests_per_unit, double utilisation,
                     uint64_t now_ms, double *ret_seen_up_to);
+
+/* Do the reports show that less fits than is configured? Then the learned figure counts. A greater
+ * one never does, since the owner may know of a limit that the reports do not show. */
+bool policy_learned_wins(double configured, double learned, double seen_up_to);
 
 /* Of a fleet at a site, in replicas. Negative = unknown. */
 struct policy_supply {

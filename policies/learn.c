@@ -8,8 +8,10 @@
 #include <math.h>
 #include <stdlib.h>
 
-#define SPAN_MS    1800000u
-#define RESIZED_MS 120000u
+#define BUSY         0.6
+#define BUSY_DIFFERS 0.1
+#define SPAN_MS      1800000u
+#define RESIZED_MS   120000u
 
 static int by_value(const void *a, const void *b)
 {
@@ -59,4 +61,11 @@ double policy_learn(struct policy_learning *l, double requests_per_unit, double 
     }
     *ret_seen_up_to = so_far(l) > 0 ? fmax(l->top, l->tops[at]) : -1;
     return so_far(l) > 0 ? so_far(l) : -1;
+}
+
+/* For busy servers little is extrapolated, so a smaller difference is believed. */
+bool policy_learned_wins(double configured, double learned, double seen_up_to)
+{
+    double margin = seen_up_to >= BUSY ? BUSY_DIFFERS : POLICY_DIFFERS;
+    return learned > 0 && seen_up_to >= POLICY_SURE_FROM && learned < configured * (1 - margin);
 }

@@ -6,6 +6,7 @@
 #include "policies/load_survey.h"
 
 #include "gtm/base/mem.h"
+#include "policies/demand.h"
 
 #include <math.h>
 #include <string.h>
@@ -115,11 +116,19 @@ static void rewind_rows(struct policy_study *study, size_t service)
         hear(study, service, row, true);
 }
 
+static double given(const struct said *said)
+{
+    return said->capacity >= 0 ? said->capacity : said->configured;
+}
+
+static bool is_learned(const struct said *said)
+{
+    return given(said) < 0 || policy_learned_wins(given(said), said->learned, said->seen_at);
+}
+
 static double capacity_of(const struct said *said)
 {
-    return said->capacity >= 0     ? said->capacity
-           : said->configured >= 0 ? said->configured
-                                   : said->learned;
+    return is_learned(said) ? said->learned : given(said);
 }
 
 /* From what was said to the survey. */
@@ -137,7 +146,7 @@ static void put(struct policy_study *study, size_t service)
     for (size_t i = 0; i < s->sites_count; i++, said++) {
         struct policy_figures *f = &figures[i];
         double capacity = alike ? f->units : capacity_of(said);
-        bool learned = !alike && said->capacity < 0 && said->configured < 0;
+        bool learned = !alike && is_learned(said);
         f->load = said->requests_per_s >= 0                 ? said->requests_per_s
                   : said->utilisation >= 0 && capacity >= 0 ? said->utilisation * capacity
                                                             : -1;

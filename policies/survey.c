@@ -47,6 +47,8 @@ struct policy_survey *policy_survey_new(const struct gtm_intent *intent)
             .units = site->serving,
             .per_unit = configured ? site->capacity[POLICY_HOT] / site->serving : -1,
             .learned = -1,
+            .configured = -1,
+            .utilisation = -1,
             .seen_up_to = -1,
             .capacity_from = configured ? POLICY_CAPACITY_CONFIGURED : POLICY_CAPACITY_UNKNOWN,
             .demand_is = POLICY_DEMAND_NONE};

@@ -31,12 +31,14 @@ extern const char *const policy_demand_words[POLICY_DEMAND_KINDS]; /* "measured"
 
 /* Negative = unknown. */
 struct policy_figures {
-    double load;       /* what it serves now, whosever users they are */
-    double latency_ms; /* as its endpoints report it */
-    double units;      /* endpoints that serve, or the replicas of its fleet */
-    double per_unit;   /* what one of them carries when it is full */
-    double learned;    /* the same by reports, also where a configured figure wins */
-    double seen_up_to; /* the greatest utilisation that was learned from */
+    double load;        /* what it serves now, whosever users they are */
+    double latency_ms;  /* as its endpoints report it */
+    double units;       /* endpoints that serve, or the replicas of its fleet */
+    double per_unit;    /* what one of them carries when it is full */
+    double learned;     /* the same by reports, also where a configured figure wins */
+    double configured;  /* the same as configured, also where a learned figure wins */
+    double utilisation; /* as its endpoints report it */
+    double seen_up_to;  /* the greatest utilisation that was learned from */
     enum policy_capacity_from capacity_from;
     enum policy_demand_is demand_is;
     bool fleet;      /* `units` are replicas */

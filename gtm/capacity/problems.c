@@ -9,7 +9,6 @@
 #include <stdio.h>
 
 #define PATIENCE_MS   60000u /* for the first reports */
-#define SURE_FROM     0.2    /* utilisation that was seen: a learned capacity may contradict */
 #define METRICS_SITES 10000
 
 struct saying {
@@ -89,20 +88,22 @@ static void say_sites(const struct saying *y)
                                                     : "the load has fallen to 0 everywhere at once",
                 f->demand_is == POLICY_DEMAND_STALE ? region_of(y, i) : "");
         }
-        if (differs || f->capacity_from != POLICY_CAPACITY_CONFIGURED || f->per_unit <= 0 ||
-            f->seen_up_to < SURE_FROM || fabs(f->learned / f->per_unit - 1) <= POLICY_DIFFERS)
+        bool less = policy_learned_wins(f->configured, f->learned, f->seen_up_to);
+        bool more = f->configured > 0 && f->seen_up_to >= POLICY_SURE_FROM &&
+                    f->learned > f->configured * (1 + POLICY_DIFFERS);
+        if (differs || !(less || more))
             continue;
         differs = true;
         gtm_problem_add(
             y->list,
-            &(struct gtm_problem){f->learned < f->per_unit ? GTM_PROBLEM_WARNING : GTM_PROBLEM_NOTE,
-                                  "CapacityDiffers", y->subject,
-                                  "correct the configured capacity, which counts, or take it out "
-                                  "so that it is learned",
+            &(struct gtm_problem){less ? GTM_PROBLEM_WARNING : GTM_PROBLEM_NOTE, "CapacityDiffers",
+                                  y->subject,
+                                  "the smaller figure counts: correct the configured capacity, or "
+                                  "take it out so that it is learned",
                                   0},
             "%s in %s is configured for %.0f requests a second, but by its reports it is full at "
             "%.0f (seen up to %.0f %%)",
-            f->fleet ? "a replica" : "an endpoint", region_of(y, i), f->per_unit, f->learned,
+            f->fleet ? "a replica" : "an endpoint", region_of(y, i), f->configured, f->learned,
             f->seen_up_to * 100);
     }
 }

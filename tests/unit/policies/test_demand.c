@@ -102,14 +102,19 @@ static int calm(void **state)
     return 0;
 }
 
-static void capacity_is_learned_and_a_configured_one_wins(void **state)
+static void capacity_is_learned_and_a_configured_one_wins_unless_far_too_high(void **state)
 {
     assert_int_equal(w.figures[0].capacity_from, POLICY_CAPACITY_LEARNED);
     assert_near(w.sites[0].capacity[POLICY_HOT], 100, 1e-3);
     assert_near(w.figures[0].seen_up_to, 0.65, 1e-6);
-    w.configured = 150;
-    run(1);
-    assert_near(w.sites[0].capacity[POLICY_HOT], 150, 0);
+    static const double counts[][2] = {{70, 70}, {110, 110}, {150, 100}};
+    for (int i = 0; i < 3; i++) {
+        w.configured = counts[i][0];
+        run(1);
+        assert_near(w.sites[0].capacity[POLICY_HOT], counts[i][1], 1e-3);
+    }
+    assert_true(policy_learned_wins(120, 100, 0.95) && !policy_learned_wins(150, 100, 0.1));
+    assert_true(!policy_learned_wins(120, 100, 0.4) && policy_learned_wins(150, 100, 0.4));
     assert_near(w.figures[0].learned, 100, 1e-3);
 }
 
@@ -253,7 +258,8 @@ static void the_lower_quartile_counts_until_it_is_resized(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup(capacity_is_learned_and_a_configured_one_wins, calm),
+        cmocka_unit_test_setup(capacity_is_learned_and_a_configured_one_wins_unless_far_too_high,
+                               calm),
         cmocka_unit_test_setup(a_fleet_is_learned_by_replica, calm),
         cmocka_unit_test_setup(nobody_is_overfilled_by_a_loss_that_fits, calm),
         cmocka_unit_test_setup(what_dies_slowly_is_remembered_as_it_was, calm),
