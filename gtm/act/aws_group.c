@@ -90,16 +90,40 @@ static void on_schedules(struct aws *aws, const struct gtm_json *result)
     aws->owner_read = list != NULL;
 }
 
+/* A predictive policy only forecasts, unless its mode says otherwise. */
+static bool scales(const struct gtm_json *policy)
+{
+    return !aws__is(policy, "Enabled", "false") &&
+           (!aws__is(policy, "PolicyType", "PredictiveScaling") ||
+            aws__is(gtm_json_get(policy, "PredictiveScalingConfiguration"), "Mode",
+                    "ForecastAndScale"));
+}
+
+static bool only_scales_out(const struct gtm_json *policy)
+{
+    const struct gtm_json *step = gtm_json_first(gtm_json_get(policy, "StepAdjustments"));
+    bool adds = step || aws__count(policy, "ScalingAdjustment") >= 0;
+    for (; step; step = gtm_json_next(step))
+        adds &= aws__count(step, "ScalingAdjustment") >= 0;
+    return aws__is(policy, "PolicyType", "PredictiveScaling") ||
+           aws__is(gtm_json_get(policy, "TargetTrackingConfiguration"), "DisableScaleIn", "true") ||
+           (adds && !aws__is(policy, "AdjustmentType", "ExactCapacity"));
+}
+
 static void on_policies(struct aws *aws, const struct gtm_json *result)
 {
     const struct gtm_json *list = list_in(aws, result, "ScalingPolicies");
     if (!list)
         return;
     aws->owner[0] = '\0';
-    for (const struct gtm_json *p = gtm_json_first(list); p && !aws->owner[0]; p = gtm_json_next(p))
-        if (!aws__is(p, "Enabled", "false"))
+    bool scales_in = false;
+    for (const struct gtm_json *p = gtm_json_first(list); p; p = gtm_json_next(p)) {
+        if (scales(p) && !aws->owner[0])
             gtm_act_say(aws->owner, sizeof(aws->owner), "scaling policy %s",
                         gtm_json_str(p, "PolicyName", ""));
+        scales_in |= scales(p) && !only_scales_out(p);
+    }
+    aws->only_grows = aws->owner[0] && !scales_in;
     if (!aws->owner[0] && aws__tag(aws, "k8s.io/cluster-autoscaler/enabled"))
         gtm_act_say(aws->owner, sizeof(aws->owner), "cluster-autoscaler");
     aws->owner_read = aws->owner[0] != '\0';
@@ -351,6 +375,10 @@ static void read_back(struct aws *aws)
 static void sum_up(struct aws *aws)
 {
     aws__sum_up(aws, "MaxSize of the group");
+    if (aws->only_grows && !aws->act.seen.remark[0])
+        gtm_act_say(aws->act.seen.remark, sizeof(aws->act.seen.remark),
+                    "instances that a floor adds will stay, because no policy of the group scales "
+                    "in: add one");
 }
 
 aws_step_fn *const aws__group_steps[] = {

@@ -99,6 +99,7 @@ struct aws {
     int64_t least, most, count; /* unknown: the first two, of a service without a target */
     char owner[GTM_ACT_NAME_BYTES];
     bool owner_read;
+    bool only_grows;                   /* none of its policies lowers the count */
     int64_t new_least, new_count;      /* to be written; unknown = not */
     char declined[GTM_ACT_TEXT_BYTES]; /* a part of the last order, and why */
     struct aws_shortage shortage;

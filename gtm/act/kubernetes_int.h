@@ -72,6 +72,8 @@ struct kube {
 
     /* from call to call */
     char hpa_name[KUBE_NAME_BYTES], second_hpa[KUBE_NAME_BYTES];
+    bool rollout;  /* an autoscaler aims at a Rollout with the workload's name */
+    bool hpa_gone; /* since the last call that succeeded */
     struct gtm_act_ceiling quota, quota_next;
     char lasting_remark[GTM_ACT_TEXT_BYTES]; /* until the next thorough call */
     bool buffers_known, buffers;

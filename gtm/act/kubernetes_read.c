@@ -62,7 +62,13 @@ bool gtm_kube_targets(const struct gtm_json *scaler, const char *kind, const cha
      */
     bool ours =
         !strchr(api, '/') || strncmp(api, "apps/", 5) == 0 || strncmp(api, "extensions/", 11) == 0;
-    return ours && is(ref, "name", name) && strcmp(said[0] ? said : "Deployment", kind) == 0;
+    return ours && is(ref, "name", name) && strcasecmp(said[0] ? said : "Deployment", kind) == 0;
+}
+
+bool gtm_kube_targets_rollout(const struct gtm_json *scaler, const char *name)
+{
+    const struct gtm_json *ref = gtm_json_pointer(scaler, "/spec/scaleTargetRef");
+    return is(ref, "name", name) && strcasecmp(gtm_json_str(ref, "kind", ""), "Rollout") == 0;
 }
 
 const char *gtm_kube_keda_owner(const struct gtm_json *hpa)

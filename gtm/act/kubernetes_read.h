@@ -28,6 +28,8 @@ enum gtm_kube_scaler gtm_kube_scaler(const struct gtm_kube_objects *objects);
 const char *gtm_kube_meta(const struct gtm_json *object, const char *key);
 /* Is this HPA or ScaledObject for the workload of that kind ("Deployment") and name? */
 bool gtm_kube_targets(const struct gtm_json *scaler, const char *kind, const char *name);
+/* Or for an Argo Rollout of that name, whose Deployment is only a template and must stay at 0? */
+bool gtm_kube_targets_rollout(const struct gtm_json *scaler, const char *name);
 /* The name of the ScaledObject that owns an HPA, or NULL. */
 const char *gtm_kube_keda_owner(const struct gtm_json *hpa);
 

@@ -58,6 +58,11 @@ static void read_objects(struct kube *k)
         k->own_count = seen->own_floor;
     else
         seen->own_floor = k->own_count;
+    if (k->rollout && gtm_kube_scaler(&k->objects) == GTM_KUBE_NOBODY)
+        gtm_act_say(seen->hindrance, sizeof(seen->hindrance),
+                    "nothing is written to %s %s/%s, because an autoscaler scales a Rollout of "
+                    "that name; use the provider `metric` with that autoscaler",
+                    k->workload->kind, k->namespace, k->name);
 }
 
 /* --- the end --- */
@@ -67,6 +72,7 @@ static void finish(struct kube *k, int64_t warm)
     struct gtm_act_seen *seen = &k->act.seen;
     read_objects(k);
     seen->warm = warm;
+    k->hpa_gone = false;
     if (k->quota.replicas >= 0)
         seen->ceilings[seen->ceilings_count++] = k->quota;
     if (!seen->remark[0])
@@ -365,13 +371,18 @@ static void write_count(struct kube *k)
 static void found(struct kube *k)
 {
     read_objects(k);
+    bool alone = gtm_kube_scaler(&k->objects) == GTM_KUBE_NOBODY;
+    /* What was meant as an HPA's minimum must not cut the count. */
+    bool outdated = k->hpa_gone && k->mode == KUBE_ORDER && k->floor < k->act.seen.floor;
     if (k->act.seen.floor < 0)
         gtm_act_fail(&k->act, GTM_EPARSE, 0,
                      "the answer about %s %s/%s has no count that can be read; check %s",
                      k->workload->kind, k->namespace, k->name, k->source);
-    else if (k->mode == KUBE_LOOK)
+    else if (alone && k->rollout && (k->mode == KUBE_ORDER || k->mode == KUBE_CHECK))
+        gtm_act_fail(&k->act, GTM_EINVAL, 0, "%s", k->act.seen.hindrance);
+    else if (k->mode == KUBE_LOOK || (alone && outdated))
         after_floor(k);
-    else if (gtm_kube_scaler(&k->objects) == GTM_KUBE_NOBODY)
+    else if (alone)
         write_count(k);
     else
         write_bound(k);
@@ -384,6 +395,7 @@ static bool take(struct kube *k, struct gtm_json **at, const struct gtm_json *it
 {
     if (!item)
         keep(at, NULL);
+    k->rollout |= item && gtm_kube_targets_rollout(item, k->name);
     if (!item || !gtm_kube_targets(item, k->workload->kind, k->name))
         return false;
     if (*at)
@@ -427,6 +439,7 @@ static void after_hpa(struct kube *k, bool whole)
 {
     const char *owner = gtm_kube_keda_owner(k->objects.hpa);
     (void)whole;
+    k->hpa_gone |= k->hpa_name[0] && !k->objects.hpa;
     gtm_act_say(k->hpa_name, sizeof(k->hpa_name), "%s", gtm_kube_meta(k->objects.hpa, "name"));
     if (owner) /* KEDA would put its HPA back */
         gtm_kube_ask(
@@ -471,6 +484,7 @@ void gtm_kube_steps(struct kube *k)
 {
     gtm_kube_forget(k);
     k->act.seen.remark[0] = '\0';
+    k->rollout = false;
     gtm_kube_ask(k,
                  &(struct kube_ask){.resource = k->workload, .name = k->name, .then = on_workload});
 }

@@ -87,6 +87,18 @@ def test_without_an_owner_the_count_follows(aws, drive):
     assert d.ok("order", floor=2)["autoscaler"] == "scheduled action morning" and sizes(group) == (2, 4, 20)
 
 
+def test_policies_that_never_lower_the_count(aws, drive):
+    region = aws.region()
+    region.add_group("www", 1, 20, 4)
+    policies = region.policies["www"] = [{"PolicyName": "ahead", "PolicyType": "PredictiveScaling"}]
+    assert drive().ok("look")["autoscaler"] == ""
+    policies.append({"PolicyName": "up", "PolicyType": "StepScaling", "StepAdjustments": [{"ScalingAdjustment": 2}]})
+    seen = drive().ok("look")
+    assert seen["autoscaler"] == "scaling policy up" and "no policy of the group scales in" in seen["remark"]
+    policies.append({"PolicyName": "down", "PolicyType": "SimpleScaling", "ScalingAdjustment": -1})
+    assert not drive().ok("look")["remark"]
+
+
 def test_a_rival_and_a_late_answer(aws, drive):
     group = aws.region().add_group("www", 2, 20, 2)
     d = drive()
