@@ -101,7 +101,7 @@ static void on_answer(void *arg, const struct gtm_act_result *result)
     if (!result->code) {
         recover(&a->looks);
         if (a->with_ceilings)
-            a->ceilings_ms = now_ms + FLEETS_HOUR_MS;
+            a->ceilings_ms = now_ms;
         fleets__take_seen(a, result->seen);
     }
     if (result->code && a->call != FLEETS_CHECKS)
@@ -116,6 +116,16 @@ static void on_answer(void *arg, const struct gtm_act_result *result)
     a->call = FLEETS_IDLE;
     a->compare_ms = 0;
     gtm_fleets_look(room);
+}
+
+/* A ceiling that is in the way may be raised at any moment, or be another workload's passing use.
+ */
+static bool ceilings_are_due(const struct fleets__actor *a)
+{
+    uint64_t every_ms = !gtm_json_get(a->site->share, "ceiling_is") ? FLEETS_HOUR_MS
+                        : a->loss || a->scale_until                 ? FLEETS_MINUTE_MS / 4
+                                                                    : 5 * FLEETS_MINUTE_MS;
+    return !a->ceilings_ms || fleets__mono_ms(a->site->fleet->room) - a->ceilings_ms >= every_ms;
 }
 
 static void call(struct fleets__actor *a, enum fleets__call kind)
@@ -133,8 +143,7 @@ static void call(struct fleets__actor *a, enum fleets__call kind)
                                                : a->urged              ? "a region is lost"
                                                                        : why};
     a->call = kind;
-    a->with_ceilings =
-        kind == FLEETS_LOOKS && fleets__mono_ms(a->site->fleet->room) >= a->ceilings_ms;
+    a->with_ceilings = kind == FLEETS_LOOKS && ceilings_are_due(a);
     int rc = kind == FLEETS_LOOKS    ? ops->look(a->provider, a->with_ceilings, on_answer, a)
              : kind == FLEETS_CHECKS ? ops->check(a->provider, on_answer, a)
                                      : ops->order(a->provider, &order, on_answer, a);
@@ -177,6 +186,8 @@ static void work(struct fleets__actor *a, const struct policy_survey *survey)
     if (a->started != started) {
         a->started = started;
         a->put_backs = 0;
+        if (fleets__owner_is_gone(a) || !a->has_seen)
+            a->owner[0] = '\0';
         a->compare_ms = 0;
     }
     if (fleet->check.revision && a->checked != fleet->check.revision && !a->provider) {
@@ -193,6 +204,11 @@ static void work(struct fleets__actor *a, const struct policy_survey *survey)
     bool outdated = may_call && !a->looks.count && now_ms > a->look_ms + OVERDUE_MS;
     if (a->has_seen && !outdated && order(a, survey, may_call))
         return;
+    if (may_call && a->rereads) {
+        a->rereads = false;
+        a->ceilings_ms = 0;
+        a->look_ms = now_ms;
+    }
     if (may_call && now_ms >= a->look_ms && now_ms >= a->looks.next_ms)
         call(a, FLEETS_LOOKS);
     else if (may_call && a->look_ms > now_ms)

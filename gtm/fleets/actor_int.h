@@ -9,7 +9,7 @@
 #include "gtm/fleets/fleets_int.h"
 
 #define FLEETS_STARTS_KEPT 32
-#define FLEETS_PUT_BACKS   2 /* within a day: it stops */
+#define FLEETS_PUT_BACKS   2 /* within an hour: it stops for an hour */
 
 /* Of one kind of call. Times are monotonic, as all here that do not say Unix. */
 struct fleets__failing {
@@ -47,8 +47,11 @@ struct fleets__actor {
     bool acts;                     /* the report names this node */
 
     enum fleets__call call;
-    uint64_t look_ms, ceilings_ms, told_ms; /* the next look; with ceilings; no call before */
-    bool with_ceilings, urged;              /* urged: a loss has passed the back-off once */
+    uint64_t look_ms, ceilings_ms,
+        told_ms;               /* the next look; the last with ceilings; no call before */
+    bool with_ceilings, urged; /* urged: a loss has passed the back-off once */
+    bool loss, rereads;        /* a region is lost; ceilings are to be read at once */
+    int64_t scale_until;       /* of the operator's `scale` in force, in Unix time; or 0 */
     struct fleets__failing looks, orders;
     bool has_seen;
     struct gtm_act_seen seen;
@@ -64,7 +67,9 @@ struct fleets__actor {
     int64_t started; /* the operator's `start` that the next count from */
     unsigned put_backs;
     int64_t put_back_ms; /* Unix time */
+    uint64_t insist_ms;  /* not before then does an emergency write against the rival */
     char rival[GTM_ACT_NAME_BYTES];
+    char owner[GTM_ACT_NAME_BYTES]; /* the last autoscaler that was seen; "" = none */
 
     int64_t awaited; /* replicas that have not come to serve; 0 = none */
     uint64_t awaited_ms;
@@ -87,6 +92,8 @@ struct fleets__actor {
 
 int64_t fleets__ceiling(const struct gtm_act_seen *seen, const char **ret_what); /* -1: none */
 bool fleets__is_closed(const struct fleets__actor *a, const struct gtm_act_pool *pool);
+/* The autoscaler has gone since the last `start`, so another may be about to take its place. */
+bool fleets__owner_is_gone(const struct fleets__actor *a);
 /* What the provider has answered to a->call. */
 void fleets__take_seen(struct fleets__actor *a, const struct gtm_act_seen *seen);
 /* Is an order needed? Then *ret is it; *ret_urgent: for the users of a lost region. */

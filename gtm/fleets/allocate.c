@@ -79,6 +79,10 @@ static void find_aim(const struct gtm_wishes *w, struct outcome *o)
         o->aim = gtm_max(o->total, gtm_max(w->reserved > 0 ? w->reserved : -1, w->prepared));
         o->total = o->aim;
     }
+    if (w->while_out > 0) {
+        o->needed = w->while_out;
+        o->total = o->aim = w->most >= 0 && w->most < o->needed ? w->most : o->needed;
+    }
 }
 
 static bool is(const struct gtm_json *reason, const char *kind)
@@ -115,9 +119,9 @@ static void find_floor(const struct gtm_wishes *w, const char *short_in, struct 
         o->floor = policy_descent_step(descent, &pace, o->aim, w->held,
                                        short_in ? descent->floor : w->not_below, now_ms);
     } else { /* advice follows at once: a first, rough estimate must not be what `start` sets */
-        o->floor = mode == GTM_FLEET_PAUSED ? fleets__count(site->share, "floor")
-                   : w->held                ? gtm_max(o->aim, descent->floor)
-                                            : o->aim;
+        o->floor = mode == GTM_FLEET_PAUSED               ? fleets__count(site->share, "floor")
+                   : w->held && !fleets__is_at_zero(site) ? gtm_max(o->aim, descent->floor)
+                                                          : o->aim;
         policy_descent_begin(descent, o->floor, now_ms);
     }
     if (w->held || mode == GTM_FLEET_PAUSED)
@@ -168,6 +172,8 @@ static void add_share(struct gtm_json *regions, const struct gtm_wishes *w, cons
     }
     if (w->runaway)
         gtm_json_add_bool(share, "runaway", true);
+    if (w->standby)
+        gtm_json_add_bool(share, "standby", true);
     add_event(share, w);
     if (w->mix)
         gtm_json_add(share, "mix", gtm_json_copy(gtm_json_get(w->mix, "mix")));
@@ -190,8 +196,8 @@ static size_t holds_in(const struct gtm_json *share)
 
 static bool matters(const struct gtm_json *old, const struct gtm_json *share)
 {
-    static const char *const keys[] = {"floor", "warm",        "held", "binds",  "ceiling_is",
-                                       "usual", "event_needs", "mix",  "runaway"};
+    static const char *const keys[] = {"floor", "warm",        "held", "binds",   "ceiling_is",
+                                       "usual", "event_needs", "mix",  "runaway", "standby"};
     for (size_t i = 0; i < sizeof(keys) / sizeof(keys[0]); i++)
         if (!fleets__same(gtm_json_get(old, keys[i]), gtm_json_get(share, keys[i])))
             return true;

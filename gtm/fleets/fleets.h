@@ -66,6 +66,8 @@ struct gtm_fleet_reading {
     /* As the provider says; all unknown after five minutes without its word. */
     int64_t ready, wanted, warm, floor_there, ceiling;
     char ceiling_is[GTM_ACT_NAME_BYTES]; /* "HPA maximum" */
+    bool learned;                        /* per_replica comes from load reports */
+    double configured, seen_up_to;       /* then as in struct policy_figures */
     char autoscaler[GTM_ACT_NAME_BYTES]; /* who owns the count; "" = nobody */
     bool orders_fail;                    /* refused, hindered or late: burst counts as 0 */
     /* As the leader decided; in advice, what it would set. */
@@ -135,7 +137,7 @@ enum gtm_fleet_verb {
 };
 extern const char *const gtm_fleet_verb_words[GTM_FLEET_VERBS]; /* "start", … */
 
-#define GTM_FLEET_CHECK_MS 20000 /* for which `start` waits for the providers */
+#define GTM_FLEET_CHECK_MS 20000 /* for which `start` and `scale` wait for the providers */
 
 struct gtm_fleet_word {
     enum gtm_fleet_verb verb;

@@ -142,6 +142,8 @@ const struct gtm_json *fleets__seen(const struct fleets__site *site);
 int fleets__place(const struct fleets__site *site, const struct policy_survey *survey);
 const struct policy_service *fleets__service(const struct fleets__fleet *fleet,
                                              const struct policy_survey *survey);
+/* Is it meant to have no replicas, as a pilot light is? site may be NULL. */
+bool fleets__is_at_zero(const struct fleets__site *site);
 /* Is it out, while users need it? */
 bool fleets__is_lost(const struct fleets__fleet *fleet, const struct policy_site *site);
 /* The floor for the verdicts of this moment; -1: none. *ret_loss may be NULL. */
@@ -171,11 +173,13 @@ struct gtm_wishes {
     struct gtm_json *reasons;
     size_t listed;
     int64_t least, most, not_below; /* -1: none */
+    int64_t while_out;              /* what must run although the region does not serve; or -1 */
     int64_t event_needs;            /* to serve the event alone */
     int64_t prepared;               /* the floor that actors have taken for a loss */
     double demand, per_replica, price;
     char demand_word[GTM_WISH_WORD_BYTES], ceiling_is[GTM_ACT_NAME_BYTES];
     bool held, late, absurd, runaway;
+    bool standby; /* it is down without an override, and has not served since it was at zero */
     int64_t ready, warm;
     struct gtm_json *mix; /* {"mix": […]}, or NULL */
     /* Worked out: for the present demand, for the peaks, and (region: replicas) for each loss. */
@@ -186,6 +190,9 @@ struct gtm_wishes {
 /* For each site of the fleet; ret: by site, all-zero. */
 void fleets__gather(struct fleets__fleet *fleet, const struct policy_survey *survey,
                     struct gtm_wishes *ret);
+/* standby.c. Raises `while_out` of the standbys that a lost region's users would come to. */
+void fleets__start_standbys(const struct fleets__fleet *fleet, const struct policy_survey *survey,
+                            struct gtm_wishes *wishes);
 void fleets__add_reason(struct gtm_json *reasons, const char *kind, const char *word,
                         int64_t replicas, bool advice, const char *text);
 bool fleets__reserved(const struct gtm_fleets *room, size_t region);

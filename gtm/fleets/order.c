@@ -62,13 +62,14 @@ static void close_pool(struct fleets__actor *a, const struct gtm_act_pool *pool)
     a->closed_count += i == a->closed_count;
 }
 
-/* The open pools of the mix, in its proportions. With none open the provider chooses. */
+/* The open pools of the mix, in its proportions. With none open the provider chooses. So it does
+ * without the key `mix`, since prices alone are no leave to change how instances are bought. */
 static void fit_mix(const struct fleets__actor *a, struct fleets__ordered *order)
 {
     size_t count = fleets__read_pools(gtm_json_get(a->site->share, "mix"), order->mix);
     int64_t all = 0, before = 0, given = 0;
     order->mix_count = 0;
-    for (size_t i = 0; i < count; i++) {
+    for (size_t i = 0; a->site->fleet->conf->has_mix && i < count; i++) {
         if (order->mix[i].count > 0 && !fleets__is_closed(a, &order->mix[i])) {
             all += order->mix[i].count;
             order->mix[order->mix_count++] = order->mix[i];
@@ -99,9 +100,11 @@ static void changed_by_another(struct fleets__actor *a, const struct gtm_act_see
     bool undone = seen->floor < a->confirmed ? seen->floor < a->aim : a->lowered;
     a->lower_ms = now_of(a) + fleet->conf->lower_after_ms;
     a->lowered = false;
+    if (undone && a->put_backs >= FLEETS_PUT_BACKS)
+        a->insist_ms = now_of(a) + FLEETS_MINUTE_MS;
     if (!undone || fleets__mode(fleet) != GTM_FLEET_ACTING || a->put_backs >= FLEETS_PUT_BACKS)
         return;
-    a->put_backs = a->put_back_ms > wall_ms - FLEETS_DAY_MS ? a->put_backs + 1 : 1;
+    a->put_backs = a->put_back_ms > wall_ms - FLEETS_HOUR_MS ? a->put_backs + 1 : 1;
     a->put_back_ms = wall_ms;
     snprintf(a->rival, sizeof(a->rival), "%s",
              seen->changed_by[0] ? seen->changed_by : "somebody whom the provider does not name");
@@ -148,20 +151,54 @@ void fleets__take_seen(struct fleets__actor *a, const struct gtm_act_seen *seen)
     note_notice(a, seen);
     a->seen = *seen;
     a->has_seen = true;
+    if (seen->autoscaler[0])
+        memcpy(a->owner, seen->autoscaler, sizeof(a->owner));
     for (size_t i = 0; i < seen->pools_count; i++)
         if (seen->pools[i].closed)
             close_pool(a, &seen->pools[i]);
     note_size(a, seen->ready >= 0 ? seen->ready : seen->floor);
 }
 
+bool fleets__owner_is_gone(const struct fleets__actor *a)
+{
+    return a->owner[0] && a->has_seen && !a->seen.autoscaler[0];
+}
+
 /* --- orders --- */
+
+/* A loss or an operator's command passes the guards for calm days, and has quotas read again. */
+static bool note_emergency(struct fleets__actor *a, bool loss)
+{
+    int64_t until = gtm_json_i64(fleets__scale(a->site), "until", 0);
+    bool asked = until && until != a->scale_until;
+    if (asked || (loss && !a->loss)) {
+        a->rereads = true;
+        a->insist_ms = 0;
+    }
+    if (asked) /* a loss passes the back-off by `urged` */
+        a->orders.next_ms = 0;
+    a->loss = loss;
+    a->scale_until = until;
+    return loss || until;
+}
+
+/* After an hour it tries once more, since two deploys in a row are no lasting rival. */
+static bool has_rival(struct fleets__actor *a)
+{
+    int64_t wall_ms = fleets__wall_ms(a->site->fleet->room);
+    if (a->put_backs >= FLEETS_PUT_BACKS && a->put_back_ms <= wall_ms - FLEETS_HOUR_MS) {
+        a->put_backs = FLEETS_PUT_BACKS - 1;
+        a->put_back_ms = wall_ms;
+    }
+    return a->put_backs >= FLEETS_PUT_BACKS;
+}
 
 static int64_t step_down(struct fleets__actor *a, int64_t there, int64_t aim, bool loss)
 {
     const struct fleets__site *site = a->site;
     const struct gtm_fleets *room = site->fleet->room;
     char subject[FLEETS_KEY_BYTES];
-    if (now_of(a) < a->lower_ms)
+    if (now_of(a) < a->lower_ms || fleets__owner_is_gone(a))
         return there;
     /* What the leader would say, if it were there to say it. */
     if (loss || !fleets__fresh(room) || gtm_json_bool(site->share, "held", true) ||
@@ -177,10 +214,10 @@ bool fleets__next_order(struct fleets__actor *a, const struct policy_survey *sur
     int64_t aim = fleets__floor_now(site, survey, ret_urgent);
     int64_t there = a->seen.floor >= 0 ? a->seen.floor : a->taken.floor;
     int64_t ceiling = fleets__ceiling(&a->seen, NULL);
-    bool loss = *ret_urgent;
+    bool loss = *ret_urgent, emergency = note_emergency(a, loss), rival = has_rival(a);
     a->aim = -1;
     if (aim < 0 || fleets__mode(site->fleet) != GTM_FLEET_ACTING || !fleets__allowed(site) ||
-        a->put_backs >= FLEETS_PUT_BACKS)
+        (rival && !emergency))
         return false;
     if (a->noticed >= 0)
         aim = gtm_max(aim, a->noticed) + a->seen.leaving;
@@ -189,6 +226,8 @@ bool fleets__next_order(struct fleets__actor *a, const struct policy_survey *sur
     if (ceiling >= 0 && aim > ceiling) /* a quota that was cut stops nothing that runs */
         aim = gtm_max(ceiling, there < aim ? there : aim);
     a->aim = aim;
+    if (rival && (aim <= there || now_of(a) < a->insist_ms))
+        return false;
     ret->floor = aim >= there ? aim : step_down(a, there, aim, loss || a->noticed >= 0);
     ret->warm = a->seen.warm < 0 ? 0 : gtm_max(fleets__count(site->share, "warm"), 0);
     if (ret->warm < a->taken.warm && !fleets__fresh(site->fleet->room))

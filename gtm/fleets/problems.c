@@ -43,8 +43,8 @@ const char *fleets__trouble(const struct fleets__site *site, char out[FLEETS_TEX
     }
     if (acts && fleets__count(put_back, "count") >= FLEETS_PUT_BACKS) {
         snprintf(out, FLEETS_TEXT_BYTES,
-                 "its floor was put back twice, last by %.200s: gtm writes "
-                 "it no more",
+                 "its floor was put back twice, last by %.200s: gtm writes it only once an hour, "
+                 "for a lost region, and for gtmctl fleet scale",
                  gtm_json_str(put_back, "by", "?"));
         return "FleetFloorPutBack";
     }
@@ -55,6 +55,13 @@ const char *fleets__trouble(const struct fleets__site *site, char out[FLEETS_TEX
                  fleets__count(seen, "ready"), fleets__count(site->share, "floor"),
                  text ? ": " : "", text ? text : "");
         return "FleetLate";
+    }
+    if (acts && !text && gtm_json_get(report, "owner_gone")) {
+        snprintf(out, FLEETS_TEXT_BYTES,
+                 "nothing is lowered, because %.200s no longer owns the count, and gtm does not "
+                 "know who does",
+                 gtm_json_str(report, "owner_gone", "?"));
+        return "FleetNotKept";
     }
     if (text)
         snprintf(out, FLEETS_TEXT_BYTES, "%.600s", text);
@@ -95,9 +102,10 @@ static void add_trouble(const struct place *p)
                                 gtm_json_i64(gtm_json_get(report, "error"), "since", 0), 0};
     char text[FLEETS_TEXT_BYTES];
     const char *name = fleets__trouble(p->site, text);
-    /* A region that is out is a problem of its own. */
-    for (size_t i = p->settled ? 0 : 1;
-         name && p->reading.serves && i < sizeof(kinds) / sizeof(kinds[0]); i++) {
+    /* A region that is out is a problem of its own, unless replicas are to be started there. */
+    bool matters = p->reading.serves || p->reading.needed > 0 || fleets__is_at_zero(p->site);
+    for (size_t i = p->settled ? 0 : 1; name && matters && i < sizeof(kinds) / sizeof(kinds[0]);
+         i++) {
         struct gtm_problem problem = kinds[i];
         problem.subject = p->subject;
         problem.since_ms = since_ms[i];

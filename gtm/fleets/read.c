@@ -133,9 +133,21 @@ int fleets__place(const struct fleets__site *site, const struct policy_survey *s
                : -1;
 }
 
+bool fleets__is_at_zero(const struct fleets__site *site)
+{
+    if (!site)
+        return false;
+    const struct gtm_json *seen = fleets__seen(site);
+    return fleets__count(seen, "ready") == 0 && fleets__count(seen, "wanted") <= 0 &&
+           (fleets__mode(site->fleet) == GTM_FLEET_ADVICE ||
+            fleets__count(site->share, "floor") <= 0);
+}
+
 bool fleets__is_lost(const struct fleets__fleet *fleet, const struct policy_site *site)
 {
-    return !site->serves && (site->pool == fleet->conf->pool || site->demand > 0);
+    return !site->serves && (site->pool == fleet->conf->pool
+                                 ? !fleets__is_at_zero(fleets__site_in(fleet, site->region))
+                                 : site->demand > 0);
 }
 
 int64_t fleets__floor_now(const struct fleets__site *site, const struct policy_survey *survey,
@@ -191,6 +203,8 @@ static double configured_size(const struct fleets__site *site)
     for (size_t t = 0; t < conf->types_count; t++)
         if (smallest < 0 || conf->types[t].units < smallest)
             smallest = conf->types[t].units;
+    if (!conf->has_mix) /* then nobody orders it */
+        return runs > 0 ? runs : smallest;
     return lags ? runs : mixed > 0 ? mixed : smallest;
 }
 
@@ -244,8 +258,11 @@ static void read_figures(const struct fleets__site *site, const struct policy_su
     ret->demand = survey->all->services[service].sites[place].demand;
     ret->load = figures->load;
     ret->demand_is = figures->demand_is;
+    ret->configured = figures->configured;
+    ret->seen_up_to = figures->seen_up_to;
+    ret->learned = figures->fleet && figures->capacity_from != POLICY_CAPACITY_CONFIGURED;
     /* Not an endpoint's capacity shared out: it would shrink with each replica that is added. */
-    if (figures->fleet && figures->capacity_from != POLICY_CAPACITY_CONFIGURED)
+    if (ret->learned)
         ret->per_replica = figures->per_unit;
     else if (figures->capacity_from == POLICY_CAPACITY_ALIKE) /* demand is in endpoints */
         ret->per_replica = -1;

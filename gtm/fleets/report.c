@@ -23,7 +23,12 @@ void fleets__inherit(struct fleets__actor *a)
     a->taken.floor = -1;
     a->taken.warm = fleets__count(taken, "warm") > 0 ? fleets__count(taken, "warm") : 0;
     a->taken.mix_count = fleets__read_pools(gtm_json_get(taken, "mix"), a->taken.mix);
-    a->started = gtm_json_i64(put_back, "started", 0);
+    /* An older node says it only with a put-back. */
+    int64_t started = gtm_json_i64(a->site->fleet->word.json, "started", 0);
+    a->started = gtm_json_i64(report, "started", gtm_json_i64(put_back, "started", started));
+    snprintf(a->owner, sizeof(a->owner), "%s",
+             gtm_json_str(report, "owner_gone",
+                          gtm_json_str(gtm_json_get(report, "seen"), "autoscaler", "")));
     a->put_backs =
         (unsigned)(put_back ? fleets__count(put_back, "count") > 1 ? FLEETS_PUT_BACKS : 1 : 0);
     a->put_back_ms = gtm_json_i64(put_back, "at", 0);
@@ -175,10 +180,15 @@ static struct gtm_json *make_report(const struct fleets__actor *a)
         gtm_json_add_i64(part, "revision", a->checked);
         add_text(part, "text", a->check_text);
     }
+    if (a->has_seen ? fleets__owner_is_gone(a)
+                    : gtm_json_get(a->site->report.json, "owner_gone") != NULL)
+        add_text(report, "owner_gone", a->owner);
+    gtm_json_add_i64(report, "started", a->started);
     add_stamp(report, "late", a->late_ms);
     add_stamp(report, "warm_missed", a->warm_missed_ms);
     add_stamp(report, "released", a->released);
     part = gtm_json_add_object(report, "taken");
+    gtm_json_add_i64(part, "floor", a->taken.floor);
     gtm_json_add_i64(part, "warm", a->taken.warm);
     fleets__add_pools(part, "mix", a->taken.mix, a->taken.mix_count);
     add_seen(report, a);
@@ -189,8 +199,9 @@ static struct gtm_json *make_report(const struct fleets__actor *a)
 static bool is_news(const struct gtm_json *old, const struct gtm_json *report)
 {
     static const char *const places[] = {
-        "/node",        "/way",      "/error/since", "/put_back",     "/checked",       "/late",
-        "/warm_missed", "/released", "/seen/floor",  "/seen/ceiling", "/seen/hindrance"};
+        "/node",           "/way",         "/error/since", "/put_back",   "/checked",
+        "/late",           "/warm_missed", "/released",    "/seen/floor", "/seen/ceiling",
+        "/seen/hindrance", "/owner_gone",  "/taken/floor"};
     for (size_t i = 0; i < sizeof(places) / sizeof(places[0]); i++)
         if (!fleets__same(gtm_json_pointer(old, places[i]), gtm_json_pointer(report, places[i])))
             return true;

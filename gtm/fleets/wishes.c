@@ -5,6 +5,7 @@
  */
 #include "gtm/fleets/fleets_int.h"
 #include "gtm/operations/operations.h"
+#include "policies/demand.h"
 
 #include <inttypes.h>
 #include <math.h>
@@ -12,6 +13,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#define RAISES_FROM     0.5 /* utilisation from which a learned size replaces `types` */
 #define LATENCY_FACTOR  1.5
 #define LATENCY_MORE_MS 5.0 /* below it, a rise is noise */
 
@@ -129,7 +131,11 @@ static void by_the_rooms_above(struct gtm_wishes *w, const struct gtm_fleet_read
     if (instances > 0 && site->fleet->conf->types_count) {
         w->mix = gtm_json_object();
         fleets__add_pools(w->mix, "mix", pools, pools_count);
-        wish(w, GTM_WISH_REPLICAS, "mix", instances, "the accepted mix of %zu pools", pools_count);
+        if (site->fleet->conf->has_mix)
+            wish(w, GTM_WISH_REPLICAS, "mix", instances, "the accepted mix of %zu pools",
+                 pools_count);
+        else
+            wish(w, GTM_WISH_REPLICAS, "mix", -1, "not ordered, since the fleet has no key `mix`");
     }
     w->price = costs->price ? costs->price(costs->ctx, site->fleet->index, site->region) : -1;
     if (room->ask)
@@ -151,6 +157,8 @@ static void by_provider_and_operator(struct gtm_wishes *w, const struct gtm_flee
              gtm_json_str(scale, "by", "?"),
              gtm_time_format(gtm_json_i64(scale, "until", 0), until),
              gtm_json_str(scale, "reason", "no reason given"));
+        if (!r->serves)
+            w->while_out = min;
         if (w->most >= 0 && min > w->most)
             w->most = min;
     }
@@ -185,7 +193,7 @@ static void by_last_week(struct gtm_wishes *w)
 /* What is so for all sites of a fleet; "" or NULL: nothing. */
 struct outlook {
     char operation[FLEETS_KEY_BYTES];
-    const char *lost, *reserved, *doubtful;
+    const char *lost, *reserved, *doubtful, *saturated;
     enum policy_demand_is doubt;
     const char *unwell[GTM_REGIONS_MAX]; /* by region: an endpoint */
     bool paused;
@@ -209,7 +217,10 @@ static void look_out(const struct fleets__fleet *fleet, const struct policy_surv
     for (size_t i = 0; service && i < service->sites_count; i++) {
         const struct policy_site *site = &service->sites[i];
         const char *name = room->intent->regions[site->region].name;
-        enum policy_demand_is is = survey->figures[site - survey->all->sites].demand_is;
+        const struct policy_figures *figures = &survey->figures[site - survey->all->sites];
+        enum policy_demand_is is = figures->demand_is;
+        if (site->serves && figures->utilisation >= POLICY_SATURATED)
+            o->saturated = name;
         if (fleets__is_lost(fleet, site))
             o->lost = name;
         else if (fleets__reserved(room, site->region))
@@ -253,6 +264,8 @@ static void hold(struct gtm_wishes *w, const struct gtm_fleet_reading *r, const 
         HOLD(w, "loss", "%s does not serve", o->lost);
     if (o->reserved)
         HOLD(w, "reserve", "the users of %s are about to be moved", o->reserved);
+    if (o->saturated) /* they may be turning requests away, which no report counts */
+        HOLD(w, "saturated", "the servers in %s report a load of 90 %% or more", o->saturated);
     if (o->operation[0])
         HOLD(w, "operation", "an operation of %s is open", o->operation);
     if (o->paused)
@@ -302,25 +315,33 @@ static void remember(struct fleets__site *site, const struct gtm_fleet_reading *
 /* Leaves in r the size and the demand that floors go by. */
 static void begin(struct gtm_wishes *w, struct fleets__site *site, struct gtm_fleet_reading *r)
 {
-    bool learned = !site->fleet->conf->types_count && r->per_replica > 0;
+    bool learned = r->learned && r->per_replica > 0;
     remember(site, r);
     if (learned)
         r->per_replica = policy_size_step(&site->memory.size, r->per_replica, r->ready,
                                           fleets__mono_ms(site->fleet->room));
+    bool runaway = learned && r->per_replica < 0;
+    /* What a replica uses when idle makes it look small at a low load. That orders nothing. */
+    bool disputed = learned && r->configured > 0 && (runaway || r->seen_up_to < RAISES_FROM);
+    if (disputed)
+        r->per_replica = r->configured;
     fleets__drop_absurd(site, r);
-    *w = (struct gtm_wishes){
-        .site = site,
-        .reasons = gtm_json_array(),
-        .least = -1,
-        .most = -1,
-        .not_below = -1,
-        .event_needs = -1,
-        .demand = r->demand,
-        .per_replica = r->per_replica,
-        .late = gtm_json_get(site->report.json, "late") && r->ready >= 0,
-        .absurd = r->absurd,
-        .runaway =
-            learned && r->per_replica<0, .ready = r->ready, .warm = r->warm> 0 ? r->warm : 0};
+    *w = (struct gtm_wishes){.site = site,
+                             .reasons = gtm_json_array(),
+                             .least = -1,
+                             .most = -1,
+                             .not_below = -1,
+                             .while_out = -1,
+                             .event_needs = -1,
+                             .demand = r->demand,
+                             .per_replica = r->per_replica,
+                             .late = gtm_json_get(site->report.json, "late") && r->ready >= 0,
+                             .absurd = r->absurd,
+                             .runaway = runaway,
+                             .ready = r->ready,
+                             .warm = r->warm > 0 ? r->warm : 0};
+    if (disputed)
+        HOLD(w, "capacity", "by its load reports a replica carries less than `types` says");
 }
 
 void fleets__gather(struct fleets__fleet *fleet, const struct policy_survey *survey,
@@ -342,5 +363,11 @@ void fleets__gather(struct fleets__fleet *fleet, const struct policy_survey *sur
         by_last_week(w);
         hold(w, &reading, &outlook);
         hold_for_latency(w, survey);
+        bool starting = gtm_json_bool(w->site->share, "standby", false);
+        w->standby = !reading.serves && (starting || fleets__is_at_zero(w->site)) &&
+                     outlook.unwell[w->site->region] &&
+                     !fleets__reserved(fleet->room, w->site->region);
     }
+    if (outlook.lost || outlook.reserved)
+        fleets__start_standbys(fleet, survey, ret);
 }

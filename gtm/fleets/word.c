@@ -2,7 +2,7 @@
  *
  * An operator's word on a fleet, from any node. Only the acting nodes reach the providers, so
  * `start` asks them through the store: it writes capacity/check/<fleet>, and waits for their
- * reports.
+ * reports. `scale` waits for a report too, which shows that a floor was written.
  */
 #include "gtm/base/mem.h"
 #include "gtm/cluster/cluster.h"
@@ -15,6 +15,7 @@
 #include <string.h>
 
 #define REQUESTS_MAX 64
+#define OTHERS_MS    3000 /* that a `scale` waits for more regions once a floor has risen */
 
 const char *const gtm_fleet_verb_words[GTM_FLEET_VERBS] = {"start", "pause", "stop", "scale"};
 
@@ -26,6 +27,11 @@ struct fleets__request {
     void *arg;
     uint64_t until_ms;
     int64_t check_before; /* the revision of the question before ours */
+    /* Of a `scale` that waits. It is in the list from its commit on. */
+    bool listed, committing;
+    int code; /* of that commit */
+    int64_t floors_before;
+    char region[GTM_NAME_MAX + 1]; /* "" = all */
     struct gtm_buf text;
     char who[GTM_ORDER_OWNER_BYTES], role[32], reason[GTM_ORDER_REASON_BYTES];
 };
@@ -70,6 +76,47 @@ static void end_list(struct gtm_buf *text)
         text->data[text->len - 1] = '.';
 }
 
+static bool is_meant(const struct fleets__request *r, const struct fleets__site *site)
+{
+    return !r->region[0] || strcmp(r->region, site->name) == 0;
+}
+
+static void add_obstacles(struct fleets__request *r, const struct fleets__fleet *fleet)
+{
+    char text[FLEETS_TEXT_BYTES];
+    for (size_t i = 0; i < fleet->sites_count; i++) {
+        const struct fleets__site *site = &fleet->sites[i];
+        int64_t ceiling = fleets__count(fleets__seen(site), "ceiling");
+        if (is_meant(r, site) && fleets__trouble(site, text))
+            gtm_buf_addf(&r->text, " In %s: %s.", site->name, text);
+        else if (is_meant(r, site) && ceiling >= 0 && ceiling < r->word.min)
+            gtm_buf_addf(&r->text, " In %s: %s was %" PRId64 " when it was last read.", site->name,
+                         gtm_json_str(fleets__seen(site), "ceiling_is", "the ceiling"), ceiling);
+    }
+}
+
+/* What `start` writes beside the floor. */
+static void add_other_changes(struct gtm_buf *text, const struct fleets__site *site)
+{
+    const struct gtm_fleet *conf = site->fleet->conf;
+    struct gtm_act_pool mix[GTM_ACT_POOLS_MAX];
+    int64_t warm = fleets__count(site->share, "warm");
+    if (fleets__is_at_zero(site))
+        gtm_buf_addf(text, " In %s, replicas are started when users need them.", site->name);
+    if (warm > 0 && fleets__count(fleets__seen(site), "warm") >= 0)
+        gtm_buf_addf(text, " In %s, %" PRId64 " more are kept warm.", site->name, warm);
+    if (!conf->has_mix || conf->provider == GTM_PROVIDER_KUBERNETES ||
+        conf->provider == GTM_PROVIDER_METRIC)
+        return;
+    size_t count = fleets__read_pools(gtm_json_get(site->share, "mix"), mix);
+    gtm_buf_addf(text, " In %s, the mix replaces your instance types and spot share%s", site->name,
+                 count ? ":" : " once it is planned.");
+    for (size_t i = 0; i < count; i++)
+        gtm_buf_addf(text, " %" PRId64 " %s %s,", mix[i].count, mix[i].type,
+                     mix[i].spot ? "spot" : "on demand");
+    end_list(text);
+}
+
 static int scale_means(struct fleets__request *r, const struct fleets__fleet *fleet)
 {
     char until[GTM_TIME_TEXT_BYTES];
@@ -91,7 +138,7 @@ static int scale_means(struct fleets__request *r, const struct fleets__fleet *fl
     for (size_t i = 0; i < fleet->sites_count; i++) {
         const struct fleets__site *site = &fleet->sites[i];
         int64_t ceiling = fleets__count(fleets__seen(site), "ceiling"), min = r->word.min;
-        if (r->word.region >= 0 && site->region != (size_t)r->word.region)
+        if (!is_meant(r, site))
             continue;
         if (min < 0 && ceiling < 0 && fleets__seen(site))
             return refuse(r, GTM_EBLOCKED, "no ceiling is known in %s: say how many, with --min N",
@@ -102,6 +149,8 @@ static int scale_means(struct fleets__request *r, const struct fleets__fleet *fl
                                                                 : min);
     }
     end_list(&r->text);
+    if (r->word.dry_run)
+        add_obstacles(r, fleet);
     return GTM_OK;
 }
 
@@ -133,6 +182,7 @@ static int means(struct fleets__request *r, const struct fleets__fleet *fleet)
     end_list(&r->text);
     for (size_t i = 0; starts && i < fleet->sites_count; i++) {
         const char *remark = gtm_json_str(fleets__seen(&fleet->sites[i]), "remark", NULL);
+        add_other_changes(&r->text, &fleet->sites[i]);
         if (remark)
             gtm_buf_addf(&r->text, " In %s: %s", fleet->sites[i].name, remark);
     }
@@ -216,7 +266,73 @@ static void on_committed(void *arg, const struct gtm_store_result *result)
                "the store has not confirmed it, and may still have taken it (%s): see gtmctl "
                "fleet show %s",
                gtm_err_text(result->code), r->fleet);
-    finish(r, result->code);
+    r->committing = false;
+    r->code = result->code;
+    if (!r->listed)
+        finish(r, result->code);
+}
+
+/* Its floor, counted up to what the `scale` asks for. */
+static int64_t progress(const struct fleets__request *r, const struct fleets__site *site,
+                        bool *ret_done)
+{
+    const struct gtm_json *seen = fleets__seen(site);
+    int64_t floor = fleets__count(seen, "floor");
+    int64_t goal = r->word.min < 0 ? fleets__count(seen, "ceiling") : r->word.min;
+    if (floor < 0) /* this provider reads nothing back; an older node does not say what it took */
+        floor = gtm_json_i64(gtm_json_get(site->report.json, "taken"), "floor",
+                             seen ? fleets__count(site->share, "floor") : -1);
+    *ret_done = goal == 0 || (seen && floor >= goal);
+    return floor < 0 ? 0 : floor < goal ? floor : goal;
+}
+
+/* lacking may be NULL. It gets a sentence for each region that is not there yet. */
+static int64_t sum_floors(const struct fleets__request *r, const struct fleets__fleet *fleet,
+                          bool *ret_all, struct gtm_buf *lacking)
+{
+    int64_t sum = 0;
+    *ret_all = true;
+    for (size_t i = 0; i < fleet->sites_count; i++) {
+        bool done = true;
+        if (is_meant(r, &fleet->sites[i]))
+            sum += progress(r, &fleet->sites[i], &done);
+        if (!done && lacking)
+            gtm_buf_addf(lacking, " In %s it is NOT reached yet.", fleet->sites[i].name);
+        *ret_all &= done;
+    }
+    return sum;
+}
+
+/* GTM_ESTATE: it waits. A region that is lost must not hold the answer up for long. */
+static int judge_scale(struct fleets__request *r, const struct fleets__fleet *fleet,
+                       uint64_t now_ms)
+{
+    bool all, risen = sum_floors(r, fleet, &all, NULL) > r->floors_before;
+    if (r->code || all)
+        return r->code;
+    if (risen && r->until_ms > now_ms + OTHERS_MS)
+        r->until_ms = now_ms + OTHERS_MS;
+    if (now_ms < r->until_ms)
+        return GTM_ESTATE;
+    if (risen)
+        sum_floors(r, fleet, &all, &r->text);
+    else
+        refuse(r, 0,
+               "no floor has risen yet. gtm goes on trying until the time is over, or until gtmctl "
+               "fleet scale %s --clear.",
+               r->fleet);
+    add_obstacles(r, fleet);
+    return risen ? GTM_OK : GTM_EBLOCKED;
+}
+
+static void await_floors(struct fleets__request *r, const struct fleets__fleet *fleet)
+{
+    bool all;
+    r->floors_before = sum_floors(r, fleet, &all, NULL);
+    r->listed = r->committing = true;
+    r->until_ms = fleets__mono_ms(fleet->room) + GTM_FLEET_CHECK_MS;
+    r->next = fleet->room->requests;
+    fleet->room->requests = r;
 }
 
 /* Takes r. */
@@ -247,12 +363,14 @@ static void commit(struct fleets__request *r, const struct fleets__fleet *fleet)
     gtm_free(after);
     if (rc)
         finish(r, refuse(r, rc, "nothing was changed: %s", gtm_err_text(rc)));
+    else if (r->word.verb == GTM_FLEET_SCALE && r->word.until_ms)
+        await_floors(r, fleet);
 }
 
 /* --- start --- */
 
 /* GTM_ESTATE: not all have answered. A region that is out is not waited for: it follows when it is
- * back. */
+ * back. One that is scaled to zero is, since it must start in an emergency. */
 static int judge_checks(struct fleets__request *r, const struct fleets__fleet *fleet)
 {
     const struct policy_survey *survey = gtm_capacity_now(fleet->room->opts.capacity);
@@ -262,7 +380,8 @@ static int judge_checks(struct fleets__request *r, const struct fleets__fleet *f
         const struct fleets__site *site = &fleet->sites[i];
         const struct gtm_json *checked = gtm_json_get(site->report.json, "checked");
         int place = fleets__place(site, survey);
-        if (place >= 0 && !fleets__service(fleet, survey)->sites[place].serves)
+        if (place >= 0 && !fleets__service(fleet, survey)->sites[place].serves &&
+            !(fleets__is_at_zero(site) && fleets__reported(site)))
             continue;
         if (fleet->check.revision == r->check_before ||
             gtm_json_i64(checked, "revision", -1) != fleet->check.revision)
@@ -287,17 +406,20 @@ static int judge_checks(struct fleets__request *r, const struct fleets__fleet *f
 
 void fleets__tend_requests(struct gtm_fleets *room)
 {
+    uint64_t now_ms = fleets__mono_ms(room);
     for (struct fleets__request **link = &room->requests; *link;) {
         struct fleets__request *r = *link;
         const struct fleets__fleet *fleet = fleets__find(room, r->fleet);
-        int rc = fleet ? judge_checks(r, fleet)
-                       : refuse(r, GTM_ENOTFOUND, "the fleet was removed meanwhile");
-        if (rc == GTM_ESTATE && fleets__mono_ms(room) < r->until_ms) {
+        int rc = r->committing ? GTM_ESTATE
+                 : !fleet      ? refuse(r, GTM_ENOTFOUND, "the fleet was removed meanwhile")
+                 : r->listed   ? judge_scale(r, fleet, now_ms)
+                               : judge_checks(r, fleet);
+        if (r->committing || (rc == GTM_ESTATE && !r->code && now_ms < r->until_ms)) {
             link = &r->next;
             continue;
         }
         *link = r->next;
-        if (rc || !fleet)
+        if (rc || !fleet || r->listed)
             finish(r, rc == GTM_ESTATE ? GTM_EBLOCKED : rc);
         else
             commit(r, fleet);
@@ -309,7 +431,11 @@ void fleets__end_requests(struct gtm_fleets *room)
     while (room->requests) {
         struct fleets__request *r = room->requests;
         room->requests = r->next;
-        finish(r, refuse(r, GTM_ESTATE, "nothing was changed: this node stops; ask another"));
+        if (r->committing)
+            r->listed = false; /* on_committed ends it */
+        else
+            finish(r, refuse(r, GTM_ESTATE, "%s: this node stops; ask another",
+                             r->listed ? "no floor was seen to rise" : "nothing was changed"));
     }
 }
 
@@ -352,6 +478,8 @@ void gtm_fleets_say(struct gtm_fleets *fleets, const struct gtm_fleet_word *word
     struct fleets__fleet *fleet = &fleets->all[word->fleet];
     *r = (struct fleets__request){.word = *word, .done = done, .arg = arg};
     snprintf(r->fleet, sizeof(r->fleet), "%s", fleet->conf->name);
+    if (word->verb == GTM_FLEET_SCALE && word->region >= 0)
+        snprintf(r->region, sizeof(r->region), "%s", fleets->intent->regions[word->region].name);
     snprintf(r->who, sizeof(r->who), "%s", word->who);
     snprintf(r->role, sizeof(r->role), "%s", word->role);
     snprintf(r->reason, sizeof(r->reason), "%s", word->reason ? word->reason : "");

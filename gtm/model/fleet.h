@@ -52,7 +52,7 @@ struct gtm_fleet {
     struct gtm_fleet_event *events;
     size_t events_count;
     uint64_t lower_after_ms, lower_every_ms;
-    bool has_scaling;
+    bool has_mix, has_scaling;
     struct gtm_scaling scaling;
     struct gtm_forecast_conf forecast;
     unsigned *symptoms; /* signals */

@@ -147,11 +147,12 @@ class World:
 
 
 @contextlib.contextmanager
-def standalone(clusters, most=None, provider=None, **kw):
+def standalone(clusters, most=None, provider=None, before=lambda world: None, **kw):
     world = World(clusters, most)
     ways = {"in": {region: kube.provider() for region, kube in clusters.items()}}
     with contextlib.ExitStack() as stack:
         world.webs = {r: stack.enter_context(contextlib.closing(Server(address(11 + i)))) for i, r in enumerate(REGIONS)}
+        before(world)
         world.node = stack.enter_context(gtmd(world.intent(provider=provider or ways, **kw), zones={"example.com.zone": ZONE}))
         yield world
 

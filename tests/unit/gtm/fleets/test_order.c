@@ -46,8 +46,8 @@ static int setup(void **state)
     gtm_clock_fake_init(&w.time);
     pass(1000 * FLEETS_DAY_MS);
     w.intent.capacity = (struct gtm_capacity_conf){.warm_ms = 120000, .burst_ms = 300000};
-    w.conf =
-        (struct gtm_fleet){.name = (char *)"www", .has_provider = true, .lower_after_ms = 600000};
+    w.conf = (struct gtm_fleet){
+        .name = (char *)"www", .has_provider = true, .has_mix = true, .lower_after_ms = 600000};
     w.room = (struct gtm_fleets){.opts.clock = &w.time.clock, .intent = &w.intent};
     w.fleet = (struct fleets__fleet){.room = &w.room, .conf = &w.conf};
     w.fleet.word.json = gtm_json_parse(word, strlen(word), NULL);
@@ -130,21 +130,48 @@ static void late_warm_room_counts_as_burst_and_then_is_late(void **state)
     assert_true(!w.actor.late_ms && w.actor.starts[POLICY_BURST].took_ms[0] == 301000);
 }
 
-static void raising_by_hand_is_no_fight_and_a_day_forgives(void **state)
+static void raising_by_hand_is_no_fight_and_an_hour_forgives(void **state)
 {
     (void)state;
     allocate("{\"floor\": 12}");
     turn();
     for (w.seen.floor = 20; w.seen.floor < 50; w.seen.floor += 10)
         assert_false(turn());
-    for (int day = 0; day < 3; day++) {
-        pass(FLEETS_DAY_MS + 1);
+    for (int hour = 0; hour < 3; hour++) {
+        pass(FLEETS_HOUR_MS + 1);
         w.seen.floor = 2;
         assert_true(turn());
     }
     w.seen.floor = 2;
     assert_false(turn());
     assert_int_equal(w.actor.put_backs, FLEETS_PUT_BACKS);
+    pass(FLEETS_HOUR_MS);
+    assert_true(turn());
+    w.seen.floor = 2;
+    assert_false(turn());
+}
+
+static void an_operator_passes_a_rival_once_a_minute(void **state)
+{
+    (void)state;
+    allocate("{\"floor\": 12}");
+    while (turn())
+        w.seen.floor = 2;
+    struct gtm_json *scales = gtm_json_add_object(w.fleet.word.json, "scales");
+    gtm_json_add_i64(gtm_json_add_object(scales, "*"), "until", w.time.wall_ms + FLEETS_HOUR_MS);
+    assert_true(turn() && w.actor.rereads);
+    w.seen.floor = 2;
+    assert_false(turn());
+    pass(FLEETS_MINUTE_MS);
+    assert_true(turn());
+}
+
+static void no_mix_is_ordered_without_its_key(void **state)
+{
+    (void)state;
+    allocate("{\"floor\": 12, \"mix\": [{\"type\": \"a\", \"count\": 12}]}");
+    w.conf.has_mix = false;
+    assert_true(turn() && w.order.floor == 12 && w.order.mix_count == 0);
 }
 
 static void a_ceiling_bounds_raising_and_stops_nothing(void **state)
@@ -205,7 +232,9 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(a_closed_pool_is_left_out_for_longer_each_time),
         TEST(late_warm_room_counts_as_burst_and_then_is_late),
-        TEST(raising_by_hand_is_no_fight_and_a_day_forgives),
+        TEST(raising_by_hand_is_no_fight_and_an_hour_forgives),
+        TEST(an_operator_passes_a_rival_once_a_minute),
+        TEST(no_mix_is_ordered_without_its_key),
         TEST(a_ceiling_bounds_raising_and_stops_nothing),
         TEST(notice_is_made_up_for_once),
         TEST(notices_that_keep_coming_do_not_add_up),

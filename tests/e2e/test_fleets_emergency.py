@@ -1,0 +1,147 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Replicas are there in an emergency, and none are taken away in doubt. The numbers: fleet_world.py."""
+import pytest
+
+from fleet_world import AP, DEMAND, EU, US, cluster_world, kubes, standalone
+from kube import HPAS
+from lengths import long
+from test_costs import fleet
+
+
+@pytest.fixture(scope="module", name="clusters")
+def fixture_clusters():
+    with kubes() as made:
+        yield made
+
+
+def delete_hpa(w, region):
+    with w.kubes[region].settled() as store:
+        store.delete((HPAS, w.space, "www"))
+
+
+def count(w, region):
+    return w.kubes[region].get("deployments", w.space, "www")["spec"]["replicas"]
+
+
+def aim_hpa(w, region, **target):
+    w.kubes[region].patch(HPAS, w.space, "www", {"spec": {"scaleTargetRef": target}})
+
+
+def pilot_lights(w):
+    for region in EU, AP:
+        delete_hpa(w, region)
+        w.kubes[region].patch("deployments", w.space, "www", {"spec": {"replicas": 0}})
+        w.webs[region].report = lambda: {"rps": 0}
+        w.webs[region].set("stopped")
+
+
+@pytest.mark.parametrize("event", ["lost", pytest.param("drained", marks=long), pytest.param("refused", marks=long)])
+def test_the_next_standby_at_zero_starts_when_the_primary_is_gone(clusters, event):
+    with standalone(clusters, before=pilot_lights, capacity={"survive": "none"}) as w:
+        w.until(lambda: (w.column("floor"), w.column("ready"), w.holds(US)), ([24, None, None], [20, 0, 0], []))
+        w.say("start")
+        w.looks(2, EU)
+        assert count(w, EU) == 0
+        if event == "drained":
+            w.ctl("region", "drain", EU, "--yes", "--reason", "work")
+        if event == "refused":
+            clusters[EU].fail(500, 1000, "PATCH")
+        w.webs[US].set("stopped")
+        starts, stays = (EU, AP) if event == "lost" else (AP, EU)
+        w.until(lambda: w.regions()[starts]["ready"], 24)
+        w.looks(3, stays)
+        assert count(w, stays) == 0
+        w.webs[starts].set("ok")
+        w.until(lambda: w.webs[starts].at in w.ctl("explain", "first.example.com", "--client", "192.0.2.0/24").split("answer ")[-1], True)
+
+
+@long
+def test_a_standby_that_has_served_goes_back_to_zero_and_starts_again(clusters):
+    with standalone(clusters, before=pilot_lights, capacity={"survive": "none"}) as w:
+        w.webs[EU].report = lambda: {"rps": 50}
+        for _ in range(2):
+            w.until(lambda: (w.column("floor")[1:], w.column("ready")[1:], w.holds(US)), ([None, None], [0, 0], []), 90)
+            w.say("start")
+            w.webs[US].set("stopped")
+            w.until(lambda: count(w, EU) >= 20, True)
+            for region in US, EU:
+                w.webs[region].set("ok")
+            w.until(lambda: "loss" in w.holds(US), False, 90)
+            w.say("stop")
+            w.until(lambda: count(w, EU), 0)
+            w.webs[EU].set("stopped")
+
+
+@long
+def test_a_size_that_was_learned_at_a_low_load_holds_and_orders_nothing(clusters):
+    with standalone(clusters, before=lambda w: w.report(rps=120, load=0.21)) as w:
+        w.until(lambda: ("capacity" in w.holds(US), w.column("floor")), (True, [4] * 3))
+
+
+def test_reports_beat_the_configured_size_and_full_servers_stay(clusters):
+    with standalone(clusters, before=lambda w: w.report(rps=DEMAND, load=0.95), types=[{"name": "pod", "units": 400}]) as w:
+        w.until(lambda: (w.column("floor"), "saturated" in w.holds(US)), ([29] * 3, True))  # 20 pods at 95 % carry 94 each, not 400
+        assert "configured for 400" in w.problem("CapacityDiffers")["detail"]
+        w.until(lambda: w.ctl("capacity").startswith("No"), True)
+
+
+def test_a_count_is_not_written_past_its_owner(clusters):
+    with standalone(clusters) as w:
+        aim_hpa(w, US, kind="deployment")
+        aim_hpa(w, EU, kind="Rollout", apiVersion="argoproj.io/v1alpha1")
+        assert "eu-west: nothing is written to Deployment" in w.say("start", code=5)
+        aim_hpa(w, EU, kind="Deployment", apiVersion="apps/v1")
+        w.until(lambda: w.column("floor"), [27] * 3)
+        w.say("start")
+        w.until(w.floors, [27] * 3)
+
+
+@long
+def test_a_deleted_autoscaler_hands_the_count_over_only_with_a_start(clusters):
+    with standalone(clusters) as w:
+        w.start()
+        clusters[EU].wish(w.space, "www", 40)
+        w.until(lambda: count(w, EU), 40)
+        delete_hpa(w, EU)
+        assert "no longer owns the count" in w.problem("FleetNotKept")["detail"]
+        w.looks(6, EU)
+        assert count(w, EU) == 40
+        w.say("start")
+        w.until(lambda: (count(w, EU), w.problems("FleetNotKept")), (27, []))
+
+
+@long
+def test_a_loss_passes_a_rival_and_a_region_that_is_down_is_scaled(clusters):
+    with cluster_world(clusters) as w:
+        for _ in range(2):
+            w.until(w.floors, [27] * 3)
+            clusters[EU].patch(HPAS, w.space, "www", {"spec": {"minReplicas": 2}})
+        w.problem("FleetFloorPutBack")
+        w.webs[US].set("stopped")
+        w.until(lambda: w.floors()[1] >= 29, True)
+        w.say("scale", "--min", "50", "--region", US)
+        assert w.floors()[0] == 50
+        clusters[US].fail(500, 1000, "PATCH")
+        said = w.say("scale", "--min", "60", "--region", US, code=5)
+        assert "no floor has risen" in said and "500" in said
+
+
+@long
+def test_an_operator_has_a_quota_read_again(clusters):
+    def quota(w):
+        clusters[EU].add(w.space, {"apiVersion": "v1", "kind": "ResourceQuota", "metadata": {"name": "q"}, "spec": {"hard": {"pods": "30"}}})
+    with standalone(clusters, before=quota) as w:
+        w.start()
+        w.looks(2, EU)
+        assert w.column("ceiling")[1] == 30
+        clusters[EU].patch("resourcequotas", w.space, "q", {"spec": {"hard": {"pods": "80"}}})
+        w.say("scale", "--min", "45", "--region", EU)
+        w.until(lambda: w.floors()[1], 45)
+
+
+@long
+@pytest.mark.parametrize("mix", [None, {"spot_max": 0.4}])
+def test_a_dry_run_names_the_mix_that_will_be_written(mix):
+    with fleet(mix=mix) as w:
+        w.until(lambda: "mix" in [r["word"] for r in w.regions()[US]["reasons"]], True)
+        assert ("In us-east, the mix replaces your instance types and spot share: " in w.say("start", "--dry-run")) == bool(mix)
