@@ -29,9 +29,9 @@ struct fleets__request {
     int64_t check_before; /* the revision of the question before ours */
     /* Of a `scale` that waits. It is in the list from its commit on. */
     bool listed, committing;
-    int code; /* of that commit */
-    int64_t floors_before;
-    char region[GTM_NAME_MAX + 1]; /* "" = all */
+    int code;                        /* of that commit */
+    int64_t before[GTM_REGIONS_MAX]; /* by site */
+    char region[GTM_NAME_MAX + 1];   /* "" = all */
     struct gtm_buf text;
     char who[GTM_ORDER_OWNER_BYTES], role[32], reason[GTM_ORDER_REASON_BYTES];
 };
@@ -287,27 +287,27 @@ static int64_t progress(const struct fleets__request *r, const struct fleets__si
 }
 
 /* lacking may be NULL. It gets a sentence for each region that is not there yet. */
-static int64_t sum_floors(const struct fleets__request *r, const struct fleets__fleet *fleet,
+static bool any_has_risen(const struct fleets__request *r, const struct fleets__fleet *fleet,
                           bool *ret_all, struct gtm_buf *lacking)
 {
-    int64_t sum = 0;
+    bool risen = false;
     *ret_all = true;
     for (size_t i = 0; i < fleet->sites_count; i++) {
         bool done = true;
-        if (is_meant(r, &fleet->sites[i]))
-            sum += progress(r, &fleet->sites[i], &done);
+        risen |=
+            is_meant(r, &fleet->sites[i]) && progress(r, &fleet->sites[i], &done) > r->before[i];
         if (!done && lacking)
             gtm_buf_addf(lacking, " In %s it is NOT reached yet.", fleet->sites[i].name);
         *ret_all &= done;
     }
-    return sum;
+    return risen;
 }
 
 /* GTM_ESTATE: it waits. A region that is lost must not hold the answer up for long. */
 static int judge_scale(struct fleets__request *r, const struct fleets__fleet *fleet,
                        uint64_t now_ms)
 {
-    bool all, risen = sum_floors(r, fleet, &all, NULL) > r->floors_before;
+    bool all, risen = any_has_risen(r, fleet, &all, NULL);
     if (r->code || all)
         return r->code;
     if (risen && r->until_ms > now_ms + OTHERS_MS)
@@ -315,7 +315,7 @@ static int judge_scale(struct fleets__request *r, const struct fleets__fleet *fl
     if (now_ms < r->until_ms)
         return GTM_ESTATE;
     if (risen)
-        sum_floors(r, fleet, &all, &r->text);
+        any_has_risen(r, fleet, &all, &r->text);
     else
         refuse(r, 0,
                "no floor has risen yet. gtm goes on trying until the time is over, or until gtmctl "
@@ -327,8 +327,9 @@ static int judge_scale(struct fleets__request *r, const struct fleets__fleet *fl
 
 static void await_floors(struct fleets__request *r, const struct fleets__fleet *fleet)
 {
-    bool all;
-    r->floors_before = sum_floors(r, fleet, &all, NULL);
+    bool done;
+    for (size_t i = 0; i < fleet->sites_count; i++)
+        r->before[i] = progress(r, &fleet->sites[i], &done);
     r->listed = r->committing = true;
     r->until_ms = fleets__mono_ms(fleet->room) + GTM_FLEET_CHECK_MS;
     r->next = fleet->room->requests;

@@ -122,6 +122,22 @@ def test_only_the_floor_of_an_hpa_is_written_and_another_node_gives_it_back(k, k
         assert k.notes(HPAS) == {}
 
 
+def test_the_count_is_left_to_an_hpa_in_lower_case_to_one_just_deleted_and_to_a_rollout(k):
+    k.cluster.extensions(False)
+    k.create(workload("www", 5), autoscaler("www", 5, 9, kind="deployment"))
+    d = k.open()
+    assert d.ok("look")["autoscaler"] == f"HPA {k.ns}/www"
+    k.cluster.must("DELETE", k.cluster.path(HPAS, k.ns, "www"))
+    assert part(d.ok("order", floor=3), "floor", "autoscaler") == (5, "")
+    rollout = autoscaler("www", 2, 9, kind="Rollout")
+    rollout["spec"]["scaleTargetRef"]["apiVersion"] = "argoproj.io/v1alpha1"
+    k.create(rollout)
+    assert "scales a Rollout" in d.ok("look")["hindrance"]
+    with pytest.raises(AssertionError, match="scales a Rollout"):
+        d.ok("order", floor=8)
+    assert k.read("deployments")["spec"]["replicas"] == 5
+
+
 def test_kubectl_puts_a_floor_back_is_named_and_has_the_last_word(k):
     k.create(workload("www", 2), autoscaler("www", 2, 20))
     d = k.open()
