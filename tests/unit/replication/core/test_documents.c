@@ -103,7 +103,7 @@ static void what_keepers_have_added_is_stored_and_may_be_missing(void **state)
     assert_int_equal(own.direct.timeline, 0);
     own.direct = (struct repl_direct){7, 5, {6, 0x900}};
     text = repl_own_print(&abc, &own);
-    assert_non_null(strstr(text, "\"direct\":{\"timeline\":7,\"voters\":[\"a\",\"c\"]}"));
+    assert_non_null(strstr(text, "\"direct\":{\"timeline\":7,\"voters\":[\"a\",\"c\"],\"fork\":{"));
     assert_int_equal(repl_own_parse(&abc, text, strlen(text), &own, NULL), 0);
     assert_true(own.direct.timeline == 7 && own.direct.voters == 5);
     assert_true(own.direct.fork.timeline == 6 && own.direct.fork.lsn == 0x900);
