@@ -116,19 +116,19 @@ static void rewind_rows(struct policy_study *study, size_t service)
         hear(study, service, row, true);
 }
 
-static double given(const struct said *said)
-{
-    return said->capacity >= 0 ? said->capacity : said->configured;
-}
-
+/* The file's own column always counts, since it is there to try another size. */
 static bool is_learned(const struct said *said)
 {
-    return given(said) < 0 || policy_learned_wins(given(said), said->learned, said->seen_at);
+    return said->capacity < 0 &&
+           (said->configured < 0 ||
+            policy_learned_wins(said->configured, said->learned, said->seen_at));
 }
 
 static double capacity_of(const struct said *said)
 {
-    return is_learned(said) ? said->learned : given(said);
+    return is_learned(said)      ? said->learned
+           : said->capacity >= 0 ? said->capacity
+                                 : said->configured;
 }
 
 /* From what was said to the survey. */

@@ -185,6 +185,10 @@ static void capacity_says_where_it_comes_from(void **state)
     near(FIRST "/sites/1/capacity/hot", 900);
     has(FIRST "/sites/2/capacity_from", "unknown");
     has(FIRST "/sites/2/next", "capacity: {requests_per_s: N}");
+    begin(SIZED, "region,rps,load\nus,450,0.9\neu,450,0.45\nap,450,0.3\n");
+    table();
+    near(FIRST "/sites/0/capacity/hot", 500);
+    near(FIRST "/sites/2/capacity/hot", 1000);
     begin((struct loss_world){0}, "region,load\nus,.65\neu,.65\nap,.65\n");
     table();
     has(FIRST "/unit", "endpoints");
