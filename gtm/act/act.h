@@ -21,6 +21,7 @@
 #define GTM_ACT_TIMEOUT_MS   30000
 #define GTM_ACT_TEXT_BYTES   400
 #define GTM_ACT_NAME_BYTES   128
+#define GTM_ACT_MEMO_BYTES   1024
 #define GTM_ACT_CEILINGS_MAX 4
 #define GTM_ACT_POOLS_MAX    64
 #define GTM_ACT_UNKNOWN      (-1) /* of any count here */
@@ -91,6 +92,10 @@ struct gtm_provider_ops {
 struct gtm_provider {
     const struct gtm_provider_ops *ops;
     uint64_t look_ms; /* the least time between two looks that the other side should bear */
+    /* The user's own values, as text that only the provider reads. Other tools remove the tags and
+     * annotations that hold them too. The caller may store it between calls, and copy it into the
+     * next provider of the same object. */
+    char memo[GTM_ACT_MEMO_BYTES];
 };
 
 struct gtm_provider_opts {

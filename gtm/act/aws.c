@@ -25,13 +25,42 @@ bool aws__orders(const struct aws *aws)
     return aws->call == AWS_ORDER || aws->call == AWS_RELEASE;
 }
 
+const char *const aws__own_tags[] = {AWS_TAG_FLOOR, AWS_TAG_COUNT,   AWS_TAG_MIX,      AWS_TAG_WARM,
+                                     AWS_TAG_OURS,  AWS_TAG_OUR_MIX, AWS_TAG_OUR_WARM, NULL};
+
+/* Terraform removes tags that it does not know. A damaged value is not kept, so that deleting its
+ * tag is a fix. */
+static bool remember_tags(struct aws *aws)
+{
+    char *memo = aws->act.provider.memo;
+    struct gtm_json *tags = gtm_json_object();
+    gtm_json_free(aws->recalled);
+    aws->recalled = gtm_json_parse(memo, strlen(memo), NULL);
+    for (const char *const *key = aws__own_tags; *key; key++) {
+        const char *value = aws__tag(aws, *key);
+        size_t numbers = value ? strspn(value, "0123456789 ") : 0;
+        if (!numbers || (strcmp(*key, AWS_TAG_MIX) == 0 ? numbers < 3 : value[numbers] != '\0'))
+            value = gtm_json_str(aws->recalled, *key, NULL);
+        if (value)
+            gtm_json_add_str(tags, *key, value);
+    }
+    char *text = gtm_json_print(tags, false);
+    bool printed = text != NULL;
+    if (text && strlen(text) < GTM_ACT_MEMO_BYTES)
+        snprintf(memo, GTM_ACT_MEMO_BYTES, "%s", text);
+    gtm_free(text);
+    gtm_json_free(tags);
+    return printed;
+}
+
 bool aws__keep(struct aws *aws, const struct gtm_json *described)
 {
     gtm_json_free(aws->described);
     aws->described = gtm_json_copy(described);
-    if (!aws->described)
-        gtm_act_fail(&aws->act, GTM_ENOMEM, 0, "out of memory");
-    return aws->described != NULL;
+    if (aws->described && remember_tags(aws))
+        return true;
+    gtm_act_fail(&aws->act, GTM_ENOMEM, 0, "out of memory");
+    return false;
 }
 
 const char *aws__tag(const struct aws *aws, const char *key)
@@ -42,15 +71,15 @@ const char *aws__tag(const struct aws *aws, const char *key)
     for (; tag; tag = gtm_json_next(tag))
         if (strcmp(gtm_json_str(tag, ecs ? "key" : "Key", ""), key) == 0)
             return gtm_json_str(tag, ecs ? "value" : "Value", "");
-    return NULL;
+    return gtm_json_str(aws->recalled, key, NULL);
 }
 
-static bool is_ours(const struct aws *aws, int64_t size)
+bool aws__is_ours(const struct aws *aws, const char *key, int64_t number)
 {
-    const char *text = aws__tag(aws, AWS_TAG_OURS);
+    const char *text = aws__tag(aws, key);
     for (; text && *text; text += strcspn(text, " ")) {
         text += strspn(text, " ");
-        if (aws__digits(text, NULL) == size)
+        if (aws__digits(text, NULL) == number)
             return true;
     }
     return !text;
@@ -59,7 +88,7 @@ static bool is_ours(const struct aws *aws, int64_t size)
 /* What others have set last: `now`, unless gtm has written that. */
 static int64_t own(const struct aws *aws, const char *key, int64_t now)
 {
-    const char *text = is_ours(aws, now) ? aws__tag(aws, key) : NULL, *end = "";
+    const char *text = aws__is_ours(aws, AWS_TAG_OURS, now) ? aws__tag(aws, key) : NULL, *end = "";
     int64_t count = text ? aws__digits(text, &end) : now;
     return *end ? GTM_ACT_UNKNOWN : count;
 }
@@ -88,6 +117,45 @@ size_t aws__way_back(const struct aws *aws, struct aws_tag ret[3])
     snprintf(ret[count].value, sizeof(ret->value), "%" PRId64 " %" PRId64 " %" PRId64, next,
              aws->least >= 0 ? aws->least : aws->count, aws->owner[0] ? aws->least : aws->count);
     return count + 1;
+}
+
+/* Afresh before a count could be lowered; a floor that rises does not wait for it. */
+bool aws__owner_is_due(const struct aws *aws)
+{
+    return !aws->owner_read || aws->ceilings || aws->call == AWS_RELEASE ||
+           (aws->call == AWS_ORDER && !aws->owner[0] && aws->floor < aws->count);
+}
+
+static const struct gtm_json *either(const struct gtm_json *policy, const char *of_group,
+                                     const char *of_service)
+{
+    const struct gtm_json *part = gtm_json_get(policy, of_service);
+    return part ? part : of_group ? gtm_json_get(policy, of_group) : policy;
+}
+
+/* A predictive policy only forecasts, unless its mode says otherwise. */
+bool aws__policy_scales(const struct gtm_json *policy)
+{
+    const struct gtm_json *predictive =
+        either(policy, "PredictiveScalingConfiguration", "PredictiveScalingPolicyConfiguration");
+    return !aws__is(policy, "Enabled", "false") &&
+           (!aws__is(policy, "PolicyType", "PredictiveScaling") ||
+            aws__is(predictive, "Mode", "ForecastAndScale"));
+}
+
+bool aws__policy_scales_in(const struct gtm_json *policy)
+{
+    const struct gtm_json *steps = either(policy, NULL, "StepScalingPolicyConfiguration");
+    const struct gtm_json *tracking =
+        either(policy, "TargetTrackingConfiguration", "TargetTrackingScalingPolicyConfiguration");
+    const struct gtm_json *step = gtm_json_first(gtm_json_get(steps, "StepAdjustments"));
+    bool adds = step || aws__count(policy, "ScalingAdjustment") >= 0;
+    for (; step; step = gtm_json_next(step))
+        adds &= aws__count(step, "ScalingAdjustment") >= 0;
+    return aws__policy_scales(policy) && !aws__is(policy, "PolicyType", "PredictiveScaling") &&
+           !aws__is(tracking, "DisableScaleIn", "true") &&
+           !gtm_json_bool(tracking, "DisableScaleIn", false) &&
+           (!adds || aws__is(steps, "AdjustmentType", "ExactCapacity"));
 }
 
 static int64_t allowed(const struct aws *aws, int64_t count)
@@ -119,8 +187,8 @@ void aws__step_plan(struct aws *aws)
     count = allowed(aws, has_least && count < least ? least : count);
     if (has_least && least != aws->least)
         aws->new_least = least;
-    /* A least size raises the count by itself. */
-    if (counts && count != aws->count && (count < aws->count || !has_least || count > least))
+    /* A group's least size raises the count by itself. */
+    if (counts && count != aws->count && (count < aws->count || aws->cluster || count > least))
         aws->new_count = count;
 }
 
@@ -137,7 +205,9 @@ void aws__sum_up(struct aws *aws, const char *most_name)
     struct gtm_act_seen *seen = &aws->act.seen;
     seen->floor = aws->owner[0] ? aws->least : aws->count;
     seen->own_floor = seen->floor;
-    if (aws->call != AWS_RELEASE)
+    if (aws->call == AWS_RELEASE)
+        aws->act.provider.memo[0] = '\0';
+    else
         seen->own_floor = own(aws, aws->owner[0] ? AWS_TAG_FLOOR : AWS_TAG_COUNT, seen->floor);
     seen->wanted = aws->count;
     gtm_act_say(seen->autoscaler, sizeof(seen->autoscaler), "%s", aws->owner);
@@ -150,6 +220,11 @@ void aws__sum_up(struct aws *aws, const char *most_name)
         aws__tell_shortage(aws);
     gtm_act_say(seen->remark, sizeof(seen->remark), "%s",
                 aws->declined[0] ? aws->declined : aws->untold);
+    if (aws->only_grows && aws->owner[0] && !seen->remark[0])
+        gtm_act_say(
+            seen->remark, sizeof(seen->remark),
+            "replicas that gtm adds will stay, because no policy of the %s scales in: add one",
+            aws->cluster ? "service" : "group");
 }
 
 /* --- calls --- */
@@ -215,6 +290,7 @@ static void aws_close(struct gtm_provider *provider)
     gtm_http_free(aws->http);
     gtm_timer_free(aws->pause);
     gtm_json_free(aws->described);
+    gtm_json_free(aws->recalled);
     gtm_map_free(aws->instances, gtm_free);
     for (size_t i = 0; aws->program && aws->program[i]; i++)
         gtm_free(aws->program[i]);
@@ -267,6 +343,9 @@ static int find_place(struct aws *aws, const struct gtm_provider_opts *opts, str
                                       cloud && strncmp(cloud, "aws/", 4) == 0 ? cloud + 4 : NULL);
     aws->object = gtm_json_str(act->settings, "object", NULL);
     aws->cluster = gtm_json_str(act->settings, "cluster", NULL);
+    if (!aws->cluster && aws->object && strncmp(aws->object, "tag:", 4) == 0 &&
+        strchr(aws->object, '='))
+        aws->selector = aws->object + 4;
     if (!region)
         return gtm_error_set(
             err, GTM_EINVAL,

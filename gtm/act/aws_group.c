@@ -12,9 +12,6 @@
 
 #define ASK(...) ((struct aws_ask){.service = AWS_AUTOSCALING, __VA_ARGS__})
 
-static const char *const own_tags[] = {AWS_TAG_FLOOR, AWS_TAG_COUNT, AWS_TAG_MIX, AWS_TAG_WARM,
-                                       AWS_TAG_OURS};
-
 static struct gtm_buf form_of(const struct aws *aws)
 {
     struct gtm_buf form = {0};
@@ -38,10 +35,39 @@ static bool counts_instances(const struct gtm_json *group)
            !has_weight(gtm_json_pointer(group, "/MixedInstancesPolicy/LaunchTemplate/Overrides"));
 }
 
+/* The one group with the selector's tag. NULL: the call has ended. */
+static const struct gtm_json *select_group(struct aws *aws, const struct gtm_json *result)
+{
+    const struct gtm_json *group = NULL,
+                          *g = gtm_json_first(gtm_json_get(result, "AutoScalingGroups"));
+    size_t count = 0;
+    for (; g; g = gtm_json_next(g)) {
+        if (!gtm_json_str(g, "Status", "")[0]) {
+            group = g;
+            count++;
+        }
+    }
+    if (count != 1 || gtm_json_str(result, "NextToken", "")[0]) {
+        gtm_act_fail(&aws->act, count ? GTM_ECONFLICT : GTM_ENOTFOUND, 0,
+                     "nothing is written, because %s in %s has the tag %s: give it only to the "
+                     "group that serves",
+                     count ? "more than one group" : "no group", aws->region, aws->selector);
+        return NULL;
+    }
+    const char *name = gtm_json_str(group, "AutoScalingGroupName", "");
+    aws->owner_read &= strcmp(name, aws->selected) == 0;
+    snprintf(aws->selected, sizeof(aws->selected), "%s", name);
+    aws->object = aws->selected;
+    return group;
+}
+
 static void on_group(struct aws *aws, const struct gtm_json *result)
 {
     const struct gtm_json *groups = gtm_json_get(result, "AutoScalingGroups");
-    const struct gtm_json *group = gtm_json_first(groups);
+    const struct gtm_json *group =
+        aws->selector ? select_group(aws, result) : gtm_json_first(groups);
+    if (aws->selector && !group)
+        return;
     aws->least = aws__count(group, "MinSize");
     aws->most = aws__count(group, "MaxSize");
     aws->count = aws__count(group, "DesiredCapacity");
@@ -67,7 +93,15 @@ static void on_group(struct aws *aws, const struct gtm_json *result)
 static void describe(struct aws *aws)
 {
     struct gtm_buf form = {0};
-    aws__form_add(&form, aws->object, "AutoScalingGroupNames.member.1");
+    if (aws->selector) {
+        char filter[AWS_TAG_BYTES + 1];
+        size_t key_len = strcspn(aws->selector, "=");
+        snprintf(filter, sizeof(filter), "tag:%.*s", (int)key_len, aws->selector);
+        aws__form_add(&form, filter, "Filters.member.1.Name");
+        aws__form_add(&form, aws->selector + key_len + 1, "Filters.member.1.Values.member.1");
+    } else {
+        aws__form_add(&form, aws->object, "AutoScalingGroupNames.member.1");
+    }
     aws__ask_form(aws, ASK(.action = "DescribeAutoScalingGroups", .answered = on_group), &form);
 }
 
@@ -90,26 +124,6 @@ static void on_schedules(struct aws *aws, const struct gtm_json *result)
     aws->owner_read = list != NULL;
 }
 
-/* A predictive policy only forecasts, unless its mode says otherwise. */
-static bool scales(const struct gtm_json *policy)
-{
-    return !aws__is(policy, "Enabled", "false") &&
-           (!aws__is(policy, "PolicyType", "PredictiveScaling") ||
-            aws__is(gtm_json_get(policy, "PredictiveScalingConfiguration"), "Mode",
-                    "ForecastAndScale"));
-}
-
-static bool only_scales_out(const struct gtm_json *policy)
-{
-    const struct gtm_json *step = gtm_json_first(gtm_json_get(policy, "StepAdjustments"));
-    bool adds = step || aws__count(policy, "ScalingAdjustment") >= 0;
-    for (; step; step = gtm_json_next(step))
-        adds &= aws__count(step, "ScalingAdjustment") >= 0;
-    return aws__is(policy, "PolicyType", "PredictiveScaling") ||
-           aws__is(gtm_json_get(policy, "TargetTrackingConfiguration"), "DisableScaleIn", "true") ||
-           (adds && !aws__is(policy, "AdjustmentType", "ExactCapacity"));
-}
-
 static void on_policies(struct aws *aws, const struct gtm_json *result)
 {
     const struct gtm_json *list = list_in(aws, result, "ScalingPolicies");
@@ -118,10 +132,10 @@ static void on_policies(struct aws *aws, const struct gtm_json *result)
     aws->owner[0] = '\0';
     bool scales_in = false;
     for (const struct gtm_json *p = gtm_json_first(list); p; p = gtm_json_next(p)) {
-        if (scales(p) && !aws->owner[0])
+        if (aws__policy_scales(p) && !aws->owner[0])
             gtm_act_say(aws->owner, sizeof(aws->owner), "scaling policy %s",
                         gtm_json_str(p, "PolicyName", ""));
-        scales_in |= scales(p) && !only_scales_out(p);
+        scales_in |= aws__policy_scales_in(p);
     }
     aws->only_grows = aws->owner[0] && !scales_in;
     if (!aws->owner[0] && aws__tag(aws, "k8s.io/cluster-autoscaler/enabled"))
@@ -133,12 +147,9 @@ static void on_policies(struct aws *aws, const struct gtm_json *result)
     aws__ask_form(aws, ASK(.action = "DescribeScheduledActions", .answered = on_schedules), &form);
 }
 
-/* Afresh before a count could be lowered; a floor that rises does not wait for it. */
 static void find_owner(struct aws *aws)
 {
-    bool lowers = aws->call == AWS_RELEASE ||
-                  (aws->call == AWS_ORDER && !aws->owner[0] && aws->floor < aws->count);
-    if (aws->owner_read && !aws->ceilings && !lowers)
+    if (!aws__owner_is_due(aws))
         return;
     struct gtm_buf form = form_of(aws);
     aws__ask_form(aws, ASK(.action = "DescribePolicies", .answered = on_policies), &form);
@@ -179,11 +190,17 @@ static int64_t warm_least(const struct aws *aws)
     return least < 0 ? 0 : least;
 }
 
+static int64_t own_warm(const struct aws *aws)
+{
+    const char *tag = aws__tag(aws, AWS_TAG_WARM);
+    return tag && aws__is_ours(aws, AWS_TAG_OUR_WARM, warm_least(aws)) ? aws__digits(tag, NULL)
+                                                                       : warm_least(aws);
+}
+
 /* Its least size to be written, never below its own; or unknown. */
 static int64_t new_warm(const struct aws *aws)
 {
-    const char *tag = aws__tag(aws, AWS_TAG_WARM);
-    int64_t least = tag ? aws__digits(tag, NULL) : warm_least(aws);
+    int64_t least = own_warm(aws);
     if (!aws__orders(aws) || !warm_pool(aws) || (aws->call == AWS_ORDER && aws->warm < 0))
         return GTM_ACT_UNKNOWN;
     if (aws->call == AWS_ORDER && aws->warm > least)
@@ -220,6 +237,7 @@ static void write_warm(struct aws *aws)
     aws__form_add(&form, "Running", "PoolState");
     if (aws__is(gtm_json_get(pool, "InstanceReusePolicy"), "ReuseOnScaleIn", "true"))
         aws__form_add(&form, "true", "InstanceReusePolicy.ReuseOnScaleIn");
+    aws->wrote = true;
     aws__ask_form(aws, ASK(.action = "PutWarmPool", .refused = on_warm_refused), &form);
 }
 
@@ -267,20 +285,24 @@ static void add_tag(const struct aws *aws, struct gtm_buf *form, unsigned *count
 
 static void keep_own(struct aws *aws)
 {
-    struct gtm_buf form = {0}, mix = {0};
+    struct gtm_buf form = {0};
     struct aws_tag tags[3];
-    char warm[24];
+    char warm[48];
     unsigned count = 0;
     if (aws->call != AWS_ORDER)
         return;
     for (size_t i = 0, due = aws__way_back(aws, tags); i < due; i++)
         add_tag(aws, &form, &count, tags[i].key, tags[i].value);
-    snprintf(warm, sizeof(warm), "%" PRId64, warm_least(aws));
-    if (new_warm(aws) >= 0 && !aws__tag(aws, AWS_TAG_WARM))
+    if (new_warm(aws) >= 0) {
+        snprintf(warm, sizeof(warm), "%" PRId64, own_warm(aws));
         add_tag(aws, &form, &count, AWS_TAG_WARM, warm);
-    if (aws->new_mix && !aws__tag(aws, AWS_TAG_MIX)) {
-        aws__mix_now(aws, &mix);
-        add_tag(aws, &form, &count, AWS_TAG_MIX, mix.data ? mix.data : "");
+        snprintf(warm, sizeof(warm), "%" PRId64 " %" PRId64, new_warm(aws), warm_least(aws));
+        add_tag(aws, &form, &count, AWS_TAG_OUR_WARM, warm);
+    }
+    for (int i = 0; aws->new_mix && i < 2; i++) {
+        struct gtm_buf mix = {0};
+        (i ? aws__mix_marks : aws__mix_own)(aws, &mix);
+        add_tag(aws, &form, &count, i ? AWS_TAG_OUR_MIX : AWS_TAG_MIX, mix.data ? mix.data : "");
         form.failed = form.failed || mix.failed;
         gtm_buf_fini(&mix);
     }
@@ -292,9 +314,9 @@ static void forget_own(struct aws *aws)
 {
     struct gtm_buf form = {0};
     unsigned count = 0;
-    for (size_t i = 0; aws->call == AWS_RELEASE && i < sizeof(own_tags) / sizeof(own_tags[0]); i++)
-        if (aws__tag(aws, own_tags[i]))
-            add_tag(aws, &form, &count, own_tags[i], NULL);
+    for (const char *const *key = aws__own_tags; aws->call == AWS_RELEASE && *key; key++)
+        if (aws__tag(aws, *key))
+            add_tag(aws, &form, &count, *key, NULL);
     if (aws->call == AWS_CHECK)
         add_tag(aws, &form, &count, AWS_TAG_CHECK, NULL);
     if (count > 0)
@@ -322,10 +344,13 @@ static void plan_mix(struct aws *aws)
     if (!aws__orders(aws) || !gtm_json_get(aws->described, "MixedInstancesPolicy"))
         return;
     aws__mix_now(aws, &now);
-    if (aws->call == AWS_ORDER && aws->mix_count > 0)
-        aws__mix_ordered(aws, &next);
-    else if (aws->call == AWS_RELEASE && aws__tag(aws, AWS_TAG_MIX))
-        gtm_buf_adds(&next, aws__tag(aws, AWS_TAG_MIX));
+    aws__mix_own(aws, &next);
+    if (aws->call == AWS_ORDER && !next.failed) {
+        bool restorable = next.len <= AWS_TAG_BYTES;
+        gtm_buf_clear(&next);
+        if (aws->mix_count > 0 && restorable)
+            aws__mix_ordered(aws, &next);
+    }
     if (now.failed || next.failed)
         gtm_act_fail(&aws->act, GTM_ENOMEM, 0, "out of memory");
     else if (now.len && next.len && strcmp(now.data, next.data) != 0)
@@ -375,10 +400,6 @@ static void read_back(struct aws *aws)
 static void sum_up(struct aws *aws)
 {
     aws__sum_up(aws, "MaxSize of the group");
-    if (aws->only_grows && !aws->act.seen.remark[0])
-        gtm_act_say(aws->act.seen.remark, sizeof(aws->act.seen.remark),
-                    "instances that a floor adds will stay, because no policy of the group scales "
-                    "in: add one");
 }
 
 aws_step_fn *const aws__group_steps[] = {

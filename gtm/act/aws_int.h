@@ -14,14 +14,17 @@
 #include "gtm/act/aws_read_int.h"
 #include "gtm/base/rand.h"
 
-#define AWS_TAG_FLOOR "gtm:own-floor"
-#define AWS_TAG_COUNT "gtm:own-count"
-#define AWS_TAG_MIX   "gtm:own-mix"
-#define AWS_TAG_WARM  "gtm:own-warm"
-#define AWS_TAG_OURS  "gtm:written" /* sizes that are not somebody else's doing */
-#define AWS_TAG_CHECK "gtm:check"
-#define AWS_PAGES_MAX 40
-#define AWS_RECENT_MS 1800000 /* of a failed start: AWS tries again within that */
+#define AWS_TAG_FLOOR    "gtm:own-floor"
+#define AWS_TAG_COUNT    "gtm:own-count"
+#define AWS_TAG_MIX      "gtm:own-mix"
+#define AWS_TAG_WARM     "gtm:own-warm"
+#define AWS_TAG_OURS     "gtm:written"     /* sizes that are not somebody else's doing */
+#define AWS_TAG_OUR_MIX  "gtm:written-mix" /* the same of the mix, as hashes of its parts */
+#define AWS_TAG_OUR_WARM "gtm:written-warm"
+#define AWS_TAG_BYTES    256
+#define AWS_TAG_CHECK    "gtm:check"
+#define AWS_PAGES_MAX    40
+#define AWS_RECENT_MS    1800000 /* of a failed start: AWS tries again within that */
 
 enum aws_service { AWS_AUTOSCALING = 0, AWS_EC2, AWS_CLOUDWATCH, AWS_ECS, AWS_SCALING, AWS_QUOTAS };
 enum aws_call { AWS_LOOK = 0, AWS_CHECK, AWS_ORDER, AWS_RELEASE };
@@ -96,11 +99,15 @@ struct aws {
 
     /* What was read; it stays from call to call. */
     struct gtm_json *described; /* the group or service */
+    struct gtm_json *recalled;  /* gtm's tags as they were seen last, by key */
+    const char *selector;       /* "KEY=VALUE" of a group that is named by a tag, or NULL */
+    char selected[256];         /* then `object` points here */
     int64_t least, most, count; /* unknown: the first two, of a service without a target */
     char owner[GTM_ACT_NAME_BYTES];
     bool owner_read;
-    bool only_grows;                   /* none of its policies lowers the count */
-    int64_t new_least, new_count;      /* to be written; unknown = not */
+    bool idle_target;             /* a service's target has no policy and no scheduled action */
+    bool only_grows;              /* none of its policies lowers the count */
+    int64_t new_least, new_count; /* to be written; unknown = not */
     char declined[GTM_ACT_TEXT_BYTES]; /* a part of the last order, and why */
     struct aws_shortage shortage;
     struct aws_use use;
@@ -133,8 +140,17 @@ void aws__stop(struct gtm_act *act);
 bool aws__orders(const struct aws *aws); /* an order or a release */
 /* Keeps a copy as `described`; false: the call has ended. */
 bool aws__keep(struct aws *aws, const struct gtm_json *described);
-const char *aws__tag(const struct aws *aws, const char *key); /* its value, or NULL */
-void aws__step_plan(struct aws *aws);                         /* sets new_least and new_count */
+extern const char *const aws__own_tags[]; /* all that gtm leaves on an object; ends with NULL */
+/* Its value, or NULL. One of gtm's that another tool has removed comes from the memo. */
+const char *aws__tag(const struct aws *aws, const char *key);
+/* Is the number in the list of that tag, so that gtm has written it? Without the tag: yes. */
+bool aws__is_ours(const struct aws *aws, const char *key, int64_t number);
+/* Must the owner of the count be read in this call? */
+bool aws__owner_is_due(const struct aws *aws);
+/* Of a scaling policy of either API. */
+bool aws__policy_scales(const struct gtm_json *policy);
+bool aws__policy_scales_in(const struct gtm_json *policy);
+void aws__step_plan(struct aws *aws); /* sets new_least and new_count */
 struct aws_tag {
     const char *key;
     char value[64];
@@ -159,6 +175,10 @@ void aws__step_pools(struct aws *aws);
 void aws__step_activities(struct aws *aws);
 /* aws_mix.c. A mix is the text "BASE PERCENT TYPE…", as its tag has it. */
 void aws__mix_now(const struct aws *aws, struct gtm_buf *out);
+/* The user's: each part that gtm has written comes from the tag, and the others are as now. */
+void aws__mix_own(const struct aws *aws, struct gtm_buf *out);
+/* The value of AWS_TAG_OUR_MIX before new_mix is written. */
+void aws__mix_marks(const struct aws *aws, struct gtm_buf *out);
 void aws__mix_ordered(const struct aws *aws, struct gtm_buf *out);
 bool aws__mix_form(const struct aws *aws, const char *mix,
                    struct gtm_buf *form); /* false: no mix */

@@ -47,6 +47,55 @@ void aws__mix_now(const struct aws *aws, struct gtm_buf *out)
         gtm_buf_addf(out, " %s", gtm_json_str(o, "InstanceType", ""));
 }
 
+/* A mix has three parts that a user may change one by one: the base, the percent and the types. */
+enum { PARTS = 3 };
+
+struct part {
+    const char *text; /* with the blank before it */
+    size_t len;
+    int64_t mark;
+};
+
+static struct part part_of(const char *mix, int index)
+{
+    struct part part = {mix ? mix : "", 0, index + 1};
+    for (int i = 0; i <= index; i++) {
+        part.text += part.len;
+        part.len = strspn(part.text, " ");
+        part.len += strcspn(part.text + part.len, i == PARTS - 1 ? "" : " ");
+    }
+    for (size_t i = 0; i < part.len; i++) /* stored in tags, so it must never change */
+        part.mark = (part.mark * 257 + (unsigned char)part.text[i]) % 999983;
+    return part;
+}
+
+void aws__mix_own(const struct aws *aws, struct gtm_buf *out)
+{
+    const char *kept = aws__tag(aws, AWS_TAG_MIX);
+    struct gtm_buf now = {0};
+    aws__mix_now(aws, &now);
+    for (int i = 0; i < PARTS; i++) {
+        struct part part = part_of(now.data, i);
+        if (kept && aws__is_ours(aws, AWS_TAG_OUR_MIX, part.mark))
+            part = part_of(kept, i);
+        gtm_buf_add(out, part.text, part.len);
+    }
+    out->failed |= now.failed;
+    gtm_buf_fini(&now);
+}
+
+/* The mix of now stays ours, since the write may fail. */
+void aws__mix_marks(const struct aws *aws, struct gtm_buf *out)
+{
+    struct gtm_buf now = {0};
+    aws__mix_now(aws, &now);
+    for (int i = 0; i < PARTS; i++)
+        gtm_buf_addf(out, "%s%" PRId64 " %" PRId64, i ? " " : "", part_of(aws->new_mix, i).mark,
+                     part_of(now.data, i).mark);
+    out->failed |= now.failed;
+    gtm_buf_fini(&now);
+}
+
 /* The list is also the order of preference on demand. */
 static bool before(const struct gtm_act_pool *a, const struct gtm_act_pool *b)
 {

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * The steps for an ECS service. See aws_int.h. Where Application Auto Scaling has it as a target,
- * the floor is that target's MinCapacity; only without one is the service's count written.
+ * the floor is that target's MinCapacity; the service's count is written only where nothing scales
+ * it.
  */
 #include "gtm/act/aws_int.h"
 
@@ -79,18 +80,25 @@ static struct gtm_json *target_of(const struct aws *aws, bool as_list)
     return json;
 }
 
+static void set_owner(struct aws *aws, bool idle_target)
+{
+    aws->idle_target = idle_target && aws->least >= 0;
+    gtm_act_say(aws->owner, sizeof(aws->owner), "%s",
+                aws->least >= 0 && !idle_target ? "Application Auto Scaling" : "");
+}
+
 static void on_target(struct aws *aws, const struct gtm_json *result)
 {
     const struct gtm_json *targets = gtm_json_get(result, "ScalableTargets");
     const struct gtm_json *target = gtm_json_first(targets);
     aws->least = aws__count(target, "MinCapacity");
     aws->most = aws__count(target, "MaxCapacity");
-    gtm_act_say(aws->owner, sizeof(aws->owner), "%s", target ? "Application Auto Scaling" : "");
+    set_owner(aws, aws->idle_target);
     if (gtm_json_type(targets) != GTM_JSON_ARRAY || (target && (aws->least < 0 || aws->most < 0)))
         gtm_act_fail(&aws->act, GTM_EPARSE, 0,
                      "DescribeScalableTargets of %s in %s: the answer is not whole", aws->object,
                      aws->region);
-    else
+    else if (aws->new_count < 0) /* else the service's answer shows both */
         aws__read_back(aws);
 }
 
@@ -99,6 +107,44 @@ static void find_target(struct aws *aws)
     aws__ask_json(aws,
                   (struct aws_ask){AWS_SCALING, "DescribeScalableTargets", on_target, NULL, false},
                   target_of(aws, true));
+}
+
+/* Floors work without the rights for this. But once gtm owns the count, it must know when it no
+ * longer does. */
+static void ask_about_target(struct aws *aws, const char *action,
+                             void (*answered)(struct aws *aws, const struct gtm_json *result))
+{
+    aws__ask_json(aws, (struct aws_ask){AWS_SCALING, action, answered, NULL, !aws->idle_target},
+                  target_of(aws, false));
+}
+
+static void on_schedules(struct aws *aws, const struct gtm_json *result)
+{
+    const struct gtm_json *list = gtm_json_get(result, "ScheduledActions");
+    set_owner(aws, list && !gtm_json_first(list));
+}
+
+static void on_policies(struct aws *aws, const struct gtm_json *result)
+{
+    const struct gtm_json *list = gtm_json_get(result, "ScalingPolicies");
+    bool scales = false, scales_in = false;
+    for (const struct gtm_json *p = gtm_json_first(list); p; p = gtm_json_next(p)) {
+        scales |= aws__policy_scales(p);
+        scales_in |= aws__policy_scales_in(p);
+    }
+    aws->only_grows = scales && !scales_in;
+    if (scales || !list || gtm_json_str(result, "NextToken", "")[0])
+        set_owner(aws, false);
+    else
+        ask_about_target(aws, "DescribeScheduledActions", on_schedules);
+}
+
+static void find_owner(struct aws *aws)
+{
+    if (aws->least < 0 || !aws__owner_is_due(aws))
+        return;
+    aws->owner_read = true;
+    ask_about_target(aws, "DescribeScalingPolicies", on_policies);
 }
 
 /* --- tags --- */
@@ -145,9 +191,8 @@ static void forget_own(struct aws *aws)
 /* --- the order --- */
 
 /* A check names no number, and so changes none. */
-static void write_size(struct aws *aws)
+static void write_size(struct aws *aws, bool target)
 {
-    bool target = aws->owner[0] != '\0';
     int64_t count = target ? aws->new_least : aws->new_count;
     if (aws->call != AWS_CHECK && count < 0)
         return;
@@ -163,9 +208,21 @@ static void write_size(struct aws *aws)
                   json);
 }
 
+static void write_least(struct aws *aws)
+{
+    if (aws->least >= 0)
+        write_size(aws, true);
+}
+
+static void write_count(struct aws *aws)
+{
+    if (!aws->owner[0])
+        write_size(aws, false);
+}
+
 static void read_target_back(struct aws *aws)
 {
-    if (aws->wrote && aws->owner[0])
+    if (aws->wrote && aws->least >= 0)
         find_target(aws);
 }
 
@@ -250,7 +307,8 @@ static void sum_up(struct aws *aws)
 }
 
 aws_step_fn *const aws__service_steps[] = {
-    aws__step_keys, describe,         find_target,       aws__step_plan, keep_own,
-    write_size,     read_target_back, read_service_back, forget_own,     find_use,
-    find_shortage,  find_task_size,   aws__step_quotas,  sum_up,         NULL,
+    aws__step_keys, describe,    find_target,   find_owner,       aws__step_plan,
+    keep_own,       write_least, write_count,   read_target_back, read_service_back,
+    forget_own,     find_use,    find_shortage, find_task_size,   aws__step_quotas,
+    sum_up,         NULL,
 };

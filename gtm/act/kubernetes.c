@@ -231,6 +231,6 @@ struct gtm_provider *gtm_kubernetes_open(const struct gtm_provider_opts *opts,
         return NULL;
     }
     k->act.provider.look_ms = LOOK_MS;
-    k->quota.replicas = k->own_count = GTM_ACT_UNKNOWN;
+    k->quota.replicas = GTM_ACT_UNKNOWN;
     return &k->act.provider;
 }

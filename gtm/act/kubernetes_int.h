@@ -72,12 +72,13 @@ struct kube {
 
     /* from call to call */
     char hpa_name[KUBE_NAME_BYTES], second_hpa[KUBE_NAME_BYTES];
-    bool rollout;  /* an autoscaler aims at a Rollout with the workload's name */
-    bool hpa_gone; /* since the last call that succeeded */
+    bool rollout; /* an autoscaler aims at a Rollout with the workload's name */
+    char template_of[KUBE_NAME_BYTES];   /* the Rollout whose workloadRef it is, or "" */
+    char template_next[KUBE_NAME_BYTES]; /* the same, while Rollouts are listed */
+    bool hpa_gone;                       /* since the last call that succeeded */
     struct gtm_act_ceiling quota, quota_next;
     char lasting_remark[GTM_ACT_TEXT_BYTES]; /* until the next thorough call */
     bool buffers_known, buffers;
-    int64_t own_count; /* without an autoscaler: the own floor, should it not be noted */
 };
 
 /* A failure that is neither borne nor spare ends the call, and `then` is not called. Writes of a

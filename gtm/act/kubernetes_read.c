@@ -71,6 +71,12 @@ bool gtm_kube_targets_rollout(const struct gtm_json *scaler, const char *name)
     return is(ref, "name", name) && strcasecmp(gtm_json_str(ref, "kind", ""), "Rollout") == 0;
 }
 
+bool gtm_kube_is_template(const struct gtm_json *rollout, const char *kind, const char *name)
+{
+    const struct gtm_json *ref = gtm_json_pointer(rollout, "/spec/workloadRef");
+    return is(ref, "name", name) && is(ref, "kind", kind);
+}
+
 const char *gtm_kube_keda_owner(const struct gtm_json *hpa)
 {
     const struct gtm_json *o = gtm_json_first(gtm_json_pointer(hpa, "/metadata/ownerReferences"));
@@ -133,7 +139,7 @@ static void read_floor(const struct gtm_kube_objects *objects, struct gtm_act_se
                     : noted >= 0 && gtm_json_pointer(object, floors[scaler].pointer);
     bool others = who && !ours && strcmp(who, GTM_KUBE_MANAGER_RELEASED) != 0;
     seen->floor = count_at(object, floors[scaler].pointer, floors[scaler].absent);
-    seen->own_floor = ours && (noted >= 0 || scaler == GTM_KUBE_NOBODY) ? noted : seen->floor;
+    seen->own_floor = ours ? noted : seen->floor;
     gtm_act_say(seen->changed_by, sizeof(seen->changed_by), "%s", others ? who : "");
 }
 
@@ -206,6 +212,25 @@ void gtm_kube_read(const struct gtm_kube_objects *objects, struct gtm_act_seen *
     read_floor(objects, seen);
     read_scaler(objects, seen);
     read_hindrance(objects, seen);
+}
+
+/* The memo is "OWN FLOOR AUTOSCALER". A floor that has not moved is no new choice of the user,
+ * whoever is named as its writer after a `kubectl replace` or a restore from a backup. */
+void gtm_kube_recall(char memo[GTM_ACT_MEMO_BYTES], struct gtm_act_seen *seen)
+{
+    char *rest;
+    int64_t own = strtoll(memo, &rest, 10);
+    int64_t floor = strtoll(rest, &rest, 10);
+    bool applies = own >= 0 && own <= GTM_KUBE_REPLICAS_MAX && rest[0] == ' ' &&
+                   strcmp(rest + 1, seen->autoscaler) == 0;
+    if (applies &&
+        (seen->own_floor < 0 || (seen->own_floor == seen->floor && seen->floor == floor)))
+        seen->own_floor = own;
+    else if (seen->own_floor < 0 && seen->autoscaler[0])
+        seen->own_floor = seen->floor;
+    if (seen->own_floor >= 0)
+        snprintf(memo, GTM_ACT_MEMO_BYTES, "%" PRId64 " %" PRId64 " %s", seen->own_floor,
+                 seen->floor, seen->autoscaler);
 }
 
 int64_t gtm_kube_warm(const struct gtm_json *buffer)

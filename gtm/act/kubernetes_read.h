@@ -30,12 +30,16 @@ const char *gtm_kube_meta(const struct gtm_json *object, const char *key);
 bool gtm_kube_targets(const struct gtm_json *scaler, const char *kind, const char *name);
 /* Or for an Argo Rollout of that name, whose Deployment is only a template and must stay at 0? */
 bool gtm_kube_targets_rollout(const struct gtm_json *scaler, const char *name);
+/* Does this Argo Rollout take its pods' template from that workload? */
+bool gtm_kube_is_template(const struct gtm_json *rollout, const char *kind, const char *name);
 /* The name of the ScaledObject that owns an HPA, or NULL. */
 const char *gtm_kube_keda_owner(const struct gtm_json *hpa);
 
 /* The counts but `warm`, autoscaler, changed_by, hindrance, and the autoscaler's ceiling. own_floor
- * is unknown only for a count that gtm wrote without being able to note what it was. */
+ * is unknown where gtm wrote the floor and the annotation is missing. */
 void gtm_kube_read(const struct gtm_kube_objects *objects, struct gtm_act_seen *seen);
+/* After that: restores own_floor from the provider's memo, and brings the memo up to date. */
+void gtm_kube_recall(char memo[GTM_ACT_MEMO_BYTES], struct gtm_act_seen *seen);
 /* The room that a CapacityBuffer is known to hold. */
 int64_t gtm_kube_warm(const struct gtm_json *buffer);
 /* The own floor that is noted on an object; unknown: none is. */

@@ -16,12 +16,14 @@
 #include <string.h>
 
 #define CONFLICTS_MAX 3 /* controllers write the status of the same objects all the time */
+#define NO_ROLLOUTS   "an Argo Rollout that uses this workload would not be seen"
 #define NO_WARM_ROOM  "no warm room"
 
 static const struct kube_resource hpas = {"autoscaling", "v2", "horizontalpodautoscalers",
                                           "HorizontalPodAutoscaler"},
                                   scaled_objects = {"keda.sh", "v1alpha1", "scaledobjects",
                                                     "ScaledObject"},
+                                  rollouts = {"argoproj.io", "v1alpha1", "rollouts", "Rollout"},
                                   quotas = {"", "v1", "resourcequotas", "ResourceQuota"},
                                   buffers = {"autoscaling.x-k8s.io", "v1beta1", "capacitybuffers",
                                              "CapacityBuffer"};
@@ -52,12 +54,12 @@ static void read_objects(struct kube *k)
 {
     struct gtm_act_seen *seen = &k->act.seen;
     gtm_kube_read(&k->objects, seen);
-    if (gtm_kube_scaler(&k->objects) != GTM_KUBE_NOBODY)
-        k->own_count = GTM_ACT_UNKNOWN;
-    else if (seen->own_floor >= 0)
-        k->own_count = seen->own_floor;
-    else
-        seen->own_floor = k->own_count;
+    gtm_kube_recall(k->act.provider.memo, seen);
+    if (k->template_of[0] && gtm_kube_scaler(&k->objects) == GTM_KUBE_NOBODY)
+        gtm_act_say(seen->hindrance, sizeof(seen->hindrance),
+                    "nothing is written to %s %s/%s, because it is the template of the Rollout %s; "
+                    "use the provider `metric` with an autoscaler of that Rollout",
+                    k->workload->kind, k->namespace, k->name, k->template_of);
     if (k->rollout && gtm_kube_scaler(&k->objects) == GTM_KUBE_NOBODY)
         gtm_act_say(seen->hindrance, sizeof(seen->hindrance),
                     "nothing is written to %s %s/%s, because an autoscaler scales a Rollout of "
@@ -378,7 +380,8 @@ static void found(struct kube *k)
         gtm_act_fail(&k->act, GTM_EPARSE, 0,
                      "the answer about %s %s/%s has no count that can be read; check %s",
                      k->workload->kind, k->namespace, k->name, k->source);
-    else if (alone && k->rollout && (k->mode == KUBE_ORDER || k->mode == KUBE_CHECK))
+    else if (alone && (k->rollout || k->template_of[0]) &&
+             (k->mode == KUBE_ORDER || k->mode == KUBE_CHECK))
         gtm_act_fail(&k->act, GTM_EINVAL, 0, "%s", k->act.seen.hindrance);
     else if (k->mode == KUBE_LOOK || (alone && outdated))
         after_floor(k);
@@ -411,10 +414,44 @@ static void on_scaled_item(struct kube *k, const struct gtm_json *item)
     take(k, &k->objects.scaled, item);
 }
 
+static void on_rollout(struct kube *k, const struct gtm_json *item)
+{
+    if (!item || gtm_kube_is_template(item, k->workload->kind, k->name))
+        gtm_act_say(k->template_next, sizeof(k->template_next), "%s", gtm_kube_meta(item, "name"));
+}
+
+static void on_rollouts_listed(struct kube *k, bool whole)
+{
+    if (whole)
+        memcpy(k->template_of, k->template_next, sizeof(k->template_of));
+    found(k);
+}
+
+static void on_argo_offered(struct kube *k, int status, struct gtm_json *discovery)
+{
+    bool offered = offers(discovery, &rollouts), known = discovery || status == 404;
+    gtm_json_free(discovery);
+    k->template_next[0] = '\0';
+    if (offered)
+        gtm_kube_list(k, &rollouts, NO_ROLLOUTS, on_rollout, on_rollouts_listed);
+    else
+        on_rollouts_listed(k, known);
+}
+
+/* A Rollout scales its template to 0, so Rollouts are also read before a count rises from there. */
 static void on_scaled_listed(struct kube *k, bool whole)
 {
+    const struct gtm_json *count = gtm_json_pointer(k->objects.workload, "/spec/replicas");
+    bool starts = k->mode == KUBE_ORDER && gtm_json_as_i64(count, 0) == 0;
     (void)whole;
-    found(k);
+    if (k->objects.scaled || !(k->thorough || starts))
+        found(k);
+    else
+        gtm_kube_ask(k, &(struct kube_ask){.verb = KUBE_DISCOVER,
+                                           .resource = &rollouts,
+                                           .bears = 404,
+                                           .spare = NO_ROLLOUTS,
+                                           .then = on_argo_offered});
 }
 
 static void on_keda_offered(struct kube *k, int status, struct gtm_json *discovery)
@@ -425,7 +462,7 @@ static void on_keda_offered(struct kube *k, int status, struct gtm_json *discove
     if (offered)
         gtm_kube_list(k, &scaled_objects, NULL, on_scaled_item, on_scaled_listed);
     else
-        found(k);
+        on_scaled_listed(k, true);
 }
 
 static void on_scaled(struct kube *k, int status, struct gtm_json *scaled)

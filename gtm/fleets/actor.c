@@ -94,6 +94,8 @@ static void on_answer(void *arg, const struct gtm_act_result *result)
     uint64_t now_ms = fleets__mono_ms(room);
     int64_t before = a->has_seen && a->seen.floor >= 0 ? a->seen.floor : a->taken.floor;
     a->told_ms = now_ms + (result->retry_ms < TOLD_MAX_MS ? result->retry_ms : TOLD_MAX_MS);
+    memcpy(a->memo, a->provider->memo, sizeof(a->memo));
+    memcpy(a->memo_of, a->site->target, sizeof(a->memo_of));
     if (a->call == FLEETS_CHECKS) {
         a->checked = a->checking;
         snprintf(a->check_text, sizeof(a->check_text), "%s", result->text);
@@ -123,7 +125,7 @@ static void on_answer(void *arg, const struct gtm_act_result *result)
 static bool ceilings_are_due(const struct fleets__actor *a)
 {
     uint64_t every_ms = !gtm_json_get(a->site->share, "ceiling_is") ? FLEETS_HOUR_MS
-                        : a->loss || a->scale_until                 ? FLEETS_MINUTE_MS / 4
+                        : a->lost || a->scale_until                 ? FLEETS_MINUTE_MS / 4
                                                                     : 5 * FLEETS_MINUTE_MS;
     return !a->ceilings_ms || fleets__mono_ms(a->site->fleet->room) - a->ceilings_ms >= every_ms;
 }
@@ -142,6 +144,8 @@ static void call(struct fleets__actor *a, enum fleets__call kind)
                                         .why = kind == FLEETS_RELEASES ? "the fleet was stopped"
                                                : a->urged              ? "a region is lost"
                                                                        : why};
+    snprintf(a->provider->memo, sizeof(a->provider->memo), "%s",
+             strcmp(a->memo_of, a->site->target) == 0 ? a->memo : "");
     a->call = kind;
     a->with_ceilings = kind == FLEETS_LOOKS && ceilings_are_due(a);
     int rc = kind == FLEETS_LOOKS    ? ops->look(a->provider, a->with_ceilings, on_answer, a)
@@ -168,6 +172,7 @@ static bool order(struct fleets__actor *a, const struct policy_survey *survey, b
         recover(&a->orders);
         a->urged = false;
     }
+    due |= releases && release != a->releasing; /* an operator waits for the first attempt */
     if (!may_call || !(releases ? due : needed && (due || (urgent && !a->urged))))
         return false;
     a->releasing = release;

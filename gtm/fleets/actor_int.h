@@ -50,11 +50,14 @@ struct fleets__actor {
     uint64_t look_ms, ceilings_ms,
         told_ms;               /* the next look; the last with ceilings; no call before */
     bool with_ceilings, urged; /* urged: a loss has passed the back-off once */
-    bool loss, rereads;        /* a region is lost; ceilings are to be read at once */
+    size_t lost;               /* regions */
+    bool rereads;              /* ceilings are to be read at once */
     int64_t scale_until;       /* of the operator's `scale` in force, in Unix time; or 0 */
     struct fleets__failing looks, orders;
     bool has_seen;
     struct gtm_act_seen seen;
+    char memo[GTM_ACT_MEMO_BYTES],
+        memo_of[FLEETS_TARGET_BYTES]; /* the provider's, and its target */
 
     struct fleets__ordered sent, taken;
     int64_t confirmed; /* the floor that was there last; -1: unknown */

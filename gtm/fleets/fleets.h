@@ -137,7 +137,7 @@ enum gtm_fleet_verb {
 };
 extern const char *const gtm_fleet_verb_words[GTM_FLEET_VERBS]; /* "start", … */
 
-#define GTM_FLEET_CHECK_MS 20000 /* for which `start` and `scale` wait for the providers */
+#define GTM_FLEET_CHECK_MS 20000 /* for which commands wait for the providers */
 
 struct gtm_fleet_word {
     enum gtm_fleet_verb verb;

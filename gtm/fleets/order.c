@@ -166,20 +166,25 @@ bool fleets__owner_is_gone(const struct fleets__actor *a)
 
 /* --- orders --- */
 
-/* A loss or an operator's command passes the guards for calm days, and has quotas read again. */
-static bool note_emergency(struct fleets__actor *a, bool loss)
+/* Each loss or operator's command passes the guards for calm days, and has quotas read again. */
+static bool note_emergency(struct fleets__actor *a, const struct policy_survey *survey)
 {
+    const struct policy_service *service = fleets__service(a->site->fleet, survey);
+    size_t lost = 0;
+    for (size_t i = 0; service && i < service->sites_count; i++)
+        lost += fleets__is_lost(a->site->fleet, &service->sites[i]);
     int64_t until = gtm_json_i64(fleets__scale(a->site), "until", 0);
     bool asked = until && until != a->scale_until;
-    if (asked || (loss && !a->loss)) {
+    if (asked || lost > a->lost) {
+        a->urged = false;
         a->rereads = true;
         a->insist_ms = 0;
     }
     if (asked) /* a loss passes the back-off by `urged` */
         a->orders.next_ms = 0;
-    a->loss = loss;
+    a->lost = lost;
     a->scale_until = until;
-    return loss || until;
+    return lost || until;
 }
 
 /* After an hour it tries once more, since two deploys in a row are no lasting rival. */
@@ -214,7 +219,7 @@ bool fleets__next_order(struct fleets__actor *a, const struct policy_survey *sur
     int64_t aim = fleets__floor_now(site, survey, ret_urgent);
     int64_t there = a->seen.floor >= 0 ? a->seen.floor : a->taken.floor;
     int64_t ceiling = fleets__ceiling(&a->seen, NULL);
-    bool loss = *ret_urgent, emergency = note_emergency(a, loss), rival = has_rival(a);
+    bool loss = *ret_urgent, emergency = note_emergency(a, survey), rival = has_rival(a);
     a->aim = -1;
     if (aim < 0 || fleets__mode(site->fleet) != GTM_FLEET_ACTING || !fleets__allowed(site) ||
         (rival && !emergency))

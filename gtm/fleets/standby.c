@@ -21,7 +21,8 @@ static struct elsewhere look_elsewhere(const struct fleets__fleet *fleet,
                                        const struct gtm_wishes *wishes)
 {
     const struct policy_service *service = fleets__service(fleet, survey);
-    const struct policy_figures *figures = &survey->figures[service->sites - survey->all->sites];
+    const struct policy_figures *figures =
+        policy_figures_of(survey, (size_t)(service - survey->all->services));
     struct elsewhere found = {-1, POLICY_FLOOR_SPARE};
     for (const struct policy_figures *f = figures; f < figures + service->sites_count; f++)
         if (f->fleet && f->per_unit > 0 && (found.size < 0 || f->per_unit < found.size))

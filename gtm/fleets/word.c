@@ -2,7 +2,7 @@
  *
  * An operator's word on a fleet, from any node. Only the acting nodes reach the providers, so
  * `start` asks them through the store: it writes capacity/check/<fleet>, and waits for their
- * reports. `scale` waits for a report too, which shows that a floor was written.
+ * reports. `scale` and `stop` wait for reports too, which show that the floors were written.
  */
 #include "gtm/base/mem.h"
 #include "gtm/cluster/cluster.h"
@@ -27,9 +27,10 @@ struct fleets__request {
     void *arg;
     uint64_t until_ms;
     int64_t check_before; /* the revision of the question before ours */
-    /* Of a `scale` that waits. It is in the list from its commit on. */
+    /* Of a `scale` or `stop` that waits. It is in the list from its commit on. */
     bool listed, committing;
     int code;                        /* of that commit */
+    int64_t release_before;          /* the time of the last `stop` */
     int64_t before[GTM_REGIONS_MAX]; /* by site */
     char region[GTM_NAME_MAX + 1];   /* "" = all */
     struct gtm_buf text;
@@ -180,6 +181,12 @@ static int means(struct fleets__request *r, const struct fleets__fleet *fleet)
                        ? -1
                        : fleets__count(fleets__seen(&fleet->sites[i]), "own_floor"));
     end_list(&r->text);
+    if (!starts && fleet->conf->has_mix && fleet->conf->provider == GTM_PROVIDER_AWS)
+        gtm_buf_adds(&r->text, " Your own instance types and spot share come back.");
+    for (size_t i = 0; !starts && i < fleet->sites_count; i++)
+        if (fleets__count(gtm_json_get(fleet->sites[i].report.json, "taken"), "warm") > 0)
+            gtm_buf_addf(&r->text, " In %s, the warm replicas that gtm added are given up.",
+                         fleet->sites[i].name);
     for (size_t i = 0; starts && i < fleet->sites_count; i++) {
         const char *remark = gtm_json_str(fleets__seen(&fleet->sites[i]), "remark", NULL);
         add_other_changes(&r->text, &fleet->sites[i]);
@@ -325,11 +332,36 @@ static int judge_scale(struct fleets__request *r, const struct fleets__fleet *fl
     return risen ? GTM_OK : GTM_EBLOCKED;
 }
 
+/* GTM_ESTATE: it waits. */
+static int judge_stop(struct fleets__request *r, const struct fleets__fleet *fleet, uint64_t now_ms)
+{
+    int64_t release = gtm_json_i64(fleet->word.json, "release", 0);
+    char text[FLEETS_TEXT_BYTES];
+    int rc = r->code;
+    for (size_t i = 0; !r->code && fleet->conf->has_provider && i < fleet->sites_count; i++) {
+        const struct fleets__site *site = &fleet->sites[i];
+        if (!fleets__allowed(site) || (release != r->release_before &&
+                                       gtm_json_i64(site->report.json, "released", 0) == release))
+            continue;
+        if (now_ms < r->until_ms)
+            return GTM_ESTATE;
+        if (!rc)
+            rc = refuse(r, GTM_EBLOCKED,
+                        "%s is stopped, but your own values are not back everywhere. gtm goes on "
+                        "trying, so do not remove the fleet yet.",
+                        r->fleet);
+        gtm_buf_addf(&r->text, " In %s: %s.", site->name,
+                     fleets__trouble(site, text) ? text : "the provider has not answered yet");
+    }
+    return rc;
+}
+
 static void await_floors(struct fleets__request *r, const struct fleets__fleet *fleet)
 {
     bool done;
     for (size_t i = 0; i < fleet->sites_count; i++)
         r->before[i] = progress(r, &fleet->sites[i], &done);
+    r->release_before = gtm_json_i64(fleet->word.json, "release", 0);
     r->listed = r->committing = true;
     r->until_ms = fleets__mono_ms(fleet->room) + GTM_FLEET_CHECK_MS;
     r->next = fleet->room->requests;
@@ -364,7 +396,8 @@ static void commit(struct fleets__request *r, const struct fleets__fleet *fleet)
     gtm_free(after);
     if (rc)
         finish(r, refuse(r, rc, "nothing was changed: %s", gtm_err_text(rc)));
-    else if (r->word.verb == GTM_FLEET_SCALE && r->word.until_ms)
+    else if (r->word.verb == GTM_FLEET_STOP ||
+             (r->word.verb == GTM_FLEET_SCALE && r->word.until_ms))
         await_floors(r, fleet);
 }
 
@@ -413,8 +446,9 @@ void fleets__tend_requests(struct gtm_fleets *room)
         const struct fleets__fleet *fleet = fleets__find(room, r->fleet);
         int rc = r->committing ? GTM_ESTATE
                  : !fleet      ? refuse(r, GTM_ENOTFOUND, "the fleet was removed meanwhile")
-                 : r->listed   ? judge_scale(r, fleet, now_ms)
-                               : judge_checks(r, fleet);
+                 : r->word.verb == GTM_FLEET_STOP ? judge_stop(r, fleet, now_ms)
+                 : r->listed                      ? judge_scale(r, fleet, now_ms)
+                                                  : judge_checks(r, fleet);
         if (r->committing || (rc == GTM_ESTATE && !r->code && now_ms < r->until_ms)) {
             link = &r->next;
             continue;
@@ -436,7 +470,8 @@ void fleets__end_requests(struct gtm_fleets *room)
             r->listed = false; /* on_committed ends it */
         else
             finish(r, refuse(r, GTM_ESTATE, "%s: this node stops; ask another",
-                             r->listed ? "no floor was seen to rise" : "nothing was changed"));
+                             r->listed ? "it is stored, but was not seen to take effect"
+                                       : "nothing was changed"));
     }
 }
 

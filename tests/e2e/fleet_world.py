@@ -163,16 +163,18 @@ class Place(Loopback):
 
 
 @contextlib.contextmanager
-def cluster_world(clusters, **fleet):
+def cluster_world(clusters, before=lambda world: None, starts=True, node=None, **fleet):
     """A fleet that acts. us-east has two nodes, whose way to etcd is `front`."""
     with Etcd(members=1) as etcd, contextlib.closing(Front(etcd.members[0].address)) as front:
         c = Cluster(nodes=0, etcd=etcd, place=Place())
         for i, (name, region) in enumerate(((f"{EU}-1", EU), (f"{AP}-1", AP), (f"{US}-1", US), (f"{US}-2", US))):
             c.nodes.append(Node(address(1 + i), name, region, [front.url] if region == US else etcd.urls,
-                                node=f"kubernetes: {json.dumps(clusters[region].section())}\n"))
+                                node=node or f"kubernetes: {json.dumps(clusters[region].section())}\n"))
         with c:
             w = World(clusters)
             w.cluster, w.front, w.webs, w.node = c, front, c.webs, c.nodes[0]
+            before(w)
             c.apply(w.intent(addresses=[c.place.web(r) for r in c.regions], **fleet))
-            w.start()
+            if starts:
+                w.start()
             yield w

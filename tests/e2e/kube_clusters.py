@@ -71,7 +71,7 @@ class StandIn(Client, Kube):
         return f"team-{next(numbers)}"
 
     def extensions(self, there):
-        self.served = set(RESOURCES) - (set() if there else {SCALED, BUFFERS})
+        self.served = set(RESOURCES) - (set() if there else {SCALED, BUFFERS, "rollouts"})
 
     def run_pods(self, namespace):
         pass
@@ -141,11 +141,12 @@ class Real(Client, Access):
         return self.write(f"{name}.token", token)
 
     def extensions(self, there):
-        """The definitions of ScaledObject and CapacityBuffer, with the fields that gtm writes."""
+        """The definitions of ScaledObject, Rollout and CapacityBuffer, with the fields that gtm uses."""
         count, text = {"type": "integer", "format": "int32", "minimum": 0}, {"type": "string"}
         free = {"type": "object", "x-kubernetes-preserve-unknown-fields": True}
         ref = {"type": "object", "required": ["kind", "name"], "properties": {"apiGroup": text, "kind": text, "name": text}}
         specs = {SCALED: {"scaleTargetRef": free, "minReplicaCount": count, "maxReplicaCount": count},
+                 "rollouts": {"workloadRef": free},
                  BUFFERS: {"scalableRef": ref, "replicas": count, "percentage": count}}
         definitions = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions"
         for name, spec in specs.items() if there != self.extended else ():

@@ -257,6 +257,53 @@ def test_services(aws, drive):
     assert d.ok("order", release=True)["ready"] == 3 and plain["tags"] == [] and len(region.targets) == 1
 
 
+def test_a_target_without_a_policy_owns_no_count(aws, drive):
+    region, name = aws.region(), "service/prod/www"
+    service = region.add_service("prod", "www", 4, (2, 20))
+    region.policies[name] = []
+    d = drive(SERVICE)
+    for floor in 9, 6:
+        assert part(d.ok("order", floor=floor), "wanted", "own_floor", "autoscaler") == (floor, 4, "")
+    d.ok("order", release=True)
+    assert (region.targets[name]["MinCapacity"], service["desiredCount"]) == (2, 4)
+    aws.denied = {"DescribeScalingPolicies"}
+    assert d.call("order", floor=3)["code"] == "denied" and drive(SERVICE).ok("order", floor=3)["wanted"] == 4
+    aws.denied = set()
+    region.policies[name] = [{"PolicyName": "up", "PolicyType": "TargetTrackingScaling",
+                              "TargetTrackingScalingPolicyConfiguration": {"TargetValue": 50.0, "DisableScaleIn": True}}]
+    seen = d.ok("order", floor=2)
+    assert seen["wanted"] == 4 and "no policy of the service scales in" in seen["remark"]
+
+
+@pytest.mark.parametrize("orders_again", [False, True])
+def test_the_users_values_come_back_after_their_tool_removed_the_tags_and_changed_some(aws, drive, orders_again):
+    group = aws.region().add_group("www", 2, 20, 2, **mixed(1, 50), WarmPoolConfiguration={"MinSize": 1, "PoolState": "Running"})
+    policy, d = group["MixedInstancesPolicy"], drive()
+    order = {"floor": 8, "warm": 6, "mix": [{"type": "c5.large", "spot": True, "count": 4}]}
+    d.ok("order", **order)
+    group["Tags"] = []
+    group["WarmPoolConfiguration"]["MinSize"] = 3
+    policy["InstancesDistribution"]["OnDemandPercentageAboveBaseCapacity"] = 70
+    if orders_again:
+        d.ok("order", **{**order, "floor": 9})
+    d.ok("order", release=True)
+    assert (group["MinSize"], group["WarmPoolConfiguration"]["MinSize"], group["Tags"]) == (2, 3, [])
+    assert policy["InstancesDistribution"] == mixed(1, 70)["MixedInstancesPolicy"]["InstancesDistribution"]
+    assert [o["InstanceType"] for o in policy["LaunchTemplate"]["Overrides"]] == ["m5.large", "c5.large"]
+
+
+def test_a_group_that_is_named_by_a_tag_is_followed_through_a_deployment(aws, drive):
+    region, d = aws.region(), drive("{kind: aws, object: 'tag:service=www'}")
+    region.add_group("other", 2, 20, 2, Tags=[{"Key": "service", "Value": "api"}])
+    assert "no group in us-east-1 has the tag service=www" in d.call("check")["text"]
+    blue = region.add_group("blue", 2, 20, 2, Tags=[{"Key": "service", "Value": "www"}])
+    d.ok("order", floor=5)
+    green = region.add_group("green", 3, 20, 3, Tags=[{"Key": "service", "Value": "www"}])
+    assert "more than one group" in d.call("order", floor=7)["text"]
+    blue["Status"] = "Delete in progress"
+    assert d.ok("order", floor=7)["own_floor"] == 3 and (blue["MinSize"], green["MinSize"]) == (5, 7)
+
+
 def test_refusals(aws, drive):
     aws.region().add_group("www", 2, 20, 2)
     d = drive()

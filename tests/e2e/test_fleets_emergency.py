@@ -145,3 +145,25 @@ def test_a_dry_run_names_the_mix_that_will_be_written(mix):
     with fleet(mix=mix) as w:
         w.until(lambda: "mix" in [r["word"] for r in w.regions()[US]["reasons"]], True)
         assert ("In us-east, the mix replaces your instance types and spot share: " in w.say("start", "--dry-run")) == bool(mix)
+
+
+@long
+def test_a_stop_that_gives_nothing_back_says_so_and_goes_on_trying(clusters):
+    with standalone(clusters) as w:
+        w.start()
+        clusters[EU].fail(500, 1000, "PATCH")
+        said = w.say("stop", code=5)
+        assert "In eu-west: " in said and "500" in said and US not in said and w.floors() == [2, 27, 2]
+        clusters[EU].faults.clear()
+        w.until(w.floors, [2] * 3, 90)
+
+
+@long
+def test_a_standby_at_zero_starts_when_the_primary_is_lost_with_its_nodes(clusters):
+    with cluster_world(clusters, before=pilot_lights, starts=False, capacity={"survive": "none"}) as w:
+        w.until(lambda: (w.column("floor"), w.column("ready")), ([24, None, None], [20, 0, 0]))
+        w.say("start")
+        w.webs[US].set("stopped")
+        for node in w.cluster.nodes[2:]:
+            node.kill()
+        w.until(lambda: (count(w, EU) >= 20, count(w, AP)), (True, 0), 60)

@@ -138,6 +138,30 @@ def test_the_count_is_left_to_an_hpa_in_lower_case_to_one_just_deleted_and_to_a_
     assert k.read("deployments")["spec"]["replicas"] == 5
 
 
+def test_the_template_of_a_rollout_with_another_name_stays_at_zero(k):
+    k.cluster.extensions(True)
+    k.create(workload("www", 0))
+    d = k.open()
+    d.ok("check")
+    k.create({"apiVersion": "argoproj.io/v1alpha1", "kind": "Rollout", "metadata": {"name": "canary"},
+              "spec": {"workloadRef": {"apiVersion": "apps/v1", "kind": "Deployment", "name": "www"}}})
+    assert "the template of the Rollout canary" in d.call("order", floor=8)["text"] and k.read("deployments")["spec"]["replicas"] == 0
+    assert "the right to list rollouts.argoproj.io" in k.open(without("list", "rollouts")).ok("check")["remark"]
+
+
+@pytest.mark.parametrize("tool", ["removes the annotation", "restores a backup"])
+def test_the_users_minimum_comes_back_after_another_tool(k, tool):
+    k.create(workload("www", 2), autoscaler("www", 2, 20))
+    d = k.open()
+    d.ok("order", floor=9)
+    if tool == "removes the annotation":
+        k.cluster.change(HPAS, k.ns, "www", {"metadata": {"annotations": {"gtm/own-floor": None}}})
+    else:
+        k.cluster.must("DELETE", k.cluster.path(HPAS, k.ns, "www"))
+        k.create(autoscaler("www", 9, 20))
+    assert d.ok("order", release=True)["floor"] == 2 and k.notes(HPAS) == {}
+
+
 def test_kubectl_puts_a_floor_back_is_named_and_has_the_last_word(k):
     k.create(workload("www", 2), autoscaler("www", 2, 20))
     d = k.open()

@@ -146,6 +146,7 @@ class Region:
             "taskDefinition": "web:1", "events": [], "tags": [], **more}
         if bounds:
             self.targets[f"service/{cluster}/{name}"] = {"MinCapacity": bounds[0], "MaxCapacity": bounds[1]}
+            self.policies[f"service/{cluster}/{name}"] = [{"PolicyName": "cpu", "PolicyType": "TargetTrackingScaling"}]
         return self.services[cluster, name]
 
     def used(self, spot):
@@ -188,13 +189,21 @@ class Region:
             raise Refusal(400, "ValidationError", "AutoScalingGroup name not found")
         return self.groups[name]
 
-    def DescribeAutoScalingGroups(self, AutoScalingGroupNames):
+    def DescribeAutoScalingGroups(self, AutoScalingGroupNames=(), Filters=()):
+        for f in Filters:
+            AutoScalingGroupNames = [name for name, g in self.groups.items() for t in g["Tags"]
+                                     if f"tag:{t['Key']}" == f["Name"] and t["Value"] in f["Values"]]
         return {"AutoScalingGroups": [self.groups[name] for name in AutoScalingGroupNames if name in self.groups]}
 
     def DescribePolicies(self, AutoScalingGroupName):
         return {"ScalingPolicies": self.policies[AutoScalingGroupName]}
 
-    def DescribeScheduledActions(self, AutoScalingGroupName):
+    def DescribeScalingPolicies(self, **target):
+        return {"ScalingPolicies": [{"PolicyARN": "arn", "CreationTime": now(), **target, **p} for p in self.policies[target["ResourceId"]]]}
+
+    def DescribeScheduledActions(self, AutoScalingGroupName=None, **target):
+        if target:
+            return {"ScheduledActions": []}
         return {"ScheduledUpdateGroupActions": self.schedules[AutoScalingGroupName]}
 
     def DescribeScalingActivities(self, AutoScalingGroupName, MaxRecords):

@@ -34,6 +34,7 @@ RESOURCES = {
     HPAS: Resource("autoscaling", "v2", "HorizontalPodAutoscaler", "hpa"),
     QUOTAS: Resource("", "v1", "ResourceQuota", "quota"),
     SCALED: Resource("keda.sh", "v1alpha1", "ScaledObject", "so", True),
+    "rollouts": Resource("argoproj.io", "v1alpha1", "Rollout", "ro", True),
     BUFFERS: Resource("autoscaling.x-k8s.io", "v1beta1", "CapacityBuffer", "cb", True),
 }
 CONTROLLER = "kube-controller-manager"

@@ -20,6 +20,8 @@ rules:
   - {apiGroups: [keda.sh], resources: [scaledobjects], verbs: [get, list, patch]}
   # Without an autoscaler.
   - {apiGroups: [apps], resources: [deployments/scale, statefulsets/scale], verbs: [patch]}
+  # Without an autoscaler, where Argo Rollouts is installed.
+  - {apiGroups: [argoproj.io], resources: [rollouts], verbs: [list]}
   # For quotas as ceilings.
   - {apiGroups: [""], resources: [resourcequotas], verbs: [list]}
   # For warm room.

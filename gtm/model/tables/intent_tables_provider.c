@@ -34,7 +34,8 @@ static const struct gtm_field provider_fields[] = {
          "kubernetes: the namespace; default: that of gtmd's pod, else `default`"),
     TEXT("object", 0, 256,
          "kubernetes: as deployments/www or statefulsets/db, default: the deployment with the "
-         "fleet's name; aws: the group or service; exec, webhook: handed on, default: the fleet's "
+         "fleet's name; aws: the group, tag:KEY=VALUE or the service; exec, webhook: handed on, "
+         "default: the fleet's "
          "name"),
     {.key = "token", .doc = "the file with the token for url", .type = GTM_T_SECRET},
     {.key = "ca",
