@@ -144,8 +144,10 @@ static enum origin origin_of(const struct run *run, struct repl_position at)
     /* The last common checkpoint is this one or a later one. */
     if (pg->control.checkpoint.lsn < run->fork_lsn && next_lsn <= pg->control.redo_lsn)
         return LEFT_OUT;
-    /* A timeline's last segment is read from its successor. Later ones wait to be reused. */
-    bool is_first = began_lsn >= at.lsn && began_lsn < next_lsn;
+    /* A timeline's last segment is read from its successor. Later ones wait to be reused. Before
+     * the fork that holds for a first segment too, or each earlier move would add one to the copy.
+     */
+    bool is_first = began_lsn >= at.lsn && began_lsn < next_lsn && next_lsn > run->fork_lsn;
     return !ended_lsn || next_lsn <= ended_lsn || is_first ? FROM_SOURCE : LEFT_OUT;
 }
 

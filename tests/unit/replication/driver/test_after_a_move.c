@@ -147,7 +147,12 @@ static void a_rewind_copies_older_wal_that_the_member_has_lost(void **state)
     sql(C, "CHECKPOINT");
     diverge(A, 5, "CHECKPOINT");
     SH("rm %s && truncate -s 8192 %s", segment(C, 4, lost).s, segment(C, 4, damaged).s);
+    /* Timeline 2 was short: its only segment is read from timeline 3, and need not be copied. */
+    uint64_t superseded = look(A)->history.ends[1].lsn >> 20;
+    SH("rm -f %s && cp %s %s", segment(C, 2, superseded).s, segment(A, 4, lost).s,
+       segment(A, 2, superseded).s);
     DO(C, REWIND, .member = A, .timeline = 5);
+    assert_false(sql(A, "SHOW server_version") >= 14 && pg_exists(segment(C, 2, superseded).s));
     SH("cmp %s %s", segment(A, 4, lost).s, segment(C, 4, lost).s);
     SH("cmp %s %s", segment(A, 4, damaged).s, segment(C, 4, damaged).s);
     catch_up(C);
