@@ -54,6 +54,14 @@ bool repl__is_within_fork(const struct repl_own *own, struct repl_position end)
 
 /* --- the claim --- */
 
+/* The old primary's last report is seconds old, and the backlog that it saw may be replayed. */
+static bool has_backlog(const struct repl_view *view, int member)
+{
+    return repl__replay_ms(view, member) > REPL_SILENT_MS &&
+           repl_position_compare(view->reports[member]->db.position,
+                                 view->reports[view->own->member]->db.position) < 0;
+}
+
 /* A wrong guess is safe, but costs a second claim. */
 static bool is_ready(const struct repl__turn *t, int member, struct repl_position fork)
 {
@@ -61,8 +69,7 @@ static bool is_ready(const struct repl__turn *t, int member, struct repl_positio
     return report && (repl__present(t->view) & ~t->view->own->resting & repl_bit(member)) &&
            report->db.role == REPL_STANDBY && !report->db.streaming && !report->set_back &&
            report->db.position.timeline == t->view->own->timeline &&
-           report->db.position.lsn <= fork.lsn &&
-           repl__replay_ms(t->view, member) <= REPL_SILENT_MS;
+           report->db.position.lsn <= fork.lsn && !has_backlog(t->view, member);
 }
 
 void repl__name_heir(const struct repl__turn *t, uint32_t timeline)

@@ -341,6 +341,13 @@ static void claim_direct_failover(void)
     obey(C);
 }
 
+static void a_backlog_that_is_replayed_by_now_does_not_prevent_a_direct_failover(void **state)
+{
+    reports[A].db.position.lsn = 0x800;
+    reports[A].db.followers[C].replay_lag_ms = 5000;
+    claim_direct_failover();
+}
+
 static void a_direct_failover_is_proven_also_when_its_heir_writes_already(void **state)
 {
     static const struct edit edits[] = {
@@ -555,6 +562,7 @@ int main(void)
         TEST(a_switchover_is_proven_by_its_clean_stop),
         TEST(a_direct_handover_is_proven_by_where_the_heir_left_the_timeline),
         TEST(a_direct_handover_that_breaks_ends_by_a_seal_in_the_next_epoch),
+        TEST(a_backlog_that_is_replayed_by_now_does_not_prevent_a_direct_failover),
         TEST(a_direct_failover_is_proven_also_when_its_heir_writes_already),
         TEST(a_direct_claim_is_void_only_by_a_seal_beyond_its_fork),
         TEST(no_changed_character_passes),
