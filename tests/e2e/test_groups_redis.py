@@ -345,8 +345,12 @@ def test_a_server_under_sentinel_is_refused(group):
     assert group.wait_whole() is master
 
 
-@pytest.mark.parametrize("on_disk", ["rdb", pytest.param("aof", marks=long)])
+@pytest.mark.parametrize("on_disk", ["rdb", pytest.param("aof", marks=long), pytest.param("rdb-primary-first", marks=long)])
 def test_after_all_have_ended_at_once_it_asks_and_takes_the_furthest(group, on_disk):
+    """If the primary's agent reports its restart before the others do, a failover begins, and asks when it has sealed them."""
+    def parked(g):
+        return g["operation"] and operation(group)["state"] == "PARKED"
+
     if group.primary() is group.hosts[0]:
         group.run("switchover", "--to", group.hosts[2].name)
     old = group.wait_whole()
@@ -363,9 +367,19 @@ def test_after_all_have_ended_at_once_it_asks_and_takes_the_furthest(group, on_d
         old.kill()
         for host in group.hosts:
             host.start(*(("--appendonly", "yes") if host is old and on_disk == "aof" else ()))
-    group.wait(lambda g: g["awaits_approval"] and all(m["role"] == "standby" for m in g["members"].values()), "it asks")
+        if on_disk == "rdb-primary-first":
+            old.agent.signal(signal.SIGCONT)
+            group.wait(lambda g: g["operation"] or all(g["members"][h.name]["role"] == "unknown" for h in group.hosts if h is not old), "it is known")
+        else:
+            for host in set(group.hosts) - {old}:
+                host.agent.signal(signal.SIGCONT)
+            group.wait(lambda g: all(g["members"][h.name]["stream"] != "streaming" for h in group.hosts if h is not old), "they have reported")
+    asking = group.wait(lambda g: (g["awaits_approval"] or parked(g)) and all(m["role"] == "standby" for m in g["members"].values()), "it asks", 90)
     assert all(host.info()["role"] == "slave" for host in group.hosts)
-    group.run("failover", "--accept-loss", *(("--to", old.name) if on_disk == "aof" else ()))
+    if asking["awaits_approval"]:
+        group.run("failover", "--accept-loss", *(("--to", old.name) if on_disk == "aof" else ()))
+    else:
+        assert group.ctl("operation", "resolve", asking["operation"], "--accept-loss", "--yes").code == 0
     assert group.wait_whole() is old and old.members(on_disk) == {"last"}
     group.wait_same(on_disk)
 
