@@ -362,6 +362,7 @@ static void write_count(struct kube *k)
 {
     const struct gtm_act_seen *seen = &k->act.seen;
     bool noted = seen->own_floor < 0 || seen->own_floor == gtm_kube_noted(k->objects.workload);
+    noted |= k->mode == KUBE_CHECK && seen->remark[0]; /* that remark matters more than this one */
     if (k->mode != KUBE_CHECK && floor_to_write(k) == seen->floor)
         on_count_read(k, 0, NULL);
     else if (k->mode == KUBE_RELEASE || noted)

@@ -374,7 +374,7 @@ def test_after_all_have_ended_at_once_it_asks_and_takes_the_furthest(group, on_d
             for host in set(group.hosts) - {old}:
                 host.agent.signal(signal.SIGCONT)
             group.wait(lambda g: all(g["members"][h.name]["stream"] != "streaming" for h in group.hosts if h is not old), "they have reported")
-    asking = group.wait(lambda g: (g["awaits_approval"] or parked(g)) and all(m["role"] == "standby" for m in g["members"].values()), "it asks", 90)
+    asking = group.wait(lambda g: (g["awaits_approval"] or parked(g)) and all(m["role"] == "standby" for m in g["members"].values()), "it asks")
     assert all(host.info()["role"] == "slave" for host in group.hosts)
     if asking["awaits_approval"]:
         group.run("failover", "--accept-loss", *(("--to", old.name) if on_disk == "aof" else ()))
