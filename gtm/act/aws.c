@@ -36,6 +36,11 @@ static bool remember_tags(struct aws *aws)
     struct gtm_json *tags = gtm_json_object();
     gtm_json_free(aws->recalled);
     aws->recalled = gtm_json_parse(memo, strlen(memo), NULL);
+    if (strcmp(gtm_json_str(aws->recalled, "of", ""), aws->object) != 0) {
+        gtm_json_free(aws->recalled); /* the selector has found another group */
+        aws->recalled = NULL;
+    }
+    gtm_json_add_str(tags, "of", aws->object);
     for (const char *const *key = aws__own_tags; *key; key++) {
         const char *value = aws__tag(aws, *key);
         size_t numbers = value ? strspn(value, "0123456789 ") : 0;
@@ -95,11 +100,10 @@ static int64_t own(const struct aws *aws, const char *key, int64_t now)
 
 static size_t own_tag(const struct aws *aws, const char *key, int64_t now, struct aws_tag *ret)
 {
-    const char *kept = aws__tag(aws, key);
     int64_t size = own(aws, key, now);
     ret->key = key;
     snprintf(ret->value, sizeof(ret->value), "%" PRId64, size);
-    return size >= 0 && (!kept || strcmp(kept, ret->value) != 0);
+    return size >= 0;
 }
 
 /* A tag and a size cannot be written at once, so the old sizes stay ours beside the new one. */

@@ -35,7 +35,8 @@ static bool counts_instances(const struct gtm_json *group)
            !has_weight(gtm_json_pointer(group, "/MixedInstancesPolicy/LaunchTemplate/Overrides"));
 }
 
-/* The one group with the selector's tag. NULL: the call has ended. */
+/* The one group with the selector's tag; of several, the one that had it before, so that an
+ * emergency is not blocked. NULL: the call has ended. */
 static const struct gtm_json *select_group(struct aws *aws, const struct gtm_json *result)
 {
     const struct gtm_json *group = NULL,
@@ -43,11 +44,17 @@ static const struct gtm_json *select_group(struct aws *aws, const struct gtm_jso
     size_t count = 0;
     for (; g; g = gtm_json_next(g)) {
         if (!gtm_json_str(g, "Status", "")[0]) {
-            group = g;
+            group = group && aws__is(group, "AutoScalingGroupName", aws->selected) ? group : g;
             count++;
         }
     }
-    if (count != 1 || gtm_json_str(result, "NextToken", "")[0]) {
+    bool alone = count == 1 && !gtm_json_str(result, "NextToken", "")[0];
+    if (!alone && group && aws__is(group, "AutoScalingGroupName", aws->selected)) {
+        gtm_act_say(aws->act.seen.hindrance, GTM_ACT_TEXT_BYTES,
+                    "more than one group has the tag %s, and only %s is scaled: give the tag only "
+                    "to the group that serves",
+                    aws->selector, aws->selected);
+    } else if (!alone) {
         gtm_act_fail(&aws->act, count ? GTM_ECONFLICT : GTM_ENOTFOUND, 0,
                      "nothing is written, because %s in %s has the tag %s: give it only to the "
                      "group that serves",

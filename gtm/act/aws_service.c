@@ -114,7 +114,8 @@ static void find_target(struct aws *aws)
 static void ask_about_target(struct aws *aws, const char *action,
                              void (*answered)(struct aws *aws, const struct gtm_json *result))
 {
-    aws__ask_json(aws, (struct aws_ask){AWS_SCALING, action, answered, NULL, !aws->idle_target},
+    bool owned = aws->idle_target || (aws->call == AWS_RELEASE && aws__tag(aws, AWS_TAG_COUNT));
+    aws__ask_json(aws, (struct aws_ask){AWS_SCALING, action, answered, NULL, !owned},
                   target_of(aws, false));
 }
 

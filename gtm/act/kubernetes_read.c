@@ -214,23 +214,33 @@ void gtm_kube_read(const struct gtm_kube_objects *objects, struct gtm_act_seen *
     read_hindrance(objects, seen);
 }
 
-/* The memo is "OWN FLOOR AUTOSCALER". A floor that has not moved is no new choice of the user,
- * whoever is named as its writer after a `kubectl replace` or a restore from a backup. */
+/* The memo is "OWN FLOOR" of the workload, then "OWN FLOOR NAME" of its last autoscaler. A floor
+ * that has not moved is no new choice of the user, whoever is named as its writer after a `kubectl
+ * replace` or a restore from a backup. */
 void gtm_kube_recall(char memo[GTM_ACT_MEMO_BYTES], struct gtm_act_seen *seen)
 {
-    char *rest;
-    int64_t own = strtoll(memo, &rest, 10);
-    int64_t floor = strtoll(rest, &rest, 10);
-    bool applies = own >= 0 && own <= GTM_KUBE_REPLICAS_MAX && rest[0] == ' ' &&
-                   strcmp(rest + 1, seen->autoscaler) == 0;
+    char *rest = memo, name[GTM_ACT_NAME_BYTES];
+    int64_t own[2], floor[2];
+    for (size_t i = 0; i < 2; i++) {
+        own[i] = *rest ? strtoll(rest, &rest, 10) : GTM_ACT_UNKNOWN;
+        floor[i] = strtoll(rest, &rest, 10);
+    }
+    size_t at = seen->autoscaler[0] != '\0';
+    bool applies = own[at] >= 0 && own[at] <= GTM_KUBE_REPLICAS_MAX && rest[0] == ' ' &&
+                   (!at || strcmp(rest + 1, seen->autoscaler) == 0);
     if (applies &&
-        (seen->own_floor < 0 || (seen->own_floor == seen->floor && seen->floor == floor)))
-        seen->own_floor = own;
-    else if (seen->own_floor < 0 && seen->autoscaler[0])
+        (seen->own_floor < 0 || (seen->own_floor == seen->floor && seen->floor == floor[at])))
+        seen->own_floor = own[at];
+    else if (seen->own_floor < 0 && at)
         seen->own_floor = seen->floor;
-    if (seen->own_floor >= 0)
-        snprintf(memo, GTM_ACT_MEMO_BYTES, "%" PRId64 " %" PRId64 " %s", seen->own_floor,
-                 seen->floor, seen->autoscaler);
+    if (seen->own_floor < 0)
+        return;
+    own[0] = GTM_ACT_UNKNOWN; /* under an autoscaler, the count is no longer the user's */
+    own[at] = seen->own_floor;
+    floor[at] = seen->floor;
+    gtm_act_say(name, sizeof(name), "%s", at ? seen->autoscaler : rest + (*rest == ' '));
+    snprintf(memo, GTM_ACT_MEMO_BYTES, "%" PRId64 " %" PRId64 " %" PRId64 " %" PRId64 " %s", own[0],
+             floor[0], own[1], floor[1], name);
 }
 
 int64_t gtm_kube_warm(const struct gtm_json *buffer)

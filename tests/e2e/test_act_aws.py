@@ -298,10 +298,11 @@ def test_a_group_that_is_named_by_a_tag_is_followed_through_a_deployment(aws, dr
     assert "no group in us-east-1 has the tag service=www" in d.call("check")["text"]
     blue = region.add_group("blue", 2, 20, 2, Tags=[{"Key": "service", "Value": "www"}])
     d.ok("order", floor=5)
-    green = region.add_group("green", 3, 20, 3, Tags=[{"Key": "service", "Value": "www"}])
-    assert "more than one group" in d.call("order", floor=7)["text"]
+    green = region.add_group("green", 5, 20, 5, Tags=[{"Key": "service", "Value": "www"}])
+    assert "more than one group" in d.ok("order", floor=6)["hindrance"]
+    assert drive("{kind: aws, object: 'tag:service=www'}").call("order", floor=7)["code"] == "conflict"
     blue["Status"] = "Delete in progress"
-    assert d.ok("order", floor=7)["own_floor"] == 3 and (blue["MinSize"], green["MinSize"]) == (5, 7)
+    assert d.ok("order", floor=7)["own_floor"] == 5 and (blue["MinSize"], green["MinSize"]) == (6, 7)
 
 
 def test_refusals(aws, drive):

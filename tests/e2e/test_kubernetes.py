@@ -158,6 +158,7 @@ def test_the_users_minimum_comes_back_after_another_tool(k, tool):
         k.cluster.change(HPAS, k.ns, "www", {"metadata": {"annotations": {"gtm/own-floor": None}}})
     else:
         k.cluster.must("DELETE", k.cluster.path(HPAS, k.ns, "www"))
+        d.ok("look")
         k.create(autoscaler("www", 9, 20))
     assert d.ok("order", release=True)["floor"] == 2 and k.notes(HPAS) == {}
 
