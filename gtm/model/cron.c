@@ -16,12 +16,13 @@ static const struct cron_field {
     int min, max;
     const char *const *words;
     int words_count;
+    const char *two_ranges;
 } cron_fields[5] = {
-    {"minute", 0, 59, NULL, 0},
-    {"hour", 0, 23, NULL, 0},
-    {"day of the month", 1, 31, NULL, 0},
-    {"month", 1, 12, months, 12},
-    {"day of the week", 0, 7, weekdays, 7},
+    {"minute", 0, 59, NULL, 0, "50-59,0-10"},
+    {"hour", 0, 23, NULL, 0, "22-23,0-2"},
+    {"day of the month", 1, 31, NULL, 0, "28-31,1-3"},
+    {"month", 1, 12, months, 12, "NOV-DEC,JAN-FEB"},
+    {"day of the week", 0, 7, weekdays, 7, "FRI-SAT,SUN-MON"},
 };
 
 /* A number or a three-letter word; -1 when it is neither or out of range. */
@@ -48,7 +49,7 @@ static bool step(const char **s, char c)
 }
 
 /* "*", "5", "1-5", "MON,WED", "*\/10" */
-static bool read_set(const struct cron_field *f, const char *s, uint64_t *ret)
+static bool read_set(const struct cron_field *f, const char *s, uint64_t *ret, bool *ret_wraps)
 {
     *ret = 0;
     do {
@@ -59,6 +60,7 @@ static bool read_set(const struct cron_field *f, const char *s, uint64_t *ret)
                 to = cron_value(f, &s);
             else if (*s != '/')
                 to = from;
+            *ret_wraps = to >= 0 && to < from;
             if (from < 0 || to < from)
                 return false;
         }
@@ -82,7 +84,7 @@ static uint64_t one_sunday(uint64_t set)
 
 bool gtm_cron_weekdays(const char *text, uint64_t *ret)
 {
-    bool good = read_set(&cron_fields[4], text, ret);
+    bool wraps = false, good = read_set(&cron_fields[4], text, ret, &wraps);
     *ret = one_sunday(*ret);
     return good;
 }
@@ -98,7 +100,12 @@ int gtm_cron_parse(const char *text, struct gtm_cron *ret, struct gtm_error *err
             return GTM_EINVAL;
         memcpy(field, text, len);
         field[len] = '\0';
-        if (!read_set(&cron_fields[count], field, &sets[count]))
+        bool wraps = false, good = read_set(&cron_fields[count], field, &sets[count], &wraps);
+        if (wraps)
+            return gtm_error_set(err, GTM_EINVAL,
+                                 "'%s' has a range that wraps around: write two, as in %s", field,
+                                 cron_fields[count].two_ranges);
+        if (!good)
             return gtm_error_set(err, GTM_EINVAL, "'%s' is not a %s (%d to %d, '*', lists, steps)",
                                  field, cron_fields[count].what, cron_fields[count].min,
                                  cron_fields[count].max);
@@ -114,4 +121,13 @@ int gtm_cron_parse(const char *text, struct gtm_cron *ret, struct gtm_error *err
                              .weekdays = one_sunday(sets[4]),
                              .either_day = first[2] != '*' && first[4] != '*'};
     return GTM_OK;
+}
+
+bool gtm_cron_ever_fires(const struct gtm_cron *cron)
+{
+    static const int days[] = {31, 29, 31, 30, 31, 30, 31, 31, 30, 31, 30, 31};
+    for (int month = 1; month <= 12; month++)
+        if ((cron->months >> month & 1) && (cron->days & ((UINT64_C(2) << days[month - 1]) - 1)))
+            return true;
+    return cron->either_day;
 }

@@ -19,6 +19,8 @@ struct gtm_cron {
 
 /* "5/10" is 5, 15, 25 … up to the field's end. GTM_EINVAL; err has a text if one field is wrong. */
 int gtm_cron_parse(const char *text, struct gtm_cron *ret, struct gtm_error *err) GTM_MUST_CHECK;
+/* False if no year has its day, as with 31 February. */
+bool gtm_cron_ever_fires(const struct gtm_cron *cron);
 /* The fifth field alone: "MON-FRI". */
 bool gtm_cron_weekdays(const char *text, uint64_t *ret);
 

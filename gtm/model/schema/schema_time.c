@@ -159,7 +159,6 @@ static int read_clock(const char **s)
 static int parse_weekly(const char *text, void *out, struct gtm_error *err)
 {
     (void)out;
-    (void)err;
     char days[64];
     size_t len = strcspn(text, " ");
     if (len == 0 || len >= sizeof(days) || text[len] != ' ')
@@ -168,10 +167,17 @@ static int parse_weekly(const char *text, void *out, struct gtm_error *err)
     days[len] = '\0';
     uint64_t set;
     if (strpbrk(days, "/*0123456789") || !gtm_cron_weekdays(days, &set))
-        return GTM_EINVAL;
+        return strchr(days, '-') ? gtm_error_set(err, GTM_EINVAL,
+                                                 "'%s' is no range within SUN-SAT: write one that "
+                                                 "wraps around as two, as in FRI-SAT,SUN-MON", days)
+                                 : GTM_EINVAL;
     text += len + 1;
     int from = read_clock(&text);
     int to = from >= 0 && step(&text, '-') ? read_clock(&text) : -1;
+    if (to >= 0 && to < from)
+        return gtm_error_set(err, GTM_EINVAL,
+                             "a weekly span cannot pass midnight: write one until 24:00, and one "
+                             "from 00:00");
     return to > from && *text == '\0' ? GTM_OK : GTM_EINVAL;
 }
 

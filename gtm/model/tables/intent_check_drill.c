@@ -86,7 +86,7 @@ void gtm_check_drill(struct gtm_parse *p, const struct gtm_yaml_node *node, void
         gtm_parse_error_at(p, place(node),
                            "drill '%s': 'checks' and 'copy' need level: isolated, and no plan",
                            name);
-    if (!gtm_cron_parse(schedule->text, &cron, NULL) && !share_a_day(&cron, &cron, ALL_MONTHS, 0))
+    if (!gtm_cron_parse(schedule->text, &cron, NULL) && !gtm_cron_ever_fires(&cron))
         gtm_parse_late_error_at(p, place(schedule), "drill '%s': no year has the day of '%s'", name,
                                 schedule->text);
     if (gtm_yaml_get(node, "groups") && !is(node, "level", "switchover"))

@@ -2,6 +2,7 @@
  *
  * The tables of fleets. See gtm/model/schema/schema.h.
  */
+#include "gtm/model/cron.h"
 #include "gtm/model/fleet.h"
 #include "gtm/model/schema/schema_forms.h"
 #include "gtm/model/tables/intent_tables.h"
@@ -34,7 +35,20 @@ static const struct gtm_field schedule_fields[] = {
     UINT("max", 0, 0, 1e6, NULL, "from then on never more", GTM_AT(struct gtm_fleet_schedule, max),
          .has_offset = offsetof(struct gtm_fleet_schedule, has_max)),
 };
-static const struct gtm_table schedule_table = {.title = "schedule", GTM_FIELDS(schedule_fields)};
+
+static void check_schedule(struct gtm_parse *p, const struct gtm_yaml_node *node, void *obj)
+{
+    const struct gtm_yaml_node *when = gtm_yaml_get(node, "cron");
+    struct gtm_cron cron;
+    (void)obj;
+    if (when && gtm_cron_parse(when->text, &cron, NULL) == GTM_OK && !gtm_cron_ever_fires(&cron))
+        gtm_parse_late_error_at(p, (struct gtm_srcpos){when->line, when->col},
+                                "this schedule never starts, because no year has the day of '%s': "
+                                "correct its day or month",
+                                when->text);
+}
+
+static const struct gtm_table schedule_table = {.title = "schedule", GTM_FIELDS(schedule_fields), .check = check_schedule};
 static const struct gtm_field schedule_item = OBJECT_ITEM(schedule_table);
 
 static const struct gtm_field event_fields[] = {
