@@ -48,6 +48,10 @@ struct parse {
     struct policy_latency *table;
     unsigned line, lines; /* the number of this one; those with a measurement */
     bool heading, failed;
+    struct {
+        unsigned first_line, count; /* of times such as 1,200, which could have thousands */
+        bool is_decimal;            /* another time shows that */
+    } marks[2];                     /* the point and the comma */
 };
 
 static void GTM_PRINTF(4, 5)
@@ -127,6 +131,32 @@ static bool read_ms(const char *word, float *ret)
     return *end == '\0' && ms >= 0 && ms <= POLICY_LATENCY_MS_MAX;
 }
 
+static void note_mark(struct parse *p, const char *word)
+{
+    size_t lead = strcspn(word, ".,"), mark = word[lead] == ',';
+    if (!word[lead])
+        return;
+    if (lead == 0 || lead > 2 || word[0] == '0' || strlen(word + lead + 1) != 3)
+        p->marks[mark].is_decimal = true;
+    else if (p->marks[mark].count++ == 0)
+        p->marks[mark].first_line = p->line;
+}
+
+/* 1,200 among whole numbers would make the slowest region the fastest. It is only a warning, since
+ * a table that is in use must still load. */
+static void check_marks(struct parse *p)
+{
+    for (size_t m = 0; m < 2; m++) {
+        if (p->marks[m].is_decimal || p->marks[m].count == 0 || p->marks[m].count == p->lines)
+            continue;
+        p->line = p->marks[m].first_line;
+        report(p, GTM_SEV_WARNING, 0,
+               "the %s in this time is read as a decimal mark. If it marks thousands, remove it "
+               "from all times",
+               m ? "comma" : "point");
+    }
+}
+
 static void read_line(struct parse *p, char *line)
 {
     struct policy_latency *t = p->table;
@@ -166,6 +196,7 @@ static void read_line(struct parse *p, char *line)
                "\"%s\" is no time in milliseconds from 0 to %.0f", words[2], POLICY_LATENCY_MS_MAX);
         return;
     }
+    note_mark(p, words[2]);
     int region = gtm_intent_region(p->intent, words[1]);
     if (region < 0) {
         report(p, GTM_SEV_WARNING, (size_t)(words[1] - line),
@@ -220,6 +251,8 @@ static void read_text(struct parse *p, const char *raw, size_t len)
     }
     read_lines(p, text.data, text.len);
     gtm_text_close(&text);
+    if (!p->failed)
+        check_marks(p);
     if (p->lines == 0 && !p->failed) {
         p->line = 1;
         report(p, GTM_SEV_ERROR, 0,

@@ -279,6 +279,15 @@ static void no_memory_is_an_answer(void **state)
     assert_int_equal(failed, 5);
 }
 
+static void a_mark_of_thousands_is_questioned(void **state)
+{
+    struct world *w = *state;
+    parse(w, "10.0.0.0/8;us;80\n10.0.0.0/8;ap;1.200\n");
+    assert_true(w->diags.warnings == 1 && w->diags.items[0].line == 2);
+    parse(w, "10.0.0.0/8 us 80.5\n10.0.0.0/8 ap 1.200\n");
+    assert_int_equal(w->diags.warnings, 0);
+}
+
 #define T(fn) cmocka_unit_test_setup_teardown(fn, setup, teardown)
 int main(void)
 {
@@ -289,6 +298,7 @@ int main(void)
         T(what_does_not_matter_is_only_said),
         T(an_empty_table_is_no_table),
         T(spreadsheets_are_read),
+        T(a_mark_of_thousands_is_questioned),
         T(what_ranks_alike_has_one_label),
         T(sentences_say_where_the_order_is_from),
         T(no_memory_is_an_answer),
