@@ -14,6 +14,7 @@
 #include <strings.h>
 
 #define NUMBER_MAX 64
+#define SAMPLE_ROWS 10000 /* that show the decimal mark, if any of them does */
 #define DIGITS     "0123456789"
 
 int gtm_csv_open(struct gtm_csv *csv, const char *file, const char *raw, size_t len,
@@ -36,6 +37,19 @@ int gtm_csv_open(struct gtm_csv *csv, const char *file, const char *raw, size_t 
 void gtm_csv_close(struct gtm_csv *csv)
 {
     gtm_text_close(&csv->text);
+}
+
+bool gtm_csv_is_json(const struct gtm_csv *csv)
+{
+    bool opened = false;
+    for (size_t i = 0; i < csv->text.len && i < 256; i++) {
+        char c = csv->text.data[i];
+        if (c == '{' || c == '[')
+            opened = true;
+        else if (!isspace((unsigned char)c))
+            return opened && (c == '"' || c == '}' || c == ']');
+    }
+    return opened;
 }
 
 static size_t line_bytes(const struct gtm_csv *csv)
@@ -115,11 +129,24 @@ static int read_row(struct gtm_csv *csv, struct gtm_error *err)
     }
 }
 
+/* A row whose first cell is a spreadsheet's error must not vanish as a comment. */
+static bool is_comment(const struct gtm_csv *csv)
+{
+    static const char *const errors[] = {"#N/A", "#REF!", "#VALUE!", "#NAME?", "#NUM!", "#DIV/0!"};
+    const char *s = csv->text.data + csv->at;
+    for (size_t i = 0; *s == '#' && i < sizeof(errors) / sizeof(errors[0]); i++) {
+        size_t len = strlen(errors[i]);
+        if (csv->text.len - csv->at > len && !memcmp(s, errors[i], len) && s[len] == csv->separator)
+            return false;
+    }
+    return *s == '#';
+}
+
 int gtm_csv_next(struct gtm_csv *csv, struct gtm_error *err)
 {
     while (csv->at < csv->text.len) {
         csv->line = csv->next_line;
-        if (csv->text.data[csv->at] == '#') {
+        if (is_comment(csv)) {
             csv->at += line_bytes(csv) + 1;
             csv->next_line++;
             continue;
@@ -158,6 +185,28 @@ int gtm_csv_column(const struct gtm_csv *csv, const char *names)
     return -1;
 }
 
+static bool is_named(const char *field, const char *names)
+{
+    for (; *names; names += strcspn(names, "|"), names += *names == '|')
+        if (same_name(field, names))
+            return true;
+    return false;
+}
+
+int gtm_csv_column_unit(const struct gtm_csv *csv, const char *names, struct gtm_csv_unit *ret)
+{
+    int column = gtm_csv_column(csv, names);
+    for (size_t i = 0; column < 0 && i < csv->count; i++) {
+        char name[64];
+        snprintf(name, sizeof(name), "%.*s", (int)gtm_csv_unit_split(csv->field[i], ret),
+                 csv->field[i]);
+        if (is_named(name, names) && !ret->per_size) /* "Memory per vCPU" is no size */
+            column = (int)i;
+    }
+    gtm_csv_unit_split(gtm_csv_field(csv, column), ret);
+    return column;
+}
+
 const char *gtm_csv_field(const struct gtm_csv *csv, int column)
 {
     return column >= 0 && (size_t)column < csv->count ? csv->field[column] : "";
@@ -188,10 +237,10 @@ static bool read_with(const char *text, char decimal, double *ret)
     if (*text == '-' || *text == '+')
         plain[n++] = *text++;
     size_t lead = strspn(text, DIGITS);
-    bool groups = lead >= 1 && lead <= 3 && *text != '0';
-    for (;
-         isdigit((unsigned char)*text) || (groups && *text && *text != decimal &&
-                                           strchr(",. '", *text) && strspn(text + 1, DIGITS) == 3);
+    char mark = text[lead];
+    bool groups =
+        lead >= 1 && lead <= 3 && *text != '0' && mark && mark != decimal && strchr(",. '", mark);
+    for (; isdigit((unsigned char)*text) || (groups && *text == mark && strspn(text + 1, DIGITS) == 3);
          text++)
         if (isdigit((unsigned char)*text))
             plain[n++] = *text;
@@ -206,16 +255,42 @@ static bool read_with(const char *text, char decimal, double *ret)
     return n > 0 && *end == '\0' && isfinite(*ret) && *text == '\0';
 }
 
-/* What the numbers of the whole file say: '.', ',', or '?' for none or both. */
+/* Parts a field into its number, and the unit before and behind that. */
+static bool split_amount(const char *field, char number[NUMBER_MAX], struct gtm_csv_unit *ret)
+{
+    char unit[NUMBER_MAX + 1];
+    size_t begin = strcspn(field, DIGITS "+-.,"), end = begin, len = strlen(field);
+    *ret = (struct gtm_csv_unit){0};
+    if (len >= NUMBER_MAX)
+        return false;
+    for (size_t i = begin; field[i] && strchr(DIGITS "+-.,' eE", field[i]); i++)
+        if (!strchr(" eE", field[i]))
+            end = i + 1;
+    memcpy(number, field + begin, end - begin);
+    number[end - begin] = '\0';
+    if (end - begin == len || end == begin)
+        return end > begin;
+    memcpy(unit, field, begin);
+    unit[begin] = ' ';
+    memcpy(unit + begin + 1, field + end, len - end + 1);
+    /* Only a currency stands in front; accountants write a negative number in brackets. */
+    return !memchr(field, '(', begin) && gtm_csv_unit_parse(unit, ret) &&
+           (strspn(field, " ") == begin || ret->currency);
+}
+
+/* What the numbers of the file say: '.', ',', or '?' for none or both. */
 static char decimal_of(const struct gtm_csv *csv)
 {
     struct gtm_csv again = {.text = csv->text, .separator = csv->separator}; /* borrows the text */
     bool points = false, commas = false;
-    while (gtm_csv_next(&again, NULL) == 1)
+    while ((again.line < SAMPLE_ROWS || (!points && !commas)) && gtm_csv_next(&again, NULL) == 1)
         for (size_t i = 0; i < again.count; i++) {
+            struct gtm_csv_unit unit;
+            char number[NUMBER_MAX];
             double value;
-            bool point = read_with(again.field[i], '.', &value);
-            bool comma = read_with(again.field[i], ',', &value);
+            if (!strpbrk(again.field[i], ".,") || !split_amount(again.field[i], number, &unit))
+                continue;
+            bool point = read_with(number, '.', &value), comma = read_with(number, ',', &value);
             points |= point && !comma;
             commas |= comma && !point;
         }
@@ -227,17 +302,34 @@ static char decimal_of(const struct gtm_csv *csv)
 bool gtm_csv_number(struct gtm_csv *csv, const char *field, double *ret)
 {
     double by_point = 0, by_comma = 0;
-    bool point = read_with(field, '.', &by_point), comma = read_with(field, ',', &by_comma);
-    csv->two_ways = false;
-    /* Semicolons are what spreadsheets write where a point parts thousands. */
-    if (point && comma && (strchr(field, ',') || (strchr(field, '.') && csv->separator == ';'))) {
+    bool point = read_with(field, '.', &by_point);
+    bool comma = strpbrk(field, ".,") && read_with(field, ',', &by_comma);
+    csv->two_ways = csv->guessed = false;
+    if (point && comma) {
         if (!csv->decimal)
             csv->decimal = decimal_of(csv);
-        csv->two_ways = csv->decimal == '?';
-        point = csv->decimal == '.';
+        /* Semicolons are what spreadsheets write where a point parts thousands. */
+        csv->two_ways = csv->decimal == '?' && (strchr(field, ',') || csv->separator == ';');
+        csv->guessed = csv->decimal == '?' && !csv->two_ways;
+        point = csv->decimal != ',';
     }
     *ret = point ? by_point : by_comma;
     return (point || comma) && !csv->two_ways;
+}
+
+bool gtm_csv_amount(struct gtm_csv *csv, const char *field, double *ret,
+                    struct gtm_csv_unit *ret_unit)
+{
+    char number[NUMBER_MAX];
+    csv->two_ways = csv->guessed = false;
+    return split_amount(field, number, ret_unit) && gtm_csv_number(csv, number, ret);
+}
+
+bool gtm_csv_is_missing(const char *field)
+{
+    return !*field ||
+           (!isdigit((unsigned char)*field) &&
+            is_named(field, "-|nan|null|na|n/a|#n/a|none|undefined|unavailable|no data"));
 }
 
 /* ---- times ---- */

@@ -122,6 +122,9 @@ static void thousands_are_not_guessed(void **state)
                  {"a;value\nx;1\xc2\xa0"
                   "234\n",
                   1234},
+                 {"a\tvalue\n0,9 %\t1.500\n", 1500},
+                 {"a;value\nm5.24xlarge;1.500\n", -2},
+                 {"a;value\nx;1 234,567\n", 1234.567},
                  {"a;value\nx;12 34\n", -1}};
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++)
         if (last_number(cases[i].file) != cases[i].value)
