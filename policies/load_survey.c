@@ -98,7 +98,7 @@ static void hear(struct policy_study *study, size_t service, uint32_t row, bool 
             to->learned = r->requests_per_s / r->utilisation;
             to->seen_at = r->utilisation;
         }
-        if ((r->requests_per_s < 0 && r->utilisation < 0) ||
+        if (r->partial || (r->requests_per_s < 0 && r->utilisation < 0) ||
             (only_new && (to->requests_per_s >= 0 || to->utilisation >= 0)))
             continue;
         to->requests_per_s = r->requests_per_s < 0 ? -1 : r->requests_per_s * part;

@@ -150,6 +150,8 @@ struct policy_load *ctl_read_load(const struct gtm_intent *intent, int pool, con
     struct policy_load *load =
         text != NULL ? policy_load_parse(intent, pool, path, text, len, &diags) : NULL;
 
+    if (load != NULL)
+        gtm_diags_print(&diags, stderr);
     tell_errors(path, &diags);
     gtm_free(text);
     return load;

@@ -139,7 +139,7 @@ static const struct option options[] = {
      0,
      0},
     {{"--file", "FILE", "the file (- is standard input)", 'f', CTL_OPT_FILE}, TEXT, AT(file), 0, 0},
-    {{"--load", "FILE", "load by region, as CSV; with --file", 0, CTL_OPT_LOAD},
+    {{"--load", "FILE", "load, as CSV or CloudWatch JSON; with --file", 0, CTL_OPT_LOAD},
      TEXT,
      AT(load),
      0,
