@@ -20,6 +20,15 @@ int ctl_read_catalog(struct policy_prices *prices, struct gtm_error *err)
     if (rc == GTM_OK)
         rc = policy_prices_take(prices, text, len, err);
     gtm_free(text);
+    /* Only gtmctl checks this, so that an upgrade of gtmd takes no running fleet's mix away. */
+    if (rc == GTM_OK && !policy_catalog_is_in(&prices->catalog, prices->currency)) {
+        rc = gtm_error_at(err, GTM_EPARSE, prices->path, 1, 0,
+                          "the prices are in %s, but fleet %s counts in %s: set its "
+                          "prices.currency to %s, or convert the prices",
+                          prices->catalog.currency, prices->fleet->name, prices->currency,
+                          prices->catalog.currency);
+        policy_catalog_fini(&prices->catalog);
+    }
     return rc;
 }
 

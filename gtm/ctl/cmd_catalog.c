@@ -13,6 +13,7 @@
 #include <fnmatch.h>
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 /* Of regions, or of types: patterns as a shell has them. None = all. */
 struct wish {
@@ -102,8 +103,13 @@ static int read_list(struct import *im, const char *path)
     if (input && (text = ctl_read_stdin(&len)) == NULL)
         return CTL_FAILED;
     int rc = input ? GTM_OK : gtm_fs_read(path, POLICY_LIST_BYTES_MAX, &text, &len, &err);
+    struct gtm_diags diags = {0};
+    im->catalog.diags = &diags;
     if (rc == GTM_OK)
         rc = policy_catalog_read(&im->catalog, input ? "standard input" : path, text, len, &err);
+    im->catalog.diags = NULL;
+    gtm_diags_print(&diags, stderr);
+    gtm_diags_fini(&diags);
     gtm_free(text);
     if (rc == GTM_OK)
         return CTL_OK;
@@ -112,6 +118,26 @@ static int read_list(struct import *im, const char *path)
         ctl_hint("a public list may write 0 for what it does not know: --skip-zero leaves such "
                  "prices out, and so do --regions and --types without them");
     return CTL_FAILED;
+}
+
+/* FILE or REGION=FILE. A list that names no region is for REGION, or else for the wanted regions. */
+static int read_argument(struct import *im, const char *argument)
+{
+    struct wish own = {0};
+    const char *equals = access(argument, F_OK) != 0 ? strchr(argument, '=') : NULL;
+    const struct wish *regions = equals != NULL ? &own : &im->regions;
+    char names[256];
+    snprintf(names, sizeof(names), "%.*s", equals != NULL ? (int)(equals - argument) : 0, argument);
+    add_patterns(&own, names);
+    im->catalog.regions = regions->patterns;
+    im->catalog.regions_count = regions->count;
+    for (size_t i = 0; i < regions->count; i++)
+        if (strpbrk(regions->patterns[i], "*?[") != NULL)
+            im->catalog.regions_count = 0;
+    int rc = read_list(im, equals != NULL ? equals + 1 : argument);
+    im->catalog.regions_count = 0;
+    wish_fini(&own);
+    return rc;
 }
 
 /* A list that was cut between two rows shows so. */
@@ -155,6 +181,9 @@ static int write_catalog(const struct ctl *ctl, const struct import *im)
     gtm_buf_fini(&out);
     if (rc == CTL_OK && im->catalog.zeros > 0)
         ctl_hint("%zu prices of 0 were left out", im->catalog.zeros);
+    if (rc == CTL_OK && !policy_catalog_is_in(&im->catalog, "USD"))
+        ctl_hint("the prices are in %s: the fleet needs `prices: {currency: %s}`",
+                 im->catalog.currency, im->catalog.currency);
     if (rc == CTL_OK && ctl->catalog.out != NULL)
         ctl_hint("%s has %zu rows; name it in `prices: {file: …}`, and apply", ctl->catalog.out,
                  rows);
@@ -178,7 +207,7 @@ int ctl_fleet_catalog(struct ctl *ctl)
         rc = CTL_FAILED;
     }
     for (int i = 1; i < ctl->argc && rc == CTL_OK; i++)
-        rc = read_list(&im, ctl->argv[i]);
+        rc = read_argument(&im, ctl->argv[i]);
     if (rc == CTL_OK)
         rc = has_all(&im.catalog, &im.regions, true) && has_all(&im.catalog, &im.types, false)
                  ? write_catalog(ctl, &im)

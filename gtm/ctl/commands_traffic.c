@@ -177,9 +177,10 @@ static const struct ctl_command rows[] = {
      "    gtmctl fleet mix www --file cluster.yaml --load load.csv\n",
      ctl_fleet_mix},
     {"fleet", "catalog", "import LIST...", 2, CTL_ARGS_MAX, CTL_OPT_FILE | CTL_OPT_CATALOG,
-     "make a catalogue from public price lists (CSV)",
+     "make a catalogue from public price lists",
      "  Takes the regions and types of the fleets in --file, and those that are named; without\n"
-     "  either, all. Later lists add to earlier ones. Needs no gtmd. Example:\n"
+     "  either, all. Later lists add to earlier ones. A LIST is CSV or a spot price history; give\n"
+     "  an export of ec2instances.info as REGION=FILE. Needs no gtmd. Example:\n"
      "    gtmctl fleet catalog import index.csv spot.csv -f cluster.yaml --write prices.csv\n",
      ctl_fleet_catalog},
     {"signal", "list", "[NAME]", 0, 1, WATCH, "numbers from outside, and why one is unknown", NULL,

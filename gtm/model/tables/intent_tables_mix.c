@@ -32,7 +32,7 @@ static const struct gtm_field price_fields[] = {
     NUMBER("replica", 0, 1e-6, 1e5, "what one replica costs an hour"),
     FORM("file", 0, gtm_form_path,
          "the catalogue with prices by region and type, from gtmctl fleet catalog import"),
-    TEXT("currency", 0, 8, "of all these prices and of the budget; only shown (default USD)"),
+    TEXT("currency", 0, 8, "of all these prices and of the budget; never converted (default USD)"),
     NUMBER("transfer_per_gb", 0, 0, 1e5, "what a gigabyte costs from one region to another"),
     NUMBER("bytes_per_request", 0, 0, 1e12,
            "what passes between regions for each request that is served away from its own"),

@@ -69,6 +69,82 @@ static void an_offer_file_gives_plain_linux(void **state)
     holds("e-1,x1.a,arm64,8,1024,,0.3,,0.5\n");
 }
 
+static void ec2instances_is_read(void **state)
+{
+    char region[] = "r", *regions[] = {region};
+    catalog = (struct policy_catalog){.regions = regions, .regions_count = 1};
+    assert_int_equal(
+        read_list("Name,API Name,Instance Memory,vCPUs,Arch,On Demand,Linux Reserved cost,"
+                  "Linux Spot Average cost,Windows On Demand cost,Linux Spot Interrupt Frequency\n"
+                  "A,t4g.a,0.5 GiB,2 vCPUs   for a 1h burst,64-bit,$0.104 hourly,unavailable,"
+                  "$0.0000 hourly,$9 hourly,<5%\n"
+                  "B,x1.b,1952.0 GiB,4 vCPUs,32/64-bit,\"$1,460.00 monthly\",$0.25 hourly / vCPU,"
+                  "$0.01 per min,,10-15%\n"
+                  "C,x1.c,,,,$24 daily,,,,>20%"),
+        GTM_OK);
+    holds("r,t4g.a,arm64,2,0.5,5,,,0.104\nr,x1.b,x86_64,4,1952,15,1,0.6,2\n"
+          "r,x1.c,x86_64,,,100,,,1\n");
+    catalog = (struct policy_catalog){0};
+}
+
+static void units_and_currencies_count(void **state)
+{
+    static const char *const lists[] = {
+        "region;type;memory;price\nr;a;0,5 GiB;0,10 €\n",
+        "region,type,Memory (MiB),Price (EUR/month)\nr,a,512,73\n",
+        "region,type,memory,price,unit,currency\nr,a,0.5,73,1 Month,eur\n",
+        "region,type,memory\nr,a,0.5\ntype,region,os,price\na,r,Linux/UNIX,EUR 0.1/hr\n"};
+    for (size_t i = 0; i < sizeof(lists) / sizeof(lists[0]); i++) {
+        assert_int_equal(read_list(lists[i]), GTM_OK);
+        assert_true(policy_catalog_is_in(&catalog, "€") && !policy_catalog_is_in(&catalog, "USD"));
+        holds("r,a,,,0.5,,,,0.1\n");
+    }
+    assert_int_equal(read_list(lists[0]), GTM_OK);
+    assert_int_equal(read_list(HEADING "r,b,$0.192,\n"), GTM_EPARSE);
+    assert_non_null(strstr(err.text, "earlier ones are in EUR"));
+}
+
+/* Zone a costs 0.02 by now, and zone b 0.04. */
+#define SPOTS(ROW, between)                                                   \
+    ROW("e-1a", "Linux/UNIX", "0.500000", "2026-03-01T00:00:00+00:00") between \
+    ROW("e-1a", "Linux/UNIX", "0.020000", "2026-03-02T00:00:00.000Z") between  \
+    ROW("e-1a", "SUSE Linux", "0.900000", "2026-03-03T00:00:00Z") between      \
+    ROW("e-1b", "Linux/UNIX (Amazon VPC)", "0.040000", "2026-03-01T00:00:00Z")
+#define AS_CSV(zone, os, price, at)   zone ",m5.a," os "," price "," at "\n"
+#define AS_TEXT(zone, os, price, at)  "SPOTPRICEHISTORY\t" zone "\te1-az2\tm5.a\t" os "\t" price "\t" at "\n"
+#define AS_TABLE(zone, os, price, at) "||  m5.a |  " zone "|  " price " |  " os " |  " at " ||\n"
+#define AS_JSON(zone, os, price, at)                                                          \
+    "{\"AvailabilityZone\": \"" zone "\", \"InstanceType\": \"m5.a\", \"ProductDescription\": \"" os \
+    "\",\n\"SpotPrice\": \"" price "\", \"Timestamp\": \"" at "\"}"
+#define HISTORY "{\"SpotPriceHistory\": ["
+
+static void a_spot_history_gives_the_mean_of_its_zones(void **state)
+{
+    static const char *const lists[] = {
+        "AvailabilityZone,InstanceType,ProductDescription,SpotPrice,Timestamp\n" SPOTS(AS_CSV, ""),
+        "az,type,os,price,time\n" SPOTS(AS_CSV, ""),
+        SPOTS(AS_TEXT, ""),
+        "-----\n| DescribeSpotPriceHistory |\n|| InstanceType | AvailabilityZone ||\n" SPOTS(AS_TABLE, "") "|+--+|\n",
+        HISTORY SPOTS(AS_JSON, ",") "], \"NextToken\": \"\"}",
+        HISTORY SPOTS(AS_JSON, "]}\n" HISTORY) "]}\n" HISTORY "]}",
+        "region,zone,type,spot\ne-1,x,m5.a,0.02\ne-1,y,m5.a,0.04\n"};
+    for (size_t i = 0; i < sizeof(lists) / sizeof(lists[0]); i++) {
+        if (read_list(lists[i]) != GTM_OK)
+            fail_msg("%s: %s", lists[i], err.text);
+        holds("e-1,m5.a,,,,,,0.03,\n");
+    }
+    assert_int_equal(read_list(HISTORY SPOTS(AS_JSON, ",")), GTM_EPARSE);
+    assert_int_equal(read_list(HISTORY SPOTS(AS_JSON, ",") "], \"NextToken\": \"a\"}"), GTM_EPARSE);
+    assert_int_equal(read_list("zone,type,spot\ne-1a,a,1\ne-1a,a,2\n"), GTM_EPARSE);
+    struct gtm_buf text = {0};
+    gtm_buf_adds(&text, "zone,type,spot,time\n");
+    for (int i = 0; i < POLICY_CATALOG_ROWS_MAX + 5; i++)
+        gtm_buf_addf(&text, "e-1a,a,%d,%d\n", i ? 1 : 7, 1772384700 - i);
+    assert_int_equal(read_list(text.data), GTM_OK);
+    holds("e-1,a,,,,,,7,\n");
+    gtm_buf_fini(&text);
+}
+
 static void one_wrong_row_refuses_all(void **state)
 {
     static const char *const rows[][2] = {
@@ -146,6 +222,9 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(lists_add_up),
         cmocka_unit_test(an_offer_file_gives_plain_linux),
+        cmocka_unit_test(ec2instances_is_read),
+        cmocka_unit_test(units_and_currencies_count),
+        cmocka_unit_test(a_spot_history_gives_the_mean_of_its_zones),
         cmocka_unit_test(one_wrong_row_refuses_all),
         cmocka_unit_test(a_fleet_gets_prices_and_a_problem),
     };
