@@ -15,7 +15,7 @@
 #define POLICY_CATALOG_BYTES_MAX (16u << 20)   /* of one that a fleet names */
 #define POLICY_LIST_BYTES_MAX    (1024u << 20) /* of one that is imported */
 #define POLICY_CATALOG_ROWS_MAX  100000        /* that are kept */
-#define POLICY_CATALOG_CURRENCY 4 /* bytes of an ISO 4217 code */
+#define POLICY_CATALOG_CURRENCY  4             /* bytes of an ISO 4217 code */
 
 enum policy_catalog_figure {
     POLICY_CATALOG_VCPU = 0,
@@ -31,8 +31,8 @@ struct policy_catalog_row {
     char region[GTM_NAME_MAX + 1], type[GTM_NAME_MAX + 1]; /* lower case; no region: of all */
     char arch[16];
     double figure[POLICY_CATALOG_FIGURES]; /* negative = unknown */
-    uint32_t line, zone; /* while its list is read; a hash of the zone's name */
-    int64_t at_ms; /* likewise; 0 = unknown */
+    uint32_t line, zone;                   /* while its list is read; a hash of the zone's name */
+    int64_t at_ms;                         /* likewise; 0 = unknown */
 };
 
 /* Zero-initialise, set what is wanted, read, then policy_catalog_fini. */
@@ -48,7 +48,7 @@ struct policy_catalog {
     size_t regions_count;
 
     char currency[POLICY_CATALOG_CURRENCY]; /* "": no list states one */
-    struct policy_catalog_row *rows; /* by region and type, none twice */
+    struct policy_catalog_row *rows;        /* by region and type, none twice */
     size_t count, cap;
 };
 void policy_catalog_fini(struct policy_catalog *catalog);

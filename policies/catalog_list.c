@@ -14,8 +14,8 @@
 /* A fault of one row, which an import survives. */
 #define ODD(p, ...) \
     gtm_error_at((p)->list->err, GTM_EINVAL, (p)->csv->file, (p)->csv->line, 0, __VA_ARGS__)
-#define SAY(p, severity, line, ...)                                                             \
-    ((p)->catalog->diags                                                                        \
+#define SAY(p, severity, line, ...)                                                           \
+    ((p)->catalog->diags                                                                      \
          ? gtm_diags_add((p)->catalog->diags, severity, (p)->csv->file, line, 0, __VA_ARGS__) \
          : (void)0)
 
@@ -27,10 +27,12 @@ static const struct {
     {"vcpu|vcpus", GTM_CSV_VCPU, 0.001, 1e6},
     {"memory_gib|memory|memory_mib|instance_memory", GTM_CSV_GIB, 0.001, 1e9},
     {"interrupted_pct|interrupt_max_pct_per_month|linux_spot_interrupt_frequency|"
-     "frequency_of_interruption|interrupt_range", GTM_CSV_PERCENT, 0, 100},
+     "frequency_of_interruption|interrupt_range",
+     GTM_CSV_PERCENT, 0, 100},
     {"reserved|usd_reserved_per_hour|linux_reserved_cost|reserved_price", GTM_CSV_MONEY, 1e-6, 1e5},
     {"spot|usd_spot_avg_per_hour|usd_spot_per_hour|spot_price|linux_spot_average_cost|"
-     "linux_spot_maximum_cost|linux_spot_minimum_cost", GTM_CSV_MONEY, 1e-6, 1e5},
+     "linux_spot_maximum_cost|linux_spot_minimum_cost",
+     GTM_CSV_MONEY, 1e-6, 1e5},
     {"on_demand|usd_ondemand_per_hour|on_demand_price|price|linux_on_demand_cost", GTM_CSV_MONEY,
      1e-6, 1e5},
 };
@@ -42,9 +44,12 @@ static const struct {
     bool if_reserved;
 } plain[] = {
     {"tenancy", "Shared", false},
-    {"pre_installed_s/w", "NA", false},      {"capacity_status", "Used", false},
-    {"market_option", "ondemand", false},    {"unit", "Hrs", false},
-    {"lease_contract_length", "1yr", true},  {"purchase_option", "No Upfront", true},
+    {"pre_installed_s/w", "NA", false},
+    {"capacity_status", "Used", false},
+    {"market_option", "ondemand", false},
+    {"unit", "Hrs", false},
+    {"lease_contract_length", "1yr", true},
+    {"purchase_option", "No Upfront", true},
     {"offering_class", "standard", true},
 };
 #define PLAIN (sizeof(plain) / sizeof(plain[0]))
@@ -73,7 +78,8 @@ static const char *cell(const struct parse *p, int column)
 static bool is_ours(const struct parse *p)
 {
     const struct gtm_text *t = &p->csv->text;
-    return t->len >= strlen(CATALOG_TITLE) && !memcmp(t->data, CATALOG_TITLE, strlen(CATALOG_TITLE));
+    return t->len >= strlen(CATALOG_TITLE) &&
+           !memcmp(t->data, CATALOG_TITLE, strlen(CATALOG_TITLE));
 }
 
 /* It is in a comment, which older versions pass over. */
@@ -209,8 +215,10 @@ static int take_currency(struct parse *p, const char *text)
     if (strlen(code) != 3 || strspn(code, "ABCDEFGHIJKLMNOPQRSTUVWXYZ") != 3)
         return ODD(p, "the currency is unknown: write its code, such as USD");
     if (*known && strcmp(known, code) != 0)
-        return FAIL(p, "this price is in %s, and earlier ones are in %s: convert them to one "
-                       "currency", code, known);
+        return FAIL(p,
+                    "this price is in %s, and earlier ones are in %s: convert them to one "
+                    "currency, or choose regions with --regions",
+                    code, known);
     memcpy(known, code, POLICY_CATALOG_CURRENCY);
     return GTM_OK;
 }
@@ -227,8 +235,10 @@ static int convert_price(struct parse *p, const struct policy_catalog_row *row,
     double size = row->figure[vcpu ? POLICY_CATALOG_VCPU : POLICY_CATALOG_MEMORY_GIB];
     *value *= size;
     return size > 0 ? GTM_OK
-                    : ODD(p, "the price of %s is for each %s, and the row does not say how many it "
-                             "has: export the price of an instance", row->type, vcpu ? "vCPU" : "GiB");
+                    : ODD(p,
+                          "the price of %s is for each %s, and the row does not say how many it "
+                          "has: export the price of an instance",
+                          row->type, vcpu ? "vCPU" : "GiB");
 }
 
 /* Returns what is wrong with it, or NULL. */
@@ -443,7 +453,8 @@ int catalog__read_rows(struct catalog_list *list)
     while (rc == GTM_OK &&
            (rc = p.from_cli ? catalog__spot_next(list) : gtm_csv_next(p.csv, list->err)) == 1) {
         /* Lists that were joined have further headings, which may have other columns. */
-        bool heading = !strchr(cell(&p, p.type), '.') && p.term < 0 && gtm_csv_column(p.csv, TYPE_NAMES) >= 0;
+        bool heading =
+            !strchr(cell(&p, p.type), '.') && p.term < 0 && gtm_csv_column(p.csv, TYPE_NAMES) >= 0;
         rc = heading ? read_heading(&p) : read_row(&p);
         if (rc != GTM_EINVAL)
             continue;

@@ -202,10 +202,8 @@ static bool take_heading(struct table *t, const struct heading *h)
     if (h->best == KNOWN && h->at[REGION] < 0 && h->at[SERIES] < 0 &&
         (h->at[REQUESTS] < 0 || h->at[CAPACITY] >= 0))
         return load__fault(p, "utilisation and capacity are of a region: add a column region");
-    if (h->at[UTILISATION] >= 0 && h->at[REGION] < 0 && h->at[SERIES] < 0) {
-        t->label[h->at[UTILISATION]] = NULL;
-        load__warn(p, "the utilisation is left out: to use it, add a column region");
-    }
+    if (h->at[REQUESTS] >= 0 && h->at[REQUESTS] == gtm_csv_column(&p->csv, "last *|last|mean"))
+        load__warn(p, "the column %s is not the peak of the load: export Max", cell(t, REQUESTS));
     return true;
 }
 
@@ -245,9 +243,9 @@ static bool may_guess(struct table *t, const char *text, double value)
     if (!p->load->timed || p->csv.separator != ',' || strcspn(cell(t, TIME), ".") <= 2)
         return false;
     if (!t->guess_told)
-        load__warn(p,
-                   "\"%.60s\" is read as %g. If the points in this file mark thousands, remove them",
-                   text, value);
+        load__warn(
+            p, "\"%.60s\" is read as %g. If the points in this file mark thousands, remove them",
+            text, value);
     t->guess_told = true;
     return true;
 }
@@ -376,11 +374,11 @@ static int read_table(struct load_parse *p, struct gtm_error *err)
     }
     if (rc < 0 || t.heading.width > 0)
         return rc < 0 ? rc : GTM_OK;
-    return gtm_error_at(err, GTM_EPARSE, p->csv.file, 1, 0,
-                        "%s: the first line names the columns, such as region,requests_per_s",
-                        p->csv.text.len
-                            ? "no row has region or time beside requests_per_s, value or utilisation"
-                            : "the file is empty");
+    return gtm_error_at(
+        err, GTM_EPARSE, p->csv.file, 1, 0,
+        "%s: the first line names the columns, such as region,requests_per_s",
+        p->csv.text.len ? "no row has region or time beside requests_per_s, value or utilisation"
+                        : "the file is empty");
 }
 
 static void read_file(struct load_parse *p, const char *file, const char *text, size_t len)

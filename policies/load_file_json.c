@@ -44,7 +44,8 @@ static void read_statistics(struct load_parse *p, const struct gtm_json *output)
     }
     char full[64];
     snprintf(full, sizeof(full), "%s %.40s", statistic, gtm_json_str(point, "Unit", ""));
-    struct load_label *label = point ? load__label(p, gtm_json_str(output, "Label", ""), full) : NULL;
+    struct load_label *label =
+        point ? load__label(p, gtm_json_str(output, "Label", ""), full) : NULL;
     while (label && !label->left_out && point &&
            read_point(p, label, gtm_json_get(point, "Timestamp"), gtm_json_get(point, statistic),
                       gtm_json_str(point, "Unit", "")))

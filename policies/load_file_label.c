@@ -13,7 +13,8 @@
 
 #define NO_LOAD                                                                           \
     "latency|responsetime|response time|error|4xx|5xx|bytes|memory|hostcount|connection|" \
-    "networkin|networkout|quantile|pertarget|per pod|per_pod|per instance|per replica"
+    "networkin|networkout|quantile|pertarget|per pod|per_pod|per instance|per replica|"   \
+    "servicecapacity|desiredcapacity|cpu_usage_seconds"
 #define A_RATE "rate(|period(|persec|per sec|per_sec|count/second"
 
 uint64_t load__hash(uint64_t hash, const char *text)
@@ -132,6 +133,18 @@ static void find_period(struct load_parse *p, struct load_label *label, const ch
     }
 }
 
+/* Without a legend Grafana names a series after its query or its labels. */
+static void question_query(struct load_parse *p, const struct load_label *label, const char *text)
+{
+    if (load__mentions(text, "avg(|avg by|pod=|instance="))
+        load__warn(p, "\"%s\" looks like the load of one server: export the sum of its region",
+                   label->text);
+    else if (label->unit.per_s <= 0 && load__mentions(text, "increase(|_total{|_total)") &&
+             !load__mentions(text, A_RATE))
+        load__warn(p, "\"%s\" looks like a count, and is read as a rate: export rate(…) instead",
+                   label->text);
+}
+
 static void describe(struct load_parse *p, struct load_label *label, const char *text,
                      const char *full)
 {
@@ -141,7 +154,8 @@ static void describe(struct load_parse *p, struct load_label *label, const char 
         label->unit.per_s = 0; /* "us-east hourly" says how often it was sampled */
     label->region = load__region_in(p, text);
     label->told = !full && label->region >= 0 && !text[region_at(p, (size_t)label->region, text)];
-    label->pool = p->intent && !label->told ? name_in(p, text, p->intent->pools_count, pool_at) : -1;
+    label->pool =
+        p->intent && !label->told ? name_in(p, text, p->intent->pools_count, pool_at) : -1;
     if (label->region == -1)
         label->region = load__region_in(p, more);
     if (load__mentions(text, NO_LOAD) || load__mentions(more, NO_LOAD)) {
@@ -158,6 +172,7 @@ static void describe(struct load_parse *p, struct load_label *label, const char 
             label->unit.measure = GTM_CSV_PERCENT;
     } else {
         find_period(p, label, text, full);
+        question_query(p, label, text);
     }
 }
 

@@ -4,15 +4,17 @@
  */
 #include "gtm/base/mem.h"
 #include "policies/load_file_int.h"
+#include "policies/load_survey.h"
 
 #include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <time.h>
 
-#define GAP_WARNS   0.01 /* of the file's moments */
-#define GAP_UNKNOWN 0.25
-#define TIME_TEXT   32
+#define GAP_WARNS    0.01 /* of the file's moments */
+#define GAP_UNKNOWN  0.25
+#define STEP_CLASSES 22 /* powers of two up to POLICY_LOAD_ROWS_MAX */
+#define TIME_TEXT    32
 
 /* Moments at which other regions of the service have a load, and this one has none. */
 struct gap {
@@ -27,6 +29,9 @@ struct load_series {
     size_t times, first_moment, last_moment;
     int64_t step_ms; /* the shortest */
     double most;
+    struct {
+        uint32_t count, moments;
+    } steps[STEP_CLASSES];    /* between its rows, by the logarithm of their length */
     struct gap hole;          /* the longest between two of its rows */
     size_t repeats, disputed; /* rows; times whose rows are no copies of each other */
     int64_t repeat_ms, disputed_ms;
@@ -134,8 +139,7 @@ static bool convert(struct load_parse *p, const struct load_label *label, enum l
 
 /* Two series of one region could be parts of a sum, or its mean and its peak. */
 static bool fits_the_rest(struct load_parse *p, const struct load_label *label,
-                          const struct policy_load_row *row, enum load_figure figure,
-                          const struct load_label *other)
+                          const struct policy_load_row *row, const struct load_label *other)
 {
     if (other && other != label)
         return load__fault(p, "\"%s\" and \"%s\" are two series of %s: %s", other->text,
@@ -145,10 +149,10 @@ static bool fits_the_rest(struct load_parse *p, const struct load_label *label,
                                             : "give --file cluster.yaml if they name regions, or "
                                               "export their sum");
     if (p->load->count > 0 && p->load->by_region != (row->region >= 0))
-        return load__fault(p, "\"%s\" names %s region, unlike the series before it: name each "
-                              "after its region", label->text, row->region >= 0 ? "a" : "no");
-    if (row->region < 0 && figure != LOAD_REQUESTS)
-        return load__fault(p, "utilisation and capacity are of a region: add a column region");
+        return load__fault(p,
+                           "\"%s\" names %s region, unlike the series before it: name each "
+                           "after its region",
+                           label->text, row->region >= 0 ? "a" : "no");
     return true;
 }
 
@@ -199,7 +203,7 @@ bool load__add(struct load_parse *p, struct load_label *label, struct policy_loa
         return false;
     }
     struct load_series *series = series_of(p, &row);
-    label->left_out = !fits_the_rest(p, label, &row, figure, series->label[figure]);
+    label->left_out = !fits_the_rest(p, label, &row, series->label[figure]);
     if (label->left_out || !convert(p, label, figure, &unit, &value))
         return false;
     bool counts = figure == LOAD_REQUESTS && label->counts && unit.per_s <= 0;
@@ -278,40 +282,66 @@ static void follow(struct load_series *series, const struct policy_load_row *row
         *moment += series->last_moment == *moment;
         if (series->step_ms == 0 || step_ms < series->step_ms)
             series->step_ms = step_ms;
-        if (*moment - series->last_moment - 1 > series->hole.moments)
-            series->hole = (struct gap){*moment - series->last_moment - 1, series->last, row};
+        size_t step = *moment - series->last_moment;
+        int class = ilogb((double)step);
+        series->steps[class].count++;
+        series->steps[class].moments += (uint32_t)step;
+        if (step - 1 > series->hole.moments)
+            series->hole = (struct gap){step - 1, series->last, row};
     }
     series->most = fmax(series->most, fmax(row->requests_per_s, row->utilisation));
     series->last = row;
     series->last_moment = *moment;
 }
 
+/* A region that is sampled less often than the others lacks nothing, so gaps are measured against
+ * its own median step. */
+static double missing_moments(const struct load_series *series, size_t at_end)
+{
+    size_t usual = 0, seen = series->steps[0].count;
+    while (series->times > 2 && seen * 2 < series->times - 1)
+        seen += series->steps[++usual].count;
+    double step = seen ? (double)series->steps[usual].moments / series->steps[usual].count : 1;
+    double missing = (double)at_end >= 2 * step ? (double)at_end : 0;
+    missing += (double)series->first_moment >= 2 * step ? (double)series->first_moment : 0;
+    for (size_t c = usual + 2; c < STEP_CLASSES; c++)
+        missing += series->steps[c].moments - step * series->steps[c].count;
+    return missing;
+}
+
+static bool is_idle_standby(const struct load_parse *p, const struct load_series *series)
+{
+    const struct policy_load_row *row = series->first;
+    double shares[POLICY_SITES_MAX];
+    if (series->most > 0 || row->region < 0)
+        return false;
+    policy_calm_shares(p->all, (size_t)p->all->of_pool[row->pool], shares);
+    return shares[policy_site_of(p->all, (size_t)row->pool, (size_t)row->region)] <= 0;
+}
+
 static void check_gaps(struct load_parse *p, struct load_series *series, size_t last_moment)
 {
-    const struct gap gaps[] = {{series->first_moment, NULL, series->first},
-                               series->hole,
-                               {last_moment - series->last_moment, series->last, NULL}};
-    size_t regular = series->last_moment - series->first_moment - series->hole.moments;
-    double step = series->times > 2 ? (double)(regular - 1) / (double)(series->times - 2) : 1;
-    double missing = 0;
-    for (const struct gap *gap = gaps; gap < gaps + 3; gap++) {
-        char from[TIME_TEXT], to[TIME_TEXT];
-        double share = (double)gap->moments / (double)(last_moment + 1);
-        if ((double)gap->moments < 2 * step || share < GAP_WARNS)
-            continue;
-        missing += share;
-        series->partial = missing > GAP_UNKNOWN && series->most > 0; /* an idle standby is quiet */
-        p->csv.line = gap->after ? gap->after->line : series->first->line;
-        load__warn(p,
-                   "%s has no load from %s to %s (%.0f %% of the series), so %s. Export the same "
-                   "time for all regions",
-                   region_of(p, series->first),
-                   gap->after ? time_text(gap->after->at_ms, from) : "the beginning",
-                   gap->before ? time_text(gap->before->at_ms, to) : "the end", 100 * share,
-                   series->partial ? "its peak is unknown"
-                   : gap->after    ? "its last figure is used for that time"
-                                   : "its first figure is used for that time");
-    }
+    char from[TIME_TEXT], to[TIME_TEXT];
+    struct gap gap = {last_moment - series->last_moment, series->last, NULL};
+    double share = missing_moments(series, gap.moments) / (double)(last_moment + 1);
+    if (share < GAP_WARNS || is_idle_standby(p, series))
+        return;
+    if (series->first_moment > gap.moments)
+        gap = (struct gap){series->first_moment, NULL, series->first};
+    if (series->hole.moments > gap.moments)
+        gap = series->hole;
+    series->partial = share > GAP_UNKNOWN;
+    p->csv.line = gap.after ? gap.after->line : series->first->line;
+    load__warn(
+        p,
+        "%s has no load from %s to %s, and lacks %.0f %% of the series in all, so %s. Export "
+        "the same time for all regions",
+        region_of(p, series->first),
+        gap.after ? time_text(gap.after->at_ms, from) : "the beginning",
+        gap.before ? time_text(gap.before->at_ms, to) : "the end", 100 * share,
+        series->partial ? "its peak is unknown"
+        : gap.after     ? "its last figure is used for that time"
+                        : "its first figure is used for that time");
 }
 
 static void check_period(struct load_parse *p, const struct load_series *series)
@@ -334,9 +364,14 @@ static void check_series(struct load_parse *p, size_t *moments)
 {
     struct policy_load_row *rows = p->load->rows, *end = rows + p->load->count;
     for (const struct policy_load_row *row = rows; row < end; row++)
-        if (row->requests_per_s >= 0 || row->utilisation >= 0)
+        if (row->requests_per_s >= 0 ||
+            (row->utilisation >= 0 && !series_of(p, row)->label[LOAD_REQUESTS]))
             follow(series_of(p, row), row, &moments[p->all ? p->all->of_pool[row->pool] : 0]);
     for (struct load_series *s = p->series; s < p->series + series_count(p); s++) {
+        if (!p->load->by_region &&
+            (s->label[LOAD_CAPACITY] || (s->label[LOAD_UTILISATION] && !s->label[LOAD_REQUESTS])))
+            load__fault(p, "utilisation and capacity are of a region: add a column region, or "
+                           "name the series after it");
         if (!s->first)
             continue;
         check_repeats(p, s);

@@ -13,9 +13,9 @@
 #include <string.h>
 #include <strings.h>
 
-#define NUMBER_MAX 64
+#define NUMBER_MAX  64
 #define SAMPLE_ROWS 10000 /* that show the decimal mark, if any of them does */
-#define DIGITS     "0123456789"
+#define DIGITS      "0123456789"
 
 int gtm_csv_open(struct gtm_csv *csv, const char *file, const char *raw, size_t len,
                  struct gtm_error *err)
@@ -240,7 +240,8 @@ static bool read_with(const char *text, char decimal, double *ret)
     char mark = text[lead];
     bool groups =
         lead >= 1 && lead <= 3 && *text != '0' && mark && mark != decimal && strchr(",. '", mark);
-    for (; isdigit((unsigned char)*text) || (groups && *text == mark && strspn(text + 1, DIGITS) == 3);
+    for (; isdigit((unsigned char)*text) ||
+           (groups && *text == mark && strspn(text + 1, DIGITS) == 3);
          text++)
         if (isdigit((unsigned char)*text))
             plain[n++] = *text;

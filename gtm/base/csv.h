@@ -22,7 +22,7 @@ struct gtm_csv {
     char *field[GTM_CSV_FIELDS_MAX];
     size_t count;
     unsigned line;
-    bool ended;    /* a line end follows it: without one the file may have been cut off in it */
+    bool ended; /* a line end follows it: without one the file may have been cut off in it */
     bool two_ways, guessed; /* see gtm_csv_number */
 
     const char *file;
@@ -54,10 +54,10 @@ const char *gtm_csv_field(const struct gtm_csv *csv, int column);
  * gtm_csv_next; 0: there is none. */
 int gtm_csv_heading(struct gtm_csv *csv, const char *names, struct gtm_error *err) GTM_MUST_CHECK;
 
-/* A finite decimal number: "1.5", "-2e3", "1,5", "1,234.5", "1.234,5", "1 234". The file's other numbers
- * tell what "1,500" and "1.500" mean. Where they do not, *ret is read with a decimal point and
- * `two_ways` is set, which makes it no number; but "1.500" between commas or tabs is a number, and
- * sets `guessed`. */
+/* A finite decimal number: "1.5", "-2e3", "1,5", "1,234.5", "1.234,5", "1 234". The file's other
+ * numbers tell what "1,500" and "1.500" mean. Where they do not, *ret is read with a decimal point
+ * and `two_ways` is set, which makes it no number; but "1.500" between commas or tabs is a number,
+ * and sets `guessed`. */
 bool gtm_csv_number(struct gtm_csv *csv, const char *field, double *ret);
 /* The same with a unit around it: "14.0 K", "$0.104 hourly". The unit is not applied to *ret. */
 bool gtm_csv_amount(struct gtm_csv *csv, const char *field, double *ret,

@@ -120,11 +120,15 @@ static int read_list(struct import *im, const char *path)
     return CTL_FAILED;
 }
 
-/* FILE or REGION=FILE. A list that names no region is for REGION, or else for the wanted regions. */
+/* FILE or REGION=FILE. A list that names no region is for REGION, or else for the wanted regions.
+ */
 static int read_argument(struct import *im, const char *argument)
 {
     struct wish own = {0};
     const char *equals = access(argument, F_OK) != 0 ? strchr(argument, '=') : NULL;
+    if (equals != NULL && access(equals + 1, F_OK) != 0 && strchr(argument, '/') != NULL &&
+        strchr(argument, '/') < equals)
+        equals = NULL; /* a mistyped path such as data/year=2026/list.csv */
     const struct wish *regions = equals != NULL ? &own : &im->regions;
     char names[256];
     snprintf(names, sizeof(names), "%.*s", equals != NULL ? (int)(equals - argument) : 0, argument);

@@ -169,7 +169,8 @@ static int parse_weekly(const char *text, void *out, struct gtm_error *err)
     if (strpbrk(days, "/*0123456789") || !gtm_cron_weekdays(days, &set))
         return strchr(days, '-') ? gtm_error_set(err, GTM_EINVAL,
                                                  "'%s' is no range within SUN-SAT: write one that "
-                                                 "wraps around as two, as in FRI-SAT,SUN-MON", days)
+                                                 "wraps around as two, as in FRI-SAT,SUN-MON",
+                                                 days)
                                  : GTM_EINVAL;
     text += len + 1;
     int from = read_clock(&text);

@@ -48,7 +48,8 @@ static void check_schedule(struct gtm_parse *p, const struct gtm_yaml_node *node
                                 when->text);
 }
 
-static const struct gtm_table schedule_table = {.title = "schedule", GTM_FIELDS(schedule_fields), .check = check_schedule};
+static const struct gtm_table schedule_table = {
+    .title = "schedule", GTM_FIELDS(schedule_fields), .check = check_schedule};
 static const struct gtm_field schedule_item = OBJECT_ITEM(schedule_table);
 
 static const struct gtm_field event_fields[] = {

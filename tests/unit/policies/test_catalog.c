@@ -106,16 +106,18 @@ static void units_and_currencies_count(void **state)
 
 /* Zone a costs 0.02 by now, and zone b 0.04. */
 #define SPOTS(ROW, between)                                                   \
-    ROW("e-1a", "Linux/UNIX", "0.500000", "2026-03-01T00:00:00+00:00") between \
-    ROW("e-1a", "Linux/UNIX", "0.020000", "2026-03-02T00:00:00.000Z") between  \
-    ROW("e-1a", "SUSE Linux", "0.900000", "2026-03-03T00:00:00Z") between      \
-    ROW("e-1b", "Linux/UNIX (Amazon VPC)", "0.040000", "2026-03-01T00:00:00Z")
-#define AS_CSV(zone, os, price, at)   zone ",m5.a," os "," price "," at "\n"
-#define AS_TEXT(zone, os, price, at)  "SPOTPRICEHISTORY\t" zone "\te1-az2\tm5.a\t" os "\t" price "\t" at "\n"
+    ROW("e-1a", "Linux/UNIX", "0.500000", "2026-03-01T00:00:00+00:00")        \
+    between ROW("e-1a", "Linux/UNIX", "0.020000", "2026-03-02T00:00:00.000Z") \
+        between ROW("e-1a", "SUSE Linux", "0.900000", "2026-03-03T00:00:00Z") \
+            between ROW("e-1b", "Linux/UNIX (Amazon VPC)", "0.040000", "2026-03-01T00:00:00Z")
+#define AS_CSV(zone, os, price, at) zone ",m5.a," os "," price "," at "\n"
+#define AS_TEXT(zone, os, price, at) \
+    "SPOTPRICEHISTORY\t" zone "\te1-az2\tm5.a\t" os "\t" price "\t" at "\n"
 #define AS_TABLE(zone, os, price, at) "||  m5.a |  " zone "|  " price " |  " os " |  " at " ||\n"
-#define AS_JSON(zone, os, price, at)                                                          \
-    "{\"AvailabilityZone\": \"" zone "\", \"InstanceType\": \"m5.a\", \"ProductDescription\": \"" os \
-    "\",\n\"SpotPrice\": \"" price "\", \"Timestamp\": \"" at "\"}"
+#define AS_JSON(zone, os, price, at)                                                               \
+    "{\"AvailabilityZone\": \"" zone                                                               \
+    "\", \"InstanceType\": \"m5.a\", \"ProductDescription\": \"" os "\",\n\"SpotPrice\": \"" price \
+    "\", \"Timestamp\": \"" at "\"}"
 #define HISTORY "{\"SpotPriceHistory\": ["
 
 static void a_spot_history_gives_the_mean_of_its_zones(void **state)
@@ -124,7 +126,8 @@ static void a_spot_history_gives_the_mean_of_its_zones(void **state)
         "AvailabilityZone,InstanceType,ProductDescription,SpotPrice,Timestamp\n" SPOTS(AS_CSV, ""),
         "az,type,os,price,time\n" SPOTS(AS_CSV, ""),
         SPOTS(AS_TEXT, ""),
-        "-----\n| DescribeSpotPriceHistory |\n|| InstanceType | AvailabilityZone ||\n" SPOTS(AS_TABLE, "") "|+--+|\n",
+        "-----\n| DescribeSpotPriceHistory |\n|| InstanceType | AvailabilityZone ||\n" SPOTS(
+            AS_TABLE, "") "|+--+|\n",
         HISTORY SPOTS(AS_JSON, ",") "], \"NextToken\": \"\"}",
         HISTORY SPOTS(AS_JSON, "]}\n" HISTORY) "]}\n" HISTORY "]}",
         "region,zone,type,spot\ne-1,x,m5.a,0.02\ne-1,y,m5.a,0.04\n"};

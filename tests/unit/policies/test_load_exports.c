@@ -17,7 +17,7 @@
 #define T0       "2026-03-01 17:05:00"
 #define T1       "2026-03-01 17:10:00"
 #define COUNT(a) (sizeof(a) / sizeof((a)[0]))
-#define CONSOLE(status, metric)                                                             \
+#define CONSOLE(status, metric)                                                                \
     "Id,m1\nStatusCode," status "\nMessages,\nFull label,us-east-1:AWS/ApplicationELB " metric \
     "\nLabel,RequestCount\n2026/03/01 17:05:00,4200000\n"
 
@@ -83,8 +83,10 @@ static void cloudwatch_counts_become_rates(void **state)
         "Id,m1,m2\nStatusCode,Complete,Complete\nMessages,,\n"
         "Full label,us-east-1:AWS/ELB RequestCount Sum 300,x:AWS/ELB RequestCount Sum 60\n"
         "Label,app/a/1,eu\n2026/03/01 17:05:00,4200000,4800\n",
-        CONSOLE("Complete", "RequestCount Sum 300") "Id,e1\nStatusCode,Complete\nMessages,\n"
-        "Full label,m1/PERIOD(m1)\nLabel,eu RequestCount\n" T0 ",80\n",
+        CONSOLE("Complete",
+                "RequestCount Sum 300") "Id,e1\nStatusCode,Complete\nMessages,\n"
+                                        "Full label,m1/PERIOD(m1)\nLabel,eu RequestCount\n" T0
+                                        ",80\n",
         "{'MetricDataResults': ["
         "{'Id': 'us', 'Label': 'RequestCount', 'StatusCode': 'PartialData', 'Timestamps': ['" T1
         "'], 'Values': [3]},"
@@ -134,6 +136,10 @@ static void doubts_are_told(void **state)
         {"Time,us,mars\n" T0 ",1,2\n", "\"mars\" is left out", true},
         {"Time,us,us latency\n" T0 ",1,2\n", "\"us latency\" is left out", true},
         {"Time,us 200,us 302\n" T0 ",1,\n" T1 ",,2\n", "two series of us", false},
+        {"Time,{pod=a region=us}\n" T0 ",1\n", "one server", true},
+        {"Time,requests_total{region=us}\n" T0 ",1\n", "like a count", true},
+        {"Time,CPUUtilization\n" T0 ",1\n", "of a region", false},
+        {"Field,Mean\nus,1\n", "not the peak", true},
         {"Time,us to eu\n" T0 ",1\n", "several regions", false},
         {"Time,Value #A,Value #B\n" T0 ",1,2\n", "name each after its region", false},
         {"time,pod,rps\n" T0 ",a,1\n" T0 ",b,1\n", "parts of a sum", false},
@@ -163,21 +169,22 @@ static void a_repeated_time_keeps_its_highest_load(void **state)
 static void a_region_with_missing_rows_is_named(void **state)
 {
     static const struct {
-        int from, to, every; /* eu lacks these of 240 hours, and has a row every so many */
+        int from, to, every; /* of every so many hours, eu lacks these */
         bool partial;
         const char *words;
-    } cases[] = {{3, 240, 1, true, "eu has no load from 2026-03-01 19:05 to the end"},
-                 {0, 100, 1, true, "from the beginning"},
-                 {50, 70, 1, false, "its last figure is used"},
-                 {239, 240, 1, false, NULL},
-                 {0, 0, 24, false, NULL}};
+    } cases[] = {{3, 240, 240, true, "eu has no load from 2026-03-01 19:05 to the end"},
+                 {0, 100, 240, true, "from the beginning"},
+                 {50, 70, 240, false, "its last figure is used"},
+                 {239, 240, 240, false, NULL},
+                 {4, 20, 24, true, "lacks 67 %"},
+                 {1, 24, 24, false, NULL}};
     for (size_t i = 0; i < COUNT(cases); i++) {
         struct gtm_buf text = {0};
         gtm_buf_adds(&text, "time,region,rps\n");
         for (int h = 0; h < 240; h++) {
             int at = 1772384700 + 3600 * (h < 200 ? h : h + 500); /* all regions lack some weeks */
             gtm_buf_addf(&text, "%d,us,5\n", at);
-            if ((h < cases[i].from || h >= cases[i].to) && h % cases[i].every == 0)
+            if (h % cases[i].every < cases[i].from || h % cases[i].every >= cases[i].to)
                 gtm_buf_addf(&text, "%d,eu,5\n", at + 7);
         }
         parse(text.data);
