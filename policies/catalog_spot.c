@@ -66,8 +66,11 @@ static int read_line(struct catalog_list *list)
     gtm_glyph_fold(line, len);
     if (strncmp(line, "NEXTTOKEN\t", 10) == 0 && line[10])
         return CATALOG_FAIL(list, MORE_PAGES);
+    for (char *c = line; (c = strchr(c, ':')) != NULL; c++)
+        if (c - line > 3 && c[-3] == ' ' && isdigit((unsigned char)c[-4]))
+            c[-3] = 'T'; /* a date and its time of day are one value */
     while (rest && *line != '#')
-        take_value(csv, strsep(&rest, " \t|\""));
+        take_value(csv, strsep(&rest, " \t|,;\""));
     return GTM_OK;
 }
 

@@ -185,12 +185,13 @@ static bool take_heading(struct table *t, const struct heading *h)
     t->heading = *h;
     p->load->timed = h->at[TIME] >= 0;
     for (int i = 0; i < (int)h->width; i++) {
-        take_column(t, i);
         bool twice = false;
-        for (int k = 0; k < i; k++)
-            twice |= t->label[i] && t->label[k] == t->label[i];
         for (enum column c = 0; c < SERIES; c++)
             twice |= h->at[c] >= 0 && h->at[c] < i && !strcasecmp(p->csv.field[i], cell(t, c));
+        if (!twice)
+            take_column(t, i);
+        for (int k = 0; k < i; k++)
+            twice |= t->label[i] && t->label[k] == t->label[i];
         if (twice)
             return load__fault(p, "two columns are called %.60s: rename or remove one",
                                p->csv.field[i]);

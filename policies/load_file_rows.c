@@ -5,16 +5,16 @@
 #include "gtm/base/mem.h"
 #include "policies/load_file_int.h"
 #include "policies/load_survey.h"
+#include "policies/schedule.h"
 
 #include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <time.h>
 
 #define GAP_WARNS    0.01 /* of the file's moments */
 #define GAP_UNKNOWN  0.25
 #define STEP_CLASSES 22 /* powers of two up to POLICY_LOAD_ROWS_MAX */
-#define TIME_TEXT    32
+#define TIME_TEXT    64
 
 /* Moments at which other regions of the service have a load, and this one has none. */
 struct gap {
@@ -66,9 +66,9 @@ static double *figure_of(struct policy_load_row *row, enum load_figure figure)
 
 static const char *time_text(int64_t at_ms, char out[TIME_TEXT])
 {
-    struct tm tm;
-    time_t at = (time_t)(at_ms / 1000);
-    return gmtime_r(&at, &tm) && strftime(out, TIME_TEXT, "%Y-%m-%d %H:%M", &tm) ? out : "?";
+    struct policy_local t = policy_local_time(&(struct policy_zone){0}, at_ms);
+    snprintf(out, TIME_TEXT, "%04d-%02d-%02d %02d:%02d", t.year, t.month, t.day, t.hour, t.minute);
+    return out;
 }
 
 static int by_place(const struct policy_load_row *x, const struct policy_load_row *y)

@@ -40,7 +40,7 @@ def test_a_fleet_counts_in_the_currency_of_its_catalogue(tmp_path):
     validate(tmp_path, catalogue, prices={"file": "prices.csv", "currency": "eur"})
 
 
-@pytest.mark.parametrize("cron, code, words", [("0 7 31 2 *", 1, "never starts"), ("0 7 * * FRI-MON", 1, "FRI-SAT,SUN-MON"), ("0 22-2 * * *", 1, "wraps"),
-                                               ("0 7 29 2 *", 0, ""), ("0 22-23,0-2 31 2 FRI-SAT,SUN-MON", 0, "")])
+@pytest.mark.parametrize("cron, code, words", [("0 7 31 2 *", 1, "never starts"), ("0 7 * * FRI-MON", 1, "FRI-SAT,SUN-MON"),
+                                               ("0 22-2 * * *", 1, "wraps"), ("0 7 29 2 *", 0, ""), ("0 22-23,0-2 31 2 FRI-SAT,SUN-MON", 0, "")])
 def test_a_schedule_that_cannot_work_is_explained(tmp_path, cron, code, words):
     assert words in validate(tmp_path, code=code, schedules=[{"cron": cron, "min": 2}])

@@ -126,6 +126,7 @@ static void a_spot_history_gives_the_mean_of_its_zones(void **state)
         "AvailabilityZone,InstanceType,ProductDescription,SpotPrice,Timestamp\n" SPOTS(AS_CSV, ""),
         "az,type,os,price,time\n" SPOTS(AS_CSV, ""),
         SPOTS(AS_TEXT, ""),
+        "2026-03-01 09:00:00,m5.a,e-1a,0.5\n2026-03-01 10:00:00,m5.a,e-1a,0.03\n",
         "-----\n| DescribeSpotPriceHistory |\n|| InstanceType | AvailabilityZone ||\n" SPOTS(
             AS_TABLE, "") "|+--+|\n",
         HISTORY SPOTS(AS_JSON, ",") "], \"NextToken\": \"\"}",
