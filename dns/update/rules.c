@@ -33,6 +33,10 @@ static bool name_fits(const char *pattern, const uint8_t *name, unsigned labels)
 {
     size_t len = strlen(pattern);
 
+    /* Challenges are often delegated to a zone _acme-challenge.NAME. Only labels with an underscore
+     * (RFC 8552) count here: "shop.*" must not open the top of shop.example. */
+    if (labels == 0 && pattern[0] == '_' && pattern[len - 1] == '*')
+        return begins_with(name, dns_name_labels(name), pattern, len - 2) > 0;
     if (labels == 0)
         return strcmp(pattern, "@") == 0;
     if (pattern[0] == '@' || len == 0)

@@ -174,6 +174,20 @@ static void names(void **state)
     }
 }
 
+static void the_top_of_a_zone_for_challenges(void **state)
+{
+    struct gtm_diags diags = {0};
+    struct gtm_intent *intent =
+        intent_with("file: z, updates: [{operator: o, names: ['_acme.*', 'shop.*']}]", &diags);
+    static const char *const tops[] = {"\5_acme\3com", "\6_acme2\3com", "\4shop\3com"};
+    for (size_t i = 0; i < 3; i++)
+        assert_int_equal(
+            dns_update_operator_may(intent->zones, "o", (const uint8_t *)tops[i], 0, DNS_TYPE_TXT),
+            i == 0);
+    gtm_intent_unref(intent);
+    gtm_diags_fini(&diags);
+}
+
 static void keys_types_and_networks(void **state)
 {
     static const char two[] = "{key: k, names: a, types: TXT}, {key: k, names: b, types: A}";
@@ -256,6 +270,7 @@ int main(void)
         cmocka_unit_test(compressed_and_cut_off),
         cmocka_unit_test(the_zone),
         cmocka_unit_test(names),
+        cmocka_unit_test(the_top_of_a_zone_for_challenges),
         cmocka_unit_test(keys_types_and_networks),
         cmocka_unit_test(what_a_configuration_is_told),
         cmocka_unit_test(the_reply),
