@@ -178,7 +178,7 @@ static void check_alone(struct dns__build *b, struct dns__bnode *node)
     for (struct dns__rec *r = first_rec(b, node); r != NULL; r = next_rec(b, r)) {
         if (r->dropped)
             continue;
-        if (cname != NULL && !dns__beside_cname(r->type))
+        if (cname != NULL && !dns__beside_cname(r->type) && node != b->nodes) /* see check_top */
             dns__build_say(b, GTM_SEV_ERROR, r,
                            "%s has a CNAME (line %u) and may have no other data",
                            name_of(node, text), cname->line);
@@ -255,7 +255,9 @@ static void place_in_tree(struct dns__build *b, size_t index)
                            "(RFC 4592 4.2 leaves it open)",
                            name_of(node, text));
     }
-    if ((parent->flags & DNS_NODE_DNAME) != 0 && !b->dynamics_win)
+    if (!b->dynamics_win)
+        node->below_dname = parent->below_dname || (parent->flags & DNS_NODE_DNAME) != 0;
+    if (node->below_dname && !b->dynamics_win && node->first != DNS__NONE)
         dns__build_say(b, GTM_SEV_ERROR, first_rec(b, node),
                        "%s lies below a DNAME, where nothing may stand (RFC 6672 2.4)",
                        name_of(node, text));

@@ -21,6 +21,8 @@ enum {
     TYPE_KEY = 25,
     TYPE_NINFO = 56,
     TYPE_RKEY = 57,
+    TYPE_CSYNC = 62,
+    TYPE_DSYNC = 66,
     TYPE_CAA = 257,
     TYPE_AVC = 258,
     TYPE_AMTRELAY = 260,
@@ -38,6 +40,7 @@ static const struct {
     {"RRSIG", DNS_TYPE_RRSIG},   {"NSEC3", DNS_TYPE_NSEC3}, {"NSEC", DNS_TYPE_NSEC},
     {"AVC", TYPE_AVC},           {"NINFO", TYPE_NINFO},     {"RKEY", TYPE_RKEY},
     {"AMTRELAY", TYPE_AMTRELAY}, {"RESINFO", TYPE_RESINFO}, {"WALLET", TYPE_WALLET},
+    {"DSYNC", TYPE_DSYNC},
 };
 
 static bool in_zones(uint64_t type)
@@ -323,7 +326,8 @@ static bool reads_back(const struct dns__rd *rd, uint16_t type, const ldns_rr_de
     if (ldns_wire2rr(&rr, wire, len, &used, LDNS_SECTION_ANSWER) != LDNS_STATUS_OK)
         return false;
     size_t fields = ldns_rr_rd_count(rr);
-    bool may_be_empty = type == TYPE_CAA; /* its value (RFC 8659 4.1); ldns counts it out */
+    /* The last field (RFC 8659 4.1, RFC 7477 2.1.1); ldns counts it out. */
+    bool may_be_empty = type == TYPE_CAA || type == TYPE_CSYNC;
     bool ok = used == len && fields + may_be_empty >= ldns_rr_descriptor_minimum(desc);
     for (size_t i = 0; ok && i < fields; i++) {
         const ldns_rdf *rdf = ldns_rr_rdf(rr, i);
@@ -377,6 +381,20 @@ static int parse_fields(struct dns__rd *rd, const ldns_rr_descriptor *desc)
     return GTM_OK;
 }
 
+/* Type, scheme, port and target (RFC 9859 2). */
+static int parse_dsync(struct dns__rd *rd)
+{
+    int rc = dns__field_type(rd);
+    if (rc != GTM_OK)
+        return rc;
+    bool notify = rd->i < rd->count && dns__token_is(&rd->tokens[rd->i], "NOTIFY");
+    rd->i += notify;
+    rc = notify ? dns__rd_put8(rd, 1) : dns__field_int(rd, 1, "NOTIFY or a number");
+    if (rc == GTM_OK)
+        rc = dns__field_int(rd, 2, "a port");
+    return rc == GTM_OK ? dns__field_name(rd) : rc;
+}
+
 /* Types of which the server reads more than their length. */
 static bool is_looked_into(uint16_t type)
 {
@@ -398,6 +416,8 @@ int dns__rdata_parse(struct dns__rd *rd, uint16_t type)
         rc = parse_generic(rd);
     else if (type == TYPE_AMTRELAY)
         rc = dns__field_amtrelay(rd);
+    else if (type == TYPE_DSYNC)
+        rc = parse_dsync(rd);
     else if (desc)
         rc = parse_fields(rd, desc);
     else

@@ -100,6 +100,9 @@ static const struct good goods[] = {
      "0fb\n"},
     {"a 1 SVCB 1 . alpn=\"f\\\\\\\\oo\\\\,bar,h2\"\n",
      "a.example.com. 1 64 0001000001000c08665c6f6f2c626172026832\n"},
+    {"a 1 CSYNC 66 3\n", "a.example.com. 1 62 000000420003\n"},
+    {"a 1 DSYNC CDS NOTIFY 5359 r.\n", "a.example.com. 1 66 003b0114ef017200\n"},
+    {"a 1 DSYNC TYPE62 200 53 .\n", "a.example.com. 1 66 003ec8003500\n"},
     {"a 1 AMTRELAY 10 1 3 r.\n", "a.example.com. 1 260 0a83017200\n"},
     {"a 1 NSEC b A TYPE1234 MX\n", "a.example.com. 1 47 0162076578616d706c6503636f6d000002400104"
                                    "1b"
