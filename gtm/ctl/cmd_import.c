@@ -21,7 +21,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define SHOWN_MAX 50 /* findings of one level on the terminal */
+#define ROUNDS_MAX 100 /* of reading and validating; each leaves out up to GTM_DIAG_MAX entries */
+#define SHOWN_MAX  50  /* findings of one level on the terminal */
 
 static enum import_entry look(const char *path)
 {
@@ -67,23 +68,25 @@ static void remove_outputs(int folder, const struct import_result *result)
     (void)unlinkat(folder, "secrets", AT_REMOVEDIR);
 }
 
-static bool is_valid(const char *folder, size_t *ret_warnings)
+struct round {
+    enum import_verdict verdict;
+    size_t warnings;
+    bool written;
+};
+
+static bool is_valid(const char *folder, struct import_result *result, struct round *round)
 {
     struct gtm_diags diags = {0};
     char *path = gtm_fs_join(folder, "cluster.yaml");
     struct gtm_intent *intent = path != NULL ? gtm_intent_load(path, &diags) : NULL;
     bool ok = intent != NULL && ctl_check_intent(intent, false, &diags);
 
-    if (!ok) {
-        gtm_diags_print(&diags, stderr);
-        ctl_error(
-            "gtm would not take the result: mend what is shown in the source, and import again");
-    }
-    *ret_warnings = diags.warnings;
+    round->verdict = ok || diags.errors > 0 ? import_review(result, &diags) : IMPORT_NO_MEMORY;
+    round->warnings = diags.warnings;
     gtm_diags_fini(&diags);
     gtm_intent_unref(intent);
     gtm_free(path);
-    return ok;
+    return round->verdict == IMPORT_VALID;
 }
 
 /* The name is taken first, since a plain rename would replace an empty folder. */
@@ -112,8 +115,7 @@ static void hold_signals(sigset_t *ret_before)
     pthread_sigmask(SIG_BLOCK, &held, ret_before);
 }
 
-static bool write_folder(const struct ctl *ctl, const struct import_result *result,
-                         size_t *ret_warnings)
+static bool write_folder(const struct ctl *ctl, struct import_result *result, struct round *round)
 {
     size_t len = strlen(ctl->dir);
 
@@ -123,11 +125,12 @@ static bool write_folder(const struct ctl *ctl, const struct import_result *resu
     bool made = draft != NULL && mkdir(draft, 0777) == 0, valid = true;
     int folder = made ? open(draft, O_RDONLY | O_DIRECTORY | O_CLOEXEC) : -1;
     bool ok = folder >= 0;
-    for (const struct import_output *o = result->outputs; o != NULL && ok; o = o->next)
+    for (const struct import_output *o = result->outputs->next; o != NULL && ok; o = o->next)
         ok = write_output(folder, o);
     if (ok)
-        valid = is_valid(draft, ret_warnings);
-    ok = ok && valid && (ctl->dry_run || put_in_place(draft, folder, ctl->dir));
+        valid = is_valid(draft, result, round);
+    ok = ok && valid && write_output(folder, result->outputs) &&
+         (ctl->dry_run || put_in_place(draft, folder, ctl->dir));
     if (!ok && valid)
         ctl_error("%s cannot be written: %s", !made && errno == EEXIST ? draft : ctl->dir,
                   strerror(errno));
@@ -179,16 +182,40 @@ static int show_json(const struct ctl *ctl, const struct import_result *result, 
     return rc;
 }
 
-static int conclude(const struct ctl *ctl, const struct import_result *result)
+/* Reads again until the validator refuses nothing more. NULL: out of memory. */
+static struct import_result *run_rounds(const struct ctl *ctl, enum import_source source,
+                                        struct gtm_map *refused, struct round *round)
 {
-    size_t lost = result->counts[IMPORT_LOST], hand = result->counts[IMPORT_HAND], warnings = 0;
-    struct gtm_buf out = {0};
+    static const struct import_files disk = {gtm_fs_read, look, match};
+    struct import_result *result = NULL;
+    unsigned rounds = 0;
     sigset_t signals;
 
+    do {
+        *round = (struct round){.verdict = IMPORT_INVALID};
+        import_free(result);
+        result = import_read(source, ctl->argv, (size_t)ctl->argc, &disk, refused);
+        if (result == NULL || result->outputs == NULL)
+            break;
+        hold_signals(&signals);
+        round->written = write_folder(ctl, result, round);
+        pthread_sigmask(SIG_SETMASK, &signals, NULL);
+    } while (round->verdict == IMPORT_AGAIN && ++rounds < ROUNDS_MAX);
+    return result;
+}
+
+static int conclude(const struct ctl *ctl, const struct import_result *result,
+                    const struct round *round)
+{
+    size_t lost = result->counts[IMPORT_LOST], hand = result->counts[IMPORT_HAND];
+    size_t warnings = round->warnings;
+    struct gtm_buf out = {0};
+    bool ok = round->written;
+
     tell_findings(result, ctl->verbose);
-    hold_signals(&signals);
-    bool ok = result->counts[IMPORT_ERROR] == 0 && write_folder(ctl, result, &warnings);
-    pthread_sigmask(SIG_SETMASK, &signals, NULL);
+    if (round->verdict == IMPORT_AGAIN)
+        ctl_error(
+            "too many entries are invalid: fix those above in the source, or import in parts");
     if (!ok)
         ctl_error("nothing was written");
     else if (warnings > 0)
@@ -210,7 +237,7 @@ static int conclude(const struct ctl *ctl, const struct import_result *result)
 int ctl_import(struct ctl *ctl)
 {
     static const char *const verbs[] = {"gdnsd", "route53", "bind", "powerdns"};
-    static const struct import_files disk = {gtm_fs_read, look, match};
+    struct round round = {0};
     enum import_source source = IMPORT_GDNSD;
     struct stat st;
 
@@ -224,12 +251,15 @@ int ctl_import(struct ctl *ctl)
         ctl_error("%s is there already, and stays as it is: name a new folder", ctl->dir);
         return CTL_FAILED;
     }
-    struct import_result *result = import_read(source, ctl->argv, (size_t)ctl->argc, &disk);
-    if (result == NULL) {
+    struct gtm_map *refused = gtm_map_new();
+    struct import_result *result =
+        refused != NULL ? run_rounds(ctl, source, refused, &round) : NULL;
+    int rc = CTL_FAILED;
+    if (result == NULL || round.verdict == IMPORT_NO_MEMORY)
         ctl_error("out of memory; nothing was written");
-        return CTL_FAILED;
-    }
-    int rc = conclude(ctl, result);
+    else
+        rc = conclude(ctl, result, &round);
     import_free(result);
+    gtm_map_free(refused, gtm_free);
     return rc;
 }

@@ -3,6 +3,7 @@
  * Reads named.conf and its zones. A permission that cannot be said exactly is made narrower or left
  * out, never wider. See draft_int.h.
  */
+#include "dns/wire/tsig.h"
 #include "gtm/import/syntax_int.h"
 
 #include <ctype.h>
@@ -15,7 +16,7 @@
 #define ALL_NAMES ", names: [\"@\", \"*\"]"
 #define INHERITED                                                                           \
     "allow-transfer allow-update also-notify notify allow-query dnssec-policy auto-dnssec " \
-    "masterfile-format"
+    "masterfile-format allow-query-on"
 
 struct bind {
     struct draft *d;
@@ -108,8 +109,17 @@ static const char *key(struct bind *b, struct place at, const char *name)
     for (const char *p = text_of(import__get(block_of(statement), "secret")); *p != 0; p++)
         if (!isspace((unsigned char)*p))
             gtm_buf_addc(secret, *p);
-    if (secret->len == 0)
-        import__say(d, IMPORT_ERROR, statement->at, "key %s has no secret", name);
+    struct gtm_error err = {0};
+    if (dns_tsig_key_init(&(struct dns_tsig_key){0}, domain, 0, import__str(d, secret), secret->len,
+                          &err) != GTM_OK) {
+        import__say(d, IMPORT_HAND, statement->at, "key %s is left out, with all that needs it: %s",
+                    name, err.text);
+        return NULL;
+    }
+    const struct entry *entry = import__entry(d, ENTRY_KEY, statement->at, id, NULL);
+    if (entry == NULL)
+        return NULL;
+    import__mark(d->keys, entry);
     gtm_buf_addc(secret, '\n');
     const char *path = import__textf(d, "secrets/%s", import__unique(d, "secret", domain));
     import__output(d, path, secret, true);
@@ -193,6 +203,20 @@ static bool lets_in(struct draft *d, const struct allowed *a, const char *addres
     return in && !a->unclear;
 }
 
+/* An item of one of a zone's lists; keys: YAML, without the braces. */
+static void add_rule(struct draft *d, struct gtm_buf *out, struct place at, const char *keys)
+{
+    const char *rule = import__textf(d, "{%s}", keys);
+    const char *id = import__textf(d, "rule %p %s", (void *)out, keys);
+    const struct entry *entry = import__entry(d, ENTRY_RULE, at, rule, NULL);
+
+    if (entry == NULL || gtm_map_get(d->known, id) != NULL)
+        return;
+    import__put(d, d->known, id, d);
+    import__mark(out, entry);
+    gtm_buf_addf(out, "      - %s\n", rule);
+}
+
 /* only: NULL, or who may transfer the zone, which all 'secondaries' may. */
 static void add_peers(struct bind *b, struct gtm_buf *out, const struct node *list,
                       const struct allowed *only, const char *port, const char *signer,
@@ -212,8 +236,8 @@ static void add_peers(struct bind *b, struct gtm_buf *out, const struct node *li
             add_peers(b, out, named(b, "list", n->key), only, port, name, depth + 1);
         } else if (import__family(n->key) == 0 ||
                    !import__number(behind(n, "port", port), UINT16_MAX, &number)) {
-            import__say(b->d, IMPORT_ERROR, n->at, "'%s' is no server with a port, and no list",
-                        n->key);
+            import__say(b->d, IMPORT_HAND, n->at,
+                        "'%s' is left out: it is no server with a port, and no list", n->key);
         } else if (name != NULL && (name = key(b, n->at, name)) == NULL) {
             continue;
         } else if (only != NULL && !lets_in(b->d, only, n->key, name)) {
@@ -222,9 +246,10 @@ static void add_peers(struct bind *b, struct gtm_buf *out, const struct node *li
                         "that allow-transfer does not name. Add it there, with its key",
                         n->key);
         } else {
-            gtm_buf_addf(out, "      - {address: %s%s%s%s}\n", import__yaml(b->d, n->key),
-                         number != 53 ? import__textf(b->d, ", port: %u", number) : "",
-                         name != NULL ? ", key: " : "", name != NULL ? name : "");
+            add_rule(b->d, out, n->at,
+                     import__textf(b->d, "address: %s%s%s%s", import__yaml(b->d, n->key),
+                                   number != 53 ? import__textf(b->d, ", port: %u", number) : "",
+                                   name != NULL ? ", key: " : "", name != NULL ? name : ""));
         }
     }
 }
@@ -242,10 +267,14 @@ static struct gtm_buf *peers(struct bind *b, const struct node *list, const stru
 
 static void add_list(struct draft *d, struct zone *zone, const char *key, struct gtm_buf *lines)
 {
-    const char *text = import__str(d, lines);
+    const struct entry *entry = import__entry(
+        d, ENTRY_RULE, zone->at, import__textf(d, "'%s' of zone %s", key, zone->name), NULL);
 
-    if (*text != 0)
-        gtm_buf_addf(zone->keys, "    %s:\n%s", key, text);
+    if (entry != NULL && (lines->len > 0 || lines->failed)) {
+        import__mark(zone->keys, entry);
+        gtm_buf_addf(zone->keys, "    %s:\n", key);
+        import__append(d, zone->keys, lines);
+    }
     gtm_buf_fini(lines);
 }
 
@@ -328,12 +357,16 @@ static bool add_grant(struct bind *b, struct gtm_buf *out, const struct zone *zo
         if (strchr(types->text, '(') != NULL)
             return false;
         list = import__textf(b->d, "%s%s%s", list != NULL ? list : "", list != NULL ? ", " : "",
-                             import__yaml(b->d, types->text));
+                             import__among(types->text, "DHCID")
+                                 ? "TYPE49"
+                                 : import__yaml(b->d, import__upper(b->d, types->text)));
     }
     if (signer != NULL)
-        gtm_buf_addf(out, "      - {key: %s%s%s}\n", signer, names,
-                     list != NULL && types == NULL ? import__textf(b->d, ", types: [%s]", list)
-                                                   : "");
+        add_rule(b->d, out, rule->at,
+                 import__textf(b->d, "key: %s%s%s", signer, names,
+                               list != NULL && types == NULL
+                                   ? import__textf(b->d, ", types: [%s]", list)
+                                   : ""));
     return signer != NULL;
 }
 
@@ -400,6 +433,11 @@ static void read_primary(struct bind *b, struct zone *zone, const struct node *s
                     statement->text);
     if (policy != NULL && !import__among(policy->text, "none insecure"))
         import__signed(d, zone, policy->at);
+    if (import__among(text_of(policy), "insecure"))
+        import__say(
+            d, IMPORT_HAND, policy->at,
+            "zone %s is imported unsigned: wait until its DS has left the parent and all caches",
+            statement->text);
     if (automatic != NULL && !same(automatic->text, "off"))
         import__signed(d, zone, automatic->at);
     if (reader.signed_at.file != NULL)
@@ -407,26 +445,26 @@ static void read_primary(struct bind *b, struct zone *zone, const struct node *s
     add_updates(b, zone, statement);
 }
 
-static bool read_secondary(struct bind *b, struct zone *zone, const struct node *statement)
+static void read_secondary(struct bind *b, struct zone *zone, const struct node *statement)
 {
     const struct node *list = import__get(block_of(statement), "primaries");
     const struct node *policy = setting(b, statement, "dnssec-policy");
+    const struct node *file = import__get(block_of(statement), "file");
     struct gtm_buf *lines =
         peers(b, list != NULL ? list : import__get(block_of(statement), "masters"), NULL);
 
     if (lines->len == 0) {
-        import__say(b->d, IMPORT_LOST, statement->at,
+        import__say(b->d, IMPORT_ERROR, statement->at,
                     "zone %s has no primary that gtm can ask: add it with 'primaries'",
                     statement->text);
-        gtm_map_remove(b->d->zones, zone->name);
-        return false;
+        return;
     }
     add_list(b->d, zone, "primaries", lines);
     if (policy != NULL && !import__among(policy->text, "none insecure"))
         import__signed(b->d, zone, policy->at);
-    import__once(b->d, statement->at,
-                 "a secondary zone that comes signed needs dnssec: {mode: keep} (dnssec.md)");
-    return true;
+    else
+        import__secondary(b->d, zone,
+                          file != NULL ? import__join(b->d, b->folder, file->text) : NULL);
 }
 
 static void tell_open(struct bind *b, const struct node *list)
@@ -448,7 +486,8 @@ static void read_zone(struct bind *b, const struct node *statement)
     bool primary = import__among(type, "primary master");
 
     if (name == NULL || class == NULL) {
-        import__say(b->d, IMPORT_ERROR, statement->at, "expected zone \"NAME\" { … };");
+        import__say(b->d, IMPORT_LOST, statement->at,
+                    "this zone is left out: expected zone \"NAME\" { … };");
         return;
     }
     if ((!primary && !import__among(type, "secondary slave")) ||
@@ -460,12 +499,17 @@ static void read_zone(struct bind *b, const struct node *statement)
         return;
     }
     struct zone *zone = import__zone(b->d, statement->at, name);
-    if (zone == NULL || (!primary && !read_secondary(b, zone, statement)))
+    if (zone == NULL)
         return;
     if (primary)
         read_primary(b, zone, statement);
+    else
+        read_secondary(b, zone, statement);
     add_transfers(b, zone, statement);
     tell_open(b, setting(b, statement, "allow-query"));
+    tell_open(b, setting(b, statement, "allow-query-on"));
+    if (import__confine(b->d, "zone", statement->text))
+        gtm_map_remove(b->d->zones, name);
     for (const struct node *n = inside(statement); n != NULL; n = n->next)
         if (!import__among(n->key, INHERITED " type file journal primaries masters update-policy "
                                              "inline-signing key-directory"))
@@ -477,9 +521,12 @@ static void learn(struct bind *b, const struct node *n)
 {
     bool list = import__among(n->key, "primaries masters remote-servers");
 
+    for (const struct node *o = inside(n); o != NULL && same(n->key, "server"); o = o->next)
+        if (!same(o->key, "keys"))
+            import__say(b->d, IMPORT_NOTE, o->at, "%s has no counterpart, and is left out", o->key);
     if (list || import__among(n->key, "key acl server"))
         import__put(b->d, b->named, id_of(b->d, list ? "list" : n->key, n->text), n);
-    else if (import__among(n->key, INHERITED " port match-clients"))
+    else if (import__among(n->key, INHERITED " port match-clients match-destinations"))
         import__put(b->d, b->inherited, n->key, n);
     else if (import__among(n->key, "catalog-zones response-policy dlz dyndb blackhole dns64 "
                                    "allow-new-zones forwarders allow-recursion") ||
@@ -530,7 +577,14 @@ void import__bind(struct draft *d, const char *const *args, size_t count)
         for (const struct node *n = levels[i]; n != NULL; n = n->next)
             if (i > 0 || !same(n->key, "dnssec-policy")) /* there it only defines one */
                 learn(&b, n);
+    if (import__get(block_of(import__get(top, "options")), "recursion") == NULL &&
+        import__get(block_of(view), "recursion") == NULL)
+        import__once(d, top->at,
+                     "by default BIND also resolves names for local clients, and gtm does not");
     tell_open(&b, gtm_map_get(b.inherited, "match-clients"));
+    tell_open(&b, gtm_map_get(b.inherited, "match-destinations"));
+    if (import__failed(d))
+        return;
     for (size_t i = 0; i < COUNT(levels); i++)
         for (const struct node *n = levels[i]; n != NULL; n = n->next)
             if (same(n->key, "zone"))

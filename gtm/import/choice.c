@@ -20,6 +20,9 @@ struct choice *import__server(struct draft *d, struct place at, const char *text
     struct choice *server = import__choice(d, CHOICE_SERVER, at, text);
     const char *host = import__domain(d, text, ".");
 
+    server->entry = import__entry(d, ENTRY_SERVER, at, import__textf(d, "server %s", text), NULL);
+    if (server->entry == NULL)
+        return NULL;
     server->has = import__family(text);
     if (server->has != 0) {
         server->address = text;
@@ -28,7 +31,9 @@ struct choice *import__server(struct draft *d, struct place at, const char *text
         return server;
     }
     if (host == NULL || text[strspn(text, "0123456789.")] == 0 || strchr(text, ':') != NULL) {
-        import__say(d, IMPORT_ERROR, at, "'%s' is neither an address nor a host's name", text);
+        import__say(d, IMPORT_LOST, at,
+                    "server '%.300s' is left out: it is neither an address nor a host's name",
+                    text);
         return NULL;
     }
     server->has = HAS_HOST;
@@ -63,11 +68,16 @@ void import__branch(struct draft *d, struct choice *choice, struct branch branch
     choice->has |= branch.to->has;
 }
 
-void import__route(struct draft *d, struct choice *geo, const char *match, struct choice *to)
+void import__route(struct draft *d, struct place at, struct choice *geo, const char *match,
+                   struct choice *to)
 {
     struct route *route = import__alloc(d, sizeof(*route));
 
     *route = (struct route){.match = match, .to = to};
+    route->entry =
+        import__entry(d, ENTRY_ROUTE, at, import__textf(d, "the route for %s", match), match);
+    if (route->entry == NULL)
+        return;
     *(geo->last_route != NULL ? &geo->last_route->next : &geo->routes) = route;
     geo->last_route = route;
 }
@@ -96,13 +106,17 @@ struct choice *import__both(struct draft *d, struct choice *v4, struct choice *v
     return both;
 }
 
-const char *import__monitor(struct draft *d, const char *wish, const char *keys)
+const char *import__monitor(struct draft *d, struct place at, const char *wish, const char *keys)
 {
     const char *key = import__textf(d, "monitor %s", keys), *name = gtm_map_get(d->known, key);
+    const struct entry *entry = import__entry(d, ENTRY_MONITOR, at, "the health check", key);
 
+    if (entry == NULL)
+        return NULL;
     if (name == NULL) {
         name = import__yaml(d, import__unique(d, "monitor", wish));
         import__put(d, d->known, key, name);
+        import__mark(d->monitors, entry);
         gtm_buf_addf(d->monitors, "  - {name: %s, %s}\n", name, keys);
     }
     return name;
@@ -113,6 +127,7 @@ struct zone *import__zone(struct draft *d, struct place at, const char *name)
     struct zone *zone = gtm_map_get(d->zones, name);
 
     if (zone != NULL) {
+        d->fatal = true; /* one of them may be private */
         import__say(d, IMPORT_ERROR, at, "zone %s is also in %s: import one of the two",
                     import__bare(d, name), zone->at.file);
         return NULL;

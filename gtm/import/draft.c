@@ -124,7 +124,9 @@ void import__say(struct draft *d, enum import_level level, struct place at, cons
     vsnprintf(text, sizeof(text), fmt, args);
     va_end(args);
     /* What is shared is met once for each of its users. */
-    const char *key = import__textf(d, "said %s:%u %s", at.file, at.line, text);
+    const char *key =
+        import__textf(d, "said %zu %s:%u %s", level == IMPORT_ERROR ? d->confined + 1 : 0, at.file,
+                      at.line, text);
     if (gtm_map_get(d->known, key) != NULL)
         return;
     import__put(d, d->known, key, d);
@@ -150,6 +152,26 @@ bool import__failed(const struct draft *d)
     return d->result.counts[IMPORT_ERROR] > 0;
 }
 
+static const struct import_finding *take_findings(struct draft *d, enum import_level level)
+{
+    const struct import_finding *first = d->result.findings[level];
+
+    d->result.findings[level] = d->last[level] = NULL;
+    d->result.counts[level] = 0;
+    return first;
+}
+
+bool import__confine(struct draft *d, const char *kind, const char *name)
+{
+    if (!import__failed(d) || d->fatal)
+        return d->fatal;
+    d->confined++;
+    for (const struct import_finding *f = take_findings(d, IMPORT_ERROR); f != NULL; f = f->next)
+        import__say(d, IMPORT_LOST, (struct place){f->file, f->line}, "%.700s (%s %s is left out)",
+                    f->text, kind, name);
+    return true;
+}
+
 const char *import__file(struct draft *d, struct place from, const char *path)
 {
     struct gtm_error err = {0};
@@ -157,6 +179,7 @@ const char *import__file(struct draft *d, struct place from, const char *path)
     size_t len = 0;
 
     if (++d->reads > IMPORT_READS_MAX || d->read_bytes > IMPORT_MAX_BYTES) {
+        d->fatal = true;
         import__say(d, IMPORT_ERROR, from, "more than %d files or 1 GiB are read: import in parts",
                     IMPORT_READS_MAX);
         return NULL;
@@ -255,8 +278,11 @@ void import__output(struct draft *d, const char *path, const struct gtm_buf *tex
 /* Apart from run(): without optimisation, gcc warns of a compound literal beside setjmp. */
 static void say_no_zone(struct draft *d, const char *file)
 {
-    import__say(d, IMPORT_ERROR, (struct place){file, 0},
-                "there is no zone here: gtmctl help import says what is read");
+    for (const struct import_finding *f = take_findings(d, IMPORT_LOST); f != NULL; f = f->next)
+        import__say(d, IMPORT_ERROR, (struct place){f->file, f->line}, "%s", f->text);
+    if (!import__failed(d))
+        import__say(d, IMPORT_ERROR, (struct place){file, 0},
+                    "there is no zone here: gtmctl help import says what is read");
 }
 
 static bool run(struct draft *d, enum import_source source, const char *const *args, size_t count)
@@ -274,6 +300,9 @@ static bool run(struct draft *d, enum import_source source, const char *const *a
     d->zones = import__map(d);
     d->known = import__map(d);
     d->taken = import__map(d);
+    d->marks = import__map(d);
+    d->secured = import__map(d);
+    d->report = import__buf(d);
     d->regions = import__map(d);
     d->keys = import__buf(d);
     d->monitors = import__buf(d);
@@ -281,23 +310,26 @@ static bool run(struct draft *d, enum import_source source, const char *const *a
     d->policies = import__buf(d);
     d->scratch = import__buf(d);
     sources[source].read(d, args, count);
-    if (!import__failed(d) && gtm_map_count(d->zones) == 0)
-        say_no_zone(d, args[0]);
     if (!import__failed(d))
         import__write(d, sources[source].name);
+    if (!import__failed(d) && d->result.zones == 0)
+        say_no_zone(d, args[0]);
     if (import__failed(d))
         d->result.outputs = NULL;
     return true;
 }
 
 struct import_result *import_read(enum import_source source, const char *const *args, size_t count,
-                                  const struct import_files *files)
+                                  const struct import_files *files, struct gtm_map *refused)
 {
     struct draft *d = gtm_calloc(1, sizeof(*d));
 
     if (d == NULL)
         return NULL;
     d->files = files;
+    d->refused = refused;
+    d->source = source;
+    d->first_path = args[0];
     if (run(d, source, args, count))
         return &d->result;
     import_free(&d->result);

@@ -20,6 +20,19 @@ struct place {
     unsigned line;
 };
 
+/* A part of the source that can be left out by itself. */
+struct entry;
+enum entry_kind {
+    ENTRY_RECORD,
+    ENTRY_SERVER,
+    ENTRY_MONITOR,
+    ENTRY_ROUTE,
+    ENTRY_KEY,
+    ENTRY_RULE,
+    ENTRY_NAME,
+    ENTRY_ZONE
+};
+
 /* What vscf, named.conf and Lua are parsed into. */
 enum node_kind { NODE_TEXT, NODE_LIST, NODE_HASH, NODE_CALL };
 struct node {
@@ -55,6 +68,7 @@ struct branch {
 struct route {
     const char *match; /* YAML, without the braces */
     struct choice *to; /* an ORDER of branches of the GEO, or a NEAR */
+    const struct entry *entry;
     struct route *next;
 };
 struct choice {
@@ -63,6 +77,7 @@ struct choice {
     const char *label;
     unsigned has, answers;      /* ALL: at most so many; 0 = no limit */
     const char *address, *host; /* SERVER; with both, the address is only checked */
+    const struct entry *entry;  /* SERVER */
     struct checks checks;
     struct branch *branches;
     size_t count, cap;
@@ -86,7 +101,7 @@ struct zone {
     struct gtm_buf *text; /* NULL: it has primaries */
     struct gtm_buf *keys; /* lines of YAML */
     struct gtm_map *names;
-    bool sign;
+    bool sign, keep; /* keep: the signatures of its primary */
 };
 
 struct draft {
@@ -97,8 +112,14 @@ struct draft {
     struct owned *owned;
     char *room;
     size_t room_bytes, reads, read_bytes, policies_count;
-    struct gtm_map *zones, *regions, *known, *taken;
-    struct gtm_buf *keys, *monitors, *pools, *policies, *scratch;
+    struct gtm_map *zones, *regions, *known, *taken, *refused, *marks;
+    struct gtm_map *secured;     /* the places of DS records, by their owners */
+    const struct entry *writing; /* whose pools and policies are being written */
+    const char *first_path;
+    enum import_source source;
+    size_t confined;
+    bool fatal; /* an error is not that of one entry */
+    struct gtm_buf *keys, *monitors, *pools, *policies, *scratch, *report;
 };
 
 static inline bool same(const char *a, const char *b)
@@ -121,6 +142,9 @@ void import__say(struct draft *d, enum import_level level, struct place at, cons
 /* A note that holds for many places, at the first of them. */
 void import__once(struct draft *d, struct place at, const char *text);
 bool import__failed(const struct draft *d);
+/* Ends the reading of a zone or name. True: there were errors, and the caller must leave it out.
+ * Unless one was fatal, they have become findings of the level `lost`. */
+bool import__confine(struct draft *d, const char *kind, const char *name);
 /* Clean text; NULL after an error at `from`. */
 const char *import__file(struct draft *d, struct place from, const char *path);
 const char *import__join(struct draft *d, const char *folder, const char *path);
@@ -134,10 +158,24 @@ struct node *import__node(struct draft *d, struct node *parent, enum node_kind k
 const struct node *import__get(const struct node *hash, const char *key); /* NULL is fine */
 void import__output(struct draft *d, const char *path, const struct gtm_buf *text, bool secret);
 
+/* entries.c. `what` names the entry in findings. It is known again by its place and `what`, or by
+ * `id` if that is given. NULL: the validator has refused it, which was said. */
+const struct entry *import__entry(struct draft *d, enum entry_kind kind, struct place at,
+                                  const char *what, const char *id);
+/* The lines that follow belong to this entry; NULL: to the whole file. A text with marks is no C
+ * string: it is only for the next two functions. */
+void import__mark(struct gtm_buf *out, const struct entry *entry);
+void import__append(struct draft *d, struct gtm_buf *out, const struct gtm_buf *text);
+void import__marked_output(struct draft *d, const char *path, struct gtm_buf *text,
+                           const struct entry *whole);
+
 /* words.c */
 const char *import__yaml(struct draft *d, const char *text);
 const char *import__printable(struct draft *d, const char *text);
 const char *import__lower(struct draft *d, const char *text);
+const char *import__upper(struct draft *d, const char *text);
+/* The path of an HTTP check as YAML: with its slash, percent-encoded, without a fragment. */
+const char *import__path(struct draft *d, struct place at, const char *path);
 /* A name of an object that no other of this kind has. */
 const char *import__unique(struct draft *d, const char *kind, const char *wish);
 bool import__among(const char *word, const char *words); /* words: between blanks */
@@ -155,16 +193,17 @@ const char *import__relative(struct draft *d, const char *domain, const char *zo
 /* choice.c */
 struct choice *import__choice(struct draft *d, enum choice_kind kind, struct place at,
                               const char *label);
-/* An address or a host. NULL after an error. */
+/* An address or a host. NULL: it is left out, which was said. */
 struct choice *import__server(struct draft *d, struct place at, const char *text,
                               struct checks checks);
 /* One whose `to` is NULL is left out. `to` must be complete. */
 void import__branch(struct draft *d, struct choice *choice, struct branch branch);
-void import__route(struct draft *d, struct choice *geo, const char *match, struct choice *to);
+void import__route(struct draft *d, struct place at, struct choice *geo, const char *match,
+                   struct choice *to);
 /* One choice of those for IPv4 and IPv6; either may be NULL. */
 struct choice *import__both(struct draft *d, struct choice *v4, struct choice *v6);
-/* Equal `keys` (YAML, without braces) share a monitor. Returns its name. */
-const char *import__monitor(struct draft *d, const char *wish, const char *keys);
+/* Equal `keys` (YAML, without braces) share a monitor. Returns its name, or NULL as above. */
+const char *import__monitor(struct draft *d, struct place at, const char *wish, const char *keys);
 /* NULL after an error. */
 struct zone *import__zone(struct draft *d, struct place at, const char *name);
 void import__name(struct draft *d, struct zone *zone, const char *domain, struct name name);
@@ -173,6 +212,7 @@ void import__name(struct draft *d, struct zone *zone, const char *domain, struct
 const char *import__policy(struct draft *d, struct choice *choice);
 /* write.c */
 void import__write(struct draft *d, const char *source);
+void import__report(struct draft *d); /* fills IMPORT.txt */
 
 /* --- zone_text.c: copies a zone file with its comments and what it includes. */
 struct record {
@@ -195,9 +235,15 @@ struct zone_reader {
 };
 void import__zone_text(struct draft *d, struct zone_reader *reader, struct place from,
                        const char *path, const char *origin);
-void import__signed(struct draft *d, struct zone *zone, struct place at);
 /* Appends a text without the escapes of RFC 1035 5.1; false: a wrong one, or a NUL. */
 bool import__unescape(struct gtm_buf *out, const char *text, size_t len);
+
+/* signed.c. The source signs this zone. */
+void import__signed(struct draft *d, struct zone *zone, struct place at);
+/* A DS record tells that the zone `owner` is signed. */
+void import__secured(struct draft *d, const char *owner, struct place at);
+/* copy: the file in which BIND keeps a secondary zone, or NULL. */
+void import__secondary(struct draft *d, struct zone *zone, const char *copy);
 
 /* The readers. */
 void import__gdnsd(struct draft *d, const char *const *args, size_t count);

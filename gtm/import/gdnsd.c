@@ -21,7 +21,7 @@ struct resource {
     const char *plugin;
     const struct node *node, *top, *list;
     struct choice *choice, *sites;
-    bool done;
+    bool used, done;
 };
 
 static struct choice *build(struct gdnsd *g, const char *plugin, const struct scope *s,
@@ -48,6 +48,13 @@ static bool is_on(const struct node *node)
     return node != NULL && import__among(node->text, "true");
 }
 
+/* A server or resource may bear the name of another plugin's setting. */
+static bool is_setting(const struct node *n)
+{
+    return import__among(n->key, SETTINGS) && n->kind != NODE_HASH &&
+           import__family(n->first != NULL ? n->first->text : n->text) == 0;
+}
+
 static unsigned number(struct draft *d, const struct node *hash, const char *key, unsigned value)
 {
     const struct node *node = import__get(hash, key);
@@ -65,17 +72,27 @@ static void add_http(struct draft *d, struct gtm_buf *out, const struct node *ty
 
     gtm_buf_addf(out, "kind: http, port: %u", number(d, type, "port", 80));
     if (path != NULL)
-        gtm_buf_addf(out, ", path: %s", import__yaml(d, path->text));
+        gtm_buf_addf(out, ", path: %s", import__path(d, path->at, path->text));
     if (host != NULL)
         gtm_buf_addf(out, ", host: %s", import__yaml(d, host->text));
     gtm_buf_adds(out, ", expect: {status: [");
-    for (const struct node *c = first_of(codes); c != NULL; c = next_of(codes, c), before = ", ") {
+    for (const struct node *c = first_of(codes); c != NULL; c = next_of(codes, c)) {
         unsigned code = 0;
-        if (!import__number(c->text, 599, &code))
-            import__say(d, IMPORT_ERROR, c->at, "ok_codes: expected a status such as 200");
+        if (!import__number(c->text, 599, &code) || code < 100) {
+            import__say(d, IMPORT_HAND, c->at,
+                        "ok_codes: %.20s is left out, so a server that answers with it is down. "
+                        "gtm takes a status from 100 to 599",
+                        c->text);
+            continue;
+        }
         gtm_buf_addf(out, "%s%u", before, code);
+        before = ", ";
     }
-    gtm_buf_adds(out, *before != 0 ? "]}" : "200]}");
+    gtm_buf_adds(out, codes != NULL ? "]}" : "200]}");
+    if (host == NULL)
+        import__once(d, type->at,
+                     "without vhost gdnsd sends no Host header, and gtm sends the server's "
+                     "address: set the monitor's 'host' if that reaches another site");
 }
 
 static const char *monitor(struct draft *d, const struct node *type)
@@ -112,7 +129,7 @@ static const char *monitor(struct draft *d, const struct node *type)
                                    "down_thresh up_thresh ok_thresh"))
             import__say(d, IMPORT_HAND, n->at, "'%s' has no counterpart, and is left out", n->key);
     import__once(d, type->at, "gtm counts failures in a row, so ok_thresh has no counterpart");
-    return import__monitor(d, type->key, import__str(d, out));
+    return import__monitor(d, type->at, type->key, import__str(d, out));
 }
 
 static struct checks checks_of(struct gdnsd *g, const struct scope *s)
@@ -131,7 +148,8 @@ static struct checks checks_of(struct gdnsd *g, const struct scope *s)
             import__say(g->d, IMPORT_ERROR, n->at, "there is no service type '%s'", n->text);
         if (name != NULL && checks.monitors == NULL)
             checks.monitors = name;
-        else if (name != NULL && !same(name, checks.monitors))
+        else if (name != NULL && strstr(import__textf(g->d, " %s,", checks.monitors),
+                                        import__textf(g->d, " %s,", name)) == NULL)
             checks.monitors = import__textf(g->d, "%s, %s", checks.monitors, name);
     }
     return checks;
@@ -188,7 +206,7 @@ static struct choice *multifo(struct gdnsd *g, const struct scope *s, const char
     }
     for (const struct node *n = hash ? s->node->first : first_of(s->node); n != NULL;
          n = next_of(s->node, n))
-        if (!hash || !import__among(n->key, SETTINGS))
+        if (!hash || !is_setting(n))
             import__branch(g->d, set,
                            (struct branch){.to = import__server(g->d, n->at, n->text, checks),
                                            .label = hash ? n->key : NULL,
@@ -206,7 +224,7 @@ static struct choice *weighted(struct gdnsd *g, const struct scope *s, const cha
 
     for (const struct node *n = s->node->first; n != NULL; n = n->next) {
         struct branch b = {.label = n->key};
-        if (import__among(n->key, SETTINGS))
+        if (is_setting(n))
             continue;
         if (n->kind == NODE_HASH && !group) {
             grouped = true;
@@ -262,8 +280,11 @@ static struct choice *refer(struct gdnsd *g, struct place at, const char *text)
     if (r != NULL && !r->done) {
         const struct scope top = {r->top, NULL}, list = {r->list, &top}, own = {r->node, &list};
         r->choice = build(g, r->plugin, &own, r->node->key, &r->sites);
-        r->done = true;
+        r->used = true;
+        r->done = !import__failed(g->d); /* else its next user is told, too */
     }
+    if (import__failed(g->d))
+        return NULL;
     if (r != NULL && text[len] == 0)
         return r->choice;
     for (size_t i = 0; r != NULL && r->sites != NULL && i < r->sites->count; i++)
@@ -300,9 +321,14 @@ static struct choice *meta(struct gdnsd *g, bool geoip, const struct scope *s, c
         return NULL;
     }
     for (const struct node *n = s->node->first; n != NULL; n = n->next)
-        if (!import__among(n->key, SETTINGS " dcmap map datacenters"))
+        if (!import__among(n->key, SETTINGS " dcmap map datacenters skip_first"))
             import__say(g->d, IMPORT_HAND, n->at, "'%s' has no counterpart, and is left out",
                         n->key);
+    if (is_on(setting(g, s, "skip_first")))
+        import__say(g->d, IMPORT_HAND, s->node->at,
+                    "%s: skip_first has no counterpart, so clients get their first datacenter: "
+                    "take it out of each list of regions",
+                    label);
     for (const struct node *dc = first_of(all); dc != NULL; dc = next_of(all, dc)) {
         const struct scope own = {import__get(dcmap, dc->text), s};
         const char *site = import__textf(g->d, "%s-%s", label, dc->text);
@@ -312,6 +338,10 @@ static struct choice *meta(struct gdnsd *g, bool geoip, const struct scope *s, c
         else if (!is_on(setting(g, s, "undefined_datacenters_ok")))
             import__say(g->d, IMPORT_ERROR, dcmap->at, "%s has no datacenter %s", label, dc->text);
     }
+    if ((sites->has & (HAS_ADDRESS | HAS_CHECKS)) == (HAS_ADDRESS | HAS_CHECKS))
+        import__once(g->d, s->node->at,
+                     "gdnsd leaves a datacenter when either its IPv4 or its IPv6 servers are down; "
+                     "gtm goes on using the family that is up");
     if (ret_sites != NULL)
         *ret_sites = sites;
     return map != NULL ? gdnsd__map(g, sites, map) : gdnsd__order(g->d, sites, all);
@@ -353,9 +383,15 @@ static bool take_record(struct draft *d, void *ctx, const struct record *rec)
 {
     struct gdnsd *g = ctx;
 
+    if (strncmp(rec->owner, "_acme-challenge.", 16) == 0 && same(rec->type, "TXT"))
+        import__once(d, rec->at,
+                     "TXT records at _acme-challenge keep their TTL, where gdnsd uses "
+                     "acme_challenge_dns_ttl. In place of gdnsdctl acme-dns-01, see records.md");
     if (!import__among(rec->type, "DYNA DYNC"))
         return false;
     struct choice *c = refer(g, rec->at, rec->words[0]);
+    if (import__confine(d, "the name", rec->owner))
+        return true;
     if (c == NULL) {
         import__say(d, IMPORT_LOST, rec->at, "%s (%s): write records or a policy for it",
                     rec->owner, rec->words[0]);
@@ -380,7 +416,7 @@ static void read_zone(struct gdnsd *g, struct zone_reader reader, const char *pa
         *p = '/';
     reader.zone = import__domain(g->d, same(file, "ROOT_ZONE") ? "." : file, ".");
     if (reader.zone == NULL) {
-        import__say(g->d, IMPORT_ERROR, at, "the name of this file is no zone's: move it away");
+        import__say(g->d, IMPORT_LOST, at, "this file is left out: its name is not that of a zone");
         return;
     }
     g->zone = import__zone(g->d, at, reader.zone);
@@ -388,7 +424,9 @@ static void read_zone(struct gdnsd *g, struct zone_reader reader, const char *pa
         return;
     import__zone_text(g->d, &reader, at, path, reader.zone);
     g->zone->text = reader.out;
-    if (reader.signed_at.file != NULL)
+    if (import__confine(g->d, "zone", file))
+        gtm_map_remove(g->d->zones, reader.zone);
+    else if (reader.signed_at.file != NULL)
         import__signed(g->d, g->zone, reader.signed_at);
 }
 
@@ -398,7 +436,7 @@ static void list_resources(struct gdnsd *g, const struct node *plugin)
     const struct node *list = nested ? import__get(plugin, "resources") : plugin;
 
     for (const struct node *n = list != NULL ? list->first : NULL; n != NULL; n = n->next) {
-        if (import__among(n->key, SETTINGS))
+        if (is_setting(n))
             continue;
         struct resource *r = import__alloc(g->d, sizeof(*r));
         const char *key = import__textf(g->d, "%s!%s", plugin->key, n->key);
@@ -425,7 +463,7 @@ static void tell_rest(struct gdnsd *g, const struct node *options)
                         n->key);
     while (gtm_map_next(g->resources, &it, &key, &value)) {
         const struct resource *r = value;
-        if (!r->done)
+        if (!r->used)
             import__say(g->d, IMPORT_NOTE, r->node->at, "no zone uses %s: it is left out", key);
         else
             import__once(g->d, r->node->at,

@@ -4,6 +4,7 @@
  * first. See gdnsd_int.h.
  */
 #include "gtm/import/gdnsd_int.h"
+#include "gtm/model/location.h"
 
 #include <math.h>
 #include <stdlib.h>
@@ -67,7 +68,7 @@ static void add_route(struct mapping *m, const char *match, const struct node *l
     struct choice *to = list != NULL ? target(m, list) : NULL;
 
     if (to != NULL)
-        import__route(m->d, m->geo, match, to);
+        import__route(m->d, list->at, m->geo, match, to);
 }
 
 static int longest_first(const void *left, const void *right)
@@ -95,7 +96,7 @@ static void add_nets(struct mapping *m, const struct node *hash)
         if (nets[count].text != NULL)
             count++;
         else
-            import__say(m->d, IMPORT_ERROR, n->at, "'%s' is no network", n->key);
+            import__say(m->d, IMPORT_HAND, n->at, "'%s' is no network, and is left out", n->key);
     }
     qsort(nets, count, sizeof(*nets), longest_first);
     for (size_t i = 0; i < count; i++) {
@@ -107,9 +108,24 @@ static void add_nets(struct mapping *m, const struct node *hash)
     }
 }
 
-/* level: 0 for continents, 1 for countries, 2 for what lies in `country`. */
+/* gdnsd looks for a country only under the continent that the database gives for the client. */
+static const char *within(struct draft *d, const struct node *n, const char *continent)
+{
+    const struct gtm_country *country = gtm_country_find(import__upper(d, n->key));
+
+    if (country == NULL || import__among(continent, country->continent))
+        return "";
+    import__say(
+        d, IMPORT_NOTE, n->at,
+        "%s usually counts as part of %s, so this entry under %s may match nobody, as in gdnsd",
+        country->name, country->continent, continent);
+    return import__textf(d, "continent: [%s], ", import__yaml(d, continent));
+}
+
+/* level: 0 for continents, 1 for countries, 2 for what lies in a country. above: the key of `hash`;
+ * also: more conditions. */
 static void add_places(struct mapping *m, const struct node *hash, unsigned level,
-                       const char *country)
+                       const char *above, const char *also)
 {
     static const char *const keys[] = {"continent", "country", "subdivision"};
 
@@ -124,10 +140,15 @@ static void add_places(struct mapping *m, const struct node *hash, unsigned leve
                         n->key);
             continue;
         }
-        const char *code = level == 2 ? import__textf(m->d, "%s-%s", country, n->key) : n->key;
+        const char *code = level == 2 ? import__textf(m->d, "%s-%s", above, n->key) : n->key;
+        const char *more = level == 1 ? within(m->d, n, above) : also;
+        if (level == 2)
+            import__once(m->d, n->at,
+                         "gtm matches only the largest subdivision of a client's place, such as a "
+                         "state; gdnsd also matches smaller ones");
         if (n->kind == NODE_HASH)
-            add_places(m, n, level + 1, n->key);
-        add_route(m, import__textf(m->d, "%s: [%s]", keys[level], import__yaml(m->d, code)),
+            add_places(m, n, level + 1, n->key, more);
+        add_route(m, import__textf(m->d, "%s%s: [%s]", more, keys[level], import__yaml(m->d, code)),
                   n->kind == NODE_HASH ? import__get(n, "default") : n);
     }
 }
@@ -176,6 +197,9 @@ struct choice *gdnsd__map(struct gdnsd *g, struct choice *sites, const struct no
         else if (!import__among(n->key, "datacenters nets map auto_dc_coords") &&
                  !import__among(n->text, "false"))
             import__say(d, IMPORT_HAND, n->at, "'%s' has no counterpart, and is left out", n->key);
+    if (m.near != NULL && m.near->count > 3 && import__get(map, "auto_dc_limit") == NULL)
+        import__say(d, IMPORT_NOTE, map->at,
+                    "gdnsd tries only the three nearest datacenters, and gtm tries all");
     if (nets != NULL && nets->kind == NODE_TEXT) {
         import__say(d, IMPORT_NOTE, nets->at, "%s is copied into routes, and not watched",
                     nets->text);
@@ -185,7 +209,7 @@ struct choice *gdnsd__map(struct gdnsd *g, struct choice *sites, const struct no
     if (nets != NULL)
         add_nets(&m, nets);
     if (places != NULL)
-        add_places(&m, places, 0, "");
+        add_places(&m, places, 0, "", "");
     sites->otherwise = otherwise != NULL ? target(&m, otherwise) : m.near;
     if (sites->otherwise == NULL)
         sites->otherwise = gdnsd__order(d, sites, import__get(map, "datacenters"));

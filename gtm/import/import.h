@@ -8,6 +8,8 @@
 #define GTM_IMPORT_IMPORT_H
 
 #include "gtm/base/buf.h"
+#include "gtm/base/diag.h"
+#include "gtm/base/map.h"
 
 #define IMPORT_FILE_MAX_BYTES (256u << 20)
 #define IMPORT_MAX_BYTES      (1u << 30) /* of all files that are read */
@@ -28,7 +30,7 @@ struct import_files {
 
 enum import_level {
     IMPORT_ERROR, /* there is no result */
-    IMPORT_LOST,  /* a name or a zone that the source answers is not in the result */
+    IMPORT_LOST,  /* a record, server, name or zone that the source answers is missing */
     IMPORT_HAND,  /* the result needs a hand before it serves */
     IMPORT_NOTE,  /* it behaves differently, or was left out and needs nothing */
     IMPORT_LEVELS
@@ -51,14 +53,24 @@ struct import_output {
 struct import_result {
     struct import_finding *findings[IMPORT_LEVELS];
     size_t counts[IMPORT_LEVELS];
-    struct import_output *outputs; /* none after an error */
+    struct import_output *outputs; /* none after an error; the first is IMPORT.txt */
     size_t zones, names;
 };
 
 /* args: of gdnsd its folder or config; of BIND named.conf and maybe a view; else files and folders;
- * at least one. NULL: out of memory. The outputs have not been validated. */
+ * at least one. refused: the entries to leave out; empty at first, filled by import_review, and
+ * freed by the caller with gtm_free for its values. NULL: out of memory. */
 struct import_result *import_read(enum import_source source, const char *const *args, size_t count,
-                                  const struct import_files *files);
+                                  const struct import_files *files, struct gtm_map *refused);
+
+enum import_verdict {
+    IMPORT_VALID,   /* warnings have become notes, and IMPORT.txt is filled */
+    IMPORT_AGAIN,   /* entries were added to `refused`: read again */
+    IMPORT_INVALID, /* no single entry is at fault; the result has the errors */
+    IMPORT_NO_MEMORY
+};
+/* Takes what the validator has found in the outputs. */
+enum import_verdict import_review(struct import_result *result, const struct gtm_diags *diags);
 void import_free(struct import_result *result);
 
 #endif

@@ -92,6 +92,7 @@ static void add_endpoint(struct draft *d, const char *pool, const char *in, stru
 {
     const struct choice *server = simplest(b.to);
 
+    import__mark(d->pools, server->entry);
     gtm_buf_addf(d->pools, "      - {name: %s, region: %s",
                  import__yaml(d, import__unique(d, import__textf(d, "in %s", pool), b.label)), in);
     if (server->address != NULL)
@@ -126,6 +127,7 @@ static const char *pool_of(struct draft *d, struct choice *c, const struct shape
     if (c->pool != NULL)
         return c->pool;
     c->pool = import__yaml(d, import__unique(d, "pool", c->label));
+    import__mark(d->pools, d->writing);
     gtm_buf_addf(d->pools, "  - name: %s\n", c->pool);
     if (checks->monitors != NULL)
         gtm_buf_addf(d->pools, "    monitors: [%s]\n", checks->monitors);
@@ -150,7 +152,7 @@ static void add_regions(struct draft *d, struct gtm_buf *out, const struct choic
 static void add_routes(struct draft *d, struct gtm_buf *out, struct choice *geo, bool flat,
                        unsigned depth)
 {
-    struct route rest = {.match = EVERYBODY, .to = geo->otherwise};
+    struct route rest = {.match = EVERYBODY, .to = geo->otherwise, .entry = d->writing};
     bool rest_is_route = !flat || rest.to->kind != CHOICE_ORDER;
 
     if (geo->routes != NULL || rest_is_route)
@@ -160,6 +162,7 @@ static void add_routes(struct draft *d, struct gtm_buf *out, struct choice *geo,
         next = r->next;
         if (r == &rest && !rest_is_route)
             break;
+        import__mark(out, r->entry);
         gtm_buf_addf(out, "      - {match: {%s}, ", r->match);
         if (flat && r->to->kind == CHOICE_ORDER) {
             gtm_buf_adds(out, "regions: ");
@@ -169,6 +172,7 @@ static void add_routes(struct draft *d, struct gtm_buf *out, struct choice *geo,
         }
         gtm_buf_adds(out, "}\n");
     }
+    import__mark(out, d->writing);
     if (flat) {
         gtm_buf_adds(out, "    default: ");
         add_regions(d, out, geo->otherwise);
@@ -260,7 +264,8 @@ static struct choice *by_continent(struct draft *d, struct choice *near)
                 b[j - 1] = near->branches[i];
             }
         }
-        import__route(d, geo, import__textf(d, "continent: [%s]", continents[k].code), order);
+        import__route(d, near->at, geo, import__textf(d, "continent: [%s]", continents[k].code),
+                      order);
     }
     return geo;
 }
@@ -286,6 +291,7 @@ static const char *write_policy(struct draft *d, struct choice *c, const char *b
     struct shape shape;
 
     d->policies_count++;
+    import__mark(out, d->writing);
     gtm_buf_addf(out, "  - name: %s   # %s:%u\n", name,
                  import__printable(d, import__base(c->at.file)), c->at.line);
     if (is_flat(c, &shape)) {
@@ -298,7 +304,7 @@ static const char *write_policy(struct draft *d, struct choice *c, const char *b
     }
     if (backup != NULL)
         gtm_buf_addf(out, "    all_down: backup\n    backup: {policy: %s}\n", backup);
-    gtm_buf_adds(d->policies, import__str(d, out));
+    import__append(d, d->policies, out);
     gtm_buf_fini(out);
     return name;
 }
@@ -313,10 +319,11 @@ static const char *lower(struct draft *d, struct choice *c, const char *backup, 
         c->label = label;
     if (backup == NULL && c->policy != NULL)
         return c->policy;
-    if (depth > IMPORT_DEPTH_MAX || d->policies_count >= GTM_POLICIES_MAX)
+    if (depth > IMPORT_DEPTH_MAX)
+        return "nested-too-deep"; /* there is no such policy, so the validator refuses this name */
+    if (d->policies_count >= GTM_POLICIES_MAX)
         import__say(d, IMPORT_ERROR, c->at,
-                    "%s needs more policies, or deeper ones, than gtm takes: import in parts",
-                    c->label);
+                    "%s needs more policies than gtm takes: import in parts", c->label);
     if (import__failed(d))
         return "none";
     if (c->kind == CHOICE_ORDER && !is_flat(c, &shape)) {

@@ -3,8 +3,7 @@
  * Reads zones of PowerDNS, with their LUA and ALIAS records. See draft_int.h.
  */
 #include "gtm/import/syntax_int.h"
-
-#include <ctype.h>
+#include "gtm/model/location.h"
 
 #define BY_CHANCE                                                                                  \
     "%s: pickclosest needs to know where servers are, so for now they answer by chance. Put each " \
@@ -24,6 +23,8 @@ struct pending {
     struct pending *next;
 };
 struct reading {
+    struct zone *zone; /* NULL: it is left out */
+    struct reading *next;
     struct pending *first, *last;
     struct gtm_map *fixed; /* "OWNER HAS" of plain A and AAAA records */
 };
@@ -74,25 +75,42 @@ static const char *option(const struct node *options, const char *key, const cha
     return n != NULL ? n->text : otherwise;
 }
 
+/* PowerDNS follows redirects and searches the whole page; gtm does neither. */
+static const char *expected(struct lua *l, unsigned status, const char *body)
+{
+    if (body != NULL) {
+        import__say(l->d, IMPORT_HAND, l->at,
+                    "%s: a healthy server counts as down if its page redirects, or has the text of "
+                    "stringmatch beyond the first 64 KiB. Check both, and change the monitor's "
+                    "'path' if need be",
+                    l->label);
+        return import__textf(l->d, "status: [%u], body: %s", status, import__yaml(l->d, body));
+    }
+    import__say(l->d, IMPORT_NOTE, l->at,
+                "%s: a redirect counts as healthy, whereas PowerDNS follows it. If the page "
+                "redirects, put its target into the monitor's 'path'",
+                l->label);
+    return import__textf(l->d, "status: [%u, 301, 302, 303, 307, 308]", status);
+}
+
 static const char *url_keys(struct lua *l, const char *url, const struct node *options)
 {
     bool tls = strncmp(url, "https://", 8) == 0;
     const char *body = option(options, "stringmatch", NULL);
-    unsigned port = tls ? 443 : 80;
+    unsigned port = tls ? 443 : 80, status;
 
-    if (!tls && strncmp(url, "http://", 7) != 0)
+    if ((!tls && strncmp(url, "http://", 7) != 0) ||
+        !import__number(option(options, "httpcode", "200"), 599, &status))
         return NULL;
-    const char *rest = url + (tls ? 8 : 7), *path = rest + strcspn(rest, "/?");
+    const char *rest = url + (tls ? 8 : 7), *path = rest + strcspn(rest, "/?#");
     char *host = import__copy(l->d, rest, (size_t)(path - rest)), *colon = strchr(host, ':');
     if (strpbrk(host, "@[") != NULL || (colon != NULL && !import__number(colon + 1, 65535, &port)))
         return NULL;
     host[strcspn(host, ":")] = 0;
-    return import__textf(
-        l->d, "kind: %s, port: %u, host: %s, path: %s%s, expect: {status: [200]%s%s}",
-        tls ? "https" : "http", port, import__yaml(l->d, host),
-        import__yaml(l->d, import__textf(l->d, "%s%s", *path == '/' ? "" : "/", path)),
-        tls ? ", tls: {insecure: true}" : "", body != NULL ? ", body: " : "",
-        body != NULL ? import__yaml(l->d, body) : "");
+    return import__textf(l->d, "kind: %s, port: %u, host: %s, path: %s%s, expect: {%s}",
+                         tls ? "https" : "http", port, import__yaml(l->d, host),
+                         import__path(l->d, l->at, path), tls ? ", tls: {insecure: true}" : "",
+                         expected(l, status, body));
 }
 
 static const char *monitor(struct lua *l, const struct node *call, const struct node *options)
@@ -107,16 +125,31 @@ static const char *monitor(struct lua *l, const struct node *call, const struct 
         keys = import__textf(l->d, "kind: tcp, port: %u", port);
     if (keys == NULL || !import__number(option(options, "timeout", "2"), 60, &timeout_s) ||
         !import__number(option(options, "interval", "5"), 3600, &interval_s) ||
-        !import__number(option(options, "minimumFailures", "1"), 100, &fall))
+        !import__number(option(options, "minimumFailures", "1"), 100, &fall)) {
+        import__say(l->d, IMPORT_HAND, l->at,
+                    "%s: the port, URL or options of the health check are not understood, so its "
+                    "servers count as up until you add a monitor",
+                    l->label);
         return NULL;
+    }
+    if (timeout_s > interval_s)
+        import__say(l->d, IMPORT_NOTE, l->at, "%s is checked every %u s, since that is its timeout",
+                    l->label, timeout_s);
+    if (!same(option(options, "selector", "random"), option(options, "backupSelector", "random")))
+        import__say(l->d, IMPORT_NOTE, l->at,
+                    "%s: when all servers are down, gtm answers as if all were up, and PowerDNS by "
+                    "its backupSelector '%s'. See 'all_down' in steering.md",
+                    l->label, option(options, "backupSelector", "random"));
     for (const struct node *n = options != NULL ? options->first : NULL; n != NULL; n = n->next)
-        if (!import__among(n->key, "selector stringmatch timeout interval minimumFailures"))
-            import__say(l->d, same(n->key, "backupSelector") ? IMPORT_NOTE : IMPORT_HAND, l->at,
+        if (!import__among(
+                n->key,
+                "selector backupSelector httpcode stringmatch timeout interval minimumFailures"))
+            import__say(l->d, IMPORT_HAND, l->at,
                         "%s: the option %s has no counterpart, and is left out", l->label, n->key);
-    return import__monitor(l->d, url ? "web" : import__textf(l->d, "port-%s", first),
+    return import__monitor(l->d, l->at, url ? "web" : import__textf(l->d, "port-%s", first),
                            import__textf(l->d, "%s, interval: %us, timeout: %us, fall: %u, rise: 1",
                                          keys, interval_s > timeout_s ? interval_s : timeout_s,
-                                         timeout_s, fall));
+                                         timeout_s, fall > 0 ? fall : 1));
 }
 
 /* ifportup and ifurlup */
@@ -129,9 +162,9 @@ static struct choice *checked(struct lua *l, const struct node *call)
                             : same(selector, "hashed") ? CHOICE_STICKY
                                                        : CHOICE_ONE;
 
-    if (checks.monitors == NULL || list == NULL ||
+    if (list == NULL || (options != NULL && options->kind != NODE_LIST) ||
         !import__among(selector, "random all hashed pickclosest"))
-        return refuse(l, "its port, URL or options are not understood");
+        return refuse(l, "its servers or options are not understood");
     if (same(selector, "pickclosest"))
         import__say(l->d, IMPORT_HAND, l->at, BY_CHANCE, l->label);
     if (list->first == NULL || list->first->kind != NODE_LIST)
@@ -160,9 +193,14 @@ static const char *match(struct lua *l, const char *function, const struct node 
         return NULL;
     for (const struct node *n = values->kind == NODE_LIST ? values->first : values; n != NULL;
          n = n != values ? n->next : NULL) {
-        char *code = import__textf(l->d, "%s", n->text);
-        for (char *p = code; *p != 0; p++)
-            *p = (char)toupper((unsigned char)*p);
+        const char *code = import__upper(l->d, n->text);
+        /* If no other is left, the validator refuses the route. */
+        if (same(key, "country") && n->kind == NODE_TEXT && gtm_country_find(code) == NULL &&
+            n != values && (n->next != NULL || out->len > 0)) {
+            import__say(l->d, IMPORT_HAND, l->at,
+                        "%s: '%s' is no country of ISO 3166, and is left out", l->label, n->text);
+            continue;
+        }
         const char *text = same(key, "networks") ? import__network(l->d, n->text, &number)
                            : !same(key, "asn")   ? import__yaml(l->d, code)
                            : import__number(code, UINT32_MAX, &number) ? code
@@ -183,8 +221,13 @@ static void add_case(struct lua *l, struct choice *geo, const char *condition, s
     import__branch(l->d, geo, b);
     import__branch(l->d, order, b);
     if (condition != NULL)
-        import__route(l->d, geo, condition, order);
+        import__route(l->d, l->at, geo, condition, order);
     geo->otherwise = order;
+    if (to == NULL)
+        refuse(l, "a case has no server left");
+    import__once(l->d, l->at,
+                 "gtm steers by the client's subnet (ECS) where a resolver sends it, PowerDNS only "
+                 "with edns-subnet-processing. Places come from geo.databases of the node file");
     if (to != NULL && (to->has & HAS_CHECKS) != 0)
         import__once(l->d, l->at,
                      "when all servers of a client's case are down, gtm takes those of another; "
@@ -210,6 +253,10 @@ static struct choice *view(struct lua *l, const struct node *cases)
                     "%s: clients that are in none of the networks get the last case, where "
                     "PowerDNS gives them nothing. See that it is no secret",
                     l->label);
+    else if (strstr(condition, "::/0") == NULL)
+        import__once(l->d, l->at,
+                     "IPv6 clients that are in no network of a view get its last case, where "
+                     "PowerDNS gives them nothing");
     return geo;
 }
 
@@ -274,6 +321,10 @@ static struct choice *lua_record(struct draft *d, const struct record *rec)
         refuse(&l, "only A, AAAA and CNAME are imported");
     else
         choice = tree != NULL ? answer(&l, tree) : refuse(&l, "gtm runs no Lua");
+    if (import__confine(d, "the name", rec->owner))
+        return NULL;
+    if (choice == NULL)
+        refuse(&l, "it has no server left");
     if (l.why == NULL)
         return choice;
     import__say(d, IMPORT_LOST, rec->at, "%s LUA %s: %s. Write records or a policy for it",
@@ -303,6 +354,13 @@ static bool take_record(struct draft *d, void *ctx, const struct record *rec)
     return true;
 }
 
+static bool is_served(const struct draft *d, const char *name)
+{
+    while (*name != 0 && gtm_map_get(d->zones, name) == NULL)
+        name += strcspn(name, ".") + 1;
+    return *name != 0;
+}
+
 static void add_name(struct draft *d, struct zone *zone, const struct reading *r,
                      const struct pending *p)
 {
@@ -320,21 +378,20 @@ static void add_name(struct draft *d, struct zone *zone, const struct reading *r
                     "%s also has plain records of this type, and only those are kept: put all its "
                     "servers into one pool",
                     p->owner);
-    else if (p->name.alias != NULL && import__relative(d, p->name.alias, zone->name) == NULL)
+    else if (p->name.alias != NULL && !is_served(d, p->name.alias))
         import__say(d, IMPORT_LOST, p->name.at,
-                    "%s is an ALIAS of %s, and gtm resolves no names: give it addresses, a CNAME, "
-                    "or an 'alias' if gtm serves that zone",
+                    "%s is an ALIAS of %s, and gtm resolves no names: give it addresses or a "
+                    "CNAME, or import that zone in the same run",
                     p->owner, p->name.alias);
     else
         import__name(d, zone, p->owner, p->name);
 }
 
-static void read_zone(struct draft *d, const char *path)
+static void read_zone(struct draft *d, struct reading *r, const char *path)
 {
     const struct place at = {path, 0};
-    struct reading r = {.fixed = import__map(d)};
     struct zone_reader reader = {
-        .source = IMPORT_POWERDNS, .ttl_s = 3600, .take = take_record, .ctx = &r};
+        .source = IMPORT_POWERDNS, .ttl_s = 3600, .take = take_record, .ctx = r};
     const char *file = import__base(path), *dot = strrchr(file, '.');
 
     /* For files that say @ and have no $ORIGIN: example.com.zone, db.example.com. */
@@ -344,23 +401,35 @@ static void read_zone(struct draft *d, const char *path)
     import__zone_text(d, &reader, at, path, origin != NULL ? origin : ".");
     if (reader.zone == NULL && !import__failed(d))
         import__say(d, IMPORT_ERROR, at, "there is no SOA record: is it a zone, and all of it?");
+    if (import__confine(d, "the file", path))
+        return;
     struct zone *zone = reader.zone != NULL ? import__zone(d, at, reader.zone) : NULL;
     if (zone == NULL)
         return;
     zone->text = reader.out;
     if (reader.signed_at.file != NULL)
         import__signed(d, zone, reader.signed_at);
-    for (const struct pending *p = r.first; p != NULL; p = p->next)
-        add_name(d, zone, &r, p);
-    import__once(d, at,
-                 "records do not tell whether PowerDNS signs a zone or who may transfer it: look "
-                 "at pdnsutil show-zone, then at dnssec-move.md and zones.md");
+    r->zone = zone;
+    import__once(
+        d, at,
+        "records do not tell whether PowerDNS signs a zone, edits its serial or lets others "
+        "transfer it: look at pdnsutil show-zone. A signed zone stays valid only with its keys "
+        "(gtmctl zone sign ZONE --import KEYFILE), or by the steps of dnssec-move.md");
 }
 
 void import__powerdns(struct draft *d, const char *const *args, size_t count)
 {
+    struct reading *first = NULL, **last = &first;
+
     for (size_t i = 0; i < count; i++)
         for (const struct node *n = import__files(d, (struct place){args[i], 0}, args[i])->first;
-             n != NULL; n = n->next)
-            read_zone(d, n->text);
+             n != NULL; n = n->next) {
+            *last = import__alloc(d, sizeof(**last));
+            (*last)->fixed = import__map(d);
+            read_zone(d, *last, n->text);
+            last = &(*last)->next;
+        }
+    for (const struct reading *r = first; r != NULL; r = r->next)
+        for (const struct pending *p = r->first; p != NULL && r->zone != NULL; p = p->next)
+            add_name(d, r->zone, r, p);
 }

@@ -28,8 +28,26 @@ static bool is_simple(const struct group *g)
     return g->first == g->last && gtm_json_get(g->first->json, "SetIdentifier") == NULL;
 }
 
-static void take_ttl(struct group *g, int64_t ttl_s)
+/* False after an error. */
+static bool is_readable(struct draft *d, const struct item *item)
 {
+    const char *wrong = item->wrong, *role = gtm_json_str(item->json, "Failover", "PRIMARY");
+
+    if (wrong == NULL && gtm_json_get(item->json, "TTL") == NULL &&
+        gtm_json_first(gtm_json_get(item->json, "ResourceRecords")) != NULL)
+        wrong = "TTL is missing";
+    if (!import__among(role, "PRIMARY SECONDARY"))
+        wrong = "Failover must be PRIMARY or SECONDARY";
+    if (wrong != NULL)
+        import__say(d, IMPORT_ERROR, item->at, "%s", wrong);
+    return wrong == NULL;
+}
+
+static void take_ttl(struct draft *d, struct group *g, int64_t ttl_s)
+{
+    if (g->ttl_s != INT32_MAX && ttl_s != g->ttl_s)
+        import__say(d, IMPORT_NOTE, g->first->at,
+                    "%s %s: all answers get the shortest TTL of its record sets", g->name, g->type);
     if (ttl_s >= 0 && ttl_s < g->ttl_s)
         g->ttl_s = (unsigned)ttl_s;
 }
@@ -40,14 +58,23 @@ static struct choice *values_of(struct route53 *r, struct group *g, const struct
     struct choice *set = import__choice(r->d, CHOICE_ALL, item->at, label);
     const struct gtm_json *values = gtm_json_get(item->json, "ResourceRecords");
 
-    take_ttl(g, gtm_json_i64(item->json, "TTL", -1));
+    if (!is_readable(r->d, item))
+        return NULL;
+    take_ttl(r->d, g, gtm_json_i64(item->json, "TTL", -1));
     for (const struct gtm_json *v = gtm_json_first(values); v != NULL; v = gtm_json_next(v)) {
         const char *value = route53__text(r->d, gtm_json_str(v, "Value", ""));
-        import__branch(
-            r->d, set,
-            (struct branch){.to = route53__server(r, item->at, value, check), .weight = 100});
+        if (import__family(value) != (same(g->type, "A")      ? HAS_V4
+                                      : same(g->type, "AAAA") ? HAS_V6
+                                                              : 0))
+            import__say(r->d, IMPORT_LOST, item->at,
+                        "%s: '%.300s' is left out: it does not fit the type %s", g->name, value,
+                        g->type);
+        else
+            import__branch(
+                r->d, set,
+                (struct branch){.to = route53__server(r, item->at, value, check), .weight = 100});
     }
-    if (set->count == 0)
+    if (gtm_json_first(values) == NULL)
         import__say(r->d, IMPORT_ERROR, item->at, "%s has neither values nor an alias", g->name);
     return set->count > 0 ? set : NULL;
 }
@@ -63,9 +90,11 @@ static struct choice *target_of(struct route53 *r, struct group *g, const struct
 
     if (alias == NULL)
         return values_of(r, g, item, label, check);
+    if (!is_readable(d, item))
+        return NULL;
     struct group *to = route53__group(r, alias, g->type);
     if (to == NULL) {
-        take_ttl(g, OUTSIDE_TTL_S);
+        take_ttl(d, g, OUTSIDE_TTL_S);
         if (evaluate && id != NULL && check == NULL)
             import__say(d, IMPORT_HAND, item->at,
                         "only AWS knows the health of %s, so nothing fails over from it: give its "
@@ -76,7 +105,7 @@ static struct choice *target_of(struct route53 *r, struct group *g, const struct
     if (is_simple(to) && alias_of(d, to->first) == NULL)
         return values_of(r, g, to->first, label, check);
     struct choice *choice = resolve(r, to);
-    take_ttl(g, to->ttl_s);
+    take_ttl(d, g, to->ttl_s);
     if (check != NULL)
         import__say(d, IMPORT_HAND, item->at,
                     "health check %s of an alias is left out: only the checks of %s count", check,
@@ -124,8 +153,8 @@ static void add_routes(struct draft *d, struct choice *geo)
             if (k < 2 && *route53__continent(country) != 0)
                 append(d, order, geo, geo_label(d, route53__continent(country), "", ""));
             append(d, order, geo, "default");
-            import__route(d, geo, import__textf(d, "%s: [%s]", keys[k], import__yaml(d, code)),
-                          order);
+            import__route(d, geo->branches[i].to->at, geo,
+                          import__textf(d, "%s: [%s]", keys[k], import__yaml(d, code)), order);
         }
     geo->otherwise = import__choice(d, CHOICE_ORDER, geo->at, geo->label);
     append(d, geo->otherwise, geo, "default");
@@ -191,8 +220,8 @@ static void add_branch(struct route53 *r, struct group *g, struct choice *c,
         import__say(r->d, IMPORT_ERROR, item->at,
                     "%s mixes routing policies, or has a wrong weight", g->name);
     if (c->kind == CHOICE_ORDER)
-        b.label =
-            same(gtm_json_str(item->json, "Failover", ""), "PRIMARY") ? "primary" : "secondary";
+        b.label = import__among(gtm_json_str(item->json, "Failover", ""), "PRIMARY") ? "primary"
+                                                                                     : "secondary";
     if (c->kind == CHOICE_GEO)
         b.label = geo_label(r->d, gtm_json_str(place, "ContinentCode", ""),
                             gtm_json_str(place, "CountryCode", ""),
@@ -243,9 +272,14 @@ static struct choice *resolve(struct route53 *r, struct group *g)
     r->depth++;
     g->ttl_s = INT32_MAX;
     g->choice = is_simple(g) ? target_of(r, g, g->first) : policy_of(r, g);
-    g->done = true;
     r->depth--;
-    if (g->choice == NULL)
+    g->done = !import__failed(r->d); /* else its next user is told, too */
+    if (!g->done)
+        g->choice = NULL;
+    else if (g->choice == NULL && (is_simple(g) || kind_of(g->first->json) != CHOICE_SERVER))
+        import__say(r->d, IMPORT_LOST, g->first->at,
+                    "%s %s has no target left: write records or a policy for it", g->name, g->type);
+    else if (g->choice == NULL)
         import__say(r->d, IMPORT_LOST, g->first->at,
                     "%s %s: its routing is not in these records (by IP address, or a traffic "
                     "policy). Write a policy; 'steer: geo' matches networks",
@@ -274,26 +308,57 @@ static const char *data_of(struct draft *d, const char *type, const char *value)
     return *out != 0 ? import__textf(d, "%s%s", out, p) : p;
 }
 
+/* Would a zone file read all of it as data, and end the record with it? */
+static bool is_quoted_well(const char *data)
+{
+    bool quoted = false;
+
+    for (const char *p = data; *p != 0; p++) {
+        quoted = quoted != (*p == '"');
+        if (*p == '\\' ? *++p == 0 : !quoted && strchr(";()", *p) != NULL)
+            return false;
+    }
+    return !quoted;
+}
+
+static void add_record(struct draft *d, const struct group *g, int64_t ttl_s, const char *type,
+                       const char *data)
+{
+    const char *what = import__textf(d, "%s %s %s", g->name, type, data);
+    const struct entry *entry = import__entry(d, ENTRY_RECORD, g->first->at, what, NULL);
+
+    if (!is_quoted_well(data) || (import__among(type, "TXT SPF") && *data != '"')) {
+        import__say(d, IMPORT_LOST, g->first->at, "%.300s is left out: a quotation mark is missing",
+                    what);
+    } else if (entry != NULL) {
+        import__mark(g->zone->text, entry);
+        gtm_buf_addf(g->zone->text, "%-23s %6lld IN %-5s %s\n",
+                     import__relative(d, g->name, g->zone->name), (long long)ttl_s, type, data);
+    }
+}
+
 static void add_records(struct draft *d, const struct group *g, const struct item *item)
 {
     const struct gtm_json *values = gtm_json_get(item->json, "ResourceRecords");
 
+    if (!is_readable(d, item))
+        return;
     if (gtm_json_first(values) == NULL)
         import__say(
             d, IMPORT_LOST, item->at,
             "%s %s has no values here (a traffic policy?): write records or a policy for it",
             g->name, g->type);
-    for (const struct gtm_json *v = gtm_json_first(values); v != NULL; v = gtm_json_next(v)) {
-        const char *data = data_of(d, g->type, gtm_json_str(v, "Value", ""));
-        gtm_buf_addf(g->zone->text, "%-23s %6lld IN %-5s %s\n",
-                     import__relative(d, g->name, g->zone->name),
-                     (long long)gtm_json_i64(item->json, "TTL", 300), g->type, data);
-    }
+    for (const struct gtm_json *v = gtm_json_first(values); v != NULL; v = gtm_json_next(v))
+        add_record(d, g, gtm_json_i64(item->json, "TTL", 0), g->type,
+                   data_of(d, g->type, gtm_json_str(v, "Value", "")));
+    if (same(g->type, "DS"))
+        import__secured(d, g->name, item->at);
     if (same(g->type, "SOA"))
         import__once(d, item->at,
                      "NS and SOA still name the servers of Route 53: change them when the zone "
-                     "moves. Records do not tell whether a zone is signed or private: if it is "
-                     "signed, read dnssec-move.md first");
+                     "moves. Records do not tell whether a zone is signed or private: ask aws "
+                     "route53 get-dnssec and get-hosted-zone. A signed zone stays valid only by "
+                     "the steps of dnssec-move.md, since Route 53 exports no keys");
 }
 
 /* Types that no policy answers here. */
@@ -333,7 +398,8 @@ static bool becomes_cname(struct route53 *r, const struct group *g, struct group
     if (both && same(g->type, "AAAA"))
         import__say(r->d, IMPORT_NOTE, g->first->at, "%s AAAA follows the CNAME of its A", g->name);
     else
-        import__say(r->d, IMPORT_NOTE, g->first->at, "%s: its alias becomes a CNAME", g->name);
+        import__say(r->d, IMPORT_NOTE, g->first->at,
+                    "%s: its alias becomes a CNAME, which answers for every type", g->name);
     return !both || same(g->type, "A");
 }
 
@@ -343,6 +409,8 @@ static void add_group(struct route53 *r, struct group *g)
     const char *alias = is_simple(g) ? alias_of(d, g->first) : NULL;
     bool cname = same(g->type, "CNAME");
 
+    if (import__failed(d))
+        return;
     if (is_simple(g) && alias == NULL) {
         add_records(d, g, g->first);
         return;
@@ -356,14 +424,15 @@ static void add_group(struct route53 *r, struct group *g)
         cname ? NULL : route53__group(r, g->name, same(g->type, "A") ? "AAAA" : "A");
     name.ttl_s = g->ttl_s;
     if (name.choice == NULL ||
-        (!cname && (name.choice->has & HAS_ADDRESS) == 0 && !becomes_cname(r, g, other)))
+        (!cname && (name.choice->has & HAS_ADDRESS) == 0 && !becomes_cname(r, g, other)) ||
+        import__failed(d))
         return;
     if (name.choice->kind == CHOICE_SERVER) {
-        gtm_buf_addf(g->zone->text, "%-23s %6u IN CNAME %s.\n",
-                     import__relative(d, g->name, g->zone->name), g->ttl_s, name.choice->host);
+        add_record(d, g, g->ttl_s, "CNAME", import__textf(d, "%s.", name.choice->host));
         return;
     }
-    if (alias != NULL && (name.choice->has & HAS_ADDRESS) != 0 &&
+    /* gtm has no alias of a wildcard, so such a name shares the wildcard's policy. */
+    if (alias != NULL && *alias != '*' && (name.choice->has & HAS_ADDRESS) != 0 &&
         (other == NULL || (is_simple(other) && same(alias_of(d, other->first), alias))))
         name = (struct name){.at = name.at, .alias = alias, .has = name.choice->has & HAS_ADDRESS};
     import__name(d, g->zone, g->name, name);
@@ -380,6 +449,9 @@ void import__route53(struct draft *d, const char *const *args, size_t count)
     route53__read(&r, args, count);
     if (import__failed(d))
         return;
-    while (gtm_map_next(r.groups, &it, &key, &group))
-        add_group(&r, group);
+    while (gtm_map_next(r.groups, &it, &key, &group)) {
+        struct group *g = group;
+        add_group(&r, g);
+        (void)import__confine(d, g->name, g->type);
+    }
 }

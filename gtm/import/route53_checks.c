@@ -6,7 +6,8 @@
 #include "gtm/import/route53_int.h"
 
 #define CHILDREN_MAX 16 /* monitors of a pool */
-#define GOOD_STATUS  "200, 201, 202, 203, 204, 206, 301, 302, 303, 304, 307, 308"
+#define GOOD_STATUS \
+    "200, 201, 202, 203, 204, 205, 206, 207, 208, 226, 300, 301, 302, 303, 304, 305, 307, 308"
 
 /* A server whose check is being read. */
 struct use {
@@ -22,11 +23,16 @@ static const struct gtm_json *find(const struct use *u, const char *id)
     const struct gtm_json *config = check ? gtm_json_get(check->json, "HealthCheckConfig") : NULL;
     const char *type = gtm_json_str(config, "Type", "");
 
+    u->r->d->fatal |= !u->r->has_checks; /* a whole file was forgotten */
     if (check == NULL)
         import__say(u->r->d, u->r->has_checks ? IMPORT_HAND : IMPORT_ERROR, u->at,
                     "health check %s is not given, so %s would not be checked: add all that aws "
                     "route53 list-health-checks prints",
                     id, u->value);
+    else if (check->wrong != NULL)
+        import__say(u->r->d, IMPORT_HAND, check->at,
+                    "health check %s is left out, so %s counts as up: %s", id, u->value,
+                    check->wrong);
     else if (gtm_json_bool(config, "Inverted", false) ||
              !import__among(type, "HTTP HTTPS HTTP_STR_MATCH HTTPS_STR_MATCH TCP CALCULATED"))
         import__say(u->r->d, IMPORT_HAND, u->at,
@@ -54,6 +60,24 @@ static const char *address_of(const struct use *u, const char *host)
     return gtm_json_str(gtm_json_first(values), "Value", NULL);
 }
 
+static void tell_differences(struct draft *d, struct place at, const struct gtm_json *config,
+                             bool sends_name)
+{
+    import__once(d, at,
+                 "checks come from gtm's nodes, no longer from those of Route 53: let them through "
+                 "your firewalls");
+    import__once(d, at,
+                 "Route 53 keeps a server while over 18% of its checkers reach it; gtm goes by the "
+                 "quorum of its regions (health.md)");
+    if (gtm_json_get(config, "SearchString") != NULL)
+        import__once(d, at,
+                     "gtm looks for SearchString in the first 64 KiB of a page, Route 53 in the "
+                     "first 5,120 bytes");
+    if (sends_name && !gtm_json_bool(config, "EnableSNI", true))
+        import__say(d, IMPORT_NOTE, at,
+                    "gtm's check sends the host's name by SNI, although EnableSNI is off");
+}
+
 static const char *monitor(struct use *u, const char *id, const struct gtm_json *config)
 {
     struct draft *d = u->r->d;
@@ -69,10 +93,13 @@ static const char *monitor(struct use *u, const char *id, const struct gtm_json 
     long long port = gtm_json_i64(config, "Port", same(kind, "https") ? 443 : 80);
     long long threshold = gtm_json_i64(config, "FailureThreshold", 3);
     struct gtm_buf *out = import__buf(d);
+    const struct item *check = gtm_map_get(u->r->checks, id);
+    /* Route 53 gives HTTP 4 s to connect, 2 s for the status and 2 s for the body. */
+    int timeout_s = same(kind, "tcp") ? 10 : body != NULL ? 8 : 6;
 
     if (u->checked == NULL && address != NULL && import__family(address) != 0)
         u->checked = address;
-    if (import__family(u->value) != 0 && !same(address, u->value))
+    if (!same(address, import__family(u->value) != 0 ? u->value : u->checked))
         import__say(d, IMPORT_HAND, u->at,
                     "health check %s asks %s, and gtm asks the server itself: see that %s answers "
                     "this check",
@@ -83,8 +110,7 @@ static const char *monitor(struct use *u, const char *id, const struct gtm_json 
                     u->value);
     gtm_buf_addf(out, "kind: %s, port: %lld", kind, port);
     if (!same(kind, "tcp")) {
-        gtm_buf_addf(out, ", path: %s",
-                     import__yaml(d, import__textf(d, "%s%s", *path == '/' ? "" : "/", path)));
+        gtm_buf_addf(out, ", path: %s", import__path(d, check->at, path));
         if (host != NULL)
             gtm_buf_addf(out, ", host: %s", import__yaml(d, host));
         if (same(kind, "https"))
@@ -92,12 +118,12 @@ static const char *monitor(struct use *u, const char *id, const struct gtm_json 
         gtm_buf_addf(out, ",\n     expect: {status: [" GOOD_STATUS "]%s%s}",
                      body != NULL ? ", body: " : "", body != NULL ? import__yaml(d, body) : "");
     }
-    gtm_buf_addf(out, ", interval: %llds, timeout: 6s, fall: %lld, rise: %lld",
-                 (long long)gtm_json_i64(config, "RequestInterval", 30), threshold, threshold);
-    import__once(d, u->at,
-                 "checks come from gtm's nodes, no longer from those of Route 53: let them through "
-                 "your firewalls");
-    return import__monitor(d, import__textf(d, "%s-%lld", kind, port), import__str(d, out));
+    gtm_buf_addf(out, ", interval: %llds, timeout: %ds, fall: %lld, rise: %lld",
+                 (long long)gtm_json_i64(config, "RequestInterval", 30), timeout_s, threshold,
+                 threshold);
+    tell_differences(d, check->at, config, same(kind, "https") && host != NULL);
+    return import__monitor(d, check->at, import__textf(d, "%s-%lld", kind, port),
+                           import__str(d, out));
 }
 
 static struct checks calculated(struct use *u, const char *id, const struct gtm_json *config)
@@ -116,6 +142,9 @@ static struct checks calculated(struct use *u, const char *id, const struct gtm_
         if (!whole)
             break;
         names[n] = monitor(u, child, own);
+        whole = names[n] != NULL;
+        if (!whole)
+            break;
         for (size_t i = 0; i < n; i++)
             whole = whole && !same(names[i], names[n]);
         checks.monitors =

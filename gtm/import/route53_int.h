@@ -13,6 +13,7 @@ struct item {
     const struct gtm_json *json;
     struct place at;
     struct item *next;
+    const char *wrong; /* why it cannot be read, or NULL */
 };
 
 /* The record sets of one name and type. */
@@ -29,7 +30,7 @@ struct route53 {
     struct draft *d;
     struct gtm_map *checks; /* by id */
     struct gtm_map *groups; /* by "ZONE NAME TYPE" */
-    struct gtm_map *others; /* names with more than A and AAAA */
+    struct gtm_map *others; /* names with records that rule out a CNAME */
     bool has_checks;
     unsigned depth;
 };
@@ -44,6 +45,10 @@ struct group *route53__group(struct route53 *r, const char *name, const char *ty
 /* route53_checks.c: a value of a record set as a server, with a health check (id may be NULL). */
 struct choice *route53__server(struct route53 *r, struct place at, const char *value,
                                const char *id);
+
+/* route53_shape.c: removes nulls, and reads numbers and flags that stand in quotes. Returns what is
+ * wrong, or NULL. */
+const char *route53__shape(struct draft *d, struct place at, struct gtm_json *json);
 
 /* route53_places.c */
 bool route53__place(const char *region, struct branch *ret);

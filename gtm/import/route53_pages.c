@@ -85,11 +85,13 @@ static void add_page(struct route53 *r, struct pages *pages, struct page *page)
 {
     const struct gtm_json *checks = gtm_json_get(page->json, "HealthChecks");
     const struct gtm_json *list = checks ? checks : gtm_json_get(page->json, "ResourceRecordSets");
-    const struct gtm_json *json = gtm_json_first(list);
+    struct gtm_json *json = gtm_json_first(list);
     struct item *item = page->items;
 
     for (; item != NULL && gtm_json_type(json) == GTM_JSON_OBJECT; item = item->next) {
         item->json = json;
+        item->wrong =
+            route53__shape(r->d, item->at, checks ? gtm_json_get(json, "HealthCheckConfig") : json);
         json = gtm_json_next(json);
     }
     if (gtm_json_type(list) != GTM_JSON_ARRAY || json != NULL || item != NULL) {
@@ -159,8 +161,22 @@ static const char *name_of(struct draft *d, const struct item *item)
     if (name != NULL && *type != 0 &&
         type[strspn(type, "ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789")] == 0)
         return name;
-    import__say(d, IMPORT_ERROR, item->at, "a record set needs a Name and a Type");
+    import__say(d, IMPORT_LOST, item->at,
+                "this record set is left out: it needs a valid Name and Type");
     return NULL;
+}
+
+/* An alias that must become a CNAME is worth more than external-dns's mark of ownership beside it,
+ * and makes an alias of the type HTTPS needless. */
+static bool yields_to_cname(const struct gtm_json *json, const char *type)
+{
+    const struct gtm_json *values = gtm_json_get(json, "ResourceRecords");
+
+    if (same(type, "HTTPS"))
+        return gtm_json_get(json, "AliasTarget") != NULL;
+    return same(type, "TXT") && gtm_json_count(values) == 1 &&
+           strstr(gtm_json_str(gtm_json_first(values), "Value", ""), "\"heritage=external-dns,") !=
+               NULL;
 }
 
 static void add_item(struct route53 *r, struct zone *zone, const struct item *given)
@@ -170,13 +186,14 @@ static void add_item(struct route53 *r, struct zone *zone, const struct item *gi
     if (name == NULL)
         return;
     if (import__relative(r->d, name, zone->name) == NULL) {
-        import__say(r->d, IMPORT_ERROR, given->at, "%s is not in the zone %s", name, zone->name);
+        import__say(r->d, IMPORT_LOST, given->at, "%s is left out: it is not in the zone %s", name,
+                    zone->name);
         return;
     }
     const char *key = import__textf(r->d, "%s %s %s", zone->name, name, type);
     struct group *g = gtm_map_get(r->groups, key);
     struct item *item = import__alloc(r->d, sizeof(*item));
-    *item = (struct item){given->json, given->at, NULL};
+    *item = (struct item){given->json, given->at, NULL, given->wrong};
     if (g == NULL) {
         g = import__alloc(r->d, sizeof(*g));
         *g = (struct group){.zone = zone, .name = name, .type = type};
@@ -184,7 +201,7 @@ static void add_item(struct route53 *r, struct zone *zone, const struct item *gi
     }
     *(g->last != NULL ? &g->last->next : &g->first) = item;
     g->last = item;
-    if (!import__among(type, "A AAAA CNAME"))
+    if (!import__among(type, "A AAAA CNAME") && !yields_to_cname(item->json, type))
         import__put(r->d, r->others, name, g);
 }
 

@@ -64,6 +64,27 @@ const char *import__lower(struct draft *d, const char *text)
     return out;
 }
 
+const char *import__upper(struct draft *d, const char *text)
+{
+    char *out = import__copy(d, text, strlen(text));
+
+    for (char *p = out; *p != 0; p++)
+        *p = (char)toupper((unsigned char)*p);
+    return out;
+}
+
+const char *import__path(struct draft *d, struct place at, const char *path)
+{
+    path += *path == '/';
+    gtm_buf_clear(d->scratch);
+    for (const unsigned char *p = (const void *)path; *p != 0 && *p != '#'; p++)
+        gtm_buf_addf(d->scratch, *p <= ' ' || *p > '~' ? "%%%02X" : "%c", *p);
+    const char *out = import__textf(d, "/%s", import__str(d, d->scratch));
+    if (!same(out + 1, path))
+        import__say(d, IMPORT_NOTE, at, "the check asks for %s instead of '/%s'", out, path);
+    return import__yaml(d, out);
+}
+
 const char *import__unique(struct draft *d, const char *kind, const char *wish)
 {
     char base[GTM_NAME_MAX + 1];

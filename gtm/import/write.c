@@ -9,7 +9,19 @@ static void add_name(struct draft *d, struct gtm_buf *out, const struct zone *zo
                      const char *domain, struct name *name)
 {
     static const char *const types[] = {"", "A", "AAAA", "A, AAAA", "CNAME"};
+    const char *what = import__textf(d, "the name %s", domain);
+    const struct entry *entry = import__entry(d, ENTRY_NAME, name->at, what, NULL);
+    const struct choice *c = name->choice;
 
+    /* Names that share a policy lose it together. */
+    d->writing = entry;
+    if (entry != NULL && c != NULL)
+        d->writing =
+            import__entry(d, ENTRY_NAME, name->at, what,
+                          import__textf(d, "policy %s:%u %s", c->at.file, c->at.line, c->label));
+    if (d->writing == NULL)
+        return;
+    import__mark(out, entry);
     gtm_buf_addf(out, "      - {name: %s, types: [%s], ",
                  import__yaml(d, import__relative(d, domain, zone->name)), types[name->has]);
     if (name->ttl_s > GTM_TTL_MAX_S) {
@@ -27,25 +39,37 @@ static void add_name(struct draft *d, struct gtm_buf *out, const struct zone *zo
     d->result.names++;
 }
 
-static void add_zone(struct draft *d, struct gtm_buf *out, const struct zone *zone)
+static void add_zone(struct draft *d, struct gtm_buf *out, struct zone *zone)
 {
     const char *bare = import__bare(d, zone->name), *domain;
+    const struct entry *entry =
+        import__entry(d, ENTRY_ZONE, zone->at, import__textf(d, "zone %s", bare), NULL);
+    const struct place *ds = gtm_map_get(d->secured, zone->name);
+    struct gtm_buf *names = import__buf(d);
     size_t it = 0;
     void *name;
 
+    if (entry == NULL)
+        return;
+    if (ds != NULL && zone->text != NULL)
+        import__signed(d, zone, *ds);
+    import__mark(out, entry);
     gtm_buf_addf(out, "  - name: %s\n", import__yaml(d, bare));
     if (zone->text != NULL) {
         const char *path = import__textf(d, "zones/%s.zone", import__unique(d, "file", bare));
-        import__output(d, path, zone->text, false);
+        import__marked_output(d, path, zone->text, entry);
         gtm_buf_addf(out, "    file: %s\n", path);
     }
-    gtm_buf_adds(out, import__str(d, zone->keys));
+    import__append(d, out, zone->keys);
+    import__mark(out, entry);
     if (zone->sign)
-        gtm_buf_adds(out, "    dnssec: {sign: true}\n");
-    if (gtm_map_count(zone->names) > 0)
-        gtm_buf_adds(out, "    names:\n");
+        gtm_buf_addf(out, "    dnssec: {sign: true%s}\n", zone->keep ? ", mode: keep" : "");
     while (gtm_map_next(zone->names, &it, &domain, &name))
-        add_name(d, out, zone, domain, name);
+        add_name(d, names, zone, domain, name);
+    if (names->len > 0)
+        gtm_buf_adds(out, "    names:\n");
+    import__append(d, out, names);
+    gtm_buf_fini(names);
     d->result.zones++;
 }
 
@@ -64,11 +88,10 @@ static void add_findings(const struct draft *d, struct gtm_buf *out, const char 
 static void add_section(struct draft *d, struct gtm_buf *out, const char *key,
                         const struct gtm_buf *lines)
 {
-    const char *text = import__str(d, lines);
-
-    if (*text != 0)
+    import__mark(out, NULL);
+    if (lines->len > 0)
         gtm_buf_addf(out, "\n%s:\n", key);
-    gtm_buf_adds(out, text);
+    import__append(d, out, lines);
 }
 
 static void add_regions(const struct draft *d, struct gtm_buf *out)
@@ -88,9 +111,16 @@ static void add_regions(const struct draft *d, struct gtm_buf *out)
     }
 }
 
+void import__report(struct draft *d)
+{
+    gtm_buf_clear(d->report);
+    add_findings(d, d->report, "", IMPORT_NOTE);
+    (void)import__str(d, d->report);
+}
+
 void import__write(struct draft *d, const char *source)
 {
-    struct gtm_buf *zones = import__buf(d), *yaml = import__buf(d), *report = import__buf(d);
+    struct gtm_buf *zones = import__buf(d), *yaml = import__buf(d);
     const char *name;
     size_t it = 0;
     void *zone;
@@ -112,7 +142,6 @@ void import__write(struct draft *d, const char *source)
     add_section(d, yaml, "pools", d->pools);
     add_section(d, yaml, "policies", d->policies);
     add_section(d, yaml, "zones", zones);
-    add_findings(d, report, "", IMPORT_NOTE);
-    import__output(d, "IMPORT.txt", report, false);
-    import__output(d, "cluster.yaml", yaml, false);
+    import__marked_output(d, "cluster.yaml", yaml, NULL);
+    import__output(d, "IMPORT.txt", d->report, false);
 }

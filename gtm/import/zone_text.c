@@ -16,10 +16,11 @@ struct walk {
     struct draft *d;
     struct zone_reader *r;
     const char *words[WORDS_MAX];
+    const char *starts[WORDS_MAX], *end; /* of the words in the file */
     size_t count;
-    const char *owner;
-    bool has_default; /* a $TTL has been written */
-    bool cut;         /* the record before is not there for the next one to inherit from */
+    const char *owner; /* NULL: it was no name */
+    bool has_default;  /* a $TTL has been written */
+    bool cut;          /* the record before is not there for the next one to inherit from */
 };
 
 struct file {
@@ -85,6 +86,8 @@ static const char *read_entry(struct walk *w, struct file *f)
             const char *end = word_end(f);
             if (end == NULL || w->count == WORDS_MAX)
                 return end == NULL ? "a quote is not closed" : "a record has over 4096 words";
+            w->starts[w->count] = f->p;
+            w->end = end;
             w->words[w->count++] = import__copy(w->d, f->p, (size_t)(end - f->p));
             f->p = end;
         }
@@ -145,16 +148,27 @@ static bool directive(struct walk *w, struct file *f, struct place at)
         return false;
     }
     if (w->count == 2 && strcasecmp(word, "$ORIGIN") == 0) {
+        if (w->r->source == IMPORT_POWERDNS && !same(w->words[1], "@"))
+            f->origin = "."; /* there it is absolute also without a final dot */
         f->origin = domain(w, f, at, w->words[1]);
         gtm_buf_addf(w->r->out, "$ORIGIN %s\n", f->origin);
         return false;
     }
     if (w->count == 2 && strcasecmp(word, "$TTL") == 0 &&
-        import__seconds(w->words[1], &w->r->ttl_s))
+        import__seconds(w->words[1], &w->r->ttl_s)) {
         w->has_default = true;
-    else if (strcasecmp(word, "$GENERATE") != 0)
-        import__say(w->d, IMPORT_ERROR, at, "%.40s is not understood: mend or remove it", word);
-    return true;
+        return true;
+    }
+    if (strcasecmp(word, "$GENERATE") != 0) {
+        import__say(w->d, IMPORT_HAND, at,
+                    "%.40s is not understood, and is left out: check the records that follow it",
+                    word);
+        return false;
+    }
+    const struct entry *entry = import__entry(
+        w->d, ENTRY_RECORD, at, import__textf(w->d, "$GENERATE in %s", f->origin), NULL);
+    import__mark(w->r->out, entry);
+    return entry != NULL;
 }
 
 static unsigned within(unsigned value, unsigned least, unsigned most)
@@ -207,6 +221,24 @@ static bool as_gdnsd(struct walk *w, const struct file *f, struct record *rec)
     return changed || rec->ttl_s != was_s;
 }
 
+/* PowerDNS splits long strings, and takes a TXT without quotes as one string. True: the record is
+ * to be written again. */
+static bool as_powerdns(struct walk *w, const struct file *f, struct record *rec)
+{
+    bool changed = same(rec->type, "TXT") && rec->words[0][0] != '"' && !same(rec->words[0], "\\#");
+
+    if (changed) {
+        /* pdnsutil list-zone, known by its origin, prints no comments: a ';' is text there. */
+        const char *start = w->starts[w->count - rec->count];
+        const char *end = same(f->origin, ".") ? start + strcspn(start, "\n") : w->end;
+        rec->words[0] = import__copy(w->d, start, (size_t)(end - start));
+        rec->count = 1;
+    }
+    for (size_t i = 0; i < rec->count && import__among(rec->type, "TXT SPF"); i++)
+        changed |= strlen(rec->words[i]) > STRING_BYTES;
+    return changed;
+}
+
 /* TTL, class and type, from word i on. */
 static bool read_head(struct walk *w, size_t i, struct record *rec)
 {
@@ -227,9 +259,7 @@ static bool read_head(struct walk *w, size_t i, struct record *rec)
     }
     if (i + 1 >= w->count)
         return false;
-    char *type = import__copy(w->d, w->words[i], strlen(w->words[i]));
-    for (char *p = type; *p != 0; p++)
-        *p = (char)toupper((unsigned char)*p);
+    const char *type = import__upper(w->d, w->words[i]);
     rec->type = type;
     rec->words = w->words + i + 1;
     rec->count = w->count - i - 1;
@@ -253,12 +283,33 @@ static void add_record(struct walk *w, const struct record *rec, bool comment)
         gtm_buf_addc(out, ' ');
         if (comment)
             gtm_buf_adds(out, import__printable(w->d, rec->words[i]));
-        else if (same(rec->type, "TXT") && w->r->source == IMPORT_GDNSD)
+        else if (import__among(rec->type, "TXT SPF") && w->r->source != IMPORT_BIND &&
+                 !same(rec->words[0], "\\#"))
             add_strings(out, rec->words[i]);
         else
             gtm_buf_adds(out, rec->words[i]);
     }
     gtm_buf_addc(out, '\n');
+}
+
+/* Below the top of a zone, keys are ordinary data (RFC 9615). */
+static bool is_of_signer(const struct zone_reader *r, const struct record *rec)
+{
+    return import__among(rec->type, "RRSIG NSEC NSEC3") ||
+           ((r->zone == NULL || same(rec->owner, r->zone)) &&
+            import__among(rec->type, "NSEC3PARAM DNSKEY CDS CDNSKEY TYPE65534"));
+}
+
+/* False: the validator has refused it. */
+static bool admit(struct walk *w, const struct record *rec)
+{
+    const struct entry *entry = import__entry(
+        w->d, ENTRY_RECORD, rec->at, import__textf(w->d, "%s %s", rec->owner, rec->type), NULL);
+
+    import__mark(w->r->out, entry);
+    if (same(rec->type, "DS") && !same(rec->owner, w->r->zone))
+        import__secured(w->d, rec->owner, rec->at);
+    return entry != NULL;
 }
 
 /* True: it is to be copied as it stands. */
@@ -268,24 +319,36 @@ static bool record(struct walk *w, struct file *f, struct place at, bool has_own
     struct record rec = {.at = at, .origin = f->origin, .ttl_s = r->ttl_s};
     bool anew = w->cut && (!has_owner || !w->has_default);
 
-    rec.owner = w->owner = has_owner ? domain(w, f, at, w->words[0]) : w->owner;
-    if (!read_head(w, has_owner, &rec)) {
-        import__say(w->d, IMPORT_ERROR, at, "expected a record: NAME [TTL] [IN] TYPE DATA");
+    if (has_owner)
+        w->owner = import__domain(w->d, expand(w, f, w->words[0]), f->origin);
+    rec.owner = w->owner;
+    w->cut = true;
+    if (r->source == IMPORT_POWERDNS && r->zone == NULL && same(w->words[0], "domains:")) {
+        import__say(w->d, IMPORT_ERROR, at,
+                    "the YAML of PowerDNS's geoip backend is not imported: write its records into "
+                    "a zone file, and its services as policies with 'steer: geo'");
         return false;
     }
+    if (rec.owner == NULL || !read_head(w, has_owner, &rec)) {
+        import__say(w->d, IMPORT_LOST, at, "this line is left out: %s",
+                    rec.owner == NULL ? "its owner is no domain name"
+                                      : "expected a record: NAME [TTL] [IN] TYPE DATA");
+        return false;
+    }
+    if (r->source == IMPORT_POWERDNS)
+        anew |= as_powerdns(w, f, &rec);
     if (r->source == IMPORT_GDNSD)
         anew |= as_gdnsd(w, f, &rec) || (has_owner && expand(w, f, w->words[0]) != w->words[0]);
     if (r->zone == NULL && same(rec.type, "SOA"))
         r->zone = rec.owner;
-    w->cut = true;
-    if (import__among(rec.type, "RRSIG NSEC NSEC3 NSEC3PARAM DNSKEY CDS CDNSKEY TYPE65534")) {
+    if (is_of_signer(r, &rec)) {
         r->signed_at = r->signed_at.file != NULL ? r->signed_at : at;
         return false;
     }
     bool outside = r->zone != NULL && import__relative(w->d, rec.owner, r->zone) == NULL;
     if (outside)
         import__say(w->d, IMPORT_NOTE, at, "%s is outside of its zone, and left out", rec.owner);
-    w->cut = outside || (r->take != NULL && r->take(w->d, r->ctx, &rec));
+    w->cut = outside || (r->take != NULL && r->take(w->d, r->ctx, &rec)) || !admit(w, &rec);
     if (w->cut || anew)
         add_record(w, &rec, w->cut);
     return !w->cut && !anew;
@@ -300,7 +363,7 @@ static void walk_file(struct walk *w, struct place from, const char *path, const
         return;
     }
     struct file f = {import__file(w->d, from, path), origin, origin, {path, 1}, depth};
-    while (f.p != NULL && *f.p != 0 && (depth == 0 || !import__failed(w->d))) {
+    while (f.p != NULL && *f.p != 0 && !import__failed(w->d)) {
         const char *start = f.p;
         struct place at = f.at;
         const char *wrong = read_entry(w, &f);
@@ -308,6 +371,8 @@ static void walk_file(struct walk *w, struct place from, const char *path, const
             import__say(w->d, IMPORT_ERROR, at, "%s", wrong);
             return;
         }
+        if (w->count == 0 || *start == '$')
+            import__mark(w->r->out, NULL);
         if (w->count > 0 && !(*start == '$' ? directive(w, &f, at)
                                             : record(w, &f, at, *start != ' ' && *start != '\t')))
             continue;
@@ -324,21 +389,8 @@ void import__zone_text(struct draft *d, struct zone_reader *reader, struct place
 
     reader->out = import__buf(d);
     gtm_buf_addf(reader->out, "$ORIGIN %s\n", origin);
-    w.has_default = reader->source != IMPORT_BIND;
+    w.has_default = reader->source == IMPORT_GDNSD;
     if (w.has_default)
         gtm_buf_addf(reader->out, "$TTL %u\n", reader->ttl_s);
     walk_file(&w, from, path, origin, 0);
-}
-
-void import__signed(struct draft *d, struct zone *zone, struct place at)
-{
-    const char *bare = import__bare(d, zone->name);
-
-    if (zone->sign)
-        return;
-    zone->sign = true;
-    import__say(d, IMPORT_HAND, at,
-                "zone %s is signed, and its keys and signatures are not copied: before gtm "
-                "answers for it, gtmctl zone sign %s --import KEYFILE (dnssec-move.md)",
-                bare, bare);
 }

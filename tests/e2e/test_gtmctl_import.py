@@ -96,11 +96,9 @@ REFUSED = [
     ("gdnsd", {**FAILOVER, "config": FAILOVER["config"][:-5]}, "in/config:2: error: expected a key or '}', but the file ends: is it cut off?"),
     ("gdnsd", {**FAILOVER, "config": "\n$include{more}"}, "in/config:2: error: in/more: "),
     ("gdnsd", {**FAILOVER, "config": "$include{config}"}, "in/config includes itself"),
-    ("gdnsd", {**FAILOVER, "config": ""}, "in/zones/example.com:4: error: the configuration has no resource simplefo!www"),
-    ("gdnsd", {"config": "plugins={metafo={resources={a={datacenters=[x], dcmap={x=%metafo!a}}}}}",
-               "zones/example.com": HEAD + "www DYNA metafo!a\n"}, "refers to itself"),
     ("gdnsd", {"zones/example.com": HEAD + "$INCLUDE parts/gone\n"}, "in/zones/example.com:4: error: in/zones/parts/gone: "),
-    ("gdnsd", {"zones/example.com": HEAD + "www A 192.0.2\n"}, "gtm would not take the result"),
+    ("gdnsd", {"zones/example.com": "www A 192.0.2.1\n"}, "in/zones/example.com: error: zone example.com is left out: the zone has no SOA"),
+    ("powerdns", {"geo.yaml": "domains:\n- domain: example.com\n"}, "in/geo.yaml:1: error: the YAML of PowerDNS's geoip backend"),
     ("route53", {"z.json": listing()[:-30]}, "this is not JSON, or not all of it"),
     ("route53", {"z.json": listing(IsTruncated=True, NextRecordName="a.example.com.", NextRecordType="A")}, "json:1: error: this list is truncated"),
     ("route53", {"z.json": listing(NextToken="abc")}, "this list is truncated"),
@@ -108,7 +106,6 @@ REFUSED = [
     ("route53", {"z.json": listing(), "y.json": listing()}, "zone example.com is also in in/y.json"),
     ("route53", {"z.json": listing(rrset("a", "A", "192.0.2.1", SetIdentifier="a", Failover="PRIMARY", HealthCheckId="h1"))},
      "in/z.json:23: error: health check h1 is not given"),
-    ("route53", {"z.json": listing(alias("a", "A", "b.example.com."), alias("b", "A", "a.example.com."))}, "form a loop"),
     ("route53", {"z.json": "[]"}, "expected what aws route53"),
     ("bind", conf('include "keys.conf";'), "in/named.conf:1: error: in/keys.conf: "),
     ("bind", conf('include "*.conf";'), "does a file include itself?"),
@@ -140,6 +137,10 @@ def checked(**config):
 
 
 SAID = [
+    ("gdnsd", {**FAILOVER, "config": ""}, "in/zones/example.com:4: lost: the configuration has no resource simplefo!www"),
+    ("gdnsd", {"config": "plugins={metafo={resources={a={datacenters=[x], dcmap={x=%metafo!a}}}}}",
+               "zones/example.com": HEAD + "www DYNA metafo!a\n"}, "refers to itself"),
+    ("route53", {"z.json": listing(alias("a", "A", "b.example.com."), alias("b", "A", "a.example.com."))}, "(b.example.com. A is left out)"),
     ("gdnsd", {"zones/example.com": HEAD + "me DYNA reflect\n"}, "in/zones/example.com:4: lost: me.example.com. (reflect)"),
     ("gdnsd", {**FAILOVER, "config": FAILOVER["config"].replace("http_status", "extmon")}, "in/config:1: todo: service type web (plugin extmon)"),
     ("route53", {"z.json": listing(alias("", "A", "lb.example.net."))}, "lost: example.com. A is an alias of a name elsewhere"),
@@ -190,7 +191,7 @@ def test_keys_lists_and_secondaries_of_bind(tmp_path):
         'include "keys/*.conf"; /* a\ncomment */ acl friends { 10/8; { 2001:db8::1; }; key xfer; }; # another\n'
         'masters up port 5300 { 192.0.2.7 key xfer; 192.0.2.8 port 53; }; options { allow-transfer { friends; }; };\n'
         'view all { match-clients { any; };' + ZONE % "also-notify { 192.0.2.9 key xfer; };" +
-        'zone "example.org" IN { type slave; masters { up; }; allow-transfer { none; }; }; };')}, "in/named.conf")
+        'zone "example.org" IN { type slave; file "z"; masters { up; }; allow-transfer { none; }; }; };')}, "in/named.conf")
     assert done.code == 0, done.err
     assert done.intent["keys"] == [{"name": "xfer", "algorithm": "hmac-sha512", "secret": {"file": "secrets/xfer"}}]
     assert done.intent["zones"] == [

@@ -4,6 +4,7 @@ Route 53 cannot be run: its answers are written down here, by its documented rul
 import contextlib
 import json
 import os
+import re
 import shutil
 import socket
 import subprocess
@@ -86,7 +87,7 @@ def on_import(folder, source, path, code=0):
     try:
         shutil.copytree(folder / "out", node.dir, dirs_exist_ok=True)
         # Only the pace is changed: Route 53 checks every 10 s at best, and servers die here more often than flap allows.
-        text = (node.dir / "cluster.yaml").read_text().replace("interval: 30s, timeout: 6s", "interval: 200ms")
+        text = re.sub(r"interval: 30s, timeout: \d+s", "interval: 200ms", (node.dir / "cluster.yaml").read_text())
         node.write("cluster.yaml", text.replace("    endpoints:", "    flap: {half_life: 0s}\n    endpoints:"))
         yield node.start()
     finally:
@@ -131,7 +132,8 @@ plugins => {{
   geoip => {{ service_types => web
     maps => {{
       world => {{ geoip2_db => ../../places.mmdb, datacenters => [us, eu, ap], nets => nets,
-        map => {{ EU => {{ default => [eu, us, ap], FR => [ap, eu, us] }}, NA => {{ US => {{ CA => [ap, us, eu] }} }} }} }}
+        map => {{ EU => {{ default => [eu, us, ap], FR => [ap, eu, us], JP => [eu, ap, us] }},
+                 NA => {{ US => {{ CA => [ap, us, eu] }} }} }} }}
       auto => {{ geoip2_db => ../../places.mmdb, datacenters => [us, eu, ap], nets => {{ 12.1.2.0/24 => [ap, us, eu] }},
         auto_dc_coords => {{ us => [38.9, -77], eu => [53.3, -6.3], ap => [1.3, 103.8] }} }} }}
     resources => {{
@@ -247,6 +249,17 @@ def test_powerdns(folder):
         agree(node, [("", "NS"), ("cn", "CNAME"), ("any", "A", None, 40), ("w", "A", None, 40),
                      *((name, "A", client) for name in ("view", "if") for client in CLIENTS)])
         agree(node, [("all", "A"), ("port", "A", None, 40), ("url", "A", None, 40)], servers, [(), (A,)], "all")
+
+
+@long
+def test_zone_files_as_powerdns_reads_them(folder):
+    write(folder, {
+        "example.com.zone": HEAD + f'a 77 TXT v=spf1 a  -all ; remark\nb TXT "{"x" * 600}"\n$ORIGIN sub.example.com\n$TTL 99\nc TXT "y" "z"\n',
+        "named.conf": f'zone "example.com" {{ type master; file "{folder}/example.com.zone"; }};\n',
+        "pdns.conf": f"launch=bind\nbind-config={folder}/named.conf\nlocal-address={PEER}\nlocal-port={PEER_PORT}\nsocket-dir={folder}\n"
+                     "security-poll-suffix=\n"})
+    with peer(folder, program("pdns_server"), f"--config-dir={folder}"), on_import(folder, "powerdns", folder / "example.com.zone") as node:
+        agree(node, [(name, "TXT") for name in ("a", "b", "c.sub")])
 
 
 def test_route53(folder):

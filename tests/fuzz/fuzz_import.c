@@ -45,14 +45,31 @@ static int match(const char *pattern, struct gtm_buf *out)
     return GTM_OK;
 }
 
-static void try_import(enum import_source source, uint64_t fail_at)
+/* As if the validator had refused this line of each file. */
+static void refuse_line(struct import_result *result, unsigned line)
+{
+    struct gtm_diags diags = {0};
+
+    for (const struct import_output *o = result->outputs->next; o != NULL; o = o->next) {
+        if (memchr(o->text->data, 0, o->text->len) != NULL)
+            abort();
+        if (!o->secret)
+            gtm_diags_add(&diags, GTM_SEV_ERROR, o->path, line, 1, "refused (line 1)");
+    }
+    if (import_review(result, &diags) == IMPORT_VALID)
+        abort();
+    gtm_diags_fini(&diags);
+}
+
+static void try_import(enum import_source source, uint64_t fail_at, struct gtm_map *refused,
+                       unsigned line)
 {
     static const struct import_files files = {read_part, look, match};
     static const char *const args[] = {"config"};
 
     reads = 0;
     gtm_mem_fail_at(fail_at, 0);
-    struct import_result *result = import_read(source, args, 1, &files);
+    struct import_result *result = import_read(source, args, 1, &files, refused);
     gtm_mem_fail_at(0, 0);
     if (result == NULL ? fail_at == 0
                        : (result->outputs == NULL) != (result->counts[IMPORT_ERROR] > 0))
@@ -61,6 +78,8 @@ static void try_import(enum import_source source, uint64_t fail_at)
         for (const struct import_finding *f = result->findings[level]; f != NULL; f = f->next)
             if (strpbrk(f->text, "\n\r\033") != NULL || strpbrk(f->file, "\n\r\033") != NULL)
                 abort();
+    if (result != NULL && result->outputs != NULL)
+        refuse_line(result, line);
     import_free(result);
 }
 
@@ -73,6 +92,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     parts[0].len = (size_t)((cut != NULL ? cut : end) - parts[0].data);
     parts[1].data = cut != NULL ? cut + 1 : end;
     parts[1].len = (size_t)(end - parts[1].data);
-    try_import((enum import_source)(data[0] % 4), data[0] < 128 ? 0 : 1 + size % 400);
+    struct gtm_map *refused = gtm_map_new();
+    for (unsigned round = 0; round < 3; round++)
+        try_import((enum import_source)(data[0] % 4), data[0] < 128 ? 0 : 1 + size % 400, refused,
+                   (unsigned)(size % 60) + round);
+    gtm_map_free(refused, gtm_free);
     return 0;
 }
