@@ -6,6 +6,8 @@
 #include "gtm/base/mem.h"
 #include "gtm/import/draft_int.h"
 
+enum { OUTER_DASH = 3, INNER_DASH = 7 }; /* the columns of lists in cluster.yaml */
+
 struct entry {
     enum entry_kind kind;
     struct place at;
@@ -112,7 +114,7 @@ static const struct entry *entry_of(const struct draft *d, const struct gtm_diag
     if (marks == NULL)
         return NULL;
     /* A list of cluster.yaml that is too long is reported at its first dash, below its key. */
-    bool list = marks->whole == NULL && (diag->col == 3 || diag->col == 7);
+    bool list = marks->whole == NULL && (diag->col == OUTER_DASH || diag->col == INNER_DASH);
     size_t low = 0, high = marks->count;
     while (low < high) {
         size_t middle = low + (high - low) / 2;
@@ -158,11 +160,18 @@ static bool refuse(struct draft *d, const struct gtm_diags *diags, unsigned rank
 static enum import_verdict review(struct draft *d, const struct gtm_diags *diags)
 {
     const struct place source = {d->first_path, 0};
+    bool whole = false;
 
+    /* A section that is too long spoils all references to it, which are not at fault. */
+    for (size_t i = 0; i < diags->count; i++)
+        whole |= diags->items[i].severity == GTM_SEV_ERROR && entry_of(d, &diags->items[i]) == NULL;
+    for (unsigned rank = 0; rank <= kinds[ENTRY_ZONE].rank && !whole; rank++)
+        if (refuse(d, diags, rank))
+            return IMPORT_AGAIN;
     for (size_t i = 0; i < diags->count; i++) {
         const struct gtm_diag *diag = &diags->items[i];
         const struct entry *e = entry_of(d, diag);
-        if (diag->severity == GTM_SEV_ERROR && e == NULL)
+        if (diag->severity == GTM_SEV_ERROR && (e == NULL || !whole))
             import__say(d, IMPORT_ERROR, source,
                         "gtm would not take the result, so import in parts: %s", diag->text);
         else if (diags->errors == 0 && e != NULL)
@@ -172,9 +181,6 @@ static enum import_verdict review(struct draft *d, const struct gtm_diags *diags
         import__report(d);
         return IMPORT_VALID;
     }
-    for (unsigned rank = 0; rank <= kinds[ENTRY_ZONE].rank && !import__failed(d); rank++)
-        if (refuse(d, diags, rank))
-            return IMPORT_AGAIN;
     return import__failed(d) ? IMPORT_INVALID : IMPORT_NO_MEMORY; /* no error could be kept */
 }
 

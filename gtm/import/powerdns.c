@@ -76,7 +76,7 @@ static const char *option(const struct node *options, const char *key, const cha
 }
 
 /* PowerDNS follows redirects and searches the whole page; gtm does neither. */
-static const char *expected(struct lua *l, unsigned status, const char *body)
+static const char *expected(struct lua *l, unsigned port, unsigned status, const char *body)
 {
     if (body != NULL) {
         import__say(l->d, IMPORT_HAND, l->at,
@@ -86,9 +86,10 @@ static const char *expected(struct lua *l, unsigned status, const char *body)
                     l->label);
         return import__textf(l->d, "status: [%u], body: %s", status, import__yaml(l->d, body));
     }
-    import__say(l->d, IMPORT_NOTE, l->at,
-                "%s: a redirect counts as healthy, whereas PowerDNS follows it. If the page "
-                "redirects, put its target into the monitor's 'path'",
+    /* On port 80 a proxy often redirects to HTTPS, also while the application is dead. */
+    import__say(l->d, port == 80 ? IMPORT_HAND : IMPORT_NOTE, l->at,
+                "%s: a redirect counts as healthy even if its target is down, whereas PowerDNS "
+                "follows it. If the page redirects, let the monitor ask for the target",
                 l->label);
     return import__textf(l->d, "status: [%u, 301, 302, 303, 307, 308]", status);
 }
@@ -110,7 +111,7 @@ static const char *url_keys(struct lua *l, const char *url, const struct node *o
     return import__textf(l->d, "kind: %s, port: %u, host: %s, path: %s%s, expect: {%s}",
                          tls ? "https" : "http", port, import__yaml(l->d, host),
                          import__path(l->d, l->at, path), tls ? ", tls: {insecure: true}" : "",
-                         expected(l, status, body));
+                         expected(l, port, status, body));
 }
 
 static const char *monitor(struct lua *l, const struct node *call, const struct node *options)

@@ -16,7 +16,7 @@ struct walk {
     struct draft *d;
     struct zone_reader *r;
     const char *words[WORDS_MAX];
-    const char *starts[WORDS_MAX], *end; /* of the words in the file */
+    const char *starts[WORDS_MAX]; /* of the words in the file */
     size_t count;
     const char *owner; /* NULL: it was no name */
     bool has_default;  /* a $TTL has been written */
@@ -87,7 +87,6 @@ static const char *read_entry(struct walk *w, struct file *f)
             if (end == NULL || w->count == WORDS_MAX)
                 return end == NULL ? "a quote is not closed" : "a record has over 4096 words";
             w->starts[w->count] = f->p;
-            w->end = end;
             w->words[w->count++] = import__copy(w->d, f->p, (size_t)(end - f->p));
             f->p = end;
         }
@@ -159,6 +158,10 @@ static bool directive(struct walk *w, struct file *f, struct place at)
         w->has_default = true;
         return true;
     }
+    if (strcasecmp(word, "$ORIGIN") == 0) {
+        import__say(w->d, IMPORT_ERROR, at, "$ORIGIN needs one name");
+        return false;
+    }
     if (strcasecmp(word, "$GENERATE") != 0) {
         import__say(w->d, IMPORT_HAND, at,
                     "%.40s is not understood, and is left out: check the records that follow it",
@@ -190,6 +193,8 @@ static void add_strings(struct gtm_buf *out, const char *word)
             gtm_buf_adds(out, "\" \"");
         if (*p == '\n')
             gtm_buf_adds(out, "\\010");
+        else if (*p == '"')
+            gtm_buf_adds(out, "\\\"");
         else
             gtm_buf_add(out, p, n);
         p += n;
@@ -221,6 +226,27 @@ static bool as_gdnsd(struct walk *w, const struct file *f, struct record *rec)
     return changed || rec->ttl_s != was_s;
 }
 
+/* The words from `first` on, with the blanks between them. */
+static const char *unquoted_text(struct walk *w, const struct file *f, size_t first)
+{
+    struct gtm_buf *out = w->d->scratch;
+
+    /* pdnsutil list-zone, known by its origin and its tabs, prints no comments: a ';' is text. */
+    if (same(f->origin, ".") && w->starts[first][-1] == '\t')
+        return import__copy(w->d, w->starts[first], strcspn(w->starts[first], "\n"));
+    gtm_buf_clear(out);
+    for (size_t i = first; i < w->count; i++) {
+        const char *end = w->starts[i] + strlen(w->words[i]);
+        size_t blanks = strspn(end, " \t");
+        gtm_buf_adds(out, w->words[i]);
+        if (i + 1 < w->count && end + blanks == w->starts[i + 1])
+            gtm_buf_add(out, end, blanks);
+        else if (i + 1 < w->count)
+            gtm_buf_addc(out, ' ');
+    }
+    return import__copy(w->d, import__str(w->d, out), out->len);
+}
+
 /* PowerDNS splits long strings, and takes a TXT without quotes as one string. True: the record is
  * to be written again. */
 static bool as_powerdns(struct walk *w, const struct file *f, struct record *rec)
@@ -228,10 +254,7 @@ static bool as_powerdns(struct walk *w, const struct file *f, struct record *rec
     bool changed = same(rec->type, "TXT") && rec->words[0][0] != '"' && !same(rec->words[0], "\\#");
 
     if (changed) {
-        /* pdnsutil list-zone, known by its origin, prints no comments: a ';' is text there. */
-        const char *start = w->starts[w->count - rec->count];
-        const char *end = same(f->origin, ".") ? start + strcspn(start, "\n") : w->end;
-        rec->words[0] = import__copy(w->d, start, (size_t)(end - start));
+        rec->words[0] = unquoted_text(w, f, w->count - rec->count);
         rec->count = 1;
     }
     for (size_t i = 0; i < rec->count && import__among(rec->type, "TXT SPF"); i++)

@@ -102,20 +102,20 @@ def test_a_policy_that_nests_too_deep(tmp_path):
     ("A \";if country('DE') then return '0.0.0.0' end return '192.0.2.1'\"", []),
     ("A \";if country({'UK', 'IE'}) then return '192.0.2.1' end return '192.0.2.2'\"", ["192.0.2.1", "192.0.2.2"]),
     ("A \"ifurlup('ftp://a/', {'192.0.2.1'})\"", ["192.0.2.1"]), ("A \"ifurlup('http://a/', {'192.0.2.1'}, {stringmatch='x'})\"", ["192.0.2.1"]),
-    ("A \"'192.0.2.1'\"\nwww NS elsewhere.", [])])
+    ("A \"ifurlup('http://a/', {'192.0.2.1'})\"", ["192.0.2.1"]), ("A \"'192.0.2.1'\"\nwww NS elsewhere.", [])])
 def test_lua(tmp_path, text, left):
     assert servers(result(tmp_path, "powerdns", lua(text), "example.com.zone:4")) == left
 
 
 def test_a_redirect_is_healthy(tmp_path):
-    done = result(tmp_path, "powerdns", lua("A \"ifurlup('http://a/b c#d', {'192.0.2.1'}, {httpcode=204})\""))
+    done = result(tmp_path, "powerdns", lua("A \"ifurlup('https://a/b c#d', {'192.0.2.1'}, {httpcode=204})\""))
     monitor, = done.intent["monitors"]
     assert (monitor["path"], monitor["expect"]["status"]) == ("/b%20c", [204, 301, 302, 303, 307, 308]) and "redirect" in done.err
 
 
 def test_texts_and_aliases_of_powerdns(tmp_path):
     done = result(tmp_path, "powerdns", {"example.org": HEAD, "example.com": (
-        f'{HEAD}@ ALIAS ns1.example.org.\na 9 TXT "{"x" * 256}"\nb TXT v=spf1 -all ; why\n$ORIGIN .\nc.example.com 9 IN TXT v=DKIM1; p=x\n')})
+        f'{HEAD}@ ALIAS ns1.example.org.\na 9 TXT "{"x" * 256}"\nb TXT ( v=spf1 ; why\n-all )\n$ORIGIN .\nc.example.com 9 IN TXT\tv=DKIM1; p=x\n')})
     assert done.records == {f'a 9 "{"x" * 255}" "x"', 'b 9 "v=spf1 -all"', 'c 9 "v=DKIM1; p=x"'}
     assert done.intent["zones"][0]["names"][0]["alias"] == "ns1.example.org."
 
@@ -150,6 +150,18 @@ def test_a_check_of_route53(tmp_path, odd):
 def test_an_alias_outweighs_the_mark_of_external_dns(tmp_path):
     text = listing(rrset("a", "TXT", '"heritage=external-dns,external-dns/owner=x"'), alias("a", "A", "lb.example.net."))
     assert result(tmp_path, "route53", {"z.json": text}, "z.json:23").records == {"a 60 lb.example.net."}
+
+
+def test_a_steered_alias_does_so_too(tmp_path):
+    text = listing(rrset("a", "TXT", '"heritage=external-dns,"'), *(alias("a", "A", f"{n}.net.", False, SetIdentifier=n, Weight=1) for n in "xy"))
+    assert result(tmp_path, "route53", {"z.json": text}, "z.json:23").intent["zones"][0]["names"][0]["types"] == ["CNAME"]
+
+
+def test_a_limit_of_the_whole_is_not_blamed_on_an_entry(tmp_path):
+    sets = [rrset("a", "A", "192.0.2.1", SetIdentifier=str(n), GeoProximityLocation={"Coordinates": {"Latitude": "1", "Longitude": "1"}})
+            for n in range(501)]
+    done = imported(tmp_path, "route53", {"z.json": listing(*sets)})
+    assert done.code == 1 and "'regions' has 501 elements" in done.err, done.err
 
 
 def test_a_ds_tells_that_a_child_is_signed(tmp_path):
