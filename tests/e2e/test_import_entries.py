@@ -166,9 +166,9 @@ def test_a_limit_of_the_whole_is_not_blamed_on_an_entry(tmp_path):
 
 def test_a_ds_tells_that_a_child_is_signed(tmp_path):
     digest = "1 13 2 " + "ab" * 32
-    done = result(tmp_path, "powerdns", {"example.com": f"{HEAD}sub NS ns1\nsub DS {digest}\n_dsboot CDS {digest}\n", "sub.example.com": HEAD},
+    done = result(tmp_path, "powerdns", {"example.com": f"{HEAD}sub NS ns1\nsub DS {digest}\n_dsboot 9 CDS {digest}\n", "sub.example.com": HEAD},
                   "example.com:5")
-    assert [z.get("dnssec") for z in done.intent["zones"]] == [None, {"sign": True}] and f"_dsboot 300 {digest}" in done.records
+    assert [z.get("dnssec") for z in done.intent["zones"]] == [None, {"sign": True}] and f"_dsboot 9 {digest}" in done.records
     assert "gtmctl zone sign sub.example.com --import" in done.err
 
 
