@@ -107,11 +107,14 @@ void policy__keyroll_enter(struct policy_keyroll *roll, enum policy_keyroll_phas
     roll->was = phase == POLICY_KEYROLL_WITHDRAWING ? roll->phase : POLICY_KEYROLL_UNSIGNED;
     roll->phase = phase;
     roll->step++;
+    if (now_s < roll->moved_s) /* the days between the two are part of the serial */
+        roll->since_s = (int64_t)((uint64_t)roll->since_s - ((uint64_t)roll->moved_s - (uint64_t)now_s));
     roll->moved_s = now_s;
     roll->served_ms = roll->parent_ms = 0;
     roll->vouched = roll->forced = false;
     if (!rests(roll))
         return;
+    roll->others_waived = false;
     size_t kept = 0;
     for (size_t i = 0; phase == POLICY_KEYROLL_SIGNED && i < roll->keys_count; i++)
         if (roll->keys[i].part != POLICY_KEYROLL_GOES) {
@@ -303,6 +306,24 @@ static bool waits_for_server(struct policy_keyroll *roll,
                node);
 }
 
+static bool waits_for_others(struct policy_keyroll *roll, const struct policy_keyroll_world *world,
+                             struct policy_keyroll_wait *wait)
+{
+    const struct policy_keyroll_others *others = &world->others;
+    if (others->state == POLICY_KEYROLL_OTHERS_FINE || roll->others_waived || world->shared ||
+        policy_keyroll_wants_no_ds(roll) ||
+        (roll->served_ms > 0 && others->state != POLICY_KEYROLL_OTHERS_BEHIND))
+        return false;
+    roll->served_ms = 0;
+    wait->for_others = true;
+    if (others->state == POLICY_KEYROLL_OTHERS_UNASKED)
+        return say(wait, POLICY_KEYROLL_FOR_SERVER, 0, "waits for the zone's name servers to be asked");
+    return say(wait, POLICY_KEYROLL_FOR_SERVER, 0, "waits for name server %s; %s", others->who,
+               others->state == POLICY_KEYROLL_OTHERS_SILENT
+                   ? "let this node reach it, or take it out of the zone's NS records"
+                   : "let it transfer the zone from gtm, or give it the same keys");
+}
+
 static bool waits_for_servers(struct policy_keyroll *roll, const struct policy_keyroll_world *world,
                               struct policy_keyroll_wait *wait)
 {
@@ -313,9 +334,15 @@ static bool waits_for_servers(struct policy_keyroll *roll, const struct policy_k
     }
     if (!somebody)
         return say(wait, POLICY_KEYROLL_FOR_SERVER, 0, "waits for a name server");
-    if (!waits && roll->served_ms == 0)
-        roll->served_ms = roll->clock_ms;
-    return waits;
+    if (waits || waits_for_others(roll, world, wait))
+        return true;
+    if (roll->served_ms > 0)
+        return false;
+    roll->served_ms = roll->clock_ms;
+    /* TTLs from before the zone had keys; note_ttl has seen all later ones. */
+    for (size_t i = 0; roll->phase == POLICY_KEYROLL_SIGNING && i < world->servers_count; i++)
+        roll->cached_ms = later(roll->cached_ms, roll->clock_ms + ms(as_cached(world->servers[i].cached_s)));
+    return false;
 }
 
 static const struct row *forgotten(const struct policy_keyroll *roll)
@@ -343,9 +370,10 @@ static bool waits_for_caches(const struct policy_keyroll *roll,
     uint64_t end_ms = forgotten_ms(roll, world);
     if (roll->clock_ms >= end_ms)
         return false;
+    bool earlier = end_ms > roll->served_ms + ms(roll->ttl_s) + ms(world->lag_s);
     return say(wait, POLICY_KEYROLL_FOR_CACHES, end_ms - roll->clock_ms,
-               "waits for %s to forget %s", world->lag_s ? "secondaries and caches" : "caches",
-               forgotten(roll)->what);
+               "waits for %s to forget %s%s", world->lag_s ? "secondaries and caches" : "caches",
+               forgotten(roll)->what, earlier ? " (the zone had a longer TTL before)" : "");
 }
 
 static bool say_parent_lacks(const struct policy_keyroll *roll, enum policy_keyroll_for lacks,
@@ -361,7 +389,7 @@ static bool say_parent_lacks(const struct policy_keyroll *roll, enum policy_keyr
     return say(wait, lacks, 0,
                "waits for the DS of key %u to leave all of the parent's servers; have the "
                "registrar remove %s, unless the parent reads CDS",
-               tag, policy_keyroll_wants_no_ds(roll) ? "every DS" : "it");
+               tag, policy_keyroll_wants_no_ds(roll) ? "every DS" : "it once the new one is there");
 }
 
 static bool seen_since(const struct policy_keyroll *roll,

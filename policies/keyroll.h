@@ -63,7 +63,7 @@ static inline unsigned policy_keyroll_algorithm(const uint8_t *ds)
 /* The record; all zero: never signed. Keep it after `unsigned`, so that steps go on rising. */
 struct policy_keyroll {
     uint64_t step;      /* rises whenever name servers are to serve something else */
-    int64_t since_s;    /* first signing, Unix time */
+    int64_t since_s;    /* Unix time from which the serial counts days; first signing */
     int64_t moved_s;    /* this step, for people */
     uint32_t key_ttl_s; /* of DNSKEY, CDS and CDNSKEY, at most */
     enum policy_keyroll_phase phase;
@@ -76,6 +76,7 @@ struct policy_keyroll {
     uint64_t served_ms;   /* since when all name servers serve the step */
     uint64_t parent_ms;   /* since when the parent is as the phase wants it */
     bool vouched, forced; /* that is an operator's word; also against what is seen */
+    bool others_waived; /* an operator said not to wait for world.others, until the keys rest */
     uint32_t ttl_s;       /* the zone's longest */
     uint64_t cached_ms;   /* until when caches hold what had a longer one */
     uint32_t ds_ttl_s;    /* the longest seen */
@@ -108,6 +109,18 @@ struct policy_keyroll_server {
     bool whole;    /* no signature is missing */
     uint64_t step; /* 0 = it answers unsigned */
     uint32_t longest_ttl_s;
+    uint32_t cached_s; /* for so long, caches may hold its answers with an earlier, longer TTL */
+};
+
+/* What the servers in the zone's NS set answer, whoever runs them. */
+struct policy_keyroll_others {
+    enum {
+        POLICY_KEYROLL_OTHERS_FINE = 0, /* or they cannot be asked */
+        POLICY_KEYROLL_OTHERS_UNASKED, /* not since this step began */
+        POLICY_KEYROLL_OTHERS_SILENT,
+        POLICY_KEYROLL_OTHERS_BEHIND
+    } state;
+    const char *who; /* of the last two: "ns2.example.com., which lacks key 4711" */
 };
 
 struct policy_keyroll_ds {
@@ -133,6 +146,7 @@ struct policy_keyroll_world {
     uint32_t lag_s; /* of secondaries behind us: the SOA's refresh and retry; 0 = there are none */
     bool shared;    /* others publish our key, too: other_signers, or mode keep */
     struct policy_keyroll_parent parent;
+    struct policy_keyroll_others others;
 };
 
 /* --- going on --- */
@@ -157,6 +171,7 @@ struct policy_keyroll_wait {
     unsigned tag;
     uint32_t left_s;                 /* 0 = time alone does not end it */
     bool asks_parent;                /* look at the parent soon, and again and again */
+    bool for_others; /* the server is one of world.others: ask them again */
     char text[GTM_ERROR_TEXT_BYTES]; /* "waits for …", with the next step; "" = for nothing */
 };
 
@@ -191,6 +206,11 @@ int policy_keyroll_cancel(struct policy_keyroll *roll, const struct policy_keyro
  * ds_ttl_s 0: as seen. Without force it is refused, or falls, when the opposite is seen. */
 int policy_keyroll_vouch(struct policy_keyroll *roll, const struct policy_keyroll_world *world,
                          uint32_t ds_ttl_s, bool force, struct gtm_error *err) GTM_MUST_CHECK;
+
+/* A step that changes no key, and makes the serial count its days from lead_s earlier. */
+void policy_keyroll_raise_serial(struct policy_keyroll *roll, const struct policy_keyroll_world *world, int64_t lead_s);
+/* The operator's word that the roll need not wait for world.others. False: they do not hold it. */
+bool policy_keyroll_waive(struct policy_keyroll *roll, const struct policy_keyroll_world *world);
 
 /* --- for alerts --- */
 

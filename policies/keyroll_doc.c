@@ -36,6 +36,8 @@ struct gtm_json *policy_keyroll_json(const struct policy_keyroll *roll)
     gtm_json_add_i64(json, "parent_ms", (int64_t)roll->parent_ms);
     gtm_json_add_bool(json, "vouched", roll->vouched);
     gtm_json_add_bool(json, "forced", roll->forced);
+    if (roll->others_waived)
+        gtm_json_add_bool(json, "others_waived", true);
     gtm_json_add_i64(json, "ttl", roll->ttl_s);
     gtm_json_add_i64(json, "cached_ms", (int64_t)roll->cached_ms);
     gtm_json_add_i64(json, "ds_ttl", roll->ds_ttl_s);
@@ -123,7 +125,8 @@ int policy_keyroll_read(const struct gtm_json *json, struct policy_keyroll *ret,
                                   .moved_s = gtm_json_i64(json, "moved", 0),
                                   .vouched = gtm_json_bool(json, "vouched", false),
                                   .forced = gtm_json_bool(json, "forced", false),
-                                  .ds_known = gtm_json_bool(json, "ds_known", false)};
+                                  .others_waived = gtm_json_bool(json, "others_waived", false),
+.ds_known = gtm_json_bool(json, "ds_known", false)};
     roll.step = read_count(json, "step", COUNT_MAX, &bad);
     roll.key_ttl_s = (uint32_t)read_count(json, "key_ttl", UINT32_MAX, &bad);
     roll.phase = read_word(json, "phase", policy_keyroll_phase_words, POLICY_KEYROLL_PHASES, &bad);

@@ -224,3 +224,24 @@ int policy_keyroll_vouch(struct policy_keyroll *roll, const struct policy_keyrol
     roll->forced = force;
     return 0;
 }
+
+void policy_keyroll_raise_serial(struct policy_keyroll *roll, const struct policy_keyroll_world *world, int64_t lead_s)
+{
+    (void)policy__keyroll_note(roll, world);
+    roll->step++;
+    roll->since_s -= lead_s;
+    roll->moved_s = world->now_s;
+    roll->served_ms = 0;
+}
+
+bool policy_keyroll_waive(struct policy_keyroll *roll, const struct policy_keyroll_world *world)
+{
+    struct policy_keyroll copy = *roll;
+    struct policy_keyroll_wait wait;
+    (void)policy_keyroll_step(&copy, world, &wait);
+    if (!wait.for_others || world->others.state == POLICY_KEYROLL_OTHERS_UNASKED)
+        return false;
+    (void)policy__keyroll_note(roll, world);
+    roll->others_waived = true;
+    return true;
+}

@@ -20,7 +20,7 @@ struct dns_keyset_key {
 
 struct dns_keyset {
     uint64_t step;    /* rises with each change of the zone's keys; the same on all nodes */
-    int64_t since_s;  /* when the zone was signed first, Unix time; the same on all nodes */
+    int64_t since_s;  /* Unix time from which the serial counts days; the same on all nodes */
     uint32_t ttl_s;   /* of DNSKEY, CDS and CDNSKEY */
     bool wants_no_ds; /* CDS and CDNSKEY ask the parent to remove the DS (RFC 8078 4) */
     size_t count;

@@ -23,6 +23,8 @@
 #define FLAG_TC      0x02
 #define FLAG_RD      0x01
 #define FLAG_CD      0x10 /* in the fourth */
+#define EDNS_FLAGS 7 /* their place in the OPT record */
+#define FLAG_DO 0x80
 
 static const uint8_t edns[] = {0, 0, DNS_TYPE_OPT, 1232 >> 8, 1232 & 0xff, 0, 0, 0, 0, 0, 0};
 
@@ -64,6 +66,7 @@ static void write_query(struct flight *f)
     dns_put16(m + at, f->q->type);
     dns_put16(m + at + 2, DNS_CLASS_IN);
     memcpy(m + at + 4, edns, sizeof edns);
+    m[at + 4 + EDNS_FLAGS] = f->q->dnssec ? FLAG_DO : 0;
     f->query_len = at + 4 + sizeof edns;
     dns_put16(f->query, (uint16_t)f->query_len);
 }
@@ -151,6 +154,7 @@ static void take(struct flight *f, const uint8_t *m, size_t len)
     char why[48];
 
     snprintf(why, sizeof why, "it answers %s", word ? word->name : "with an error");
+    f->q->refused = true;
     ldns_pkt_free(reply);
     fail(f, why);
 }

@@ -10,13 +10,6 @@
 #include <stdio.h>
 #include <string.h>
 
-struct server {
-    const uint8_t *name;
-    struct gtm_listen addresses[DNS__ADDRESSES_MAX];
-    size_t count;
-    char why[200]; /* it has none */
-};
-
 static struct dns__question to_resolver(const struct dns_parent_ask *ask, const uint8_t *name,
                                         uint16_t type)
 {
@@ -68,8 +61,17 @@ static uint16_t port_for(const struct gtm_network *address, const struct gtm_lis
     return loopback ? ntohs(either.sin6_port) : 53;
 }
 
+void dns__add_address(struct dns__server *server, const uint8_t *address, size_t bytes, const struct gtm_listen *resolver)
+{
+    struct gtm_listen_raw raw = {.address = {.family = bytes == 4 ? 4 : 6, .prefix_len = (uint8_t)(8 * bytes)}};
+
+    memcpy(raw.address.addr, address, bytes);
+    raw.port = resolver ? port_for(&raw.address, resolver) : 53;
+    gtm_listen_make(&raw, &server->addresses[server->count++]);
+}
+
 /* Half of the room for each family. Whatever the owner is: the name may be an alias. */
-static void add_addresses(struct server *server, const struct dns__question *q)
+static void add_addresses(struct dns__server *server, const struct dns__question *q)
 {
     const ldns_rr_list *section = q->reply ? ldns_pkt_answer(q->reply) : NULL;
     size_t bytes = q->type == DNS_TYPE_A ? 4 : 16, most = server->count + DNS__ADDRESSES_MAX / 2;
@@ -77,18 +79,13 @@ static void add_addresses(struct server *server, const struct dns__question *q)
     for (size_t i = 0; i < ldns_rr_list_rr_count(section) && server->count < most; i++) {
         const ldns_rr *rr = ldns_rr_list_rr(section, i);
         const ldns_rdf *field = ldns_rr_rdf(rr, 0);
-        struct gtm_listen_raw raw = {
-            .address = {.family = bytes == 4 ? 4 : 6, .prefix_len = (uint8_t)(8 * bytes)}};
 
-        if (ldns_rr_get_type(rr) != q->type || !field || ldns_rdf_size(field) != bytes)
-            continue;
-        memcpy(raw.address.addr, ldns_rdf_data(field), bytes);
-        raw.port = port_for(&raw.address, q->to);
-        gtm_listen_make(&raw, &server->addresses[server->count++]);
+        if (ldns_rr_get_type(rr) == q->type && field && ldns_rdf_size(field) == bytes)
+            dns__add_address(server, ldns_rdf_data(field), bytes, q->to);
     }
 }
 
-static int find_addresses(const struct dns_parent_ask *ask, struct server *servers, size_t count,
+int dns__find_addresses(const struct dns_parent_ask *ask, struct dns__server *servers, size_t count,
                           struct gtm_error *err)
 {
     struct dns__question questions[DNS__ASKED_MAX];
@@ -111,7 +108,7 @@ static int find_addresses(const struct dns_parent_ask *ask, struct server *serve
 
 /* q: its two questions. */
 static int hear(struct dns_parent_finding *finding, const uint8_t *parent,
-                const struct server *server, const struct dns__question *q, struct gtm_error *err)
+                const struct dns__server *server, const struct dns__question *q, struct gtm_error *err)
 {
     char name[DNS_NAME_TEXT_MAX];
     struct gtm_error why = {0};
@@ -139,7 +136,7 @@ static bool all_have_all(const struct dns_parent_set *set, uint32_t servers)
 }
 
 static int ask_servers(const struct dns_parent_ask *ask, const uint8_t *parent,
-                       const struct server *servers, size_t count,
+                       const struct dns__server *servers, size_t count,
                        struct dns_parent_finding *finding, struct gtm_error *err)
 {
     struct dns__question questions[DNS__ASKED_MAX];
@@ -172,7 +169,7 @@ static int by_name(const void *a, const void *b)
 struct dns_parent_finding *dns_parent_look(const struct dns_parent_ask *ask, struct gtm_error *err)
 {
     _Static_assert(DNS_PARENT_RECORDS_MAX <= DNS_PARENT_SERVERS_MAX, "each name is a server");
-    struct server servers[DNS_PARENT_SERVERS_MAX] = {0};
+    struct dns__server servers[DNS_PARENT_SERVERS_MAX] = {0};
     struct dns_parent_set names = {0};
     struct dns_parent_finding *finding = NULL;
     const uint8_t *parent = ask->zone;
@@ -183,7 +180,7 @@ struct dns_parent_finding *dns_parent_look(const struct dns_parent_ask *ask, str
     qsort(names.records, names.count, sizeof *names.records, by_name);
     for (size_t i = 0; i < names.count; i++)
         servers[i].name = names.records[i].rdata;
-    rc = rc ? rc : find_addresses(ask, servers, names.count, err);
+    rc = rc ? rc : dns__find_addresses(ask, servers, names.count, err);
     if (rc == 0) {
         finding = gtm_calloc(1, sizeof *finding);
         if (finding)
@@ -209,11 +206,12 @@ void dns_parent_finding_free(struct dns_parent_finding *finding)
     }
     dns_parent_set_fini(&finding->ds);
     dns_parent_set_fini(&finding->ns);
+    dns_parent_set_fini(&finding->glue);
     gtm_free(finding->parent);
     gtm_free(finding);
 }
 
-static int locate(const struct dns_parent_ask *ask, const char *text, struct server *server,
+static int locate(const struct dns_parent_ask *ask, const char *text, struct dns__server *server,
                   uint8_t name[DNS_NAME_MAX], struct gtm_error *err)
 {
     size_t len = 0;
@@ -228,7 +226,7 @@ static int locate(const struct dns_parent_ask *ask, const char *text, struct ser
         return gtm_error_set(err, GTM_EINVAL,
                              "a name needs a resolver: set dns.parent_check, or give the address");
     server->name = name;
-    int rc = find_addresses(ask, server, 1, err);
+    int rc = dns__find_addresses(ask, server, 1, err);
 
     return rc || server->count ? rc : gtm_error_set(err, GTM_ENOTFOUND, "%s", server->why);
 }
@@ -237,7 +235,7 @@ int dns_parent_ask_keys(const struct dns_parent_ask *ask, const char *server,
                         struct dns_parent_set *out, struct gtm_error *err)
 {
     uint8_t name[DNS_NAME_MAX];
-    struct server found = {0};
+    struct dns__server found = {0};
     int rc = locate(ask, server, &found, name, err);
     struct dns__question q = {
         .name = ask->zone, .type = DNS_TYPE_DNSKEY, .to = found.addresses, .to_count = found.count};
@@ -259,7 +257,7 @@ int dns_parent_ask_ttl(const struct dns_parent_ask *ask, const char *server, uin
                        struct gtm_error *err)
 {
     uint8_t name[DNS_NAME_MAX];
-    struct server found = {0};
+    struct dns__server found = {0};
     int rc = locate(ask, server, &found, name, err);
     struct dns__question q[2] = {
         {.name = ask->zone, .type = DNS_TYPE_SOA, .to = found.addresses, .to_count = found.count},

@@ -50,6 +50,9 @@ struct dns_parent_finding {
     bool agree;               /* all that answered have the same DS and NS */
     struct dns_parent_set ds; /* none: no server that answered has one */
     struct dns_parent_set ns; /* none: the zone is not delegated */
+    /* Addresses of name servers inside the zone; rdata is the name, then 4 or 16 octets. */
+    struct dns_parent_set glue;
+    bool referred; /* a server has sent a referral, which must have the glue (RFC 9471) */
 };
 
 /* NULL: not one server has answered, and err says why. That is never "no DS". */
@@ -75,5 +78,49 @@ int dns_parent_ask_keys(const struct dns_parent_ask *ask, const char *server,
 int dns_parent_ask_ttl(const struct dns_parent_ask *ask, const char *server, uint32_t *ret_ttl_s,
                        struct gtm_error *err) GTM_MUST_CHECK;
 void dns_parent_set_fini(struct dns_parent_set *set);
+
+/* --- the delegation (delegation.c); pure --- */
+
+struct dns_zone;
+/* What a zone in memory says of its child, as one server would. NULL: it has no NS records for that
+ * name, more records than a finding holds, or there is no memory. */
+struct dns_parent_finding *dns_parent_in_zone(const struct dns_zone *parent, const uint8_t *child);
+
+enum dns_delegation {
+    DNS_DELEGATION_FITS = 0,
+    DNS_DELEGATION_PARTIAL, /* resolvers get there, but not by all of the zone's servers */
+    DNS_DELEGATION_WRONG, /* some are sent to a server or an address that the zone does not have */
+    DNS_DELEGATION_ELSEWHERE, /* the parent names none of the zone's servers */
+    DNS_DELEGATION_NONE
+};
+/* Compares NS and glue at the parent with the zone. Unless they fit, appends a sentence to why. */
+enum dns_delegation dns_parent_delegation(const struct dns_parent_finding *finding, const struct dns_zone *zone, struct gtm_buf *why);
+
+/* --- the zone's own name servers (servers.c) --- */
+
+struct dns_tags {
+    uint16_t count, of[DNS_PARENT_RECORDS_MAX];
+};
+bool dns_tags_have(const struct dns_tags *tags, unsigned tag);
+
+/* One answer for each address that replied, and one for each name of which none did. */
+struct dns_servers {
+    size_t names_count, count;
+    struct dns_server_answer {
+        char *server; /* "ns2.example.com. (192.0.2.2:53)" */
+        char *failure; /* NULL: it has answered for the zone */
+        bool lame; /* the failure is a reply, not silence */
+        bool delegated; /* the parent names it, too */
+        struct dns_tags keys, signers; /* of the DNSKEY set; of the SOA's signatures */
+        uint32_t serial, valid_from_s, valid_until_s; /* of the SOA, and a signature of it */
+    } *answers;
+};
+/* Asks the first DNS_PARENT_SERVERS_MAX names of the zone's NS set, each at two addresses of a
+ * family at most. Addresses come from the zone, else from ask->resolver; without one, such names are
+ * left out. parent may be NULL. NULL: stopped, or out of memory. */
+struct dns_servers *dns_servers_ask(const struct dns_parent_ask *ask, const struct dns_zone *zone, const struct dns_parent_finding *parent);
+void dns_servers_free(struct dns_servers *servers); /* NULL is fine */
+/* Counts the names in the zone's NS set, and those of them that it has an address for. Pure. */
+size_t dns_servers_count(const struct dns_zone *zone, size_t *ret_with_address);
 
 #endif

@@ -72,6 +72,7 @@ struct dns_zone_info {
     size_t names, records, dynamics, bytes;
     size_t hidden; /* of the records: those that were left out (dynamics_win), and are not here */
     uint32_t slot_count;
+    uint32_t longest_ttl_s; /* of the static records */
     bool is_signed;     /* it has signatures, and was loaded as DNS_ZONE_UNSIGNED: see below */
     uint32_t signed_at; /* the line of the first, 0 = in an included file */
 };
@@ -131,6 +132,10 @@ struct dns_zone_found {
 /* `name` is wire, any case, at or below the apex. */
 void dns_zone_look(const struct dns_zone *zone, const uint8_t *name, uint16_t type,
                    struct dns_zone_found *ret);
+/* The static records of exactly this name, also at or below a delegation (NS, DS and glue):
+ * RECORDS, or MISSING. */
+void dns_zone_look_exact(const struct dns_zone *zone, const uint8_t *name, uint16_t type,
+                         struct dns_zone_found *ret);
 /* Copies the rdata of RECORDS of type A or AAAA after one another, at most `room` octets. Returns
  * how many records there are. */
 size_t dns_zone_addresses(const struct dns_zone_found *found, uint8_t *out, size_t room);

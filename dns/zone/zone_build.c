@@ -450,6 +450,9 @@ static struct dns_zone *assemble(struct dns__build *b, uint32_t negative_soa)
     zone->info.dynamics = b->dynamics;
     zone->info.records = b->recs_count - b->dynamics;
     zone->info.hidden = b->hidden;
+    for (size_t i = 0; i < b->recs_count; i++)
+        if (b->recs[i].rdata && !b->recs[i].dropped && b->recs[i].ttl > zone->info.longest_ttl_s)
+            zone->info.longest_ttl_s = b->recs[i].ttl;
     zone->info.bytes = b->block_len + size * sizeof(*slots) + sizeof(*zone);
     atomic_init(&zone->refs, 1);
     return zone;

@@ -80,6 +80,23 @@ void dns_zone_look(const struct dns_zone *zone, const uint8_t *name, uint16_t ty
     }
 }
 
+void dns_zone_look_exact(const struct dns_zone *zone, const uint8_t *name, uint16_t type,
+                         struct dns_zone_found *ret)
+{
+    uint8_t padded[DNS_NAME_MAX + DNS_HASH_PAD] = {0}, offsets[DNS_LABELS_MAX];
+    uint64_t hashes[DNS_LABELS_MAX];
+    size_t len = dns_name_lower(name, padded);
+
+    (void)dns__hash_name(padded, offsets, hashes);
+    const struct dns_node *node = dns__zone_find(zone, hashes[0], padded, (unsigned)len);
+    const struct dns_set *set = node != NULL ? dns__node_set(node, type) : NULL;
+
+    *ret = (struct dns_zone_found){.what = DNS_ZONE_MISSING};
+    if (set != NULL && set->dynamic == 0)
+        *ret = (struct dns_zone_found){.what = DNS_ZONE_RECORDS, .ttl_s = set->ttl_s,
+                                       .image = dns__zone_image(zone, set->value)};
+}
+
 size_t dns_zone_addresses(const struct dns_zone_found *found, uint8_t *out, size_t room)
 {
     const struct dns_image *image = found->image;

@@ -56,7 +56,8 @@ static const struct ctl_command rows[] = {
     {"zone", "vouch", "ZONE", 1, 1, CTL_KEYS_ORDER | CTL_OPT_YES | CTL_OPT_VOUCH | CTL_OPT_ANYWAY,
      "say that a parent which cannot be asked has done what is waited for",
      "  The TTL of the DS is still waited for. If the word is wrong, validating resolvers lose\n"
-     "  the zone. When the opposite is seen it takes --anyway.\n",
+     "  the zone. When the opposite is seen it takes --anyway.\n"
+     "  While a server in the zone's NS records holds a roll back, --anyway only ends that wait.\n",
      ctl_zone_vouch},
     {"zone", "backup", "ZONE", 1, 1, CTL_KEYS_ORDER,
      "have gtmd write a zone's private keys as BIND's files",

@@ -14,6 +14,11 @@ static bool serves(void *ctx, const char *zone, struct gtm_signer_serves *ret)
     return gtm_signer_serves(d->signer, zone, ret);
 }
 
+static bool drained(void *ctx, const char *node)
+{
+    return gtmd_node_drained(ctx, node);
+}
+
 static void changed(void *ctx)
 {
     const struct gtmd *d = ctx;
@@ -34,7 +39,8 @@ int gtmd__make_keyring(struct gtmd *d)
                                                    .now = &d->now,
                                                    .public_only = !d->now.node->dnssec_keys,
                                                    .acts = gtmd__serves,
-                                                   .serves = serves,
+                                                   .drained = drained,
+.serves = serves,
                                                    .changed = changed,
                                                    .ctx = d});
     if (!d->keyring)

@@ -8,6 +8,7 @@
 #include "gtm/coord/store_etcd.h"
 #include "gtm/daemon/daemon.h"
 #include "gtm/daemon/sdnotify.h"
+#include "gtm/keyring/keyring.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -79,14 +80,17 @@ static size_t first_copies(const struct gtmd *d)
     return n;
 }
 
-void gtmd_ready(const struct gtmd *d, struct gtm_ready *ret)
+bool gtmd_node_drained(const struct gtmd *d, const char *node)
 {
     const struct gtm_facts *facts = d->state ? gtm_state_facts(d->state) : NULL;
     char key[GTM_ORDER_KEY_BYTES];
+    return facts && gtm_order_key_of("node", node, key) && gtm_orders_get(&facts->orders, key);
+}
+
+void gtmd_ready(const struct gtmd *d, struct gtm_ready *ret)
+{
     size_t copies;
-    *ret = (struct gtm_ready){0};
-    ret->drained = facts && gtm_order_key_of("node", d->now.node->name, key) &&
-                   gtm_orders_get(&facts->orders, key);
+    *ret = (struct gtm_ready){.drained = gtmd_node_drained(d, d->now.node->name)};
     if (d->phase == GTMD_STARTING)
         snprintf(ret->text, sizeof(ret->text), "starting: compiling the configuration");
     else if (d->phase == GTMD_STOPPING || d->stop_delay)
@@ -96,6 +100,8 @@ void gtmd_ready(const struct gtmd *d, struct gtm_ready *ret)
     else if ((copies = first_copies(d)) > 0)
         snprintf(ret->text, sizeof(ret->text),
                  "waiting for the first copies of zones from their primaries: %zu", copies);
+    else if (gtm_keyring_unready(d->keyring, !d->ready_told.served, ret->text, sizeof(ret->text)))
+        ret->to_apply = true; /* this, too, waits for a person */
     else {
         ret->serves = true;
         say_served(d, ret);

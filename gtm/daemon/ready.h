@@ -5,12 +5,12 @@
  * says so to load balancers, READY=1 to the service manager, each with what is waited for.
  *
  * Zones that come from primaries are part of it: each first try is waited for, GTM_READY_COPIES_S
- * at most.
+ * at most. So are the signatures of signed zones: see gtm_keyring_unready.
  *
  * A node of a cluster to which nothing was ever applied answers nothing, and stays unready. The
  * service manager is told READY=1 all the same after GTM_READY_APPLY_S, with the reason: whoever
- * started the nodes is the one who has to apply. For all else it is asked for more time. The
- * control thread only.
+ * started the nodes is the one who has to apply. The same holds for a node that cannot sign. For
+ * all else it is asked for more time. The control thread only.
  */
 #ifndef GTM_DAEMON_READY_H
 #define GTM_DAEMON_READY_H
@@ -35,6 +35,7 @@ struct gtm_ready_told {
     char status[GTM_READY_STATUS_BYTES];
 };
 
+bool gtmd_node_drained(const struct gtmd *d, const char *node);
 void gtmd_ready(const struct gtmd *d, struct gtm_ready *ret);
 /* Tells the service manager what is new; every second, and when something has come into force. */
 void gtmd_tell_ready(struct gtmd *d);

@@ -44,6 +44,12 @@ const struct gtm_zone_conf *keyring__conf(const struct gtm_keyring *k, const cha
     return index < 0 ? NULL : &intent->zones[index];
 }
 
+bool keyring__comes_signed(const struct gtm_keyring *k, const struct gtm_zone_conf *conf)
+{
+    const struct gtm_in_force *now = k->opts.now;
+    return conf && now->compiled && gtm_compiled_signed(now->compiled, (size_t)(conf - now->intent->zones));
+}
+
 bool keyring__is_name_server(const struct gtm_keyring *k)
 {
     return k->opts.now->node->roles & GTM_ROLE_DNS;
@@ -131,7 +137,7 @@ void keyring__adopt(struct gtm_keyring *k, struct keyring__zone *z, struct keyri
     bool other = moves || z->unusable || strcmp(was->secret_sum, record->secret_sum) != 0;
     if (moves) {
         tell_step(k, z, &record->roll);
-        z->waits_since_ms = keyring__now_ms(k);
+        z->waits_since_ms = z->stepped_ms = keyring__now_ms(k);
         k->steps += k->parts.store != NULL;
     }
     k->changed |= other || was->begun != record->begun;

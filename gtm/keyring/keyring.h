@@ -36,6 +36,7 @@ struct gtm_keyring_opts {
     const struct gtm_in_force *now; /* has its node file */
     bool public_only;               /* this node opens no secret, and makes no key */
     bool (*acts)(void *ctx);        /* it serves, and is not being replaced */
+    bool (*drained)(void *ctx, const char *node); /* asked only in a cluster */
     /* As gtm_signer_serves and gtm_signer_keys_changed. */
     bool (*serves)(void *ctx, const char *zone, struct gtm_signer_serves *ret);
     void (*changed)(void *ctx);
@@ -62,6 +63,10 @@ int gtm_keyring_start(struct gtm_keyring *keyring,
                       const struct gtm_keyring_parts *parts) GTM_MUST_CHECK; /* GTM_ENOMEM */
 /* Is each zone that should be signed answered so, as far as can be known soon? */
 bool gtm_keyring_caught_up(struct gtm_keyring *keyring);
+/* Should this node get no queries? Yes, with why, when another node that is not drained can sign
+ * more zones; and, while it has never been ready (starting), when none of its zones would validate.
+ * NULL: no. */
+bool gtm_keyring_unready(struct gtm_keyring *keyring, bool starting, char *why, size_t why_bytes);
 void gtm_keyring_second(struct gtm_keyring *keyring);
 /* For these NULL is fine. Stop comes before the store is closed, free after the loop's end. */
 void gtm_keyring_stop(struct gtm_keyring *keyring);

@@ -36,6 +36,7 @@ struct keyring__word {
     uint32_t longest_ttl_s;
     int64_t first_end_s;
     bool keyless; /* it cannot sign */
+    uint32_t cached_s;
 };
 
 /* Lives as long as the keyring. Texts are owned; NULL = none. */
@@ -43,6 +44,7 @@ struct keyring__zone {
     char *name;
     struct keyring__record *record; /* NULL: none was ever read */
     uint64_t got_ms;                /* monotonic, as all times here that do not say otherwise */
+    uint64_t stepped_ms; /* when this node got the record's step */
 
     /* keys.c */
     bool opened;
@@ -120,6 +122,8 @@ uint64_t keyring__now_ms(const struct gtm_keyring *k);
 /* make: NULL only without memory or room. */
 struct keyring__zone *keyring__zone(struct gtm_keyring *k, const char *name, bool make);
 const struct gtm_zone_conf *keyring__conf(const struct gtm_keyring *k, const char *zone);
+/* Does the zone have another signer's signatures, and no `dnssec`? NULL: no. */
+bool keyring__comes_signed(const struct gtm_keyring *k, const struct gtm_zone_conf *conf);
 bool keyring__signs(const struct keyring__zone *z); /* NULL: no */
 bool keyring__has_key(const struct policy_keyroll *roll, const uint8_t *ds);
 bool keyring__is_name_server(const struct gtm_keyring *k);
@@ -203,11 +207,18 @@ struct keyring__world {
     struct policy_keyroll_ds ds[KEYRING__DS_MAX];
     bool watches, seen;  /* the parent */
     const char *failure; /* of the last look at it */
+    bool own_parent; /* what was seen is the parent zone as this node serves it */
+    char other[300]; /* world.others.who */
 };
 int keyring__world(struct gtm_keyring *k, const struct keyring__zone *z,
                    struct keyring__world *ret) GTM_MUST_CHECK; /* GTM_ENOMEM */
 void keyring__ask_parent(struct gtm_keyring *k, const struct keyring__zone *z);
 void keyring__round(struct gtm_keyring *k);
+
+/* --- others.c --- */
+
+/* Sets w->world.others, when the rest of the world is made. */
+void keyring__add_others(const struct gtm_keyring *k, const struct keyring__zone *z, struct keyring__world *w);
 
 /* --- show.c --- */
 

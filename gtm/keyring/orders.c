@@ -7,6 +7,7 @@
 #include "gtm/base/mem.h"
 #include "gtm/cluster/cluster.h"
 #include "gtm/keyring/keyring_int.h"
+#include "gtm/parents/parents.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -151,6 +152,19 @@ static bool sign_again(struct keyring__job *job, struct keyring__zone *z)
     return mends && keyring__may_seal(job) == GTM_OK;
 }
 
+/* New keys are right for a move between providers, so this only warns. */
+static void warn_of_other_keys(struct keyring__job *job, const struct gtm_zone_conf *conf,
+                               const struct policy_keyroll_world *world, const struct policy_keyroll *roll)
+{
+    if (conf && conf->dnssec.sign && conf->dnssec.mode == GTM_DNSSEC_KEEP)
+        return;
+    if (policy_keyroll_trust(roll, &world->parent) >= POLICY_KEYROLL_TRUST_OTHER_KEY)
+        SAY(job, "has its keys, but the parent's DS names key %u: resolvers that validate refuse gtm's answers until the parent has a DS of the new key",
+            policy_keyroll_tag(world->parent.ds[0].rdata));
+    else if (job->order.given_count == 0 && keyring__comes_signed(job->keyring, conf))
+        SAY(job, "has its keys, but the zone comes signed with others, which the parent's DS probably names: give it dnssec: {sign: true, mode: keep}");
+}
+
 static bool sign(struct keyring__job *job, struct keyring__zone *z,
                  const struct policy_keyroll_world *world, struct keyring__change *change)
 {
@@ -164,7 +178,10 @@ static bool sign(struct keyring__job *job, struct keyring__zone *z,
         SAY(job, "has its key, for both jobs (if it has a zsk elsewhere, give that too)");
     else
         SAY(job, "has its %s", count == 1 ? "key" : "keys");
-    return policy_keyroll_begin(&change->roll, world, keys, count, 0, &job->err) == GTM_OK;
+    if (policy_keyroll_begin(&change->roll, world, keys, count, 0, &job->err) != GTM_OK)
+        return false;
+    warn_of_other_keys(job, conf, world, &change->roll);
+    return true;
 }
 
 static bool answered_anywhere(const struct policy_keyroll_world *world, bool signed_only)
@@ -193,7 +210,7 @@ static bool drop_keys(struct keyring__job *job, struct policy_keyroll *roll, int
 {
     *roll = (struct policy_keyroll){.step = roll->step + 1,
                                     .since_s = roll->since_s,
-                                    .moved_s = now_s,
+                                    .moved_s = now_s > roll->moved_s ? now_s : roll->moved_s,
                                     .key_ttl_s = roll->key_ttl_s};
     SAY(job, "has no keys any more; %s", why);
     return true;
@@ -254,7 +271,8 @@ static bool decide(struct keyring__job *job, struct keyring__zone *z,
     case GTM_KEYRING_SIGN:
         return sign(job, z, world, change);
     case GTM_KEYRING_ROLL:
-        SAY(job, "a roll has begun");
+        SAY(job, "a roll has begun%s", gtm_parents_asks_all_servers(job->keyring->parts.parents, z->name) ? "" :
+            ". Without dns.parent_check, gtm cannot ask the zone's other name servers for the new key: if one of them signs by itself, cancel the roll");
         return policy_keyroll_roll(&change->roll, world, keys,
                                    machine_keys(job, world->now_s, keys), &job->err) == GTM_OK;
     case GTM_KEYRING_UNSIGN:
@@ -264,6 +282,10 @@ static bool decide(struct keyring__job *job, struct keyring__zone *z,
             policy_keyroll_wants_no_ds(&change->roll) ? "stays signed" : "keeps its keys");
         return policy_keyroll_cancel(&change->roll, world, &job->err) == GTM_OK;
     default:
+        if (order->anyway && policy_keyroll_waive(&change->roll, world)) {
+            SAY(job, "no longer waits for name servers other than gtm's nodes, such as %s", world->others.who);
+            return true;
+        }
         SAY(job, "goes by your word on its parent");
         return policy_keyroll_vouch(&change->roll, world, order->ds_ttl_s, order->anyway,
                                     &job->err) == GTM_OK;
@@ -349,7 +371,7 @@ static int check_zone(struct keyring__job *job, const struct keyring__zone *z)
                       "it has keys that cannot be read, and the parent may count on them; see "
                       "gtmctl problems");
     if (!z->record && !signs)
-        return REFUSE(job, GTM_ENOTFOUND, "it has no keys; gtmctl zone sign makes them");
+        return REFUSE(job, GTM_ENOTFOUND, "it has no keys; gtmctl zone sign makes them, or takes with --import the key that the parent's DS names");
     const struct gtm_keyring *k = job->keyring;
     size_t most = k->parts.in_cluster ? KEYRING__ZONES_MAX : KEYRING__ALONE_MAX;
     if (k->zones_count >= most && !gtm_map_get(k->by_name, z->name))

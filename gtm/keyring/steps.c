@@ -48,7 +48,11 @@ static void add_conf(const struct gtm_keyring *k, const char *zone, struct polic
 static void add_parent(const struct gtm_keyring *k, const char *zone, struct keyring__world *w)
 {
     struct gtm_parents_seen seen = gtm_parents_seen(k->parts.parents, zone);
-    const struct dns_parent_finding *found = seen.finding;
+    /* A parent that is served here can hold a step back. It permits none, since it may have name
+     * servers that gtm does not know. */
+    struct dns_parent_finding *own = seen.finding ? NULL : gtm_parents_own(k->parts.parents, zone);
+    const struct dns_parent_finding *found = own ? own : seen.finding;
+    w->own_parent = own != NULL;
     w->watches = seen.watches;
     w->failure = seen.failure;
     w->seen = found != NULL;
@@ -60,11 +64,12 @@ static void add_parent(const struct gtm_keyring *k, const char *zone, struct key
                ds->len < POLICY_KEYROLL_DS_BYTES ? ds->len : POLICY_KEYROLL_DS_BYTES);
         w->ds[i].everywhere = found->all_answered && ds->servers == found->answered;
     }
-    w->world.parent = (struct policy_keyroll_parent){.answered = found->all_answered,
+    w->world.parent = (struct policy_keyroll_parent){.answered = !own && found->all_answered,
                                                      .age_ms = seen.age_ms,
                                                      .ttl_s = found->ds.ttl_s,
                                                      .ds = w->ds,
                                                      .ds_count = found->ds.count};
+    dns_parent_finding_free(own);
 }
 
 int keyring__world(struct gtm_keyring *k, const struct keyring__zone *z, struct keyring__world *ret)
@@ -84,7 +89,7 @@ int keyring__world(struct gtm_keyring *k, const struct keyring__zone *z, struct 
                                                              .answers = word.answers,
                                                              .whole = word.whole,
                                                              .step = word.step,
-                                                             .longest_ttl_s = word.longest_ttl_s};
+                                                             .longest_ttl_s = word.longest_ttl_s, .cached_s = word.cached_s};
     }
     *ret =
         (struct keyring__world){.world = {.age_ms = z->record ? keyring__now_ms(k) - z->got_ms : 0,
@@ -93,6 +98,7 @@ int keyring__world(struct gtm_keyring *k, const struct keyring__zone *z, struct 
                                           .servers_count = count}};
     add_conf(k, z->name, &ret->world);
     add_parent(k, z->name, ret);
+    keyring__add_others(k, z, ret);
     return GTM_OK;
 }
 
@@ -121,21 +127,38 @@ static bool may_write(const struct gtm_keyring *k, const struct keyring__zone *z
 }
 
 /* A standalone node writes its file first, and must not lose what that may still have. */
-static bool may_step(struct gtm_keyring *k, struct keyring__zone *z)
+static bool may_step(struct gtm_keyring *k, struct keyring__zone *z, bool as_leader)
 {
     struct gtm_store_status status;
     if (k->parts.in_cluster)
-        return z->stored == KEYRING__SAME && k->parts.lead.valid(k->parts.lead.ctx, 0);
+        return z->stored == KEYRING__SAME && (!as_leader || k->parts.lead.valid(k->parts.lead.ctx, 0));
     gtm_store_status(k->parts.store, &status);
     return status.locked && z->stored != KEYRING__LATER &&
            (z->record->fits || keyring__needs_secret(k, z));
+}
+
+/* Only the node whose clock went back knows how far its serial is ahead, so it writes that itself,
+ * for all nodes to follow. */
+static bool raise_serial(struct gtm_keyring *k, struct keyring__zone *z, const struct policy_keyroll_world *world)
+{
+    struct gtm_signer_serves serves;
+    if (!k->opts.serves(k->opts.ctx, z->name, &serves) || !serves.serial_lead_s ||
+        serves.step != z->record->roll.step || !may_write(k, z) || !may_step(k, z, false))
+        return false;
+    struct keyring__change change = {.roll = z->record->roll, .begun = true};
+    policy_keyroll_raise_serial(&change.roll, world, serves.serial_lead_s);
+    struct keyring__record *next = keyring__compose(k, z, &change, &(struct gtm_error){0});
+    if (!next)
+        return false;
+    keyring__write(&(struct keyring__write){.keyring = k, .zone = z, .record = next});
+    return true;
 }
 
 static void step(struct gtm_keyring *k, struct keyring__zone *z)
 {
     struct keyring__world w;
     struct policy_keyroll_wait wait;
-    if (keyring__world(k, z, &w) != GTM_OK)
+    if (keyring__world(k, z, &w) != GTM_OK || raise_serial(k, z, &w.world))
         return;
     struct keyring__change change = {.roll = z->record->roll, .begun = has_begun(z, &w.world)};
     bool changed = policy_keyroll_step(&change.roll, &w.world, &wait);
@@ -143,9 +166,14 @@ static void step(struct gtm_keyring *k, struct keyring__zone *z)
     if (wait.what != z->waits_for)
         z->waits_since_ms = keyring__now_ms(k);
     z->waits_for = wait.what;
+    /* Soon at first, since a secondary follows within seconds. */
+    uint64_t waited_ms = keyring__now_ms(k) - z->stepped_ms;
+    if (wait.for_others)
+        gtm_parents_look_at_servers(k->parts.parents, z->name,
+                                    waited_ms / 4000 < LOOK_MAX_S ? waited_ms / 4 : UINT64_C(1000) * LOOK_MAX_S);
     if (wait.asks_parent)
         keyring__ask_parent(k, z);
-    if ((!changed && change.begun == z->record->begun) || !may_write(k, z) || !may_step(k, z))
+    if ((!changed && change.begun == z->record->begun) || !may_write(k, z) || !may_step(k, z, true))
         return;
     /* Only the end of a key is audited, one at a time: an operator's order would queue behind. */
     bool ends_key = change.roll.keys_count < z->record->roll.keys_count;

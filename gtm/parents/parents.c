@@ -31,6 +31,11 @@ static void zone_free(void *arg)
     dns_parent_finding_free(zone->finding);
     gtm_free(zone->failure);
     gtm_free(zone->breaks);
+    gtm_free(zone->delegation.detail);
+    gtm_free(zone->own_ds.detail);
+    gtm_free(zone->own_delegation.detail);
+    gtm_free(zone->server.detail);
+    dns_servers_free(zone->servers);
     gtm_free(zone);
 }
 
@@ -50,15 +55,24 @@ static struct parents__zone *zone_of(struct gtm_parents *p, const char *name)
     return NULL;
 }
 
+static bool leads_here(const struct parents__look *look)
+{
+    struct gtm_buf why = {0};
+    bool here = look->finding && dns_parent_delegation(look->finding, look->text, &why) < DNS_DELEGATION_ELSEWHERE;
+
+    gtm_buf_fini(&why);
+    return here;
+}
+
 static void *look_main(void *arg)
 {
     struct parents__look *look = arg;
+    const struct dns_parent_ask ask = {.zone = look->name, .resolver = look->resolver.addr_len ? &look->resolver : NULL, .stop = &look->stop};
 
     pthread_setname_np(pthread_self(), "gtm-parent");
-    look->finding = dns_parent_look(&(struct dns_parent_ask){.zone = look->name,
-                                                             .resolver = &look->resolver,
-                                                             .stop = &look->stop},
-                                    &look->err);
+    look->finding = ask.resolver ? dns_parent_look(&ask, &look->err) : NULL;
+    if (look->text && (look->servers_wanted || leads_here(look)))
+        look->servers = dns_servers_ask(&ask, look->text, look->finding);
     atomic_store(&look->done, true);
     return NULL;
 }
@@ -76,8 +90,10 @@ static void judge_by_name(const struct gtm_parents *p, struct parents__zone *zon
     const struct gtm_intent *intent = p->opts.now->intent;
     int at = zone->configured ? gtm_intent_zone(intent, zone->name) : -1;
 
-    if (at >= 0)
-        parents__judge(p, &intent->zones[at], zone);
+    if (at < 0)
+        return;
+    parents__judge(p, &intent->zones[at], zone);
+    parents__judge_servers(p, &intent->zones[at], zone);
 }
 
 static void take_result(struct gtm_parents *p, struct parents__look *look)
@@ -86,6 +102,14 @@ static void take_result(struct gtm_parents *p, struct parents__look *look)
 
     look->zone = NULL;
     zone->looking = false;
+    dns_zone_unref(look->text);
+    if (look->servers || look->finding) {
+        dns_servers_free(zone->servers);
+        zone->servers = look->servers;
+        zone->servers_ms = zone->began_ms;
+    }
+    if (!p->resolver.addr_len)
+        return;
     gtm_free(zone->failure);
     zone->failure = look->finding ? NULL : gtm_strdup(look->err.text);
     if (look->finding) {
@@ -108,9 +132,11 @@ static void take_result(struct gtm_parents *p, struct parents__look *look)
 
 static void begin(struct gtm_parents *p, struct parents__look *look, struct parents__zone *zone)
 {
+    struct dns_zone *text = parents__text(p, zone->name);
     size_t len = 0;
 
-    *look = (struct parents__look){.zone = zone, .resolver = p->resolver};
+    *look = (struct parents__look){.zone = zone, .resolver = p->resolver, .text = text ? dns_zone_ref(text) : NULL, .servers_wanted = zone->servers_wanted};
+    zone->servers_wanted = false;
     zone->looking = true;
     zone->asked = false;
     zone->looks++;
@@ -194,6 +220,8 @@ static void forget(struct gtm_parents *p)
         if (p->looks[i].zone) {
             pthread_join(p->looks[i].thread, NULL);
             dns_parent_finding_free(p->looks[i].finding);
+            dns_servers_free(p->looks[i].servers);
+            dns_zone_unref(p->looks[i].text);
             p->looks[i].zone = NULL;
         }
     for (size_t it = 0; gtm_map_next(p->zones, &it, &name, &value);)
@@ -212,13 +240,15 @@ static void list_zones(struct gtm_parents *p)
     for (size_t i = 0; intent && i < intent->zones_count; i++) {
         if (!intent->zones[i].name[0]) /* the root has no parent */
             continue;
+        if (!p->resolver.addr_len && !parents__above(p, intent->zones[i].name))
+            continue;
         struct parents__zone *zone = zone_of(p, intent->zones[i].name);
 
         p->listed &= zone != NULL;
         if (!zone)
             continue;
         zone->configured = true;
-        if (parents__troubled(zone))
+        if (parents__troubled(zone) || zone->delegation.detail || zone->server.detail)
             zone->due_ms = 0;
     }
     for (size_t it = 0; gtm_map_next(p->zones, &it, &name, &value);) {
@@ -243,13 +273,12 @@ void gtm_parents_installed(struct gtm_parents *p)
     if (strcmp(resolver.text, p->resolver.text) != 0) /* another one may see another tree */
         forget(p);
     p->resolver = resolver;
-    if (resolver.addr_len)
-        list_zones(p);
+    list_zones(p);
 }
 
 void gtm_parents_second(struct gtm_parents *p)
 {
-    if (!p || !p->resolver.addr_len)
+    if (!p || !p->opts.now->intent)
         return;
     const struct gtm_intent *intent = p->opts.now->intent;
 
@@ -263,6 +292,7 @@ void gtm_parents_second(struct gtm_parents *p)
             parents__judge(p, conf, zone);
     }
     p->asked_begun = 0;
+    if (p->resolver.addr_len)
     begin_next(p, false);
     begin_next(p, true);
 }
@@ -301,14 +331,12 @@ struct gtm_parents_seen gtm_parents_seen(const struct gtm_parents *p, const char
 
     if (!zone)
         return (struct gtm_parents_seen){.watches = p && p->resolver.addr_len};
-    return (struct gtm_parents_seen){true, zone->finding,
+    return (struct gtm_parents_seen){p->resolver.addr_len > 0, zone->finding,
                                      zone->finding ? now_ms(p) - zone->found_ms : 0, zone->failure};
 }
 
-void gtm_parents_look(struct gtm_parents *p, const char *name, uint64_t max_age_ms)
+static void ask_for(struct gtm_parents *p, struct parents__zone *zone, uint64_t max_age_ms)
 {
-    struct parents__zone *zone = p && p->resolver.addr_len ? zone_of(p, name) : NULL;
-
     if (!zone || zone->asked)
         return;
     uint64_t age_ms = now_ms(p) - zone->began_ms;
@@ -318,4 +346,20 @@ void gtm_parents_look(struct gtm_parents *p, const char *name, uint64_t max_age_
     zone->asked = true;
     zone->asked_ms = now_ms(p);
     gtm_timer_soon(p->timer, 0);
+}
+
+void gtm_parents_look(struct gtm_parents *p, const char *name, uint64_t max_age_ms)
+{
+    if (p && p->resolver.addr_len)
+        ask_for(p, zone_of(p, name), max_age_ms);
+}
+
+void gtm_parents_look_at_servers(struct gtm_parents *p, const char *name, uint64_t max_age_ms)
+{
+    struct parents__zone *zone = gtm_parents_servers(p, name).asks ? zone_of(p, name) : NULL;
+
+    if (!zone)
+        return;
+    zone->servers_wanted = true;
+    ask_for(p, zone, max_age_ms);
 }

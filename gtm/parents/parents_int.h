@@ -13,6 +13,13 @@
 
 #define PARENTS_LOOKS_MAX 6 /* at one time */
 
+struct parents__fault {
+    char *detail; /* NULL: there is none */
+    const char *hint; /* constant */
+    enum gtm_problem_severity severity;
+    int64_t since_ms;
+};
+
 /* Times are monotonic, but for since_ms. */
 struct parents__zone {
     const char *name; /* behind the struct */
@@ -33,6 +40,15 @@ struct parents__zone {
     bool has_keys, kept; /* it is answered with keys of ours; with another signer's */
     bool fitted;         /* a DS has been seen that fits */
     bool coming;         /* it is signed here, and the parent names other servers */
+    bool led_here; /* the parent has been seen to name one of the zone's servers */
+    struct parents__fault delegation;
+    struct parents__fault own_ds, own_delegation; /* in a parent zone that this node serves */
+    /* The servers in its NS set. */
+    bool servers_wanted;
+    struct dns_servers *servers;
+    uint64_t servers_ms; /* when that look began */
+    struct parents__fault server;
+    unsigned server_faults; /* looks in a row that found one */
 };
 
 struct parents__look {
@@ -43,6 +59,9 @@ struct parents__look {
     uint8_t name[DNS_NAME_MAX];
     struct gtm_listen resolver;
     struct dns_parent_finding *finding;
+    struct dns_zone *text; /* a reference, or NULL */
+    bool servers_wanted;
+    struct dns_servers *servers;
     struct gtm_error err;
 };
 
@@ -61,5 +80,18 @@ struct gtm_parents {
 void parents__judge(const struct gtm_parents *parents, const struct gtm_zone_conf *conf,
                     struct parents__zone *zone);
 bool parents__troubled(const struct parents__zone *zone);
+/* Takes the text of detail; an empty one ends the fault. */
+void parents__fault_set(const struct gtm_parents *parents, struct parents__fault *fault, enum gtm_problem_severity severity, const char *hint, struct gtm_buf *detail);
+/* Would validators refuse the zone, answered with these keys or the ones that it keeps? */
+bool parents__breaks(const struct gtm_in_force *now, const struct gtm_zone_conf *conf, const struct dns_parent_finding *finding, const struct dns_keyset *keys, struct gtm_buf *why);
+
+/* delegation.c. The zone as it is in force, borrowed; NULL: it has no records here. */
+struct dns_zone *parents__text(const struct gtm_parents *parents, const char *zone);
+/* The nearest zone above it in the intent, or NULL. */
+const struct gtm_zone_conf *parents__above(const struct gtm_parents *parents, const char *zone);
+void parents__judge_delegation(const struct gtm_parents *parents, const struct gtm_zone_conf *conf, const struct dns_keyset *keys, struct parents__zone *zone);
+
+/* servers.c: after each look. */
+void parents__judge_servers(const struct gtm_parents *parents, const struct gtm_zone_conf *conf, struct parents__zone *zone);
 
 #endif

@@ -11,6 +11,7 @@
 #include <stdio.h>
 
 #define SETTLE_MS 3600000 /* a change takes a while to reach all servers of a registry */
+#define CONFIRMED 3 /* looks in a row; a secondary needs a moment to follow a change */
 
 static bool wants_ds(const struct dns_keyset *keys)
 {
@@ -92,6 +93,20 @@ static bool leads_here(const struct gtm_in_force *now, const struct gtm_zone_con
     return false;
 }
 
+bool parents__breaks(const struct gtm_in_force *now, const struct gtm_zone_conf *conf, const struct dns_parent_finding *finding, const struct dns_keyset *keys, struct gtm_buf *why)
+{
+    return conf->dnssec.sign && conf->dnssec.mode == GTM_DNSSEC_KEEP ? kept_breaks(now, conf, finding, why) : dns_parent_breaks(finding, keys, why);
+}
+
+void parents__fault_set(const struct gtm_parents *p, struct parents__fault *fault, enum gtm_problem_severity severity, const char *hint, struct gtm_buf *detail)
+{
+    int64_t since_ms = fault->detail ? fault->since_ms : gtm_wall_ms(p->opts.clock);
+
+    gtm_free(fault->detail);
+    *fault = (struct parents__fault){detail->len ? gtm_buf_take(detail) : NULL, hint, severity, since_ms};
+    gtm_buf_fini(detail);
+}
+
 void parents__judge(const struct gtm_parents *p, const struct gtm_zone_conf *conf,
                     struct parents__zone *zone)
 {
@@ -113,8 +128,7 @@ void parents__judge(const struct gtm_parents *p, const struct gtm_zone_conf *con
     }
     bool fresh = zone->found_by >= zone->judge_from;
     bool breaks = known && zone->finding && (fresh || zone->breaks_since_ms) &&
-                  (kept ? kept_breaks(p->opts.now, conf, zone->finding, &why)
-                        : dns_parent_breaks(zone->finding, keys, &why));
+                  parents__breaks(p->opts.now, conf, zone->finding, keys, &why);
 
     zone->fitted |= known && zone->finding && fresh && !breaks && zone->finding->ds.count > 0;
     zone->coming = breaks && keys && !kept && !zone->fitted &&
@@ -127,13 +141,15 @@ void parents__judge(const struct gtm_parents *p, const struct gtm_zone_conf *con
         zone->breaks_since_ms = breaks ? gtm_wall_ms(p->opts.clock) : 0;
     zone->lacks_ds = zone->finding && fresh && zone->finding->all_answered &&
                      zone->finding->ds.count == 0 && !kept && wants_ds(keys);
+    if (known)
+        parents__judge_delegation(p, conf, keys, zone);
     gtm_buf_fini(&why);
     dns_keyset_unref(keys);
 }
 
 bool parents__troubled(const struct parents__zone *zone)
 {
-    return zone->breaks_since_ms || zone->differ_since_ms || zone->lacks_ds || zone->failure;
+    return zone->breaks_since_ms || zone->differ_since_ms || zone->lacks_ds || zone->failure || (zone->delegation.detail && zone->delegation.severity != GTM_PROBLEM_NOTE) || (zone->server.detail && (zone->server.severity != GTM_PROBLEM_NOTE || zone->server_faults < CONFIRMED));
 }
 
 /* Some servers that have a record, and lack it, when not all have the same. */
@@ -201,6 +217,12 @@ static void add_break(struct gtm_problem_list *list, const struct parents__zone 
                                  : ": resolvers that validate refuse all that gtm answers for it");
 }
 
+static void add_fault(struct gtm_problem_list *list, const char *name, const char *subject, const struct parents__fault *fault)
+{
+    if (fault->detail)
+        gtm_problem_add(list, &(struct gtm_problem){fault->severity, name, subject, fault->hint, fault->since_ms}, "%s", fault->detail);
+}
+
 static void add_zone(struct gtm_problem_list *list, const struct parents__zone *zone)
 {
     char subject[DNS_NAME_TEXT_MAX + 8];
@@ -208,6 +230,13 @@ static void add_zone(struct gtm_problem_list *list, const struct parents__zone *
     snprintf(subject, sizeof subject, "zone/%s", zone->name);
     if (zone->breaks_since_ms)
         add_break(list, zone, subject);
+    else
+        add_fault(list, "DomainWouldBreak", subject, &zone->own_ds);
+    bool own = zone->own_delegation.detail && (!zone->delegation.detail || zone->own_delegation.severity <= zone->delegation.severity);
+
+    add_fault(list, "DelegationWrong", subject, own ? &zone->own_delegation : &zone->delegation);
+    if (zone->server_faults >= CONFIRMED)
+        add_fault(list, "NameServerWrong", subject, &zone->server);
     if (zone->differ_since_ms)
         add_disagreement(list, zone, subject);
     if (zone->lacks_ds)
@@ -244,6 +273,31 @@ static void add_silence(struct gtm_problem_list *list, const struct parents__zon
         }
 }
 
+/* One for all zones, since one setting ends it. Nodes that cannot lead need not have it. */
+static void add_unchecked(const struct gtm_parents *p, struct gtm_problem_list *list)
+{
+    const struct gtm_intent *intent = p->opts.now->intent;
+    const char *first = NULL;
+    char others[48] = "";
+    size_t count = 0;
+
+    for (size_t z = 0; intent && z < intent->zones_count; z++) {
+        const struct gtm_zone_conf *conf = &intent->zones[z];
+        const struct dns_keyset *keys = NULL;
+
+        if (conf->dnssec.sign && p->opts.keys_of(p->opts.ctx, conf, &keys) && (keys || conf->dnssec.mode == GTM_DNSSEC_KEEP) &&
+            !parents__above(p, conf->name) && count++ == 0)
+            first = conf->name;
+        dns_keyset_unref(keys);
+    }
+    if (count > 1)
+        snprintf(others, sizeof others, " (and of %zu more)", count - 1);
+    if (first)
+        gtm_problem_add(list, &(struct gtm_problem){GTM_PROBLEM_NOTE, "ParentNotChecked", "dns.parent_check",
+                                                    "set dns.parent_check in the node file to the address of a resolver, then gtmctl reload", 0},
+                        "gtm would not notice a DS that does not fit: this node does not ask the parent of the signed zone %s%s", first, others);
+}
+
 void gtm_parents_problems(const struct gtm_parents *p, struct gtm_problem_list *list)
 {
     const struct parents__zone *silent[2] = {NULL, NULL}; /* in part, and wholly */
@@ -257,11 +311,12 @@ void gtm_parents_problems(const struct gtm_parents *p, struct gtm_problem_list *
 
         if (!zone->configured)
             continue;
-        if (zone->breaks_since_ms || zone->differ_since_ms || zone->lacks_ds)
-            add_zone(list, zone);
+        add_zone(list, zone);
         if (zone->silent_since_ms && counts[wholly]++ == 0)
             silent[wholly] = zone;
     }
+    if (p && !p->resolver.addr_len && (p->opts.now->node->roles & GTM_ROLE_CONTROLLER))
+        add_unchecked(p, list);
     size_t worst = counts[1] > 0;
 
     if (silent[worst])

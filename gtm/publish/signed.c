@@ -82,6 +82,18 @@ uint32_t gtm_publisher_serial_add(const struct gtm_publisher *pub, size_t zone)
     return dns_chain_info(dns_signed_chain(served->signed_))->serial - info.serial;
 }
 
+uint32_t gtm_compiled_longest_ttl_s(const struct gtm_compiled *compiled, size_t zone)
+{
+    struct dns_zone_info info;
+    dns_zone_info(compiled->zones[zone].zone, &info);
+    uint32_t longest_s = info.longest_ttl_s;
+    for (size_t i = 0; i < compiled->zones[zone].slot_count; i++) {
+        uint32_t ttl_s = compiled->tables[compiled->zones[zone].tables[i]].ttl_s;
+        longest_s = ttl_s > longest_s ? ttl_s : longest_s;
+    }
+    return longest_s;
+}
+
 size_t gtm_compiled_slots(const struct gtm_compiled *compiled, size_t zone)
 {
     return compiled->zones[zone].slot_count;

@@ -28,6 +28,8 @@ void gtm_publisher_raises(struct gtm_publisher *pub, uint32_t (*raise)(void *ctx
 /* By how much the serial that is served is higher than the text's, signed or not. */
 uint32_t gtm_publisher_serial_add(const struct gtm_publisher *pub, size_t zone);
 
+/* Of static records and dynamic names, whether the zone is signed or not. */
+uint32_t gtm_compiled_longest_ttl_s(const struct gtm_compiled *compiled, size_t zone);
 size_t gtm_compiled_slots(const struct gtm_compiled *compiled, size_t zone);
 /* Borrowed until the next flip. */
 struct dns_steer *gtm_publisher_slot(const struct gtm_publisher *pub, size_t zone, size_t slot);

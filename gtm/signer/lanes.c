@@ -47,10 +47,15 @@ static bool renewal_due(const struct gtm_signer *signer, const struct signer__zo
 static bool chain_due(const struct gtm_signer *signer, const struct signer__zone *zone)
 {
     const struct gtm_zone_conf *conf = signer__conf(zone);
-    return zone->made.keys && zone->made.signed_ &&
-           ((conf->dnssec.other_signers_count && !zone->made.others) ||
-            zone->made.serial_add !=
-                signer__serial_add(conf, zone->made.keys, signer->trust.now_s));
+    if (!zone->made.keys || !zone->made.signed_)
+        return false;
+    if (conf->dnssec.other_signers_count && !zone->made.others)
+        return true;
+    uint32_t today = signer__serial_add(conf, zone->made.keys, signer->trust.now_s);
+    if (!today || signer->lent)
+        return today != zone->made.serial_add;
+    return today > zone->made.serial_add ||
+           gtm_trust_judge(&signer->trust, dns_signed_info(zone->made.signed_)->newest_s) == GTM_TRUST_ANEW;
 }
 
 /* Is there more to do to the whole zone than to renew it? */
@@ -116,6 +121,7 @@ static void add(struct signer__lane *lane, struct signer__zone *zone)
         .to.ahead = zone->made.ahead ? dns_variants_ref(zone->made.ahead) : NULL,
         .lender = dns_signed_ref(zone->lender),
         .to.others = signer__others_ref(zone->made.others),
+        .served_add = signer__history_serial_add(lane->signer, signer__conf(zone)->name),
         .spared = true,
         .same_chain = !steps && zone->made.signed_ && !(whole && chain_due(lane->signer, zone)),
         .only_drawn = !whole,
@@ -170,6 +176,11 @@ static void gather(struct signer__lane *lane)
     if (lane->kind == SIGNER__DISK && signer->opts.may_write &&
         !signer->opts.may_write(signer->opts.ctx))
         return;
+    if (lane->kind == SIGNER__DISK && signer->history_due && mono_ms >= signer->history_after_ms) {
+        lane->history = signer__history_print(signer);
+        lane->history_failed = true; /* until the thread has written it */
+        signer->history_due = !lane->history;
+    }
     if (lane->kind == SIGNER__DISK && signer->prune_due) {
         lane->spare = files_in_use(&signer->now);
         signer->prune_due = !lane->spare;
@@ -212,6 +223,8 @@ static void write_out(struct signer__task *task, const char *folder)
 static void *run(void *arg)
 {
     struct signer__lane *lane = arg;
+    if (lane->history)
+        lane->history_failed = !signer__history_write(lane->signer->history_path, lane->history);
     if (lane->spare)
         signer__prune(lane->bench.folder, lane->spare);
     for (size_t i = 0; i < lane->count; i++) {
@@ -231,6 +244,12 @@ static void empty(struct signer__lane *lane)
         lane->tasks[i].zone->busy[lane->kind] = false;
         signer__task_fini(&lane->tasks[i]);
     }
+    if (lane->history && lane->history_failed) {
+        lane->signer->history_due = true;
+        lane->signer->history_after_ms = gtm_mono_ms(lane->signer->opts.clock) + SAVE_MOST_MS;
+    }
+    gtm_free(lane->history);
+    lane->history = NULL;
     gtm_map_free(lane->spare, NULL);
     lane->spare = NULL;
     lane->count = lane->weight = 0;
@@ -243,7 +262,7 @@ void signer__lanes_fill(struct gtm_signer *signer)
         struct signer__lane *lane = &signer->lanes[kind];
         if (!lane->runs)
             gather(lane);
-        if (lane->runs || (!lane->count && !lane->spare))
+        if (lane->runs || (!lane->count && !lane->spare && !lane->history))
             continue;
         lane->bench = bench;
         atomic_store(&lane->over, false);
@@ -304,6 +323,7 @@ static void ended(struct gtm_signer *signer, struct signer__task *task)
         else if (!zone->unsaved)
             zone->save_ms = gtm_mono_ms(signer->opts.clock) + SAVE_DRAWN_MS;
         signer__take(signer, zone, task);
+        signer__history_note_serial(signer, zone);
         gtm_publisher_resign(zone->stage->publisher, zone->index, zone->made.signed_);
         zone->steps &= task->same_chain;
         if (task->renew && !task->lacks)
@@ -355,6 +375,10 @@ static bool is_over(const struct signer__lane *lane)
 
 static void save_last(const struct gtm_signer *signer, uint64_t until_ms)
 {
+    char *history = signer->history_due ? signer__history_print(signer) : NULL;
+    if (history)
+        (void)signer__history_write(signer->history_path, history);
+    gtm_free(history);
     for (size_t z = 0; z < signer->now.count && gtm_mono_ms(signer->opts.clock) < until_ms; z++) {
         const struct signer__zone *zone = signer->now.zones[z];
         struct gtm_error err = {0};

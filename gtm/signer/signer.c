@@ -4,6 +4,7 @@
  */
 #include "gtm/base/fs.h"
 #include "gtm/base/log.h"
+#include "gtm/base/map.h"
 #include "gtm/base/mem.h"
 #include "gtm/signer/signer_int.h"
 #include "gtm/state/state.h"
@@ -11,6 +12,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
+#define DAY_S 86400
 #define CORES_MAX   8
 #define UNSIGNED_MS 60000 /* an answer without its signatures is a problem for so long */
 
@@ -165,7 +167,7 @@ static void look(void *arg)
         ask_all_keys(signer, &signer->tried);
     }
     signer__lanes_collect(signer);
-    if (signer->now.used || signer->tried.used || signer->prune_due)
+    if (signer->now.used || signer->tried.used || signer->prune_due || signer->history_due)
         signer__lanes_fill(signer);
 }
 
@@ -280,6 +282,18 @@ static struct gtm_signer_serves serves_of(const struct signer__zone *zone, int64
     return ret;
 }
 
+static int64_t serial_lead_s(const struct gtm_signer *signer, const struct signer__zone *zone)
+{
+    if (!zone || !zone->made.signed_ || !zone->made.serial_add || zone->steps || signer->lent ||
+        gtm_trust_judge(&signer->trust, dns_signed_info(zone->made.signed_)->newest_s) != GTM_TRUST_FINE)
+        return 0;
+    const struct dns_keyset *keys = zone->made.keys;
+    int64_t days = (int64_t)zone->made.serial_add - (int64_t)keys->step;
+    int64_t lead_s = keys->since_s + days * DAY_S - signer->trust.now_s;
+    /* The margin is for nodes whose clocks differ a little. */
+    return lead_s > GTM_TRUST_OFF_S ? lead_s + GTM_TRUST_OFF_S : 0;
+}
+
 static int zone_in(const struct signer__stage *stage, const char *name)
 {
     int at = stage->compiled ? gtm_intent_zone(gtm_compiled_intent(stage->compiled), name) : -1;
@@ -295,14 +309,15 @@ bool gtm_signer_serves(const struct gtm_signer *signer, const char *zone,
         return false;
     int64_t now_s = gtm_wall_ms(signer->opts.clock) / 1000;
     *ret = serves_of(signer->now.zones[at], now_s);
-    if ((at = zone_in(&signer->tried, zone)) < 0)
-        return true;
-    struct gtm_signer_serves tried = serves_of(signer->tried.zones[at], now_s);
+    int canary = zone_in(&signer->tried, zone);
+    struct gtm_signer_serves tried = canary < 0 ? *ret : serves_of(signer->tried.zones[canary], now_s);
     uint32_t ttl_s =
         tried.longest_ttl_s > ret->longest_ttl_s ? tried.longest_ttl_s : ret->longest_ttl_s;
     if (tried.step < ret->step || (tried.step == ret->step && !tried.whole))
         *ret = tried;
     ret->longest_ttl_s = ttl_s;
+    ret->cached_s = signer__history_cached_s(signer, zone);
+    ret->serial_lead_s = serial_lead_s(signer, signer->now.zones[at]);
     return true;
 }
 
@@ -341,17 +356,20 @@ struct gtm_signer *gtm_signer_new(const struct gtm_signer_opts *opts)
     signer->opts.data_dir = NULL;
     signer->cores = cores < 1 ? 1 : cores > CORES_MAX ? CORES_MAX : (unsigned)cores;
     signer->folder = gtm_fs_join(opts->data_dir, GTM_SIGNER_FOLDER);
+    signer->history_path = gtm_fs_join(opts->data_dir, GTM_SIGNER_HISTORY);
+    signer->history = gtm_map_new();
     signer->look = gtm_timer_new(opts->loop, look, signer);
     for (unsigned kind = 0; kind < SIGNER__LANES; kind++) {
         signer->lanes[kind].signer = signer;
         signer->lanes[kind].kind = (enum signer__lane_kind)kind;
     }
     signer->lent = opts->keyless ? signer__lent_new(opts->clock) : NULL;
-    if (!signer->folder || !signer->look || (opts->keyless && !signer->lent)) {
+    if (!signer->folder || !signer->history_path || !signer->history || !signer->look || (opts->keyless && !signer->lent)) {
         gtm_signer_free(signer);
         return NULL;
     }
     signer->prune_due = access(signer->folder, F_OK) == 0;
+    signer__history_read(signer);
     return signer;
 }
 
@@ -389,5 +407,7 @@ void gtm_signer_free(struct gtm_signer *signer)
     signer__lent_free(signer->lent);
     gtm_timer_free(signer->look);
     gtm_free(signer->folder);
+    gtm_free(signer->history_path);
+    gtm_map_free(signer->history, gtm_free);
     gtm_free(signer);
 }

@@ -19,6 +19,7 @@
 #include "gtm/signer/trust.h"
 
 #define GTM_SIGNER_FOLDER "signatures" /* of data_dir */
+#define GTM_SIGNER_HISTORY "zone-history.json" /* in data_dir */
 
 struct gtm_events;
 
@@ -69,6 +70,10 @@ struct gtm_signer_serves {
     uint64_t step;          /* of the keys; 0 = it is answered unsigned */
     bool whole;             /* no signature is missing that can be made ahead */
     uint32_t longest_ttl_s; /* also of a zone that is answered unsigned, if it has `dnssec` */
+    uint32_t cached_s; /* for so long, caches may hold answers with an earlier, longer TTL */
+    /* The serial no longer follows from the keys and the date, because the clock went back. It
+     * would again with a since_s that is so much earlier. 0 = it does. */
+    int64_t serial_lead_s;
     int64_t first_end_s;
     size_t signatures, missing;
     const struct dns_keyset *keys; /* or NULL; borrowed until the loop goes on */

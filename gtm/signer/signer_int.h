@@ -98,6 +98,7 @@ struct signer__task {
     struct signer__made from; /* as it is */
     struct signer__made to;   /* comes with keys and slots, and with `ahead` if that is known */
     struct dns_signed *lender;
+    uint32_t served_add; /* the highest serial_add that this node has served */
     bool dry;          /* only the chain's findings */
     bool same_zone;    /* as that of `from`, by the same recipe: with its variants it is `same` */
     bool same_chain;   /* that of `from` will do */
@@ -109,6 +110,7 @@ struct signer__task {
     /* what came of it */
     bool same, failed, loaded;
     enum gtm_trust_verdict verdict;
+    int64_t newest_before_s; /* of the signatures that it started from; 0 = there were none */
     size_t made, borrowed;
     struct gtm_diags diags;
     struct gtm_error *lacks, *not_loaded, *not_saved; /* NULL: nothing to say */
@@ -139,13 +141,18 @@ struct signer__lane {
     size_t count, cap, weight;
     size_t next;           /* the zone that is looked at first, so that each has its turn */
     struct gtm_map *spare; /* SIGNER__DISK: all other files are removed; or NULL */
+    char *history; /* SIGNER__DISK: to be written; or NULL */
+    bool history_failed;
 };
 
 struct gtm_signer {
     struct gtm_signer_opts opts;
     struct gtm_signer_keys keys;
     struct gtm_events *events;
-    char *folder;
+    char *folder, *history_path;
+    struct gtm_map *history; /* by zone */
+    bool history_due; /* it is to be written, */
+    uint64_t history_after_ms; /* but not before this */
     struct gtm_timer *look;
     struct signer__stage now, tried;
     struct signer__lane lanes[SIGNER__LANES];
@@ -223,6 +230,15 @@ bool signer__others_same(const struct signer__others *a, const struct signer__ot
 /* For dns_chain_spec.serial_add; keys may be NULL. */
 uint32_t signer__serial_add(const struct gtm_zone_conf *conf, const struct dns_keyset *keys,
                             int64_t now_s);
+
+/* history.c */
+void signer__history_read(struct gtm_signer *signer);
+void signer__history_note(struct gtm_signer *signer); /* other zones are in force */
+void signer__history_note_serial(struct gtm_signer *signer, const struct signer__zone *zone);
+uint32_t signer__history_cached_s(const struct gtm_signer *signer, const char *zone);
+uint32_t signer__history_serial_add(const struct gtm_signer *signer, const char *zone);
+char *signer__history_print(const struct gtm_signer *signer); /* new; NULL: out of memory */
+bool signer__history_write(const char *path, const char *text); /* any thread; logs a failure */
 
 /* saved.c: any thread. */
 void signer__file(const char *zone, char out[SIGNER__FILE_BYTES]);

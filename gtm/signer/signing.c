@@ -147,6 +147,7 @@ static void fill(struct gtm_signing *s, struct signer__task *task, size_t z,
         .index = z,
         .recipe = signer__recipe_for(s->signer, conf_of(s, z), was),
         .to.keys = keys,
+        .served_add = signer__history_serial_add(s->signer, conf_of(s, z)->name),
         .lender = dns_signed_ref(lender),
         .dry = s->purpose == GTM_SIGNING_DRY,
         .to.others = s->same_tables && was ? signer__others_ref(was->made.others) : NULL,
@@ -402,6 +403,7 @@ void gtm_signing_in_force(struct gtm_signing *s)
     }
     signer->prune_due |= stay < signer->now.used;
     enter(s, &signer->now);
+    signer__history_note(signer);
 }
 
 void gtm_signing_tried(struct gtm_signing *s, struct gtm_preview *preview,

@@ -182,15 +182,21 @@ static void after_load(struct signer__task *task, const struct dns_sign_report *
     task->lender = NULL;
 }
 
+static void judge_clock(struct signer__task *task, const struct signer__bench *bench)
+{
+    if (task->load && !task->lender)
+        load(task, bench);
+    const struct dns_signed *had = task->from.signed_ ? task->from.signed_ : task->lender;
+    task->newest_before_s = had ? dns_signed_info(had)->newest_s : 0;
+    task->verdict = gtm_trust_judge(&bench->trust, task->newest_before_s);
+}
+
 static bool sign(struct signer__task *task, struct dns_chain *chain,
                  const struct dns_variants *drawn, const struct signer__bench *bench)
 {
     struct dns_sign_report report = {0};
     struct gtm_error err = {0};
-    if (task->load && !task->lender)
-        load(task, bench);
-    const struct dns_signed *had = task->from.signed_ ? task->from.signed_ : task->lender;
-    task->verdict = gtm_trust_judge(&bench->trust, had ? dns_signed_info(had)->newest_s : 0);
+    judge_clock(task, bench);
     bool anew = task->verdict == GTM_TRUST_ANEW, doubted = gtm_trust_doubts(task->verdict);
     const struct dns_sign_spec spec = {
         .chain = chain,
@@ -250,6 +256,21 @@ static bool chain_and_sign(struct signer__task *task, const struct signer__bench
     return fine;
 }
 
+/* The serial never falls with the clock, and rises when secondaries need other signatures. A node
+ * without keys can only follow the date: another node has to sign its SOA. */
+static uint32_t next_serial_add(struct signer__task *task, const struct signer__bench *bench)
+{
+    uint32_t today = signer__serial_add(conf_of(task), task->to.keys, bench->trust.now_s);
+    if (!today || !task->to.keys || bench->lent || task->dry)
+        return today;
+    judge_clock(task, bench);
+    bool stepped = task->from.keys && task->from.keys->step != task->to.keys->step;
+    uint32_t least = task->from.serial_add + stepped;
+    least = task->served_add > least ? task->served_add : least;
+    least += task->verdict == GTM_TRUST_ANEW;
+    return today > least ? today : least;
+}
+
 /* *ret_lacks: why a zone that is spared goes without the keys of other signers. */
 static bool take_outside(struct signer__task *task, const struct signer__bench *bench,
                          struct gtm_error *ret_lacks)
@@ -258,7 +279,7 @@ static bool take_outside(struct signer__task *task, const struct signer__bench *
     bool doubted = gtm_trust_doubts(gtm_trust_judge(&bench->trust, 0));
     task->to.serial_add = task->same_chain || (doubted && task->from.signed_)
                               ? task->from.serial_add
-                              : signer__serial_add(conf, task->to.keys, bench->trust.now_s);
+                              : next_serial_add(task, bench);
     if (task->same_chain || task->to.others || !conf->dnssec.other_signers_count)
         return true;
     task->to.others = signer__others_read(

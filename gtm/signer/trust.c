@@ -10,6 +10,7 @@
 
 #define URGENT_S (3 * 86400)
 #define EASY_S   (5 * 86400)
+#define LEAP_S (10 * 86400) /* a node that runs renews within nine days */
 
 void gtm_trust_look(struct gtm_trust *trust, int64_t now_s, int64_t mono_s,
                     const struct gtm_others_time *others)
@@ -22,6 +23,22 @@ void gtm_trust_look(struct gtm_trust *trust, int64_t now_s, int64_t mono_s,
     trust->now_s = now_s;
     trust->mono_s = mono_s;
     trust->others = *others;
+}
+
+bool gtm_trust_signed(struct gtm_trust *trust, int64_t before_s)
+{
+    if (!before_s || trust->now_s - before_s < LEAP_S)
+        return false;
+    trust->leap_from_s = before_s;
+    trust->leap_to_s = trust->now_s;
+    return true;
+}
+
+/* The newest signatures come from a leap, and the clock is back in the time that it skipped. */
+static bool leapt_back(const struct gtm_trust *trust, int64_t newest_s)
+{
+    return trust->now_s >= trust->leap_from_s && trust->now_s < trust->leap_to_s &&
+           llabs(newest_s - trust->leap_to_s) < GTM_TRUST_WEEK_S;
 }
 
 /* It jumped ahead, and has come back to where it would have been. */
@@ -48,7 +65,7 @@ enum gtm_trust_verdict gtm_trust_judge(const struct gtm_trust *trust, int64_t ne
     if (behind_s < DNS_SIGN_BACK_S - GTM_TRUST_OFF_S) /* they are valid either way */
         return right ? GTM_TRUST_FINE : GTM_TRUST_BEHIND;
     /* They may not have begun yet; within a week new ones are valid by both readings. */
-    return right || behind_s <= GTM_TRUST_WEEK_S ? GTM_TRUST_ANEW : GTM_TRUST_BEHIND;
+    return right || leapt_back(trust, newest_s) || behind_s <= GTM_TRUST_WEEK_S ? GTM_TRUST_ANEW : GTM_TRUST_BEHIND;
 }
 
 bool gtm_trust_renews(const struct gtm_trust *trust, int64_t first_end_s)

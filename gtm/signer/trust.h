@@ -29,9 +29,14 @@ struct gtm_trust {
     int64_t steady_s;                /* monotonic: the last jump, or the first look */
     int64_t left_s[GTM_TRUST_JUMPS]; /* time of day less monotonic, before jumps ahead; a ring */
     unsigned jumps;
+    /* The last time that signatures were made far later than those before them: the node had been
+     * off, or its clock was ahead. To be kept over restarts. */
+    int64_t leap_from_s, leap_to_s;
 };
 void gtm_trust_look(struct gtm_trust *trust, int64_t now_s, int64_t mono_s,
                     const struct gtm_others_time *others);
+/* Signatures were made now; those before them at before_s (0 = none). True: that is a leap. */
+bool gtm_trust_signed(struct gtm_trust *trust, int64_t before_s);
 
 enum gtm_trust_verdict {
     GTM_TRUST_FINE = 0,

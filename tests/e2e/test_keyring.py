@@ -24,7 +24,7 @@ from openapi import fits_openapi
 
 NAME = "example.com"
 APEX = dns.name.from_text(NAME)
-ZONE = "$TTL 1\n@ SOA ns1 hostmaster 1 3600 600 86400 1\n@ NS ns1\nns1 A 127.0.0.1\nplain A 192.0.2.99\n"
+ZONE = f"$TTL 1\n@ SOA ns1 hostmaster 1 3600 600 86400 1\n@ NS ns1\nns1 A {address(1)}\nplain A 192.0.2.99\n"
 FILES = {"example.com.zone": ZONE}
 UNSIGNED = ("regions:\n" + "".join(f"  - {{name: {r}, location: [{10 * i}, 0]}}\n" for i, r in enumerate(REGIONS)) +
             "zones:\n  - name: example.com\n    file: example.com.zone\n")

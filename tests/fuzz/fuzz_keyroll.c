@@ -39,7 +39,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     if (rc != 0 || (roll.step | roll.clock_ms) >> 50)
         return 0;
     for (unsigned i = 0; i < 12; i++) {
-        const struct policy_keyroll_server server = {"a", false, true, true, roll.step, 60};
+        const struct policy_keyroll_server server = {"a", false, true, true, roll.step, 60, 90};
         const struct policy_keyroll_world world = {
             .age_ms = 1000000000, .servers = &server, .servers_count = 1};
         check(&roll);

@@ -120,8 +120,8 @@ static const struct gtm_field dns_fields[] = {
      .def = "local"},
     NODE_TEXT(
         "parent_check", 0, dns.parent_check, gtm_form_resolver, NULL,
-        "a resolver that names the servers of each zone's parent, which are then asked for its DS; "
-        "without it nobody is asked"),
+        "a resolver that names the servers of each zone's parent, which are then asked for its DS, "
+        "NS and glue; without it no parent is asked"),
     NODE_NETWORKS("proxy", proxy, proxy_count,
                   "load balancers: from these a PROXY protocol v2 header (at most 1,460 octets) is "
                   "required, from others refused"),

@@ -49,8 +49,8 @@ static int blank(void **state)
 {
     (void)state;
     roll = (struct policy_keyroll){0};
-    servers[0] = (struct policy_keyroll_server){"a", false, true, true, 0, TTL_S};
-    servers[1] = (struct policy_keyroll_server){"b", false, true, true, 0, TTL_S};
+    servers[0] = (struct policy_keyroll_server){"a", false, true, true, 0, TTL_S, 0};
+    servers[1] = (struct policy_keyroll_server){"b", false, true, true, 0, TTL_S, 0};
     world = (struct policy_keyroll_world){.now_s = 1000, .servers = servers, .servers_count = 2};
     return 0;
 }
@@ -199,6 +199,49 @@ static void damaged_and_later_records_are_told_apart(void **state)
     gtm_json_free(json);
 }
 
+static void the_first_ds_waits_for_an_earlier_ttl(void **state)
+{
+    struct policy_keyroll_key first = key(1, POLICY_KEYROLL_CSK, 13);
+    (void)state;
+    servers[1].cached_s = 3 * TTL_S;
+    assert_int_equal(policy_keyroll_begin(&roll, &world, &first, 1, 0, &err), 0);
+    pass(3 * TTL_S - 1);
+    assert_int_equal(wait_.left_s, 1);
+    assert_non_null(strstr(wait_.text, "a longer TTL before"));
+    pass(1);
+    assert_int_equal(roll.phase, POLICY_KEYROLL_SIGNED);
+}
+
+static void caches_are_waited_for_after_other_name_servers(void **state)
+{
+    (void)state;
+    assert_int_equal(roll_to(2, POLICY_KEYROLL_CSK, 13), 0);
+    world.others = (struct policy_keyroll_others){POLICY_KEYROLL_OTHERS_UNASKED, "ns2"};
+    pass(TTL_S);
+    assert_true(wait_.for_others && !policy_keyroll_waive(&roll, &world));
+    world.others.state = POLICY_KEYROLL_OTHERS_BEHIND;
+    pass(TTL_S);
+    assert_non_null(strstr(wait_.text, "waits for name server ns2;"));
+    world.others.state = POLICY_KEYROLL_OTHERS_FINE;
+    pass(1);
+    assert_int_equal(wait_.left_s, POLICY_KEYROLL_KEY_TTL_S - 1);
+    world.others.state = POLICY_KEYROLL_OTHERS_SILENT; /* it has served this step, not the next */
+    pass(POLICY_KEYROLL_KEY_TTL_S);
+    pass(TTL_S);
+    assert_true(roll.phase == POLICY_KEYROLL_SWITCHING && wait_.for_others);
+    assert_true(policy_keyroll_waive(&roll, &world));
+    pass(1);
+    assert_false(wait_.for_others || roll.vouched);
+}
+
+static void a_step_keeps_the_days_of_the_serial_when_the_clock_went_back(void **state)
+{
+    (void)state;
+    roll.moved_s = roll.since_s + 30 * 86400;
+    assert_int_equal(roll_to(2, POLICY_KEYROLL_CSK, 13), 0);
+    assert_int_equal(roll.moved_s - roll.since_s, 30 * 86400);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -207,6 +250,9 @@ int main(void)
         cmocka_unit_test_setup(a_roll_waits_for_the_parent, with_csk),
         cmocka_unit_test_setup(the_way_back_needs_a_look_or_a_word, with_csk),
         cmocka_unit_test_setup(a_node_that_is_away_holds_back_until_it_is_forgotten, with_csk),
+        cmocka_unit_test_setup(the_first_ds_waits_for_an_earlier_ttl, blank),
+        cmocka_unit_test_setup(caches_are_waited_for_after_other_name_servers, with_csk),
+        cmocka_unit_test_setup(a_step_keeps_the_days_of_the_serial_when_the_clock_went_back, with_csk),
         cmocka_unit_test_setup(trust_names_what_the_parent_has, with_csk),
         cmocka_unit_test_setup(damaged_and_later_records_are_told_apart, with_csk),
     };

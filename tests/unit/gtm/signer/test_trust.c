@@ -58,6 +58,20 @@ static void a_clock_that_comes_back_is_believed(void **state)
     assert_int_equal(gtm_trust_judge(&trust, NOW + 365 * DAY), GTM_TRUST_ANEW);
 }
 
+static void a_clock_that_is_back_in_the_time_it_skipped_is_believed(void **state)
+{
+    struct gtm_trust trust = {0};
+    (void)state;
+    gtm_trust_look(&trust, NOW + 365 * DAY, 100, &alone);
+    assert_false(gtm_trust_signed(&trust, NOW + 356 * DAY)); /* a renewal */
+    assert_true(gtm_trust_signed(&trust, NOW));
+    gtm_trust_look(&trust, NOW + HOUR, 101, &alone);
+    assert_int_equal(gtm_trust_judge(&trust, NOW + 365 * DAY), GTM_TRUST_ANEW);
+    assert_int_equal(gtm_trust_judge(&trust, NOW + 400 * DAY), GTM_TRUST_BEHIND);
+    gtm_trust_look(&trust, NOW - HOUR, 102, &alone);
+    assert_int_equal(gtm_trust_judge(&trust, NOW + 365 * DAY), GTM_TRUST_BEHIND);
+}
+
 static void no_doubt_is_for_good(void **state)
 {
     struct gtm_trust trust = {0};
@@ -89,6 +103,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(verdicts),
         cmocka_unit_test(a_clock_that_comes_back_is_believed),
+        cmocka_unit_test(a_clock_that_is_back_in_the_time_it_skipped_is_believed),
         cmocka_unit_test(no_doubt_is_for_good),
         cmocka_unit_test(renewing_waits_while_nodes_disagree),
     };

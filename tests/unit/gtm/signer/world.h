@@ -152,6 +152,8 @@ static int teardown(void **state)
     unlink(w.file);
     *strrchr(w.file, '/') = '\0';
     rmdir(w.file);
+    snprintf(w.file, sizeof(w.file), "%s/" GTM_SIGNER_HISTORY, w.dir);
+    unlink(w.file);
     rmdir(w.dir);
     return publish_teardown(state);
 }
