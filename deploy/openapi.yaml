@@ -336,7 +336,7 @@ paths:
     post:
       summary: "Say that the parent has done what is waited for"
       parameters: [{$ref: "#/components/parameters/dryRun"}]
-      requestBody: {required: true, content: {application/json: {schema: {type: object, additionalProperties: false, properties: {reason: {type: string, maxLength: 1000}, ds_ttl_seconds: {type: integer, minimum: 1, maximum: 604800}, anyway: {type: boolean, description: "although the opposite is seen; while a server in the zone's NS set holds the keys back, it only ends that wait"}}}}}}
+      requestBody: {required: true, content: {application/json: {schema: {type: object, additionalProperties: false, properties: {reason: {type: string, maxLength: 1000}, ds_ttl_seconds: {type: integer, minimum: 1, maximum: 604800}, anyway: {type: boolean, description: although the opposite is seen}, name_servers: {type: boolean, description: "says nothing of the parent: this roll stops waiting for the servers in the zone's NS set"}}}}}}
       responses: {"200": {$ref: "#/components/responses/ZoneKeys"}, "400": {$ref: "#/components/responses/Problem"}, "404": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
   /zones/{zone}/backup:
     parameters: [{$ref: "#/components/parameters/zone"}]

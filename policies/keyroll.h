@@ -209,8 +209,8 @@ int policy_keyroll_vouch(struct policy_keyroll *roll, const struct policy_keyrol
 
 /* A step that changes no key, and makes the serial count its days from lead_s earlier. */
 void policy_keyroll_raise_serial(struct policy_keyroll *roll, const struct policy_keyroll_world *world, int64_t lead_s);
-/* The operator's word that the roll need not wait for world.others. False: they do not hold it. */
-bool policy_keyroll_waive(struct policy_keyroll *roll, const struct policy_keyroll_world *world);
+/* The operator's word that the roll need not wait for world.others. */
+int policy_keyroll_waive(struct policy_keyroll *roll, const struct policy_keyroll_world *world, struct gtm_error *err) GTM_MUST_CHECK;
 
 /* --- for alerts --- */
 

@@ -234,14 +234,11 @@ void policy_keyroll_raise_serial(struct policy_keyroll *roll, const struct polic
     roll->served_ms = 0;
 }
 
-bool policy_keyroll_waive(struct policy_keyroll *roll, const struct policy_keyroll_world *world)
+int policy_keyroll_waive(struct policy_keyroll *roll, const struct policy_keyroll_world *world, struct gtm_error *err)
 {
-    struct policy_keyroll copy = *roll;
-    struct policy_keyroll_wait wait;
-    (void)policy_keyroll_step(&copy, world, &wait);
-    if (!wait.for_others || world->others.state == POLICY_KEYROLL_OTHERS_UNASKED)
-        return false;
+    if (!policy_keyroll_signs(roll) || roll->phase == POLICY_KEYROLL_SIGNED || policy_keyroll_wants_no_ds(roll))
+        return gtm_error_set(err, GTM_ESTATE, "nothing waits for its name servers now");
     (void)policy__keyroll_note(roll, world);
     roll->others_waived = true;
-    return true;
+    return 0;
 }

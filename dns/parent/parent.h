@@ -103,7 +103,7 @@ struct dns_tags {
 };
 bool dns_tags_have(const struct dns_tags *tags, unsigned tag);
 
-/* One answer for each address that replied, and one for each name of which none did. */
+/* One answer for each address in a family that replied; one failure for a name where none did. */
 struct dns_servers {
     size_t names_count, count;
     struct dns_server_answer {

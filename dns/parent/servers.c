@@ -93,10 +93,19 @@ static int add_answer(struct asking *a, const struct dns__server *server, const 
     return answer.server && (!failure || answer.failure) ? 0 : GTM_ENOMEM;
 }
 
-/* q: two for each address. Silence at some addresses is common, as on a host without IPv6. */
+static bool family_answers(const struct dns__question *q, size_t count, sa_family_t family)
+{
+    for (size_t i = 0; i < count; i++)
+        if (q[i].reply && q[i].to->addr.ss_family == family)
+            return true;
+    return false;
+}
+
+/* q: two for each address. The silence of a whole family is excused: this host may lack IPv6. */
 static int hear(struct asking *a, const struct dns__server *server, const struct dns__question *q)
 {
     const char *silence = server->count ? q[q[0].reply != NULL].why : server->why;
+    const struct dns__question *all = q;
     size_t before = a->out->count;
     int rc = 0;
 
@@ -109,6 +118,8 @@ static int hear(struct asking *a, const struct dns__server *server, const struct
         } else if (q[0].reply && q[1].reply) {
             answer.lame = dns__take_answer(&answer, q->name, q[0].reply, q[1].reply, &why) != 0;
             rc = add_answer(a, server, q->to->text, answer, answer.lame ? why.text : NULL);
+        } else if (family_answers(all, 2 * server->count, q->to->addr.ss_family)) {
+            rc = add_answer(a, server, q->to->text, answer, q[q[0].reply != NULL].why);
         }
     }
     return rc || a->out->count > before ? rc : add_answer(a, server, NULL, (struct dns_server_answer){0}, silence);

@@ -158,6 +158,8 @@ static bool read_order(struct gtm_api_req *req, const struct gtm_json *body,
         if (!gtm_api_has_type(req, body, texts[i], GTM_JSON_STRING) ||
             !gtm_api_has_type(req, body, flags[i], GTM_JSON_BOOL))
             return false;
+    if (!gtm_api_has_type(req, body, "name_servers", GTM_JSON_BOOL))
+        return false;
     const char *key = gtm_json_str(body, "key", NULL);
     int64_t ttl_s =
         gtm_json_get(body, "ds_ttl_seconds") ? gtm_json_i64(body, "ds_ttl_seconds", -1) : 1;
@@ -165,6 +167,7 @@ static bool read_order(struct gtm_api_req *req, const struct gtm_json *body,
     order->split = gtm_json_bool(body, "split", false);
     order->cds = gtm_json_bool(body, "cds", false);
     order->anyway = gtm_json_bool(body, "anyway", false);
+    order->name_servers = gtm_json_bool(body, "name_servers", false);
     order->job = !key                      ? 0
                  : strcmp(key, "zsk") == 0 ? POLICY_KEYROLL_ZSK
                  : strcmp(key, "ksk") == 0 ? POLICY_KEYROLL_KSK
@@ -231,7 +234,7 @@ void gtm_api_post_zone_cancel(struct gtm_api_req *req)
 
 void gtm_api_post_zone_vouch(struct gtm_api_req *req)
 {
-    give(req, GTM_KEYRING_VOUCH, "ZoneKeys", "reason ds_ttl_seconds anyway");
+    give(req, GTM_KEYRING_VOUCH, "ZoneKeys", "reason ds_ttl_seconds anyway name_servers");
 }
 
 void gtm_api_post_zone_backup(struct gtm_api_req *req)

@@ -57,7 +57,7 @@ static const struct ctl_command rows[] = {
      "say that a parent which cannot be asked has done what is waited for",
      "  The TTL of the DS is still waited for. If the word is wrong, validating resolvers lose\n"
      "  the zone. When the opposite is seen it takes --anyway.\n"
-     "  While a server in the zone's NS records holds a roll back, --anyway only ends that wait.\n",
+     "  With --name-servers, this roll stops waiting for the servers in the zone's NS records.\n",
      ctl_zone_vouch},
     {"zone", "backup", "ZONE", 1, 1, CTL_KEYS_ORDER,
      "have gtmd write a zone's private keys as BIND's files",

@@ -87,7 +87,7 @@ struct ctl {
         const char *files[CTL_ARGS_MAX], *file, *algorithm; /* each --import, and the last */
         size_t files_count;
         const char *ksk, *hook;
-        bool split, cds, anyway;
+        bool split, cds, anyway, name_servers;
         uint64_t ds_ttl_ms;
     } sign;
     struct {

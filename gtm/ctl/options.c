@@ -228,6 +228,7 @@ static const struct option options[] = {
      AT(sign.ds_ttl_ms),
      SECOND_MS,
      7ull * DAY_MS},
+    {{"--name-servers", NULL, "for the zone's other name servers, not its parent", 0, CTL_OPT_VOUCH}, FLAG, AT(sign.name_servers), 0, 0},
     {{"--anyway", NULL, "against what is seen at the parent; without lost keys", 0, CTL_OPT_ANYWAY},
      SWITCH,
      AT(sign.anyway),

@@ -113,6 +113,7 @@ struct gtm_keyring_order {
     bool split;
     bool cds;          /* unsign: although a DS is seen */
     bool anyway;       /* vouch: against what is seen; unsign: at once, for the keys are lost */
+    bool name_servers; /* vouch: for the servers in the NS set, not for the parent */
     uint32_t ds_ttl_s; /* vouch */
 };
 /* item (new: the subject as it is afterwards, with "changed" and "done"), or NULL and err:

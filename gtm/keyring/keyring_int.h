@@ -112,6 +112,11 @@ struct gtm_keyring {
     struct policy_keyroll_server *servers; /* room for one world */
     size_t servers_cap;
 
+    /* ready.c */
+    bool unready;
+    size_t faulty_zones;
+    uint64_t faulty_ms; /* since when it is that many */
+
     struct keyring__job *waiting; /* orders that are tried again */
     uint64_t steps, put_back;
 };

@@ -282,9 +282,9 @@ static bool decide(struct keyring__job *job, struct keyring__zone *z,
             policy_keyroll_wants_no_ds(&change->roll) ? "stays signed" : "keeps its keys");
         return policy_keyroll_cancel(&change->roll, world, &job->err) == GTM_OK;
     default:
-        if (order->anyway && policy_keyroll_waive(&change->roll, world)) {
-            SAY(job, "no longer waits for name servers other than gtm's nodes, such as %s", world->others.who);
-            return true;
+        if (order->name_servers) {
+            SAY(job, "waits only for gtm's own nodes, until this change of its keys has ended");
+            return policy_keyroll_waive(&change->roll, world, &job->err) == GTM_OK;
         }
         SAY(job, "goes by your word on its parent");
         return policy_keyroll_vouch(&change->roll, world, order->ds_ttl_s, order->anyway,

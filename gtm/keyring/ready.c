@@ -7,6 +7,8 @@
 
 #include <stdio.h>
 
+#define SETTLE_MS 5000 /* the others' reports of a fault that all share are on their way */
+
 struct faults {
     size_t bogus; /* zones with answers that do not validate */
     size_t all; /* at a start, also those that only saved signatures carry */
@@ -55,16 +57,20 @@ bool gtm_keyring_unready(struct gtm_keyring *keyring, bool starting, char *why, 
     keyring__read_roster(k);
     struct keyring__server *self = gtm_map_get(k->roster, k->opts.now->node->name);
     struct faults own = self ? faults_of(k, self, true, starting) : (struct faults){0};
-    if (!own.example)
-        return false;
+    if (own.all != k->faulty_zones)
+        k->faulty_ms = keyring__now_ms(k);
+    k->faulty_zones = own.all;
+    if (!own.example || (!starting && !k->unready && keyring__now_ms(k) - k->faulty_ms < SETTLE_MS))
+        return k->unready = false;
     bool unready = starting && own.bogus == k->opts.now->intent->zones_count;
+    /* The others are counted strictly, since they may be starting. */
     for (size_t it = 0; !unready && gtm_map_next(k->roster, &it, &name, &value);) {
         struct keyring__server *server = value;
         unready = server != self && server->here && !k->opts.drained(k->opts.ctx, name) &&
-                  faults_of(k, server, false, starting).all < own.all;
+                  faults_of(k, server, false, true).all < own.all;
     }
     if (unready)
         snprintf(why, why_bytes, "this node cannot sign zone %.80s: %.100s; see gtmctl problems", own.example->name,
                  own.example->unusable ? own.example->unusable : "valid signatures are missing");
-    return unready;
+    return k->unready = unready;
 }

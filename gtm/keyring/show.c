@@ -88,7 +88,7 @@ static void word_next(const struct keyring__zone *z, const struct keyring__world
     else if (o->wait.what == POLICY_KEYROLL_FOR_AWAY)
         snprintf(end, room, ": gtmctl node forget %s", o->wait.node);
     else if (o->wait.for_others && len > 0)
-        snprintf(end, room, ". Only if no resolver gets other keys from it: gtmctl zone vouch %s --anyway", z->name);
+        snprintf(end, room, ". Only if no resolver gets other keys from it: gtmctl zone vouch %s --name-servers", z->name);
     else if (o->wait.what == POLICY_KEYROLL_FOR_NEW_DS)
         snprintf(end, room, ": gtmctl zone ds %s", z->name);
     else if (len == 0 && roll->phase == POLICY_KEYROLL_SIGNING)

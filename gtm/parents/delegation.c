@@ -51,9 +51,10 @@ static void judge_own(const struct gtm_parents *p, const struct gtm_zone_conf *c
         gtm_buf_adds(&ds, validated ? ": resolvers that validate refuse all that gtm answers for it"
                                     : ": resolvers that validate will refuse it once the parent is signed");
     parents__fault_set(p, &zone->own_ds, validated ? GTM_PROBLEM_CRITICAL : GTM_PROBLEM_WARNING,
-                       "gtm serves the parent zone, too: replace the DS record there by that of the zone's key, or remove it", &ds);
+                       keys ? "gtm serves the parent zone, too: replace the DS record there by that of the zone's key" : "sign the zone with the key that the DS names (zone sign has --import), or change the DS record in the parent zone, which gtm serves too", &ds);
     parents__fault_set(p, &zone->own_delegation, partial ? GTM_PROBLEM_NOTE : GTM_PROBLEM_WARNING,
                        "gtm serves the parent zone, too: give both zones the same NS records and addresses", &ns);
+    zone->has_own_parent = own != NULL;
     dns_parent_finding_free(own);
 }
 
@@ -61,7 +62,7 @@ void parents__judge_delegation(const struct gtm_parents *p, const struct gtm_zon
 {
     const struct dns_zone *text = parents__text(p, conf->name);
     enum gtm_problem_severity severity = GTM_PROBLEM_WARNING;
-    const char *hint = "make the NS records and glue at the registrar match the zone, or correct the zone";
+    const char *hint = "if the public is to get this zone from gtm, give the registrar and the zone the same NS records and addresses";
     struct gtm_buf why = {0};
 
     judge_own(p, conf, keys, zone);
@@ -76,6 +77,7 @@ void parents__judge_delegation(const struct gtm_parents *p, const struct gtm_zon
         severity = zone->led_here ? GTM_PROBLEM_CRITICAL : GTM_PROBLEM_NOTE;
         hint = "unless the zone is private, ask the registrar: the domain may have expired, or be on hold";
     } else if (zone->breaks_since_ms || conf->dnssec.other_signers_count) {
+        severity = GTM_PROBLEM_NOTE;
         hint = "do not change the delegation before the DS and the keys fit: gtmctl zone move ZONE says what is next";
     }
     parents__fault_set(p, &zone->delegation, severity, hint, &why);

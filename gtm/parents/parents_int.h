@@ -42,6 +42,7 @@ struct parents__zone {
     bool coming;         /* it is signed here, and the parent names other servers */
     bool led_here; /* the parent has been seen to name one of the zone's servers */
     struct parents__fault delegation;
+    bool has_own_parent;
     struct parents__fault own_ds, own_delegation; /* in a parent zone that this node serves */
     /* The servers in its NS set. */
     bool servers_wanted;

@@ -283,10 +283,11 @@ static void add_unchecked(const struct gtm_parents *p, struct gtm_problem_list *
 
     for (size_t z = 0; intent && z < intent->zones_count; z++) {
         const struct gtm_zone_conf *conf = &intent->zones[z];
+        const struct parents__zone *zone = gtm_map_get(p->zones, conf->name);
         const struct dns_keyset *keys = NULL;
 
         if (conf->dnssec.sign && p->opts.keys_of(p->opts.ctx, conf, &keys) && (keys || conf->dnssec.mode == GTM_DNSSEC_KEEP) &&
-            !parents__above(p, conf->name) && count++ == 0)
+            !(zone && zone->has_own_parent) && count++ == 0)
             first = conf->name;
         dns_keyset_unref(keys);
     }

@@ -100,7 +100,8 @@ static enum gtm_problem_severity judge_one(const struct gtm_parents *p, const st
     if (stranded)
         gtm_buf_addf(why, "name server %s fetches no changes, because its serial %u is above gtm's", answer->server, answer->serial);
     *ret_hint = stranded ? "raise the serial in the zone file above that one" : "let that server transfer the zone from gtm, or give both the same keys";
-    return bogus && has_ds ? GTM_PROBLEM_CRITICAL : bogus || stranded ? GTM_PROBLEM_WARNING : GTM_PROBLEM_SEVERITIES;
+    /* While no DS is wanted, a secondary may take its time. */
+    return bogus && has_ds ? GTM_PROBLEM_CRITICAL : stranded || (bogus && zone->lacks_ds) ? GTM_PROBLEM_WARNING : bogus ? GTM_PROBLEM_NOTE : GTM_PROBLEM_SEVERITIES;
 }
 
 void parents__judge_servers(const struct gtm_parents *p, const struct gtm_zone_conf *conf, struct parents__zone *zone)

@@ -93,8 +93,8 @@ def test_a_roll_without_a_resolver_and_past_a_silent_server():
         two.stop()
         for _ in range(2):  # the word holds for one roll
             ctl(one, "zone", "roll", NAME, "zsk")
-            assert waits_for(one, "ns2.example.com., which does not answer")["next"].endswith("gtmctl zone vouch example.com --anyway")
-            ctl(one, "zone", "vouch", NAME, "--anyway", "--yes")
+            assert waits_for(one, "ns2.example.com., which does not answer")["next"].endswith("gtmctl zone vouch example.com --name-servers")
+            ctl(one, "zone", "vouch", NAME, "--name-servers", "--yes")
             wait_state(one, "signed")
         one.write("example.com.zone", zone(place(1)[0], place(2)[0]) + "@ NS ns.example.net.\n")
         ctl(one, "reload")

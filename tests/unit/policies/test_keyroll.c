@@ -102,6 +102,7 @@ static void orders_out_of_turn_are_refused(void **state)
 {
     (void)state;
     refused(policy_keyroll_cancel(&roll, &world, &err), GTM_ESTATE, "neither a roll");
+    refused(policy_keyroll_waive(&roll, &world, &err), GTM_ESTATE, "nothing waits");
     refused(policy_keyroll_vouch(&roll, &world, 0, true, &err), GTM_ESTATE, "nothing waits");
     refused(roll_to(2, POLICY_KEYROLL_ZSK, 13), GTM_EINVAL, "the last key that signs the DNSKEY");
     refused(roll_to(1, POLICY_KEYROLL_CSK, 13), GTM_EINVAL, "the tag 1");
@@ -218,7 +219,7 @@ static void caches_are_waited_for_after_other_name_servers(void **state)
     assert_int_equal(roll_to(2, POLICY_KEYROLL_CSK, 13), 0);
     world.others = (struct policy_keyroll_others){POLICY_KEYROLL_OTHERS_UNASKED, "ns2"};
     pass(TTL_S);
-    assert_true(wait_.for_others && !policy_keyroll_waive(&roll, &world));
+    assert_true(wait_.for_others);
     world.others.state = POLICY_KEYROLL_OTHERS_BEHIND;
     pass(TTL_S);
     assert_non_null(strstr(wait_.text, "waits for name server ns2;"));
@@ -229,7 +230,7 @@ static void caches_are_waited_for_after_other_name_servers(void **state)
     pass(POLICY_KEYROLL_KEY_TTL_S);
     pass(TTL_S);
     assert_true(roll.phase == POLICY_KEYROLL_SWITCHING && wait_.for_others);
-    assert_true(policy_keyroll_waive(&roll, &world));
+    assert_int_equal(policy_keyroll_waive(&roll, &world, &err), 0);
     pass(1);
     assert_false(wait_.for_others || roll.vouched);
 }
