@@ -108,7 +108,8 @@ void policy__keyroll_enter(struct policy_keyroll *roll, enum policy_keyroll_phas
     roll->phase = phase;
     roll->step++;
     if (now_s < roll->moved_s) /* the days between the two are part of the serial */
-        roll->since_s = (int64_t)((uint64_t)roll->since_s - ((uint64_t)roll->moved_s - (uint64_t)now_s));
+        roll->since_s =
+            (int64_t)((uint64_t)roll->since_s - ((uint64_t)roll->moved_s - (uint64_t)now_s));
     roll->moved_s = now_s;
     roll->served_ms = roll->parent_ms = 0;
     roll->vouched = roll->forced = false;
@@ -317,7 +318,8 @@ static bool waits_for_others(struct policy_keyroll *roll, const struct policy_ke
     roll->served_ms = 0;
     wait->for_others = true;
     if (others->state == POLICY_KEYROLL_OTHERS_UNASKED)
-        return say(wait, POLICY_KEYROLL_FOR_SERVER, 0, "waits for the zone's name servers to be asked");
+        return say(wait, POLICY_KEYROLL_FOR_SERVER, 0,
+                   "waits for the zone's name servers to be asked");
     return say(wait, POLICY_KEYROLL_FOR_SERVER, 0, "waits for name server %s; %s", others->who,
                others->state == POLICY_KEYROLL_OTHERS_SILENT
                    ? "let this node reach it, or take it out of the zone's NS records"
@@ -341,7 +343,8 @@ static bool waits_for_servers(struct policy_keyroll *roll, const struct policy_k
     roll->served_ms = roll->clock_ms;
     /* TTLs from before the zone had keys; note_ttl has seen all later ones. */
     for (size_t i = 0; roll->phase == POLICY_KEYROLL_SIGNING && i < world->servers_count; i++)
-        roll->cached_ms = later(roll->cached_ms, roll->clock_ms + ms(as_cached(world->servers[i].cached_s)));
+        roll->cached_ms =
+            later(roll->cached_ms, roll->clock_ms + ms(as_cached(world->servers[i].cached_s)));
     return false;
 }
 

@@ -76,7 +76,7 @@ struct policy_keyroll {
     uint64_t served_ms;   /* since when all name servers serve the step */
     uint64_t parent_ms;   /* since when the parent is as the phase wants it */
     bool vouched, forced; /* that is an operator's word; also against what is seen */
-    bool others_waived; /* an operator said not to wait for world.others, until the keys rest */
+    bool others_waived;   /* an operator said not to wait for world.others, until the keys rest */
     uint32_t ttl_s;       /* the zone's longest */
     uint64_t cached_ms;   /* until when caches hold what had a longer one */
     uint32_t ds_ttl_s;    /* the longest seen */
@@ -116,7 +116,7 @@ struct policy_keyroll_server {
 struct policy_keyroll_others {
     enum {
         POLICY_KEYROLL_OTHERS_FINE = 0, /* or they cannot be asked */
-        POLICY_KEYROLL_OTHERS_UNASKED, /* not since this step began */
+        POLICY_KEYROLL_OTHERS_UNASKED,  /* not since this step began */
         POLICY_KEYROLL_OTHERS_SILENT,
         POLICY_KEYROLL_OTHERS_BEHIND
     } state;
@@ -171,7 +171,7 @@ struct policy_keyroll_wait {
     unsigned tag;
     uint32_t left_s;                 /* 0 = time alone does not end it */
     bool asks_parent;                /* look at the parent soon, and again and again */
-    bool for_others; /* the server is one of world.others: ask them again */
+    bool for_others;                 /* the server is one of world.others: ask them again */
     char text[GTM_ERROR_TEXT_BYTES]; /* "waits for …", with the next step; "" = for nothing */
 };
 
@@ -208,9 +208,11 @@ int policy_keyroll_vouch(struct policy_keyroll *roll, const struct policy_keyrol
                          uint32_t ds_ttl_s, bool force, struct gtm_error *err) GTM_MUST_CHECK;
 
 /* A step that changes no key, and makes the serial count its days from lead_s earlier. */
-void policy_keyroll_raise_serial(struct policy_keyroll *roll, const struct policy_keyroll_world *world, int64_t lead_s);
+void policy_keyroll_raise_serial(struct policy_keyroll *roll,
+                                 const struct policy_keyroll_world *world, int64_t lead_s);
 /* The operator's word that the roll need not wait for world.others. */
-int policy_keyroll_waive(struct policy_keyroll *roll, const struct policy_keyroll_world *world, struct gtm_error *err) GTM_MUST_CHECK;
+int policy_keyroll_waive(struct policy_keyroll *roll, const struct policy_keyroll_world *world,
+                         struct gtm_error *err) GTM_MUST_CHECK;
 
 /* --- for alerts --- */
 

@@ -126,7 +126,7 @@ int policy_keyroll_read(const struct gtm_json *json, struct policy_keyroll *ret,
                                   .vouched = gtm_json_bool(json, "vouched", false),
                                   .forced = gtm_json_bool(json, "forced", false),
                                   .others_waived = gtm_json_bool(json, "others_waived", false),
-.ds_known = gtm_json_bool(json, "ds_known", false)};
+                                  .ds_known = gtm_json_bool(json, "ds_known", false)};
     roll.step = read_count(json, "step", COUNT_MAX, &bad);
     roll.key_ttl_s = (uint32_t)read_count(json, "key_ttl", UINT32_MAX, &bad);
     roll.phase = read_word(json, "phase", policy_keyroll_phase_words, POLICY_KEYROLL_PHASES, &bad);

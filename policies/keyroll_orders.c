@@ -225,7 +225,8 @@ int policy_keyroll_vouch(struct policy_keyroll *roll, const struct policy_keyrol
     return 0;
 }
 
-void policy_keyroll_raise_serial(struct policy_keyroll *roll, const struct policy_keyroll_world *world, int64_t lead_s)
+void policy_keyroll_raise_serial(struct policy_keyroll *roll,
+                                 const struct policy_keyroll_world *world, int64_t lead_s)
 {
     (void)policy__keyroll_note(roll, world);
     roll->step++;
@@ -234,9 +235,11 @@ void policy_keyroll_raise_serial(struct policy_keyroll *roll, const struct polic
     roll->served_ms = 0;
 }
 
-int policy_keyroll_waive(struct policy_keyroll *roll, const struct policy_keyroll_world *world, struct gtm_error *err)
+int policy_keyroll_waive(struct policy_keyroll *roll, const struct policy_keyroll_world *world,
+                         struct gtm_error *err)
 {
-    if (!policy_keyroll_signs(roll) || roll->phase == POLICY_KEYROLL_SIGNED || policy_keyroll_wants_no_ds(roll))
+    if (!policy_keyroll_signs(roll) || roll->phase == POLICY_KEYROLL_SIGNED ||
+        policy_keyroll_wants_no_ds(roll))
         return gtm_error_set(err, GTM_ESTATE, "nothing waits for its name servers now");
     (void)policy__keyroll_note(roll, world);
     roll->others_waived = true;

@@ -16,7 +16,8 @@ static const uint8_t *apex_of(const struct dns_zone *zone)
     return info.apex;
 }
 
-void dns__look(const struct dns_zone *zone, const uint8_t *name, uint16_t type, struct dns_zone_found *ret)
+void dns__look(const struct dns_zone *zone, const uint8_t *name, uint16_t type,
+               struct dns_zone_found *ret)
 {
     *ret = (struct dns_zone_found){.what = DNS_ZONE_MISSING};
     if (dns_name_under(name, apex_of(zone)))
@@ -33,7 +34,8 @@ bool dns__set_names(const struct dns_parent_set *set, const uint8_t *name)
 
 /* --- a parent in memory --- */
 
-static bool copy_set(const struct dns_zone *zone, const uint8_t *name, uint16_t type, struct dns_parent_set *set)
+static bool copy_set(const struct dns_zone *zone, const uint8_t *name, uint16_t type,
+                     struct dns_parent_set *set)
 {
     uint8_t rdata[DNS_ZONE_RDATA_BYTES];
     struct dns_zone_found found;
@@ -46,13 +48,15 @@ static bool copy_set(const struct dns_zone *zone, const uint8_t *name, uint16_t 
     return true;
 }
 
-static void copy_glue(const struct dns_zone *zone, const uint8_t *name, uint16_t type, struct dns_parent_finding *finding)
+static void copy_glue(const struct dns_zone *zone, const uint8_t *name, uint16_t type,
+                      struct dns_parent_finding *finding)
 {
     uint8_t rdata[DNS_ZONE_RDATA_BYTES];
     struct dns_zone_found found;
 
     dns_zone_look_exact(zone, name, type, &found);
-    for (size_t i = 0, len; i < DNS_PARENT_RECORDS_MAX && (len = dns_zone_rdata(zone, &found, i, rdata)) > 0; i++)
+    for (size_t i = 0, len;
+         i < DNS_PARENT_RECORDS_MAX && (len = dns_zone_rdata(zone, &found, i, rdata)) > 0; i++)
         if (len == 4 || len == 16)
             dns__add_glue(finding, name, rdata, len);
 }
@@ -68,7 +72,8 @@ struct dns_parent_finding *dns_parent_in_zone(const struct dns_zone *parent, con
     finding->servers[finding->servers_count++].name = gtm_strdup("this node");
     finding->answered = 1;
     finding->all_answered = finding->agree = finding->referred = true;
-    if (!finding->parent || !finding->servers[0].name || !copy_set(parent, child, DNS_TYPE_NS, &finding->ns) ||
+    if (!finding->parent || !finding->servers[0].name ||
+        !copy_set(parent, child, DNS_TYPE_NS, &finding->ns) ||
         !copy_set(parent, child, DNS_TYPE_DS, &finding->ds) || finding->ns.count == 0) {
         dns_parent_finding_free(finding);
         return NULL;
@@ -96,7 +101,8 @@ static bool has_server(const struct dns_zone *zone, const uint8_t *name)
 }
 
 /* The addresses of a dynamic name, or of one in a zone further down, are not known here. */
-static bool lacks_address(const struct dns_zone *zone, const uint8_t *name, const uint8_t *address, size_t bytes)
+static bool lacks_address(const struct dns_zone *zone, const uint8_t *name, const uint8_t *address,
+                          size_t bytes)
 {
     uint8_t rdata[DNS_ZONE_RDATA_BYTES];
     struct dns_zone_found found;
@@ -108,7 +114,8 @@ static bool lacks_address(const struct dns_zone *zone, const uint8_t *name, cons
     return found.what != DNS_ZONE_DYNAMIC && found.what != DNS_ZONE_DELEGATED;
 }
 
-static enum dns_delegation compare_glue(const struct dns_parent_finding *f, const struct dns_zone *zone, struct gtm_buf *why)
+static enum dns_delegation compare_glue(const struct dns_parent_finding *f,
+                                        const struct dns_zone *zone, struct gtm_buf *why)
 {
     char text[DNS_NAME_TEXT_MAX], address[INET6_ADDRSTRLEN];
     size_t without = 0;
@@ -119,20 +126,30 @@ static enum dns_delegation compare_glue(const struct dns_parent_finding *f, cons
 
         if (!lacks_address(zone, name, name + at, bytes))
             continue;
-        gtm_buf_addf(why, "resolvers may ask the wrong address: the parent %s has the glue %s for %s, and the zone does not have that address", f->parent,
-                     inet_ntop(bytes == 4 ? AF_INET : AF_INET6, name + at, address, sizeof address), dns_name_text(name, text));
+        gtm_buf_addf(why,
+                     "resolvers may ask the wrong address: the parent %s has the glue %s for %s, "
+                     "and the zone does not have that address",
+                     f->parent,
+                     inet_ntop(bytes == 4 ? AF_INET : AF_INET6, name + at, address, sizeof address),
+                     dns_name_text(name, text));
         return DNS_DELEGATION_WRONG;
     }
-    for (size_t i = 0; f->referred && f->glue.count < DNS_PARENT_RECORDS_MAX && i < f->ns.count; i++) {
+    for (size_t i = 0; f->referred && f->glue.count < DNS_PARENT_RECORDS_MAX && i < f->ns.count;
+         i++) {
         const uint8_t *name = f->ns.records[i].rdata;
 
-        if (dns_name_under(name, apex_of(zone)) && !dns__set_names(&f->glue, name) && without++ == 0)
-            gtm_buf_addf(why, "resolvers may not find %s: the parent %s has no glue for it", dns_name_text(name, text), f->parent);
+        if (dns_name_under(name, apex_of(zone)) && !dns__set_names(&f->glue, name) &&
+            without++ == 0)
+            gtm_buf_addf(why, "resolvers may not find %s: the parent %s has no glue for it",
+                         dns_name_text(name, text), f->parent);
     }
-    return without == 0 ? DNS_DELEGATION_FITS : without < f->ns.count ? DNS_DELEGATION_PARTIAL : DNS_DELEGATION_WRONG;
+    return without == 0            ? DNS_DELEGATION_FITS
+           : without < f->ns.count ? DNS_DELEGATION_PARTIAL
+                                   : DNS_DELEGATION_WRONG;
 }
 
-enum dns_delegation dns_parent_delegation(const struct dns_parent_finding *finding, const struct dns_zone *zone, struct gtm_buf *why)
+enum dns_delegation dns_parent_delegation(const struct dns_parent_finding *finding,
+                                          const struct dns_zone *zone, struct gtm_buf *why)
 {
     uint8_t name[DNS_ZONE_RDATA_BYTES];
     char text[DNS_NAME_TEXT_MAX];
@@ -140,13 +157,16 @@ enum dns_delegation dns_parent_delegation(const struct dns_parent_finding *findi
     size_t foreign = 0;
 
     if (finding->ns.count == 0) {
-        gtm_buf_addf(why, "resolvers do not find the zone: the parent %s does not delegate it", finding->parent);
+        gtm_buf_addf(why, "resolvers do not find the zone: the parent %s does not delegate it",
+                     finding->parent);
         return DNS_DELEGATION_NONE;
     }
     for (size_t i = 0; i < finding->ns.count; i++)
         if (!has_server(zone, finding->ns.records[i].rdata))
-            gtm_buf_addf(why, "%s%s", foreign++ ? ", " : "resolvers ask servers that are not in the zone's NS records: ",
-                         dns_name_text(finding->ns.records[i].rdata, text));
+            gtm_buf_addf(
+                why, "%s%s",
+                foreign++ ? ", " : "resolvers ask servers that are not in the zone's NS records: ",
+                dns_name_text(finding->ns.records[i].rdata, text));
     if (foreign) {
         gtm_buf_addf(why, " (named by the parent %s)", finding->parent);
         return foreign < finding->ns.count ? DNS_DELEGATION_WRONG : DNS_DELEGATION_ELSEWHERE;
@@ -156,7 +176,10 @@ enum dns_delegation dns_parent_delegation(const struct dns_parent_finding *findi
     dns_zone_look(zone, apex_of(zone), DNS_TYPE_NS, &found);
     for (size_t i = 0; glue == DNS_DELEGATION_FITS && dns_zone_rdata(zone, &found, i, name); i++)
         if (!dns__set_names(&finding->ns, name)) {
-            gtm_buf_addf(why, "resolvers may not find %s when the other name servers fail: the parent %s does not name it", dns_name_text(name, text), finding->parent);
+            gtm_buf_addf(why,
+                         "resolvers may not find %s when the other name servers fail: the parent "
+                         "%s does not name it",
+                         dns_name_text(name, text), finding->parent);
             return DNS_DELEGATION_PARTIAL;
         }
     return glue;

@@ -23,8 +23,8 @@
 #define FLAG_TC      0x02
 #define FLAG_RD      0x01
 #define FLAG_CD      0x10 /* in the fourth */
-#define EDNS_FLAGS 7 /* their place in the OPT record */
-#define FLAG_DO 0x80
+#define EDNS_FLAGS   7    /* their place in the OPT record */
+#define FLAG_DO      0x80
 
 static const uint8_t edns[] = {0, 0, DNS_TYPE_OPT, 1232 >> 8, 1232 & 0xff, 0, 0, 0, 0, 0, 0};
 

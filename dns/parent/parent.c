@@ -61,9 +61,11 @@ static uint16_t port_for(const struct gtm_network *address, const struct gtm_lis
     return loopback ? ntohs(either.sin6_port) : 53;
 }
 
-void dns__add_address(struct dns__server *server, const uint8_t *address, size_t bytes, const struct gtm_listen *resolver)
+void dns__add_address(struct dns__server *server, const uint8_t *address, size_t bytes,
+                      const struct gtm_listen *resolver)
 {
-    struct gtm_listen_raw raw = {.address = {.family = bytes == 4 ? 4 : 6, .prefix_len = (uint8_t)(8 * bytes)}};
+    struct gtm_listen_raw raw = {
+        .address = {.family = bytes == 4 ? 4 : 6, .prefix_len = (uint8_t)(8 * bytes)}};
 
     memcpy(raw.address.addr, address, bytes);
     raw.port = resolver ? port_for(&raw.address, resolver) : 53;
@@ -86,7 +88,7 @@ static void add_addresses(struct dns__server *server, const struct dns__question
 }
 
 int dns__find_addresses(const struct dns_parent_ask *ask, struct dns__server *servers, size_t count,
-                          struct gtm_error *err)
+                        struct gtm_error *err)
 {
     struct dns__question questions[DNS__ASKED_MAX];
 
@@ -108,7 +110,8 @@ int dns__find_addresses(const struct dns_parent_ask *ask, struct dns__server *se
 
 /* q: its two questions. */
 static int hear(struct dns_parent_finding *finding, const uint8_t *parent,
-                const struct dns__server *server, const struct dns__question *q, struct gtm_error *err)
+                const struct dns__server *server, const struct dns__question *q,
+                struct gtm_error *err)
 {
     char name[DNS_NAME_TEXT_MAX];
     struct gtm_error why = {0};

@@ -94,7 +94,8 @@ enum dns_delegation {
     DNS_DELEGATION_NONE
 };
 /* Compares NS and glue at the parent with the zone. Unless they fit, appends a sentence to why. */
-enum dns_delegation dns_parent_delegation(const struct dns_parent_finding *finding, const struct dns_zone *zone, struct gtm_buf *why);
+enum dns_delegation dns_parent_delegation(const struct dns_parent_finding *finding,
+                                          const struct dns_zone *zone, struct gtm_buf *why);
 
 /* --- the zone's own name servers (servers.c) --- */
 
@@ -107,18 +108,19 @@ bool dns_tags_have(const struct dns_tags *tags, unsigned tag);
 struct dns_servers {
     size_t names_count, count;
     struct dns_server_answer {
-        char *server; /* "ns2.example.com. (192.0.2.2:53)" */
-        char *failure; /* NULL: it has answered for the zone */
-        bool lame; /* the failure is a reply, not silence */
-        bool delegated; /* the parent names it, too */
+        char *server;                  /* "ns2.example.com. (192.0.2.2:53)" */
+        char *failure;                 /* NULL: it has answered for the zone */
+        bool lame;                     /* the failure is a reply, not silence */
+        bool delegated;                /* the parent names it, too */
         struct dns_tags keys, signers; /* of the DNSKEY set; of the SOA's signatures */
         uint32_t serial, valid_from_s, valid_until_s; /* of the SOA, and a signature of it */
-    } *answers;
+    } * answers;
 };
 /* Asks the first DNS_PARENT_SERVERS_MAX names of the zone's NS set, each at two addresses of a
- * family at most. Addresses come from the zone, else from ask->resolver; without one, such names are
- * left out. parent may be NULL. NULL: stopped, or out of memory. */
-struct dns_servers *dns_servers_ask(const struct dns_parent_ask *ask, const struct dns_zone *zone, const struct dns_parent_finding *parent);
+ * family at most. Addresses come from the zone, else from ask->resolver; without one, such names
+ * are left out. parent may be NULL. NULL: stopped, or out of memory. */
+struct dns_servers *dns_servers_ask(const struct dns_parent_ask *ask, const struct dns_zone *zone,
+                                    const struct dns_parent_finding *parent);
 void dns_servers_free(struct dns_servers *servers); /* NULL is fine */
 /* Counts the names in the zone's NS set, and those of them that it has an address for. Pure. */
 size_t dns_servers_count(const struct dns_zone *zone, size_t *ret_with_address);

@@ -22,7 +22,7 @@ struct dns__question {
     const struct gtm_listen *to; /* tried in turn */
     size_t to_count;
     ldns_pkt *reply; /* whole, NOERROR or NXDOMAIN; or NULL, and why says */
-    bool refused; /* a reply came, with an error code */
+    bool refused;    /* a reply came, with an error code */
     char why[160];
 };
 
@@ -34,11 +34,14 @@ struct dns__server {
 };
 
 /* parent.c. resolver may be NULL. */
-void dns__add_address(struct dns__server *server, const uint8_t *address, size_t bytes, const struct gtm_listen *resolver);
-int dns__find_addresses(const struct dns_parent_ask *ask, struct dns__server *servers, size_t count, struct gtm_error *err) GTM_MUST_CHECK;
+void dns__add_address(struct dns__server *server, const uint8_t *address, size_t bytes,
+                      const struct gtm_listen *resolver);
+int dns__find_addresses(const struct dns_parent_ask *ask, struct dns__server *servers, size_t count,
+                        struct gtm_error *err) GTM_MUST_CHECK;
 
 /* delegation.c; pure. The zone's records of that name, which may lie outside it. */
-void dns__look(const struct dns_zone *zone, const uint8_t *name, uint16_t type, struct dns_zone_found *ret);
+void dns__look(const struct dns_zone *zone, const uint8_t *name, uint16_t type,
+               struct dns_zone_found *ret);
 /* Does the rdata of one of the records begin with this name? */
 bool dns__set_names(const struct dns_parent_set *set, const uint8_t *name);
 
@@ -53,11 +56,14 @@ const uint8_t *dns__name_in(const ldns_rdf *field);
  * GTM_ENOMEM; some may have been added then. */
 int dns__set_add(struct dns_parent_set *set, const ldns_rr_list *section, const uint8_t *owner,
                  uint16_t type, uint32_t servers, struct gtm_error *err) GTM_MUST_CHECK;
-int dns__add_record(struct dns_parent_set *set, const uint8_t *rdata, size_t len, uint32_t servers, struct gtm_error *err) GTM_MUST_CHECK;
+int dns__add_record(struct dns_parent_set *set, const uint8_t *rdata, size_t len, uint32_t servers,
+                    struct gtm_error *err) GTM_MUST_CHECK;
 /* Glue that does not fit into the finding is left out. */
-void dns__add_glue(struct dns_parent_finding *finding, const uint8_t *name, const uint8_t *address, size_t bytes);
+void dns__add_glue(struct dns_parent_finding *finding, const uint8_t *name, const uint8_t *address,
+                   size_t bytes);
 /* Takes a name server's replies for the zone's SOA and DNSKEY set. */
-int dns__take_answer(struct dns_server_answer *answer, const uint8_t *zone, const ldns_pkt *soa, const ldns_pkt *keys, struct gtm_error *err) GTM_MUST_CHECK;
+int dns__take_answer(struct dns_server_answer *answer, const uint8_t *zone, const ldns_pkt *soa,
+                     const ldns_pkt *keys, struct gtm_error *err) GTM_MUST_CHECK;
 /* Takes the two replies of servers[i] into the finding. After an error it has had no say. */
 int dns__take_replies(struct dns_parent_finding *finding, size_t i, const uint8_t *zone,
                       const uint8_t *parent, const ldns_pkt *ds, const ldns_pkt *ns,

@@ -63,8 +63,8 @@ static size_t rdata_of(const ldns_rr *rr, uint8_t out[DNS_KEY_RDATA_MAX])
     return len >= RDATA_MIN ? len : 0;
 }
 
-int dns__add_record(struct dns_parent_set *set, const uint8_t *rdata, size_t len,
-                      uint32_t servers, struct gtm_error *err)
+int dns__add_record(struct dns_parent_set *set, const uint8_t *rdata, size_t len, uint32_t servers,
+                    struct gtm_error *err)
 {
     for (size_t i = 0; i < set->count; i++)
         if (set->records[i].len == len && memcmp(set->records[i].rdata, rdata, len) == 0) {
@@ -172,7 +172,8 @@ static int take_ns(struct dns_parent_set *set, const ldns_pkt *reply, const uint
     return gtm_error_set(err, GTM_ESTATE, "it neither delegates the zone nor denies it");
 }
 
-void dns__add_glue(struct dns_parent_finding *finding, const uint8_t *name, const uint8_t *address, size_t bytes)
+void dns__add_glue(struct dns_parent_finding *finding, const uint8_t *name, const uint8_t *address,
+                   size_t bytes)
 {
     uint8_t rdata[DNS_NAME_MAX + 16];
     size_t len = dns_name_lower(name, rdata);
@@ -181,7 +182,8 @@ void dns__add_glue(struct dns_parent_finding *finding, const uint8_t *name, cons
     (void)!dns__add_record(&finding->glue, rdata, len + bytes, 1, NULL);
 }
 
-static void take_glue(struct dns_parent_finding *finding, const ldns_pkt *reply, const uint8_t *zone)
+static void take_glue(struct dns_parent_finding *finding, const ldns_pkt *reply,
+                      const uint8_t *zone)
 {
     const ldns_rr_list *section = ldns_pkt_additional(reply);
 
@@ -194,7 +196,8 @@ static void take_glue(struct dns_parent_finding *finding, const ldns_pkt *reply,
         size_t bytes = field ? ldns_rdf_size(field) : 0;
         const uint8_t *name = owner_of(rr, bytes == 4 ? DNS_TYPE_A : DNS_TYPE_AAAA);
 
-        if (name && (bytes == 4 || bytes == 16) && dns_name_under(name, zone) && dns__set_names(&finding->ns, name))
+        if (name && (bytes == 4 || bytes == 16) && dns_name_under(name, zone) &&
+            dns__set_names(&finding->ns, name))
             dns__add_glue(finding, name, ldns_rdf_data(field), bytes);
     }
 }
@@ -229,7 +232,8 @@ int dns__take_keys(struct dns_parent_set *out, const uint8_t *zone, const ldns_p
                : gtm_error_set(err, GTM_ESTATE, "it does not answer for the zone");
 }
 
-int dns__take_answer(struct dns_server_answer *answer, const uint8_t *zone, const ldns_pkt *soa, const ldns_pkt *keys, struct gtm_error *err)
+int dns__take_answer(struct dns_server_answer *answer, const uint8_t *zone, const ldns_pkt *soa,
+                     const ldns_pkt *keys, struct gtm_error *err)
 {
     const ldns_rr_list *section = ldns_pkt_answer(soa);
     struct dns_parent_set set = {0};
@@ -239,16 +243,19 @@ int dns__take_answer(struct dns_server_answer *answer, const uint8_t *zone, cons
     int rc = dns__set_add(&set, ldns_pkt_answer(keys), zone, DNS_TYPE_DNSKEY, 1, err);
 
     for (size_t i = 0; i < set.count; i++)
-        answer->keys.of[answer->keys.count++] = (uint16_t)dns_key_tag(set.records[i].rdata, set.records[i].len);
+        answer->keys.of[answer->keys.count++] =
+            (uint16_t)dns_key_tag(set.records[i].rdata, set.records[i].len);
     dns_parent_set_fini(&set);
     for (size_t i = 0; i < ldns_rr_list_rr_count(section); i++) {
         const ldns_rr *rr = ldns_rr_list_rr(section, i);
 
         if (owner_of(rr, DNS_TYPE_SOA) && ldns_rr_rd_count(rr) == 7)
             answer->serial = ldns_rdf2native_int32(ldns_rr_rdf(rr, 2));
-        if (!owner_of(rr, DNS_TYPE_RRSIG) || ldns_rr_rd_count(rr) != 9 || answer->signers.count == DNS_PARENT_RECORDS_MAX)
+        if (!owner_of(rr, DNS_TYPE_RRSIG) || ldns_rr_rd_count(rr) != 9 ||
+            answer->signers.count == DNS_PARENT_RECORDS_MAX)
             continue;
-        answer->signers.of[answer->signers.count++] = ldns_rdf2native_int16(ldns_rr_rrsig_keytag(rr));
+        answer->signers.of[answer->signers.count++] =
+            ldns_rdf2native_int16(ldns_rr_rrsig_keytag(rr));
         answer->valid_from_s = ldns_rdf2native_int32(ldns_rr_rrsig_inception(rr));
         answer->valid_until_s = ldns_rdf2native_int32(ldns_rr_rrsig_expiration(rr));
     }

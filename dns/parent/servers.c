@@ -26,7 +26,8 @@ bool dns_tags_have(const struct dns_tags *tags, unsigned tag)
 }
 
 /* Server i of the NS set, with the addresses that the zone has for it. False: there is none. */
-static bool server_of(const struct dns_zone *zone, size_t i, const struct gtm_listen *resolver, uint8_t name[DNS_NAME_MAX], struct dns__server *ret)
+static bool server_of(const struct dns_zone *zone, size_t i, const struct gtm_listen *resolver,
+                      uint8_t name[DNS_NAME_MAX], struct dns__server *ret)
 {
     uint8_t rdata[DNS_ZONE_RDATA_BYTES];
     struct dns_zone_found found;
@@ -40,7 +41,8 @@ static bool server_of(const struct dns_zone *zone, size_t i, const struct gtm_li
     *ret = (struct dns__server){.name = name};
     for (int v6 = 0; v6 < 2; v6++) {
         dns__look(zone, name, v6 ? DNS_TYPE_AAAA : DNS_TYPE_A, &found);
-        for (size_t k = 0; k < DNS__ADDRESSES_MAX / 2 && dns_zone_rdata(zone, &found, k, rdata); k++)
+        for (size_t k = 0; k < DNS__ADDRESSES_MAX / 2 && dns_zone_rdata(zone, &found, k, rdata);
+             k++)
             dns__add_address(ret, rdata, v6 ? 16 : 4, resolver);
     }
     return true;
@@ -77,10 +79,12 @@ static int list_servers(struct asking *a, const struct dns_zone *zone)
     return dns__find_addresses(a->ask, a->servers + located, a->count - located, NULL);
 }
 
-static int add_answer(struct asking *a, const struct dns__server *server, const char *address, struct dns_server_answer answer, const char *failure)
+static int add_answer(struct asking *a, const struct dns__server *server, const char *address,
+                      struct dns_server_answer answer, const char *failure)
 {
     char name[DNS_NAME_TEXT_MAX];
-    struct dns_server_answer *answers = gtm_realloc(a->out->answers, (a->out->count + 1) * sizeof answer);
+    struct dns_server_answer *answers =
+        gtm_realloc(a->out->answers, (a->out->count + 1) * sizeof answer);
 
     if (!answers)
         return GTM_ENOMEM;
@@ -122,7 +126,9 @@ static int hear(struct asking *a, const struct dns__server *server, const struct
             rc = add_answer(a, server, q->to->text, answer, q[q[0].reply != NULL].why);
         }
     }
-    return rc || a->out->count > before ? rc : add_answer(a, server, NULL, (struct dns_server_answer){0}, silence);
+    return rc || a->out->count > before
+               ? rc
+               : add_answer(a, server, NULL, (struct dns_server_answer){0}, silence);
 }
 
 static int ask_some(struct asking *a, const struct dns__server *servers, size_t count)
@@ -132,11 +138,12 @@ static int ask_some(struct asking *a, const struct dns__server *servers, size_t 
 
     for (size_t i = 0; i < count; i++)
         for (size_t k = 0; k < 2 * servers[i].count; k++)
-            questions[asked++] = (struct dns__question){.name = a->ask->zone,
-                                                        .type = k % 2 ? DNS_TYPE_DNSKEY : DNS_TYPE_SOA,
-                                                        .dnssec = k % 2 == 0,
-                                                        .to = &servers[i].addresses[k / 2],
-                                                        .to_count = 1};
+            questions[asked++] =
+                (struct dns__question){.name = a->ask->zone,
+                                       .type = k % 2 ? DNS_TYPE_DNSKEY : DNS_TYPE_SOA,
+                                       .dnssec = k % 2 == 0,
+                                       .to = &servers[i].addresses[k / 2],
+                                       .to_count = 1};
     int rc = dns__exchange(a->ask, questions, asked, NULL);
 
     for (size_t i = 0, at = 0; rc == 0 && i < count; at += 2 * servers[i++].count)
@@ -145,7 +152,8 @@ static int ask_some(struct asking *a, const struct dns__server *servers, size_t 
     return rc;
 }
 
-struct dns_servers *dns_servers_ask(const struct dns_parent_ask *ask, const struct dns_zone *zone, const struct dns_parent_finding *parent)
+struct dns_servers *dns_servers_ask(const struct dns_parent_ask *ask, const struct dns_zone *zone,
+                                    const struct dns_parent_finding *parent)
 {
     struct asking a = {.ask = ask, .parent = parent, .out = gtm_calloc(1, sizeof *a.out)};
     int rc = a.out ? list_servers(&a, zone) : GTM_ENOMEM;

@@ -73,8 +73,8 @@ struct dns_zone_info {
     size_t hidden; /* of the records: those that were left out (dynamics_win), and are not here */
     uint32_t slot_count;
     uint32_t longest_ttl_s; /* of the static records */
-    bool is_signed;     /* it has signatures, and was loaded as DNS_ZONE_UNSIGNED: see below */
-    uint32_t signed_at; /* the line of the first, 0 = in an included file */
+    bool is_signed;         /* it has signatures, and was loaded as DNS_ZONE_UNSIGNED: see below */
+    uint32_t signed_at;     /* the line of the first, 0 = in an included file */
 };
 /* What that means: resolvers that validate find no signatures where the parent promises them. */
 #define DNS_ZONE_SIGNED_WHY                                                                      \

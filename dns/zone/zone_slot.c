@@ -93,7 +93,8 @@ void dns_zone_look_exact(const struct dns_zone *zone, const uint8_t *name, uint1
 
     *ret = (struct dns_zone_found){.what = DNS_ZONE_MISSING};
     if (set != NULL && set->dynamic == 0)
-        *ret = (struct dns_zone_found){.what = DNS_ZONE_RECORDS, .ttl_s = set->ttl_s,
+        *ret = (struct dns_zone_found){.what = DNS_ZONE_RECORDS,
+                                       .ttl_s = set->ttl_s,
                                        .image = dns__zone_image(zone, set->value)};
 }
 

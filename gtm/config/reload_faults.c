@@ -61,7 +61,9 @@ void gtm__faults_tell(struct gtm_reload *reload)
         if (gtm_compiled_signed(now->compiled, z))
             tell(faults, SIGNED, "zone/", now->intent->zones[z].name, DNS_ZONE_SIGNED_WHY,
                  "it is answered without signatures",
-                 "serve the signatures that the zone comes with: give it dnssec: {sign: true, mode: keep}. Do not sign it with a new key, which the parent's DS would not name. To go unsigned, remove the DS at the parent first, and wait for its TTL");
+                 "serve the signatures that the zone comes with: give it dnssec: {sign: true, "
+                 "mode: keep}. Do not sign it with a new key, which the parent's DS would not "
+                 "name. To go unsigned, remove the DS at the parent first, and wait for its TTL");
     gtm_faults_end(faults, SIGNED);
     if (!now->settings)
         return;

@@ -321,7 +321,9 @@ int ctl_zone_vouch(struct ctl *ctl)
     if (ctl->sign.ds_ttl_ms > 0)
         gtm_json_add_i64(body, "ds_ttl_seconds", (int64_t)((ctl->sign.ds_ttl_ms + 999) / 1000));
     return order(ctl, "/api/v1/zones/%s/vouch?dryRun=%s", body,
-                 ctl->sign.name_servers ? "if a name server keeps other keys, validating resolvers will lose the zone" : "if the parent has not done it, validating resolvers will lose the zone");
+                 ctl->sign.name_servers
+                     ? "if a name server keeps other keys, validating resolvers will lose the zone"
+                     : "if the parent has not done it, validating resolvers will lose the zone");
 }
 
 int ctl_zone_backup(struct ctl *ctl)

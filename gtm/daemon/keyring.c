@@ -40,7 +40,7 @@ int gtmd__make_keyring(struct gtmd *d)
                                                    .public_only = !d->now.node->dnssec_keys,
                                                    .acts = gtmd__serves,
                                                    .drained = drained,
-.serves = serves,
+                                                   .serves = serves,
                                                    .changed = changed,
                                                    .ctx = d});
     if (!d->keyring)

@@ -20,7 +20,11 @@ static bool keys_of(void *ctx, const struct gtm_zone_conf *zone, const struct dn
 
 int gtmd__start_parents(struct gtmd *d)
 {
-    d->parents = gtm_parents_new(&(struct gtm_parents_opts){
-        .loop = d->loop, .clock = d->clock, .now = &d->now, .publisher = d->publisher, .keys_of = keys_of, .ctx = d});
+    d->parents = gtm_parents_new(&(struct gtm_parents_opts){.loop = d->loop,
+                                                            .clock = d->clock,
+                                                            .now = &d->now,
+                                                            .publisher = d->publisher,
+                                                            .keys_of = keys_of,
+                                                            .ctx = d});
     return d->parents ? GTMD_OK : gtmd__say(GTMD_FAILED, "out of memory");
 }

@@ -47,7 +47,8 @@ const struct gtm_zone_conf *keyring__conf(const struct gtm_keyring *k, const cha
 bool keyring__comes_signed(const struct gtm_keyring *k, const struct gtm_zone_conf *conf)
 {
     const struct gtm_in_force *now = k->opts.now;
-    return conf && now->compiled && gtm_compiled_signed(now->compiled, (size_t)(conf - now->intent->zones));
+    return conf && now->compiled &&
+           gtm_compiled_signed(now->compiled, (size_t)(conf - now->intent->zones));
 }
 
 bool keyring__is_name_server(const struct gtm_keyring *k)

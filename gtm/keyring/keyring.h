@@ -33,9 +33,9 @@ struct gtm_parents;
 struct gtm_keyring_opts {
     struct gtm_loop *loop;
     const struct gtm_clock *clock;
-    const struct gtm_in_force *now; /* has its node file */
-    bool public_only;               /* this node opens no secret, and makes no key */
-    bool (*acts)(void *ctx);        /* it serves, and is not being replaced */
+    const struct gtm_in_force *now;               /* has its node file */
+    bool public_only;                             /* this node opens no secret, and makes no key */
+    bool (*acts)(void *ctx);                      /* it serves, and is not being replaced */
     bool (*drained)(void *ctx, const char *node); /* asked only in a cluster */
     /* As gtm_signer_serves and gtm_signer_keys_changed. */
     bool (*serves)(void *ctx, const char *zone, struct gtm_signer_serves *ret);

@@ -44,7 +44,7 @@ struct keyring__zone {
     char *name;
     struct keyring__record *record; /* NULL: none was ever read */
     uint64_t got_ms;                /* monotonic, as all times here that do not say otherwise */
-    uint64_t stepped_ms; /* when this node got the record's step */
+    uint64_t stepped_ms;            /* when this node got the record's step */
 
     /* keys.c */
     bool opened;
@@ -212,8 +212,8 @@ struct keyring__world {
     struct policy_keyroll_ds ds[KEYRING__DS_MAX];
     bool watches, seen;  /* the parent */
     const char *failure; /* of the last look at it */
-    bool own_parent; /* what was seen is the parent zone as this node serves it */
-    char other[300]; /* world.others.who */
+    bool own_parent;     /* what was seen is the parent zone as this node serves it */
+    char other[300];     /* world.others.who */
 };
 int keyring__world(struct gtm_keyring *k, const struct keyring__zone *z,
                    struct keyring__world *ret) GTM_MUST_CHECK; /* GTM_ENOMEM */
@@ -223,7 +223,8 @@ void keyring__round(struct gtm_keyring *k);
 /* --- others.c --- */
 
 /* Sets w->world.others, when the rest of the world is made. */
-void keyring__add_others(const struct gtm_keyring *k, const struct keyring__zone *z, struct keyring__world *w);
+void keyring__add_others(const struct gtm_keyring *k, const struct keyring__zone *z,
+                         struct keyring__world *w);
 
 /* --- show.c --- */
 

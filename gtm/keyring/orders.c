@@ -154,15 +154,19 @@ static bool sign_again(struct keyring__job *job, struct keyring__zone *z)
 
 /* New keys are right for a move between providers, so this only warns. */
 static void warn_of_other_keys(struct keyring__job *job, const struct gtm_zone_conf *conf,
-                               const struct policy_keyroll_world *world, const struct policy_keyroll *roll)
+                               const struct policy_keyroll_world *world,
+                               const struct policy_keyroll *roll)
 {
     if (conf && conf->dnssec.sign && conf->dnssec.mode == GTM_DNSSEC_KEEP)
         return;
     if (policy_keyroll_trust(roll, &world->parent) >= POLICY_KEYROLL_TRUST_OTHER_KEY)
-        SAY(job, "has its keys, but the parent's DS names key %u: resolvers that validate refuse gtm's answers until the parent has a DS of the new key",
+        SAY(job,
+            "has its keys, but the parent's DS names key %u: resolvers that validate refuse gtm's "
+            "answers until the parent has a DS of the new key",
             policy_keyroll_tag(world->parent.ds[0].rdata));
     else if (job->order.given_count == 0 && keyring__comes_signed(job->keyring, conf))
-        SAY(job, "has its keys, but the zone comes signed with others, which the parent's DS probably names: give it dnssec: {sign: true, mode: keep}");
+        SAY(job, "has its keys, but the zone comes signed with others, which the parent's DS "
+                 "probably names: give it dnssec: {sign: true, mode: keep}");
 }
 
 static bool sign(struct keyring__job *job, struct keyring__zone *z,
@@ -271,8 +275,11 @@ static bool decide(struct keyring__job *job, struct keyring__zone *z,
     case GTM_KEYRING_SIGN:
         return sign(job, z, world, change);
     case GTM_KEYRING_ROLL:
-        SAY(job, "a roll has begun%s", gtm_parents_asks_all_servers(job->keyring->parts.parents, z->name) ? "" :
-            ". Without dns.parent_check, gtm cannot ask the zone's other name servers for the new key: if one of them signs by itself, cancel the roll");
+        SAY(job, "a roll has begun%s",
+            gtm_parents_asks_all_servers(job->keyring->parts.parents, z->name)
+                ? ""
+                : ". Without dns.parent_check, gtm cannot ask the zone's other name servers for "
+                  "the new key: if one of them signs by itself, cancel the roll");
         return policy_keyroll_roll(&change->roll, world, keys,
                                    machine_keys(job, world->now_s, keys), &job->err) == GTM_OK;
     case GTM_KEYRING_UNSIGN:
@@ -371,7 +378,9 @@ static int check_zone(struct keyring__job *job, const struct keyring__zone *z)
                       "it has keys that cannot be read, and the parent may count on them; see "
                       "gtmctl problems");
     if (!z->record && !signs)
-        return REFUSE(job, GTM_ENOTFOUND, "it has no keys; gtmctl zone sign makes them, or takes with --import the key that the parent's DS names");
+        return REFUSE(job, GTM_ENOTFOUND,
+                      "it has no keys; gtmctl zone sign makes them, or takes with --import the key "
+                      "that the parent's DS names");
     const struct gtm_keyring *k = job->keyring;
     size_t most = k->parts.in_cluster ? KEYRING__ZONES_MAX : KEYRING__ALONE_MAX;
     if (k->zones_count >= most && !gtm_map_get(k->by_name, z->name))

@@ -8,8 +8,10 @@
 
 #include <stdio.h>
 
-/* What is wrong at that server with the key *ret_tag; NULL: nothing. It may be a step ahead, or two nodes that roll to the same key would wait for each other. */
-static const char *lag_of(const struct policy_keyroll *roll, const struct dns_server_answer *answer, unsigned *ret_tag)
+/* What is wrong at that server with the key *ret_tag; NULL: nothing. It may be a step ahead, or two
+ * nodes that roll to the same key would wait for each other. */
+static const char *lag_of(const struct policy_keyroll *roll, const struct dns_server_answer *answer,
+                          unsigned *ret_tag)
 {
     for (size_t i = 0; i < roll->keys_count; i++) {
         struct policy_keyroll_duty duty = policy_keyroll_duty(roll, i);
@@ -28,12 +30,14 @@ static const char *lag_of(const struct policy_keyroll *roll, const struct dns_se
 
 /* A node often cannot reach its own public address. That holds nothing back while every name in the
  * NS set can be a node, whose report counts. */
-static bool may_be_foreign(const struct dns_servers *servers, const struct policy_keyroll_world *world)
+static bool may_be_foreign(const struct dns_servers *servers,
+                           const struct policy_keyroll_world *world)
 {
     return world->lag_s > 0 || servers->names_count > world->servers_count;
 }
 
-void keyring__add_others(const struct gtm_keyring *k, const struct keyring__zone *z, struct keyring__world *w)
+void keyring__add_others(const struct gtm_keyring *k, const struct keyring__zone *z,
+                         struct keyring__world *w)
 {
     struct policy_keyroll_others *others = &w->world.others;
     if (!keyring__signs(z) || z->record->roll.phase == POLICY_KEYROLL_SIGNED)
@@ -54,12 +58,14 @@ void keyring__add_others(const struct gtm_keyring *k, const struct keyring__zone
         const char *lag = answer->failure ? NULL : lag_of(&z->record->roll, answer, &tag);
         if (lag && (!first || answer->delegated)) {
             others->state = POLICY_KEYROLL_OTHERS_BEHIND;
-            snprintf(w->other, sizeof(w->other), "%.250s, which %s key %u", answer->server, lag, tag);
+            snprintf(w->other, sizeof(w->other), "%.250s, which %s key %u", answer->server, lag,
+                     tag);
             return;
         }
         if (answer->failure && !first && may_be_foreign(seen.servers, &w->world)) {
             others->state = POLICY_KEYROLL_OTHERS_SILENT;
-            snprintf(w->other, sizeof(w->other), "%.250s, which does not answer for the zone", answer->server);
+            snprintf(w->other, sizeof(w->other), "%.250s, which does not answer for the zone",
+                     answer->server);
         }
     }
 }

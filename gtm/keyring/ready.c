@@ -11,11 +11,12 @@
 
 struct faults {
     size_t bogus; /* zones with answers that do not validate */
-    size_t all; /* at a start, also those that only saved signatures carry */
+    size_t all;   /* at a start, also those that only saved signatures carry */
     const struct keyring__zone *example;
 };
 
-static bool is_bogus(const struct keyring__zone *z, struct keyring__word word, bool starting, int64_t now_s)
+static bool is_bogus(const struct keyring__zone *z, struct keyring__word word, bool starting,
+                     int64_t now_s)
 {
     /* Nodes that serve are not equally fast with a zone's first signatures. */
     if (!starting && word.step == 0 && z->record && z->record->roll.phase == POLICY_KEYROLL_SIGNING)
@@ -23,7 +24,8 @@ static bool is_bogus(const struct keyring__zone *z, struct keyring__word word, b
     return word.step == 0 || !word.whole || (word.first_end_s && word.first_end_s <= now_s);
 }
 
-static struct faults faults_of(struct gtm_keyring *k, struct keyring__server *server, bool own, bool starting)
+static struct faults faults_of(struct gtm_keyring *k, struct keyring__server *server, bool own,
+                               bool starting)
 {
     struct faults faults = {0};
     int64_t now_s = gtm_wall_ms(k->opts.clock) / 1000;
@@ -52,7 +54,8 @@ bool gtm_keyring_unready(struct gtm_keyring *keyring, bool starting, char *why, 
     const char *name;
     void *value;
     /* Without etcd, each node that serves could believe that the others are still better off. */
-    if (!k || k->zones_count == 0 || !keyring__is_name_server(k) || (!starting && !keyring__store_fresh(k)))
+    if (!k || k->zones_count == 0 || !keyring__is_name_server(k) ||
+        (!starting && !keyring__store_fresh(k)))
         return false;
     keyring__read_roster(k);
     struct keyring__server *self = gtm_map_get(k->roster, k->opts.now->node->name);
@@ -70,7 +73,8 @@ bool gtm_keyring_unready(struct gtm_keyring *keyring, bool starting, char *why, 
                   faults_of(k, server, false, true).all < own.all;
     }
     if (unready)
-        snprintf(why, why_bytes, "this node cannot sign zone %.80s: %.100s; see gtmctl problems", own.example->name,
+        snprintf(why, why_bytes, "this node cannot sign zone %.80s: %.100s; see gtmctl problems",
+                 own.example->name,
                  own.example->unusable ? own.example->unusable : "valid signatures are missing");
     return k->unready = unready;
 }

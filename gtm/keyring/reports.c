@@ -4,7 +4,8 @@
  * are also the list of who must be waited for. See keyring_int.h.
  *
  *   signed/<node>         {"v":1,"sealed_by":ID,"public_only":bool}
- *   signed/<node>/<page>  {"v":1,"zones":{NAME:[step,whole,longest TTL,first end,keyless,cached],…}}
+ *   signed/<node>/<page>  {"v":1,"zones":{NAME:[step,whole,longest TTL,first
+ * end,keyless,cached],…}}
  */
 #include "gtm/base/backoff.h"
 #include "gtm/base/log.h"
@@ -54,7 +55,8 @@ static struct keyring__word own_word(const struct gtm_keyring *k, const struct k
                                   serves.step,
                                   serves.longest_ttl_s,
                                   serves.first_end_s,
-                                  z->unusable || k->opts.public_only, serves.cached_s};
+                                  z->unusable || k->opts.public_only,
+                                  serves.cached_s};
 }
 
 static void print_pages(struct gtm_keyring *k, bool ends, struct gtm_buf texts[KEYS])
@@ -71,7 +73,8 @@ static void print_pages(struct gtm_keyring *k, bool ends, struct gtm_buf texts[K
         gtm_buf_adds(text, text->len ? "," : "{\"v\":1,\"zones\":{");
         gtm_json_quote(text, z->name, strlen(z->name));
         gtm_buf_addf(text, ":[%llu,%d,%u,%lld,%d,%u]", (unsigned long long)word.step, word.whole,
-                     word.longest_ttl_s, (long long)z->told.first_end_s, word.keyless, z->told.cached_s);
+                     word.longest_ttl_s, (long long)z->told.first_end_s, word.keyless,
+                     z->told.cached_s);
     }
     for (size_t page = 0; page < KEYRING__PAGES; page++)
         if (texts[page].len)
@@ -239,7 +242,8 @@ static struct gtm_map *parse_page(const struct gtm_store_entry *entry)
                                      (uint64_t)n[0],
                                      n[2] < UINT32_MAX ? (uint32_t)n[2] : UINT32_MAX,
                                      n[3] < INT64_MAX / 1000 ? n[3] : 0,
-                                     n[4] != 0, n[5] < UINT32_MAX ? (uint32_t)n[5] : UINT32_MAX};
+                                     n[4] != 0,
+                                     n[5] < UINT32_MAX ? (uint32_t)n[5] : UINT32_MAX};
         void *copy = gtm_memdup(&word, sizeof(word));
         if (copy && gtm_map_put(words, gtm_json_key(zone), copy, NULL) != GTM_OK)
             gtm_free(copy);

@@ -88,7 +88,10 @@ static void word_next(const struct keyring__zone *z, const struct keyring__world
     else if (o->wait.what == POLICY_KEYROLL_FOR_AWAY)
         snprintf(end, room, ": gtmctl node forget %s", o->wait.node);
     else if (o->wait.for_others && len > 0)
-        snprintf(end, room, ". Only if no resolver gets other keys from it: gtmctl zone vouch %s --name-servers", z->name);
+        snprintf(
+            end, room,
+            ". Only if no resolver gets other keys from it: gtmctl zone vouch %s --name-servers",
+            z->name);
     else if (o->wait.what == POLICY_KEYROLL_FOR_NEW_DS)
         snprintf(end, room, ": gtmctl zone ds %s", z->name);
     else if (len == 0 && roll->phase == POLICY_KEYROLL_SIGNING)
@@ -139,7 +142,8 @@ void keyring__outlook(struct gtm_keyring *k, const struct keyring__zone *z,
     } else if (!conf || (!conf->dnssec.sign && !z->record->begun)) {
         SAY(ret->waits_for, "%s",
             conf ? "dnssec: in its configuration" : "the zone to be configured");
-        SAY(ret->next, "give the zone dnssec: {sign: true%s}, then gtmctl %s", keyring__comes_signed(k, conf) ? ", mode: keep" : "",
+        SAY(ret->next, "give the zone dnssec: {sign: true%s}, then gtmctl %s",
+            keyring__comes_signed(k, conf) ? ", mode: keep" : "",
             k->parts.in_cluster ? "apply" : "reload");
     } else if (roll->phase == POLICY_KEYROLL_SIGNED && ret->ds_ready &&
                trust != POLICY_KEYROLL_TRUST_GOOD && conf->dnssec.mode != GTM_DNSSEC_KEEP) {
@@ -367,7 +371,9 @@ struct gtm_json *gtm_keyring_show(struct gtm_keyring *keyring, const char *zone,
         return NULL;
     }
     if (!z || !z->record) {
-        gtm_error_set(err, GTM_ENOTFOUND, "it has no keys; gtmctl zone sign makes them, or takes with --import the key that the parent's DS names");
+        gtm_error_set(err, GTM_ENOTFOUND,
+                      "it has no keys; gtmctl zone sign makes them, or takes with --import the key "
+                      "that the parent's DS names");
         return NULL;
     }
     if (keyring__signs(z))

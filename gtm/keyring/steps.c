@@ -89,7 +89,8 @@ int keyring__world(struct gtm_keyring *k, const struct keyring__zone *z, struct 
                                                              .answers = word.answers,
                                                              .whole = word.whole,
                                                              .step = word.step,
-                                                             .longest_ttl_s = word.longest_ttl_s, .cached_s = word.cached_s};
+                                                             .longest_ttl_s = word.longest_ttl_s,
+                                                             .cached_s = word.cached_s};
     }
     *ret =
         (struct keyring__world){.world = {.age_ms = z->record ? keyring__now_ms(k) - z->got_ms : 0,
@@ -131,7 +132,8 @@ static bool may_step(struct gtm_keyring *k, struct keyring__zone *z, bool as_lea
 {
     struct gtm_store_status status;
     if (k->parts.in_cluster)
-        return z->stored == KEYRING__SAME && (!as_leader || k->parts.lead.valid(k->parts.lead.ctx, 0));
+        return z->stored == KEYRING__SAME &&
+               (!as_leader || k->parts.lead.valid(k->parts.lead.ctx, 0));
     gtm_store_status(k->parts.store, &status);
     return status.locked && z->stored != KEYRING__LATER &&
            (z->record->fits || keyring__needs_secret(k, z));
@@ -139,7 +141,8 @@ static bool may_step(struct gtm_keyring *k, struct keyring__zone *z, bool as_lea
 
 /* Only the node whose clock went back knows how far its serial is ahead, so it writes that itself,
  * for all nodes to follow. */
-static bool raise_serial(struct gtm_keyring *k, struct keyring__zone *z, const struct policy_keyroll_world *world)
+static bool raise_serial(struct gtm_keyring *k, struct keyring__zone *z,
+                         const struct policy_keyroll_world *world)
 {
     struct gtm_signer_serves serves;
     if (!k->opts.serves(k->opts.ctx, z->name, &serves) || !serves.serial_lead_s ||
@@ -170,7 +173,8 @@ static void step(struct gtm_keyring *k, struct keyring__zone *z)
     uint64_t waited_ms = keyring__now_ms(k) - z->stepped_ms;
     if (wait.for_others)
         gtm_parents_look_at_servers(k->parts.parents, z->name,
-                                    waited_ms / 4000 < LOOK_MAX_S ? waited_ms / 4 : UINT64_C(1000) * LOOK_MAX_S);
+                                    waited_ms / 4000 < LOOK_MAX_S ? waited_ms / 4
+                                                                  : UINT64_C(1000) * LOOK_MAX_S);
     if (wait.asks_parent)
         keyring__ask_parent(k, z);
     if ((!changed && change.begun == z->record->begun) || !may_write(k, z) || !may_step(k, z, true))

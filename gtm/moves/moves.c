@@ -120,7 +120,8 @@ static int fill(const struct gtm_moves *moves, size_t zone, const char *servers,
     look->zone = dns_zone_ref(gtm_compiled_zone(now->compiled, zone));
     look->keys = gtm_signer_keys_served(moves->opts.signer, conf->name);
     look->has_other_signers = conf->dnssec.other_signers_count > 0;
-    look->longest_ttl_s = serves.cached_s > serves.longest_ttl_s ? serves.cached_s : serves.longest_ttl_s;
+    look->longest_ttl_s =
+        serves.cached_s > serves.longest_ttl_s ? serves.cached_s : serves.longest_ttl_s;
     return 0;
 }
 

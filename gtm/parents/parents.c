@@ -58,7 +58,8 @@ static struct parents__zone *zone_of(struct gtm_parents *p, const char *name)
 static bool leads_here(const struct parents__look *look)
 {
     struct gtm_buf why = {0};
-    bool here = look->finding && dns_parent_delegation(look->finding, look->text, &why) < DNS_DELEGATION_ELSEWHERE;
+    bool here = look->finding &&
+                dns_parent_delegation(look->finding, look->text, &why) < DNS_DELEGATION_ELSEWHERE;
 
     gtm_buf_fini(&why);
     return here;
@@ -67,7 +68,9 @@ static bool leads_here(const struct parents__look *look)
 static void *look_main(void *arg)
 {
     struct parents__look *look = arg;
-    const struct dns_parent_ask ask = {.zone = look->name, .resolver = look->resolver.addr_len ? &look->resolver : NULL, .stop = &look->stop};
+    const struct dns_parent_ask ask = {.zone = look->name,
+                                       .resolver = look->resolver.addr_len ? &look->resolver : NULL,
+                                       .stop = &look->stop};
 
     pthread_setname_np(pthread_self(), "gtm-parent");
     look->finding = ask.resolver ? dns_parent_look(&ask, &look->err) : NULL;
@@ -135,7 +138,10 @@ static void begin(struct gtm_parents *p, struct parents__look *look, struct pare
     struct dns_zone *text = parents__text(p, zone->name);
     size_t len = 0;
 
-    *look = (struct parents__look){.zone = zone, .resolver = p->resolver, .text = text ? dns_zone_ref(text) : NULL, .servers_wanted = zone->servers_wanted};
+    *look = (struct parents__look){.zone = zone,
+                                   .resolver = p->resolver,
+                                   .text = text ? dns_zone_ref(text) : NULL,
+                                   .servers_wanted = zone->servers_wanted};
     zone->servers_wanted = false;
     zone->looking = true;
     zone->asked = false;
@@ -293,7 +299,7 @@ void gtm_parents_second(struct gtm_parents *p)
     }
     p->asked_begun = 0;
     if (p->resolver.addr_len)
-    begin_next(p, false);
+        begin_next(p, false);
     begin_next(p, true);
 }
 

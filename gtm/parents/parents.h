@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * Watches what the parents of this node's zones say, and the zones' own name servers, when the node
- * file has dns.parent_check. Without it, only a roll has name servers asked. A parent zone that this
- * node serves is always compared with its children. Each zone once an hour and at most one a second, sooner while
- * something is wrong. Looks run on threads of their own; all calls belong to the control thread.
+ * file has dns.parent_check. Without it, only a roll has name servers asked. A parent zone that
+ * this node serves is always compared with its children. Each zone once an hour and at most one a
+ * second, sooner while something is wrong. Looks run on threads of their own; all calls belong to
+ * the control thread.
  *
  * Failure modes: a look without an answer is a problem, and the finding before it stays, with its
  * age. Nothing is saved: a start begins without findings.
@@ -53,11 +54,13 @@ struct gtm_parents_seen gtm_parents_seen(const struct gtm_parents *parents, cons
  */
 void gtm_parents_look(struct gtm_parents *parents, const char *zone, uint64_t max_age_ms);
 
-/* What the zone's parent says of it, if this node serves that and it delegates the zone: new, or NULL. */
+/* What the zone's parent says of it, if this node serves that and it delegates the zone: new, or
+ * NULL. */
 struct dns_parent_finding *gtm_parents_own(const struct gtm_parents *parents, const char *zone);
 
 /* The servers in a zone's NS set. Without dns.parent_check, only those are asked whose addresses
- * the zone has, and only by a node that answers on port 53 itself. Borrowed until the loop goes on. */
+ * the zone has, and only by a node that answers on port 53 itself. Borrowed until the loop goes on.
+ */
 struct gtm_parents_servers {
     bool asks;
     const struct dns_servers *servers; /* NULL: not asked yet */
@@ -67,6 +70,7 @@ struct gtm_parents_servers gtm_parents_servers(const struct gtm_parents *parents
 /* False: the NS set has several names, and some of them cannot be asked. */
 bool gtm_parents_asks_all_servers(const struct gtm_parents *parents, const char *zone);
 /* As gtm_parents_look, and the name servers are asked even if the parent names none of them. */
-void gtm_parents_look_at_servers(struct gtm_parents *parents, const char *zone, uint64_t max_age_ms);
+void gtm_parents_look_at_servers(struct gtm_parents *parents, const char *zone,
+                                 uint64_t max_age_ms);
 
 #endif

@@ -14,7 +14,7 @@
 #define PARENTS_LOOKS_MAX 6 /* at one time */
 
 struct parents__fault {
-    char *detail; /* NULL: there is none */
+    char *detail;     /* NULL: there is none */
     const char *hint; /* constant */
     enum gtm_problem_severity severity;
     int64_t since_ms;
@@ -40,7 +40,7 @@ struct parents__zone {
     bool has_keys, kept; /* it is answered with keys of ours; with another signer's */
     bool fitted;         /* a DS has been seen that fits */
     bool coming;         /* it is signed here, and the parent names other servers */
-    bool led_here; /* the parent has been seen to name one of the zone's servers */
+    bool led_here;       /* the parent has been seen to name one of the zone's servers */
     struct parents__fault delegation;
     bool has_own_parent;
     struct parents__fault own_ds, own_delegation; /* in a parent zone that this node serves */
@@ -82,17 +82,23 @@ void parents__judge(const struct gtm_parents *parents, const struct gtm_zone_con
                     struct parents__zone *zone);
 bool parents__troubled(const struct parents__zone *zone);
 /* Takes the text of detail; an empty one ends the fault. */
-void parents__fault_set(const struct gtm_parents *parents, struct parents__fault *fault, enum gtm_problem_severity severity, const char *hint, struct gtm_buf *detail);
+void parents__fault_set(const struct gtm_parents *parents, struct parents__fault *fault,
+                        enum gtm_problem_severity severity, const char *hint,
+                        struct gtm_buf *detail);
 /* Would validators refuse the zone, answered with these keys or the ones that it keeps? */
-bool parents__breaks(const struct gtm_in_force *now, const struct gtm_zone_conf *conf, const struct dns_parent_finding *finding, const struct dns_keyset *keys, struct gtm_buf *why);
+bool parents__breaks(const struct gtm_in_force *now, const struct gtm_zone_conf *conf,
+                     const struct dns_parent_finding *finding, const struct dns_keyset *keys,
+                     struct gtm_buf *why);
 
 /* delegation.c. The zone as it is in force, borrowed; NULL: it has no records here. */
 struct dns_zone *parents__text(const struct gtm_parents *parents, const char *zone);
 /* The nearest zone above it in the intent, or NULL. */
 const struct gtm_zone_conf *parents__above(const struct gtm_parents *parents, const char *zone);
-void parents__judge_delegation(const struct gtm_parents *parents, const struct gtm_zone_conf *conf, const struct dns_keyset *keys, struct parents__zone *zone);
+void parents__judge_delegation(const struct gtm_parents *parents, const struct gtm_zone_conf *conf,
+                               const struct dns_keyset *keys, struct parents__zone *zone);
 
 /* servers.c: after each look. */
-void parents__judge_servers(const struct gtm_parents *parents, const struct gtm_zone_conf *conf, struct parents__zone *zone);
+void parents__judge_servers(const struct gtm_parents *parents, const struct gtm_zone_conf *conf,
+                            struct parents__zone *zone);
 
 #endif

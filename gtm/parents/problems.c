@@ -11,7 +11,7 @@
 #include <stdio.h>
 
 #define SETTLE_MS 3600000 /* a change takes a while to reach all servers of a registry */
-#define CONFIRMED 3 /* looks in a row; a secondary needs a moment to follow a change */
+#define CONFIRMED 3       /* looks in a row; a secondary needs a moment to follow a change */
 
 static bool wants_ds(const struct dns_keyset *keys)
 {
@@ -93,17 +93,24 @@ static bool leads_here(const struct gtm_in_force *now, const struct gtm_zone_con
     return false;
 }
 
-bool parents__breaks(const struct gtm_in_force *now, const struct gtm_zone_conf *conf, const struct dns_parent_finding *finding, const struct dns_keyset *keys, struct gtm_buf *why)
+bool parents__breaks(const struct gtm_in_force *now, const struct gtm_zone_conf *conf,
+                     const struct dns_parent_finding *finding, const struct dns_keyset *keys,
+                     struct gtm_buf *why)
 {
-    return conf->dnssec.sign && conf->dnssec.mode == GTM_DNSSEC_KEEP ? kept_breaks(now, conf, finding, why) : dns_parent_breaks(finding, keys, why);
+    return conf->dnssec.sign && conf->dnssec.mode == GTM_DNSSEC_KEEP
+               ? kept_breaks(now, conf, finding, why)
+               : dns_parent_breaks(finding, keys, why);
 }
 
-void parents__fault_set(const struct gtm_parents *p, struct parents__fault *fault, enum gtm_problem_severity severity, const char *hint, struct gtm_buf *detail)
+void parents__fault_set(const struct gtm_parents *p, struct parents__fault *fault,
+                        enum gtm_problem_severity severity, const char *hint,
+                        struct gtm_buf *detail)
 {
     int64_t since_ms = fault->detail ? fault->since_ms : gtm_wall_ms(p->opts.clock);
 
     gtm_free(fault->detail);
-    *fault = (struct parents__fault){detail->len ? gtm_buf_take(detail) : NULL, hint, severity, since_ms};
+    *fault = (struct parents__fault){detail->len ? gtm_buf_take(detail) : NULL, hint, severity,
+                                     since_ms};
     gtm_buf_fini(detail);
 }
 
@@ -149,7 +156,10 @@ void parents__judge(const struct gtm_parents *p, const struct gtm_zone_conf *con
 
 bool parents__troubled(const struct parents__zone *zone)
 {
-    return zone->breaks_since_ms || zone->differ_since_ms || zone->lacks_ds || zone->failure || (zone->delegation.detail && zone->delegation.severity != GTM_PROBLEM_NOTE) || (zone->server.detail && (zone->server.severity != GTM_PROBLEM_NOTE || zone->server_faults < CONFIRMED));
+    return zone->breaks_since_ms || zone->differ_since_ms || zone->lacks_ds || zone->failure ||
+           (zone->delegation.detail && zone->delegation.severity != GTM_PROBLEM_NOTE) ||
+           (zone->server.detail &&
+            (zone->server.severity != GTM_PROBLEM_NOTE || zone->server_faults < CONFIRMED));
 }
 
 /* Some servers that have a record, and lack it, when not all have the same. */
@@ -217,10 +227,14 @@ static void add_break(struct gtm_problem_list *list, const struct parents__zone 
                                  : ": resolvers that validate refuse all that gtm answers for it");
 }
 
-static void add_fault(struct gtm_problem_list *list, const char *name, const char *subject, const struct parents__fault *fault)
+static void add_fault(struct gtm_problem_list *list, const char *name, const char *subject,
+                      const struct parents__fault *fault)
 {
     if (fault->detail)
-        gtm_problem_add(list, &(struct gtm_problem){fault->severity, name, subject, fault->hint, fault->since_ms}, "%s", fault->detail);
+        gtm_problem_add(
+            list,
+            &(struct gtm_problem){fault->severity, name, subject, fault->hint, fault->since_ms},
+            "%s", fault->detail);
 }
 
 static void add_zone(struct gtm_problem_list *list, const struct parents__zone *zone)
@@ -232,7 +246,9 @@ static void add_zone(struct gtm_problem_list *list, const struct parents__zone *
         add_break(list, zone, subject);
     else
         add_fault(list, "DomainWouldBreak", subject, &zone->own_ds);
-    bool own = zone->own_delegation.detail && (!zone->delegation.detail || zone->own_delegation.severity <= zone->delegation.severity);
+    bool own =
+        zone->own_delegation.detail &&
+        (!zone->delegation.detail || zone->own_delegation.severity <= zone->delegation.severity);
 
     add_fault(list, "DelegationWrong", subject, own ? &zone->own_delegation : &zone->delegation);
     if (zone->server_faults >= CONFIRMED)
@@ -286,17 +302,24 @@ static void add_unchecked(const struct gtm_parents *p, struct gtm_problem_list *
         const struct parents__zone *zone = gtm_map_get(p->zones, conf->name);
         const struct dns_keyset *keys = NULL;
 
-        if (conf->dnssec.sign && p->opts.keys_of(p->opts.ctx, conf, &keys) && (keys || conf->dnssec.mode == GTM_DNSSEC_KEEP) &&
-            !(zone && zone->has_own_parent) && count++ == 0)
+        if (conf->dnssec.sign && p->opts.keys_of(p->opts.ctx, conf, &keys) &&
+            (keys || conf->dnssec.mode == GTM_DNSSEC_KEEP) && !(zone && zone->has_own_parent) &&
+            count++ == 0)
             first = conf->name;
         dns_keyset_unref(keys);
     }
     if (count > 1)
         snprintf(others, sizeof others, " (and of %zu more)", count - 1);
     if (first)
-        gtm_problem_add(list, &(struct gtm_problem){GTM_PROBLEM_NOTE, "ParentNotChecked", "dns.parent_check",
-                                                    "set dns.parent_check in the node file to the address of a resolver, then gtmctl reload", 0},
-                        "gtm would not notice a DS that does not fit: this node does not ask the parent of the signed zone %s%s", first, others);
+        gtm_problem_add(list,
+                        &(struct gtm_problem){GTM_PROBLEM_NOTE, "ParentNotChecked",
+                                              "dns.parent_check",
+                                              "set dns.parent_check in the node file to the "
+                                              "address of a resolver, then gtmctl reload",
+                                              0},
+                        "gtm would not notice a DS that does not fit: this node does not ask the "
+                        "parent of the signed zone %s%s",
+                        first, others);
 }
 
 void gtm_parents_problems(const struct gtm_parents *p, struct gtm_problem_list *list)

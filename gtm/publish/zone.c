@@ -349,7 +349,9 @@ static bool may_be_signed(const struct load *l, const struct gtm_compiled *out,
     gtm_diags_add(diags, fine ? GTM_SEV_WARNING : GTM_SEV_ERROR, l->path, info.signed_at, 0,
                   "zone %s: " DNS_ZONE_SIGNED_WHY "; %s", l->conf->name,
                   fine ? "it stays in force"
-                       : "keep its signatures by dnssec: {sign: true, mode: keep}; or name the unsigned zone file, and if the parent has a DS, sign it with that key: gtmctl zone sign ZONE --import FILE");
+                       : "keep its signatures by dnssec: {sign: true, mode: keep}; or name the "
+                         "unsigned zone file, and if the parent has a DS, sign it with that key: "
+                         "gtmctl zone sign ZONE --import FILE");
     return fine;
 }
 

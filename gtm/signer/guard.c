@@ -55,7 +55,10 @@ static void check_mode(const struct gtm_signer *signer, const struct gtm_intent 
     int at = gtm_intent_zone(gtm_compiled_intent(signer->now.compiled), conf->name);
     if (!keep && at >= 0 && gtm_compiled_signed(signer->now.compiled, (size_t)at))
         gtm_diags_add(diags, GTM_SEV_WARNING, next->path, conf->pos.line, conf->pos.col,
-                      "zone %s has come signed so far, and will be signed with gtm's keys instead: resolvers that validate refuse it if the parent's DS names another key. Use mode: keep, or import that key", conf->name);
+                      "zone %s has come signed so far, and will be signed with gtm's keys instead: "
+                      "resolvers that validate refuse it if the parent's DS names another key. Use "
+                      "mode: keep, or import that key",
+                      conf->name);
     if (!was || !was->made.signed_ || was->recipe.keep == keep)
         return;
     if (!keep && !(conf->dnssec.other_signers_count && has_keys(signer, conf)))

@@ -55,7 +55,8 @@ static bool chain_due(const struct gtm_signer *signer, const struct signer__zone
     if (!today || signer->lent)
         return today != zone->made.serial_add;
     return today > zone->made.serial_add ||
-           gtm_trust_judge(&signer->trust, dns_signed_info(zone->made.signed_)->newest_s) == GTM_TRUST_ANEW;
+           gtm_trust_judge(&signer->trust, dns_signed_info(zone->made.signed_)->newest_s) ==
+               GTM_TRUST_ANEW;
 }
 
 /* Is there more to do to the whole zone than to renew it? */

@@ -141,7 +141,10 @@ static void check_unsigned(const struct gtm_signer *signer, const struct signer_
                  "take dnssec: out of its configuration, unless it is to be signed anew");
     else
         snprintf(hint, sizeof(hint),
-                 "if the parent has a DS record, only the key that it names will validate: gtmctl zone sign %s --import FILE. If it has none: gtmctl zone sign %s, or take dnssec: out of the zone's configuration", name, name);
+                 "if the parent has a DS record, only the key that it names will validate: gtmctl "
+                 "zone sign %s --import FILE. If it has none: gtmctl zone sign %s, or take dnssec: "
+                 "out of the zone's configuration",
+                 name, name);
     if (zone->fault.text)
         gtm_problem_add(list,
                         &(struct gtm_problem){GTM_PROBLEM_CRITICAL, "SigningFails", subject,
@@ -154,7 +157,8 @@ static void check_unsigned(const struct gtm_signer *signer, const struct signer_
             "%s",
             went_back
                 ? "its way back to unsigned has ended, and its configuration still has dnssec:"
-                : "it has dnssec: and no keys, and is answered without signatures; if its parent has a DS record, resolvers that validate refuse it");
+                : "it has dnssec: and no keys, and is answered without signatures; if its parent "
+                  "has a DS record, resolvers that validate refuse it");
 }
 
 static void check_zone(const struct gtm_signer *signer, const struct signer__zone *zone,

@@ -12,7 +12,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#define DAY_S 86400
+#define DAY_S       86400
 #define CORES_MAX   8
 #define UNSIGNED_MS 60000 /* an answer without its signatures is a problem for so long */
 
@@ -285,7 +285,8 @@ static struct gtm_signer_serves serves_of(const struct signer__zone *zone, int64
 static int64_t serial_lead_s(const struct gtm_signer *signer, const struct signer__zone *zone)
 {
     if (!zone || !zone->made.signed_ || !zone->made.serial_add || zone->steps || signer->lent ||
-        gtm_trust_judge(&signer->trust, dns_signed_info(zone->made.signed_)->newest_s) != GTM_TRUST_FINE)
+        gtm_trust_judge(&signer->trust, dns_signed_info(zone->made.signed_)->newest_s) !=
+            GTM_TRUST_FINE)
         return 0;
     const struct dns_keyset *keys = zone->made.keys;
     int64_t days = (int64_t)zone->made.serial_add - (int64_t)keys->step;
@@ -310,7 +311,8 @@ bool gtm_signer_serves(const struct gtm_signer *signer, const char *zone,
     int64_t now_s = gtm_wall_ms(signer->opts.clock) / 1000;
     *ret = serves_of(signer->now.zones[at], now_s);
     int canary = zone_in(&signer->tried, zone);
-    struct gtm_signer_serves tried = canary < 0 ? *ret : serves_of(signer->tried.zones[canary], now_s);
+    struct gtm_signer_serves tried =
+        canary < 0 ? *ret : serves_of(signer->tried.zones[canary], now_s);
     uint32_t ttl_s =
         tried.longest_ttl_s > ret->longest_ttl_s ? tried.longest_ttl_s : ret->longest_ttl_s;
     if (tried.step < ret->step || (tried.step == ret->step && !tried.whole))
@@ -364,7 +366,8 @@ struct gtm_signer *gtm_signer_new(const struct gtm_signer_opts *opts)
         signer->lanes[kind].kind = (enum signer__lane_kind)kind;
     }
     signer->lent = opts->keyless ? signer__lent_new(opts->clock) : NULL;
-    if (!signer->folder || !signer->history_path || !signer->history || !signer->look || (opts->keyless && !signer->lent)) {
+    if (!signer->folder || !signer->history_path || !signer->history || !signer->look ||
+        (opts->keyless && !signer->lent)) {
         gtm_signer_free(signer);
         return NULL;
     }

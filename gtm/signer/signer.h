@@ -18,7 +18,7 @@
 #include "gtm/signer/signing.h"
 #include "gtm/signer/trust.h"
 
-#define GTM_SIGNER_FOLDER "signatures" /* of data_dir */
+#define GTM_SIGNER_FOLDER  "signatures"        /* of data_dir */
 #define GTM_SIGNER_HISTORY "zone-history.json" /* in data_dir */
 
 struct gtm_events;
@@ -70,7 +70,7 @@ struct gtm_signer_serves {
     uint64_t step;          /* of the keys; 0 = it is answered unsigned */
     bool whole;             /* no signature is missing that can be made ahead */
     uint32_t longest_ttl_s; /* also of a zone that is answered unsigned, if it has `dnssec` */
-    uint32_t cached_s; /* for so long, caches may hold answers with an earlier, longer TTL */
+    uint32_t cached_s;      /* for so long, caches may hold answers with an earlier, longer TTL */
     /* The serial no longer follows from the keys and the date, because the clock went back. It
      * would again with a since_s that is so much earlier. 0 = it does. */
     int64_t serial_lead_s;

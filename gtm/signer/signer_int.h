@@ -99,14 +99,14 @@ struct signer__task {
     struct signer__made to;   /* comes with keys and slots, and with `ahead` if that is known */
     struct dns_signed *lender;
     uint32_t served_add; /* the highest serial_add that this node has served */
-    bool dry;          /* only the chain's findings */
-    bool same_zone;    /* as that of `from`, by the same recipe: with its variants it is `same` */
-    bool same_chain;   /* that of `from` will do */
-    bool spared;       /* without the keys of other signers it is signed all the same */
-    bool only_drawn;   /* nothing else can be missing */
-    bool yields;       /* see dns_sign_spec */
-    bool renew, load;  /* what is due; what was saved */
-    bool save, accept; /* SIGNER__DISK: its signatures; its text */
+    bool dry;            /* only the chain's findings */
+    bool same_zone;      /* as that of `from`, by the same recipe: with its variants it is `same` */
+    bool same_chain;     /* that of `from` will do */
+    bool spared;         /* without the keys of other signers it is signed all the same */
+    bool only_drawn;     /* nothing else can be missing */
+    bool yields;         /* see dns_sign_spec */
+    bool renew, load;    /* what is due; what was saved */
+    bool save, accept;   /* SIGNER__DISK: its signatures; its text */
     /* what came of it */
     bool same, failed, loaded;
     enum gtm_trust_verdict verdict;
@@ -141,7 +141,7 @@ struct signer__lane {
     size_t count, cap, weight;
     size_t next;           /* the zone that is looked at first, so that each has its turn */
     struct gtm_map *spare; /* SIGNER__DISK: all other files are removed; or NULL */
-    char *history; /* SIGNER__DISK: to be written; or NULL */
+    char *history;         /* SIGNER__DISK: to be written; or NULL */
     bool history_failed;
 };
 
@@ -150,8 +150,8 @@ struct gtm_signer {
     struct gtm_signer_keys keys;
     struct gtm_events *events;
     char *folder, *history_path;
-    struct gtm_map *history; /* by zone */
-    bool history_due; /* it is to be written, */
+    struct gtm_map *history;   /* by zone */
+    bool history_due;          /* it is to be written, */
     uint64_t history_after_ms; /* but not before this */
     struct gtm_timer *look;
     struct signer__stage now, tried;
@@ -237,7 +237,7 @@ void signer__history_note(struct gtm_signer *signer); /* other zones are in forc
 void signer__history_note_serial(struct gtm_signer *signer, const struct signer__zone *zone);
 uint32_t signer__history_cached_s(const struct gtm_signer *signer, const char *zone);
 uint32_t signer__history_serial_add(const struct gtm_signer *signer, const char *zone);
-char *signer__history_print(const struct gtm_signer *signer); /* new; NULL: out of memory */
+char *signer__history_print(const struct gtm_signer *signer);   /* new; NULL: out of memory */
 bool signer__history_write(const char *path, const char *text); /* any thread; logs a failure */
 
 /* saved.c: any thread. */

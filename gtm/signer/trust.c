@@ -10,7 +10,7 @@
 
 #define URGENT_S (3 * 86400)
 #define EASY_S   (5 * 86400)
-#define LEAP_S (10 * 86400) /* a node that runs renews within nine days */
+#define LEAP_S   (10 * 86400) /* a node that runs renews within nine days */
 
 void gtm_trust_look(struct gtm_trust *trust, int64_t now_s, int64_t mono_s,
                     const struct gtm_others_time *others)
@@ -65,7 +65,8 @@ enum gtm_trust_verdict gtm_trust_judge(const struct gtm_trust *trust, int64_t ne
     if (behind_s < DNS_SIGN_BACK_S - GTM_TRUST_OFF_S) /* they are valid either way */
         return right ? GTM_TRUST_FINE : GTM_TRUST_BEHIND;
     /* They may not have begun yet; within a week new ones are valid by both readings. */
-    return right || leapt_back(trust, newest_s) || behind_s <= GTM_TRUST_WEEK_S ? GTM_TRUST_ANEW : GTM_TRUST_BEHIND;
+    return right || leapt_back(trust, newest_s) || behind_s <= GTM_TRUST_WEEK_S ? GTM_TRUST_ANEW
+                                                                                : GTM_TRUST_BEHIND;
 }
 
 bool gtm_trust_renews(const struct gtm_trust *trust, int64_t first_end_s)

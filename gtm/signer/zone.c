@@ -188,7 +188,8 @@ void signer__take(struct gtm_signer *signer, struct signer__zone *zone, struct s
         (task->made > 0 && !signer__keys_same(zone->made.keys, task->from.keys)) ||
         (zone->made.signed_ && dns_signed_worth_saving(zone->made.signed_, zone->made_since));
     signer->made_total += task->made;
-    signer->history_due |= task->made > 0 && gtm_trust_signed(&signer->trust, task->newest_before_s);
+    signer->history_due |=
+        task->made > 0 && gtm_trust_signed(&signer->trust, task->newest_before_s);
 }
 
 void signer__note(struct gtm_signer *signer, struct signer__zone *zone, const char *name,

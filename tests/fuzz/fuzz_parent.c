@@ -34,7 +34,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         abort();
     if (dns__take_keys(&keys, ZONE, reply, NULL) == 0 && !ldns_pkt_aa(reply))
         abort();
-    if (dns__take_answer(&(struct dns_server_answer){0}, ZONE, reply, reply, NULL) == 0 && !ldns_pkt_aa(reply))
+    if (dns__take_answer(&(struct dns_server_answer){0}, ZONE, reply, reply, NULL) == 0 &&
+        !ldns_pkt_aa(reply))
         abort();
     dns_parent_set_fini(&keys);
     dns_parent_set_fini(&finding.glue);

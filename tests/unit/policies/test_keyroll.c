@@ -253,7 +253,8 @@ int main(void)
         cmocka_unit_test_setup(a_node_that_is_away_holds_back_until_it_is_forgotten, with_csk),
         cmocka_unit_test_setup(the_first_ds_waits_for_an_earlier_ttl, blank),
         cmocka_unit_test_setup(caches_are_waited_for_after_other_name_servers, with_csk),
-        cmocka_unit_test_setup(a_step_keeps_the_days_of_the_serial_when_the_clock_went_back, with_csk),
+        cmocka_unit_test_setup(a_step_keeps_the_days_of_the_serial_when_the_clock_went_back,
+                               with_csk),
         cmocka_unit_test_setup(trust_names_what_the_parent_has, with_csk),
         cmocka_unit_test_setup(damaged_and_later_records_are_told_apart, with_csk),
     };
