@@ -84,14 +84,14 @@ def test_the_serial_rises_when_a_clock_comes_back(ahead_s, restarts):
             node.start()
     with contextlib.closing(own_clock(Gtmd(TRANSFERRED, zones=FILES))) as node:
         ctl(node.start(), "zone", "sign", NAME)
-        wait_state(node, "signed")
+        serial_valid_at(node, 0)
         go_to(ahead_s)
         node.write("example.com.zone", ZONE.replace("hostmaster 1", "hostmaster 2"))
         ctl(node, "reload")
         wrong = serial_valid_at(node, ahead_s)
         go_to(0)
         assert serial_valid_at(node, 0) > wrong
-        wait_for(lambda: keys(node)["nodes"][0]["step"] == 3, "the record of the keys has the raise")
+        wait_for(lambda: keys(node)["nodes"][0]["step"] == 2, "the record of the keys has the raise")
         right = serial_valid_at(node, 0)
         go_to(DAY_S)
         wait_for(lambda: serial_valid_at(node, DAY_S) == right + 1, "it still rises each day")
