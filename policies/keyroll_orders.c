@@ -224,3 +224,24 @@ int policy_keyroll_vouch(struct policy_keyroll *roll, const struct policy_keyrol
     roll->forced = force;
     return 0;
 }
+
+void policy_keyroll_raise_serial(struct policy_keyroll *roll,
+                                 const struct policy_keyroll_world *world, int64_t lead_s)
+{
+    (void)policy__keyroll_note(roll, world);
+    roll->step++;
+    roll->since_s -= lead_s;
+    roll->moved_s = world->now_s;
+    roll->served_ms = 0;
+}
+
+int policy_keyroll_waive(struct policy_keyroll *roll, const struct policy_keyroll_world *world,
+                         struct gtm_error *err)
+{
+    if (!policy_keyroll_signs(roll) || roll->phase == POLICY_KEYROLL_SIGNED ||
+        policy_keyroll_wants_no_ds(roll))
+        return gtm_error_set(err, GTM_ESTATE, "nothing waits for its name servers now");
+    (void)policy__keyroll_note(roll, world);
+    roll->others_waived = true;
+    return 0;
+}
