@@ -261,6 +261,7 @@ static void describe(struct alert *alert, const struct sight *s)
 {
     ALERT_COPY(alert->title, gtm_json_str(s->problem, "title", s->what.name));
     ALERT_COPY(alert->detail, gtm_json_str(s->problem, "detail", ""));
+    gtm_diag_hide_placed(alert->detail); /* receivers cannot read this host's files */
     ALERT_COPY(alert->hint, gtm_json_str(s->problem, "hint", ""));
     ALERT_COPY(alert->nodes, s->nodes);
 }

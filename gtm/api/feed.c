@@ -88,7 +88,7 @@ void gtm_api_feed_join(struct gtm_api_feed *feed, struct gtm_api_req *req)
     struct gtm_json *events = resumes
                                   ? gtm_events_list(d->events, after, feed->sent_id - after)
                                   : gtm_events_last(d->events, feed->sent_id, GTM_API_FEED_EVENTS);
-    if (gtm_api_is_remote(req))
+    if (gtm_api_hides_files(req))
         gtm_json_edit(events, gtm_diag_hide_placed);
     if (id && !resumes)
         add_reset(&first);
@@ -107,14 +107,14 @@ struct letter {
 };
 
 /* Returns what the loop's writing will take, in microseconds. */
-static uint64_t send_letter(struct gtm_api_feed *feed, const struct letter *letter, bool remote)
+static uint64_t send_letter(struct gtm_api_feed *feed, const struct letter *letter, bool hidden)
 {
-    const struct gtm_api_readers readers = {.remote = remote, .newcomers = !letter->to_all};
+    const struct gtm_api_readers readers = {.hidden = hidden, .newcomers = !letter->to_all};
     uint64_t count = gtm_api_readers_count(feed->api, readers);
     struct gtm_buf out = {0};
     if (count == 0)
         return 0;
-    if (remote) {
+    if (hidden) {
         gtm_json_edit(letter->events, gtm_diag_hide_placed);
         gtm_json_edit(letter->overview, gtm_diag_hide_placed);
     }

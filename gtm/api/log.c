@@ -11,7 +11,7 @@
 
 struct log_job {
     uint64_t revision;
-    bool remote;
+    bool hidden;
 };
 
 static char *log_build(void *arg)
@@ -34,7 +34,7 @@ static char *log_build(void *arg)
         gtm_json_append(lines, one);
     }
     gtm_free(text);
-    if (job->remote)
+    if (job->hidden)
         gtm_json_edit(lines, gtm_diag_hide_placed);
     gtm_json_edit(lines, gtm_scrub);
     return gtm_api_print(gtm_api_item_root("Log", job->revision, item));
@@ -55,6 +55,6 @@ void gtm_api_get_log(struct gtm_api_req *req)
         return;
     }
     *job = (struct log_job){gtm_publisher_revision(gtm_api_parts(req)->publisher),
-                            gtm_api_is_remote(req)};
+                            gtm_api_hides_files(req)};
     gtm_api_build(req, true, log_build, log_fini, job);
 }

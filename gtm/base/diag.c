@@ -264,15 +264,28 @@ void gtm_diag_hide(char *text)
     memmove(text + first + 3, text + last, len - last + 1);
 }
 
+/* Is the word that ends at `end` a path? "HOST:PORT: " and URLs look like "FILE:LINE: " too. */
+static bool ends_path(const char *text, const char *end)
+{
+    bool slash = false;
+    for (; end > text && end[-1] != ' '; end--) {
+        if (end[-1] == ':')
+            return false;
+        slash |= end[-1] == '/';
+    }
+    return slash;
+}
+
 void gtm_diag_hide_placed(char *text)
 {
     for (char *at = strchr(text, ':'); at; at = strchr(at + 1, ':')) {
         size_t line = strspn(at + 1, "0123456789");
         char *second = at + 1 + line;
         size_t col = line && *second == ':' ? strspn(second + 1, "0123456789") : 0;
-        if (!col || strncmp(second + 1 + col, ": ", 2) != 0)
+        char *end = col ? second + 1 + col : second;
+        if (!line || strncmp(end, ": ", 2) != 0 || (!col && !ends_path(text, at)))
             continue;
-        gtm_diag_hide(second + 1 + col + 2);
+        gtm_diag_hide(end + 2);
         return;
     }
 }

@@ -142,8 +142,11 @@ void gtm_api_owner(const struct gtm_api_req *req, char out[GTM_API_OWNER_MAX]);
 bool gtm_api_client_gone(const struct gtm_api_req *req);
 /* What they may do. */
 enum gtm_api_role gtm_api_role(const struct gtm_api_req *req);
-/* Did it come over the network? Whoever asks there may have no right to see this host's files. */
+/* Did it come over the network? */
 bool gtm_api_is_remote(const struct gtm_api_req *req);
+/* Must quotations from this host's files be hidden? Only root and gtmd's own user, on the socket,
+ * can read every file that gtmd can. */
+bool gtm_api_hides_files(const struct gtm_api_req *req);
 
 /* The name in a node's certificate; NULL: whoever asks has none such. */
 const char *gtm_api_node(const struct gtm_api_req *req);
@@ -237,8 +240,8 @@ char *gtm_api_print(struct gtm_json *root);
 /* The envelopes; take item or items. */
 struct gtm_json *gtm_api_item_root(const char *kind, uint64_t revision, struct gtm_json *item);
 struct gtm_json *gtm_api_list_root(const char *kind, uint64_t revision, struct gtm_json *items);
-/* [{severity, file, line, column, message}, …]. Whoever asks over the network is not told what
- * stands in files of this host; req NULL: everybody may see it all. */
+/* [{severity, file, line, column, message}, …]. A file of this host is quoted only to a caller who
+ * could read it; req NULL: everybody may see it all. */
 struct gtm_json *gtm_api_diags(const struct gtm_api_req *req, const struct gtm_diags *diags,
                                enum gtm_api_files files);
 

@@ -36,7 +36,8 @@ enum gtm_api_stream_end {
 };
 struct gtm_api_streams {
     struct gtm_api_stream *first;
-    unsigned open[2], newcomers[2]; /* by `remote` */
+    unsigned open[2]; /* by `remote` */
+    unsigned readers[2], newcomers[2]; /* by `hidden` */
     uint64_t ended[GTM_API_STREAM_ENDS], refused;
 };
 
@@ -154,5 +155,8 @@ void gtm_api__turns_fini(struct gtm_api *api);
 void gtm_api__handle(struct gtm_api_req *req);
 /* The large answer was given: the next may be made. */
 void gtm_api__large_done(struct gtm_api *api);
+
+/* quoting.c. Is it certain that the caller could read this file? */
+bool gtm_api__may_quote(const struct gtm_api_req *req, const char *file);
 
 #endif

@@ -182,7 +182,7 @@ char *gtm_api_print(struct gtm_json *root)
 
 void gtm_api_json(struct gtm_api_req *req, int status, struct gtm_json *root)
 {
-    if (gtm_api_is_remote(req)) /* findings are in problems, events, the state of things … */
+    if (gtm_api_hides_files(req)) /* findings are in problems, events, the state of things … */
         gtm_json_edit(root, gtm_diag_hide_placed);
     gtm_api_text(req, status, "application/json", gtm_api_print(root));
 }
@@ -229,7 +229,7 @@ static struct gtm_json *problem_new(struct gtm_api_req *req, int status, const c
 /* Takes root. */
 static void problem_send(struct gtm_api_req *req, int status, struct gtm_json *root)
 {
-    if (gtm_api_is_remote(req))
+    if (gtm_api_hides_files(req))
         gtm_json_edit(root, gtm_diag_hide_placed);
     char *text = gtm_json_print(root, false);
     gtm_json_free(root);
@@ -399,13 +399,13 @@ struct gtm_json *gtm_api_diags(const struct gtm_api_req *req, const struct gtm_d
         const struct gtm_diag *diag = &diags->items[i];
         struct gtm_json *one = gtm_json_append_object(list);
         gtm_json_add_str(one, "severity", words[diag->severity]);
-        gtm_json_add_str(one, "file", diag->file ? diag->file : "");
+        const char *file = diag->file ? diag->file : "";
+        gtm_json_add_str(one, "file", file);
         gtm_json_add_i64(one, "line", diag->line);
         gtm_json_add_i64(one, "column", diag->col);
         gtm_json_add_i64(one, "width", diag->width);
         gtm_json_add_str(one, "message", diag->text ? diag->text : "");
-        if (req && gtm_api_is_remote(req) &&
-            (files == GTM_API_FILES_HOST || (diag->file && diag->file[0] == '/')))
+        if (req && (files == GTM_API_FILES_HOST || file[0] == '/') && !gtm_api__may_quote(req, file))
             gtm_json_edit(gtm_json_get(one, "message"), gtm_diag_hide);
     }
     return list;

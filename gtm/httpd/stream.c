@@ -27,7 +27,7 @@ struct gtm_api_stream {
     struct bufferevent *bev;
     struct gtm_api_stream *prev, *next;
     uint64_t admitted_ms; /* monotonic */
-    bool remote, newcomer;
+    bool remote, hidden, newcomer;
     bool chunked; /* else HTTP/1.0 */
 };
 
@@ -97,7 +97,8 @@ static void stream_close(struct gtm_api_stream *stream, enum gtm_api_stream_end 
     if (stream->next)
         stream->next->prev = stream->prev;
     all->open[stream->remote]--;
-    all->newcomers[stream->remote] -= stream->newcomer;
+    all->readers[stream->hidden]--;
+    all->newcomers[stream->hidden] -= stream->newcomer;
     all->ended[why]++;
     bufferevent_setcb(stream->bev, NULL, NULL, NULL, NULL);
     evhttp_connection_free(evhttp_request_get_connection(req->http)); /* with req->http */
@@ -212,13 +213,15 @@ void gtm_api_stream_begin(struct gtm_api_req *req, const struct gtm_buf *first)
         .next = all->first,
         .admitted_ms = gtm_mono_ms(req->api->opts.clock),
         .remote = gtm_api_is_remote(req),
+        .hidden = gtm_api_hides_files(req),
         .newcomer = true,
     };
     if (all->first)
         all->first->prev = stream;
     all->first = stream;
     all->open[stream->remote]++;
-    all->newcomers[stream->remote]++;
+    all->readers[stream->hidden]++;
+    all->newcomers[stream->hidden]++;
     gtm_api__unlink(req);
     gtm_api__count(req, 200);
     stream->chunked = send_head(req);
@@ -231,7 +234,7 @@ void gtm_api_stream_begin(struct gtm_api_req *req, const struct gtm_buf *first)
 
 unsigned gtm_api_readers_count(const struct gtm_api *api, struct gtm_api_readers readers)
 {
-    return (readers.newcomers ? api->streams.newcomers : api->streams.open)[readers.remote];
+    return (readers.newcomers ? api->streams.newcomers : api->streams.readers)[readers.hidden];
 }
 
 /* False: it has ended. */
@@ -256,10 +259,10 @@ void gtm_api_readers_send(struct gtm_api *api, struct gtm_api_readers readers,
     uint64_t now_ms = gtm_mono_ms(api->opts.clock);
     for (struct gtm_api_stream *stream = api->streams.first, *next; stream; stream = next) {
         next = stream->next;
-        if (stream->remote != readers.remote || (readers.newcomers && !stream->newcomer) ||
+        if (stream->hidden != readers.hidden || (readers.newcomers && !stream->newcomer) ||
             !stays_admitted(stream, now_ms))
             continue;
-        api->streams.newcomers[stream->remote] -= stream->newcomer;
+        api->streams.newcomers[stream->hidden] -= stream->newcomer;
         stream->newcomer = false;
         if (evbuffer_get_length(bufferevent_get_output(stream->bev)) > GTM_API_STREAM_BACKLOG_BYTES)
             stream_close(stream, GTM_API_STREAM_SLOW);

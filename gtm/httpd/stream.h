@@ -40,9 +40,9 @@ bool gtm_api_stream_room(struct gtm_api_req *req);
  * something else than `first` is sent to it. */
 void gtm_api_stream_begin(struct gtm_api_req *req, const struct gtm_buf *first);
 
-/* Those over the network are apart: they are not told what stands in this host's files. */
+/* Readers from whom this host's files are hidden (gtm_api_hides_files) get another text. */
 struct gtm_api_readers {
-    bool remote;
+    bool hidden;
     bool newcomers; /* only those */
 };
 unsigned gtm_api_readers_count(const struct gtm_api *api, struct gtm_api_readers readers);

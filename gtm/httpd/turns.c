@@ -45,7 +45,7 @@ static void run(struct gtm_api *api, struct gtm_api_req *req)
     gtm_timer_start(api->turns.timer, 0);
 }
 
-/* Those that ask for the same as the first, at the same door: what is said may depend on that. */
+/* Those that ask for the same as the first, with the same rights: what is said may depend on that. */
 static void gather(struct gtm_api *api, struct gtm_api_req *first)
 {
     struct gtm_api_req **at = &api->turns.large;
@@ -53,6 +53,7 @@ static void gather(struct gtm_api *api, struct gtm_api_req *first)
     while (*at) {
         struct gtm_api_req *req = *at;
         if (req->listener != first->listener || req->route->handler != first->route->handler ||
+            gtm_api_hides_files(req) != gtm_api_hides_files(first) ||
             strcmp(evhttp_request_get_uri(req->http), uri) != 0) {
             at = &req->waiting;
             continue;

@@ -211,6 +211,9 @@ static void what_is_quoted_can_be_hidden(void **state)
     snprintf(text, sizeof(text), "pool 'a': /x.zone:3:15: not 'hunter2'; the old one stays");
     gtm_diag_hide_placed(text);
     assert_string_equal(text, "pool 'a': /x.zone:3:15: not '*'; the old one stays");
+    snprintf(text, sizeof(text), "https://a:1: 'b': /etc/prices.csv:3: no price: 'hunter2'");
+    gtm_diag_hide_placed(text);
+    assert_string_equal(text, "https://a:1: 'b': /etc/prices.csv:3: no price: '*'");
     snprintf(text, sizeof(text), "http://[::1]:2379: no 'answer' at 10:20");
     gtm_diag_hide_placed(text);
     assert_string_equal(text, "http://[::1]:2379: no 'answer' at 10:20");
