@@ -5,10 +5,13 @@
 #include "gtm/ctl/client.h"
 
 #include "gtm/base/buf.h"
+#include "gtm/base/clock.h"
 #include "gtm/base/mem.h"
 #include "gtm/base/tls.h"
+#include "gtm/ctl/reach.h"
 #include "gtm/ctl/say.h"
 #include "gtm/ctl/show.h"
+#include "gtm/ctl/where.h"
 #include "gtm/model/tables/identity.h"
 
 #include <curl/curl.h>
@@ -19,7 +22,7 @@
 #include <sys/un.h>
 
 #define REPLY_MAX_BYTES GTM_JSON_MAX_BYTES
-#define URL_MAX_BYTES   8192
+#define PATH_MAX_BYTES  8192
 #define TLS_REUSE_S     60L /* of a connection */
 
 struct ctl_client {
@@ -31,6 +34,9 @@ struct ctl_client {
 
 struct reply {
     long status;
+    uint64_t deadline_ms;
+    bool changes, sent; /* it is no GET; gtmd may have got it */
+    bool bound;         /* it must not go to another node */
     bool too_large;
     bool may_refuse;             /* HTTP 400 is no fault: nothing is said */
     bool quiet;                  /* the same of any status */
@@ -114,6 +120,11 @@ static int tell_problem(const struct ctl *ctl, const struct reply *r)
     ctl_tell_gates(gtm_json_get(root, "gates"));
     if (hint != NULL)
         ctl_hint("%s", hint);
+    if (r->status == 503 && ctl->reach != NULL && ctl->reach->nodes.count > 1) {
+        const struct ctl_elsewhere *nodes = &ctl->reach->nodes;
+        ctl_hint("If only this node is cut off, try another: --server %s",
+                 nodes->list[(ctl_elsewhere_find(nodes, ctl->server) + 1) % nodes->count].server);
+    }
     int code = ctl_exit_of(r->status, root);
     gtm_json_free(root);
     return code;
@@ -127,6 +138,7 @@ static int tell_server(const struct ctl *ctl, CURLcode rc, long os)
 
     if (rc == CURLE_SSL_CERTPROBLEM || rc == CURLE_SSL_CACERT_BADFILE) {
         ctl_error("%s, %s or %s: %s", ctl->ca, ctl->cert, ctl->key, why);
+        ctl_hint("All three must be PEM files, and the key must belong to the certificate.");
         return CTL_USAGE;
     }
     if (rc == CURLE_PEER_FAILED_VERIFICATION) {
@@ -245,10 +257,15 @@ void ctl_client_tls(const struct ctl *ctl, void *curl, const char *node,
     curl_easy_setopt(curl, CURLOPT_SSL_CTX_DATA, expect);
 }
 
-static void set_common(struct ctl *ctl, const char *url)
+static void set_common(struct ctl *ctl, const char *path)
 {
     CURL *curl = ctl->client->curl;
+    char url[PATH_MAX_BYTES + CTL_SERVER_BYTES + sizeof("https://")];
 
+    if (ctl->server != NULL)
+        snprintf(url, sizeof(url), "https://%s%s", ctl->server, path);
+    else
+        snprintf(url, sizeof(url), "http://gtmd%s", path);
     curl_easy_reset(curl); /* connections stay */
     ctl->client->why[0] = 0;
     curl_easy_setopt(curl, CURLOPT_ERRORBUFFER, ctl->client->why);
@@ -266,14 +283,14 @@ static void set_common(struct ctl *ctl, const char *url)
 /* With TLS 1.3 a server judges our certificate after the handshake, and its alert can be lost
  * behind the broken connection. With TLS 1.2 the handshake itself fails: asked once more, without a
  * request, for the reason. */
-static CURLcode ask_why(struct ctl *ctl, const char *url, CURLcode rc)
+static CURLcode ask_why(struct ctl *ctl, const char *path, CURLcode rc)
 {
     CURL *curl = ctl->client->curl;
 
     if (ctl->server == NULL || (rc != CURLE_SEND_ERROR && rc != CURLE_RECV_ERROR) ||
         strstr(ctl->client->why, "alert") != NULL)
         return rc;
-    set_common(ctl, url);
+    set_common(ctl, path);
     curl_easy_setopt(curl, CURLOPT_SSLVERSION,
                      (long)CURL_SSLVERSION_TLSv1_2 | (long)CURL_SSLVERSION_MAX_TLSv1_2);
     curl_easy_setopt(curl, CURLOPT_FRESH_CONNECT, 1L);
@@ -282,11 +299,44 @@ static CURLcode ask_why(struct ctl *ctl, const char *url, CURLcode rc)
     return why != CURLE_OK ? why : rc;
 }
 
-static CURLcode send_bytes(CURL *curl, struct ctl_sending *sending)
+static uint64_t now_ms(void)
 {
+    return gtm_mono_ms(gtm_clock_system());
+}
+
+/* NOLINTNEXTLINE(readability-non-const-parameter): libcurl gives the type. */
+static int on_connected(void *arg, char *peer, char *own, int peer_port, int own_port)
+{
+    struct reply *r = arg;
+
+    (void)peer;
+    (void)own;
+    (void)peer_port;
+    (void)own_port;
+    r->sent = true;
+    r->bound |= r->changes;
+    return CURL_PREREQFUNC_OK;
+}
+
+static CURLcode transfer(struct ctl *ctl, struct reply *r)
+{
+    CURL *curl = ctl->client->curl;
+
+    /* libcurl repeats any request whose reused connection breaks before the answer. */
+    curl_easy_setopt(curl, CURLOPT_FRESH_CONNECT, (long)r->changes);
+    curl_easy_setopt(curl, CURLOPT_FORBID_REUSE, (long)r->changes);
+    curl_easy_setopt(curl, CURLOPT_PREREQFUNCTION, on_connected);
+    curl_easy_setopt(curl, CURLOPT_PREREQDATA, r);
+    return ctl->reach != NULL ? ctl_reach_perform(ctl, curl, &r->bound, r->deadline_ms)
+                              : curl_easy_perform(curl);
+}
+
+static CURLcode send_bytes(struct ctl *ctl, struct reply *r)
+{
+    CURL *curl = ctl->client->curl;
+    struct ctl_sending *sending = r->sending;
     const char *lines[] = {"Content-Type: application/octet-stream", "Expect:", sending->header};
     struct curl_slist *headers = NULL, *more = NULL;
-    long sent = 0;
 
     for (size_t i = 0; i < 3 && lines[i] != NULL && (i == 0 || more != NULL); i++) {
         more = curl_slist_append(headers, lines[i]);
@@ -297,44 +347,54 @@ static CURLcode send_bytes(CURL *curl, struct ctl_sending *sending)
         curl_easy_setopt(curl, CURLOPT_POSTFIELDSIZE, (long)sending->len);
         curl_easy_setopt(curl, CURLOPT_POSTFIELDS, sending->bytes);
     }
-    CURLcode rc = more != NULL ? curl_easy_perform(curl) : CURLE_OUT_OF_MEMORY;
-    curl_easy_getinfo(curl, CURLINFO_REQUEST_SIZE, &sent);
-    sending->sent = sent > 0;
+    CURLcode rc = more != NULL ? transfer(ctl, r) : CURLE_OUT_OF_MEMORY;
+    sending->sent = r->sent;
     curl_slist_free_all(headers);
     return rc;
 }
 
-static CURLcode perform(struct ctl *ctl, const char *method, const char *url, const char *body,
+static CURLcode perform(struct ctl *ctl, const char *method, const char *path, const char *body,
                         struct reply *ret)
 {
     CURL *curl = ctl->client->curl;
 
-    set_common(ctl, url);
+    set_common(ctl, path);
     curl_easy_setopt(curl, CURLOPT_CUSTOMREQUEST, method);
     curl_easy_setopt(curl, CURLOPT_HTTPHEADER, ctl->client->headers);
     curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION, on_data);
     curl_easy_setopt(curl, CURLOPT_WRITEDATA, ret);
     if (body != NULL || strcmp(method, "GET") != 0)
         curl_easy_setopt(curl, CURLOPT_POSTFIELDS, body != NULL ? body : "");
-    return ask_why(ctl, url,
-                   ret->sending != NULL ? send_bytes(curl, ret->sending) : curl_easy_perform(curl));
+    return ret->sending != NULL ? send_bytes(ctl, ret) : transfer(ctl, ret);
 }
 
-/* 0, or the exit code after having said why. Takes path. */
-static int exchange(struct ctl *ctl, const char *method, char *path, const char *body,
-                    struct reply *ret)
+/* At the node in use; if that is lost, once more at the node that takes its place. */
+static CURLcode perform_anywhere(struct ctl *ctl, const char *method, const char *path,
+                                 const char *body, struct reply *ret)
 {
-    char url[URL_MAX_BYTES];
-    long os = 0;
-    size_t n = path == NULL ? sizeof(url)
-               : ctl->server != NULL
-                   ? (size_t)snprintf(url, sizeof(url), "https://%s%s", ctl->server, path)
-                   : (size_t)snprintf(url, sizeof(url), "http://gtmd%s", path);
+    struct ctl_reach *reach = ctl->reach;
 
-    if (path != NULL)
-        ctl_note(ctl, "%s %s", method, path);
-    gtm_free(path);
-    if (n >= sizeof(url) || client_of(ctl) == NULL) {
+    ret->deadline_ms = now_ms() + ctl->timeout_ms;
+    if (now_ms() >= reach->probe_ms)
+        ctl_reach_choose(ctl, false, ret->deadline_ms);
+    unsigned moves = reach->moves;
+    CURLcode rc = perform(ctl, method, path, body, ret);
+    if (rc != CURLE_OK && !ret->bound && !ret->too_large && now_ms() < ret->deadline_ms &&
+        (reach->moves != moves || ctl_reach_choose(ctl, false, ret->deadline_ms))) {
+        gtm_buf_fini(&ret->body);
+        ret->bound = true;
+        rc = perform(ctl, method, path, body, ret);
+    }
+    if (rc != CURLE_OK)
+        reach->probe_ms = 0;
+    return rc;
+}
+
+static int prepare(struct ctl *ctl, const char *path)
+{
+    if (ctl->client == NULL && ctl->server != NULL && ctl_check_credentials(ctl) != CTL_OK)
+        return CTL_USAGE;
+    if (path == NULL || strlen(path) >= PATH_MAX_BYTES || client_of(ctl) == NULL) {
         ctl_error("the request cannot be made: too long, or out of memory");
         return CTL_FAILED;
     }
@@ -342,11 +402,46 @@ static int exchange(struct ctl *ctl, const char *method, char *path, const char 
         ctl_error("the socket's path is too long: %s", ctl->socket);
         return CTL_USAGE;
     }
-    CURLcode rc = perform(ctl, method, url, body, ret);
-    curl_easy_getinfo(ctl->client->curl, CURLINFO_RESPONSE_CODE, &ret->status);
+    return CTL_OK;
+}
+
+static int tell_failure(struct ctl *ctl, const char *path, const struct reply *r, CURLcode rc)
+{
+    long os = 0;
+
+    rc = ask_why(ctl, path, rc);
     curl_easy_getinfo(ctl->client->curl, CURLINFO_OS_ERRNO, &os);
-    if (rc != CURLE_OK)
-        return tell_unreachable(ctl, ret, rc, os);
+    int code = tell_unreachable(ctl, r, rc, os);
+    if (code != CTL_UNREACHABLE)
+        return code;
+    if (r->changes && r->sent && r->sending == NULL && strstr(path, "dryRun=true") == NULL)
+        ctl_hint("The request was sent and may have taken effect, so gtmctl has not repeated it. "
+                 "Check the result before you do.");
+    else if (ctl->reach != NULL && ctl->reach->failures.len > 0)
+        ctl_hint("No known node answers: %s.", ctl->reach->failures.data);
+    else if (ctl->contexts != NULL && ctl->server != NULL)
+        ctl_hint("Only this node was asked. --server HOST:PORT asks another with the same "
+                 "certificate.");
+    return code;
+}
+
+/* 0, or the exit code after having said why. Takes path. */
+static int exchange(struct ctl *ctl, const char *method, char *path, const char *body,
+                    struct reply *ret)
+{
+    int code = prepare(ctl, path);
+
+    ret->changes = strcmp(method, "GET") != 0;
+    if (code == CTL_OK) {
+        ctl_note(ctl, "%s %s", method, path);
+        CURLcode rc = ctl->reach != NULL ? perform_anywhere(ctl, method, path, body, ret)
+                                         : perform(ctl, method, path, body, ret);
+        curl_easy_getinfo(ctl->client->curl, CURLINFO_RESPONSE_CODE, &ret->status);
+        code = rc == CURLE_OK ? CTL_OK : tell_failure(ctl, path, ret, rc);
+    }
+    gtm_free(path);
+    if (code != CTL_OK)
+        return code;
     ctl_note(ctl, "HTTP %ld, %zu bytes", ret->status, ret->body.len);
     if (ret->quiet)
         return CTL_OK;

@@ -3,6 +3,7 @@
  * gtmctl apply, diff, rollback and delete: a preview first, then the change, which holds only when
  * nothing came in between.
  */
+#include "gtm/base/clock.h"
 #include "gtm/base/mem.h"
 #include "gtm/ctl/changes.h"
 #include "gtm/ctl/check_prices.h"
@@ -24,7 +25,8 @@
 
 #define PATIENCE_MS  600000u /* a million records are checked before the answer */
 #define DEFAULT_MS   30000u
-#define WAIT_STEP_MS 200
+#define WAIT_STEP_MS 50
+#define SETTLE_MS 3000u
 
 /* One change, asked for in dry first. */
 struct change {
@@ -164,7 +166,8 @@ static int show(struct ctl *ctl, const struct change *c, const struct gtm_json *
 static int wait_served(struct ctl *ctl, int64_t rev)
 {
     const struct timespec step = {0, WAIT_STEP_MS * 1000000L};
-    for (uint64_t waited = 0; waited <= ctl->timeout_ms; waited += WAIT_STEP_MS) {
+    uint64_t deadline_ms = gtm_mono_ms(gtm_clock_system()) + ctl->timeout_ms;
+    while (gtm_mono_ms(gtm_clock_system()) <= deadline_ms) {
         struct gtm_json *root = NULL;
         int rc = ctl_get(ctl, ctl_path("/api/v1/intent"), &root);
         const struct gtm_json *item = gtm_json_get(root, "item");
@@ -181,6 +184,19 @@ static int wait_served(struct ctl *ctl, int64_t rev)
     }
     ctl_error("revision %" PRId64 " is not in force here yet", rev);
     return CTL_RUNNING;
+}
+
+/* Without --wait the next command should see the change too. The revision is stored, so a node that
+ * takes longer is worth a note but is no failure. */
+static void settle(struct ctl *ctl, int64_t rev)
+{
+    char why[512] = "";
+    ctl->timeout_ms = SETTLE_MS;
+    ctl_keep_errors(why, sizeof(why));
+    int rc = wait_served(ctl, rev);
+    ctl_keep_errors(NULL, 0);
+    if (rc != CTL_OK)
+        ctl_hint("The change is stored, but this node may not use it yet (%s).", why);
 }
 
 /* ---- the course of a change ---- */
@@ -228,6 +244,8 @@ static int carry_out(struct ctl *ctl, struct change *c)
         rc = ctl_tell_mass(item);
     if (rc == CTL_OK && ctl->wait && !ctl->no_wait && gtm_json_i64(item, "rev", 0) > 0)
         rc = wait_served(ctl, gtm_json_i64(item, "rev", 0));
+    else if (rc == CTL_OK && !ctl->dry_run && !ctl->no_wait && gtm_json_i64(item, "rev", 0) > 0)
+        settle(ctl, gtm_json_i64(item, "rev", 0));
     gtm_json_free(root);
     return rc;
 }

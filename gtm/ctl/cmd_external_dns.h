@@ -15,7 +15,6 @@
 #include "gtm/base/json.h"
 #include "gtm/base/map.h"
 #include "gtm/ctl/commands.h"
-#include "gtm/ctl/elsewhere.h"
 
 #define CTL_OPT_WEBHOOK (UINT64_C(1) << 46)
 
@@ -27,9 +26,6 @@ int ctl_external_dns(struct ctl *ctl);
 struct ctl_sync {
     struct ctl *ctl;
     uint64_t limit_ms, ends_ms; /* of each request; of this one */
-    struct ctl_elsewhere nodes;
-    size_t node;             /* the one of them that is asked */
-    uint64_t learn_ms;       /* when to ask again who else there is */
     struct gtm_map *refused; /* why, by name, as of the last sync; or NULL */
     bool applied;            /* changes have come since the records were read */
     struct ctl_sync_counts {

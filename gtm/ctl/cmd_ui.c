@@ -45,9 +45,13 @@ static int print_link(const struct ctl *ctl, const char *url, const char *ends)
 
 static int make_link(struct ctl *ctl)
 {
+    /* The link names the node, so that must be chosen first. */
+    int rc = ctl->reach != NULL ? ctl_get(ctl, ctl_path(CTL_UI_SESSION_PATH), NULL) : CTL_OK;
+    if (rc != CTL_OK)
+        return rc;
     struct gtm_json *body = gtm_json_object(), *root = NULL;
     gtm_json_add_str(body, "address", ctl->server); /* that one is known to lead there from here */
-    int rc = ctl_post(ctl, ctl_path(CTL_UI_SESSION_PATH "/links"), body, &root);
+    rc = ctl_post(ctl, ctl_path(CTL_UI_SESSION_PATH "/links"), body, &root);
     const struct gtm_json *item = gtm_json_get(root, "item");
     if (rc == CTL_OK)
         rc = print_link(ctl, gtm_json_str(item, "url", ""), gtm_json_str(item, "ends", NULL));

@@ -33,6 +33,7 @@ enum ctl_output { CTL_TABLE = 0, CTL_WIDE, CTL_JSON, CTL_YAML, CTL_MARKDOWN, CTL
 #define CTL_DEFAULT_SOCKET "/run/gtm/gtmd.sock"
 
 struct ctl_client;
+struct ctl_reach;
 struct gtm_contexts;
 struct ctl_command;
 
@@ -52,6 +53,7 @@ struct ctl {
     char *domains[2];              /* arguments with letters beyond ASCII, as DNS has them */
     char *socket_own;              /* the socket's path when it came from the node file */
     struct ctl_client *client;     /* made by the first request */
+    struct ctl_reach *reach;       /* NULL: no other node may be asked */
 
     enum ctl_output output;
     bool output_given, no_headers, no_colour, colour;

@@ -9,33 +9,69 @@
 #include <stdio.h>
 #include <string.h>
 
-static void add(struct ctl_elsewhere *nodes, const char *server, const char *name)
+size_t ctl_elsewhere_find(const struct ctl_elsewhere *nodes, const char *server)
 {
-    struct ctl_node *node = &nodes->list[nodes->count++];
+    size_t at = 0;
 
-    snprintf(node->server, sizeof(node->server), "%s", server != NULL ? server : "");
+    while (at < nodes->count && strcmp(nodes->list[at].server, server) != 0)
+        at++;
+    return at;
+}
+
+void ctl_elsewhere_add(struct ctl_elsewhere *nodes, const char *server, const char *name)
+{
+    if (nodes->count == CTL_ELSEWHERE_MAX || ctl_elsewhere_find(nodes, server) < nodes->count)
+        return;
+    struct ctl_node *node = &nodes->list[nodes->count++];
+    snprintf(node->server, sizeof(node->server), "%s", server);
     snprintf(node->name, sizeof(node->name), "%s", name != NULL ? name : "");
 }
 
-/* With the socket there is no certificate for anybody else; --node means that one, and no other. */
-bool ctl_elsewhere_init(struct ctl_elsewhere *nodes, const struct ctl *ctl)
+static void add_all(struct ctl_elsewhere *nodes, const struct gtm_json *list)
 {
-    nodes->count = 0;
-    add(nodes, ctl->server, ctl->node);
-    return ctl->server != NULL && (ctl->node == NULL || ctl->contexts != NULL);
-}
-
-void ctl_elsewhere_learn(struct ctl_elsewhere *nodes, const struct gtm_json *overview)
-{
-    const struct gtm_json *one = gtm_json_first(gtm_json_pointer(overview, "/item/elsewhere"));
-
-    if (one == NULL) /* a node that has just started knows nobody: those that were known stay */
-        return;
-    for (nodes->count = 1; one != NULL && nodes->count < CTL_ELSEWHERE_MAX;
-         one = gtm_json_next(one)) {
+    for (const struct gtm_json *one = gtm_json_first(list); one != NULL; one = gtm_json_next(one)) {
         const char *api = gtm_json_str(one, "api", ""), *name = gtm_json_str(one, "name", "");
         if (name[0] != 0 && strlen(name) <= GTM_NAME_MAX && strlen(api) < CTL_SERVER_BYTES &&
             gtm_host_port_ok(api))
-            add(nodes, api, name);
+            ctl_elsewhere_add(nodes, api, name);
     }
+}
+
+void ctl_elsewhere_learn(struct ctl_elsewhere *nodes, const struct gtm_json *overview,
+                         const struct ctl_node *from)
+{
+    const struct gtm_json *list = gtm_json_pointer(overview, "/item/elsewhere");
+    bool clustered = gtm_json_type(gtm_json_pointer(overview, "/item/etcd")) == GTM_JSON_OBJECT;
+
+    /* A node that has just started knows nobody: those that were known stay. */
+    if (list == NULL || (clustered && gtm_json_count(list) == 0))
+        return;
+    nodes->count = nodes->given;
+    ctl_elsewhere_add(nodes, from->server, from->name);
+    add_all(nodes, list);
+}
+
+char *ctl_elsewhere_print(const struct ctl_elsewhere *nodes)
+{
+    struct gtm_json *root = gtm_json_object();
+
+    gtm_json_add_str(root, "server", nodes->list[0].server);
+    struct gtm_json *list = gtm_json_add_array(root, "nodes");
+    for (size_t i = nodes->given; i < nodes->count; i++) {
+        struct gtm_json *one = gtm_json_append_object(list);
+        gtm_json_add_str(one, "name", nodes->list[i].name);
+        gtm_json_add_str(one, "api", nodes->list[i].server);
+    }
+    char *text = gtm_json_print(root, true);
+    gtm_json_free(root);
+    return text;
+}
+
+void ctl_elsewhere_read(struct ctl_elsewhere *nodes, const char *text)
+{
+    struct gtm_json *root = gtm_json_parse(text, strlen(text), NULL);
+
+    if (ctl_elsewhere_find(nodes, gtm_json_str(root, "server", "")) < nodes->given)
+        add_all(nodes, gtm_json_get(root, "nodes"));
+    gtm_json_free(root);
 }

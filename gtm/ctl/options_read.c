@@ -6,6 +6,7 @@
 #include "gtm/base/mem.h"
 #include "gtm/ctl/client.h"
 #include "gtm/ctl/options_int.h"
+#include "gtm/ctl/reach.h"
 #include "gtm/ctl/say.h"
 #include "gtm/ctl/where.h"
 #include "gtm/model/schema/schema_forms.h"
@@ -397,6 +398,7 @@ const struct ctl_command *ctl_parse(struct ctl *ctl, int argc, char **argv, int 
 
 void ctl_fini(struct ctl *ctl)
 {
+    ctl_reach_free(ctl->reach);
     ctl_client_free(ctl->client);
     gtm_contexts_free(ctl->contexts);
     gtm_free(ctl->domains[0]);

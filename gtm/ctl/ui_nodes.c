@@ -7,9 +7,11 @@
  * ui_int.h.
  */
 #include "gtm/base/loop.h"
+#include "gtm/ctl/reach.h"
 #include "gtm/ctl/say.h"
 #include "gtm/ctl/ui_int.h"
 
+#include <stdio.h>
 #include <string.h>
 
 #define EVERY_MS  3000
@@ -46,7 +48,7 @@ static void on_answer(struct ctl_call *call, CURLcode rc)
         ui->node = asked;
         ctl_relay_end_streams(ui);
     }
-    ctl_elsewhere_learn(&ui->others.nodes, root);
+    ctl_elsewhere_learn(&ui->others.nodes, root, &asked);
     gtm_json_free(root);
     while (!found && ui->others.next < ui->others.nodes.count) {
         const struct ctl_node *next = &ui->others.nodes.list[ui->others.next++];
@@ -67,10 +69,12 @@ static void on_time(void *arg)
 
 bool ctl_nodes_init(struct ctl_ui *ui)
 {
-    bool others = ctl_elsewhere_init(&ui->others.nodes, ui->ctl);
-    ui->node = ui->others.nodes.list[0];
-    if (!others)
+    const struct ctl *ctl = ui->ctl;
+    snprintf(ui->node.server, sizeof(ui->node.server), "%s", ctl->server ? ctl->server : "");
+    snprintf(ui->node.name, sizeof(ui->node.name), "%s", ctl->node ? ctl->node : "");
+    if (ctl->reach == NULL)
         return true;
+    ui->others.nodes = ctl->reach->nodes;
     ui->others.call.done = on_answer;
     ui->others.timer = gtm_timer_new(ui->loop, on_time, ui);
     if (ui->others.timer != NULL)

@@ -8,6 +8,7 @@
 #include "gtm/base/mem.h"
 #include "gtm/ctl/client.h"
 #include "gtm/ctl/cmd_external_dns.h"
+#include "gtm/ctl/reach.h"
 #include "gtm/ctl/webhook.h"
 
 #include <stdio.h>
@@ -16,7 +17,6 @@
 #define BATCH_STEPS 1000 /* a refusal costs a batch's parsing once more */
 #define BATCH_BYTES (256u << 10)
 #define BATCH_WORTH 64 /* names that are worth a change of their own */
-#define LEARN_MS    60000
 #define LINES_MAX   100 /* of an answer; the log has all */
 #define TIME_OVER   "the time for one request is over (--timeout)"
 
@@ -27,13 +27,9 @@ static uint64_t now_ms(void)
 
 /* --- which node --- */
 
-static void next_node(struct ctl_sync *s)
+static unsigned moves_of(const struct ctl_sync *s)
 {
-    if (s->nodes.count < 2)
-        return;
-    s->node = (s->node + 1) % s->nodes.count;
-    gtm_log(GTM_LOG_WARN, "external-dns", "going on through another node",
-            gtm_kv_str("server", s->nodes.list[s->node].server));
+    return s->ctl->reach != NULL ? s->ctl->reach->moves : 0;
 }
 
 /* One request within the time that is left. Takes path. Without success err says why. */
@@ -41,7 +37,6 @@ static long ask(struct ctl_sync *s, char *path, const char *body, struct gtm_jso
                 struct gtm_error *err)
 {
     struct ctl *ctl = s->ctl;
-    const char *server = ctl->server, *node = ctl->node;
     uint64_t now = now_ms();
 
     *ret = NULL;
@@ -51,10 +46,6 @@ static long ask(struct ctl_sync *s, char *path, const char *body, struct gtm_jso
         return 0;
     }
     ctl->timeout_ms = s->ends_ms - now;
-    if (s->node > 0) {
-        ctl->server = s->nodes.list[s->node].server;
-        ctl->node = s->nodes.list[s->node].name;
-    }
     long status = ctl_request_quietly(ctl, body != NULL ? "POST" : "GET", path, body, ret);
     const char *where = ctl->server != NULL ? ctl->server : ctl->socket;
     if (status == 0 || (status == 200 && *ret == NULL)) {
@@ -65,26 +56,9 @@ static long ask(struct ctl_sync *s, char *path, const char *body, struct gtm_jso
         gtm_error_set(err, GTM_EBLOCKED, "%s",
                       gtm_json_str(*ret, "detail", "gtmd gives no reason"));
     }
-    ctl->server = server;
-    ctl->node = node;
-    if (status == 0 || status == 503)
-        next_node(s);
+    if (status == 503 && ctl->reach != NULL)
+        ctl_reach_choose(ctl, true, now + ctl->timeout_ms / 2);
     return status;
-}
-
-static void learn_nodes(struct ctl_sync *s)
-{
-    struct gtm_json *root = NULL;
-    struct gtm_error err = {0};
-
-    if (s->node > 0 || now_ms() < s->learn_ms ||
-        (s->nodes.count < 2 && !ctl_elsewhere_init(&s->nodes, s->ctl)))
-        return;
-    (void)ask(s, ctl_path(CTL_ELSEWHERE_PATH), NULL, &root, &err);
-    if (s->node == 0) /* else it was lost just now, and the list must keep the next one */
-        ctl_elsewhere_learn(&s->nodes, root);
-    s->learn_ms = now_ms() + LEARN_MS;
-    gtm_json_free(root);
 }
 
 /* --- reading --- */
@@ -142,14 +116,16 @@ static int read_held(struct ctl_sync *s, bool with_sets, struct ctl_held *held,
 {
     s->ends_ms = now_ms() + s->limit_ms;
     for (size_t tries = 1;; tries++) {
-        size_t asked = s->node;
+        unsigned moves = moves_of(s);
         if (ctl_held_init(held) != GTM_OK)
             return gtm_error_set(err, GTM_ENOMEM, "out of memory");
         int rc = read_list(s, NULL, NULL, held, err);
         if (rc == GTM_OK && with_sets)
             rc = read_sets(s, held, err);
-        if (rc == GTM_OK || s->node == asked || tries >= s->nodes.count || now_ms() >= s->ends_ms)
+        if (moves_of(s) == moves)
             return rc;
+        if (tries > s->ctl->reach->nodes.count)
+            return rc != GTM_OK ? rc : gtm_error_set(err, GTM_EUNREACHABLE, "no node stays available");
         ctl_held_fini(held);
     }
 }
@@ -172,10 +148,8 @@ static int read_and_answer(struct ctl_sync *s, bool with_sets, struct gtm_buf *o
     struct ctl_held held;
     char *text = NULL;
 
-    if (read_held(s, with_sets, &held, &err) == GTM_OK) {
+    if (read_held(s, with_sets, &held, &err) == GTM_OK)
         text = with_sets ? ctl_webhook_records(&held, &err) : ctl_webhook_filter(&held, &err);
-        learn_nodes(s);
-    }
     ctl_held_fini(&held);
     return ctl_sync_answer(text, &err, out);
 }

@@ -4,43 +4,46 @@
  */
 #include "gtm/ctl/where.h"
 
+#include "gtm/base/clock.h"
 #include "gtm/base/diag.h"
 #include "gtm/base/mem.h"
+#include "gtm/base/tls.h"
 #include "gtm/ctl/bundle.h"
+#include "gtm/ctl/cmd_external_dns.h"
 #include "gtm/ctl/commands.h"
+#include "gtm/ctl/reach.h"
 #include "gtm/ctl/say.h"
 #include "gtm/model/schema/schema_forms.h"
 #include "gtm/model/tables/contexts.h"
 #include "gtm/model/tables/node.h"
 
+#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
-#define CONTEXTS_FILE "gtm/gtmctl.yaml"
+#define CONTEXTS_FILE "gtmctl.yaml"
+#define EXPIRY_WARN_MS (INT64_C(14) * 86400 * 1000)
 
-/* --server with its files, or none of them. */
-static int check_server(const struct ctl *ctl)
+static bool has_files(const struct ctl *ctl)
 {
-    if (ctl->server == NULL) {
-        if (ctl->ca == NULL && ctl->cert == NULL && ctl->key == NULL && ctl->node == NULL)
-            return CTL_OK;
-        ctl_error("--ca, --cert, --key and --node go with --server");
-        return CTL_USAGE;
-    }
-    if (!gtm_host_port_ok(ctl->server)) {
+    return ctl->ca != NULL && ctl->cert != NULL && ctl->key != NULL;
+}
+
+static int check_options(const struct ctl *ctl)
+{
+    bool tls = ctl->server != NULL ||
+               (ctl->context != NULL && ctl->socket == NULL && ctl->config == NULL);
+
+    if (!tls && (ctl->ca != NULL || ctl->cert != NULL || ctl->key != NULL || ctl->node != NULL))
+        ctl_error("--ca, --cert, --key and --node go with --server or --context");
+    else if (ctl->server != NULL && !gtm_host_port_ok(ctl->server))
         ctl_error("--server wants HOST:PORT or [ADDRESS]:PORT, not '%s'", ctl->server);
-        return CTL_USAGE;
-    }
-    if (ctl->ca == NULL || ctl->cert == NULL || ctl->key == NULL) {
-        ctl_error("--server speaks mutual TLS: it needs --ca, --cert and --key");
-        return CTL_USAGE;
-    }
-    if (ctl->socket != NULL || ctl->context != NULL) {
-        ctl_error("--server, --socket and --context: give one of them");
-        return CTL_USAGE;
-    }
-    return CTL_OK;
+    else if (ctl->server != NULL && ctl->socket != NULL)
+        ctl_error("--server and --socket: give one of them");
+    else
+        return CTL_OK;
+    return CTL_USAGE;
 }
 
 /* Of a file that is wrong elsewhere the socket counts when it is there: what is wrong is for gtmd
@@ -68,13 +71,46 @@ static int socket_of_node_file(struct ctl *ctl)
     return fine ? CTL_OK : CTL_FAILED;
 }
 
-static char *contexts_path(void)
+static char *config_path(const char *name, const char *suffix)
 {
     const char *base = getenv("XDG_CONFIG_HOME"), *home = getenv("HOME");
 
     if (base != NULL && base[0] == '/')
-        return gtm_asprintf("%s/" CONTEXTS_FILE, base);
-    return gtm_asprintf("%s/.config/" CONTEXTS_FILE, home != NULL ? home : "");
+        return gtm_asprintf("%s/gtm/%s%s", base, name, suffix);
+    return gtm_asprintf("%s/.config/gtm/%s%s", home != NULL ? home : "", name, suffix);
+}
+
+/* These act on the files or sessions of one node. On another they would succeed without doing what
+ * was meant. */
+static bool acts_on_one_node(const struct ctl *ctl)
+{
+    return strcmp(ctl->command->noun, "reload") == 0 ||
+           strcmp(ctl->command->noun, "snapshot") == 0 || ctl->whose != NULL;
+}
+
+/* These run for hours, and leave even a node that --server or a context's `node` names. */
+static bool is_service(const struct ctl *ctl)
+{
+    return ctl->command->run == ctl_external_dns ||
+           (ctl->command->run == ctl_ui && !ctl->link && ctl->whose == NULL);
+}
+
+/* context: NULL with --server. */
+static int allow_other_nodes(struct ctl *ctl, const struct gtm_context *context)
+{
+    struct ctl_reach *reach = ctl->reach = gtm_calloc(1, sizeof(*reach));
+
+    if (reach == NULL) {
+        ctl_error("out of memory");
+        return CTL_FAILED;
+    }
+    ctl_elsewhere_add(&reach->nodes, ctl->server, ctl->node);
+    for (size_t i = 0; context != NULL && i < context->servers_count; i++)
+        ctl_elsewhere_add(&reach->nodes, context->servers[i], ctl->node);
+    reach->nodes.given = reach->nodes.count;
+    reach->file = context != NULL ? config_path(context->name, ".nodes.json") : NULL;
+    ctl_reach_start(ctl);
+    return CTL_OK;
 }
 
 static int use_context(struct ctl *ctl, const char *path)
@@ -88,19 +124,25 @@ static int use_context(struct ctl *ctl, const char *path)
         ctl_error("there is no context '%s' in %s", name, path);
         return CTL_USAGE;
     }
-    ctl->server = context->server;
-    ctl->ca = context->ca;
-    ctl->cert = context->cert;
-    ctl->key = context->key;
+    ctl->ca = ctl->ca != NULL ? ctl->ca : context->ca;
+    ctl->cert = ctl->cert != NULL ? ctl->cert : context->cert;
+    ctl->key = ctl->key != NULL ? ctl->key : context->key;
+    if (ctl->server != NULL) /* the context's `node` belongs to the address that was replaced */
+        return CTL_OK;
+    ctl->server = context->server != NULL ? context->server : context->servers[0];
+    if (ctl->node != NULL)
+        return CTL_OK;
     ctl->node = context->node;
-    return CTL_OK;
+    if (acts_on_one_node(ctl) || (ctl->node != NULL && !is_service(ctl)))
+        return CTL_OK;
+    return allow_other_nodes(ctl, context);
 }
 
 /* --context, or the file's current one; without either everything stays. */
 static int find_context(struct ctl *ctl)
 {
     struct gtm_diags diags = {0};
-    char *path = contexts_path();
+    char *path = config_path(CONTEXTS_FILE, "");
     int rc = CTL_OK;
 
     if (path == NULL || (ctl->context == NULL && access(path, F_OK) != 0)) {
@@ -118,13 +160,28 @@ static int find_context(struct ctl *ctl)
     return rc;
 }
 
+static int use_server(struct ctl *ctl)
+{
+    int rc = has_files(ctl) && ctl->context == NULL ? CTL_OK : find_context(ctl);
+
+    if (rc != CTL_OK)
+        return rc;
+    if (!has_files(ctl)) {
+        ctl_error("--server speaks mutual TLS: it needs --ca, --cert and --key, or --context");
+        return CTL_USAGE;
+    }
+    return ctl->node == NULL && is_service(ctl) ? allow_other_nodes(ctl, NULL) : CTL_OK;
+}
+
 int ctl_find_gtmd(struct ctl *ctl)
 {
     const char *env = getenv("GTM_SOCKET");
-    int rc = check_server(ctl);
+    int rc = check_options(ctl);
 
-    if (rc != CTL_OK || ctl->server != NULL || ctl->socket != NULL)
+    if (rc != CTL_OK || ctl->socket != NULL)
         return rc;
+    if (ctl->server != NULL)
+        return use_server(ctl);
     if (ctl->config != NULL && ctl->command->run != ctl_config_check)
         return socket_of_node_file(ctl);
     if (ctl->context == NULL && env != NULL && env[0] != 0) {
@@ -135,4 +192,48 @@ int ctl_find_gtmd(struct ctl *ctl)
     if (rc == CTL_OK && ctl->server == NULL)
         ctl->socket = CTL_DEFAULT_SOCKET;
     return rc;
+}
+
+/* ---- the user's files ---- */
+
+static bool is_readable(const struct ctl *ctl, const char *what, const char *path)
+{
+    if (access(path, R_OK) == 0)
+        return true;
+    int error = errno;
+    char *dir = config_path("", "");
+    ctl_error("cannot read %s %s: %s", what, path, strerror(error));
+    if (error == EACCES)
+        ctl_hint("Check the owner and mode of the file and of its folders.");
+    else if (ctl->contexts != NULL && dir != NULL && strncmp(path, dir, strlen(dir)) == 0)
+        ctl_hint("A relative path in a context starts at %s, and ~ is not expanded. Put the file "
+                 "there, or write its absolute path into " CONTEXTS_FILE ".", dir);
+    gtm_free(dir);
+    return false;
+}
+
+static void warn_of_expiry(const char *path)
+{
+    struct gtm_error err = {0};
+    char when[GTM_TIME_TEXT_BYTES];
+    X509 *cert = gtm_tls_cert_load(path, &err);
+    int64_t ends_ms = cert != NULL ? gtm_tls_cert_expires_ms(cert) : 0;
+    int64_t left_ms = ends_ms - gtm_wall_ms(gtm_clock_system());
+
+    X509_free(cert);
+    if (ends_ms == 0 || left_ms > EXPIRY_WARN_MS)
+        return;
+    ctl_error("warning: your certificate %s %s at %s", path, left_ms > 0 ? "expires" : "expired",
+              gtm_time_format(ends_ms, when));
+    ctl_hint("No node accepts it after that. Have it renewed where the CA's key is kept; see "
+             "gtm-make-certs(8).");
+}
+
+int ctl_check_credentials(const struct ctl *ctl)
+{
+    if (!is_readable(ctl, "the CA certificate", ctl->ca) ||
+        !is_readable(ctl, "your certificate", ctl->cert) || !is_readable(ctl, "your key", ctl->key))
+        return CTL_USAGE;
+    warn_of_expiry(ctl->cert);
+    return CTL_OK;
 }

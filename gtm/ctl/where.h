@@ -10,7 +10,12 @@
 
 /* Fills in ctl->socket, or server, ca, cert, key and node: what the command line says (--server;
  * --socket; --config; --context), else GTM_SOCKET, else the current context, else the usual socket.
+ * Options win over the values of a context. Sets ctl->reach where other nodes may be asked.
  * CTL_OK, or an exit code after having said what is wrong. */
 int ctl_find_gtmd(struct ctl *ctl);
+
+/* Before the first request over TLS: warns of a certificate that expires within 14 days. CTL_USAGE,
+ * after an explanation, when one of the three files cannot be read. */
+int ctl_check_credentials(const struct ctl *ctl);
 
 #endif

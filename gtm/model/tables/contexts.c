@@ -19,9 +19,20 @@
         GTM_AT(struct gtm_context, member), .form = &text_form     \
     }
 
+static const struct gtm_field server_item = {
+    .type = GTM_T_FORM, .size = sizeof(char *), .form = &gtm_form_host_port};
+
 static const struct gtm_field context_fields[] = {
     CONTEXT_TEXT("name", GTM_F_REQUIRED, name, gtm_form_name, "what --context calls it"),
-    CONTEXT_TEXT("server", GTM_F_REQUIRED, server, gtm_form_host_port, "where the node listens"),
+    CONTEXT_TEXT("server", 0, server, gtm_form_host_port, "where the node listens"),
+    {.key = "servers",
+     .doc = "where several nodes of one cluster listen, the preferred one first",
+     .type = GTM_T_LIST,
+     .flags = GTM_F_SINGLE | GTM_F_UNIQUE,
+     GTM_LIST_AT(struct gtm_context, servers, servers_count),
+     .item = &server_item,
+     .min = 1,
+     .max = GTM_CONTEXT_SERVERS_MAX},
     CONTEXT_TEXT("node", 0, node, gtm_form_name, "the name that the node must have"),
     CONTEXT_TEXT("ca", GTM_F_REQUIRED, ca, gtm_form_path, "the certificates that are trusted"),
     CONTEXT_TEXT("cert", GTM_F_REQUIRED, cert, gtm_form_path, "the own certificate"),
@@ -57,6 +68,14 @@ static void check(struct gtm_parse *p, const struct gtm_yaml_node *root,
         if (name && gtm_contexts_find(contexts, name) != &contexts->list[i])
             gtm_parse_error_at(p, (struct gtm_srcpos){n->line, n->col},
                                "context '%s' is defined twice", name);
+        const struct gtm_context *context = &contexts->list[i];
+        if (name && (context->server != NULL) == (context->servers_count > 0))
+            gtm_parse_error_at(p, (struct gtm_srcpos){n->line, n->col},
+                               "context '%s' needs either server: HOST:PORT or servers: "
+                               "[HOST:PORT, ...]", name);
+        if (context->node && context->servers_count > 1)
+            gtm_parse_error_at(p, (struct gtm_srcpos){n->line, n->col},
+                               "'node' keeps a context to one node: remove it, or give one server");
     }
     const struct gtm_yaml_node *current = gtm_yaml_get(root, "current");
     if (contexts->current && !gtm_contexts_find(contexts, contexts->current))

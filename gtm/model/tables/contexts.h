@@ -11,10 +11,13 @@
 #include <stddef.h>
 
 #define GTM_CONTEXTS_MAX 256
+#define GTM_CONTEXT_SERVERS_MAX 16
 
 struct gtm_context {
     char *name;
-    char *server; /* "HOST:PORT" */
+    char *server; /* "HOST:PORT"; NULL: there are `servers` */
+    char **servers;
+    size_t servers_count;
     char *node;   /* the name that the server must have; NULL = any node */
     char *ca, *cert, *key;
 };
