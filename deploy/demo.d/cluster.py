@@ -145,7 +145,7 @@ ui: {{actions: true}}
         name = f"etcd-{region}"
         tls = [self.cert(name + ".pem"), self.cert(name + ".key"), self.cert("ca.pem")]
         self.start(name, [
-            "/usr/bin/etcd", "--name", name, "--data-dir", os.path.join(self.scratch, name), "--log-level", "warn",
+            "/usr/bin/etcd", "--name", name, "--data-dir", os.path.join(self.scratch, name), "--log-level", "error",
             "--listen-client-urls", client, "--advertise-client-urls", client,
             "--cert-file", tls[0], "--key-file", tls[1], "--trusted-ca-file", tls[2], "--client-cert-auth",
             "--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer,

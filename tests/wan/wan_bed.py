@@ -34,7 +34,7 @@ NAMES, ALL = "abc", (0, 1, 2)
 PATIENCE_S = 120
 SEGMENT = 16 << 20
 PGBENCH_CLIENTS = 8
-ETCD_FLAGS = "--pre-vote --auto-compaction-mode=periodic --auto-compaction-retention=10m"  # as in first-cluster.md
+ETCD_FLAGS = "--pre-vote --auto-compaction-mode=periodic --auto-compaction-retention=10m --log-level=error"  # as in first-cluster.md
 # An agent may hold replication connections of its own. These report no replay position, and so are not taken for standbys.
 STANDBYS = ("SELECT DISTINCT ON (client_addr) application_name, sync_state FROM pg_stat_replication WHERE state = 'streaming' AND "
             "CASE WHEN NOT pg_is_in_recovery() THEN pg_current_wal_lsn() - replay_lsn < 2e6 END ORDER BY client_addr")
