@@ -5,21 +5,25 @@
 #include "policies/forecast.h"
 
 #include "gtm/base/mem.h"
+#include "policies/forecast_clock.h"
+#include "policies/forecast_days.h"
 
 #include <math.h>
 #include <string.h>
 
-#define DAY_SLOTS  (86400 / POLICY_SLOT_S)
-#define SEASONS    2 /* the day, the week */
-#define SMOOTHING  0.3
-#define HW_LEVEL   0.2
-#define HW_TREND   0.01
-#define HW_SEASON  0.15
-#define HW_DAMPING 0.95
-#define HW_ECHO    0.7 /* of the last error is still there a slot later */
-#define RATIO_MAX  3.0 /* between now and a season ago */
+#define SMOOTHING 0.3
+#define RATIO_MAX 3.0 /* between now and an earlier day; beyond it a change is added, not scaled */
+#define MOMENTUM 0.6 /* of the last surprise comes again */
+#define SURPRISE_MAX 0.1 /* a greater one is a step, not a slope */
+#define FIT_SHARE 0.05 /* of one slot in how well an earlier day fits today */
+#define SAME_WEEKDAY 2.0 /* its weight */
+#define NOISE_FIRST 0.05
+#define NOISE_MIN 0.002
+#define NOISE_STEP 1.02
+#define FLAT_NEAR 2.0 /* times the noise */
+#define FLAT_BETTER 0.7
+#define REPLAY_SLOTS 2304 /* the guard's week, and a day to settle; older scores are forgotten anyway */
 #define MEMORY     0.98
-#define SCORED_MIN 6 /* a model has a say from so many scores on */
 #define GAP_MAX    3
 
 #define ERRORS_KEPT  576
@@ -40,13 +44,18 @@ const char *const policy_word_words[4] = {"unknown", "stable", "prepare", "urgen
 const char *const policy_standing_words[POLICY_STANDINGS] = {"unknown", "learns", "advises",
                                                              "dropped", "raises"};
 
-enum { SEASON_AGO = 0, SEASON_RATIO, SEASON_HW, PER_SEASON };
-#define SMOOTHED (SEASONS * PER_SEASON)
-#define MODELS   (SMOOTHED + 1)
+/* The share of the newest slot in each level. */
+static const double level_shares[] = {1, 0.35, 0.1, 0.02};
 
-struct holt_winters {
-    bool ready;
-    double level, trend, echo;
+/* Each level as earlier days changed it; the first of those with its momentum; each level as it is. */
+enum { LEVELS = 4, MOVING = LEVELS, FLAT, MODELS = FLAT + LEVELS };
+
+/* Today beside an earlier day, over the slots that both know. */
+struct comparison {
+    bool begun;
+    int64_t lag, newest; /* slots */
+    double now[LEVELS], then[LEVELS];
+    double misfit; /* how much their changes have differed lately, relative */
 };
 
 /* What was said of a slot that is to come. */
@@ -63,8 +72,9 @@ struct ranked {
 
 struct horizon {
     struct said said[POLICY_FORECAST_STEPS_MAX + 1];
-    double error_sum[MODELS], error_weight[MODELS];
-    unsigned scored[MODELS];
+    double errors_lately[MODELS]; /* relative */
+    double noise[LEVELS]; /* the median relative error; 0 = not known yet */
+    double surprise; /* the last relative error of the first model */
     struct ranked errors; /* of the blend, relative */
 };
 
@@ -79,9 +89,10 @@ struct guard {
 struct policy_forecast {
     struct policy_forecast_conf conf;
     int64_t next, first, newest; /* slots: to learn from; known first and last, or -1 */
-    double smoothed, unfactored, usual;
-    struct holt_winters hw[SEASONS];
-    float shape[DAY_SLOTS * 8]; /* of the day, then of the week */
+    double levels[LEVELS], unfactored, usual;
+    int64_t known; /* slots */
+    struct policy_users_clock clock;
+    struct comparison days[POLICY_FORECAST_DAYS];
     struct horizon horizons[POLICY_HORIZONS];
     struct guard guard;
     struct policy_outlook outlook;
@@ -148,100 +159,95 @@ static double factor_at(const struct policy_forecast *f, const struct policy_his
     return f->conf.factors[which] > 0 ? f->conf.factors[which] : usual[which];
 }
 
-static int64_t season_slots(const struct policy_history *history, int season)
+static double small_demand(const struct policy_forecast *f)
 {
-    return (int64_t)(86400 / history->step_s) * (season ? 7 : 1);
+    return fmax(SMALL_DEMAND * f->usual, 1e-6);
 }
 
-static float *shape_at(struct policy_forecast *f, const struct policy_history *history, int season,
-                       int64_t slot)
+/* From -1 to 1, so that the edges of a flood weigh no more than a few ordinary slots. */
+static double relative(double value, double expected, double small)
 {
-    return &f->shape[(season ? DAY_SLOTS : 0) + slot % season_slots(history, season)];
+    return (value - expected) / ((value > expected ? value : expected) + small);
 }
 
-/* From the season that ends with this slot, if half of it is known; a gap keeps the value before.
- */
-static void hw_begin(struct policy_forecast *f, const struct policy_history *history, int season,
-                     int64_t slot)
+/* What the present level becomes if it changes as that of the earlier day did, to `next`. */
+static double suggested(const struct comparison *c, int level, double next, double small)
 {
-    int64_t slots = season_slots(history, season), known = 0;
-    double sum = 0;
-    for (int64_t s = slot - slots + 1; s <= slot; s++) {
-        double value = policy_history_at(history, s);
-        known += value >= 0;
-        sum += fmax(value, 0);
-    }
-    if (known == 0 || known * 2 < slots)
-        return;
-    double mean = sum / (double)known, last = mean;
-    for (int64_t s = slot - slots + 1; s <= slot; s++) {
-        double value = policy_history_at(history, s);
-        last = value >= 0 ? value : last;
-        *shape_at(f, history, season, s) = (float)(last - mean);
-    }
-    f->hw[season] = (struct holt_winters){.ready = true, .level = mean};
+    double ratio = (c->now[level] + small) / (c->then[level] + small);
+    double value = c->now[level] + (next - c->then[level]) * (ratio < RATIO_MAX ? ratio : RATIO_MAX);
+    return value > 0 ? value : 0;
 }
 
-static void hw_learn(struct policy_forecast *f, const struct policy_history *history, int season,
-                     int64_t slot, double value)
+static void compare(struct policy_forecast *f, const struct policy_history *history, int64_t slot,
+                    double value)
 {
-    struct holt_winters *hw = &f->hw[season];
-    if (!hw->ready) {
-        int64_t over = slot + 1 - f->first - season_slots(history, season);
-        if (f->first >= 0 && over >= 0 && over % HOUR_SLOTS == 0)
-            hw_begin(f, history, season, slot);
-        return;
-    }
-    float *shape = shape_at(f, history, season, slot);
-    double before = hw->level;
-    hw->trend *= HW_DAMPING;
-    hw->level += hw->trend;
-    hw->echo *= HW_ECHO;
-    if (value < 0)
-        return;
-    hw->level += HW_LEVEL * (value - *shape - hw->level);
-    hw->trend += HW_TREND * (hw->level - before - hw->trend);
-    hw->echo = value - hw->level - *shape;
-    *shape += (float)(HW_SEASON * hw->echo);
-}
-
-static void say_season(struct policy_forecast *f, const struct policy_history *history, int season,
-                       int64_t slot, unsigned steps, double ret[PER_SEASON])
-{
-    int64_t slots = season_slots(history, season);
-    double ago = policy_history_at(history, slot + steps - slots);
-    double then = policy_history_at(history, f->newest - slots);
-    ret[SEASON_AGO] = ago;
-    ret[SEASON_RATIO] = ret[SEASON_HW] = -1;
-    if (ago >= 0 && then > 0)
-        ret[SEASON_RATIO] =
-            ago *
-            fmax(1 / RATIO_MAX, fmin(RATIO_MAX, policy_history_at(history, f->newest) / then));
-    const struct holt_winters *hw = &f->hw[season];
-    if (!hw->ready)
-        return;
-    double value = hw->level + *shape_at(f, history, season, slot + steps);
-    double trend = hw->trend, echo = hw->echo;
-    for (unsigned i = 0; i < steps; i++) {
-        trend *= HW_DAMPING;
-        echo *= HW_ECHO;
-        value += trend;
-    }
-    ret[SEASON_HW] = fmax(0, value + echo);
-}
-
-static double blend(const struct horizon *h, const double models[MODELS], double least_error)
-{
-    double sum = 0, weights = 0;
-    for (int m = 0; m < MODELS; m++) {
-        if (models[m] < 0 || h->scored[m] < SCORED_MIN)
+    double small = small_demand(f);
+    for (int d = 0; d < POLICY_FORECAST_DAYS; d++) {
+        struct comparison *c = &f->days[d];
+        int64_t lag = policy_users_clock_lag_s(&f->clock, slot * history->step_s, d + 1) / history->step_s;
+        double then = policy_history_at(history, slot - lag);
+        if (then < 0)
             continue;
-        double well = least_error / fmax(least_error, h->error_sum[m] / h->error_weight[m]);
-        double weight = well * well * well * well;
+        bool afresh = !c->begun || lag != c->lag || slot - c->newest > GAP_MAX;
+        if (!c->begun)
+            c->misfit = NOISE_FIRST;
+        if (!afresh)
+            c->misfit += FIT_SHARE * (fabs(relative(value, suggested(c, 1, then, small), small)) - c->misfit);
+        for (int l = 0; l < LEVELS; l++) {
+            double share = afresh ? 1 : level_shares[l];
+            c->now[l] = share * value + (1 - share) * c->now[l];
+            c->then[l] = share * then + (1 - share) * c->then[l];
+        }
+        c->begun = true;
+        c->lag = lag;
+        c->newest = slot;
+    }
+}
+
+static double noise_of(const struct horizon *h, int level)
+{
+    return h->noise[level] > 0 ? h->noise[level] : NOISE_FIRST;
+}
+
+static void run_models(const struct policy_forecast *f, const struct policy_history *history,
+                       const struct horizon *h, struct said *s)
+{
+    struct policy_days days = {.small = small_demand(f)};
+    double next[POLICY_FORECAST_DAYS];
+    for (int d = 0; d < POLICY_FORECAST_DAYS; d++) {
+        const struct comparison *c = &f->days[d];
+        double misfit = c->misfit + NOISE_MIN;
+        next[d] = c->begun && f->newest - c->newest < GAP_MAX && s->slot - c->lag <= f->next
+                      ? policy_history_at(history, s->slot - c->lag) : -1;
+        days.weight[d] = (d % 7 == 6 ? SAME_WEEKDAY : 1) / (misfit * misfit);
+    }
+    for (int l = 0; l < LEVELS; l++) {
+        for (int d = 0; d < POLICY_FORECAST_DAYS; d++)
+            days.suggests[d] = next[d] < 0 ? -1 : suggested(&f->days[d], l, next[d], days.small);
+        days.level = s->models[FLAT + l] = f->levels[l];
+        days.noise = noise_of(h, l);
+        s->models[l] = policy_days_agree(&days);
+    }
+    s->models[MOVING] = s->models[0] * (1 + MOMENTUM * fmax(-SURPRISE_MAX, fmin(h->surprise, SURPRISE_MAX)));
+}
+
+/* A level alone is right all night, and knows nothing of the morning. So it counts only where the
+ * earlier days differ from it by mere noise, or have lately been much worse, as on a holiday. */
+static double blend(const struct horizon *h, const double models[MODELS], double small)
+{
+    double sum = 0, weights = 0, best = 1;
+    for (int m = 0; m < MODELS; m++) {
+        double error = h->errors_lately[m] + 1e-9;
+        if (m < FLAT)
+            best = fmin(best, error);
+        else if (error > FLAT_BETTER * best &&
+                 fabs(relative(models[m], models[m - FLAT], small)) > FLAT_NEAR * noise_of(h, m - FLAT))
+            continue;
+        double weight = 1 / (error * error * error * error);
         sum += weight * models[m];
         weights += weight;
     }
-    return weights > 0 ? sum / weights : models[SMOOTHED];
+    return sum / weights;
 }
 
 static void say(struct policy_forecast *f, const struct policy_history *history, int64_t slot,
@@ -254,11 +260,9 @@ static void say(struct policy_forecast *f, const struct policy_history *history,
         return;
     struct said *s = &h->said[(slot + steps) % (POLICY_FORECAST_STEPS_MAX + 1)];
     s->slot = slot + steps;
-    for (int season = 0; season < SEASONS; season++)
-        say_season(f, history, season, slot, steps, s->models + (size_t)season * PER_SEASON);
-    s->models[SMOOTHED] = f->smoothed;
-    double small = fmax(SMALL_DEMAND * f->usual, 1e-6);
-    s->expected = f->hw[0].ready ? blend(h, s->models, small * 1e-6)
+    run_models(f, history, h, s);
+    double small = small_demand(f);
+    s->expected = f->outlook.basis != POLICY_BY_FACTORS ? blend(h, s->models, small)
                                  : f->unfactored * factor_at(f, history, s->slot);
     s->expected = fmin(s->expected, POLICY_DEMAND_MAX);
     s->scale = fmax(s->expected, small);
@@ -280,7 +284,7 @@ static void guard_score(struct policy_forecast *f, const struct said *s, double 
     *covered = value <= s->bound * 1.001; /* what is stored has four digits */
     g->covered_count += *covered;
     g->errors[g->scored % HOUR_SLOTS] = fabs(value - s->expected);
-    g->demands[g->scored++ % HOUR_SLOTS] = fmax(value, fmax(SMALL_DEMAND * f->usual, 1e-6));
+    g->demands[g->scored++ % HOUR_SLOTS] = fmax(value, small_demand(f));
     if (g->scored < HOUR_SLOTS)
         return;
     double errors = 0, demands = 0;
@@ -309,15 +313,17 @@ static void score(struct policy_forecast *f, int64_t slot, enum policy_horizon w
     const struct said *s = &h->said[slot % (POLICY_FORECAST_STEPS_MAX + 1)];
     if (s->slot != slot || slot == 0)
         return;
+    double small = small_demand(f);
     for (int m = 0; m < MODELS; m++) {
-        if (s->models[m] < 0)
-            continue;
-        h->error_sum[m] = h->error_sum[m] * MEMORY + fabs(value - s->models[m]);
-        h->error_weight[m] = h->error_weight[m] * MEMORY + 1;
-        h->scored[m] += h->scored[m] < SCORED_MIN;
+        double error = fabs(relative(value, s->models[m], small));
+        h->errors_lately[m] += (1 - MEMORY) * (error - h->errors_lately[m]);
+        /* Equal steps up and down settle at the median. An idle night says nothing of the noise. */
+        if (m < LEVELS && value > 0)
+            h->noise[m] = fmax(NOISE_MIN, noise_of(h, m) * (error > noise_of(h, m) ? NOISE_STEP : 1 / NOISE_STEP));
     }
+    h->surprise = relative(value, s->models[0], small);
     ranked_add(&h->errors, ERRORS_KEPT, (value - s->expected) / s->scale);
-    if (which == POLICY_NEAR && f->hw[0].ready)
+    if (which == POLICY_NEAR && f->outlook.basis != POLICY_BY_FACTORS)
         guard_score(f, s, value);
 }
 
@@ -326,13 +332,20 @@ static void learn(struct policy_forecast *f, const struct policy_history *histor
 {
     bool anew = f->newest < 0 || slot - f->newest > GAP_MAX;
     double share = anew ? 1 : SMOOTHING;
-    f->smoothed += share * (value - f->smoothed);
-    if (!f->hw[0].ready)
+    int64_t day = 86400 / history->step_s;
+    for (int l = 0; l < LEVELS; l++)
+        f->levels[l] += (anew ? 1 : level_shares[l]) * (value - f->levels[l]);
+    if (f->outlook.basis == POLICY_BY_FACTORS)
         f->unfactored += share * (value / factor_at(f, history, slot) - f->unfactored);
-    f->usual += (f->first < 0 ? 1 : 1.0 / (double)season_slots(history, 0)) * (value - f->usual);
+    f->usual += (f->first < 0 ? 1 : 1.0 / (double)day) * (value - f->usual);
     if (f->first < 0)
         f->first = slot;
     f->newest = slot;
+    f->known++;
+    if (slot + 1 - f->first >= 7 * day && f->known * 2 >= 7 * day)
+        f->outlook.basis = POLICY_BY_WEEKS;
+    else if (slot + 1 - f->first >= day && f->known * 2 >= day)
+        f->outlook.basis = POLICY_BY_DAYS;
 }
 
 const struct policy_outlook *policy_forecast_follow(struct policy_forecast *f,
@@ -349,14 +362,15 @@ const struct policy_outlook *policy_forecast_follow(struct policy_forecast *f,
             score(f, f->next, (enum policy_horizon)h, value);
         if (value >= 0)
             learn(f, history, f->next, value);
-        for (int season = 0; season < SEASONS; season++)
-            hw_learn(f, history, season, f->next, value);
+        if (f->first >= 0)
+            policy_users_clock_follow(&f->clock, &f->conf.zone, history, f->next);
+        if (f->next < history->end - REPLAY_SLOTS)
+            continue;
+        if (value >= 0)
+            compare(f, history, f->next, value);
         for (int h = 0; h < POLICY_HORIZONS; h++)
             say(f, history, f->next, (enum policy_horizon)h);
     }
-    f->outlook.basis = f->hw[1].ready   ? POLICY_BY_WEEKS
-                       : f->hw[0].ready ? POLICY_BY_DAYS
-                                        : POLICY_BY_FACTORS;
     return &f->outlook;
 }
 

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Demand 5 and 30 minutes ahead. No single model is safe, so several are blended, each by the
- * fourth power of how well it did lately: a smoothed level, and for the day and for the week the
- * value one season ago, that value scaled to now, and damped Holt-Winters with its last error.
+ * Demand 5 and 30 minutes ahead: the present level, changed as earlier days like today changed at this
+ * time (forecast_days.h, forecast_clock.h). The level is taken over several spans, and the results are
+ * blended, each by the fourth power of how well it did lately.
  * The bound is what 95 % of the blend's own recent errors stayed below. Until there is a day of
  * history, factors by hour and weekday stand in.
  *
@@ -30,7 +30,7 @@ static inline unsigned policy_steps_ahead(enum policy_horizon horizon, unsigned 
 
 struct policy_forecast_conf {
     unsigned steps[POLICY_HORIZONS]; /* slots after the newest: 1 to POLICY_FORECAST_STEPS_MAX */
-    struct policy_zone zone;         /* of the factors; its ctx is borrowed */
+    struct policy_zone zone;         /* of the users; its ctx is borrowed */
     double factors[GTM_FACTORS];     /* 0: the usual one */
 };
 

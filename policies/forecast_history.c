@@ -15,6 +15,8 @@
 #define CODE_CHARS 3                  /* 18 bits: 0 is unknown, the rest a logarithm */
 #define CODE_SCALE 4096.0
 #define CODE_UNIT  0.001
+/* Older versions refuse more than 14 days in "slots", so the days before those are in "earlier". */
+#define PART_SLOTS (POLICY_HISTORY_SLOTS / 2)
 
 void policy_history_init(struct policy_history *history, unsigned step_s)
 {
@@ -131,11 +133,11 @@ bool policy_history_merge(struct policy_history *into, const struct policy_histo
 /* --- as text --- */
 
 static void write_ring(struct gtm_json *object, const char *key, const float *ring, int64_t count,
-                       int64_t end)
+int64_t first, int64_t end)
 {
     static const char digits[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-    char text[POLICY_HISTORY_SLOTS * CODE_CHARS + 1], *at = text;
-    for (int64_t n = end > count ? end - count : 0; n < end; n++) {
+    char text[PART_SLOTS * CODE_CHARS + 1], *at = text;
+    for (int64_t n = first > 0 ? first : 0; n < end; n++) {
         float value = ring[n % count];
         if (value < 0 && at == text)
             continue;
@@ -151,8 +153,11 @@ static void write_ring(struct gtm_json *object, const char *key, const float *ri
 
 void policy_history_write(const struct policy_history *history, struct gtm_json *object)
 {
-    write_ring(object, "slots", history->values, POLICY_HISTORY_SLOTS, history->end);
-    write_ring(object, "days", history->peaks, POLICY_HISTORY_DAYS, history->days_end);
+    int64_t middle = history->end - PART_SLOTS;
+    if (middle > 0)
+        write_ring(object, "earlier", history->values, POLICY_HISTORY_SLOTS, middle - PART_SLOTS, middle);
+    write_ring(object, "slots", history->values, POLICY_HISTORY_SLOTS, middle, history->end);
+    write_ring(object, "days", history->peaks, POLICY_HISTORY_DAYS, history->days_end - POLICY_HISTORY_DAYS, history->days_end);
 }
 
 static bool read_ring(const struct gtm_json *one, float *ring, int64_t count, int64_t *ret_end)
@@ -179,7 +184,9 @@ static bool read_ring(const struct gtm_json *one, float *ring, int64_t count, in
 bool policy_history_read(const struct gtm_json *object, struct policy_history *ret)
 {
     policy_history_init(ret, POLICY_SLOT_S);
-    if (read_ring(gtm_json_get(object, "slots"), ret->values, POLICY_HISTORY_SLOTS, &ret->end) &&
+    const struct gtm_json *earlier = gtm_json_get(object, "earlier");
+    if ((!earlier || read_ring(earlier, ret->values, POLICY_HISTORY_SLOTS, &ret->end)) &&
+        read_ring(gtm_json_get(object, "slots"), ret->values, POLICY_HISTORY_SLOTS, &ret->end) &&
         read_ring(gtm_json_get(object, "days"), ret->peaks, POLICY_HISTORY_DAYS, &ret->days_end))
         return true;
     policy_history_init(ret, POLICY_SLOT_S);

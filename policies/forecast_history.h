@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * The past of one demand: its mean in each slot of five minutes for 14 days, and its peak on each
+ * The past of one demand: its mean in each slot of five minutes for 28 days, and its peak on each
  * day for 13 weeks. Slots and days (UTC) are counted from 1970. Negative is unknown. Pure; one
  * owner.
  */
@@ -10,7 +10,7 @@
 #include "gtm/base/json.h"
 
 #define POLICY_SLOT_S        300
-#define POLICY_HISTORY_SLOTS 4032
+#define POLICY_HISTORY_SLOTS 8064
 #define POLICY_HISTORY_DAYS  91
 #define POLICY_DEMAND_MAX    1e12 /* a greater one is unknown */
 
@@ -36,7 +36,7 @@ size_t policy_history_known(const struct policy_history *history, size_t slots);
 bool policy_history_merge(struct policy_history *into, const struct policy_history *from,
                           int64_t before);
 
-/* As members of an object, 13 kB; values keep four digits. */
+/* As members of an object, 25 kB; values keep four digits. */
 void policy_history_write(const struct policy_history *history, struct gtm_json *object);
 /* Of POLICY_SLOT_S. False: it is none, and `ret` is empty. */
 bool policy_history_read(const struct gtm_json *object, struct policy_history *ret);

@@ -10,6 +10,10 @@
 #define WEEKS     (POLICY_HISTORY_DAYS / 7)
 #define PAIRS_MIN 7
 #define Z_80      1.2816
+#define CHANGE_MIN (0.01 / 7) /* of the rate, for a new trend: 1 % a week */
+#define CHANGE_SCATTER 1.5 /* and so many times what the rate usually moves from week to week */
+#define FLOOD 1.3 /* times the peak of any other day */
+#define FLOOD_DAYS 14
 
 static int by_size(const void *a, const void *b)
 {
@@ -17,16 +21,36 @@ static int by_size(const void *a, const void *b)
     return (x > y) - (x < y);
 }
 
-struct policy_growth policy_growth_of(const struct policy_history *history)
+/* Sorts the values; there is at least one. */
+static double median_of(double *values, size_t count)
+{
+    qsort(values, count, sizeof(values[0]), by_size);
+    return (values[(count - 1) / 2] + values[count / 2]) / 2;
+}
+
+/* Which of the newest seven peaks is the greatest that was no flood; -1: none is known. The days next
+ * to a peak cannot confirm it, because a flood may last past midnight. */
+static int usual_peak(const double peaks[FLOOD_DAYS])
+{
+    int top = -1;
+    for (int d = 0; d < 7; d++) {
+        double others = -1;
+        for (int other = 0; other < FLOOD_DAYS; other++)
+            others = abs(other - d) > 1 ? fmax(others, peaks[other]) : others;
+        if (peaks[d] > (top < 0 ? -1 : peaks[top]) && (others < 0 || peaks[d] <= FLOOD * others))
+            top = d;
+    }
+    return top;
+}
+
+static struct policy_growth growth_over(const struct policy_history *history, int64_t today, int weeks)
 {
     struct policy_growth g = {.peak = -1};
     double slopes[7 * WEEKS * (WEEKS - 1) / 2], spread = 0;
-    int64_t today = history->end * history->step_s / 86400;
     size_t count = 0;
     for (int weekday = 1; weekday <= 7; weekday++) {
         double logs[WEEKS], days[WEEKS], n = 0;
-        g.peak = fmax(g.peak, policy_history_peak(history, today - weekday));
-        for (int back = weekday, known = 0; back <= POLICY_HISTORY_DAYS; back += 7) {
+        for (int back = weekday, known = 0; back <= 7 * weeks; back += 7) {
             double peak = policy_history_peak(history, today - back);
             if (peak <= 0)
                 continue;
@@ -42,12 +66,61 @@ struct policy_growth policy_growth_of(const struct policy_history *history)
     }
     if (count < PAIRS_MIN)
         return g;
-    qsort(slopes, count, sizeof(slopes[0]), by_size);
     size_t outside = (size_t)fmax(0, ((double)count - Z_80 * spread) / 2);
     g.known = true;
-    g.rate = (slopes[(count - 1) / 2] + slopes[count / 2]) / 2;
+    g.rate = median_of(slopes, count);
     g.low = slopes[outside];
     g.high = slopes[count - 1 - outside];
+    return g;
+}
+
+/* The rate from each week to the next, the newest first, as far back as most days are known. */
+static int weekly_rates(const struct policy_history *history, int64_t today, double ret[WEEKS])
+{
+    int week = 0;
+    for (int64_t end = today; week < WEEKS; week++, end -= 7) {
+        double slopes[7];
+        size_t count = 0;
+        for (int64_t day = end - 7; day < end; day++) {
+            double peak = policy_history_peak(history, day), before = policy_history_peak(history, day - 7);
+            if (peak > 0 && before > 0)
+                slopes[count++] = log(peak / before) / 7;
+        }
+        if (count < 4)
+            break;
+        ret[week] = median_of(slopes, count);
+    }
+    return week;
+}
+
+/* How many weeks the present trend spans. A step to another level shows in one weekly rate only. */
+static int weeks_of_trend(const struct policy_history *history, int64_t today, double rate)
+{
+    double rates[WEEKS], moves[WEEKS];
+    int count = weekly_rates(history, today, rates), changed = 0;
+    if (count < 4)
+        return WEEKS;
+    for (int week = 1; week < count; week++)
+        moves[week - 1] = fabs(rates[week] - rates[week - 1]);
+    double least = fmax(CHANGE_MIN, CHANGE_SCATTER * median_of(moves, (size_t)count - 1));
+    least = fmax(least, fmax(fabs(rates[0] - rate), fabs(rates[1] - rate)) / 3);
+    while (changed < count && (rates[changed] - rate) * (rates[0] > rate ? 1 : -1) > least)
+        changed++;
+    return changed >= 2 ? changed + 1 : WEEKS;
+}
+
+struct policy_growth policy_growth_of(const struct policy_history *history)
+{
+    int64_t today = history->end * history->step_s / 86400;
+    struct policy_growth g = growth_over(history, today, WEEKS);
+    int weeks = weeks_of_trend(history, today, g.rate);
+    double peaks[FLOOD_DAYS];
+    if (weeks < WEEKS)
+        g = growth_over(history, today, weeks);
+    for (int d = 0; d < FLOOD_DAYS; d++)
+        peaks[d] = policy_history_peak(history, today - 1 - d);
+    int top = usual_peak(peaks);
+    g.peak = top >= 0 ? peaks[top] : -1;
     return g;
 }
 
@@ -87,19 +160,24 @@ bool policy_growth_busiest(struct policy_service *service,
             return false;
         ret_rates[i] = g.rate;
     }
-    int64_t busiest = -1;
-    double most = -1;
-    for (int64_t back = 1; any && back <= 7 * 86400 / any->step_s; back++) {
+    int64_t slots[FLOOD_DAYS] = {0};
+    double peaks[FLOOD_DAYS];
+    for (int d = 0; d < FLOOD_DAYS; d++)
+        peaks[d] = -1;
+    for (int64_t back = 1; any && back <= FLOOD_DAYS * 86400 / any->step_s; back++) {
+        int64_t day = (back - 1) * any->step_s / 86400;
         double sum = 0;
         for (size_t i = 0; sum >= 0 && i < service->sites_count; i++) {
             double value = demand_at(service, histories, i, any->end - back);
             sum = value < 0 ? -1 : sum + value;
         }
-        if (sum > most) {
-            most = sum;
-            busiest = any->end - back;
+        if (sum > peaks[day]) {
+            peaks[day] = sum;
+            slots[day] = any->end - back;
         }
     }
+    int top = usual_peak(peaks);
+    int64_t busiest = top >= 0 ? slots[top] : -1;
     for (size_t i = 0; busiest >= 0 && i < service->sites_count; i++)
         service->sites[i].demand = demand_at(service, histories, i, busiest);
     return busiest >= 0;

@@ -6,6 +6,7 @@
 #include "gtm/ctl/commands.h"
 #include "gtm/ctl/forecast.h"
 #include "gtm/ctl/say.h"
+#include "gtm/model/fleet.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -100,12 +101,28 @@ static void add_tables(const struct ctl *ctl, struct gtm_buf *out, const struct 
     gtm_json_free(rows);
 }
 
+struct policy_zone ctl_forecast_zone(const struct ctl_given *given, const struct gtm_intent *intent,
+                                     int pool, int region)
+{
+    const struct gtm_tz *tz = given->timezone;
+    for (size_t f = 0; intent && !tz && f < intent->fleets_count; f++) {
+        const struct gtm_fleet *fleet = &intent->fleets[f];
+        struct gtm_error err = {0};
+        bool there = region < 0 || fleet->regions_count == 0;
+        for (size_t r = 0; r < fleet->regions_count; r++)
+            there |= (int)fleet->regions[r] == region;
+        if ((int)fleet->pool == pool && there && gtm_tz_find(fleet->forecast.timezone, &tz, &err) != GTM_OK)
+            ctl_hint("the time zone of fleet %s is not used: %s", fleet->name, err.text);
+    }
+    return (struct policy_zone){gtm_tz_offset_s, tz};
+}
+
 static int check_use(const struct ctl *ctl, const struct ctl_given *given)
 {
     if (given->calculates && (ctl->load || ctl->file || ctl->pool))
-        ctl_error("the calculator takes only its KEY=VALUE; with --load there is only capacity=N");
-    else if (!ctl->load && (ctl->file || given->capacity >= 0))
-        ctl_error("--file and capacity=N go with --load FILE; gtmd knows its own");
+        ctl_error("the calculator takes only its KEY=VALUE; with --load there are only capacity=N and timezone=ZONE");
+    else if (!ctl->load && (ctl->file || given->capacity >= 0 || given->timezone))
+        ctl_error("--file, capacity=N and timezone=ZONE go with --load FILE; gtmd knows its own");
     else if (ctl->load && ctl->pool && !ctl->file)
         ctl_error("--pool needs the --file that has it");
     else
@@ -125,7 +142,7 @@ int ctl_capacity_forecast(struct ctl *ctl)
         return ctl_calculate(ctl, &given);
     if (ctl->load) {
         root = ctl_envelope("ForecastList", NULL);
-        rc = ctl_forecast_file(ctl, given.capacity, gtm_json_add_array(root, "items"));
+        rc = ctl_forecast_file(ctl, &given, gtm_json_add_array(root, "items"));
     } else {
         rc = ctl_get(ctl,
                      ctl->pool ? ctl_path("/api/v1/capacity/forecast?pool=%s", ctl->pool)

@@ -141,7 +141,8 @@ static const struct ctl_command rows[] = {
     {"capacity", "forecast", "[KEY=VALUE...]", 0, CTL_ARGS_MAX,
      WATCH | CTL_OPT_POOL | CTL_OPT_FILE | CTL_OPT_LOAD,
      "demand minutes and months ahead; the calculator",
-     "  With --load it needs no gtmd; the room is capacity=N, or that of --file. The calculator's\n"
+     "  With --load it needs no gtmd; the room is capacity=N, or that of --file.\n"
+     "  timezone=ZONE names the users' time zone, for summer time. The calculator's\n"
      "  keys: users, requests_per_user, growth, months, safety, node_users, node_requests, "
      "cpu_ms,\n"
      "  memory, bandwidth, storage, retention_days. Example:\n"

@@ -6,20 +6,28 @@
 #ifndef GTM_CTL_FORECAST_H
 #define GTM_CTL_FORECAST_H
 
+#include "gtm/base/tz.h"
 #include "gtm/ctl/show.h"
+#include "gtm/model/intent.h"
 #include "policies/growth.h"
+#include "policies/schedule.h"
 
 /* The arguments KEY=VALUE. Negative: not given. */
 struct ctl_given {
     double given[POLICY_GIVENS], months, capacity;
-    bool calculates; /* any but the capacity is there */
+    const struct gtm_tz *timezone; /* or NULL */
+    bool calculates; /* any but the capacity and the time zone is there */
 };
 int ctl_read_given(const struct ctl *ctl, struct ctl_given *ret);
 /* Shows what so many users need, month by month. */
 int ctl_calculate(const struct ctl *ctl, const struct ctl_given *given);
 
-/* The items of policies/forecast_item.h at the end of --load, appended. capacity: of each series
- * that --file gives none. */
-int ctl_forecast_file(const struct ctl *ctl, double capacity, struct gtm_json *items);
+/* The items of policies/forecast_item.h at the end of --load, appended. What is given wins
+ * over --file. */
+int ctl_forecast_file(const struct ctl *ctl, const struct ctl_given *given, struct gtm_json *items);
+/* The time zone that is given, else that of the fleet of this pool and region (-1: any), else UTC.
+ * intent may be NULL. */
+struct policy_zone ctl_forecast_zone(const struct ctl_given *given, const struct gtm_intent *intent,
+                                     int pool, int region);
 
 #endif

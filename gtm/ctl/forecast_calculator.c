@@ -59,12 +59,23 @@ static double read_number(const char *text, const struct key *key)
                                                                                           : NAN;
 }
 
+static int read_timezone(const char *name, struct ctl_given *ret)
+{
+    struct gtm_error err = {0};
+    if (gtm_tz_find(name, &ret->timezone, &err) == GTM_OK)
+        return CTL_OK;
+    ctl_error("timezone wants a name such as Europe/Dublin: %s", err.text);
+    return CTL_USAGE;
+}
+
 static int read_pair(char *pair, struct ctl_given *ret)
 {
     char *equals = strchr(pair, '=');
     const struct key *key = keys;
     if (equals)
         *equals = '\0';
+    if (equals && strcmp(pair, "timezone") == 0)
+        return read_timezone(equals + 1, ret);
     while (key < keys + KEYS && strcmp(key->name, pair) != 0)
         key++;
     if (!equals || key == keys + KEYS) {
@@ -72,7 +83,7 @@ static int read_pair(char *pair, struct ctl_given *ret)
         for (size_t i = 0; i < KEYS; i++)
             gtm_buf_addf(&names, "%s%s", i ? ", " : "", keys[i].name);
         ctl_error("'%s' is no KEY=VALUE of the calculator, such as users=250k", pair);
-        ctl_hint("the keys: %s", names.data ? names.data : "");
+        ctl_hint("the keys: %s, timezone", names.data ? names.data : "");
         gtm_buf_fini(&names);
         return CTL_USAGE;
     }

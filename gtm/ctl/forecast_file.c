@@ -28,7 +28,7 @@ struct study {
     const struct policy_survey *survey;
     const struct policy_load *load;
     unsigned step_s;
-    double capacity;
+    const struct ctl_given *given;
     int pool; /* the only one that is shown, or -1 */
     struct series *series[SERIES_MAX];
     size_t count;
@@ -102,7 +102,7 @@ static void outgrow(struct study *s, size_t index)
 static double capacity_of(const struct study *s, const struct policy_load_row *like)
 {
     double sum = -1;
-    for (size_t i = 0; s->survey && s->capacity < 0 && i < s->survey->all->sites_count; i++) {
+    for (size_t i = 0; s->survey && s->given->capacity < 0 && i < s->survey->all->sites_count; i++) {
         const struct policy_site *site = &s->survey->all->sites[i];
         if ((int)site->pool != like->pool || (like->region >= 0 && site->region != like->region))
             continue;
@@ -111,7 +111,7 @@ static double capacity_of(const struct study *s, const struct policy_load_row *l
             return -1;
         sum = (sum < 0 ? 0 : sum) + site->capacity[POLICY_HOT];
     }
-    return s->capacity >= 0 ? s->capacity : sum;
+    return s->given->capacity >= 0 ? s->given->capacity : sum;
 }
 
 static int add_item(const struct study *s, const struct series *one, struct gtm_json *items)
@@ -119,7 +119,8 @@ static int add_item(const struct study *s, const struct series *one, struct gtm_
     const struct policy_history *history = &one->history;
     struct policy_forecast *forecast = policy_forecast_new(
         &(struct policy_forecast_conf){.steps = {policy_steps_ahead(POLICY_NEAR, s->step_s),
-                                                 policy_steps_ahead(POLICY_FAR, s->step_s)}});
+                                                 policy_steps_ahead(POLICY_FAR, s->step_s)},
+.zone = ctl_forecast_zone(s->given, s->intent, one->like->pool, one->like->region)});
     if (!forecast) {
         ctl_error("out of memory");
         return CTL_FAILED;
@@ -173,7 +174,7 @@ static int work_out(struct study *s, const char *path, struct gtm_json *items)
     return rc;
 }
 
-int ctl_forecast_file(const struct ctl *ctl, double capacity, struct gtm_json *items)
+int ctl_forecast_file(const struct ctl *ctl, const struct ctl_given *given, struct gtm_json *items)
 {
     struct gtm_intent *intent = ctl->file ? ctl_read_intent(ctl->file) : NULL;
     int pool = intent && ctl->pool ? gtm_intent_pool(intent, ctl->pool) : -1, rc = CTL_FAILED;
@@ -183,7 +184,7 @@ int ctl_forecast_file(const struct ctl *ctl, double capacity, struct gtm_json *i
         rc = CTL_NOT_FOUND;
     } else if ((intent || !ctl->file) && (load = ctl_read_load(intent, pool, ctl->load)) != NULL) {
         rc = work_out(
-            &(struct study){.intent = intent, .load = load, .capacity = capacity, .pool = pool},
+            &(struct study){.intent = intent, .load = load, .given = given, .pool = pool},
             ctl->load, items);
     }
     policy_load_free(load);

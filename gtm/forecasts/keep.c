@@ -13,7 +13,7 @@
 
 #define PREFIX_END   "ahead0"
 #define ANNOUNCE_KEY "forecasts/filled"
-#define PAGE         16 /* 200 kB */
+#define PAGE         8 /* 200 kB */
 #define HOUR_MS      3600000u
 #define RETRY_MS     10000u
 #define BYTES_MAX    32768

@@ -6,6 +6,7 @@ import json
 import math
 import signal
 import time
+import zoneinfo
 
 import pytest
 import yaml
@@ -299,3 +300,19 @@ def test_a_forecast_from_files(tmp_path):
     assert "days (without" in ctl(None, *args)
     (tmp_path / "one.csv").write_text("timestamp,value\n2026-01-05 00:00:00,5\n")
     assert "no series" in ctl(None, "capacity", "forecast", "--load", str(tmp_path / "one.csv"), code=1)
+
+
+def test_a_forecast_from_a_file_knows_the_monday_after_the_clocks_changed(tmp_path):
+    def office(at):
+        local = at.astimezone(zoneinfo.ZoneInfo("Europe/Berlin"))
+        hour = local.hour + local.minute / 60
+        return 3000 + 10000 * max(0, min(1, hour - 8, 18 - hour)) * (local.weekday() < 5)
+
+    now = datetime.datetime(2026, 3, 30, 6, tzinfo=datetime.timezone.utc)
+    times = [now + datetime.timedelta(minutes=5 * i) for i in range(-288 * 25, 1)]
+    (tmp_path / "load.csv").write_text("timestamp,value\n" + "".join(f"{at:%FT%TZ},{office(at):.0f}\n" for at in times))
+    (tmp_path / "cluster.yaml").write_text(cluster(extra="fleets: [{name: www, pool: www, forecast: {timezone: Europe/Berlin}}]\n"))
+    args = "capacity", "forecast", "--load", str(tmp_path / "load.csv"), "-o", "json"
+    for zone in ("timezone=Europe/Berlin",), ("--file", str(tmp_path / "cluster.yaml")):
+        assert abs(json.loads(ctl(None, *args, *zone))["items"][0]["ahead"][1]["expected"] - 8000) < 100
+    assert "timezone wants" in ctl(None, *args, "timezone=Europe/Atlantis", code=2)

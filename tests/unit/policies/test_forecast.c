@@ -145,7 +145,7 @@ static void another_node_says_the_same_from_the_text(void **state)
     struct gtm_json *doc = gtm_json_object();
     policy_history_write(&history, doc);
     char *text = gtm_json_print(doc, false);
-    assert_true(strlen(text) < 13000 && policy_history_read(doc, &other));
+    assert_true(strlen(text) < 25000 && policy_history_read(doc, &other));
     gtm_free(text);
     gtm_json_free(doc);
     for (int64_t s = history.end - POLICY_HISTORY_SLOTS - 1; s <= history.end; s++)
@@ -212,6 +212,176 @@ static void days_until_a_loss_does_not_fit(void **state)
     assert_int_equal(survives(-1, 0.01, &region), POLICY_DAYS_UNKNOWN);
 }
 
+/* --- incidents, weekdays, summer time and trends. Times are slots since MONDAY. --- */
+
+#define HOUR INT64_C(12)
+
+static double wave(int64_t t)
+{
+    return 10000 * (1 + 0.4 * cos((double)(t - 15 * HOUR) * 2 * M_PI / 288));
+}
+
+/* On weekdays it climbs from 3000 at 08:00 to 13000 at 09:00. */
+static double office(int64_t t)
+{
+    double hour = (double)(t % DAY) / 12;
+    return 3000 + (t / DAY % 7 < 5 ? 10000 * fmax(0, fmin(1, fmin(hour - 8, 18 - hour))) : 0);
+}
+
+static void make(double (*shape)(int64_t t), int64_t last)
+{
+    policy_history_init(&history, POLICY_SLOT_S);
+    for (int64_t t = 0; t <= last; t++)
+        policy_history_put(&history, MONDAY + t, noisy(shape(t), 0.03));
+}
+
+static void scale(int64_t from, int64_t slots, double factor)
+{
+    for (int64_t s = MONDAY + from; s < MONDAY + from + slots && s < history.end; s++)
+        policy_history_put(&history, s, policy_history_at(&history, s) * factor);
+}
+
+static void expect_far(const struct policy_forecast_conf *conf, double value)
+{
+    policy_forecast_reset(forecast, conf);
+    const struct policy_outlook *o = policy_forecast_follow(forecast, &history);
+    double expected = o->expected[POLICY_FAR], bound = o->bound[POLICY_FAR];
+    if (fabs(expected / value - 1) > 0.08 || bound < 0.98 * value || bound > 1.4 * value)
+        fail_msg("on day %.2f: %.0f (%.0f), not %.0f", (double)(history.end - MONDAY) / 288, expected, bound, value);
+}
+
+static void one_incident_is_not_repeated(void **state)
+{
+    static const int64_t known_and_ago[][2] = {{2, 1}, {5, 1}, {9, 1}, {9, 7}, {18, 1}, {18, 7}, {30, 1}, {30, 14}};
+    for (size_t i = 0; i < 8; i++) {
+        for (int64_t form = 0; form < 8; form++) {
+            int64_t noon = known_and_ago[i][0] * DAY + 12 * HOUR, slots = form & 1 ? 5 * HOUR : HOUR;
+            int64_t now = noon - 1 + (form & 2 ? slots : 0); /* before it began, or ended */
+            make(wave, now);
+            scale(noon - known_and_ago[i][1] * DAY, slots, form & 4 ? 10 : 0);
+            expect_far(&usual, wave(now + 6));
+        }
+    }
+}
+
+static void weekdays_are_told_apart(void **state)
+{
+    for (int64_t now = 7 * DAY + 8 * HOUR; now < 29 * DAY; now += DAY) {
+        make(office, now);
+        expect_far(&usual, office(now + 6));
+    }
+    make(wave, 16 * DAY - 1); /* a weekly job that has run twice */
+    scale(2 * DAY, HOUR, 3);
+    scale(9 * DAY, HOUR, 3);
+    expect_far(&usual, 3 * wave(5));
+}
+
+static int forward_s; /* of the clocks, on the fourth Sunday */
+
+static int offset_s(const void *ctx, int64_t unix_s)
+{
+    return unix_s >= (MONDAY + 27 * DAY + HOUR) * 300 ? forward_s : 0;
+}
+
+static double local_office(int64_t t)
+{
+    return office(t + offset_s(NULL, (MONDAY + t) * 300) / 300);
+}
+
+static void summer_time_is_followed(void **state)
+{
+    const struct policy_forecast_conf zoned = {.steps = {1, 6}, .zone = {offset_s, NULL}};
+    for (forward_s = -3600; forward_s <= 3600; forward_s += 7200) {
+        for (int64_t day = 28; day < 51; day++) {
+            int64_t eight = day * DAY + 8 * HOUR;
+            make(local_office, eight - forward_s / 300);
+            expect_far(&zoned, office(eight + 6));
+            if (day == 28) /* without the right zone nothing can foresee the first morning */
+                continue;
+            expect_far(&usual, office(eight + 6));
+            make(office, eight); /* machines that keep to UTC */
+            expect_far(&zoned, office(eight + 6));
+        }
+    }
+}
+
+static double late_office(int64_t t)
+{
+    return office(t >= 21 * DAY && t < 21 * DAY + 12 * HOUR ? t - HOUR : t);
+}
+
+static void a_late_morning_is_no_summer_time(void **state)
+{
+    make(late_office, 22 * DAY + 8 * HOUR);
+    expect_far(&usual, 8000);
+}
+
+static void a_lasting_change_is_followed(void **state)
+{
+    for (int64_t day = 23; day < 44; day++) {
+        make(wave, day * DAY - 1);
+        scale(22 * DAY, 30 * DAY, 2); /* a new level, whose step must not come again */
+        expect_far(&usual, 2 * wave(5));
+        make(wave, day * DAY - 1);
+        for (int64_t d = 21; d < day; d++) /* a new daily job */
+            scale(d * DAY, HOUR, 3);
+        expect_far(&usual, 3 * wave(5));
+    }
+}
+
+static double growth_after(double before, double step, double since, int64_t days)
+{
+    make(office, 91 * DAY - 1);
+    for (int64_t d = 0; d < 91; d++) {
+        double months = (double)(d - 91 + days) / 30;
+        history.peaks[(MONDAY / DAY + d) % POLICY_HISTORY_DAYS] *=
+            (float)noisy(months < 0 ? pow(1 + before, months) : step * pow(1 + since, months), 0.01);
+    }
+    return policy_growth_per_month(policy_growth_of(&history).rate);
+}
+
+static void growth_follows_a_new_trend_but_no_step(void **state)
+{
+    for (int64_t days = 21; days < 50; days += 4) {
+        assert_float_equal(growth_after(0, 1, 0.5, days), 0.5, 0.08);
+        assert_float_equal(growth_after(0.5, 1, 0, days), 0, 0.08);
+    }
+    for (int64_t days = 3; days < 40; days += 2)
+        assert_float_equal(growth_after(0, 1.5, 0, days), 0, 0.05);
+}
+
+static void a_flood_is_not_the_peak_of_the_week(void **state)
+{
+    struct policy_site site = {.pull = 1};
+    double rate;
+    for (int64_t t = 0; t < 20 * DAY; t++)
+        policy_history_put(&history, MONDAY + t, wave(t) * (t / HOUR >= 429 && t / HOUR < 435 ? 10 : 1));
+    assert_float_equal(policy_growth_of(&history).peak, 14000, 500);
+    assert_true(policy_growth_busiest(&(struct policy_service){.sites = &site, .sites_count = 1},
+                                      (const struct policy_history *[]){&history}, &rate));
+    assert_float_equal(site.demand, 14000, 500);
+    scale(11 * DAY - 3 * HOUR, 6 * HOUR, 10); /* it comes every week */
+    assert_true(policy_growth_busiest(&(struct policy_service){.sites = &site, .sites_count = 1},
+                                      (const struct policy_history *[]){&history}, &rate));
+    assert_true(site.demand > 90000);
+}
+
+static void old_and_new_versions_read_each_others_history(void **state)
+{
+    struct gtm_json *doc = gtm_json_object(), *old = gtm_json_object();
+    make(wave, 30 * DAY);
+    policy_history_write(&history, doc);
+    assert_int_equal(strlen(gtm_json_as_str(gtm_json_pointer(doc, "/slots/values"))), 14 * DAY * 3);
+    gtm_json_add(old, "slots", gtm_json_copy(gtm_json_get(doc, "slots")));
+    gtm_json_add(old, "days", gtm_json_copy(gtm_json_get(doc, "days")));
+    assert_true(policy_history_read(old, &other) && other.end == history.end);
+    assert_int_equal(policy_history_known(&other, POLICY_HISTORY_SLOTS), 14 * DAY);
+    assert_true(policy_history_read(doc, &other));
+    assert_int_equal(policy_history_known(&other, POLICY_HISTORY_SLOTS), 28 * DAY);
+    gtm_json_free(doc);
+    gtm_json_free(old);
+}
+
 static void the_calculator(void **state)
 {
     double given[POLICY_GIVENS];
@@ -243,6 +413,14 @@ int main(void)
         TEST(another_node_says_the_same_from_the_text),
         TEST(growth_is_not_moved_by_weekends_or_a_wild_day),
         TEST(days_until_a_loss_does_not_fit),
+        TEST(one_incident_is_not_repeated),
+        TEST(weekdays_are_told_apart),
+        TEST(summer_time_is_followed),
+        TEST(a_late_morning_is_no_summer_time),
+        TEST(a_lasting_change_is_followed),
+        TEST(growth_follows_a_new_trend_but_no_step),
+        TEST(a_flood_is_not_the_peak_of_the_week),
+        TEST(old_and_new_versions_read_each_others_history),
         TEST(the_calculator),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
