@@ -37,7 +37,7 @@ static int usual_peak(const double peaks[FLOOD_DAYS])
         double others = -1;
         for (int other = 0; other < FLOOD_DAYS; other++)
             others = abs(other - d) > 1 ? fmax(others, peaks[other]) : others;
-        if (peaks[d] > (top < 0 ? -1 : peaks[top]) && (others < 0 || peaks[d] <= FLOOD * others))
+        if (peaks[d] > (top < 0 ? -1 : peaks[top]) && (others <= 0 || peaks[d] <= FLOOD * others))
             top = d;
     }
     return top;

@@ -120,11 +120,6 @@ static int tell_problem(const struct ctl *ctl, const struct reply *r)
     ctl_tell_gates(gtm_json_get(root, "gates"));
     if (hint != NULL)
         ctl_hint("%s", hint);
-    if (r->status == 503 && ctl->reach != NULL && ctl->reach->nodes.count > 1) {
-        const struct ctl_elsewhere *nodes = &ctl->reach->nodes;
-        ctl_hint("If only this node is cut off, try another: --server %s",
-                 nodes->list[(ctl_elsewhere_find(nodes, ctl->server) + 1) % nodes->count].server);
-    }
     int code = ctl_exit_of(r->status, root);
     gtm_json_free(root);
     return code;

@@ -191,10 +191,12 @@ static int wait_served(struct ctl *ctl, int64_t rev)
 static void settle(struct ctl *ctl, int64_t rev)
 {
     char why[512] = "";
+    uint64_t timeout_ms = ctl->timeout_ms;
     ctl->timeout_ms = SETTLE_MS;
     ctl_keep_errors(why, sizeof(why));
     int rc = wait_served(ctl, rev);
     ctl_keep_errors(NULL, 0);
+    ctl->timeout_ms = timeout_ms;
     if (rc != CTL_OK)
         ctl_hint("The change is stored, but this node may not use it yet (%s).", why);
 }

@@ -46,9 +46,13 @@ void ctl_elsewhere_learn(struct ctl_elsewhere *nodes, const struct gtm_json *ove
     /* A node that has just started knows nobody: those that were known stay. */
     if (list == NULL || (clustered && gtm_json_count(list) == 0))
         return;
+    const struct ctl_elsewhere old = *nodes;
     nodes->count = nodes->given;
     ctl_elsewhere_add(nodes, from->server, from->name);
     add_all(nodes, list);
+    /* A node that is away today may be the only one left tomorrow. */
+    for (size_t i = old.given; clustered && i < old.count; i++)
+        ctl_elsewhere_add(nodes, old.list[i].server, old.list[i].name);
 }
 
 char *ctl_elsewhere_print(const struct ctl_elsewhere *nodes)

@@ -16,6 +16,7 @@
 
 #define HEAD_START_MS 1000 /* of the node in use */
 #define STAGGER_MS    250  /* between the others, as in RFC 8305 */
+#define BETTER_MS 2000 /* to wait for a node that has etcd */
 #define LATE_MS       3000
 #define REFRESH_MS    60000
 #define POLL_MS       50
@@ -33,11 +34,17 @@ struct probe {
     struct ctl_node node;
     struct gtm_tls_expect expect;
     struct gtm_buf body;
+    struct gtm_json *overview; /* the body, once it is whole; or NULL */
 };
 
 static uint64_t now_ms(void)
 {
     return gtm_mono_ms(gtm_clock_system());
+}
+
+static uint64_t earlier(uint64_t a_ms, uint64_t b_ms)
+{
+    return a_ms < b_ms ? a_ms : b_ms;
 }
 
 static void use_node(struct ctl *ctl, const struct ctl_node *node)
@@ -149,43 +156,57 @@ static void begin_probe(struct ctl *ctl, struct probe *p)
     begin(ctl->reach, &p->transfer);
 }
 
-static const char *failure_of(const struct probe *p)
+/* Such a node shows an old state and refuses changes. */
+static bool has_lost_etcd(const struct probe *p)
 {
-    if (p->expect.err.code != 0)
-        return p->expect.err.text;
-    return p->transfer.done ? curl_easy_strerror(p->transfer.rc) : "no answer";
+    const struct gtm_json *etcd = gtm_json_pointer(p->overview, "/item/etcd");
+
+    return gtm_json_i64(etcd, "up", 1) * 2 <= gtm_json_i64(etcd, "members", 1);
 }
 
-/* The first probe that is answered. NULL: none was, or `request` (may be NULL) has ended. */
+static const char *failure_of(const struct probe *p)
+{
+    if (has_lost_etcd(p))
+        return "it has lost etcd";
+    if (p->expect.err.code != 0)
+        return p->expect.err.text;
+    return p->transfer.done ? curl_easy_strerror(p->transfer.rc) : "no answer so far";
+}
+
+/* The probe whose node is to be used. NULL: none was answered before the deadline, or before `request` (may be NULL) ended. */
 static const struct probe *race(struct ctl *ctl, struct probe *probes, size_t count,
                                 const struct transfer *request, uint64_t deadline_ms)
 {
     size_t begun = 0, failed = 0;
-    uint64_t next_ms = 0;
+    uint64_t next_ms = 0, half_ms = now_ms() / 2 + deadline_ms / 2;
+    const struct probe *without_etcd = NULL;
 
     while (failed < count && now_ms() < deadline_ms && (request == NULL || !request->done)) {
         if (begun < count && (begun == 0 || probes[begun - 1].transfer.done || now_ms() >= next_ms)) {
-            next_ms = now_ms() + (begun == 0 ? HEAD_START_MS : STAGGER_MS);
-            if (next_ms > deadline_ms - ctl->timeout_ms / 2) /* a short --timeout reaches all */
-                next_ms = deadline_ms - ctl->timeout_ms / 2;
+            /* Even with a short --timeout, each node gets half of it. */
+            next_ms = earlier(now_ms() + (begun == 0 ? HEAD_START_MS : STAGGER_MS), half_ms);
             begin_probe(ctl, &probes[begun++]);
         }
         advance(ctl->reach);
         failed = 0;
         for (size_t i = 0; i < begun; i++) {
-            if (probes[i].transfer.rc == CURLE_OK)
-                return &probes[i];
-            failed += probes[i].transfer.done;
+            struct probe *p = &probes[i];
+            failed += p->transfer.done;
+            if (p->transfer.rc != CURLE_OK || p->overview != NULL)
+                continue;
+            p->overview = p->body.len > 0 ? gtm_json_parse(p->body.data, p->body.len, NULL) : NULL;
+            if (!has_lost_etcd(p))
+                return p;
+            without_etcd = without_etcd != NULL && without_etcd < p ? without_etcd : p;
+            deadline_ms = earlier(deadline_ms, earlier(now_ms() + BETTER_MS, half_ms));
         }
     }
-    return NULL;
+    return without_etcd;
 }
 
 static void take_answer(struct ctl *ctl, const struct probe *winner, const char *why)
 {
     struct ctl_reach *reach = ctl->reach;
-    const struct gtm_buf *body = &winner->body;
-    struct gtm_json *root = body->len > 0 ? gtm_json_parse(body->data, body->len, NULL) : NULL;
 
     if (strcmp(winner->node.server, reach->at.server) != 0) {
         ctl_error("gtmd at %s is not available (%s); going on through %s", reach->at.server, why,
@@ -193,10 +214,9 @@ static void take_answer(struct ctl *ctl, const struct probe *winner, const char 
         use_node(ctl, &winner->node);
         reach->moves++;
     }
-    ctl_elsewhere_learn(&reach->nodes, root, &winner->node);
+    ctl_elsewhere_learn(&reach->nodes, winner->overview, &winner->node);
     remember(ctl);
     reach->probe_ms = now_ms() + REFRESH_MS;
-    gtm_json_free(root);
 }
 
 static bool choose(struct ctl *ctl, bool only_others, const struct transfer *request,
@@ -223,6 +243,7 @@ static bool choose(struct ctl *ctl, bool only_others, const struct transfer *req
         curl_multi_remove_handle(reach->multi, probes[i].transfer.curl);
         curl_easy_cleanup(probes[i].transfer.curl);
         gtm_buf_fini(&probes[i].body);
+        gtm_json_free(probes[i].overview);
     }
     return reach->moves != moves;
 }

@@ -80,12 +80,19 @@ static char *config_path(const char *name, const char *suffix)
     return gtm_asprintf("%s/.config/gtm/%s%s", home != NULL ? home : "", name, suffix);
 }
 
-/* These act on the files or sessions of one node. On another they would succeed without doing what
- * was meant. */
+/* These are about the node that is asked. On another they would succeed without doing what was
+ * meant. */
 static bool acts_on_one_node(const struct ctl *ctl)
 {
-    return strcmp(ctl->command->noun, "reload") == 0 ||
-           strcmp(ctl->command->noun, "snapshot") == 0 || ctl->whose != NULL;
+    static const char *const commands[][2] = {
+        {"reload", ""}, {"metrics", ""}, {"node", "ready"}, {"node", "show"},
+        {"snapshot", "save"}, {"snapshot", "restore"}, {"zone", "refresh"}, {"zone", "notify"}};
+    const struct ctl_command *c = ctl->command;
+
+    for (size_t i = 0; i < sizeof(commands) / sizeof(commands[0]); i++)
+        if (strcmp(c->noun, commands[i][0]) == 0 && strcmp(c->verb != NULL ? c->verb : "", commands[i][1]) == 0)
+            return true;
+    return ctl->whose != NULL;
 }
 
 /* These run for hours, and leave even a node that --server or a context's `node` names. */

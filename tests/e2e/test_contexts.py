@@ -27,16 +27,20 @@ def fixture_certs(tmp_path_factory):
     return made
 
 
+def start_node(certs, number, urls):
+    node = Node(address(2 + number), f"n{number}", "us-east", urls)
+    pem, key = certs.node("us-east", node.name)
+    node.server = f"{node.address}:{API_PORT}"
+    api = f"socket: {node.socket}"
+    node.write("node.yaml", node.node_text.replace(api, f'{api}, listen: "{node.server}", tls: {{ca: {certs.ca}, cert: {pem}, key: {key}}}'))
+    node.spawn_only()
+    return node
+
+
 @pytest.fixture(scope="module", name="nodes")
 def fixture_nodes(certs):
     with Etcd(members=1) as etcd, socket.create_server((address(9), API_PORT)), contextlib.ExitStack() as stack:
-        nodes = [stack.enter_context(contextlib.closing(Node(address(2 + i), f"n{i}", "us-east", etcd.urls))) for i in (1, 2)]
-        for node in nodes:
-            pem, key = certs.node("us-east", node.name)
-            node.server = f"{node.address}:{API_PORT}"
-            node.write("node.yaml", node.node_text.replace(f"socket: {node.socket}", f"socket: {node.socket}, listen: \"{node.server}\", "
-                                                           f"tls: {{ca: {certs.ca}, cert: {pem}, key: {key}}}"))
-            node.spawn_only()
+        nodes = [stack.enter_context(contextlib.closing(start_node(certs, i, etcd.urls))) for i in (1, 2)]
         wait_for(lambda: all(n.up() and n.get("/overview").item["elsewhere"] for n in nodes), "they know of each other")
         yield nodes
 
@@ -81,13 +85,13 @@ def test_dead_and_silent_servers_cost_little_time(nodes, context):
 def test_every_server_is_named_when_none_answers(nodes, context):
     context(servers=[DEAD, SILENT])
     ran = run("--timeout", "1s", "status")
-    assert ran.code == 3 and f"{DEAD} (" in ran.err and f"{SILENT} (no answer)" in ran.err, ran.err
+    assert ran.code == 3 and f"{DEAD} (" in ran.err and f"{SILENT} (no answer" in ran.err, ran.err
 
 
 def test_what_is_meant_for_one_node_goes_to_no_other(nodes, context):
     context(servers=[DEAD, nodes[0].server])
     assert who("--server", nodes[1].server) == who("--context", "prod", "--server", nodes[1].server) == "n2"
-    assert who("--server", DEAD) == run("reload").code == run("ui", "--end", "all").code == 3
+    assert who("--server", DEAD) == run("reload").code == run("node", "ready").code == run("ui", "--end", "all").code == 3
 
 
 def test_nodes_are_remembered_for_their_cluster_only(nodes, context, tmp_path):
@@ -106,10 +110,19 @@ def test_nodes_are_remembered_for_their_cluster_only(nodes, context, tmp_path):
 
 def test_a_running_command_leaves_a_node_that_falls_silent(nodes, context):
     context(servers=[n.server for n in nodes])
-    with background("status", "--watch", "--timeout", "10m") as lines:
-        wait_for(lambda: lines, "it shows the first node")
+    with background("status", "--watch", "-o", "yaml", "--timeout", "10m") as lines:
+        wait_for(lambda: "  node: n1\n" in lines, "it shows the first node")
         with frozen(nodes[0]):
-            wait_for(lambda: any(line.split()[:2] == lines[0].replace("n1", "n2").split()[:2] for line in lines[1:] if "n2" in line), "and the second")
+            wait_for(lambda: "  node: n2\n" in lines, "and then the second")
+
+
+def test_a_node_without_etcd_is_the_last_choice(nodes, certs, context):
+    with contextlib.closing(start_node(certs, 3, [f"http://{DEAD}"])) as cut_off:
+        wait_for(lambda: cut_off.up() and cut_off.get("/overview").item["etcd"]["up"] == 0, "it misses etcd")
+        context(servers=[cut_off.server, SILENT])
+        assert who() == "n3"
+        context(servers=[cut_off.server, nodes[1].server])
+        assert who() == "n2"
 
 
 def test_a_change_is_never_sent_twice(certs, context):

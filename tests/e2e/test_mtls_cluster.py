@@ -3,6 +3,7 @@
 never sees in clear."""
 import contextlib
 import os
+import re
 import shutil
 import signal
 import subprocess
@@ -14,13 +15,13 @@ import dns.query
 
 from certs import API_PORT, Certs
 from gtmctl import run
-from harness import DNS_PORT, ZONE, Gtmd, address, cluster, wait_for
+from harness import DNS_PORT, ROOT, ZONE, Gtmd, address, cluster, wait_for
 
 ETCD_PORT = 2379
 
 
 class Etcd:
-    def __init__(self, certs):
+    def __init__(self, certs, flags=(), log=subprocess.DEVNULL):
         self.dir = tempfile.mkdtemp(prefix="gtm-e2e-etcd-")
         self.url = f"https://{address(101)}:{ETCD_PORT}"
         certs.make("etcd", "e1", address(101))
@@ -30,7 +31,7 @@ class Etcd:
         self.process = subprocess.Popen(
             ["/usr/bin/etcd", "--name", "e1", "--data-dir", self.dir, "--listen-client-urls", self.url,
              "--advertise-client-urls", self.url, "--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer,
-             "--initial-cluster", f"e1={peer}", *tls], stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+             "--initial-cluster", f"e1={peer}", *tls, *flags], stdin=subprocess.DEVNULL, stdout=log, stderr=log)
         self.ctl = ["etcdctl", "--endpoints", self.url, "--cacert", certs.ca, "--cert", cert, "--key", key]
 
     def users_on(self):
@@ -260,3 +261,14 @@ def test_nodes_know_each_other_and_share_a_secret():
         users_are_turned_on(etcd, certs, a, b)
         for node in nodes:
             assert node.stop() == 0, node.log_text()[-3000:]
+
+
+def test_the_manuals_etcd_does_not_log_each_request(tmp_path):
+    certs = Certs(tmp_path)
+    flags = re.search(r'DAEMON_ARGS="(.*) \\', (ROOT / "deploy/docs/first-cluster.md").read_text())[1].split()
+    with open(tmp_path / "log", "wb") as log, contextlib.closing(Etcd(certs, flags, log)), \
+            contextlib.closing(cluster_node(certs, "a", 1, "0123456789abcdef" * 4)) as node:
+        node.process = node.spawn("--config", "node.yaml")
+        wait_for(lambda: run("--socket", str(node.socket), "apply", "-f", str(node.dir / "cluster.yaml"), "--yes").code == 0, "it uses etcd")
+        assert node.get("/intent").item["served_rev"] == 1, "apply returns when the node has the change"
+    assert "common name" not in (tmp_path / "log").read_text()
