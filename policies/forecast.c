@@ -12,19 +12,21 @@
 #include <string.h>
 
 #define SMOOTHING 0.3
-#define RATIO_MAX 3.0 /* between now and an earlier day; beyond it a change is added, not scaled */
-#define MOMENTUM 0.6 /* of the last surprise comes again */
-#define SURPRISE_MAX 0.1 /* a greater one is a step, not a slope */
-#define FIT_SHARE 0.05 /* of one slot in how well an earlier day fits today */
-#define SAME_WEEKDAY 2.0 /* its weight */
-#define NOISE_FIRST 0.05
-#define NOISE_MIN 0.002
-#define NOISE_STEP 1.02
-#define FLAT_NEAR 2.0 /* times the noise */
-#define FLAT_BETTER 0.7
-#define REPLAY_SLOTS 2304 /* the guard's week, and a day to settle; older scores are forgotten anyway */
-#define MEMORY     0.98
-#define GAP_MAX    3
+#define RATIO_MAX                                                                  \
+    3.0 /* between now and an earlier day; beyond it a change is added, not scaled \
+         */
+#define MOMENTUM     0.6  /* of the last surprise comes again */
+#define SURPRISE_MAX 0.1  /* a greater one is a step, not a slope */
+#define FIT_SHARE    0.05 /* of one slot in how well an earlier day fits today */
+#define SAME_WEEKDAY 2.0  /* its weight */
+#define NOISE_FIRST  0.05
+#define NOISE_MIN    0.002
+#define NOISE_STEP   1.02
+#define FLAT_NEAR    2.0 /* times the noise */
+#define REPLAY_SLOTS \
+    2304 /* the guard's week, and a day to settle; older scores are forgotten anyway */
+#define MEMORY  0.98
+#define GAP_MAX 3
 
 #define ERRORS_KEPT  576
 #define ERRORS_MIN   19   /* fewer have no 95th percentile */
@@ -47,7 +49,8 @@ const char *const policy_standing_words[POLICY_STANDINGS] = {"unknown", "learns"
 /* The share of the newest slot in each level. */
 static const double level_shares[] = {1, 0.35, 0.1, 0.02};
 
-/* Each level as earlier days changed it; the first of those with its momentum; each level as it is. */
+/* Each level as earlier days changed it; the first of those with its momentum; each level as it is.
+ */
 enum { LEVELS = 4, MOVING = LEVELS, FLAT, MODELS = FLAT + LEVELS };
 
 /* Today beside an earlier day, over the slots that both know. */
@@ -73,9 +76,9 @@ struct ranked {
 struct horizon {
     struct said said[POLICY_FORECAST_STEPS_MAX + 1];
     double errors_lately[MODELS]; /* relative */
-    double noise[LEVELS]; /* the median relative error; 0 = not known yet */
-    double surprise; /* the last relative error of the first model */
-    struct ranked errors; /* of the blend, relative */
+    double noise[LEVELS];         /* the median relative error; 0 = not known yet */
+    double surprise;              /* the last relative error of the first model */
+    struct ranked errors;         /* of the blend, relative */
 };
 
 struct guard {
@@ -174,7 +177,8 @@ static double relative(double value, double expected, double small)
 static double suggested(const struct comparison *c, int level, double next, double small)
 {
     double ratio = (c->now[level] + small) / (c->then[level] + small);
-    double value = c->now[level] + (next - c->then[level]) * (ratio < RATIO_MAX ? ratio : RATIO_MAX);
+    double value =
+        c->now[level] + (next - c->then[level]) * (ratio < RATIO_MAX ? ratio : RATIO_MAX);
     return value > 0 ? value : 0;
 }
 
@@ -184,7 +188,8 @@ static void compare(struct policy_forecast *f, const struct policy_history *hist
     double small = small_demand(f);
     for (int d = 0; d < POLICY_FORECAST_DAYS; d++) {
         struct comparison *c = &f->days[d];
-        int64_t lag = policy_users_clock_lag_s(&f->clock, slot * history->step_s, d + 1) / history->step_s;
+        int64_t lag =
+            policy_users_clock_lag_s(&f->clock, slot * history->step_s, d + 1) / history->step_s;
         double then = policy_history_at(history, slot - lag);
         if (then < 0)
             continue;
@@ -192,7 +197,8 @@ static void compare(struct policy_forecast *f, const struct policy_history *hist
         if (!c->begun)
             c->misfit = NOISE_FIRST;
         if (!afresh)
-            c->misfit += FIT_SHARE * (fabs(relative(value, suggested(c, 1, then, small), small)) - c->misfit);
+            c->misfit += FIT_SHARE *
+                         (fabs(relative(value, suggested(c, 1, then, small), small)) - c->misfit);
         for (int l = 0; l < LEVELS; l++) {
             double share = afresh ? 1 : level_shares[l];
             c->now[l] = share * value + (1 - share) * c->now[l];
@@ -218,7 +224,8 @@ static void run_models(const struct policy_forecast *f, const struct policy_hist
         const struct comparison *c = &f->days[d];
         double misfit = c->misfit + NOISE_MIN;
         next[d] = c->begun && f->newest - c->newest < GAP_MAX && s->slot - c->lag <= f->next
-                      ? policy_history_at(history, s->slot - c->lag) : -1;
+                      ? policy_history_at(history, s->slot - c->lag)
+                      : -1;
         days.weight[d] = (d % 7 == 6 ? SAME_WEEKDAY : 1) / (misfit * misfit);
     }
     for (int l = 0; l < LEVELS; l++) {
@@ -228,20 +235,19 @@ static void run_models(const struct policy_forecast *f, const struct policy_hist
         days.noise = noise_of(h, l);
         s->models[l] = policy_days_agree(&days);
     }
-    s->models[MOVING] = s->models[0] * (1 + MOMENTUM * fmax(-SURPRISE_MAX, fmin(h->surprise, SURPRISE_MAX)));
+    s->models[MOVING] =
+        s->models[0] * (1 + MOMENTUM * fmax(-SURPRISE_MAX, fmin(h->surprise, SURPRISE_MAX)));
 }
 
 /* A level alone is right all night, and knows nothing of the morning. So it counts only where the
- * earlier days differ from it by mere noise, or have lately been much worse, as on a holiday. */
+ * earlier days differ from it by mere noise. */
 static double blend(const struct horizon *h, const double models[MODELS], double small)
 {
-    double sum = 0, weights = 0, best = 1;
+    double sum = 0, weights = 0;
     for (int m = 0; m < MODELS; m++) {
         double error = h->errors_lately[m] + 1e-9;
-        if (m < FLAT)
-            best = fmin(best, error);
-        else if (error > FLAT_BETTER * best &&
-                 fabs(relative(models[m], models[m - FLAT], small)) > FLAT_NEAR * noise_of(h, m - FLAT))
+        if (m >= FLAT && fabs(relative(models[m], models[m - FLAT], small)) >
+                                                   FLAT_NEAR * noise_of(h, m - FLAT))
             continue;
         double weight = 1 / (error * error * error * error);
         sum += weight * models[m];
@@ -262,8 +268,9 @@ static void say(struct policy_forecast *f, const struct policy_history *history,
     s->slot = slot + steps;
     run_models(f, history, h, s);
     double small = small_demand(f);
-    s->expected = f->outlook.basis != POLICY_BY_FACTORS ? blend(h, s->models, small)
-                                 : f->unfactored * factor_at(f, history, s->slot);
+    s->expected = f->outlook.basis != POLICY_BY_FACTORS
+                      ? blend(h, s->models, small)
+                      : f->unfactored * factor_at(f, history, s->slot);
     s->expected = fmin(s->expected, POLICY_DEMAND_MAX);
     s->scale = fmax(s->expected, small);
     size_t n = h->errors.count;
@@ -319,7 +326,8 @@ static void score(struct policy_forecast *f, int64_t slot, enum policy_horizon w
         h->errors_lately[m] += (1 - MEMORY) * (error - h->errors_lately[m]);
         /* Equal steps up and down settle at the median. An idle night says nothing of the noise. */
         if (m < LEVELS && value > 0)
-            h->noise[m] = fmax(NOISE_MIN, noise_of(h, m) * (error > noise_of(h, m) ? NOISE_STEP : 1 / NOISE_STEP));
+            h->noise[m] = fmax(
+                NOISE_MIN, noise_of(h, m) * (error > noise_of(h, m) ? NOISE_STEP : 1 / NOISE_STEP));
     }
     h->surprise = relative(value, s->models[0], small);
     ranked_add(&h->errors, ERRORS_KEPT, (value - s->expected) / s->scale);

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Demand 5 and 30 minutes ahead: the present level, changed as earlier days like today changed at this
- * time (forecast_days.h, forecast_clock.h). The level is taken over several spans, and the results are
- * blended, each by the fourth power of how well it did lately.
- * The bound is what 95 % of the blend's own recent errors stayed below. Until there is a day of
- * history, factors by hour and weekday stand in.
+ * Demand 5 and 30 minutes ahead: the present level, changed as earlier days like today changed at
+ * this time (forecast_days.h, forecast_clock.h). The level is taken over several spans, and the
+ * results are blended, each by the fourth power of how well it did lately. The bound is what 95 %
+ * of the blend's own recent errors stayed below. Until there is a day of history, factors by hour
+ * and weekday stand in.
  *
  * A forecast is learned again from its history in a few milliseconds, so only that is stored. Pure;
  * one owner.

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * See forecast_clock.h. Each hour, the last 24 hours are compared with those of one and of two weeks
- * before: as they are, and shifted by an hour either way.
+ * See forecast_clock.h. Each hour, the last 24 hours are compared with those of one and of two
+ * weeks before: as they are, and shifted by an hour either way.
  */
 #include "policies/forecast_clock.h"
 
@@ -11,7 +11,7 @@
 #define HOUR_S     3600
 #define DAY_S      INT64_C(86400)
 #define RISE_HOURS 2    /* rises are compared, so that another level does not matter */
-#define HOURS_MIN  18 /* known, of the 24 */
+#define HOURS_MIN  18   /* known, of the 24 */
 #define MISFIT_MIN 0.01 /* less is not worth a shift */
 #define TO_FIND    0.5  /* of the misfit may be left after the shift */
 #define TO_KEEP    0.8
@@ -66,7 +66,9 @@ static void look_for_change(struct policy_users_clock *clock, int64_t hour)
             found->forward_s = 0;
         return;
     }
-    int forward_s = has_moved(clock, hour, HOUR_S) ? HOUR_S : has_moved(clock, hour, -HOUR_S) ? -HOUR_S : 0;
+    int forward_s = has_moved(clock, hour, HOUR_S)    ? HOUR_S
+                    : has_moved(clock, hour, -HOUR_S) ? -HOUR_S
+                                                      : 0;
     if (forward_s == -found->forward_s && now_s - found->at_s < 7 * DAY_S)
         found->forward_s = 0;
     else if (forward_s != 0)
@@ -80,7 +82,8 @@ void policy_users_clock_follow(struct policy_users_clock *clock, const struct po
     if (end_s % HOUR_S != 0 || history->step_s > HOUR_S)
         return;
     int offset_s = zone->offset_s ? zone->offset_s(zone->ctx, end_s) : 0;
-    if (clock->begun && offset_s != clock->offset_s && abs(offset_s - clock->offset_s) <= 2 * HOUR_S)
+    if (clock->begun && offset_s != clock->offset_s &&
+        abs(offset_s - clock->offset_s) <= 2 * HOUR_S)
         clock->of_zone = (struct policy_clock_change){end_s, offset_s - clock->offset_s};
     clock->begun = true;
     clock->offset_s = offset_s;

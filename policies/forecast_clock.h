@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * How long ago "the same time of day" was for the users of a demand. A change to or from summer time
- * is known at once from the time zone. Where there is no zone, or the demand does not follow it, the
- * change is found within a day in the demand itself. Pure; one owner.
+ * How long ago "the same time of day" was for the users of a demand. A change to or from summer
+ * time is known at once from the time zone. Where there is no zone, or the demand does not follow
+ * it, the change is found within a day in the demand itself. Pure; one owner.
  */
 #ifndef GTM_POLICIES_FORECAST_CLOCK_H
 #define GTM_POLICIES_FORECAST_CLOCK_H

@@ -8,9 +8,9 @@
 #include <math.h>
 #include <stdbool.h>
 
-#define ALIKE 3.0 /* times the noise: weekdays that differ by less resemble each other */
-#define NEAR 5.0 /* times the noise: a day that is further from the median does not count */
-#define UNLIKE 0.3 /* the weight of a weekday that does not resemble today */
+#define ALIKE   3.0 /* times the noise: weekdays that differ by less resemble each other */
+#define NEAR    5.0 /* times the noise: a day that is further from the median does not count */
+#define UNLIKE  0.3 /* the weight of a weekday that does not resemble today */
 #define ONE_DAY 1.5 /* the greatest factor that is believed while only one day is known */
 
 static double median_of(double a, double b, double c)
@@ -25,7 +25,7 @@ static double apart(const struct policy_days *days, double a, double b)
 }
 
 /* Days are compared within each week, so that a flood or a lasting change spoils only one pair. */
-static bool resembles_today(const struct policy_days *days, int weekday)
+static double distance_to_today(const struct policy_days *days, int weekday)
 {
     double pairs[POLICY_FORECAST_WEEKS] = {0};
     int count = 0;
@@ -34,7 +34,7 @@ static bool resembles_today(const struct policy_days *days, int weekday)
         if (other >= 0 && same >= 0)
             pairs[count++] = apart(days, other, same);
     }
-    return fabs(count == 1 ? pairs[0] : median_of(pairs[0], pairs[1], pairs[2])) <= ALIKE;
+    return fabs(count == 1 ? pairs[0] : median_of(pairs[0], pairs[1], pairs[2]));
 }
 
 /* The newest three of those weekdays. Returns how many there are. */
@@ -49,12 +49,20 @@ static int newest(const struct policy_days *days, const bool weekdays[7], double
 
 double policy_days_agree(const struct policy_days *days)
 {
-    static const bool all[7] = {true, true, true, true, true, true, true};
     bool alike[7];
-    double three[3] = {days->level, days->level, days->level};
-    for (int weekday = 0; weekday < 7; weekday++)
-        alike[weekday] = resembles_today(days, weekday);
-    if (newest(days, alike, three) < 2 && newest(days, all, three) < 2)
+    double three[3] = {days->level, days->level, days->level}, least = HUGE_VAL;
+    int nearest = 0;
+    for (int weekday = 0; weekday < 7; weekday++) {
+        double distance = distance_to_today(days, weekday);
+        alike[weekday] = distance <= ALIKE;
+        if (!alike[weekday] && distance < least) {
+            least = distance;
+            nearest = weekday;
+        }
+    }
+    /* In the second week today's weekday is known only once, and needs a second opinion. */
+    alike[nearest] |= newest(days, alike, three) < 2;
+    if (newest(days, alike, three) < 2)
         return median_of(three[0], days->level / ONE_DAY, days->level * ONE_DAY);
     double median = median_of(three[0], three[1], three[2]), sum = 0, weights = 0;
     for (int d = 0; d < POLICY_FORECAST_DAYS; d++) {

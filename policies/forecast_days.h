@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * Each of the last 21 days suggests a demand: the present level, changed as it changed on that day.
- * This finds what the days that resemble today agree on. No single day can move the result far. Which
- * weekdays resemble each other is read from the suggestions, so the weekend may be on any days. Pure.
+ * This finds what the days that resemble today agree on. No single day can move the result far.
+ * Which weekdays resemble each other is read from the suggestions, so the weekend may be on any
+ * days. Pure.
  */
 #ifndef GTM_POLICIES_FORECAST_DAYS_H
 #define GTM_POLICIES_FORECAST_DAYS_H

@@ -133,7 +133,7 @@ bool policy_history_merge(struct policy_history *into, const struct policy_histo
 /* --- as text --- */
 
 static void write_ring(struct gtm_json *object, const char *key, const float *ring, int64_t count,
-int64_t first, int64_t end)
+                       int64_t first, int64_t end)
 {
     static const char digits[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
     char text[PART_SLOTS * CODE_CHARS + 1], *at = text;
@@ -155,9 +155,11 @@ void policy_history_write(const struct policy_history *history, struct gtm_json 
 {
     int64_t middle = history->end - PART_SLOTS;
     if (middle > 0)
-        write_ring(object, "earlier", history->values, POLICY_HISTORY_SLOTS, middle - PART_SLOTS, middle);
+        write_ring(object, "earlier", history->values, POLICY_HISTORY_SLOTS, middle - PART_SLOTS,
+                   middle);
     write_ring(object, "slots", history->values, POLICY_HISTORY_SLOTS, middle, history->end);
-    write_ring(object, "days", history->peaks, POLICY_HISTORY_DAYS, history->days_end - POLICY_HISTORY_DAYS, history->days_end);
+    write_ring(object, "days", history->peaks, POLICY_HISTORY_DAYS,
+               history->days_end - POLICY_HISTORY_DAYS, history->days_end);
 }
 
 static bool read_ring(const struct gtm_json *one, float *ring, int64_t count, int64_t *ret_end)

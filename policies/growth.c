@@ -7,13 +7,13 @@
 #include <math.h>
 #include <stdlib.h>
 
-#define WEEKS     (POLICY_HISTORY_DAYS / 7)
-#define PAIRS_MIN 7
-#define Z_80      1.2816
-#define CHANGE_MIN (0.01 / 7) /* of the rate, for a new trend: 1 % a week */
+#define WEEKS          (POLICY_HISTORY_DAYS / 7)
+#define PAIRS_MIN      7
+#define Z_80           1.2816
+#define CHANGE_MIN     (0.01 / 7) /* of the rate, for a new trend: 1 % a week */
 #define CHANGE_SCATTER 1.5 /* and so many times what the rate usually moves from week to week */
-#define FLOOD 1.3 /* times the peak of any other day */
-#define FLOOD_DAYS 14
+#define FLOOD          1.3 /* times the peak of any other day */
+#define FLOOD_DAYS     14
 
 static int by_size(const void *a, const void *b)
 {
@@ -28,8 +28,8 @@ static double median_of(double *values, size_t count)
     return (values[(count - 1) / 2] + values[count / 2]) / 2;
 }
 
-/* Which of the newest seven peaks is the greatest that was no flood; -1: none is known. The days next
- * to a peak cannot confirm it, because a flood may last past midnight. */
+/* Which of the newest seven peaks is the greatest that was no flood; -1: none is known. The days
+ * next to a peak cannot confirm it, because a flood may last past midnight. */
 static int usual_peak(const double peaks[FLOOD_DAYS])
 {
     int top = -1;
@@ -43,7 +43,8 @@ static int usual_peak(const double peaks[FLOOD_DAYS])
     return top;
 }
 
-static struct policy_growth growth_over(const struct policy_history *history, int64_t today, int weeks)
+static struct policy_growth growth_over(const struct policy_history *history, int64_t today,
+                                        int weeks)
 {
     struct policy_growth g = {.peak = -1};
     double slopes[7 * WEEKS * (WEEKS - 1) / 2], spread = 0;
@@ -82,7 +83,8 @@ static int weekly_rates(const struct policy_history *history, int64_t today, dou
         double slopes[7];
         size_t count = 0;
         for (int64_t day = end - 7; day < end; day++) {
-            double peak = policy_history_peak(history, day), before = policy_history_peak(history, day - 7);
+            double peak = policy_history_peak(history, day),
+                   before = policy_history_peak(history, day - 7);
             if (peak > 0 && before > 0)
                 slopes[count++] = log(peak / before) / 7;
         }

@@ -17,8 +17,8 @@
 struct policy_growth {
     bool known;             /* at least seven pairs of days: two weeks */
     double rate, low, high; /* with its 80 % interval */
-    double peak;            /* the greatest of the last seven days, but for a flood; negative = unknown */
-    unsigned days;          /* that it stands on */
+    double peak;   /* the greatest of the last seven days, but for a flood; negative = unknown */
+    unsigned days; /* that it stands on */
 };
 
 /* Theil and Sen's median slope of the daily peaks, between equal weekdays (Hirsch, Slack and Smith
@@ -31,8 +31,9 @@ double policy_growth_per_month(double rate);
 /* Whole days until `now` exceeds `limit`: 0 = it does; or POLICY_DAYS_NEVER, _UNKNOWN. */
 int policy_growth_days(double now, double rate, double limit);
 
-/* Gives the sites the demands of the last week's busiest moment, but for a flood, and their rates. histories: by
- * site; NULL is fine where only a backup leads. False: the growth of some site is unknown. */
+/* Gives the sites the demands of the last week's busiest moment, but for a flood, and their rates.
+ * histories: by site; NULL is fine where only a backup leads. False: the growth of some site is
+ * unknown. */
 bool policy_growth_busiest(struct policy_service *service,
                            const struct policy_history *const *histories, double *ret_rates);
 

@@ -26,7 +26,7 @@
 #define PATIENCE_MS  600000u /* a million records are checked before the answer */
 #define DEFAULT_MS   30000u
 #define WAIT_STEP_MS 50
-#define SETTLE_MS 3000u
+#define SETTLE_MS    3000u
 
 /* One change, asked for in dry first. */
 struct change {

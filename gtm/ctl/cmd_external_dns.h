@@ -26,8 +26,8 @@ int ctl_external_dns(struct ctl *ctl);
 struct ctl_sync {
     struct ctl *ctl;
     uint64_t limit_ms, ends_ms; /* of each request; of this one */
-    struct gtm_map *refused; /* why, by name, as of the last sync; or NULL */
-    bool applied;            /* changes have come since the records were read */
+    struct gtm_map *refused;    /* why, by name, as of the last sync; or NULL */
+    bool applied;               /* changes have come since the records were read */
     struct ctl_sync_counts {
         uint64_t done, refused, put_off, refused_now;
     } names;

@@ -111,7 +111,8 @@ struct policy_zone ctl_forecast_zone(const struct ctl_given *given, const struct
         bool there = region < 0 || fleet->regions_count == 0;
         for (size_t r = 0; r < fleet->regions_count; r++)
             there |= (int)fleet->regions[r] == region;
-        if ((int)fleet->pool == pool && there && gtm_tz_find(fleet->forecast.timezone, &tz, &err) != GTM_OK)
+        if ((int)fleet->pool == pool && there &&
+            gtm_tz_find(fleet->forecast.timezone, &tz, &err) != GTM_OK)
             ctl_hint("the time zone of fleet %s is not used: %s", fleet->name, err.text);
     }
     return (struct policy_zone){gtm_tz_offset_s, tz};
@@ -120,7 +121,8 @@ struct policy_zone ctl_forecast_zone(const struct ctl_given *given, const struct
 static int check_use(const struct ctl *ctl, const struct ctl_given *given)
 {
     if (given->calculates && (ctl->load || ctl->file || ctl->pool))
-        ctl_error("the calculator takes only its KEY=VALUE; with --load there are only capacity=N and timezone=ZONE");
+        ctl_error("the calculator takes only its KEY=VALUE; with --load there are only capacity=N "
+                  "and timezone=ZONE");
     else if (!ctl->load && (ctl->file || given->capacity >= 0 || given->timezone))
         ctl_error("--file, capacity=N and timezone=ZONE go with --load FILE; gtmd knows its own");
     else if (ctl->load && ctl->pool && !ctl->file)

@@ -29,8 +29,8 @@ struct ctl_elsewhere {
 size_t ctl_elsewhere_find(const struct ctl_elsewhere *nodes, const char *server);
 /* Appends a node, unless its address is there or the list is full. name may be NULL. */
 void ctl_elsewhere_add(struct ctl_elsewhere *nodes, const char *server, const char *name);
-/* Puts the nodes that it names before those that were learnt earlier. overview: the answer of `from` at CTL_ELSEWHERE_PATH,
- * or NULL. `from` must not point into the list. */
+/* Puts the nodes that it names before those that were learnt earlier. overview: the answer of
+ * `from` at CTL_ELSEWHERE_PATH, or NULL. `from` must not point into the list. */
 void ctl_elsewhere_learn(struct ctl_elsewhere *nodes, const struct gtm_json *overview,
                          const struct ctl_node *from);
 

@@ -16,7 +16,7 @@
 struct ctl_given {
     double given[POLICY_GIVENS], months, capacity;
     const struct gtm_tz *timezone; /* or NULL */
-    bool calculates; /* any but the capacity and the time zone is there */
+    bool calculates;               /* any but the capacity and the time zone is there */
 };
 int ctl_read_given(const struct ctl *ctl, struct ctl_given *ret);
 /* Shows what so many users need, month by month. */

@@ -102,7 +102,8 @@ static void outgrow(struct study *s, size_t index)
 static double capacity_of(const struct study *s, const struct policy_load_row *like)
 {
     double sum = -1;
-    for (size_t i = 0; s->survey && s->given->capacity < 0 && i < s->survey->all->sites_count; i++) {
+    for (size_t i = 0; s->survey && s->given->capacity < 0 && i < s->survey->all->sites_count;
+         i++) {
         const struct policy_site *site = &s->survey->all->sites[i];
         if ((int)site->pool != like->pool || (like->region >= 0 && site->region != like->region))
             continue;
@@ -117,10 +118,10 @@ static double capacity_of(const struct study *s, const struct policy_load_row *l
 static int add_item(const struct study *s, const struct series *one, struct gtm_json *items)
 {
     const struct policy_history *history = &one->history;
-    struct policy_forecast *forecast = policy_forecast_new(
-        &(struct policy_forecast_conf){.steps = {policy_steps_ahead(POLICY_NEAR, s->step_s),
-                                                 policy_steps_ahead(POLICY_FAR, s->step_s)},
-.zone = ctl_forecast_zone(s->given, s->intent, one->like->pool, one->like->region)});
+    struct policy_forecast *forecast = policy_forecast_new(&(struct policy_forecast_conf){
+        .steps = {policy_steps_ahead(POLICY_NEAR, s->step_s),
+                  policy_steps_ahead(POLICY_FAR, s->step_s)},
+        .zone = ctl_forecast_zone(s->given, s->intent, one->like->pool, one->like->region)});
     if (!forecast) {
         ctl_error("out of memory");
         return CTL_FAILED;
@@ -183,9 +184,8 @@ int ctl_forecast_file(const struct ctl *ctl, const struct ctl_given *given, stru
         ctl_error("there is no pool '%s'", ctl->pool);
         rc = CTL_NOT_FOUND;
     } else if ((intent || !ctl->file) && (load = ctl_read_load(intent, pool, ctl->load)) != NULL) {
-        rc = work_out(
-            &(struct study){.intent = intent, .load = load, .given = given, .pool = pool},
-            ctl->load, items);
+        rc = work_out(&(struct study){.intent = intent, .load = load, .given = given, .pool = pool},
+                      ctl->load, items);
     }
     policy_load_free(load);
     gtm_intent_unref(intent);

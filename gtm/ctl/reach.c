@@ -16,7 +16,7 @@
 
 #define HEAD_START_MS 1000 /* of the node in use */
 #define STAGGER_MS    250  /* between the others, as in RFC 8305 */
-#define BETTER_MS 2000 /* to wait for a node that has etcd */
+#define BETTER_MS     2000 /* to wait for a node that has etcd */
 #define LATE_MS       3000
 #define REFRESH_MS    60000
 #define POLL_MS       50
@@ -173,7 +173,8 @@ static const char *failure_of(const struct probe *p)
     return p->transfer.done ? curl_easy_strerror(p->transfer.rc) : "no answer so far";
 }
 
-/* The probe whose node is to be used. NULL: none was answered before the deadline, or before `request` (may be NULL) ended. */
+/* The probe whose node is to be used. NULL: none was answered before the deadline, or before
+ * `request` (may be NULL) ended. */
 static const struct probe *race(struct ctl *ctl, struct probe *probes, size_t count,
                                 const struct transfer *request, uint64_t deadline_ms)
 {
@@ -182,7 +183,8 @@ static const struct probe *race(struct ctl *ctl, struct probe *probes, size_t co
     const struct probe *without_etcd = NULL;
 
     while (failed < count && now_ms() < deadline_ms && (request == NULL || !request->done)) {
-        if (begun < count && (begun == 0 || probes[begun - 1].transfer.done || now_ms() >= next_ms)) {
+        if (begun < count &&
+            (begun == 0 || probes[begun - 1].transfer.done || now_ms() >= next_ms)) {
             /* Even with a short --timeout, each node gets half of it. */
             next_ms = earlier(now_ms() + (begun == 0 ? HEAD_START_MS : STAGGER_MS), half_ms);
             begin_probe(ctl, &probes[begun++]);

@@ -2,8 +2,9 @@
  *
  * Chooses the node that gtmctl asks over TLS, and moves to another when that one is lost. Nodes are
  * probed with a harmless GET, each a little later than the one before, and the first to answer is
- * used. One that has lost etcd is used only if no better one answers soon. A slow node is never given up before the deadline, so no delay here limits the distance.
- * The answer also names the cluster's other nodes, which are remembered in a file.
+ * used. One that has lost etcd is used only if no better one answers soon. A slow node is never
+ * given up before the deadline, so no delay here limits the distance. The answer also names the
+ * cluster's other nodes, which are remembered in a file.
  *
  * One thread; the calls block. Deadlines are monotonic milliseconds.
  */

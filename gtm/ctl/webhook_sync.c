@@ -16,7 +16,7 @@
 
 #define BATCH_STEPS 1000 /* a refusal costs a batch's parsing once more */
 #define BATCH_BYTES (256u << 10)
-#define BATCH_WORTH 64 /* names that are worth a change of their own */
+#define BATCH_WORTH 64  /* names that are worth a change of their own */
 #define LINES_MAX   100 /* of an answer; the log has all */
 #define TIME_OVER   "the time for one request is over (--timeout)"
 
@@ -125,7 +125,8 @@ static int read_held(struct ctl_sync *s, bool with_sets, struct ctl_held *held,
         if (moves_of(s) == moves)
             return rc;
         if (tries > s->ctl->reach->nodes.count)
-            return rc != GTM_OK ? rc : gtm_error_set(err, GTM_EUNREACHABLE, "no node stays available");
+            return rc != GTM_OK ? rc
+                                : gtm_error_set(err, GTM_EUNREACHABLE, "no node stays available");
         ctl_held_fini(held);
     }
 }

@@ -22,7 +22,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#define CONTEXTS_FILE "gtmctl.yaml"
+#define CONTEXTS_FILE  "gtmctl.yaml"
 #define EXPIRY_WARN_MS (INT64_C(14) * 86400 * 1000)
 
 static bool has_files(const struct ctl *ctl)
@@ -32,8 +32,8 @@ static bool has_files(const struct ctl *ctl)
 
 static int check_options(const struct ctl *ctl)
 {
-    bool tls = ctl->server != NULL ||
-               (ctl->context != NULL && ctl->socket == NULL && ctl->config == NULL);
+    bool tls =
+        ctl->server != NULL || (ctl->context != NULL && ctl->socket == NULL && ctl->config == NULL);
 
     if (!tls && (ctl->ca != NULL || ctl->cert != NULL || ctl->key != NULL || ctl->node != NULL))
         ctl_error("--ca, --cert, --key and --node go with --server or --context");
@@ -85,12 +85,13 @@ static char *config_path(const char *name, const char *suffix)
 static bool acts_on_one_node(const struct ctl *ctl)
 {
     static const char *const commands[][2] = {
-        {"reload", ""}, {"metrics", ""}, {"node", "ready"}, {"node", "show"},
+        {"reload", ""},       {"metrics", ""},         {"node", "ready"},   {"node", "show"},
         {"snapshot", "save"}, {"snapshot", "restore"}, {"zone", "refresh"}, {"zone", "notify"}};
     const struct ctl_command *c = ctl->command;
 
     for (size_t i = 0; i < sizeof(commands) / sizeof(commands[0]); i++)
-        if (strcmp(c->noun, commands[i][0]) == 0 && strcmp(c->verb != NULL ? c->verb : "", commands[i][1]) == 0)
+        if (strcmp(c->noun, commands[i][0]) == 0 &&
+            strcmp(c->verb != NULL ? c->verb : "", commands[i][1]) == 0)
             return true;
     return ctl->whose != NULL;
 }
@@ -214,7 +215,8 @@ static bool is_readable(const struct ctl *ctl, const char *what, const char *pat
         ctl_hint("Check the owner and mode of the file and of its folders.");
     else if (ctl->contexts != NULL && dir != NULL && strncmp(path, dir, strlen(dir)) == 0)
         ctl_hint("A relative path in a context starts at %s, and ~ is not expanded. Put the file "
-                 "there, or write its absolute path into " CONTEXTS_FILE ".", dir);
+                 "there, or write its absolute path into " CONTEXTS_FILE ".",
+                 dir);
     gtm_free(dir);
     return false;
 }

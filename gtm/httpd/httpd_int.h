@@ -36,7 +36,7 @@ enum gtm_api_stream_end {
 };
 struct gtm_api_streams {
     struct gtm_api_stream *first;
-    unsigned open[2]; /* by `remote` */
+    unsigned open[2];                  /* by `remote` */
     unsigned readers[2], newcomers[2]; /* by `hidden` */
     uint64_t ended[GTM_API_STREAM_ENDS], refused;
 };

@@ -405,7 +405,8 @@ struct gtm_json *gtm_api_diags(const struct gtm_api_req *req, const struct gtm_d
         gtm_json_add_i64(one, "column", diag->col);
         gtm_json_add_i64(one, "width", diag->width);
         gtm_json_add_str(one, "message", diag->text ? diag->text : "");
-        if (req && (files == GTM_API_FILES_HOST || file[0] == '/') && !gtm_api__may_quote(req, file))
+        if (req && (files == GTM_API_FILES_HOST || file[0] == '/') &&
+            !gtm_api__may_quote(req, file))
             gtm_json_edit(gtm_json_get(one, "message"), gtm_diag_hide);
     }
     return list;

@@ -45,7 +45,8 @@ static void run(struct gtm_api *api, struct gtm_api_req *req)
     gtm_timer_start(api->turns.timer, 0);
 }
 
-/* Those that ask for the same as the first, with the same rights: what is said may depend on that. */
+/* Those that ask for the same as the first, with the same rights: what is said may depend on that.
+ */
 static void gather(struct gtm_api *api, struct gtm_api_req *first)
 {
     struct gtm_api_req **at = &api->turns.large;

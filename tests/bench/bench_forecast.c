@@ -27,7 +27,21 @@ struct series {
     double *values; /* negative: a gap */
 };
 
-enum { NAIVE, AGO_DAY, AGO_WEEK, HW_DAY, HW_WEEK, MEDIAN_DAY, MEDIAN_WEEK, SCALED_DAY, SCALED_WEEK, BLEND, BOUND, DROPPED, COLUMNS };
+enum {
+    NAIVE,
+    AGO_DAY,
+    AGO_WEEK,
+    HW_DAY,
+    HW_WEEK,
+    MEDIAN_DAY,
+    MEDIAN_WEEK,
+    SCALED_DAY,
+    SCALED_WEEK,
+    BLEND,
+    BOUND,
+    DROPPED,
+    COLUMNS
+};
 
 /* Additive and damped, as in textbooks: ret[t × COLUMNS] is what was said of t, `steps` before. */
 static void holt_winters(const struct series *s, size_t season, unsigned steps, double *ret)
@@ -121,7 +135,9 @@ static void print_row(const struct series *s, unsigned steps, const double *said
     printf("%-26s %3u min %6.1f %9.1f %13.1f %7.1f %7.1f %6.2f %8.1f %9.1f %8.1f\n", s->name,
            steps * s->step_s / 60, 100 * errors[NAIVE] / sum,
            100 * fmin(errors[AGO_DAY], errors[AGO_WEEK]) / sum,
-           100 * fmin(errors[HW_DAY], errors[HW_WEEK]) / sum, 100 * fmin(errors[MEDIAN_DAY], errors[MEDIAN_WEEK]) / sum, 100 * fmin(errors[SCALED_DAY], errors[SCALED_WEEK]) / sum, 100 * errors[BLEND] / sum,
+           100 * fmin(errors[HW_DAY], errors[HW_WEEK]) / sum,
+           100 * fmin(errors[MEDIAN_DAY], errors[MEDIAN_WEEK]) / sum,
+           100 * fmin(errors[SCALED_DAY], errors[SCALED_WEEK]) / sum, 100 * errors[BLEND] / sum,
            100 * covered / count, 100 * above / sum, 100 * dropped / count);
 }
 
@@ -212,7 +228,8 @@ static double shop(int weekday, double hour)
 static double school(int weekday, double hour)
 {
     double open = ramp(hour, 7.25, 7.75) - ramp(hour, 13, 16);
-    return 0.2 + (weekday == 2 || weekday == 6 ? 0 : 2 * open) * (weekday == 3 && (int)hour == 10 ? 2 : 1);
+    return 0.2 + (weekday == 2 || weekday == 6 ? 0 : 2 * open) *
+                     (weekday == 3 && (int)hour == 10 ? 2 : 1);
 }
 
 struct recipe {
@@ -222,18 +239,23 @@ struct recipe {
     enum { PLAIN, INCIDENTS, SUMMER_TIME, NEW_TREND } event;
 };
 
-static const struct recipe tuning[] = {
-    {"wave", wave, 0.03, PLAIN}, {"wave, noisy", wave, 0.3, PLAIN},
-    {"wave, incidents", wave, 0.03, INCIDENTS}, {"office", office, 0.03, PLAIN},
-    {"office, summer time", office, 0.03, SUMMER_TIME}, {0}};
-static const struct recipe unseen[] = {
-    {"shop", shop, 0.05, PLAIN}, {"shop, noisy", shop, 0.4, PLAIN},
-    {"shop, incidents", shop, 0.05, INCIDENTS}, {"shop, new trend", shop, 0.05, NEW_TREND},
-    {"school", school, 0.08, PLAIN}, {"school, summer time", school, 0.08, SUMMER_TIME}, {0}};
+static const struct recipe tuning[] = {{"wave", wave, 0.03, PLAIN},
+                                       {"wave, noisy", wave, 0.3, PLAIN},
+                                       {"wave, incidents", wave, 0.03, INCIDENTS},
+                                       {"office", office, 0.03, PLAIN},
+                                       {"office, summer time", office, 0.03, SUMMER_TIME},
+                                       {0}};
+static const struct recipe unseen[] = {{"shop", shop, 0.05, PLAIN},
+                                       {"shop, noisy", shop, 0.4, PLAIN},
+                                       {"shop, incidents", shop, 0.05, INCIDENTS},
+                                       {"shop, new trend", shop, 0.05, NEW_TREND},
+                                       {"school", school, 0.08, PLAIN},
+                                       {"school, summer time", school, 0.08, SUMMER_TIME},
+                                       {0}};
 
-/* Six weeks with a level that wanders, and noise. Incidents are a flood or an outage of 90 minutes on
- * every fourth day. Summer time, of which the forecast is not told, and 3 % of growth a day begin on
- * day 27. */
+/* Six weeks with a level that wanders, and noise. Incidents are a flood or an outage of 90 minutes
+ * on every fourth day. Summer time, of which the forecast is not told, and 3 % of growth a day
+ * begin on day 27. */
 static int made(const struct recipe *recipe, uint64_t seed)
 {
     static double values[42 * 288];
@@ -265,8 +287,8 @@ int main(int argc, char **argv)
     }
     printf("Errors in %% of the demand (WAPE). Of gtm's 95 %% bound: how often it held, how far "
            "above the demand it lay; how often the forecast had dropped out.\n");
-    printf("%-26s %7s %6s %9s %13s %7s %7s %6s %8s %9s %8s\n", "series", "ahead", "naive", "seasonal",
-           "Holt-Winters", "median", "scaled", "gtm", "held", "headroom", "dropped");
+    printf("%-26s %7s %6s %9s %13s %7s %7s %6s %8s %9s %8s\n", "series", "ahead", "naive",
+           "seasonal", "Holt-Winters", "median", "scaled", "gtm", "held", "headroom", "dropped");
     if (argc == 3)
         return of_file(argv[2]);
     int rc = 0;

@@ -72,7 +72,8 @@ static void check(struct gtm_parse *p, const struct gtm_yaml_node *root,
         if (name && (context->server != NULL) == (context->servers_count > 0))
             gtm_parse_error_at(p, (struct gtm_srcpos){n->line, n->col},
                                "context '%s' needs either server: HOST:PORT or servers: "
-                               "[HOST:PORT, ...]", name);
+                               "[HOST:PORT, ...]",
+                               name);
         if (context->node && context->servers_count > 1)
             gtm_parse_error_at(p, (struct gtm_srcpos){n->line, n->col},
                                "'node' keeps a context to one node: remove it, or give one server");

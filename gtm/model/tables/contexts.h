@@ -10,7 +10,7 @@
 
 #include <stddef.h>
 
-#define GTM_CONTEXTS_MAX 256
+#define GTM_CONTEXTS_MAX        256
 #define GTM_CONTEXT_SERVERS_MAX 16
 
 struct gtm_context {
@@ -18,7 +18,7 @@ struct gtm_context {
     char *server; /* "HOST:PORT"; NULL: there are `servers` */
     char **servers;
     size_t servers_count;
-    char *node;   /* the name that the server must have; NULL = any node */
+    char *node; /* the name that the server must have; NULL = any node */
     char *ca, *cert, *key;
 };
 struct gtm_contexts {

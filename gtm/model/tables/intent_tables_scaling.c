@@ -233,7 +233,8 @@ static const struct gtm_field forecast_fields[] = {
         IN_FORECAST(demand), .has_offset = offsetof(struct gtm_forecast_conf, has_demand)),
     OBJECT("factors", 0, factor_table, "demand by the clock, until there is a day of history",
            GTM_INLINE),
-    FORM("timezone", 0, gtm_form_timezone, "of the users, for summer time and the factors; default: by each region's longitude",
+    FORM("timezone", 0, gtm_form_timezone,
+         "of the users, for summer time and the factors; default: by each region's longitude",
          IN_FORECAST(timezone)),
 };
 const struct gtm_table gtm_forecast_table = {.title = "forecast", GTM_FIELDS(forecast_fields)};

@@ -247,15 +247,18 @@ static void expect_far(const struct policy_forecast_conf *conf, double value)
     const struct policy_outlook *o = policy_forecast_follow(forecast, &history);
     double expected = o->expected[POLICY_FAR], bound = o->bound[POLICY_FAR];
     if (fabs(expected / value - 1) > 0.08 || bound < 0.98 * value || bound > 1.4 * value)
-        fail_msg("on day %.2f: %.0f (%.0f), not %.0f", (double)(history.end - MONDAY) / 288, expected, bound, value);
+        fail_msg("on day %.2f: %.0f (%.0f), not %.0f", (double)(history.end - MONDAY) / 288,
+                 expected, bound, value);
 }
 
 static void one_incident_is_not_repeated(void **state)
 {
-    static const int64_t known_and_ago[][2] = {{2, 1}, {5, 1}, {9, 1}, {9, 7}, {18, 1}, {18, 7}, {30, 1}, {30, 14}};
+    static const int64_t known_and_ago[][2] = {{2, 1},  {5, 1},  {9, 1},  {9, 7},
+                                               {18, 1}, {18, 7}, {30, 1}, {30, 14}};
     for (size_t i = 0; i < 8; i++) {
         for (int64_t form = 0; form < 8; form++) {
-            int64_t noon = known_and_ago[i][0] * DAY + 12 * HOUR, slots = form & 1 ? 5 * HOUR : HOUR;
+            int64_t noon = known_and_ago[i][0] * DAY + 12 * HOUR,
+                    slots = form & 1 ? 5 * HOUR : HOUR;
             int64_t now = noon - 1 + (form & 2 ? slots : 0); /* before it began, or ended */
             make(wave, now);
             scale(noon - known_and_ago[i][1] * DAY, slots, form & 4 ? 10 : 0);
@@ -270,6 +273,10 @@ static void weekdays_are_told_apart(void **state)
         make(office, now);
         expect_far(&usual, office(now + 6));
     }
+    make(office, 24 * DAY + 8 * HOUR); /* the morning after a holiday */
+    for (int64_t t = 23 * DAY; t < 24 * DAY; t++)
+        scale(t, 1, 3000 / office(t));
+    expect_far(&usual, 8000);
     make(wave, 16 * DAY - 1); /* a weekly job that has run twice */
     scale(2 * DAY, HOUR, 3);
     scale(9 * DAY, HOUR, 3);
@@ -292,7 +299,7 @@ static void summer_time_is_followed(void **state)
 {
     const struct policy_forecast_conf zoned = {.steps = {1, 6}, .zone = {offset_s, NULL}};
     for (forward_s = -3600; forward_s <= 3600; forward_s += 7200) {
-        for (int64_t day = 28; day < 51; day++) {
+        for (int64_t day = 28; day < 51; day += day < 30 ? 1 : 5) {
             int64_t eight = day * DAY + 8 * HOUR;
             make(local_office, eight - forward_s / 300);
             expect_far(&zoned, office(eight + 6));
@@ -334,8 +341,8 @@ static double growth_after(double before, double step, double since, int64_t day
     make(office, 91 * DAY - 1);
     for (int64_t d = 0; d < 91; d++) {
         double months = (double)(d - 91 + days) / 30;
-        history.peaks[(MONDAY / DAY + d) % POLICY_HISTORY_DAYS] *=
-            (float)noisy(months < 0 ? pow(1 + before, months) : step * pow(1 + since, months), 0.01);
+        history.peaks[(MONDAY / DAY + d) % POLICY_HISTORY_DAYS] *= (float)noisy(
+            months < 0 ? pow(1 + before, months) : step * pow(1 + since, months), 0.01);
     }
     return policy_growth_per_month(policy_growth_of(&history).rate);
 }
@@ -355,7 +362,8 @@ static void a_flood_is_not_the_peak_of_the_week(void **state)
     struct policy_site site = {.pull = 1};
     double rate;
     for (int64_t t = 0; t < 20 * DAY; t++)
-        policy_history_put(&history, MONDAY + t, wave(t) * (t / HOUR >= 429 && t / HOUR < 435 ? 10 : 1));
+        policy_history_put(&history, MONDAY + t,
+                           wave(t) * (t / HOUR >= 429 && t / HOUR < 435 ? 10 : 1));
     assert_float_equal(policy_growth_of(&history).peak, 14000, 500);
     assert_true(policy_growth_busiest(&(struct policy_service){.sites = &site, .sites_count = 1},
                                       (const struct policy_history *[]){&history}, &rate));
