@@ -246,8 +246,8 @@ static double blend(const struct horizon *h, const double models[MODELS], double
     double sum = 0, weights = 0;
     for (int m = 0; m < MODELS; m++) {
         double error = h->errors_lately[m] + 1e-9;
-        if (m >= FLAT && fabs(relative(models[m], models[m - FLAT], small)) >
-                                                   FLAT_NEAR * noise_of(h, m - FLAT))
+        if (m >= FLAT &&
+            fabs(relative(models[m], models[m - FLAT], small)) > FLAT_NEAR * noise_of(h, m - FLAT))
             continue;
         double weight = 1 / (error * error * error * error);
         sum += weight * models[m];

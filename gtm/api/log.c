@@ -31,6 +31,10 @@ static char *log_build(void *arg)
             text[end - text] = '\0';
             gtm_json_add_str(one, "msg", line);
         }
+        /* Here a finding's place is beside its text. Hidden from all, since bundles have the log.
+         */
+        if (gtm_json_get(one, "file") && gtm_json_get(one, "line"))
+            gtm_json_edit(gtm_json_get(one, "msg"), gtm_diag_hide);
         gtm_json_append(lines, one);
     }
     gtm_free(text);

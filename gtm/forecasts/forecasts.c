@@ -12,7 +12,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#define SAMPLES_MIN      5  /* seconds, for a slot to be known */
+#define SAMPLES_MIN      5 /* seconds, for a slot to be known */
 #define RELEARNS_AT_ONCE 8 /* each takes a few milliseconds */
 
 int64_t forecasts__slot(const struct gtm_forecasts *room)

@@ -91,7 +91,8 @@ def test_every_server_is_named_when_none_answers(nodes, context):
 def test_what_is_meant_for_one_node_goes_to_no_other(nodes, context):
     context(servers=[DEAD, nodes[0].server])
     assert who("--server", nodes[1].server) == who("--context", "prod", "--server", nodes[1].server) == "n2"
-    assert who("--server", DEAD) == run("reload").code == run("node", "ready").code == run("ui", "--end", "all").code == 3
+    assert who("--server", DEAD) == run("reload").code == run("ui", "--end", "all").code == 3
+    assert f"cannot reach gtmd at {DEAD}" in run("node", "ready").err
 
 
 def test_nodes_are_remembered_for_their_cluster_only(nodes, context, tmp_path):
