@@ -218,7 +218,7 @@ static double noise_of(const struct horizon *h, int level)
 static void run_models(const struct policy_forecast *f, const struct policy_history *history,
                        const struct horizon *h, struct said *s)
 {
-    struct policy_days days = {.small = small_demand(f)};
+    struct policy_days days = {.level = f->levels[1], .small = small_demand(f)};
     double next[POLICY_FORECAST_DAYS];
     for (int d = 0; d < POLICY_FORECAST_DAYS; d++) {
         const struct comparison *c = &f->days[d];
@@ -231,7 +231,7 @@ static void run_models(const struct policy_forecast *f, const struct policy_hist
     for (int l = 0; l < LEVELS; l++) {
         for (int d = 0; d < POLICY_FORECAST_DAYS; d++)
             days.suggests[d] = next[d] < 0 ? -1 : suggested(&f->days[d], l, next[d], days.small);
-        days.level = s->models[FLAT + l] = f->levels[l];
+        s->models[FLAT + l] = f->levels[l];
         days.noise = noise_of(h, l);
         s->models[l] = policy_days_agree(&days);
     }
