@@ -11,7 +11,7 @@
 
 struct log_job {
     uint64_t revision;
-    bool remote;
+    bool hidden;
 };
 
 static char *log_build(void *arg)
@@ -31,10 +31,14 @@ static char *log_build(void *arg)
             text[end - text] = '\0';
             gtm_json_add_str(one, "msg", line);
         }
+        /* Here a finding's place is beside its text. Hidden from all, since bundles have the log.
+         */
+        if (gtm_json_get(one, "file") && gtm_json_get(one, "line"))
+            gtm_json_edit(gtm_json_get(one, "msg"), gtm_diag_hide);
         gtm_json_append(lines, one);
     }
     gtm_free(text);
-    if (job->remote)
+    if (job->hidden)
         gtm_json_edit(lines, gtm_diag_hide_placed);
     gtm_json_edit(lines, gtm_scrub);
     return gtm_api_print(gtm_api_item_root("Log", job->revision, item));
@@ -55,6 +59,6 @@ void gtm_api_get_log(struct gtm_api_req *req)
         return;
     }
     *job = (struct log_job){gtm_publisher_revision(gtm_api_parts(req)->publisher),
-                            gtm_api_is_remote(req)};
+                            gtm_api_hides_files(req)};
     gtm_api_build(req, true, log_build, log_fini, job);
 }
