@@ -222,6 +222,7 @@ static void observe(struct turn *t)
     if (!s->begun) {
         s->begun = true;
         s->current = current;
+        s->started = t->in->ready;
         greatest(&s->wished[UP], -current, t->in->now_ms, 0);
         greatest(&s->wished[DOWN], current, t->in->now_ms, 0);
     }
@@ -235,6 +236,11 @@ static void observe(struct turn *t)
     }
     s->current = current;
     s->last_ms = t->in->now_ms;
+    /* A replica that returns starts no warm-up, or one that keeps crashing would stop all scaling.
+     */
+    if (least(t->in->ready, current) > s->started)
+        s->warm_ms = t->in->now_ms + t->conf->warm_up_ms;
+    s->started = least(most(s->started, t->in->ready), current);
 }
 
 static int64_t count_before(const struct turn *t, uint64_t period_ms)
@@ -297,6 +303,8 @@ void policy_scaling_step(struct policy_scaler *scaler, const struct gtm_scaling 
     }
     observe(&t);
     want(&t);
+    if (input->now_ms < scaler->warm_ms && !(input->loss && ret->replicas > input->current))
+        restrain(&t, input->current, "new replicas are in their `warm_up`");
     stabilise(&t);
     pace(&t);
     restrain(&t, most(ret->replicas, conf->min), "`min`");

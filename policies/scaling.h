@@ -3,7 +3,7 @@
  * How many replicas should run, for a fleet that has no autoscaler of its own.
  *
  *     targets, as HPA ─┐
- *     conditions ──────┴► what forbids down ► stabilisation ► cool-down ► limits ► min and max
+ *     conditions ──────┴► what forbids down ► warm-up ► stabilisation ► cool-down ► limits ► bounds
  *
  * Times of cool-downs and limits count from changes that were seen, whoever made them. Pure; one
  * owner.
@@ -31,6 +31,8 @@ struct policy_scaler {
     bool begun;
     uint64_t last_ms, grew_ms, changed_ms; /* the last two: + 1, 0 = never */
     int64_t current;
+    int64_t started;  /* the most of `current` that were ready at once */
+    uint64_t warm_ms; /* when the last of those will have warmed up */
     uint64_t true_since_ms[2][GTM_SCALING_CONDITIONS_MAX]; /* up, down; + 1, 0 = it is not */
     struct policy_scaling_marks wished[2];                 /* the least negated; the most */
     struct policy_scaling_marks counts;                    /* that have ended */
@@ -43,6 +45,7 @@ struct policy_scaling_input {
     double (*metric)(void *ctx, const char *name);
     void *ctx;
     const char *hold; /* why nothing may be lowered, or NULL */
+    bool loss;        /* a region is lost, so growth does not wait for a warm-up */
 };
 
 struct policy_scaling {

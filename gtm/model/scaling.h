@@ -49,6 +49,7 @@ struct gtm_scaling_way {
 struct gtm_scaling {
     unsigned min, max;
     double tolerance;
+    uint64_t warm_up_ms;
     struct gtm_scaling_target targets[GTM_SCALING_TARGETS_MAX];
     size_t targets_count;
     struct gtm_scaling_way up, down;

@@ -200,6 +200,10 @@ static const struct gtm_field scaling_fields[] = {
      .max = GTM_SCALING_TARGETS_MAX},
     RATIO("tolerance", 0, 1, "so near a target nothing changes", IN_SCALING(tolerance),
           .def = "0.1"),
+    DURATION("warm_up", 0, 0, DAY / 24, NULL,
+             "how long new replicas distort the metrics after they are ready; the count stays "
+             "meanwhile. Default 0s",
+             IN_SCALING(warm_up_ms)),
     OBJECT("up", 0, way_table, "when to grow", IN_SCALING(up)),
     OBJECT("down", 0, way_table, "when to shrink", IN_SCALING(down)),
 };

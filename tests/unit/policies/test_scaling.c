@@ -20,6 +20,7 @@ struct world {
     int64_t current, unready;
     double cpu, queue;
     const char *hold;
+    bool loss;
     struct policy_scaling last;
 };
 
@@ -35,8 +36,8 @@ static double metric(void *ctx, const char *name)
 static int64_t pass(struct world *w, unsigned passes)
 {
     while (passes--) {
-        struct policy_scaling_input in = {w->now_ms, w->current, w->current - w->unready,
-                                          metric,    w,          w->hold};
+        struct policy_scaling_input in = {w->now_ms, w->current, w->current - w->unready, metric, w,
+                                          w->hold,   w->loss};
         policy_scaling_step(&w->scaler, &w->conf, &in, &w->last);
         w->current = w->last.replicas;
         w->now_ms += 15000;
@@ -234,6 +235,38 @@ static void a_rise_is_seen_and_passes(void **state)
     assert_in_range(s, 3600 + 900, 3600 + 1800);
 }
 
+/* Twelve are needed. A new replica uses five processors at the first pass after it is ready. */
+static int64_t most_with_warm_up(uint64_t warm_up_ms)
+{
+    struct world w = aiming(10, 0.5, 0);
+    int64_t before = w.current;
+    w.conf.warm_up_ms = warm_up_ms;
+    w.conf.down.has_stabilize = false;
+    for (int i = 0; i < 8; i++) {
+        w.cpu = (6 + 5 * (double)(w.current - before)) / (double)w.current;
+        before = w.current;
+        pass(&w, 1);
+    }
+    return w.current;
+}
+
+static void replicas_that_warm_up_order_no_more(void **state)
+{
+    assert_true(most_with_warm_up(0) > 24);
+    assert_int_equal(most_with_warm_up(20000), 12);
+    struct world w = aiming(10, 0.5, 0.5);
+    w.conf.warm_up_ms = 60000;
+    for (int i = 0; i < 5; i++) { /* one keeps crashing */
+        w.unready = i % 2;
+        pass(&w, 1);
+    }
+    w.cpu = 1;
+    assert_int_equal(pass(&w, 1), 20);
+    assert_int_equal(pass(&w, 1), 20);
+    w.loss = true;
+    assert_int_equal(pass(&w, 1), 40);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -244,6 +277,7 @@ int main(void)
         cmocka_unit_test(what_runs_may_be_unknown),
         cmocka_unit_test(a_square_wave_never_makes_it_flap),
         cmocka_unit_test(unknown_and_holds_never_lower),
+        cmocka_unit_test(replicas_that_warm_up_order_no_more),
         cmocka_unit_test(a_rise_is_seen_and_passes),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
