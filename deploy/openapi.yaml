@@ -2264,7 +2264,7 @@ components:
         HealthUnknown, InMaintenance, IntentDamaged, IntentNotServed, IsolatedFrozen, KindNotActive,
         KvCopyLags, KvCopyStopped, KvDeadLetters, KvLeaderDrained, KvMemberAway, KvNoMajority, KvPlacement, KvQuota, KvRefused,
         LagBeyondRpo,
-        LatencyTableMissing, LatencyTableWrong, LoadReportsStale, LoadUnknown, MemberAdvice, MemberRebuilding, MemberTrouble,
+        LatencyTableMissing, LatencyTableWrong, LoadImplausible, LoadReportsStale, LoadUnknown, MemberAdvice, MemberRebuilding, MemberTrouble,
         MetricsNotListening, MixImpossible, MoveAtRisk, NoLeader, NoVerdict, NoZones, NodeDrained, NodeFileWrong, NodeNameTaken, NothingApplied,
         NothingServed, ObservationsDamaged, OperationParked, OutOfReach, OverrideActive, PanicHeld, ParentHasNoDs, ParentSilent, ParentsDisagree, PlanNotGreen, PlanStepSlow, PlanWaitsForApproval, PoolDegraded, PoolDown, PoolNotChecked,
         PoolerTrouble, PricesUnusable, PrimaryBusy, PrimaryCannotCommit, PrimaryLeaving, PrimaryLost, PrimaryRecovering,
@@ -2516,6 +2516,7 @@ components:
               currency: {type: [string, "null"]}
               fleets: {type: array, items: {type: string}}
               in_force: {enum: [none, 5m, 2m, at_once]}
+              series: {type: [object, "null"], description: "only from gtmctl with a series as load file: per_month of the promise in force, hours, step_hours"}
               promises: {type: array, description: "all four; none while something is unknown", items: {$ref: "#/components/schemas/Promise"}}
               unknown: {type: [string, "null"], description: "what is missing, and how to give it"}
               text: {type: string}
@@ -2589,7 +2590,7 @@ components:
         load: {type: [number, "null"], minimum: 0, description: "what it serves now"}
         utilisation: {type: [number, "null"], minimum: 0}
         capacity: {type: object, required: [hot, warm, burst], properties: {hot: {type: [number, "null"], minimum: 0}, warm: {type: [number, "null"], minimum: 0}, burst: {type: [number, "null"], minimum: 0}}}
-        capacity_from: {enum: [unknown, configured, learned, alike]}
+        capacity_from: {enum: [unknown, configured, learned, alike, signal]}
         seen_up_to: {type: [number, "null"], minimum: 0, description: "the greatest utilisation that was learned from"}
         text: {type: string}
         units: {type: [number, "null"], minimum: 0}

@@ -4,7 +4,7 @@
  * by reported ÷ expected, averaged over where its users are. On a calm day one round is exact.
  * Pure.
  */
-#include "policies/demand.h"
+#include "policies/demand_int.h"
 
 #include <math.h>
 #include <stdlib.h>
@@ -19,11 +19,6 @@
 
 /* --- capacity --- */
 
-static bool has_replicas(const struct policy_site_memory *m)
-{
-    return m->has_supply && m->supply.replicas[POLICY_HOT] >= 0;
-}
-
 /* Nothing of the service is told in requests, but something in utilisation. */
 static bool counts_alike(const struct policy_service *s, const struct policy_figures *figures,
                          const struct policy_site_memory *memory)
@@ -31,12 +26,14 @@ static bool counts_alike(const struct policy_service *s, const struct policy_fig
     bool any = false;
     for (size_t i = 0; i < s->sites_count; i++) {
         const struct policy_site_memory *m = &memory[i];
-        bool heard = m->report.heard > 0;
-        if ((heard && m->report.requests_per_s >= 0) || figures[i].learned > 0 ||
+        bool heard = m->input.total.heard > 0;
+        if (figures[i].learned > 0 || m->source.named[GTM_FIGURE_REQUESTS_PER_S] ||
+            m->source.named[GTM_FIGURE_CAPACITY] ||
+            (m->report.heard > 0 && m->report.requests_per_s >= 0) ||
             (m->has_supply && m->supply.per_replica > 0) ||
             (s->sites[i].serves && s->sites[i].capacity[POLICY_HOT] >= 0))
             return false;
-        any |= (heard && m->report.utilisation >= 0) ||
+        any |= (heard && m->input.total.utilisation >= 0) ||
                figures[i].capacity_from == POLICY_CAPACITY_ALIKE;
     }
     return any;
@@ -46,11 +43,14 @@ static void put_room(struct policy_site *site, struct policy_figures *f,
                      const struct policy_site_memory *m, bool alike)
 {
     double configured = site->serves ? site->capacity[POLICY_HOT] : -1;
-    f->fleet = has_replicas(m);
+    bool signalled = m->source.named[GTM_FIGURE_CAPACITY] && m->input.size >= 0;
+    f->fleet = policy__has_replicas(m);
     site->grows = f->fleet && m->supply.acts;
     f->units = f->fleet ? m->supply.replicas[POLICY_HOT] : site->serving;
     /* What stands with an endpoint does not grow with the replicas behind it. */
-    if (f->fleet && m->supply.per_replica > 0)
+    if (signalled)
+        f->configured = m->input.size;
+    else if (f->fleet && m->supply.per_replica > 0)
         f->configured = m->supply.per_replica;
     else if (configured >= 0 && f->units > 0 && !(f->fleet && f->learned > 0))
         f->configured = configured / f->units;
@@ -58,7 +58,7 @@ static void put_room(struct policy_site *site, struct policy_figures *f,
         f->configured = -1;
     if (f->configured >= 0 && !policy_learned_wins(f->configured, f->learned, f->seen_up_to)) {
         f->per_unit = f->configured;
-        f->capacity_from = POLICY_CAPACITY_CONFIGURED;
+        f->capacity_from = signalled ? POLICY_CAPACITY_SIGNAL : POLICY_CAPACITY_CONFIGURED;
     } else if (f->learned > 0 && (site->serves || f->fleet)) {
         f->per_unit = f->learned;
         f->capacity_from = POLICY_CAPACITY_LEARNED;
@@ -88,23 +88,25 @@ void policy_demand_room(struct policy_service *s, struct policy_figures *figures
 static void learn(const struct policy_site *site, struct policy_figures *f,
                   struct policy_site_memory *m, uint64_t now_ms)
 {
-    double units = has_replicas(m) ? m->supply.replicas[POLICY_HOT] : site->serving;
-    bool heard = site->serves && units > 0 && m->report.heard > 0;
-    if (has_replicas(m) != f->fleet)
+    policy__take_input(site, m, now_ms);
+    if (policy__has_replicas(m) != f->fleet)
         m->learning = (struct policy_learning){.span = 0};
-    f->learned = policy_learn(&m->learning, heard ? m->report.requests_per_s / units : -1,
-                              m->report.utilisation, now_ms, &f->seen_up_to);
+    f->learned = policy_learn(&m->learning, m->input.requests_per_unit, m->input.total.utilisation,
+                              now_ms, &f->seen_up_to);
 }
 
 /* --- demand --- */
 
-static double load_of(const struct policy_site *site, const struct policy_report *report)
+static double load_of(const struct policy_site *site, const struct policy_figures *f,
+                      const struct policy_input *input)
 {
+    const struct policy_report *report = &input->total;
     if (!site->serves || report->heard <= 0)
         return -1;
     double load = report->requests_per_s, most = site->capacity[POLICY_BURST] * ABSURD;
     if (load < 0 && report->utilisation >= 0 && site->capacity[POLICY_HOT] >= 0)
-        load = report->utilisation * site->capacity[POLICY_HOT];
+        load = input->busy >= 0 ? input->busy * f->per_unit
+                                : report->utilisation * site->capacity[POLICY_HOT];
     return load < 0 || (most > 0 && load > most) ? -1 : load;
 }
 
@@ -272,11 +274,12 @@ void policy_demand_step(struct policy_service *s, struct policy_figures *figures
     policy_demand_room(s, figures, memory);
     policy_demand_lost(s, memory);
     for (size_t i = 0; i < s->sites_count; i++) {
-        figures[i].load = load_of(&s->sites[i], &memory[i].report);
+        figures[i].load = load_of(&s->sites[i], &figures[i], &memory[i].input);
         figures[i].latency_ms = memory[i].report.heard > 0 ? memory[i].report.latency_ms : -1;
-        figures[i].utilisation = memory[i].report.heard > 0 ? memory[i].report.utilisation : -1;
+        figures[i].utilisation = memory[i].input.total.utilisation;
         figures[i].shed = split->shed[i];
     }
+    policy__question(s, figures, memory);
     bool still = stands_still(s, figures, memory, split, now_ms), silent = is_silent(s, figures);
     for (size_t i = 0; !silent && i < s->sites_count; i++)
         if (s->sites[i].demand < 0)

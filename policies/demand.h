@@ -10,6 +10,7 @@
 #ifndef GTM_POLICIES_DEMAND_H
 #define GTM_POLICIES_DEMAND_H
 
+#include "gtm/model/capacity.h"
 #include "policies/survey.h"
 
 #define POLICY_STALE_MS    300000u /* a demand without a report stands for so long */
@@ -45,6 +46,10 @@ double policy_learn(struct policy_learning *l, double requests_per_unit, double 
  * one never does, since the owner may know of a limit that the reports do not show. */
 bool policy_learned_wins(double configured, double learned, double seen_up_to);
 
+/* The share of a capacity that a utilisation at this load does not confirm; 0 when that is only
+ * rounding, or when the utilisation is too low to tell. */
+double policy_overstated(double capacity, double load, double utilisation);
+
 /* Of a fleet at a site, in replicas. Negative = unknown. */
 struct policy_supply {
     bool acts;                     /* its floors are carried out */
@@ -52,9 +57,35 @@ struct policy_supply {
     double replicas[POLICY_ROOMS]; /* that serve; with those that are warm; the ceiling */
 };
 
-/* Zero-initialise; then `report`, `has_supply` and `supply` are the caller's to set. */
+/* What capacity.load says of a site. All-zero: nothing. */
+struct policy_source {
+    bool per_replica, verified;
+    bool named[GTM_FIGURES];     /* the figure comes from a signal */
+    double value[GTM_FIGURES];   /* of those; negative = unknown */
+    enum policy_suspicion fault; /* of reading them */
+    uint64_t late_ms;            /* how far they may be behind */
+};
+
+/* The reports and signals of a site, made into the figures of the whole site. Negative = unknown.
+ */
+struct policy_input {
+    struct policy_report total;
+    double busy;               /* its utilisation in replicas, where that comes from a signal */
+    double size;               /* of one unit, by the signal `capacity` */
+    double requests_per_unit;  /* to learn from */
+    double fewest[2], most[2]; /* replicas, in this period and the one before; 0 = none */
+    uint64_t period;
+    bool percent;    /* its utilisation looks like a percentage */
+    bool too_high;   /* its requests are too many for one replica */
+    bool seen_one;   /* at some time they were not */
+    bool seen_total; /* it has reported more than one replica can serve */
+};
+
+/* Zero-initialise; then `report`, `source`, `has_supply` and `supply` are the caller's to set. */
 struct policy_site_memory {
     struct policy_report report;
+    struct policy_source source;
+    struct policy_input input;
     bool has_supply;
     struct policy_supply supply;
     struct policy_learning learning;

@@ -384,7 +384,7 @@ static enum policy_fit lose(struct work *w, const struct policy_service *service
 {
     struct policy_site sites[POLICY_SITES_MAX];
     struct policy_service left = *service;
-    struct policy_loss_row row;
+    struct policy_loss_row row = {0};
     left.sites = memcpy(sites, service->sites, service->sites_count * sizeof(*sites));
     for (struct policy_site *site = sites; site < sites + service->sites_count; site++) {
         if (takes(fate, site->region) && site->serves && site->demand < 0)

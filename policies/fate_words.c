@@ -110,7 +110,7 @@ static void say_room(const struct policy_fate_finding *f, const char *pool, stru
         gtm_buf_addf(out,
                      "more of pool %s than the others have room for: the fullest would be at "
                      "%.0f %%",
-                     pool, fmax(f->first.level * 100, 101));
+                     pool, policy_percent(f->first.level));
 }
 
 static void say_first(const struct gtm_intent *intent, enum gtm_fate_kind kind,

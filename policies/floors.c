@@ -220,8 +220,13 @@ static enum policy_fit mend(struct work *w)
     return fit;
 }
 
-static enum policy_fit survive(struct work *w)
+static enum policy_fit survive(struct work *w, double margin)
 {
+    /* To keep a margin free is to have room for so many more users. */
+    for (size_t i = 0; i < w->trial.sites_count; i++) {
+        w->sites[i].demand /= 1 - margin;
+        w->sites[i].margin = 0;
+    }
     w->capped = true;
     solve(w);
     enum policy_fit fit = mend(w);
@@ -267,7 +272,7 @@ int policy_floors(const struct policy_service *service, const struct gtm_capacit
         return GTM_ENOMEM;
     w->floors = ret;
     *ret_fit = !own_floors(w, conf)                      ? POLICY_FIT_UNKNOWN
-               : conf->survive == GTM_SURVIVE_ANY_REGION ? survive(w)
+               : conf->survive == GTM_SURVIVE_ANY_REGION ? survive(w, conf->margin)
                                                          : POLICY_FITS;
     for (size_t i = 0; i < service->sites_count; i++)
         if (ret[i].total >= 0)

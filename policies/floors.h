@@ -59,9 +59,9 @@ struct policy_floor {
 
 /* Demands are those of the service's sites: to plan for a peak, pass a copy that has it. A site
  * that does not serve gets no floor (all -1), and its users count where they arrive. conf: survive,
- * buffer and hot_share. given, ret: by site. ret_fit: is every loss covered? With a demand or a
- * size unknown it is unknown, and so is `survive`; what is known of a site still makes its floor.
- * GTM_ENOMEM. */
+ * margin, buffer and hot_share. given, ret: by site. ret_fit: is every loss covered? With a demand
+ * or a size unknown it is unknown, and so is `survive`; what is known of a site still makes its
+ * floor. GTM_ENOMEM. */
 int policy_floors(const struct policy_service *service, const struct gtm_capacity_conf *conf,
                   const struct policy_floor_given *given, struct policy_floor *ret,
                   enum policy_fit *ret_fit) GTM_MUST_CHECK;

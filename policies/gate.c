@@ -29,7 +29,7 @@ void policy_capacity_gate(const struct policy_survey *survey, size_t to, bool pl
         if (site->region != to || !site->serves || site->pull <= 0)
             continue;
         double used = utilisation_of(survey, i);
-        unknown = used < 0 && !unknown ? site : unknown;
+        unknown = (used < 0 || site->suspicion != POLICY_PLAUSIBLE) && !unknown ? site : unknown;
         fullest = used > most ? site : fullest;
         most = fmax(most, used);
     }
@@ -73,6 +73,7 @@ int policy_room_left(const struct gtm_intent *intent, const struct policy_servic
     for (const struct policy_site *site = s->sites; site < s->sites + s->sites_count; site++)
         known = known && site->demand >= 0; /* also of those that the move takes out */
     ret->times = ret->growing = times_of(&loss);
+    ret->suspect = policy_service_suspect(s) >= 0;
     if (loss.fullest >= 0)
         snprintf(ret->text, sizeof(ret->text), "split by room, the fullest is %s at %.0f %%",
                  intent->regions[s->sites[loss.fullest].region].name, loss.level * 100);

@@ -21,6 +21,7 @@ void policy_capacity_gate(const struct policy_survey *survey, size_t to, bool pl
 struct policy_room_left {
     double times;   /* its users, split as evenly as can be */
     double growing; /* the same when fleets that act have started what they can */
+    bool suspect;   /* the figures behind it are implausible, or a signal is missing */
     char text[POLICY_RULE_TEXT / 2];
 };
 /* Of a service as it stands. GTM_ENOTFOUND: a figure that matters is unknown. GTM_ENOMEM. */

@@ -10,6 +10,7 @@
 
 #define BUSY         0.6
 #define BUSY_DIFFERS 0.1
+#define ROUNDED      0.03 /* as a utilisation of 20 % is, in whole per cent */
 #define SPAN_MS      1800000u
 #define RESIZED_MS   120000u
 
@@ -68,4 +69,12 @@ bool policy_learned_wins(double configured, double learned, double seen_up_to)
 {
     double margin = seen_up_to >= BUSY ? BUSY_DIFFERS : POLICY_DIFFERS;
     return learned > 0 && seen_up_to >= POLICY_SURE_FROM && learned < configured * (1 - margin);
+}
+
+double policy_overstated(double capacity, double load, double utilisation)
+{
+    if (capacity <= 0 || load <= 0 || utilisation < POLICY_SURE_FROM)
+        return 0;
+    double share = 1 - load / utilisation / capacity;
+    return share > ROUNDED ? share : 0;
 }

@@ -159,6 +159,8 @@ static void put(struct policy_study *study, size_t service)
         f->per_unit = capacity >= 0 && f->units > 0 ? capacity / f->units : -1;
         f->seen_up_to = said->learned >= 0 ? said->seen_at : -1;
         s->sites[i].demand = f->load;
+        s->sites[i].overstated = policy_overstated(capacity, f->load, said->utilisation);
+        f->configured = said->configured >= 0 && f->units > 0 ? said->configured / f->units : -1;
         for (int room = 0; room < POLICY_ROOMS; room++)
             s->sites[i].capacity[room] = capacity;
     }
@@ -292,6 +294,20 @@ int64_t policy_study_turn(struct policy_study *study, size_t service, const uint
     return go_to(study, service,
                  lost_count == 0 ? study->busiest[service]
                                  : find_worst(study, service, lost, lost_count));
+}
+
+void policy_study_walk(struct policy_study *study, size_t service,
+                       void (*visit)(void *ctx, int64_t at_ms), void *ctx)
+{
+    if (study->first[service] == NO_ROW || !study->load->timed)
+        return;
+    rewind_rows(study, service);
+    for (uint32_t row = study->first[service]; row != NO_ROW;) {
+        uint32_t last = play(study, service, &row);
+        put(study, service);
+        visit(ctx, study->load->rows[last].at_ms);
+    }
+    go_to(study, service, study->busiest[service]);
 }
 
 /* ---- life ---- */

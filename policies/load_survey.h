@@ -25,6 +25,10 @@ const struct policy_survey *policy_study_survey(const struct policy_study *study
 int64_t policy_study_turn(struct policy_study *study, size_t service, const uint16_t *lost,
                           size_t lost_count);
 
+/* Sets a service's figures to each moment of a series in turn, and at last to its busiest. */
+void policy_study_walk(struct policy_study *study, size_t service,
+                       void (*visit)(void *ctx, int64_t at_ms), void *ctx);
+
 /* Where nobody was counted: each site's part of a service's users on a calm day. By weights; under
  * a failover policy all are at the first. ret: by site. */
 void policy_calm_shares(const struct policy_services *all, size_t service, double *ret);

@@ -63,6 +63,8 @@ const char *policy__say_next(const struct policy_table_of *of, size_t service, s
     const struct policy_site *site = &of->survey->all->services[service].sites[i];
     const char *pool = of->survey->intent->pools[site->pool].name;
     out[0] = '\0';
+    if (site->suspicion != POLICY_PLAUSIBLE)
+        return policy_suspicion_say(of->survey, service, i, out, POLICY_TABLE_TEXT);
     if (site->demand < 0 && of->study)
         snprintf(out, POLICY_TABLE_TEXT,
                  "give the load of each region: --load load.csv, with the columns "
@@ -70,8 +72,9 @@ const char *policy__say_next(const struct policy_table_of *of, size_t service, s
     else if (site->demand < 0)
         snprintf(out, POLICY_TABLE_TEXT,
                  "let a monitor of pool %s read load reports: `load: {requests_per_s: /POINTER, "
-                 "load: /POINTER}`, or send them with its heartbeats",
-                 pool);
+                 "load: /POINTER}`, or send them with its heartbeats; or take the load from a "
+                 "signal: `capacity: {load: {pool: %s, requests_per_s: SIGNAL}}`",
+                 pool, pool);
     else if (site->capacity[POLICY_HOT] < 0)
         snprintf(out, POLICY_TABLE_TEXT,
                  "give each endpoint of pool %s `capacity: {requests_per_s: N}`, or %s", pool,
@@ -242,7 +245,8 @@ static void say_sites(const struct policy_table_of *of, const struct policy_loss
     const struct policy_figures *f = policy_figures_of(of->survey, row->service);
     unsigned named = 0;
     for (size_t i = 0; i < s->sites_count; i++) {
-        double capacity = s->sites[i].capacity[POLICY_WARM], lacks = load[i] - capacity;
+        double capacity = s->sites[i].capacity[POLICY_WARM];
+        double lacks = load[i] / policy_site_limit(&s->sites[i]) - capacity;
         if (capacity < 0 || lacks <= 0 || named++ >= WAYS_MAX)
             continue;
         gtm_buf_adds(out, named > 1 ? ", " : "add ");

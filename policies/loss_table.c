@@ -151,17 +151,18 @@ static void add_unknown(struct table *t, struct gtm_json *to, const struct polic
     struct policy_service *s = assume_full(t, row->service);
     if (!s)
         return;
-    double unsplit = follow(t, s, row->region);
-    double up_to = t->loss.fullest < 0 ? 0 : 1 / fmax(t->loss.level, 1);
+    double unsplit = follow(t, s, row->region), limit = 1 - s->sites->margin;
+    double up_to = t->loss.fullest < 0 ? 0 : limit / fmax(t->loss.level, 1);
     t->up_to = t->up_to < 0 ? up_to : fmin(t->up_to, up_to);
     gtm_json_add_null(to, "utilisation_unsplit");
     gtm_json_add_null(to, "turned_away");
     gtm_json_add_null(to, "transfer");
     policy__add_figure(to, "fits_up_to", up_to);
-    policy__add_figure(to, "fits_up_to_unsplit", t->loss.fullest < 0 ? 0 : 1 / fmax(unsplit, 1));
+    policy__add_figure(to, "fits_up_to_unsplit",
+                       t->loss.fullest < 0 ? 0 : limit / fmax(unsplit, 1));
     gtm_json_add_str(to, "way_out", t->loss.fullest < 0 ? "add endpoints in another region" : NULL);
     add_targets(t, to, s, false);
-    if (row->unknown >= 0)
+    if (row->unknown >= 0 && !policy_row_questioned(s, row)) /* the answer says that */
         add_next(t, policy__say_next(t->of, row->service, (size_t)row->unknown, text));
     gtm_free(s);
 }
@@ -291,16 +292,20 @@ static void say_answer(struct table *t, const struct verdict *v, const size_t co
     const struct policy_survey *survey = t->of->survey;
     const char *pool = survey->intent->pools[survey->all->first_pool[v->service]].name;
     char text[POLICY_LOSS_TEXT];
+    turn(t, v->service, v->worst);
     if (!v->worst && survey->all->services[v->service].sites_count == 0) {
         gtm_buf_addf(
             out, "Not known: pool %s has no endpoint, or shares its users with more than %d sites.",
             pool, POLICY_SITES_MAX);
     } else if (!v->worst) {
         gtm_buf_addf(out, "Not known: no endpoint of pool %s serves now.", pool);
+    } else if (policy_row_questioned(&survey->all->services[v->service], v->worst)) {
+        gtm_buf_addf(out, "Not known for pool %s: %s.", pool,
+                     policy_suspicion_say(survey, v->service, (size_t)v->worst->unknown, text,
+                                          sizeof(text)));
     } else if (fit_of(v->worst) == POLICY_FIT_UNKNOWN) {
         say_unknown(t, counts, out);
     } else {
-        turn(t, v->service, v->worst);
         if (counts[POLICY_SHORT] > 0)
             gtm_buf_addf(out, "No: %zu of %zu losses would not fit. The worst",
                          counts[POLICY_SHORT], counts[0] + counts[1] + counts[2]);

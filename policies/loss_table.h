@@ -29,6 +29,9 @@ struct policy_table_fleet {
     /* Only for promise.h: */
     double per_replica;
     int64_t warm;
+    int64_t mixed; /* instances of its mix, whose means `price` and `per_replica` are; or 0 */
+    bool mixable;  /* `gtmctl fleet mix` has a plan for it, in force or not */
+    double series_per_month; /* from files: its part of what that mix costs over the series */
     bool orders_fail;
     unsigned starts[POLICY_ROOMS];  /* that were measured */
     int64_t start_ms[POLICY_ROOMS]; /* nine of ten took no longer */

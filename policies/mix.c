@@ -9,7 +9,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#define CLAUSES_MAX 4
+#define CLAUSES_MAX  4
+#define DERATE_STEPS 20
 
 static int64_t share_up(int64_t units, int64_t share)
 {
@@ -24,6 +25,16 @@ static int64_t by_million(int64_t units, int64_t price)
 double policy_mix_per_month(int64_t money)
 {
     return round((double)money / POLICY_MIX_MILLION * POLICY_MONTH_HOURS * 100) / 100;
+}
+
+double policy_mix_derate(struct policy_mix_site *site, double share)
+{
+    if (!(share > 0 && share < 1))
+        return 1;
+    share = fmax(floor(share * DERATE_STEPS + 0.1), 1) / DERATE_STEPS;
+    for (size_t t = 0; t < site->count; t++)
+        site->offers[t].units = gtm_max(llround((double)site->offers[t].units * share), 1);
+    return share;
 }
 
 void policy_mix_sum(const struct policy_mix *mix, size_t site, const struct policy_mix_counts *c,
@@ -106,6 +117,23 @@ int64_t policy_mix_least(const struct policy_mix *mix, size_t site)
     return s->demand + hot_part(mix, share_up(s->demand, mix->buffer), s->warm);
 }
 
+/* What must stay free beside so many units in use. */
+static int64_t margin_for(const struct policy_mix *mix, int64_t used)
+{
+    int64_t usable = POLICY_MIX_WHOLE - mix->margin;
+    return (used * mix->margin + usable - 1) / usable;
+}
+
+int64_t policy_mix_most_room(const struct policy_mix *mix)
+{
+    int64_t all = 0, peak = 0;
+    for (size_t r = 0; r < mix->count && mix->survive > 0; r++) {
+        all += mix->sites[r].demand;
+        peak = gtm_max(peak, mix->sites[r].demand);
+    }
+    return peak + margin_for(mix, all);
+}
+
 int64_t policy_mix_left(const struct policy_mix *mix, size_t lost)
 {
     int64_t demand = 0, warm = 0;
@@ -113,7 +141,8 @@ int64_t policy_mix_left(const struct policy_mix *mix, size_t lost)
         demand += r != lost ? mix->sites[r].demand : 0;
         warm += r != lost ? mix->sites[r].warm : 0;
     }
-    return demand + hot_part(mix, share_up(mix->sites[lost].demand, mix->survive), warm);
+    int64_t moved = share_up(mix->sites[lost].demand, mix->survive);
+    return demand + hot_part(mix, moved + margin_for(mix, demand + moved), warm);
 }
 
 int64_t policy_mix_may_stop(const struct policy_mix *mix, size_t site)

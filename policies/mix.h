@@ -54,6 +54,7 @@ struct policy_mix_plan {
 struct policy_mix { /* 300 kB: not for the stack */
     int64_t buffer, hot_share;
     int64_t survive;            /* the share of any region's demand that the others must carry */
+    int64_t margin;             /* the share of their units that must stay free then */
     int64_t spot_max, pool_max; /* of the units that run in a region */
     int64_t budget;
     int64_t churn_max;  /* of a region's units in `from`, what may be stopped */
@@ -64,6 +65,10 @@ struct policy_mix { /* 300 kB: not for the stack */
     struct policy_mix_site sites[POLICY_MIX_SITES_MAX];
     struct policy_mix_plan from; /* all-zero: nothing has to be replaced */
 };
+
+/* The site's instances were measured to carry only this share of their units. It is rounded to
+ * twentieths, so that noise makes no new problem. Returns the share that counts, at most 1. */
+double policy_mix_derate(struct policy_mix_site *site, double share);
 
 /* --- what a plan is and costs --- */
 
@@ -106,6 +111,8 @@ int64_t policy_mix_pool_most(const struct policy_offer *offer, enum policy_buy b
 int64_t policy_mix_least(const struct policy_mix *mix, size_t site);    /* units, for the buffer */
 int64_t policy_mix_left(const struct policy_mix *mix, size_t lost);     /* … in all other sites */
 int64_t policy_mix_may_stop(const struct policy_mix *mix, size_t site); /* at least one instance */
+/* The most room that any loss needs above the demand of the others. */
+int64_t policy_mix_most_room(const struct policy_mix *mix);
 /* What `site` must run for all losses to fit, given the units of the others. May be negative. */
 int64_t policy_mix_need(const struct policy_mix *mix, const int64_t *units, size_t site);
 

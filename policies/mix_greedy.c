@@ -306,12 +306,10 @@ static bool make(const struct policy_mix *mix, const struct policy_mix_plan *sha
 {
     struct spread s = {.mix = mix, .shape = shape};
     struct policy_mix_sums sums;
-    int64_t units[POLICY_MIX_SITES_MAX] = {0}, peak = 0;
+    int64_t units[POLICY_MIX_SITES_MAX] = {0}, peak = policy_mix_most_room(mix);
     memset(ret, 0, sizeof(*ret));
-    for (size_t r = 0; r < mix->count && mix->survive > 0; r++) {
+    for (size_t r = 0; r < mix->count && mix->survive > 0; r++)
         s.left[r] = policy_mix_left(mix, r);
-        peak = gtm_max(peak, mix->sites[r].demand);
-    }
     for (size_t r = 0; r < mix->count; r++)
         if (!measure(&s, r, mix->sites[r].demand + peak))
             return false;

@@ -25,6 +25,7 @@ static const struct number mix_numbers[] = {
     {"buffer", OF_MIX(buffer), 0, 10000, 0},
     {"hot_share", OF_MIX(hot_share), 0, POLICY_MIX_WHOLE, POLICY_MIX_WHOLE},
     {"survive", OF_MIX(survive), 0, POLICY_MIX_WHOLE, 0},
+    {"margin", OF_MIX(margin), 0, POLICY_MIX_WHOLE / 2, 0},
     {"spot_max", OF_MIX(spot_max), 0, POLICY_MIX_WHOLE, 0},
     {"spot_pool_max", OF_MIX(pool_max), 0, POLICY_MIX_WHOLE, POLICY_MIX_WHOLE},
     {"budget", OF_MIX(budget), -1, 2 * VAST, -1},

@@ -309,6 +309,7 @@ static void make_rules(const struct policy_prices *prices, double budget_used,
     double spot = gtm_json_num(prices->rules, "spot_max", steady < 0 ? 0 : 1);
     int64_t sites = (int64_t)prices->regions_count, few = sites < 5 ? sites : 5;
     mix->buffer = up(conf->buffer * POLICY_MIX_WHOLE);
+    mix->margin = up(conf->margin * POLICY_MIX_WHOLE);
     mix->hot_share = up(conf->hot_share * POLICY_MIX_WHOLE);
     /* A fleet in one region leaves its loss to others, which the floors know of. */
     mix->survive = gtm_intent_survives(prices->intent) && sites > 1 ? POLICY_MIX_WHOLE : 0;

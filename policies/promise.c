@@ -9,6 +9,7 @@
 #include "policies/floors.h"
 #include "policies/loss_table_int.h"
 #include "policies/mix.h"
+#include "policies/series.h"
 
 #include <inttypes.h>
 #include <math.h>
@@ -90,7 +91,9 @@ static void say_unknown(const struct work *w, size_t service, struct gtm_buf *ou
         gtm_buf_addf(out, "it has no fleet: name one under `fleets`");
     for (size_t i = 0; !out->len && i < w->calm->sites_count; i++) {
         const struct policy_site *site = &w->calm->sites[i];
-        if (site->demand < 0 || (!w->fleet[i] && site->capacity[POLICY_HOT] < 0))
+        if (site->suspicion != POLICY_PLAUSIBLE)
+            gtm_buf_adds(out, policy__say_next(w->of, service, i, next));
+        else if (site->demand < 0 || (!w->fleet[i] && site->capacity[POLICY_HOT] < 0))
             gtm_buf_addf(out, "a figure of %s is missing: %s", region_of(w, i),
                          policy__say_next(w->of, service, i, next));
         else if (w->fleet[i] && f[i].capacity_from == POLICY_CAPACITY_ALIKE && !f[i].fleet)
@@ -107,12 +110,22 @@ static void say_unknown(const struct work *w, size_t service, struct gtm_buf *ou
 
 /* ---- replicas ---- */
 
+static enum promise in_force(const struct work *w)
+{
+    if (gtm_intent_survives(w->intent))
+        return w->intent->capacity.hot_share < 1 ? BY_WARM : AT_ONCE;
+    return w->first && !w->idle ? BY_BURST : NONE;
+}
+
 static enum policy_fit find_floors(struct work *w, const struct offer *o, bool capped)
 {
     struct gtm_capacity_conf conf = w->intent->capacity;
     enum policy_fit fit = POLICY_FIT_UNKNOWN;
     conf.survive = o->promise == NONE ? GTM_SURVIVE_NONE : GTM_SURVIVE_ANY_REGION;
     conf.hot_share = o->hot_share;
+    /* A mix is a floor, as in gtmd. It was made for the promise in force, and for no smaller one.
+     */
+    bool mixed = o->promise >= in_force(w) || !gtm_intent_survives(w->intent);
     for (size_t i = 0; i < w->calm->sites_count; i++) {
         const struct policy_table_fleet *f = w->fleet[i];
         w->given[i] = (struct policy_floor_given){.fleet = false};
@@ -121,6 +134,7 @@ static enum policy_fit find_floors(struct work *w, const struct offer *o, bool c
                 (struct policy_floor_given){.fleet = true,
                                             .per_replica = f->per_replica,
                                             .price = w->currency ? f->price : -1,
+                                            .least = mixed ? f->mixed : 0,
                                             .ceiling = capped ? f->ceiling : POLICY_FLOOR_ANY,
                                             .warm = POLICY_FLOOR_ANY};
     }
@@ -363,13 +377,6 @@ static void add_said(struct work *w, struct gtm_json *to, const char *key, struc
     *text = (struct gtm_buf){0};
 }
 
-static enum promise in_force(const struct work *w)
-{
-    if (gtm_intent_survives(w->intent))
-        return w->intent->capacity.hot_share < 1 ? BY_WARM : AT_ONCE;
-    return w->first && !w->idle ? BY_BURST : NONE;
-}
-
 static void add_offer(struct work *w, struct gtm_json *list, const struct offer *o)
 {
     struct gtm_json *one = gtm_json_append_object(list);
@@ -413,6 +420,11 @@ static void say_in_force(const struct work *w, const struct offer *o, struct gtm
     if (o->sums[POLICY_WARM] > 0)
         gtm_buf_addf(out, ", besides %" PRId64 " warm ones", o->sums[POLICY_WARM]);
     gtm_buf_addc(out, '.');
+    if (o->per_month >= 0 && w->first->mixable)
+        gtm_buf_adds(
+            out, w->first->mixed > 0
+                     ? " Each replica has the mean size and price of the fleet's mix."
+                     : " The plan of gtmctl fleet mix is left out, because no `mix` is in force.");
     if (o->promise == NONE)
         return;
     if (o->fit == POLICY_SHORT)
@@ -447,6 +459,24 @@ static void make_offer(struct work *w, struct offer *o)
     sum_up(w, o);
 }
 
+/* Of the promise in force. */
+static double price_at(void *ctx, const double *demand)
+{
+    struct work *w = ctx;
+    struct offer o = {.promise = gtm_intent_survives(w->intent) ? in_force(w) : NONE};
+    double sum = 0;
+    o.hot_share = o.promise == NONE ? 1 : w->intent->capacity.hot_share;
+    for (size_t i = 0; i < w->calm->sites_count; i++)
+        w->calm->sites[i].demand = demand[i];
+    keep_room(w, &o);
+    for (size_t i = 0; sum >= 0 && i < w->calm->sites_count; i++) {
+        const struct policy_table_fleet *f = w->fleet[i];
+        double part = !f ? 0 : f->mixed > 0 ? f->series_per_month : month_of(w, i, POLICY_HOT);
+        sum = part < 0 ? -1 : sum + part;
+    }
+    return sum;
+}
+
 static void add_service(struct work *w, struct gtm_json *one, size_t service)
 {
     struct gtm_buf unknown = {0}, text = {0};
@@ -471,6 +501,10 @@ static void add_service(struct work *w, struct gtm_json *one, size_t service)
         if (p == in_force(w))
             say_in_force(w, &o, &text);
     }
+    struct policy_series_price series = {.per_month = -1};
+    if (w->of->study && w->currency && !unknown.len)
+        series = policy_series_price(w->of->study, service, price_at, w);
+    policy_series_add(one, &series);
     if (unknown.len)
         gtm_buf_addf(&text, "Not known for pool %s: %s.", w->pool, unknown.data);
     add_said(w, one, "unknown", &unknown);

@@ -248,9 +248,10 @@ static int capacity_left(const struct gtm_intent *intent, const struct policy_or
                          struct policy_ruling *v)
 {
     double least = 1e9, growing = 1e9;
+    const char *suspect = NULL;
     policy__rule_says(v, POLICY_RULE_OK, "no pool loses capacity");
     for (size_t p = 0; p < intent->pools_count; p++) {
-        struct policy_room_left left;
+        struct policy_room_left left = {.suspect = false};
         struct room before = room_of(intent, &order->before, p);
         struct room after = room_of(intent, &order->after, p);
         bool loses = after.endpoints < before.endpoints ||
@@ -258,6 +259,7 @@ static int capacity_left(const struct gtm_intent *intent, const struct policy_or
         if (!loses)
             continue;
         int rc = room_by_split(intent, order, p, &left);
+        suspect = left.suspect ? intent->pools[p].name : suspect;
         double nearly = rc == GTM_OK ? SPLIT_NEARLY : NEARLY;
         if (rc == GTM_ENOTFOUND) {
             left.times = times(&before, &after, order->demand ? order->demand[p] : -1,
@@ -282,6 +284,11 @@ static int capacity_left(const struct gtm_intent *intent, const struct policy_or
                               : ": add capacity, or bring others back first");
     }
     v->room_comes = v->word != POLICY_RULE_OK && growing >= v->rule->min;
+    if (suspect && v->word == POLICY_RULE_OK)
+        policy__rule_says(v, POLICY_RULE_WARNED,
+                          "pool %s may lack capacity, because its load is implausible or missing: "
+                          "see gtmctl capacity",
+                          suspect);
     return GTM_OK;
 }
 

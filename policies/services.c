@@ -6,6 +6,7 @@
 #include "policies/policy_int.h"
 #include "policies/services_int.h"
 
+#include <math.h>
 #include <string.h>
 
 /* --- pools that belong together --- */
@@ -101,7 +102,8 @@ static size_t sites_of(const struct gtm_intent *intent, size_t p, struct policy_
                     .pool = (uint32_t)p,
                     .region = (uint16_t)(w * 64 + (size_t)__builtin_ctzll(left)),
                     .demand = -1,
-                    .mark = mark < 1 ? mark : 1};
+                    .mark = fmin(mark, 1 - intent->capacity.margin),
+                    .margin = intent->capacity.margin};
     return count;
 }
 

@@ -347,7 +347,10 @@ static void say_outcome(const struct run *run, struct gtm_buf *out)
         gtm_buf_addf(out,
                      "the others carry it once warm room serves: %s would be at %.0f %%, and is "
                      "above 100 %% for %.0f s",
-                     fullest, fmax(level, 101), run->over_s);
+                     fullest, policy_percent(row->level[POLICY_HOT]), run->over_s);
+    else if (row->level[POLICY_HOT] <= 1)
+        gtm_buf_addf(out, "%s would be at %.0f %%, which leaves less than capacity.margin", fullest,
+                     level);
     else
         gtm_buf_addf(out, "the others cannot carry it: %s would be at %.0f %%, %s", fullest,
                      fmax(level, 101),
@@ -378,7 +381,11 @@ static void say(const struct run *run, size_t service, struct gtm_buf *out)
                                                 : " and ",
                      intent->regions[run->lose->region[k]].name);
     gtm_buf_adds(out, ": ");
-    if (run->row.unknown >= 0) {
+    if (policy_row_questioned(run->s, &run->row)) {
+        gtm_buf_addf(
+            out, "not known, because %s",
+            policy_suspicion_say(survey, service, (size_t)run->row.unknown, next, sizeof(next)));
+    } else if (run->row.unknown >= 0) {
         const struct policy_site *site = &run->s->sites[run->row.unknown];
         gtm_buf_addf(out, "the %s in %s is not known", site->demand < 0 ? "load" : "capacity",
                      intent->regions[site->region].name);

@@ -14,6 +14,7 @@ enum policy_capacity_from {
     POLICY_CAPACITY_CONFIGURED,
     POLICY_CAPACITY_LEARNED, /* requests ÷ utilisation */
     POLICY_CAPACITY_ALIKE,   /* only utilisation is reported: an endpoint, or a replica, is 1 */
+    POLICY_CAPACITY_SIGNAL,
     POLICY_CAPACITY_FROMS
 };
 extern const char *const policy_capacity_from_words[POLICY_CAPACITY_FROMS]; /* "learned", … */
@@ -63,7 +64,8 @@ struct policy_survey {
     struct policy_figures *figures; /* as all->sites */
     struct policy_loss_row *losses; /* by service and region, where it has a site that serves */
     size_t losses_count;
-    struct policy_loss_row *present; /* with losses; by service: with no further loss */
+    struct policy_loss_row
+        *present; /* with losses; by service: with no further loss, margin or suspicion */
 };
 
 /* As policy_services_new, with unknown figures and no losses. NULL: out of memory. */
@@ -71,7 +73,8 @@ struct policy_survey *policy_survey_new(const struct gtm_intent *intent);
 struct policy_survey *policy_survey_copy(const struct policy_survey *survey); /* without losses */
 struct policy_survey *policy_survey_ref(struct policy_survey *survey);        /* NULL is fine */
 void policy_survey_unref(struct policy_survey *survey);                       /* NULL is fine */
-/* All of a row but its service and region. */
+/* All of a row but its service and region. A loss that leaves less than the margin is short. One
+ * that fits only by suspect figures is unknown. */
 void policy_loss_row(const struct policy_service *service, int lost, struct policy_loss_row *ret);
 /* Works `losses` out. GTM_ENOMEM. */
 int policy_survey_losses(struct policy_survey *survey) GTM_MUST_CHECK;
@@ -83,9 +86,16 @@ static inline struct policy_figures *policy_figures_of(const struct policy_surve
     return survey->figures + (survey->all->services[service].sites - survey->all->sites);
 }
 enum policy_fit policy_row_covered(const struct policy_loss_row *row);
+/* A utilisation in per cent, where one above 1 is never rounded down to 100. */
+double policy_percent(double level);
 /* One sentence with its numbers, and what to do where it does not fit. Returns out. */
-#define POLICY_LOSS_TEXT 320
+#define POLICY_LOSS_TEXT 480
 const char *policy_row_say(const struct policy_survey *survey, const struct policy_loss_row *row,
                            char out[POLICY_LOSS_TEXT]);
+/* Is the row unknown because of figures that are there, but are not believed? */
+bool policy_row_questioned(const struct policy_service *service, const struct policy_loss_row *row);
+/* What is wrong with the figures of such a site, and what to do. Returns out. */
+const char *policy_suspicion_say(const struct policy_survey *survey, size_t service, size_t site,
+                                 char *out, size_t bytes);
 
 #endif

@@ -209,7 +209,7 @@ static double limit_of(const struct solver *v, size_t i, double level)
     double capacity = site->capacity[v->room];
     if (!is_known(site, v->room))
         return INFINITY;
-    double own = fmin(site->demand, OWN_MOST * capacity);
+    double own = fmin(site->demand, fmin(OWN_MOST, 1 - site->margin) * capacity);
     return fmax(fmax(fmax(level, site->mark) * capacity, own), v->fixed[i]);
 }
 
@@ -306,7 +306,9 @@ static double level_even(const struct solver *v)
 static double slack_at(const struct solver *v, double level)
 {
     return fmax(CLOSE * fmax(level, 1),
-                v->s->sites_count > POLICY_SITES_FEW ? SLACK * fabs(1 - level) : 0);
+                v->s->sites_count > POLICY_SITES_FEW
+                    ? SLACK * fmin(fabs(1 - level), fabs(1 - v->s->sites->margin - level))
+                    : 0);
 }
 
 static void solve(struct solver *v, struct policy_split *split)
@@ -399,6 +401,7 @@ static int first_unknown(const struct solver *v, const double *load)
 
 static void judge(const struct solver *v, struct policy_loss *ret)
 {
+    ret->over_margin = ret->missing;
     for (size_t i = 0; i < v->s->sites_count; i++) {
         const struct policy_site *site = &v->s->sites[i];
         double capacity = site->capacity[v->room], load = ret->load[i];
@@ -411,6 +414,8 @@ static void judge(const struct solver *v, struct policy_loss *ret)
         }
         if (load > capacity * (1 + ROUNDING))
             ret->missing += load - capacity;
+        if (load > capacity * (policy_site_limit(site) + ROUNDING))
+            ret->over_margin += load - capacity * policy_site_limit(site);
     }
     ret->fit = ret->missing > 0 ? POLICY_SHORT : POLICY_FITS;
 }
@@ -446,6 +451,14 @@ bool policy_service_whole(const struct policy_service *s)
         if (site->pull > 0 && !site->passive && (!site->serves || site->least_shed > 0))
             return false;
     return true;
+}
+
+int policy_service_suspect(const struct policy_service *s)
+{
+    for (size_t i = 0; i < s->sites_count; i++)
+        if (s->sites[i].suspicion != POLICY_PLAUSIBLE)
+            return (int)i;
+    return -1;
 }
 
 struct policy_service *policy_service_copy(const struct policy_service *s)

@@ -28,6 +28,17 @@
 enum policy_room { POLICY_HOT = 0, POLICY_WARM, POLICY_BURST, POLICY_ROOMS };
 extern const char *const policy_room_words[POLICY_ROOMS]; /* "hot", "warm", "burst" */
 
+/* Why the figures of a site cannot back a "Yes". Users are still split by them. */
+enum policy_suspicion {
+    POLICY_PLAUSIBLE = 0,
+    POLICY_SUSPECT_NO_SIGNAL,   /* one of its signals has no value */
+    POLICY_SUSPECT_NO_REGION,   /* a signal has one number for all regions */
+    POLICY_SUSPECT_PERCENT,     /* its utilisation looks like a percentage */
+    POLICY_SUSPECT_TOO_HIGH,    /* it reports more than it can have served */
+    POLICY_SUSPECT_ONE_REPLICA, /* many replicas together report what one serves */
+    POLICY_SUSPECT_SIZE         /* its replicas seem much smaller than those of another region */
+};
+
 struct policy_site {
     uint32_t pool;
     uint16_t region;
@@ -38,6 +49,10 @@ struct policy_site {
     double capacity[POLICY_ROOMS];
     double weight; /* for users whose order has no site left; 0 = only when nothing else serves */
     double mark;   /* utilisation up to which it takes whoever comes */
+    double margin; /* the share of its capacity that should stay free after a loss */
+    double
+        overstated; /* the share of its capacity that its reported utilisation does not confirm */
+    enum policy_suspicion suspicion;
     /* services.h keeps these */
     unsigned serving; /* endpoints */
     bool passive;     /* gets users only when others are out: a standby, or later in a failover */
@@ -76,6 +91,7 @@ struct policy_loss {
     int fullest;        /* a site; -1 = none serves */
     double level;       /* its utilisation, with nobody turned away */
     double missing;     /* demand above the capacity of where it ends, and that without any site */
+    double over_margin; /* the same, where the margins are no part of the capacity */
     double turned_away; /* demand that split.away sends to backups */
     struct policy_split split;
     double load[POLICY_SITES_MAX]; /* by site, with nobody turned away */
@@ -93,6 +109,16 @@ double policy_flow(const struct policy_service *service, int lost, const struct 
 
 /* Does every site serve that has users on a calm day, and does no order move any? */
 bool policy_service_whole(const struct policy_service *service);
+
+/* The utilisation up to which a loss counts as covered. A fleet that acts plans for the whole
+ * margin and is judged by half of it, or each small rise of the load would be an alarm. */
+static inline double policy_site_limit(const struct policy_site *site)
+{
+    return 1 - (site->grows ? site->margin / 2 : site->margin);
+}
+
+/* The first site with a suspicion, or -1. */
+int policy_service_suspect(const struct policy_service *service);
 
 /* The other way: for each site's users, the mean of `value` over the sites where they end; 1 where
  * there are none. Both by site. */

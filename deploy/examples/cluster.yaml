@@ -92,6 +92,6 @@ fleets:
     schedules: [{cron: "0 6 * * *", timezone: UTC, min: 8}]
     events: [{name: flash-sale, at: 2026-12-01T18:00:00Z, for: 30m, factor: 3, lead: 10m}]
     provider: {kind: kubernetes, url: "https://10.0.1.6:6443", namespace: prod, object: deployments/www, token: {file: k8s.token}}
-capacity: {buffer: 0.30, survive: any_region, hot_share: 0.6, tiers: {warm: 2m, burst: 5m}, budget_per_month: 40000}
+capacity: {buffer: 0.30, survive: any_region, margin: 10%, hot_share: 0.6, tiers: {warm: 2m, burst: 5m}, budget_per_month: 40000}
 alerts:
   - {match: {severity: critical}, to: [{webhook: "https://hooks.example.com/pager", format: pagerduty}], escalate: [10m, 30m]}

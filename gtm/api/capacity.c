@@ -80,6 +80,8 @@ static void copy_fleet(const struct gtm_api_parts *d, size_t f, uint16_t region,
                                       .transfer = price.transfer,
                                       .per_replica = read->per_replica,
                                       .warm = read->warm,
+                                      .mixed = price.mixed,
+                                      .mixable = price.mixable,
                                       .orders_fail = read->orders_fail};
     snprintf(to->ceiling_is, sizeof(to->ceiling_is), "%.*s", POLICY_TABLE_WORD - 1,
              read->ceiling_is);

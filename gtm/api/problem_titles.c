@@ -97,6 +97,7 @@ static const struct title {
     {"LagBeyondRpo", "The standbys of @ are too far behind"},
     {"LatencyTableMissing", "A policy has no table of latencies"},
     {"LatencyTableWrong", "A table of latencies is wrong"},
+    {"LoadImplausible", "The load reported for @ is implausible"},
     {"LoadReportsStale", "Endpoints of @ do not report their load"},
     {"LoadUnknown", "The load of @ is not known"},
     {"MemberAdvice", "A setting of @ could be better"},

@@ -68,8 +68,11 @@ static void step(struct gtm_capacity *c, const struct gtm_facts *facts)
         struct policy_site_memory *memory = c->world.memory + (s->sites - survey->all->sites);
         policy_service_look(facts->intent, facts->states, facts->shifted, s);
         for (size_t i = 0; i < s->sites_count; i++)
-            memory[i].has_supply = c->supply && c->supply(c->supply_ctx, s->sites[i].pool,
-                                                          s->sites[i].region, &memory[i].supply);
+            memory[i].has_supply =
+                (c->supply && c->supply(c->supply_ctx, s->sites[i].pool, s->sites[i].region,
+                                        &memory[i].supply)) ||
+                gtm__sources_supply(&c->world, (size_t)(memory - c->world.memory) + i,
+                                    &memory[i].supply);
         split_in_force(facts, s, &split);
         policy_demand_step(s, policy_figures_of(survey, n), memory, &split, now_ms);
     }
@@ -88,6 +91,8 @@ static void hear(struct gtm_capacity *c, const struct gtm_facts *facts)
     for (size_t i = 0; i < all->sites_count; i++)
         w->memory[i].report = w->own[i];
     gtm__loads_merge(c->loads);
+    if (facts->intent == c->opts.now->intent)
+        gtm__sources_read(w, *c->opts.signals);
     for (size_t i = 0; i < all->sites_count; i++)
         if (w->memory[i].report.heard < HEARD_ENOUGH)
             w->memory[i].report.heard = 0;

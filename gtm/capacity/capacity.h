@@ -3,6 +3,7 @@
  * Could the others carry a lost region's users? Every node of a cluster knows, from memory:
  *
  *   own load reports ► sums ► load/<node> ► all nodes ─► demand, learned capacity ─┐
+ *   signals (capacity.load), read by each node ────► the same ───────────────────┤
  *   who asks (gtm/users) ► crowds                 what fleets run (gtm/fleets) ────┤
  *                                                                                  ▼
  *       the split, with each verdict (gtm/state) ◄── policies/survive.h ──► a survey: the table,
@@ -18,6 +19,7 @@
 #include "gtm/base/metrics.h"
 #include "gtm/base/problems.h"
 #include "gtm/coord/store.h"
+#include "gtm/signals/signals.h"
 #include "gtm/state/state.h"
 #include "gtm/users/users.h"
 #include "policies/demand.h"
@@ -34,6 +36,7 @@ struct gtm_capacity_opts {
     struct gtm_store *store;
     struct gtm_state *state;
     struct gtm_users *users;
+    struct gtm_signals *const *signals; /* where they will be by the first second */
     bool in_cluster;
     bool (*begun)(void *ctx); /* may users be split? An upgrade starts nothing */
     void *ctx;

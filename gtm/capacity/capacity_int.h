@@ -9,10 +9,17 @@
 #include "gtm/capacity/capacity.h"
 #include "gtm/model/capacity.h"
 
+/* A site's entry of capacity.load. */
+struct gtm__source {
+    const struct gtm_load_source *conf; /* NULL: it has none */
+    double type_size; /* the smallest of `types` of the pool's fleets; negative: there is none */
+};
+
 /* All that belongs to one intent. Arrays are by site, as survey->all->sites, unless they say so. */
 struct gtm__world {
     struct policy_survey *survey; /* not shared; NULL: the intent asks for none */
     struct policy_site_memory *memory;
+    struct gtm__source *sources;
     struct policy_report *own;     /* this node's */
     struct policy_report *written; /* … as the store has them */
     bool *reports;                 /* by service: a monitor of it reads loads */
@@ -50,6 +57,18 @@ long gtm__world_site(const struct gtm__world *world, size_t pool, size_t region)
 /* Fills `own` of one service. */
 void gtm__world_sum(struct gtm__world *world, size_t service, const struct gtm_facts *facts,
                     uint64_t now_ms);
+
+/* --- sources.c --- */
+
+/* Fills `sources` of a new world, and adds the delay of their signals to the lags. */
+void gtm__sources_find(struct gtm__world *world);
+/* Do the two say the same of a site? If not, what was learned there does not hold any more. */
+bool gtm__sources_same(const struct gtm__world *a, size_t a_site, const struct gtm__world *b,
+                       size_t b_site);
+/* Reads the signals into `memory`. The world must be of the intent in force. */
+void gtm__sources_read(struct gtm__world *world, struct gtm_signals *signals);
+/* The replicas of a site by its signal. False: it has none, or no value yet. */
+bool gtm__sources_supply(const struct gtm__world *world, size_t site, struct policy_supply *ret);
 
 /* --- loads.c --- */
 

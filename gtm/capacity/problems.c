@@ -70,6 +70,24 @@ static void say_short(const struct saying *y, const struct policy_loss_row *firs
         "%s%s", policy_row_say(y->survey, worst, text), more);
 }
 
+/* A signal without a value is the problem SignalUnknown, which knows the reason. */
+static void say_implausible(const struct saying *y)
+{
+    const struct policy_service *s = &y->survey->all->services[y->service];
+    char text[POLICY_LOSS_TEXT];
+    for (size_t i = 0; i < s->sites_count; i++) {
+        if (s->sites[i].suspicion <= POLICY_SUSPECT_NO_SIGNAL)
+            continue;
+        gtm_problem_add(y->list,
+                        &(struct gtm_problem){GTM_PROBLEM_WARNING, "LoadImplausible", y->subject,
+                                              "until that is settled, no loss counts as covered "
+                                              "and no fleet shrinks: see gtmctl capacity",
+                                              0},
+                        "%s", policy_suspicion_say(y->survey, y->service, i, text, sizeof(text)));
+        return;
+    }
+}
+
 static void say_sites(const struct saying *y)
 {
     const struct policy_figures *figures = policy_figures_of(y->survey, y->service);
@@ -77,6 +95,7 @@ static void say_sites(const struct saying *y)
     for (size_t i = 0; i < y->survey->all->services[y->service].sites_count; i++) {
         const struct policy_figures *f = &figures[i];
         if (!lost &&
+            y->survey->all->services[y->service].sites[i].suspicion != POLICY_SUSPECT_NO_SIGNAL &&
             (f->demand_is == POLICY_DEMAND_STALE || f->demand_is == POLICY_DEMAND_SILENT)) {
             lost = true;
             gtm_problem_add(
@@ -120,7 +139,8 @@ static void say_unknown(const struct policy_survey *survey, struct gtm_problem_l
     for (const struct policy_loss_row *row = survey->losses;
          row < survey->losses + survey->losses_count; row++) {
         if (policy_row_covered(row) != POLICY_FIT_UNKNOWN ||
-            (last && last->service == row->service))
+            (last && last->service == row->service) ||
+            policy_service_suspect(&all->services[row->service]) >= 0)
             continue;
         count++;
         first = first ? first : row;
@@ -160,6 +180,7 @@ void gtm_capacity_problems(struct gtm_capacity *c, struct gtm_problem_list *list
         snprintf(y.subject, sizeof(y.subject), "pool/%s",
                  y.survey->intent->pools[y.survey->all->first_pool[y.service]].name);
         say_sites(&y);
+        say_implausible(&y);
         if (!survives)
             continue;
         say_present(&y);

@@ -14,6 +14,7 @@ void gtm__world_fini(struct gtm__world *w)
 {
     policy_survey_unref(w->survey);
     gtm_free(w->memory);
+    gtm_free(w->sources);
     gtm_free(w->own);
     gtm_free(w->written);
     gtm_free(w->reports);
@@ -70,6 +71,20 @@ static void put_lags(struct gtm__world *w, const unsigned *ttls_s)
     }
 }
 
+static void carry_memory(struct policy_site_memory *to, const struct policy_site_memory *from,
+                         bool same_source)
+{
+    struct policy_source source = to->source;
+    *to = *from;
+    to->source.verified = source.verified;
+    to->source.late_ms = source.late_ms;
+    if (same_source)
+        return;
+    to->source = source;
+    to->input = (struct policy_input){.size = -1};
+    to->learning = (struct policy_learning){.span = 0};
+}
+
 static void carry(struct gtm__world *w, const struct gtm__world *from)
 {
     const struct policy_services *all = w->survey->all;
@@ -87,7 +102,8 @@ static void carry(struct gtm__world *w, const struct gtm__world *from)
             continue;
         uint64_t lag_ms = w->survey->figures[i].lag_ms;
         site->demand = from->survey->all->sites[old].demand;
-        w->memory[i] = from->memory[old];
+        site->suspicion = from->survey->all->sites[old].suspicion;
+        carry_memory(&w->memory[i], &from->memory[old], gtm__sources_same(w, i, from, (size_t)old));
         w->survey->figures[i] = from->survey->figures[old];
         w->survey->figures[i].lag_ms = lag_ms;
         w->short_ms[all->of_pool[site->pool]] = from->short_ms[from->survey->all->of_pool[pool]];
@@ -101,16 +117,19 @@ int gtm__world_make(const struct gtm_intent *intent, const struct gtm__world *fr
     size_t sites = w.survey ? w.survey->all->sites_count + 1 : 1;
     size_t services = w.survey ? w.survey->all->count + 1 : 1;
     w.memory = gtm_calloc(sites, sizeof(*w.memory));
+    w.sources = gtm_calloc(sites, sizeof(*w.sources));
     w.own = gtm_calloc(sites, sizeof(*w.own));
     w.written = gtm_calloc(sites, sizeof(*w.written));
     w.reports = gtm_calloc(services, sizeof(*w.reports));
     w.spills = gtm_calloc(services, sizeof(*w.spills));
     w.short_ms = gtm_calloc(services, sizeof(*w.short_ms));
     unsigned *ttls_s = longest_ttls(intent);
-    bool whole =
-        ttls_s && w.survey && w.memory && w.own && w.written && w.reports && w.spills && w.short_ms;
-    if (whole)
+    bool whole = ttls_s && w.survey && w.memory && w.sources && w.own && w.written && w.reports &&
+                 w.spills && w.short_ms;
+    if (whole) {
         put_lags(&w, ttls_s);
+        gtm__sources_find(&w);
+    }
     gtm_free(ttls_s);
     if (whole && from->survey)
         carry(&w, from);

@@ -178,7 +178,7 @@ int64_t costs__instances(const struct gtm_json *site)
 static struct gtm_price price_of(struct gtm_costs *costs, const struct costs_fleet *f,
                                  size_t region, int *ret_region)
 {
-    struct gtm_price price = {-1, -1, -1, f ? f->prices->currency : "USD"};
+    struct gtm_price price = {-1, -1, -1, .currency = f ? f->prices->currency : "USD"};
     const char *name = costs->opts.now->intent->regions[region].name;
     *ret_region = f ? gtm_intent_region(costs->book.intent, name) : -1;
     if (!f || *ret_region < 0)
@@ -188,7 +188,10 @@ static struct gtm_price price_of(struct gtm_costs *costs, const struct costs_fle
     int64_t instances = costs__instances(site);
     price.transfer = policy_price_transfer(f->prices, (size_t)*ret_region);
     price.replica = policy_price_replica(f->prices, (size_t)*ret_region);
-    if (instances > 0 && per_hour >= 0 && gtm_json_num(site, "units", 0) > 0) {
+    price.mixable = policy_prices_mixed(f->prices);
+    if (f->prices->fleet->has_mix && instances > 0 && per_hour >= 0 &&
+        gtm_json_num(site, "units", 0) > 0) {
+        price.mixed = instances;
         price.replica = per_hour / (double)instances;
         price.unit = per_hour / gtm_json_num(site, "units", 0);
     }
@@ -200,14 +203,15 @@ struct gtm_price gtm_costs_price(struct gtm_costs *costs, size_t fleet, size_t r
     struct gtm_fleet_reading reading;
     int at = -1;
     if (!costs)
-        return (struct gtm_price){-1, -1, -1, "USD"};
+        return (struct gtm_price){-1, -1, -1, .currency = "USD"};
     const struct costs_fleet *f = costs__fleet(costs, fleet);
     struct gtm_price price = price_of(costs, f, region, &at);
-    if (f && at >= 0 && price.unit < 0)
-        price.unit = policy_price_unit(f->prices, (size_t)at,
-                                       gtm_fleets_read(costs->opts.fleets, fleet, region, &reading)
-                                           ? reading.per_replica
-                                           : -1);
+    if (!f || at < 0 || price.mixed > 0)
+        return price;
+    bool read = gtm_fleets_read(costs->opts.fleets, fleet, region, &reading);
+    double running = read && price.mixable ? costs__running_price(f, (size_t)at, &reading) : -1;
+    price.replica = running >= 0 ? running : price.replica;
+    price.unit = policy_price_unit(f->prices, (size_t)at, read ? reading.per_replica : -1);
     return price;
 }
 

@@ -38,6 +38,8 @@ struct gtm_price {
     double unit;          /* one request a second, on a full replica */
     double transfer;      /* one request a second that this region serves for another */
     const char *currency; /* borrowed until control returns to the loop */
+    int64_t mixed;        /* the instances of that mix; 0 = none is in force */
+    bool mixable;         /* the fleet has types and a catalogue */
 };
 /* costs NULL is fine. */
 struct gtm_price gtm_costs_price(struct gtm_costs *costs, size_t fleet, size_t region);

@@ -55,6 +55,9 @@ int64_t costs__instances(const struct gtm_json *site);
 void costs__plan(struct gtm_costs *costs);
 void costs__cancel(struct gtm_costs *costs); /* at any time */
 /* spent.c */
+/* The mean price of an hour of the instances that run; negative where their types are unknown. */
+double costs__running_price(const struct costs_fleet *f, size_t region,
+                            const struct gtm_fleet_reading *reading);
 void costs__count(struct gtm_costs *costs, uint64_t step_ms);
 
 #endif

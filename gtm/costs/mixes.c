@@ -104,12 +104,32 @@ static int forget_one(void *arg, const struct gtm_store_entry *entry)
 
 /* ---- the problem of this moment ---- */
 
+/* What `types` says of the instances that run: their mean, or the smallest where they are unknown.
+ */
+static double configured_size(const struct gtm_fleet *fleet,
+                              const struct gtm_fleet_reading *reading)
+{
+    double smallest = HUGE_VAL, units = 0, count = 0;
+    for (size_t t = 0; t < fleet->types_count; t++) {
+        smallest = fmin(smallest, fleet->types[t].units);
+        for (size_t i = 0; i < reading->pools_count; i++) {
+            if (reading->pools[i].count <= 0 ||
+                strcmp(reading->pools[i].type, fleet->types[t].name) != 0)
+                continue;
+            units += (double)reading->pools[i].count * fleet->types[t].units;
+            count += (double)reading->pools[i].count;
+        }
+    }
+    return count > 0 ? units / count : smallest;
+}
+
 static void apply_reading(struct costs_run *run, size_t r, const struct gtm_fleet_reading *reading)
 {
     struct policy_mix_site *site = &run->mix.sites[r];
     double warm = (double)reading->warm * reading->per_replica * run->mix.scale;
     if (reading->warm > 0 && warm > 0)
         site->warm = (int64_t)fmin(warm, (double)POLICY_MIX_DEMAND_MAX);
+    policy_mix_derate(site, reading->measured / configured_size(run->f->prices->fleet, reading));
     site->most = reading->ceiling >= 0 ? reading->ceiling : POLICY_MIX_ANY;
     run->acting |= reading->mode != GTM_FLEET_ADVICE;
     run->moment.unsettled |= reading->orders_fail || reading->mode == GTM_FLEET_PAUSED;
@@ -180,7 +200,7 @@ static void take_print(struct costs_run *run)
                              m->pool_max,
                              m->churn_max,
                              conf->has_budget ? (int64_t)conf->budget_per_month : -1};
-    uint64_t print = 0;
+    uint64_t print = (uint64_t)m->margin;
     for (size_t i = 0; i < sizeof(rules) / sizeof(rules[0]); i++)
         print = fold(print, rules[i]);
     for (const struct policy_mix_site *s = m->sites; s < m->sites + m->count; s++) {

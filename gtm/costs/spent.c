@@ -35,6 +35,15 @@ static double actual(const struct costs_fleet *f, size_t region,
     return times(1, sum);
 }
 
+double costs__running_price(const struct costs_fleet *f, size_t region,
+                            const struct gtm_fleet_reading *reading)
+{
+    double count = 0;
+    for (size_t i = 0; i < reading->pools_count; i++)
+        count += (double)reading->pools[i].count;
+    return count > 0 ? actual(f, region, reading, -1) / POLICY_MONTH_HOURS / count : -1;
+}
+
 /* Floors above the mix, for an event or a forecast, are part of the plan; so is what an autoscaler
  * wants above the floor, but that is no part of the cheapest. */
 static struct policy_spent spent_at(const struct costs_fleet *f, size_t region,
@@ -43,13 +52,14 @@ static struct policy_spent spent_at(const struct costs_fleet *f, size_t region,
     const char *name = f->prices->intent->regions[region].name;
     const struct gtm_json *cheapest = costs__site(f, "cheapest", name);
     int64_t mixed = costs__instances(costs__site(f, "in_force", name));
-    int64_t floor = reading->floor > mixed || mixed == 0 ? reading->floor : mixed;
+    bool ordered = f->prices->fleet->has_mix && mixed > 0;
+    int64_t floor = reading->floor > mixed || !ordered ? reading->floor : mixed;
     bool more = floor >= 0 && reading->autoscaler[0] && reading->wanted > floor;
     struct policy_spent spent = {actual(f, region, reading, price),
                                  times(more ? reading->wanted : floor, price), times(floor, price)};
     if (policy_prices_mixed(f->prices))
         spent.cheapest = cheapest && mixed > 0 ? gtm_json_num(cheapest, "per_month", -1) *
-                                                     (double)floor / (double)mixed
+                                                     (ordered ? (double)floor / (double)mixed : 1)
                                                : -1;
     return spent;
 }

@@ -7,6 +7,7 @@
 #include "gtm/ctl/check_prices.h"
 #include "gtm/ctl/client.h"
 #include "gtm/ctl/commands.h"
+#include "gtm/ctl/mix_file.h"
 #include "gtm/ctl/offline.h"
 #include "gtm/ctl/say.h"
 #include "policies/promise.h"
@@ -46,6 +47,7 @@ static int add_fleet(const struct policy_prices *prices, struct policy_table_fle
             .price = policy_price_replica(prices, prices->regions[i]),
             .transfer = policy_price_transfer(prices, prices->regions[i]),
             .per_replica = smallest,
+            .mixable = policy_prices_mixed(prices),
             .warm = -1};
         if (to->price >= 0 || to->transfer >= 0)
             snprintf(to->currency, sizeof(to->currency), "%s", prices->currency);
@@ -53,11 +55,38 @@ static int add_fleet(const struct policy_prices *prices, struct policy_table_fle
     return GTM_OK;
 }
 
+/* The size and price of a replica, as measured and as in the fleet's mix. sites: of this fleet. */
+static void size_fleet(const struct policy_prices *prices, struct policy_study *study,
+                       struct policy_table_fleet *sites)
+{
+    struct gtm_error err = {0}; /* the answer says that no mix is in force, and `fleet mix` why */
+    struct ctl_mix *o = prices->fleet->has_mix ? ctl_mix_new(prices, study, &err) : NULL;
+
+    ctl_hint_measured(prices, study);
+    for (size_t r = 0; r < prices->regions_count; r++) {
+        struct policy_table_fleet *to = &sites[r];
+        struct policy_mix_sums sums;
+        to->per_replica *= policy_measured_share(policy_study_survey(study), to->pool, to->region);
+        if (o == NULL || !o->answer.found)
+            continue;
+        policy_mix_sum(&o->mix, r, &o->answer.plan.at[r], &sums);
+        int64_t money = sums.bought + sums.transfer + policy_mix_committed(&o->mix.sites[r]);
+        to->mixed = sums.instances;
+        to->per_replica = (double)sums.units / o->mix.scale / (double)sums.instances;
+        to->price = (double)money / POLICY_MIX_MILLION / (double)sums.instances;
+        to->series_per_month = o->series.per_month / (double)o->mix.count;
+        snprintf(to->currency, sizeof(to->currency), "%s", prices->currency);
+    }
+    gtm_free(o);
+}
+
 /* Without its catalogue a fleet is shown in replicas. GTM_ENOMEM. */
-static int read_fleets(const struct gtm_intent *intent, bool catalogues,
+static int read_fleets(const struct policy_table_of *of, bool catalogues,
                        struct policy_table_fleet **ret, size_t *ret_count)
 {
     char why[GTM_ERROR_TEXT_BYTES + GTM_ERROR_FILE_BYTES + 32];
+    const struct gtm_intent *intent = of->survey->intent;
+    const int32_t *service = of->survey->all->of_pool;
     int rc = GTM_OK;
 
     for (size_t f = 0; rc == GTM_OK && f < intent->fleets_count; f++) {
@@ -67,6 +96,9 @@ static int read_fleets(const struct gtm_intent *intent, bool catalogues,
             ctl_hint("the catalogue of fleet %s is left out: %s", prices->fleet->name,
                      gtm_error_format(&err, why, sizeof(why)));
         rc = prices != NULL ? add_fleet(prices, ret, ret_count) : GTM_ENOMEM;
+        if (rc == GTM_OK && catalogues &&
+            (of->pool < 0 || service[of->pool] == service[prices->fleet->pool]))
+            size_fleet(prices, of->study, *ret + *ret_count - prices->regions_count);
         policy_prices_free(prices);
     }
     return rc;
@@ -92,10 +124,10 @@ static int work_out(const struct ctl *ctl, bool promise, const struct gtm_intent
         return CTL_FAILED;
     struct gtm_json *item = NULL;
     of.study = policy_study_new(intent, load);
+    of.survey = of.study != NULL ? policy_study_survey(of.study) : NULL;
     struct policy_table_fleet *fleets = NULL;
-    if (of.study != NULL && read_fleets(intent, promise, &fleets, &of.fleets_count) == GTM_OK) {
+    if (of.study != NULL && read_fleets(&of, promise, &fleets, &of.fleets_count) == GTM_OK) {
         of.fleets = fleets;
-        of.survey = policy_study_survey(of.study);
         item = promise          ? policy_promise(&of, NULL)
                : lose.count > 0 ? policy_simulate(&of, &lose)
                                 : policy_loss_table(&of);

@@ -2,17 +2,15 @@
  *
  * gtmctl fleet mix: from gtmd, or made here from files by the same functions and the same solver.
  */
-#include "gtm/base/loop.h"
 #include "gtm/base/mem.h"
-#include "gtm/base/solver.h"
 #include "gtm/ctl/check_prices.h"
 #include "gtm/ctl/client.h"
 #include "gtm/ctl/commands.h"
+#include "gtm/ctl/mix_file.h"
 #include "gtm/ctl/offline.h"
 #include "gtm/ctl/say.h"
 #include "gtm/ctl/show.h"
 #include "gtm/model/intent_later.h"
-#include "policies/load_survey.h"
 
 #include <math.h>
 #include <stdio.h>
@@ -21,65 +19,7 @@
 
 /* ---- from files ---- */
 
-struct offline {
-    struct gtm_loop *loop;
-    bool by_solver;
-    char fault[POLICY_MIX_TEXT];
-    struct policy_mix mix;
-    struct policy_mix_answer answer;
-};
-
-static void judge(struct offline *o, const char *text, size_t len, const char *failure)
-{
-    o->by_solver = policy_mix_judge(&o->mix, text, len, &o->answer, o->fault);
-    if (failure != NULL)
-        snprintf(o->fault, sizeof(o->fault), "%.399s", failure);
-}
-
-static void answered(void *arg, const struct gtm_child_result *result)
-{
-    struct offline *o = arg;
-    const char *failure = gtm_solver_failure(result);
-    judge(o, failure != NULL ? NULL : result->out, result->out_len, failure);
-    gtm_loop_stop(o->loop);
-}
-
-static void solve(struct offline *o)
-{
-    struct gtm_error err = {.text = "out of memory"};
-    char *problem = policy_mix_write(&o->mix);
-    struct gtm_solver_ask ask = {problem, (unsigned)o->mix.cpu_ms, POLICY_MIX_BYTES_MAX, answered,
-                                 o};
-    o->loop = gtm_loop_new();
-    if (o->loop == NULL || gtm_solver_start(o->loop, &ask, NULL, &err) != GTM_OK ||
-        gtm_loop_run(o->loop) != GTM_OK)
-        judge(o, NULL, 0, err.text);
-    gtm_loop_free(o->loop);
-    gtm_free(problem);
-}
-
-/* At the busiest moment of the file. */
-static bool read_demand(const struct ctl *ctl, const struct policy_prices *prices, double *ret)
-{
-    size_t pool = prices->fleet->pool;
-    struct policy_load *load = ctl_read_load_by_site(prices->intent, (int)pool, ctl->load);
-    struct policy_study *study = load != NULL ? policy_study_new(prices->intent, load) : NULL;
-    const struct policy_services *all = study != NULL ? policy_study_survey(study)->all : NULL;
-    if (all != NULL && all->of_pool[pool] >= 0)
-        policy_study_turn(study, (size_t)all->of_pool[pool], NULL, 0);
-    else if (load != NULL)
-        ctl_error("no name leads to the pool of fleet %s", prices->fleet->name);
-    bool known = all != NULL && all->of_pool[pool] >= 0;
-    for (size_t r = 0; known && r < prices->regions_count && r < POLICY_MIX_SITES_MAX; r++) {
-        int site = policy_site_of(all, pool, prices->regions[r]);
-        ret[r] = site >= 0 ? all->services[all->of_pool[pool]].sites[site].demand : -1;
-    }
-    policy_study_free(study);
-    policy_load_free(load);
-    return known;
-}
-
-static struct gtm_json *offline_item(const struct policy_prices *prices, struct offline *o)
+static struct gtm_json *offline_item(const struct policy_prices *prices, struct ctl_mix *o)
 {
     struct gtm_json *item = gtm_json_object();
     gtm_json_add_str(item, "fleet", prices->fleet->name);
@@ -88,31 +28,38 @@ static struct gtm_json *offline_item(const struct policy_prices *prices, struct 
     struct gtm_json *mix = gtm_json_add_object(item, "mix");
     gtm_json_add_str(mix, "fault", o->fault[0] ? o->fault : NULL);
     gtm_json_add_null(mix, "in_force");
+    gtm_json_add_time(mix, "peak_at", o->peak_ms);
+    policy_series_add(mix, &o->series);
     policy_mix_report(prices, &o->mix, &o->answer, o->by_solver, mix);
     return item;
 }
 
-static int work_out(const struct ctl *ctl, struct policy_prices *prices, struct offline *o,
-                    struct gtm_json **ret_root)
+static int work_out(const struct ctl *ctl, struct policy_prices *prices, struct gtm_json **ret_root)
 {
     char why[GTM_ERROR_TEXT_BYTES + GTM_ERROR_FILE_BYTES + 32];
-    double demand[POLICY_MIX_SITES_MAX] = {0};
-    struct gtm_error err = {0};
-    if (!read_demand(ctl, prices, demand))
+    struct gtm_error err = {.text = "out of memory"};
+    struct policy_load *load =
+        ctl_read_load_by_site(prices->intent, (int)prices->fleet->pool, ctl->load);
+    if (load == NULL)
         return CTL_FAILED;
-    if (ctl_read_catalog(prices, &err) != GTM_OK ||
-        policy_mix_make(prices, demand, 0, &o->mix, &err) != GTM_OK) {
+    struct policy_study *study = policy_study_new(prices->intent, load);
+    struct ctl_mix *o = study != NULL && ctl_read_catalog(prices, &err) == GTM_OK
+                            ? ctl_mix_new(prices, study, &err)
+                            : NULL;
+    int rc = o != NULL ? CTL_OK : CTL_FAILED;
+    if (o == NULL) {
         ctl_error("%s", gtm_error_format(&err, why, sizeof(why)));
-        return CTL_FAILED;
+    } else {
+        ctl_hint_measured(prices, study);
+        if (o->mix.hot_share < POLICY_MIX_WHOLE)
+            ctl_hint("the room beyond hot_share is taken to be warm, and free");
+        *ret_root = ctl_envelope("FleetCost", NULL);
+        gtm_json_add(*ret_root, "item", offline_item(prices, o));
     }
-    for (size_t r = 0; r < o->mix.count; r++)
-        o->mix.sites[r].warm = POLICY_MIX_DEMAND_MAX;
-    if (o->mix.hot_share < POLICY_MIX_WHOLE)
-        ctl_hint("the room beyond hot_share is taken to be warm, and free");
-    solve(o);
-    *ret_root = ctl_envelope("FleetCost", NULL);
-    gtm_json_add(*ret_root, "item", offline_item(prices, o));
-    return CTL_OK;
+    gtm_free(o);
+    policy_study_free(study);
+    policy_load_free(load);
+    return rc;
 }
 
 static int from_files(const struct ctl *ctl, struct gtm_json **ret_root)
@@ -125,15 +72,13 @@ static int from_files(const struct ctl *ctl, struct gtm_json **ret_root)
     struct gtm_intent *intent = ctl_read_intent(ctl->file);
     int fleet = intent != NULL ? gtm_intent_find(intent, GTM_REF_FLEET, ctl->argv[0]) : -1;
     struct policy_prices *prices = fleet >= 0 ? policy_prices_new(intent, (size_t)fleet) : NULL;
-    struct offline *o = prices != NULL ? gtm_calloc(1, sizeof(*o)) : NULL;
-    int rc = o != NULL ? work_out(ctl, prices, o, ret_root) : CTL_FAILED;
+    int rc = prices != NULL ? work_out(ctl, prices, ret_root) : CTL_FAILED;
     if (intent != NULL && fleet < 0) {
         ctl_error("there is no fleet '%s'", ctl->argv[0]);
         rc = CTL_NOT_FOUND;
-    } else if (intent != NULL && o == NULL) {
+    } else if (intent != NULL && prices == NULL) {
         ctl_error("out of memory");
     }
-    gtm_free(o);
     policy_prices_free(prices);
     gtm_intent_unref(intent);
     return rc;
@@ -258,6 +203,12 @@ static void show_mix(const struct ctl *ctl, struct gtm_buf *out, const struct gt
     if (gtm_json_num(cheapest, "transfer_per_month", 0) > 0)
         ctl_line(out, 2, "Of it, transfer while regions are lost: %s.",
                  money(cheapest, "transfer_per_month", text));
+    if (gtm_json_str(mix, "peak_at", NULL) != NULL)
+        ctl_line(out, 2,
+                 "That is the busiest time of all regions together, %s, held for a month. A region "
+                 "may need more at its own peak.",
+                 gtm_json_str(mix, "peak_at", ""));
+    ctl_add_series(out, gtm_json_get(mix, "series"), currency);
     const struct gtm_json *at = gtm_json_first(gtm_json_get(mix, "proposals"));
     for (; at != NULL; at = gtm_json_next(at))
         ctl_line(out, 2, "Proposal for %s.", gtm_json_str(at, "text", ""));

@@ -173,6 +173,7 @@ static const struct ctl_command rows[] = {
     {"fleet", "mix", "[FLEET]", 0, 1, OUT | CTL_OPT_EXIT_CODE | CTL_OPT_FILE | CTL_OPT_LOAD,
      "what fleets cost; the cheapest mix of one",
      "  What runs against the plan, by the month. With --file and --load it needs no gtmd.\n"
+     "  For a series it also says what a month of that load costs.\n"
      "  -o wide adds the cheapest plan; --exit-code: 9 when no plan keeps every rule. Example:\n"
      "    gtmctl fleet mix www --file cluster.yaml --load load.csv\n",
      ctl_fleet_mix},

@@ -3,6 +3,7 @@
  * The item of policies/promise.h, for people. See capacity_show.h.
  */
 #include "gtm/ctl/capacity_show.h"
+#include "gtm/ctl/mix_file.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -132,6 +133,7 @@ static void add_service(const struct ctl *ctl, struct gtm_buf *out, const struct
         ctl_line(out, 0, "All figures are for the busiest time, %s.", peak);
     gtm_buf_addc(out, '\n');
     add_promises(ctl, out, service);
+    ctl_add_series(out, gtm_json_get(service, "series"), gtm_json_str(service, "currency", ""));
     for (const struct gtm_json *p = first; p != NULL; p = gtm_json_next(p)) {
         const char *command = gtm_json_str(p, "command", NULL);
         gtm_buf_addc(out, '\n');

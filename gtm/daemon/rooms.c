@@ -51,6 +51,7 @@ int gtmd__start_rooms(struct gtmd *d)
                                                                .store = d->store,
                                                                .state = d->state,
                                                                .users = d->users,
+                                                               .signals = &d->signals,
                                                                .in_cluster = d->cluster != NULL,
                                                                .begun = gtmd_begun,
                                                                .ctx = d});

@@ -55,8 +55,9 @@ static void list_floors(const struct gtm_wishes *w, struct outcome *o)
             now->needed > gtm_max(now->total, gtm_max(gtm_max(now->spare, now->buffer), w->least))
                 ? now->needed
                 : now->survive,
-            "its part when %s is lost",
-            now->for_loss < 0 ? "another region" : region_name(w, now->for_loss));
+            "its part when %s is lost%s",
+            now->for_loss < 0 ? "another region" : region_name(w, now->for_loss),
+            w->site->fleet->room->intent->capacity.margin > 0 ? ", with capacity.margin" : "");
     for (const struct gtm_json *r = gtm_json_first(w->reasons); r; r = gtm_json_next(r))
         gtm_json_append(o->reasons, gtm_json_copy(r));
     if (w->peak.total > now->total || w->peak.hot > now->hot)

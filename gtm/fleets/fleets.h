@@ -58,6 +58,7 @@ struct gtm_start_times {
 struct gtm_fleet_reading {
     enum gtm_fleet_mode mode;
     bool serves;   /* the site; false: its region is lost or drained */
+    bool loss;     /* some region of its service is */
     double demand; /* of its own users */
     double load;   /* that it serves now */
     enum policy_demand_is demand_is;
@@ -68,6 +69,7 @@ struct gtm_fleet_reading {
     char ceiling_is[GTM_ACT_NAME_BYTES]; /* "HPA maximum" */
     bool learned;                        /* per_replica comes from load reports */
     double configured, seen_up_to;       /* then as in struct policy_figures */
+    double measured;                     /* on the leader: that size, if floors go by it */
     char autoscaler[GTM_ACT_NAME_BYTES]; /* who owns the count; "" = nobody */
     bool orders_fail;                    /* refused, hindered or late: burst counts as 0 */
     /* As the leader decided; in advice, what it would set. */

@@ -43,6 +43,7 @@ struct fleets__memory {
     bool begun;
     struct policy_descent descent;
     struct policy_size size;
+    double measured;        /* as in struct gtm_fleet_reading */
     int64_t started;        /* the operator's `start` since which that is watched */
     double usual;           /* demand before an event; negative: none is on */
     double calm_latency_ms; /* a slow mean; 0: none yet */

@@ -136,7 +136,10 @@ static int work_out(struct fleets__job *job, struct part *part)
         late |= w && w->late;
     }
     int rc = late ? work_out_for(job, part, true) : GTM_OK;
-    return rc ? rc : work_out_for(job, part, false);
+    rc = rc ? rc : work_out_for(job, part, false);
+    if (part->fit == POLICY_FITS && policy_service_suspect(part->service) >= 0)
+        part->fit = POLICY_FIT_UNKNOWN;
+    return rc;
 }
 
 static void work(void *arg)

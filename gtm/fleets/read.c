@@ -260,6 +260,7 @@ static void read_figures(const struct fleets__site *site, const struct policy_su
     ret->demand_is = figures->demand_is;
     ret->configured = figures->configured;
     ret->seen_up_to = figures->seen_up_to;
+    ret->measured = site->memory.measured;
     ret->learned = figures->fleet && figures->capacity_from != POLICY_CAPACITY_CONFIGURED;
     /* Not an endpoint's capacity shared out: it would shrink with each replica that is added. */
     if (ret->learned)
@@ -313,9 +314,9 @@ void fleets__read(const struct fleets__site *site, const struct policy_survey *s
                                       .floor_there = fleets__count(seen, "floor"),
                                       .ceiling = fleets__count(seen, "ceiling"),
                                       .orders_fail = orders_fail(site),
-                                      .floor = fleets__floor_now(site, survey, NULL),
                                       .warm_floor = fleets__count(site->share, "warm"),
                                       .needed = fleets__count(site->share, "needed")};
+    ret->floor = fleets__floor_now(site, survey, &ret->loss);
     read_figures(site, survey, ret);
     fleets__drop_absurd(site, ret);
     snprintf(ret->ceiling_is, sizeof(ret->ceiling_is), "%s", gtm_json_str(seen, "ceiling_is", ""));

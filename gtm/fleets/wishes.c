@@ -193,7 +193,7 @@ static void by_last_week(struct gtm_wishes *w)
 /* What is so for all sites of a fleet; "" or NULL: nothing. */
 struct outlook {
     char operation[FLEETS_KEY_BYTES];
-    const char *lost, *reserved, *doubtful, *saturated;
+    const char *lost, *reserved, *doubtful, *saturated, *suspect;
     enum policy_demand_is doubt;
     const char *unwell[GTM_REGIONS_MAX]; /* by region: an endpoint */
     bool paused;
@@ -221,6 +221,8 @@ static void look_out(const struct fleets__fleet *fleet, const struct policy_surv
         enum policy_demand_is is = figures->demand_is;
         if (site->serves && figures->utilisation >= POLICY_SATURATED)
             o->saturated = name;
+        if (site->suspicion != POLICY_PLAUSIBLE)
+            o->suspect = name;
         if (fleets__is_lost(fleet, site))
             o->lost = name;
         else if (fleets__reserved(room, site->region))
@@ -274,6 +276,10 @@ static void hold(struct gtm_wishes *w, const struct gtm_fleet_reading *r, const 
         HOLD(w, "unknown", FLEETS_ABSURD);
     else if (w->runaway)
         HOLD(w, "unknown", FLEETS_RUNAWAY);
+    else if (o->suspect)
+        HOLD(w, "doubt",
+             "the load of %s is implausible, or a signal for it has no value: see gtmctl capacity",
+             o->suspect);
     else if (r->demand < 0)
         HOLD(w, "unknown", "its demand is unknown: no endpoint there reports its load");
     else if (!(r->per_replica > 0) && r->ready < 0)
@@ -316,15 +322,17 @@ static void remember(struct fleets__site *site, const struct gtm_fleet_reading *
 static void begin(struct gtm_wishes *w, struct fleets__site *site, struct gtm_fleet_reading *r)
 {
     bool learned = r->learned && r->per_replica > 0;
+    bool smaller = learned && r->per_replica < r->configured;
     remember(site, r);
     if (learned)
         r->per_replica = policy_size_step(&site->memory.size, r->per_replica, r->ready,
                                           fleets__mono_ms(site->fleet->room));
     bool runaway = learned && r->per_replica < 0;
     /* What a replica uses when idle makes it look small at a low load. That orders nothing. */
-    bool disputed = learned && r->configured > 0 && (runaway || r->seen_up_to < RAISES_FROM);
+    bool disputed = smaller && (runaway || r->seen_up_to < RAISES_FROM);
     if (disputed)
         r->per_replica = r->configured;
+    site->memory.measured = learned && !disputed ? r->per_replica : -1;
     fleets__drop_absurd(site, r);
     *w = (struct gtm_wishes){.site = site,
                              .reasons = gtm_json_array(),

@@ -228,6 +228,7 @@ static void by_scaling(struct asking *a, struct memory *m)
     struct policy_scaling_input input = {.now_ms = a->now_ms,
                                          .current = r->wanted >= 0 ? r->wanted : r->ready,
                                          .ready = r->ready,
+                                         .loss = r->loss,
                                          .metric = metric,
                                          .ctx = a,
                                          .hold = a->held ? "a symptom holds it" : NULL};

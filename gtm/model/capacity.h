@@ -10,6 +10,33 @@
 /* + REGION → {"until": UNIX_MS, "by": …}: until then, all room for the region's loss is to run. */
 #define GTM_RESERVE_PREFIX "capacity/reserve/"
 
+/* What a signal can say of a pool in a region. The last two are the first two in other units. */
+enum gtm_figure {
+    GTM_FIGURE_REQUESTS_PER_S = 0,
+    GTM_FIGURE_UTILISATION,
+    GTM_FIGURE_CAPACITY,
+    GTM_FIGURE_REPLICAS,
+    GTM_FIGURES,
+    GTM_FIGURE_REQUESTS_PER_MINUTE = GTM_FIGURES,
+    GTM_FIGURE_UTILISATION_PERCENT,
+    GTM_FIGURE_KEYS
+};
+
+/* An entry of capacity.load. One with a region replaces the pool's general one there. */
+struct gtm_load_source {
+    unsigned pool, region, signal[GTM_FIGURE_KEYS];
+    bool has_region, has_signal[GTM_FIGURE_KEYS];
+    bool per_replica, verified;
+    struct gtm_srcpos pos;
+};
+
+/* Would one number for all regions be a mistake? Only the size of things may be alike everywhere.
+ */
+static inline bool gtm_figure_needs_region(const struct gtm_load_source *source, int key)
+{
+    return !source->has_region && !(key == GTM_FIGURE_CAPACITY && source->per_replica);
+}
+
 /* Must the loss of any one region fit? */
 static inline bool gtm_intent_survives(const struct gtm_intent *intent)
 {

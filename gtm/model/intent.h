@@ -481,12 +481,13 @@ struct gtm_canary {
 enum gtm_survive { GTM_SURVIVE_ANY_REGION = 0, GTM_SURVIVE_NONE };
 struct gtm_capacity_conf {
     enum gtm_survive survive;
-    double buffer, hot_share;
+    double buffer, hot_share, margin;
     uint64_t warm_ms, burst_ms;
     bool has_budget;
     double budget_per_month;
     unsigned *shed; /* policies, the least important first */
-    size_t shed_count;
+    struct gtm_load_source *load;
+    size_t shed_count, load_count;
     struct gtm_srcpos pos;
 };
 

@@ -94,9 +94,7 @@ static int64_t enough_units(const struct model *m, size_t r)
 {
     const struct policy_mix *mix = m->mix;
     struct policy_mix_sums from;
-    int64_t peak = 0, largest = 0;
-    for (size_t q = 0; q < mix->count && mix->survive > 0; q++)
-        peak = mix->sites[q].demand > peak ? mix->sites[q].demand : peak;
+    int64_t peak = policy_mix_most_room(mix), largest = 0;
     for (size_t t = 0; t < mix->sites[r].count; t++)
         if (mix->sites[r].offers[t].units > largest)
             largest = mix->sites[r].offers[t].units;

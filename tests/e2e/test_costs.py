@@ -77,6 +77,41 @@ def test_a_mix_from_files_and_its_ways_out(files):
     assert f"{EU}: a quota of 48 on-demand vCPUs instead of 20" in ctl(*ask, code=9)
 
 
+def both_answers(files):
+    """The mix, the service of `capacity promise`, and its promise in force."""
+    given = ("-f", str(files / "cluster.yaml"), "--load", str(files / "load.csv"), "-o", "json")
+    mix, promise = (json.loads(gtmctl.run(*ask, *given).out)["item"] for ask in (("fleet", "mix", "www"), ("capacity", "promise")))
+    return mix["mix"], promise["services"][0], next(p for p in promise["services"][0]["promises"] if p["in_force"])
+
+
+@pytest.mark.parametrize("capacity, left", [({}, 3), ({"margin": "40%"}, 5), ({"survive": "none"}, 2.6)])
+def test_a_promise_costs_what_its_mix_costs(files, capacity, left):
+    (files / "cluster.yaml").write_text(intent(capacity=capacity, mix={"spot_max": 0.4, "owned": {US: {"a.large": 2}}}))
+    mix, _, promise = both_answers(files)
+    units = [r["units"] for r in mix["cheapest"]["regions"]]
+    assert mix["cheapest"]["by"] == "solver" and left <= (sum(units) - max(units)) / DEMAND < left * 1.1
+    assert promise["per_month"] == pytest.approx(mix["cheapest"]["per_month"], rel=0.01)
+
+
+def test_a_month_of_a_series(files):
+    rows = (f"2026-03-02 {h:02}:{m}0,{r},{DEMAND * (4 if h < 6 and m else 1)}\n" for h in range(24) for m in (0, 3) for r in REGIONS)
+    (files / "load.csv").write_text("time,region,rps\n" + "".join(rows))
+    mix, service, _ = both_answers(files)
+    assert mix["series"] == {"per_month": pytest.approx(mix["cheapest"]["per_month"] * 7 / 16, rel=0.06), "hours": 24, "step_hours": 1}
+    assert service["series"] == pytest.approx(mix["series"], rel=0.02)
+    (files / "cluster.yaml").write_text(intent(mix=None))
+    _, service, _ = both_answers(files)
+    assert service["series"]["per_month"] == pytest.approx((323 + 3 * 81) / 4 * 73) and "fleet mix is left out" in service["text"]
+
+
+def test_prices_from_files_follow_the_utilisation(files):
+    (files / "cluster.yaml").write_text(intent(mix=None).replace("addresses:", "capacity: {requests_per_s: 4000}, addresses:"))
+    (files / "load.csv").write_text("region,rps,utilisation\n" + "".join(f"{r},1800,0.9\n" for r in REGIONS))
+    mix, _, promise = both_answers(files)
+    assert promise["hot"] == 162  # at 50 a replica, not 100
+    assert sum(UNITS[p["type"]] * p["on_demand"] for r in mix["cheapest"]["regions"] for p in r["pools"]) >= 16200
+
+
 def test_the_solver_refuses_what_is_no_problem():
     for text, why in ((b"", b"the problem"), (b'{"format": 2}', b"one version"), (b" " * (5 << 20), b"octets")):
         ran = subprocess.run([SOLVER], input=text, capture_output=True, timeout=30, check=False)
@@ -163,6 +198,23 @@ def test_a_mix_from_advice_to_orders():
         w.webs[EU].set("stopped")
         w.wait("waits")
         assert w.mix("in_force") and w.mix("changed_at") == changed
+
+
+@long
+def test_the_mix_follows_the_measured_size_and_the_promise_follows_the_mix():
+    with fleet(types=FLEET["types"][:2]) as w:
+        first = w.wait("in_force")
+        w.until(lambda: w.node.get("/capacity/promise").item["services"][0]["promises"][3]["per_month"], pytest.approx(first["per_month"], abs=1))
+        w.report(rps=DEMAND / 2, load=0.895)  # 20 instances carry 50 each
+        plan = w.wait("in_force", lambda now: now["regions"][0]["units"] == 50 * sum(p["on_demand"] + p["spot"] for p in now["regions"][0]["pools"]))
+        assert plan["per_month"] == pytest.approx(first["per_month"], rel=0.06)
+
+
+@long
+def test_a_mix_that_nobody_orders_is_not_priced_as_running():
+    with fleet(mix=None, types=[{"name": "b.small", "units": 100}, {"name": "a.large", "units": 400}]) as w:
+        w.wait("in_force")
+        w.until(lambda: [r["replica_per_hour"] for r in w.cost()["regions"]], [0.11] * 3)
 
 
 @pytest.fixture(name="solver")

@@ -112,6 +112,8 @@ static void parse_root(struct gtm_parse *p, struct gtm_intent *intent,
         gtm_check_policies(p, intent);
     if (!p->nomem)
         gtm_check_placement(p, intent, root);
+    if (!p->nomem)
+        gtm_check_load_sources(p, intent);
     gtm_check_plans_values(p, root);
     gtm_check_drills(p, root);
     if (!p->nomem && !gtm_intent_list_inactive(intent))

@@ -68,6 +68,7 @@ void gtm_drop_final_dot(char *name);
 void gtm_intent_resolve_paths(struct gtm_parse *p, struct gtm_intent *intent);
 void gtm_check_intent(struct gtm_parse *p, struct gtm_intent *intent);
 void gtm_check_policies(struct gtm_parse *p, struct gtm_intent *intent);
+void gtm_check_load_sources(struct gtm_parse *p, const struct gtm_intent *intent);
 void gtm_check_graph(struct gtm_parse *p, const struct gtm_intent *intent);
 void gtm_check_aliases(struct gtm_parse *p, const struct gtm_intent *intent);
 /* The failover.pairs of groups: a table cannot store a list of lists. */

@@ -255,6 +255,84 @@ static void the_lower_quartile_counts_until_it_is_resized(void **state)
     assert_true(policy_learn(&l, -1, -1, now_ms + 2 * UINT64_C(86400000), &seen) < 0);
 }
 
+static void put_fleet(int site, double replicas, double size, float requests, float utilisation)
+{
+    w.memory[site].has_supply = true;
+    w.memory[site].supply =
+        (struct policy_supply){.per_replica = size, .replicas = {replicas, -1, -1}};
+    w.memory[site].report = (struct policy_report){1, requests, utilisation, -1};
+}
+
+/* With reports that stay as they were put. */
+static void stay(unsigned seconds)
+{
+    while (seconds--) {
+        for (int i = 0; i < 3; i++)
+            w.sites[i].capacity[POLICY_HOT] = -1;
+        policy_demand_step(&w.service, w.figures, w.memory, &w.split, ++w.second * UINT64_C(1000));
+    }
+}
+
+static void implausible_figures_are_questioned(void **state)
+{
+    static const struct {
+        float replicas, size, requests, utilisation, others; /* those: requests of 10, half full */
+        bool per_replica;
+        enum policy_suspicion is;
+    } cases[] = {
+        {100, -1, 50, 0.5F, 50, false, POLICY_SUSPECT_SIZE},
+        {20, -1, 10, 0.1F, 50, false, POLICY_SUSPECT_SIZE},
+        {100, -1, 50, 0.5F, 50, true, POLICY_PLAUSIBLE},
+        {100, -1, 5000, 0.5F, 500, false, POLICY_PLAUSIBLE},
+        {10, -1, 200, 0.5F, 500, false, POLICY_PLAUSIBLE}, /* slower machines */
+        {10, 100, 2, 0.06F, 500, false, POLICY_PLAUSIBLE}, /* a region at night */
+        {10, 100, 50, -1, 50, false, POLICY_SUSPECT_ONE_REPLICA},
+        {10, 100, 500, 50, 500, false, POLICY_SUSPECT_PERCENT},
+        {10, 100, 500, -1, 50, true, POLICY_SUSPECT_TOO_HIGH},
+        {10, 100, 1e9F, -1, 500, false, POLICY_SUSPECT_TOO_HIGH},
+    };
+    for (size_t c = 0; c < sizeof(cases) / sizeof(cases[0]); c++) {
+        calm(state);
+        for (int i = 0; i < 3; i++) {
+            put_fleet(i, 10, cases[c].size, cases[c].others, 0.5F);
+            w.memory[i].source.per_replica = cases[c].per_replica;
+        }
+        put_fleet(0, cases[c].replicas, cases[c].size, cases[c].requests, cases[c].utilisation);
+        stay(1);
+        if (w.sites[0].suspicion != cases[c].is)
+            fail_msg("case %zu: %d", c, w.sites[0].suspicion);
+        w.memory[0].source.verified = true;
+        stay(1);
+        assert_int_equal(w.sites[0].suspicion, POLICY_PLAUSIBLE);
+    }
+}
+
+static void a_figure_that_lags_behind_the_count_changes_no_total(void **state)
+{
+    w.memory[0].source.per_replica = true;
+    w.memory[1].source.named[GTM_FIGURE_UTILISATION] = true;
+    w.memory[2].source.named[GTM_FIGURE_CAPACITY] = true;
+    for (int s = -10; s < 200; s++) {
+        double replicas = s < 0 ? 10 : 20, seen = 10 + fmin(fmax(s, 0), 60) / 6;
+        put_fleet(0, replicas, 100, (float)(800 / seen), -1);
+        put_fleet(1, replicas, 100, -1, -1);
+        put_fleet(2, replicas, -1, 800, -1);
+        w.memory[1].source.value[GTM_FIGURE_UTILISATION] = 8 / seen;
+        w.memory[2].source.value[GTM_FIGURE_CAPACITY] = 100 * seen;
+        stay(1);
+        assert_near(w.figures[0].load, 800, 0.1);
+        assert_near(w.figures[1].load, 800, 0.1);
+        assert_near(w.figures[2].per_unit, 100, 0.1);
+    }
+    w.sites[0].serving = 2; /* two load balancers, each with a report of 60 */
+    put_fleet(0, 20, 100, 120, -1);
+    stay(1);
+    assert_near(w.figures[0].load, 1200, 0.1);
+    put_fleet(0, 20, 100, 600, -1); /* a surge counts up to twice the size */
+    stay(1);
+    assert_near(w.figures[0].load, 4000, 0.1);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -269,6 +347,8 @@ int main(void)
         cmocka_unit_test_setup(zero_everywhere_at_once_is_not_believed, calm),
         cmocka_unit_test_setup(what_no_server_can_do_is_not_believed, calm),
         cmocka_unit_test(the_users_of_a_region_that_flaps_are_counted_once),
+        cmocka_unit_test(implausible_figures_are_questioned),
+        cmocka_unit_test_setup(a_figure_that_lags_behind_the_count_changes_no_total, calm),
         cmocka_unit_test(the_lower_quartile_counts_until_it_is_resized),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -197,6 +197,48 @@ static void capacity_says_where_it_comes_from(void **state)
     is_null(FIRST "/requests/unreached");
 }
 
+static void a_loss_must_leave_the_margin_free(void **state)
+{
+    struct loss_world world = {.endpoint = LOSS_WORLD_1000,
+                               .more = "capacity: {survive: any_region, margin: 40%}"};
+    begin(world, "region,rps\nus,340\neu,340\nap,340\n");
+    table();
+    has("/text", "Yes");
+    near(US_LOST "/rooms/hot/utilisation", 0.6);
+    begin(world, "region,rps\nus,500\neu,500\nap,500\n");
+    simulate("us", NULL);
+    has("/fit", "short");
+    has(FIRST "/text", "at 75 %, which leaves less than capacity.margin");
+    table();
+    has("/text", "would be at 75 %, and capacity.margin allows 60 %");
+    near(US_LOST "/rooms/hot/missing", 300);
+    struct policy_site *sites = go_live();
+    sites[0].serves = false; /* a real loss may use the margin */
+    table();
+    assert_int_equal(live->present->fit[POLICY_HOT], POLICY_FITS);
+    for (int i = 0; i < 3; i++)
+        sites[i].serves = sites[i].grows = true;
+    table();
+    has("/text", "Yes");
+}
+
+static void no_yes_against_the_utilisation(void **state)
+{
+    begin(SIZED, "region,rps,load,capacity\nus,450,.9,1000\neu,450,.9,1000\nap,450,.9,1000\n");
+    table();
+    has("/text", "given as 1000 requests a second, but by its utilisation it is full at 500");
+    has("/fit", "unknown");
+    begin(SIZED, "region,rps,load\nus,650,.7\neu,650,.7\nap,650,.7\n");
+    table();
+    has("/fit", "unknown");
+    begin(SIZED, "time,rps,load\n2026-03-02 10:00,1350,.9\n");
+    simulate("us", NULL);
+    has("/fit", "unknown");
+    begin(SIZED, "region,rps,load\nus,550,.6\neu,550,.6\nap,550,.6\n");
+    table();
+    has("/fit", "fits");
+}
+
 static void each_loss_has_its_own_peak(void **state)
 {
     /* Sampled some seconds apart; in the second hour ap has shrunk. */
@@ -395,6 +437,8 @@ int main(void)
         cmocka_unit_test(an_intent_alone_says_how_full_is_too_full),
         cmocka_unit_test(a_region_without_a_row_is_not_idle),
         cmocka_unit_test(capacity_says_where_it_comes_from),
+        cmocka_unit_test(a_loss_must_leave_the_margin_free),
+        cmocka_unit_test(no_yes_against_the_utilisation),
         cmocka_unit_test(each_loss_has_its_own_peak),
         cmocka_unit_test(the_peak_is_that_of_trying_every_moment),
         cmocka_unit_test(the_worst_service_is_never_left_out),

@@ -1,0 +1,126 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * The entries of capacity.load by site, and their signals. Each node reads them by itself, so that
+ * it can split users without etcd. See capacity_int.h.
+ */
+#include "gtm/base/num.h"
+#include "gtm/capacity/capacity_int.h"
+#include "gtm/model/fleet.h"
+
+#include <math.h>
+#include <string.h>
+
+#define FIGURE_MAX 1e12
+
+static double smallest_type(const struct gtm_intent *intent, size_t pool)
+{
+    double size = -1;
+    for (size_t f = 0; f < intent->fleets_count; f++)
+        for (size_t t = 0; intent->fleets[f].pool == pool && t < intent->fleets[f].types_count; t++)
+            if (size < 0 || intent->fleets[f].types[t].units < size)
+                size = intent->fleets[f].types[t].units;
+    return size;
+}
+
+static void begin_site(struct gtm__world *w, size_t i)
+{
+    const struct gtm_load_source *conf = w->sources[i].conf;
+    struct policy_source *to = &w->memory[i].source;
+    int64_t late_ms = 0;
+    *to = (struct policy_source){.per_replica = conf->per_replica, .verified = conf->verified};
+    for (int key = 0; key < GTM_FIGURE_KEYS; key++) {
+        if (!conf->has_signal[key])
+            continue;
+        const struct gtm_signal *signal = &w->survey->intent->signals[conf->signal[key]];
+        late_ms = gtm_max(late_ms, signal->interval_ms + signal->max_age_ms);
+        to->named[key % GTM_FIGURES] = true;
+        to->value[key % GTM_FIGURES] = -1;
+        to->fault = POLICY_SUSPECT_NO_SIGNAL;
+    }
+    to->late_ms = (uint64_t)late_ms;
+    w->survey->figures[i].lag_ms += to->late_ms;
+}
+
+void gtm__sources_find(struct gtm__world *w)
+{
+    const struct policy_services *all = w->survey->all;
+    for (size_t n = 0; n < all->intent->capacity.load_count; n++) {
+        const struct gtm_load_source *conf = &all->intent->capacity.load[n];
+        if (all->of_pool[conf->pool] < 0)
+            continue;
+        const struct policy_service *s = &all->services[all->of_pool[conf->pool]];
+        struct gtm__source *sources = w->sources + (s->sites - all->sites);
+        struct gtm__source source = {conf, smallest_type(all->intent, conf->pool)};
+        size_t end = policy_sites_from(s, conf->pool + 1, 0);
+        for (size_t i = policy_sites_from(s, conf->pool, 0); i < end; i++)
+            if (conf->has_region ? s->sites[i].region == conf->region : !sources[i].conf)
+                sources[i] = source;
+    }
+    for (size_t i = 0; i < all->sites_count; i++)
+        if (w->sources[i].conf)
+            begin_site(w, i);
+}
+
+/* What tells a signal from another; "" where the key names none. */
+static const char *signal_of(const struct gtm__world *w, size_t site, int key)
+{
+    const struct gtm_load_source *conf = w->sources[site].conf;
+    if (!conf || !conf->has_signal[key])
+        return "";
+    const struct gtm_signal *signal = &w->survey->intent->signals[conf->signal[key]];
+    return signal->query ? signal->query : signal->name;
+}
+
+bool gtm__sources_same(const struct gtm__world *a, size_t a_site, const struct gtm__world *b,
+                       size_t b_site)
+{
+    for (int key = 0; key < GTM_FIGURE_KEYS; key++)
+        if (strcmp(signal_of(a, a_site, key), signal_of(b, b_site, key)) != 0)
+            return false;
+    return a->memory[a_site].source.per_replica == b->memory[b_site].source.per_replica;
+}
+
+static void read_site(const struct gtm_load_source *conf, int region, struct gtm_signals *signals,
+                      struct policy_source *to)
+{
+    static const double units[GTM_FIGURE_KEYS] = {1, 1, 1, 1, 60, 100};
+    enum policy_suspicion was = to->fault;
+    to->fault = POLICY_PLAUSIBLE;
+    for (int key = 0; key < GTM_FIGURE_KEYS; key++) {
+        struct gtm_signal_reading reading;
+        double *value = &to->value[key % GTM_FIGURES];
+        if (!conf->has_signal[key])
+            continue;
+        gtm_signals_read(signals, conf->signal[key], region, false, &reading);
+        if (reading.waiting && was == POLICY_PLAUSIBLE) /* each apply asks all signals again */
+            continue;
+        if (reading.value >= 0 && (reading.regional || !gtm_figure_needs_region(conf, key))) {
+            *value = fmin(reading.value / units[key], FIGURE_MAX);
+            continue;
+        }
+        to->fault = reading.value < 0 ? POLICY_SUSPECT_NO_SIGNAL : POLICY_SUSPECT_NO_REGION;
+        /* The last size stays for the split: Prometheus may be lost together with a region. */
+        if (key != GTM_FIGURE_CAPACITY && key != GTM_FIGURE_REPLICAS)
+            *value = -1;
+    }
+}
+
+void gtm__sources_read(struct gtm__world *w, struct gtm_signals *signals)
+{
+    const struct policy_services *all = w->survey->all;
+    for (size_t i = 0; i < all->sites_count; i++) {
+        struct policy_source *to = &w->memory[i].source;
+        if (w->sources[i].conf && all->sites[i].serves)
+            read_site(w->sources[i].conf, all->sites[i].region, signals, to);
+        else /* a region that is down has no series, and that is no fault of the signal */
+            to->value[GTM_FIGURE_REQUESTS_PER_S] = to->value[GTM_FIGURE_UTILISATION] = -1;
+    }
+}
+
+bool gtm__sources_supply(const struct gtm__world *w, size_t site, struct policy_supply *ret)
+{
+    const struct policy_source *source = &w->memory[site].source;
+    *ret = (struct policy_supply){.per_replica = w->sources[site].type_size,
+                                  .replicas = {source->value[GTM_FIGURE_REPLICAS], -1, -1}};
+    return source->named[GTM_FIGURE_REPLICAS] && ret->replicas[POLICY_HOT] >= 0;
+}
