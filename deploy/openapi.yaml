@@ -897,7 +897,8 @@ paths:
     parameters: [{name: sha256, in: path, required: true, schema: {type: string, pattern: "^[0-9a-f]{64}$"}}]
     get:
       summary: "The text of one chunk"
-      responses: {"200": {description: text, content: {text/plain: {schema: {type: string}}}}, "404": {$ref: "#/components/responses/Problem"}, "422": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
+      description: "A chunk that has a URL with a login needs the role admin."
+      responses: {"200": {description: text, content: {text/plain: {schema: {type: string}}}}, "403": {$ref: "#/components/responses/Problem"}, "404": {$ref: "#/components/responses/Problem"}, "422": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
   /intent/rollback:
     post:
       summary: "Apply an earlier revision again, as a new one"
@@ -2982,7 +2983,7 @@ components:
     Signal:
       type: object
       required: [name, source, region, value, at, why, used, waiting]
-      properties: {name: {type: string}, source: {enum: [prometheus, pushed]}, region: {type: [string, "null"]}, value: {type: [number, "null"]}, at: {type: [string, "null"], format: date-time}, why: {type: [string, "null"], description: it is unknown}, used: {type: boolean, description: by this node}, waiting: {type: boolean, description: for the first answer}}
+      properties: {name: {type: string}, source: {enum: [prometheus, cloudwatch, pushed]}, region: {type: [string, "null"]}, value: {type: [number, "null"]}, at: {type: [string, "null"], format: date-time}, why: {type: [string, "null"], description: it is unknown}, used: {type: boolean, description: by this node}, waiting: {type: boolean, description: for the first answer}}
     SignalPushed:
       type: object
       required: [name, region, value, until, dry_run]

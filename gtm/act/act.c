@@ -48,52 +48,12 @@ void gtm_provider_close(struct gtm_provider *provider)
 
 /* --- texts and codes --- */
 
-static void say(char *out, size_t out_bytes, const char *fmt, va_list args) GTM_PRINTF(3, 0);
-static void say(char *out, size_t out_bytes, const char *fmt, va_list args)
-{
-    char raw[2 * GTM_ACT_TEXT_BYTES];
-    size_t at = 0;
-    vsnprintf(raw, sizeof(raw), fmt, args);
-    for (size_t i = 0, len = strlen(raw); i < len;) {
-        size_t n = gtm_utf8_len(raw + i, len - i);
-        bool plain = n > 0 && !gtm_utf8_steers(gtm_utf8_code(raw + i, n));
-        size_t room = plain ? n : 1;
-        if (at + room >= out_bytes)
-            break;
-        memcpy(out + at, plain ? raw + i : strchr(BLANKS, raw[i]) ? " " : "?", room);
-        at += room;
-        i += n ? n : 1;
-    }
-    out[at] = '\0';
-}
-
 void gtm_act_say(char *out, size_t out_bytes, const char *fmt, ...)
 {
     va_list args;
     va_start(args, fmt);
-    say(out, out_bytes, fmt, args);
+    gtm_utf8_vformat(out, out_bytes, fmt, args);
     va_end(args);
-}
-
-int gtm_act_code_of_status(int status)
-{
-    switch (status) {
-    case 401:
-    case 403:
-        return GTM_EDENIED;
-    case 404:
-        return GTM_ENOTFOUND;
-    case 408:
-    case 504:
-        return GTM_ETIMEOUT;
-    case 409:
-    case 410:
-        return GTM_ECONFLICT;
-    case 429:
-        return GTM_ELIMIT;
-    default:
-        return status / 100 == 2 ? GTM_OK : status >= 500 ? GTM_EIO : GTM_EINVAL;
-    }
 }
 
 void gtm_act_seen_clear(struct gtm_act_seen *seen)
@@ -253,7 +213,8 @@ void gtm_act_fail(struct gtm_act *act, int code, uint64_t retry_ms, const char *
     if (!end(act, code, retry_ms))
         return;
     va_start(args, fmt);
-    say(act->text, sizeof(act->text), fmt, args); /* before stop frees what it may name */
+    gtm_utf8_vformat(act->text, sizeof(act->text), fmt,
+                     args); /* before stop frees what it may name */
     va_end(args);
     if (act->stop)
         act->stop(act);

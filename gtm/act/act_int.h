@@ -70,8 +70,6 @@ void gtm_act_read_secret(struct gtm_act *act, const char *path, gtm_act_secret_f
 void gtm_act_seen_clear(struct gtm_act_seen *seen);
 /* Formats into a field: others' words cannot steer a terminal, and no character is cut in two. */
 void gtm_act_say(char *out, size_t out_bytes, const char *fmt, ...) GTM_PRINTF(3, 4);
-/* The code of struct gtm_act_result for an HTTP status; 0 for 2xx. */
-int gtm_act_code_of_status(int status);
 
 /* One for each kind; the rows of act.c. */
 struct gtm_provider *gtm_aws_open(const struct gtm_provider_opts *opts, struct gtm_error *err);

@@ -216,16 +216,13 @@ static void aws_close(struct gtm_provider *provider)
     gtm_timer_free(aws->pause);
     gtm_json_free(aws->described);
     gtm_map_free(aws->instances, gtm_free);
-    for (size_t i = 0; aws->program && aws->program[i]; i++)
-        gtm_free(aws->program[i]);
+    gtm_aws_free(aws->session);
     for (size_t i = 0; i < aws->types_count; i++)
         gtm_free(aws->types[i].name);
-    void *owned[] = {(void *)aws->program, aws->types, aws->endpoint, aws->keys_file,
-                     aws->profile,         aws->body,  aws->new_mix};
-    for (size_t i = 0; i < sizeof(owned) / sizeof(owned[0]); i++)
-        gtm_free(owned[i]);
+    gtm_free(aws->types);
+    gtm_free(aws->body);
+    gtm_free(aws->new_mix);
     gtm_act_fini(&aws->act);
-    explicit_bzero(&aws->keys, sizeof(aws->keys));
     gtm_free(aws);
 }
 
@@ -233,19 +230,6 @@ static bool copy(char **to, const char *text)
 {
     *to = text ? gtm_strdup(text) : NULL;
     return *to || !text;
-}
-
-static bool copy_node(struct aws *aws, const struct gtm_node_aws *node)
-{
-    bool whole = copy(&aws->endpoint, node->endpoint) && copy(&aws->keys_file, node->file) &&
-                 copy(&aws->profile, node->profile);
-    if (!whole || !node->program)
-        return whole;
-    aws->program = (char **)gtm_calloc(node->args_count + 2, sizeof(*aws->program));
-    whole = aws->program && copy(&aws->program[0], node->program);
-    for (size_t i = 0; whole && i < node->args_count; i++)
-        whole = copy(&aws->program[i + 1], node->args[i]);
-    return whole;
 }
 
 static bool copy_types(struct aws *aws, const struct gtm_fleet *fleet)
@@ -273,7 +257,7 @@ static int find_place(struct aws *aws, const struct gtm_provider_opts *opts, str
             "fleet %s: which region of AWS is %s? Give it a 'cloud' such as aws/us-east-1, "
             "or write provider.in.%s.region",
             act->fleet, act->region, act->region);
-    if (!aws__region_good(region))
+    if (!gtm_aws_region_good(region))
         return gtm_error_set(err, GTM_EINVAL,
                              "fleet %s in %s: '%.60s' is no region of AWS, as us-east-1 is",
                              act->fleet, act->region, region);
@@ -281,11 +265,6 @@ static int find_place(struct aws *aws, const struct gtm_provider_opts *opts, str
         return gtm_error_set(err, GTM_EINVAL,
                              "fleet %s has no group or service in %s: add provider.in.%s.object",
                              act->fleet, act->region, act->region);
-    if (!opts->node->aws.file && !opts->node->aws.program)
-        return gtm_error_set(
-            err, GTM_EINVAL,
-            "fleet %s needs credentials for AWS: add `aws: {credentials: {file: PATH}}` to %s",
-            act->fleet, opts->node->path);
     snprintf(aws->region, sizeof(aws->region), "%s", region);
     return GTM_OK;
 }
@@ -300,11 +279,14 @@ static int set_up(struct aws *aws, const struct gtm_provider_opts *opts, struct 
     aws->pause = gtm_timer_new(opts->loop, aws__on_pause, aws);
     aws->instances = gtm_map_new();
     aws->http = gtm_http_new(
-        &(struct gtm_http_opts){.loop = opts->loop, .connect_ms = 3000, .http1_only = true}, err);
-    if (!aws->pause || !aws->instances || !aws->http || !copy_node(aws, &opts->node->aws) ||
+        &(struct gtm_http_opts){
+            .loop = opts->loop, .connect_ms = 3000, .http1_only = true, .proxy = true},
+        err);
+    aws->session = gtm_aws_new(opts->loop, opts->clock, aws->region);
+    if (!aws->pause || !aws->instances || !aws->http || !aws->session ||
         !copy_types(aws, &opts->intent->fleets[opts->fleet]))
         return gtm_error_set(err, GTM_ENOMEM, "out of memory");
-    return GTM_OK;
+    return gtm_aws_configure(aws->session, opts->node, err);
 }
 
 struct gtm_provider *gtm_aws_open(const struct gtm_provider_opts *opts, struct gtm_error *err)

@@ -1,13 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Credentials, and one signed request at a time. See aws_int.h. Every request is a POST with its
+ * One signed request at a time. See aws_int.h. Every request is a POST with its
  * parameters in the body, and may be repeated. What is throttled or busy is tried three times more,
  * with jitter, as AWS's own clients do; after that the caller decides.
  */
 #include "gtm/act/aws_int.h"
-#include "gtm/base/child.h"
 #include "gtm/base/http.h"
-#include "gtm/base/log.h"
 #include "gtm/base/loop.h"
 #include "gtm/base/mem.h"
 
@@ -25,9 +23,6 @@
 #define ASK_MS          10000
 #define INFORM_MS       4000
 #define INFORM_UNTIL_MS 20000 /* into a call */
-#define PROGRAM_MS      10000
-#define KEYS_KEPT_MS    900000 /* of a program, at most */
-#define KEYS_EARLY_MS   300000 /* before they end it is asked again */
 
 static const struct {
     const char *name, *right; /* in addresses and signatures; in policies */
@@ -58,97 +53,30 @@ void aws__stop(struct gtm_act *act)
 {
     struct aws *aws = (struct aws *)act;
     gtm_http_cancel(aws->request);
-    gtm_child_cancel(aws->child);
+    gtm_aws_cancel(aws->session, &aws->waiter);
     if (aws->pause)
         gtm_timer_stop(aws->pause);
     aws->request = NULL;
-    aws->child = NULL;
     aws->step = NULL;
     aws->waiting = false;
 }
 
 /* --- credentials --- */
 
-static bool keys_hold(const struct aws *aws)
-{
-    return aws->keys.id[0] &&
-           (!aws->keys.ends_wall_ms || aws->keys.ends_wall_ms > gtm_wall_ms(aws->act.clock));
-}
-
-static void take_keys(struct aws *aws, const char *text, const char *from)
-{
-    struct gtm_error err = {0};
-    char ended[GTM_TIME_TEXT_BYTES];
-    aws->waiting = false;
-    aws->keys_fresh_until_ms = 0;
-    int rc = aws__keys_parse(text, aws->profile ? aws->profile : "default", &aws->keys, &err);
-    int64_t left_ms = aws->keys.ends_wall_ms - gtm_wall_ms(aws->act.clock) - KEYS_EARLY_MS;
-    if (rc != GTM_OK)
-        gtm_act_fail(&aws->act, rc == GTM_ENOMEM ? rc : GTM_EDENIED, 0, "the credentials of %s: %s",
-                     from, err.text);
-    else if (!keys_hold(aws))
-        gtm_act_fail(&aws->act, GTM_EDENIED, 0, "the credentials of %s ended at %s: renew them",
-                     from, gtm_time_format(aws->keys.ends_wall_ms, ended));
-    else if (!aws->keys.ends_wall_ms || left_ms > KEYS_KEPT_MS)
-        aws->keys_fresh_until_ms = aws->began_ms + KEYS_KEPT_MS;
-    else if (left_ms > 0)
-        aws->keys_fresh_until_ms = aws->began_ms + (uint64_t)left_ms;
-    aws__go_on(aws);
-}
-
-static void on_file(struct gtm_act *act, const char *text)
-{
-    struct aws *aws = (struct aws *)act;
-    take_keys(aws, text, aws->keys_file);
-}
-
-static void on_program(void *arg, const struct gtm_child_result *result)
+static void on_keys(void *arg, const struct gtm_error *err)
 {
     struct aws *aws = arg;
-    aws->child = NULL;
     aws->waiting = false;
-    if (result->status == 0 && result->out[strspn(result->out, " \t\r\n")] == '{') {
-        take_keys(aws, result->out, aws->program[0]);
-        return;
-    }
-    const char *why = result->status ? result->text : "it has printed no JSON";
-    if (keys_hold(aws)) /* what hands them out may have gone with the lost region */
-        gtm_log(GTM_LOG_WARN, "act",
-                "aws.credentials.program has failed; the last credentials are used",
-                gtm_kv_str("error", why));
-    else
-        gtm_act_fail(&aws->act, result->code == GTM_ETIMEOUT ? GTM_ETIMEOUT : GTM_EDENIED, 0,
-                     "aws.credentials.program: %s", why);
+    if (err)
+        gtm_act_fail(&aws->act, err->code, 0, "%s", err->text);
     aws__go_on(aws);
-}
-
-static void run_program(struct aws *aws)
-{
-    char region[64], profile[160];
-    snprintf(region, sizeof(region), "AWS_REGION=%s", aws->region);
-    snprintf(profile, sizeof(profile), "AWS_PROFILE=%s", aws->profile ? aws->profile : "");
-    struct gtm_child_ask ask = {.path = aws->program[0],
-                                .argv = (const char *const *)aws->program,
-                                .env =
-                                    (const char *[]){region, aws->profile ? profile : NULL, NULL},
-                                .timeout_ms = PROGRAM_MS,
-                                .done = on_program,
-                                .arg = aws};
-    int rc = gtm_child_start(aws->act.loop, &ask, &aws->child);
-    if (rc != GTM_OK)
-        gtm_act_fail(&aws->act, rc, 0, "aws.credentials.program cannot be started now: %s",
-                     gtm_err_text(rc));
 }
 
 void aws__step_keys(struct aws *aws)
 {
-    if (!aws->keys_file && aws->began_ms < aws->keys_fresh_until_ms && keys_hold(aws))
-        return;
     aws->waiting = true;
-    if (aws->keys_file)
-        gtm_act_read_secret(&aws->act, aws->keys_file, on_file);
-    else
-        run_program(aws);
+    aws->waiter = (struct gtm_aws_waiter){.done = on_keys, .arg = aws};
+    gtm_aws_wait(aws->session, &aws->waiter);
 }
 
 /* --- the answer --- */
@@ -168,7 +96,7 @@ static void refused(struct aws *aws, const struct aws_fault *fault, uint64_t ret
 {
     aws->waiting = false;
     if (fault->keys)
-        aws->keys_fresh_until_ms = 0;
+        gtm_aws_refused(aws->session);
     if (aws->ask.informs)
         gtm_act_say(aws->untold, sizeof(aws->untold), "%s: %s", aws->ask.action, fault->text);
     if (aws->ask.refused && (aws->ask.informs || !retry_ms))
@@ -183,7 +111,7 @@ static void answered(struct aws *aws, const struct gtm_http_result *result)
     char inside[80];
     bool json = services[aws->ask.service].target != NULL;
     struct gtm_json *doc = json ? gtm_json_parse(result->body, result->body_len, &err)
-                                : aws__xml_parse(result->body, result->body_len, &err);
+                                : gtm_aws_xml_parse(result->body, result->body_len, &err);
     if (!doc && (aws->ask.answered || result->body_len > 0)) {
         struct aws_fault fault = {.code = err.code == GTM_ENOMEM ? GTM_ENOMEM : GTM_EPARSE};
         gtm_act_say(fault.text, sizeof(fault.text), "the answer cannot be read: %s", err.text);
@@ -207,7 +135,7 @@ static void not_answered(struct aws *aws, const struct gtm_http_result *result)
     char right[96];
     snprintf(right, sizeof(right), "%s:%s", services[aws->ask.service].right, aws->ask.action);
     if (result->code == GTM_OK)
-        aws__fault_read(result->status, result->body, result->body_len, right, &fault);
+        gtm_aws_fault_read(result->status, result->body, result->body_len, right, &fault);
     else
         gtm_act_say(fault.text, sizeof(fault.text), "%s", result->err->text);
     if (!fault.again || aws->tries >= RETRIES || result->retry_after_ms > TOLD_PAUSE_MS) {
@@ -235,20 +163,13 @@ static void on_answer(void *arg, const struct gtm_http_result *result)
 static int start(struct aws *aws)
 {
     const char *name = services[aws->ask.service].name, *prefix = services[aws->ask.service].target;
-    char address[AWS_URL_BYTES], target[128], token[AWS_TOKEN_BYTES + 32];
-    const char *headers[4] = {
-        prefix ? "Content-Type: application/x-amz-json-1.1"
-               : "Content-Type: application/x-www-form-urlencoded; charset=utf-8"};
-    size_t count = 1;
+    char target[128];
+    const char *headers[] = {prefix ? "Content-Type: application/x-amz-json-1.1"
+                                    : GTM_AWS_FORM_HEADER,
+                             prefix ? target : NULL, NULL};
     snprintf(target, sizeof(target), "X-Amz-Target: %s.%s", prefix ? prefix : "", aws->ask.action);
-    snprintf(token, sizeof(token), "X-Amz-Security-Token: %s", aws->keys.token);
-    if (prefix)
-        headers[count++] = target;
-    if (aws->keys.token[0])
-        headers[count] = token;
     struct gtm_http_ask ask = {
         .method = "POST",
-        .url = aws->endpoint ? aws->endpoint : aws__address(name, aws->region, address),
         .headers = headers,
         .body = aws->body,
         .body_len = strlen(aws->body),
@@ -256,11 +177,8 @@ static int start(struct aws *aws)
         .body_max = AWS_ANSWER_BYTES,
         .done = on_answer,
         .arg = aws,
-        .sign = &(struct gtm_http_sign){aws->region, name, aws->keys.id, aws->keys.secret},
     };
-    int rc = gtm_http_start(aws->http, &ask, &aws->request);
-    explicit_bzero(token, sizeof(token));
-    return rc;
+    return gtm_aws_start(aws->session, aws->http, name, ask, &aws->request);
 }
 
 static void send_request(struct aws *aws)
@@ -320,15 +238,7 @@ void aws__form_add(struct gtm_buf *form, const char *value, const char *key_fmt,
     va_start(args, key_fmt);
     vsnprintf(key, sizeof(key), key_fmt, args);
     va_end(args);
-    gtm_buf_addf(form, "%s%s=", form->len ? "&" : "", key);
-    for (const char *c = value; *c; c++) {
-        bool plain = (*c >= 'a' && *c <= 'z') || (*c >= 'A' && *c <= 'Z') ||
-                     (*c >= '0' && *c <= '9') || strchr("-_.~", *c);
-        if (plain)
-            gtm_buf_addc(form, *c);
-        else
-            gtm_buf_addf(form, "%%%02X", (unsigned char)*c);
-    }
+    gtm_aws_form_add(form, key, value);
 }
 
 void aws__form_count(struct gtm_buf *form, int64_t value, const char *key)

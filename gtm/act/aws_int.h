@@ -12,6 +12,7 @@
 #define GTM_ACT_AWS_INT_H
 
 #include "gtm/act/aws_read_int.h"
+#include "gtm/aws/aws.h"
 #include "gtm/base/rand.h"
 
 #define AWS_TAG_FLOOR "gtm:own-floor"
@@ -67,7 +68,6 @@ struct aws {
     /* From the configuration. */
     char region[32];
     const char *object, *cluster; /* in the settings; cluster NULL = a group */
-    char *endpoint, *keys_file, *profile, **program;
     struct gtm_fleet_type *types;
     size_t types_count;
 
@@ -84,15 +84,14 @@ struct aws {
     /* aws_ask.c's */
     struct gtm_http *http;
     struct gtm_http_request *request;
-    struct gtm_child *child;
+    struct gtm_aws *session;
+    struct gtm_aws_waiter waiter;
     struct gtm_timer *pause;
     struct gtm_rand rand;
     struct aws_ask ask;
     char *body;
     unsigned tries;
     char untold[GTM_ACT_TEXT_BYTES]; /* what only informs and has failed; begins with its action */
-    struct aws_keys keys;
-    uint64_t keys_fresh_until_ms;
 
     /* What was read; it stays from call to call. */
     struct gtm_json *described; /* the group or service */

@@ -59,6 +59,7 @@ static void send_question(struct gtm_protocol *p)
         .exec_dir = exec->dir,
         .argv = (const char *[]){exec->program, p->call, p->floor >= 0 ? floor : NULL, NULL},
         .env = (const char *[]){fleet, region, object, p->warm >= 0 ? warm : NULL, NULL},
+        .proxy = true,
         .input = p->question,
         .input_len = strlen(p->question),
         .out_max = GTM_PROTOCOL_ANSWER_BYTES,

@@ -146,6 +146,8 @@ static int take_way(struct kube *k, const struct gtm_node_kubernetes *way, const
                                                            .later = true},
                                                    .connections = 1,
                                                    .connect_ms = CONNECT_MS,
+                                                   /* a pod reaches its own cluster directly */
+                                                   .proxy = !k->namespace_file,
                                                    /* a dead connection goes with its request */
                                                    .http1_only = true},
                            err);

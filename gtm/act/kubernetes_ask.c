@@ -107,7 +107,8 @@ static void refused(struct kube *k, const struct gtm_http_result *result,
     const char *message = gtm_json_str(answer, "message", "no word of Kubernetes");
     const char *user = strstr(message, "forbidden: User "); /* before it stands the path again */
     snprintf(text, sizeof(text), "%d %s", result->status, user ? user : message);
-    failed(k, gtm_act_code_of_status(result->status), result->status, result->retry_after_ms, text);
+    failed(k, gtm_http_code_of_status(result->status), result->status, result->retry_after_ms,
+           text);
 }
 
 /* --- one request --- */

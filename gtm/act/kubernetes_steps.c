@@ -108,7 +108,7 @@ static void on_buffer_written(struct kube *k, int status, struct gtm_json *answe
     bool fewer = k->mode == KUBE_ORDER && k->warm < gtm_kube_warm(k->objects.buffer);
     gtm_json_free(answer);
     if (!taken) { /* who is told of room that cannot be had would go on counting on it */
-        k->buffers = gtm_act_code_of_status(status) != GTM_EDENIED;
+        k->buffers = gtm_http_code_of_status(status) != GTM_EDENIED;
         if (!k->buffers)
             memcpy(k->lasting_remark, k->act.seen.remark, sizeof(k->lasting_remark));
         finish(k, GTM_ACT_UNKNOWN);

@@ -31,7 +31,7 @@ static void on_answer(void *arg, const struct gtm_http_result *result)
     struct webhook *hook = arg;
     struct gtm_protocol *p = &hook->protocol;
     char how[GTM_ACT_TEXT_BYTES];
-    int code = gtm_act_code_of_status(result->status);
+    int code = gtm_http_code_of_status(result->status);
     hook->request = NULL;
     if (result->code != GTM_OK) {
         gtm_act_fail(&p->act, result->code == GTM_ELIMIT ? GTM_EPARSE : result->code, 0,
@@ -137,7 +137,9 @@ static bool set_up(struct webhook *hook, struct gtm_error *err)
     hook->protocol.send = send_question;
     act->provider.look_ms = GTM_PROTOCOL_LOOK_MS;
     struct gtm_http_opts http = {
-        .loop = act->loop, .tls = {.ca = gtm_json_str(act->settings, "ca", NULL), .later = true}};
+        .loop = act->loop,
+        .tls = {.ca = gtm_json_str(act->settings, "ca", NULL), .later = true},
+        .proxy = true};
     hook->http = gtm_http_new(&http, err);
     return hook->http != NULL;
 }

@@ -174,8 +174,10 @@ static int start_http(struct alerts__post *post, const struct alerts__line *line
     const struct gtm_receiver *to = line->to;
     struct gtm_error err = {0};
     if (!alerts->http)
-        alerts->http = gtm_http_new(
-            &(struct gtm_http_opts){.loop = alerts->opts.loop, .connect_ms = CONNECT_MS}, &err);
+        alerts->http = gtm_http_new(&(struct gtm_http_opts){.loop = alerts->opts.loop,
+                                                            .connect_ms = CONNECT_MS,
+                                                            .proxy = true},
+                                    &err);
     bool bears = line->secrets.key && to->format != GTM_ALERT_PAGERDUTY;
     char *url = alert_message_url(to, to->webhook_in_file ? line->secrets.webhook : to->webhook);
     char *bearer = bears ? gtm_asprintf("Authorization: Bearer %s", line->secrets.key) : NULL;
@@ -222,6 +224,7 @@ static int start_command(struct alerts__post *post, const struct alerts__line *l
     return gtm_child_start(opts->loop,
                            &(struct gtm_child_ask){.exec_dir = opts->now->node->exec_dir,
                                                    .argv = argv,
+                                                   .proxy = true,
                                                    .input = body,
                                                    .input_len = strlen(body),
                                                    .out_max = 1024,

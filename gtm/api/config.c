@@ -5,6 +5,7 @@
 #include "gtm/api/handlers.h"
 #include "gtm/base/loop_long.h"
 #include "gtm/base/mem.h"
+#include "gtm/base/scrub.h"
 #include "gtm/model/revision/intent_diff.h"
 #include "gtm/model/revision/manifest.h"
 #include "gtm/trial/trial.h"
@@ -40,6 +41,7 @@ static char *config_build(void *arg)
     gtm_json_add_str(item, "path", job->intent->path);
     gtm_json_add_str(item, "sha256", job->intent->sha256);
     gtm_json_add_time(item, "loaded_at", job->loaded_ms);
+    gtm_json_edit(text, gtm_scrub_passwords);
     gtm_json_add(item, "intent", text);
     struct gtm_json *list = gtm_json_add_array(item, "inactive");
     for (size_t i = 0; i < job->intent->inactive_count; i++) {

@@ -101,9 +101,9 @@ void gtm_api_post_signal(struct gtm_api_req *req)
     if (signal < 0)
         gtm_api_problem(req, 404, "notfound",
                         "there is no signal '%.100s'; name it under `signals` first", name);
-    else if (intent->signals[signal].prometheus)
+    else if (gtm_signal_is_polled(&intent->signals[signal]))
         gtm_api_problem(req, 409, "conflict",
-                        "signal '%s' comes from Prometheus; only those without it are pushed",
+                        "signal '%s' comes from Prometheus or CloudWatch, so it cannot be pushed",
                         name);
     else if (!where && gtm_json_type(gtm_json_get(body, "region")) != GTM_JSON_NULL)
         gtm_api_problem(req, 400, "badrequest", "'region' must be a region's name");

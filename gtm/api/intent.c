@@ -5,6 +5,7 @@
  */
 #include "gtm/api/handlers.h"
 #include "gtm/base/mem.h"
+#include "gtm/base/scrub.h"
 #include "gtm/config/config.h"
 #include "gtm/model/revision/claim.h"
 
@@ -223,6 +224,17 @@ struct blob_wait {
     char sha256[GTM_SHA256_HEX_BYTES];
 };
 
+/* A chunk is checked by its hash, so a password in it cannot be hidden. */
+static bool may_read(const struct gtm_api_req *req, const char *chunk, size_t len)
+{
+    if (gtm_api_role(req) >= GTM_API_ADMIN)
+        return true;
+    char *copy = gtm_strndup(chunk, len);
+    bool may = copy && !(gtm_scrub_urls(copy, true) & GTM_SCRUB_LOGIN);
+    gtm_free(copy);
+    return may;
+}
+
 static void on_blob(void *arg, const struct gtm_store_fetched *fetched)
 {
     struct blob_wait *wait = arg;
@@ -232,6 +244,10 @@ static void on_blob(void *arg, const struct gtm_store_fetched *fetched)
                                                               : gtm_err_text(fetched->code));
     else if (fetched->count == 0)
         gtm_api_problem(wait->req, 404, "notfound", "there is no chunk %s", wait->sha256);
+    else if (!may_read(wait->req, fetched->entries[0].value, fetched->entries[0].value_len))
+        gtm_api_problem(wait->req, 403, "denied",
+                        "only an admin may export this file, because a URL in it has a password; "
+                        "`gtmctl config show` prints the configuration without it");
     else
         gtm_api_text(wait->req, 200, "text/plain; charset=utf-8",
                      gtm_strndup(fetched->entries[0].value, fetched->entries[0].value_len));

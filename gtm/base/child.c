@@ -9,8 +9,10 @@
 
 #include "gtm/base/buf.h"
 #include "gtm/base/fs.h"
+#include "gtm/base/http_proxy.h"
 #include "gtm/base/loop.h"
 #include "gtm/base/mem.h"
+#include "gtm/base/scrub.h"
 #include "gtm/base/spawn.h"
 #include "gtm/base/thread.h"
 
@@ -283,6 +285,8 @@ static void answer(struct gtm_child *c)
 {
     struct gtm_error why = {0};
     bool ended = atomic_load(&c->ended);
+    if (ended) /* it may repeat the address of the proxy */
+        gtm_scrub_passwords(c->err);
     judge(c, ended, &why);
     struct gtm_child_result result = {
         .code = why.code,
@@ -317,13 +321,13 @@ static void on_time(void *arg)
     gtm_timer_start(c->timer, GTM_CHILD_GRACE_MS);
 }
 
-/* A copy with `more` (may be NULL) at its end. */
+/* A copy with `more` (may be NULL) at its end, and free places for the proxy's variables. */
 static char **list_copy(const char *const *list, const char *more)
 {
     size_t count = 0;
     while (list && list[count])
         count++;
-    char **copy = (char **)gtm_calloc(count + 2, sizeof(*copy));
+    char **copy = (char **)gtm_calloc(count + 2 + GTM_PROXY_VARIABLES, sizeof(*copy));
     for (size_t i = 0; copy && i < count + (more != NULL); i++)
         if (!(copy[i] = gtm_strdup(i < count ? list[i] : more))) {
             list_free(copy);
@@ -340,6 +344,13 @@ static bool has_path(const char *const *env)
     return false;
 }
 
+static bool add_proxy(char **env)
+{
+    while (*env)
+        env++;
+    return gtm_proxy_environment(env);
+}
+
 static bool copy_ask(struct gtm_child *c, const struct gtm_child_ask *ask)
 {
     c->input_len = ask->input_len;
@@ -351,7 +362,7 @@ static bool copy_ask(struct gtm_child *c, const struct gtm_child_ask *ask)
     c->arg = ask->arg;
     c->argv = list_copy(ask->argv, NULL);
     c->envp = list_copy(ask->env, has_path(ask->env) ? NULL : GTM_SPAWN_PATH);
-    if (!c->argv || !c->envp ||
+    if (!c->argv || !c->envp || (ask->proxy && !add_proxy(c->envp)) ||
         (c->input_len && !(c->input = gtm_memdup(ask->input, c->input_len))))
         return false;
     if (ask->path)

@@ -47,6 +47,7 @@ struct gtm_child_ask {
     const char *const *argv; /* NULL-terminated */
     const char *const *env;  /* "NAME=value", NULL-terminated, or NULL; GTM_SPAWN_PATH is added
                                 unless it has a PATH */
+    bool proxy;              /* also the variables of the outgoing proxy (http_proxy.h) */
     const char *input;       /* for standard input, which is closed after it; need not be read */
     size_t input_len;
     size_t out_max;      /* 0 = 64 KiB */

@@ -8,6 +8,7 @@
 #include "gtm/base/buf.h"
 #include "gtm/base/fs.h"
 #include "gtm/base/mem.h"
+#include "gtm/base/scrub.h"
 #include "gtm/base/utf8.h"
 
 #include <ctype.h>
@@ -59,6 +60,7 @@ void gtm_diags_add(struct gtm_diags *diags, enum gtm_severity severity, const ch
     va_start(args, fmt);
     vsnprintf(text, sizeof(text), fmt, args);
     va_end(args);
+    gtm_scrub_passwords(text);
     struct gtm_diag item = {
         .severity = severity,
         .file = gtm_strdup(file ? file : ""),
@@ -101,6 +103,8 @@ static void source_open(struct source *src, const char *name)
     struct gtm_error ignored = {0};
     if (gtm_fs_read_text(name, SOURCE_MAX_BYTES, &src->data, &src->len, &ignored) != GTM_OK)
         src->data = NULL; /* showing the line is a courtesy; the finding itself is printed anyway */
+    else
+        gtm_scrub_urls(src->data, true);
 }
 
 static const char *source_line(const struct source *src, unsigned line, size_t *ret_len)

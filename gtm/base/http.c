@@ -17,6 +17,7 @@
 #include "gtm/base/loop.h"
 #include "gtm/base/mem.h"
 #include "gtm/base/tls.h"
+#include "gtm/base/url.h"
 
 #include <errno.h>
 #include <string.h>
@@ -51,7 +52,7 @@ struct gtm_http_request {
     struct gtm_buf body;  /* collected */
     struct gtm_buf piece; /* streamed, not handed on yet */
     unsigned reached;     /* times a connection stood */
-    bool once, over, refused, in_callback, cancelled, ready;
+    bool once, proxied, over, refused, in_callback, cancelled, ready;
     char error[CURL_ERROR_SIZE];
     struct gtm_http_request *next, **at, *next_ready;
 };
@@ -62,7 +63,7 @@ struct gtm_http {
     struct http__files *files;    /* the first three; NULL without any */
     struct gtm_tls_expect expect; /* of uri */
     unsigned connections, connect_ms;
-    bool http1_only;
+    bool http1_only, proxy;
     struct pool *pools; /* the first is the current */
     struct gtm_http_request *requests, *ready;
     unsigned count, depth; /* depth: callbacks under way */
@@ -119,42 +120,13 @@ static void sweep(struct gtm_http *http)
     }
 }
 
-/* curl has one code for a handshake that was refused and for one whose connection broke. It names
- * OpenSSL's error in the first case, and the system's error or the early end in the second. */
-static bool handshake_was_cut(const struct gtm_http_request *r)
-{
-    return !strstr(r->error, "SSL routines") || strstr(r->error, "unexpected eof");
-}
-
 static int code_of(const struct gtm_http_request *r, CURLcode code)
 {
     if (r->over)
         return GTM_ELIMIT;
     if (r->body.failed || r->piece.failed)
         return GTM_ENOMEM;
-    switch (code) {
-    case CURLE_OK:
-        return GTM_OK;
-    case CURLE_OPERATION_TIMEDOUT:
-        return GTM_ETIMEOUT;
-    case CURLE_COULDNT_CONNECT:
-    case CURLE_COULDNT_RESOLVE_HOST:
-        return GTM_EUNREACHABLE;
-    case CURLE_OUT_OF_MEMORY:
-        return GTM_ENOMEM;
-    case CURLE_SSL_CONNECT_ERROR:
-        return handshake_was_cut(r) ? GTM_EIO : GTM_EDENIED;
-    case CURLE_PEER_FAILED_VERIFICATION:
-    case CURLE_SSL_CERTPROBLEM:
-    case CURLE_SSL_CACERT_BADFILE:
-    case CURLE_SSL_CIPHER:
-    case CURLE_SSL_ISSUER_ERROR:
-        return GTM_EDENIED;
-    case CURLE_RECV_ERROR: /* TLS 1.3: our certificate is judged after the handshake */
-        return strstr(r->error, "alert") ? GTM_EDENIED : GTM_EIO;
-    default:
-        return GTM_EIO;
-    }
+    return http__code_of(code, r->error);
 }
 
 static void finish(struct gtm_http_request *r, int code, const char *text)
@@ -166,8 +138,13 @@ static void finish(struct gtm_http_request *r, int code, const char *text)
     uint64_t rtt_us = code == GTM_OK ? http__rtt_us(r->easy) : 0;
     curl_easy_getinfo(r->easy, CURLINFO_RESPONSE_CODE, &status);
     take_out(r);
-    if (code != GTM_OK)
-        gtm_error_set(&err, code, "%s", text && *text ? text : gtm_err_text(code));
+    if (r->proxied && http__proxy_refused(r->easy, &err)) {
+        code = err.code;
+        r->reached = 0;
+    } else if (code != GTM_OK) {
+        gtm_error_set(&err, code, "%s%s", r->proxied ? "through the proxy: " : "",
+                      text && *text ? text : gtm_err_text(code));
+    }
     struct gtm_http_result result = {
         .code = code,
         .sent = r->reached > 0 ? GTM_HTTP_SENT : GTM_HTTP_NOT_SENT,
@@ -404,12 +381,15 @@ static bool set_up(struct gtm_http_request *r, const struct gtm_http_ask *ask)
         curl_easy_setopt(easy, CURLOPT_USERAGENT, USER_AGENT) != CURLE_OK || !set_tls(http, easy) ||
         !set_method(r, ask) || !set_headers(r, ask) || (ask->sign && !http__sign(easy, ask->sign)))
         return false;
+    if (http->proxy && !http__proxy_use(easy, ask->url, http->ca != NULL, &r->proxied))
+        return false;
     curl_easy_setopt(easy, CURLOPT_PRIVATE, r);
     curl_easy_setopt(easy, CURLOPT_NOSIGNAL, 1L);
     curl_easy_setopt(easy, CURLOPT_QUICK_EXIT, 1L); /* no waiting for a resolver's thread */
     curl_easy_setopt(easy, CURLOPT_HTTP_VERSION,
                      (long)(http->http1_only ? CURL_HTTP_VERSION_1_1 : CURL_HTTP_VERSION_2TLS));
-    curl_easy_setopt(easy, CURLOPT_CONNECTTIMEOUT_MS, (long)http->connect_ms);
+    curl_easy_setopt(easy, CURLOPT_CONNECTTIMEOUT_MS,
+                     (long)http->connect_ms * (r->proxied ? 2 : 1));
     curl_easy_setopt(easy, CURLOPT_TIMEOUT_MS, (long)ask->timeout_ms);
     curl_easy_setopt(easy, CURLOPT_MAXLIFETIME_CONN, CONN_LIFE_S);
     curl_easy_setopt(easy, CURLOPT_DNS_CACHE_TIMEOUT, NAME_LIFE_S);
@@ -426,23 +406,13 @@ static bool set_up(struct gtm_http_request *r, const struct gtm_http_ask *ask)
     return true;
 }
 
-static bool url_good(const char *url)
-{
-    if (strncmp(url, "http://", 7) != 0 && strncmp(url, "https://", 8) != 0)
-        return false;
-    CURLU *parts = curl_url();
-    bool good = parts && curl_url_set(parts, CURLUPART_URL, url, 0) == CURLUE_OK;
-    curl_url_cleanup(parts);
-    return good;
-}
-
 int gtm_http_start(struct gtm_http *http, const struct gtm_http_ask *ask,
                    struct gtm_http_request **ret_request)
 {
     if (ret_request)
         *ret_request = NULL;
     if (!ask->method || !ask->url || !ask->done || ask->body_max > GTM_HTTP_BODY_MAX ||
-        !url_good(ask->url) || (http->uri && strncmp(ask->url, "https:", 6) != 0) ||
+        !gtm_url_is_http(ask->url) || (http->uri && strncmp(ask->url, "https:", 6) != 0) ||
         (ask->sign && !http__sign_good(ask)))
         return GTM_EINVAL;
     if (http->count >= WAITING_MAX)
@@ -547,6 +517,7 @@ struct gtm_http *gtm_http_new(const struct gtm_http_opts *opts, struct gtm_error
     http->connections = opts->connections ? opts->connections : CONNECTIONS_DEFAULT;
     http->connect_ms = opts->connect_ms ? opts->connect_ms : CONNECT_MS_DEFAULT;
     http->http1_only = opts->http1_only;
+    http->proxy = opts->proxy;
     http->expect = (struct gtm_tls_expect){.check = on_identity, .arg = http};
     if (opts->tls.uri && !(http->uri = gtm_strdup(opts->tls.uri))) {
         gtm_error_set(err, GTM_ENOMEM, "out of memory");

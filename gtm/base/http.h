@@ -3,7 +3,7 @@
  * An HTTP client on the event loop: libcurl's multi interface over libevent, for whoever in gtm
  * asks others (etcd, other nodes, later providers and hooks). Health checks have their own, since
  * ten thousand a second need another shape. HTTP/1.1; HTTP/2 over TLS where the server speaks it.
- * No redirects, no proxies, no cookies; certificates and names are always verified.
+ * No redirects and no cookies; certificates and names are always verified.
  *
  * Everything belongs to the loop's thread. Callbacks never come from inside a call of these
  * functions, and may call all of them but gtm_http_free. A request answers exactly once by its
@@ -43,8 +43,9 @@ struct gtm_http_opts {
     struct gtm_loop *loop;   /* borrowed */
     struct gtm_http_tls tls; /* copied */
     unsigned connections;    /* open at a time, to one host; 0 = 16 */
-    unsigned connect_ms;     /* 0 = 2,000 */
+    unsigned connect_ms;     /* 0 = 2,000; twice as long through a proxy */
     bool http1_only;         /* never HTTP/2 */
+    bool proxy;              /* use the process's outgoing proxy, if it has one (http_proxy.h) */
 };
 
 /* How far a request got when it failed: may it be repeated? */
@@ -109,5 +110,7 @@ bool gtm_http_was_sent(const struct gtm_http_request *request);
 void gtm_http_cancel(struct gtm_http_request *request);
 /* Closes idle connections, so that the next request connects anew. */
 void gtm_http_reset(struct gtm_http *http);
+/* The error code that an HTTP status stands for; 0 for 2xx. */
+int gtm_http_code_of_status(int status);
 
 #endif

@@ -32,6 +32,14 @@ CURL *http__pool_ended(struct http__pool *pool, CURLcode *ret_code);
 void http__address(CURL *easy, char out[HTTP__ADDRESS_BYTES]);
 uint64_t http__rtt_us(CURL *easy);
 
+/* http_codes.c; `error` is curl's text. */
+int http__code_of(CURLcode code, const char *error);
+
+/* http_proxy.c. Sends the transfer through the proxy, if one applies. False: out of memory. */
+bool http__proxy_use(CURL *easy, const char *url, bool own_ca, bool *ret_used);
+/* True with err: the proxy has not passed the request on. */
+bool http__proxy_refused(CURL *easy, struct gtm_error *err);
+
 /* http_headers.c; see retry_after_ms and struct gtm_http_sign in http.h. */
 uint64_t http__retry_after_ms(CURL *easy);
 bool http__sign_good(const struct gtm_http_ask *ask);

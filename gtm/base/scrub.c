@@ -15,6 +15,7 @@
 struct pass {
     const char *in;
     char *out;
+    bool same_len;
 };
 
 static void keep(struct pass *p, size_t len)
@@ -26,7 +27,7 @@ static void keep(struct pass *p, size_t len)
 
 static void hide(struct pass *p, size_t len)
 {
-    size_t stars = len < strlen(GTM_SCRUBBED) ? len : strlen(GTM_SCRUBBED);
+    size_t stars = p->same_len || len < strlen(GTM_SCRUBBED) ? len : strlen(GTM_SCRUBBED);
     memset(p->out, '*', stars);
     p->out += stars;
     p->in += len;
@@ -128,7 +129,7 @@ static bool scrub_key(struct pass *p)
 
 void gtm_scrub(char *text)
 {
-    struct pass p = {text, text};
+    struct pass p = {.in = text, .out = text};
     while (*p.in)
         if (!scrub_url(&p) && !scrub_pair(&p) && !scrub_scheme(&p) && !scrub_key(&p))
             *p.out++ = *p.in++;
@@ -137,11 +138,84 @@ void gtm_scrub(char *text)
 
 void gtm_scrub_known(char *text, const char *secret)
 {
-    struct pass p = {text, text};
+    struct pass p = {.in = text, .out = text};
     for (const char *at = strstr(p.in, secret); at; at = strstr(p.in, secret)) {
         keep(&p, (size_t)(at - p.in));
         hide(&p, strlen(secret));
     }
     if (p.in != p.out)
         keep(&p, strlen(p.in) + 1);
+}
+
+/* --- only the secrets of URLs --- */
+
+/* p is behind "://", and the URL ends at `end`. A user without a password is a token on the web. */
+static bool hide_login(struct pass *p, const char *end, bool web)
+{
+    size_t host = strcspn(p->in, BLANKS "\"/?#");
+    const char *at = memrchr(p->in, '@', host), *colon = memchr(p->in, ':', host);
+    /* What is no port is the start of a password in which '/', '?' or '#' was not escaped. */
+    if (!at && colon && p->in[0] != '[' &&
+        (colon[1] == '/' || colon + 1 + strspn(colon + 1, "0123456789") < p->in + host))
+        at = memrchr(p->in, '@', (size_t)(end - p->in));
+    bool has_password = at && colon && colon + 1 < at;
+    if (!has_password && (!at || at == p->in || !web))
+        return false;
+    keep(p, has_password ? (size_t)(colon + 1 - p->in) : 0);
+    hide(p, (size_t)(at - p->in));
+    return true;
+}
+
+/* The length of what announces a token here: the end of a parameter's name, or a chat's path. */
+static size_t token_lead(const char *text)
+{
+    static const char *const leads[] = {"password=",
+                                        "secret=",
+                                        "token=",
+                                        "apikey=",
+                                        "api_key=",
+                                        "api-key=",
+                                        "?key=",
+                                        "&key=",
+                                        "?sig=",
+                                        "&sig=",
+                                        "?code=",
+                                        "&code=",
+                                        "hooks.slack.com/services/",
+                                        "discord.com/api/webhooks/",
+                                        "/webhookb2/"};
+    size_t len = 0;
+    for (size_t i = 0; !len && i < sizeof(leads) / sizeof(leads[0]); i++)
+        len = begins(text, leads[i]);
+    return len;
+}
+
+unsigned gtm_scrub_urls(char *text, bool same_len)
+{
+    struct pass p = {text, text, same_len};
+    unsigned found = 0;
+    for (const char *mark; (mark = strstr(p.in, "://")) != NULL;) {
+        const char *end = mark + 3;
+        while (!strchr(BLANKS "\"", *end) && !begins(end, "://"))
+            end++;
+        keep(&p, (size_t)(mark + 3 - p.in));
+        bool web = (p.out - text >= 7 && begins(p.out - 7, "http:")) ||
+                   (p.out - text >= 8 && begins(p.out - 8, "https:"));
+        found |= hide_login(&p, end, web) ? GTM_SCRUB_LOGIN : 0;
+        while (p.in < end) {
+            size_t lead = token_lead(p.in),
+                   token = lead ? strcspn(p.in + lead, BLANKS "\"'&,}") : 0;
+            keep(&p, lead ? lead : 1);
+            hide(&p, token);
+            found |= token ? GTM_SCRUB_TOKEN : 0;
+        }
+    }
+    keep(&p, strlen(p.in) + 1);
+    return found;
+}
+
+void gtm_scrub_passwords(char *text)
+{
+    if (text)
+        gtm_scrub_urls(text, false);
 }

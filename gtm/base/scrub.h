@@ -7,6 +7,8 @@
 #ifndef GTM_BASE_SCRUB_H
 #define GTM_BASE_SCRUB_H
 
+#include <stdbool.h>
+
 #define GTM_SCRUBBED "***"
 
 /* Of a URL, scheme, host and port stay. Gone too: the value behind a name with password, secret,
@@ -14,5 +16,13 @@
 void gtm_scrub(char *text);
 /* Every occurrence of a secret that is not empty. */
 void gtm_scrub_known(char *text, const char *secret);
+
+/* For what operators read: hides the passwords and tokens in URLs, and leaves all else. Call it
+ * before a text is cut short. NULL is fine. */
+void gtm_scrub_passwords(char *text);
+/* The same; with same_len, columns stay where they are. Returns what it has found, as bits. */
+#define GTM_SCRUB_LOGIN 1u
+#define GTM_SCRUB_TOKEN 2u
+unsigned gtm_scrub_urls(char *text, bool same_len);
 
 #endif

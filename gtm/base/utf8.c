@@ -4,6 +4,9 @@
  */
 #include "gtm/base/utf8.h"
 
+#include <stdio.h>
+#include <string.h>
+
 size_t gtm_utf8_len(const char *s, size_t n)
 {
     const unsigned char *p = (const unsigned char *)s;
@@ -90,4 +93,30 @@ void gtm_utf8_clean(struct gtm_buf *buf, const char *s, size_t n, bool lines)
             gtm_buf_addc(buf, '?');
         i += len ? len : 1;
     }
+}
+
+void gtm_utf8_vformat(char *out, size_t out_bytes, const char *fmt, va_list args)
+{
+    char raw[1024];
+    size_t at = 0;
+    vsnprintf(raw, sizeof(raw), fmt, args);
+    for (size_t i = 0, len = strlen(raw); i < len;) {
+        size_t n = gtm_utf8_len(raw + i, len - i);
+        bool plain = n > 0 && !gtm_utf8_steers(gtm_utf8_code(raw + i, n));
+        size_t room = plain ? n : 1;
+        if (at + room >= out_bytes)
+            break;
+        memcpy(out + at, plain ? raw + i : strchr(" \t\r\n", raw[i]) ? " " : "?", room);
+        at += room;
+        i += n ? n : 1;
+    }
+    out[at] = '\0';
+}
+
+void gtm_utf8_format(char *out, size_t out_bytes, const char *fmt, ...)
+{
+    va_list args;
+    va_start(args, fmt);
+    gtm_utf8_vformat(out, out_bytes, fmt, args);
+    va_end(args);
 }

@@ -8,6 +8,7 @@
 
 #include "gtm/base/buf.h"
 
+#include <stdarg.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -29,5 +30,9 @@ bool gtm_utf8_steers(uint32_t code);
 /* Appends s for people's eyes: what steers, and bytes of no sequence, become '?'. With `lines` the
  * line ends and tabs stay. */
 void gtm_utf8_clean(struct gtm_buf *buf, const char *s, size_t n, bool lines);
+
+/* Formats one such line of up to 1,023 bytes into a field. No character is cut in two. */
+void gtm_utf8_format(char *out, size_t out_bytes, const char *fmt, ...) GTM_PRINTF(3, 4);
+void gtm_utf8_vformat(char *out, size_t out_bytes, const char *fmt, va_list args) GTM_PRINTF(3, 0);
 
 #endif

@@ -478,6 +478,7 @@ static struct gtm_compiled *replace(struct gtm__job *job)
     if (job->node) {
         gtm_log_set_level((enum gtm_log_level)job->node->log_level);
         gtm_trial_follow(job->node);
+        gtm_proxy_set(&job->node->proxy);
         gtm_node_free(now->node);
         now->node = job->node;
         job->node = NULL;

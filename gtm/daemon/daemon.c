@@ -475,6 +475,7 @@ static int begin(struct gtmd *d, const char *node_path, bool replace)
         return rc;
     gtm_log_set_level((enum gtm_log_level)d->now.node->log_level);
     gtm_log_set_node(d->now.node->name);
+    gtm_proxy_set(&d->now.node->proxy);
     d->loop = gtm_loop_new();
     if (!d->loop)
         return gtmd__say(GTMD_FAILED, "cannot make the event loop");

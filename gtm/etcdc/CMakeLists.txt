@@ -20,8 +20,8 @@ set(requires libcurl libevent_core libevent_pthreads libcjson libssl libcrypto)
 pkg_check_modules(ETCDC_NEEDS REQUIRED ${requires})
 
 file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_LIST_DIR}/*.c)
-foreach(unit assert backoff buf clock err fs fs_look http http_files http_headers http_pool json json_print json_scan log loop map mem rand text
-             thread tls turn utf8)
+foreach(unit assert backoff buf clock err fs fs_look http http_codes http_files http_headers http_login http_pool http_proxy json json_print
+             json_scan log loop map mem rand text thread tls turn url utf8)
   list(APPEND sources ${root}/gtm/base/${unit}.c)
 endforeach()
 add_library(etcdc_objects OBJECT ${sources})

@@ -40,7 +40,9 @@ static int copy_urls(struct etcdc *client, const struct etcdc_opts *opts, struct
             strcspn(host, "/?#@ \t\r\n") < (size_t)(url + len - host))
             return gtm_error_set(err, GTM_EINVAL,
                                  "endpoint %s: write it as http://HOST:PORT or https://HOST:PORT",
-                                 url ? url : "(none)");
+                                 !url               ? "(none)"
+                                 : strchr(url, '@') ? "with a login"
+                                                    : url);
         client->endpoints[i].url = gtm_strndup(url, len);
         if (!client->endpoints[i].url)
             return gtm_error_set(err, GTM_ENOMEM, "out of memory");

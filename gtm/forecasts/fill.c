@@ -17,7 +17,7 @@ static int signal_of(const struct gtm_forecasts *room, const struct forecasts__s
 {
     const struct gtm_forecast_conf *conf = forecasts__conf(room, s);
     return conf && conf->has_demand && !s->filled && s->loaded &&
-                   room->intent->signals[conf->demand].prometheus
+                   gtm_signal_is_polled(&room->intent->signals[conf->demand])
                ? (int)conf->demand
                : -1;
 }

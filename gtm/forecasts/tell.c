@@ -183,12 +183,11 @@ static void say_fleet(const struct gtm_forecasts *room, const struct gtm_fleet *
         gtm_problem_add(list, &problem,
                         "its scaling looks at '%s', but no signal has this name: it never shrinks",
                         missing);
-    else if (demand && demand->prometheus && !demand->region_label && !alone)
-        gtm_problem_add(
-            list, &problem,
-            "its demand, the signal %s, needs 'region_label': one number for all regions "
-            "is not each one's demand",
-            demand->name);
+    else if (demand && gtm_signal_is_global(demand) && !alone)
+        gtm_problem_add(list, &problem,
+                        "its demand, the signal %s, needs '%s': one number for all regions "
+                        "is not each one's demand",
+                        demand->name, demand->prometheus ? "region_label" : "cloudwatch.in");
 }
 
 void gtm_forecasts_problems(struct gtm_forecasts *forecasts, struct gtm_problem_list *list)

@@ -10,6 +10,7 @@
 
 #include "gtm/base/diag.h"
 #include "gtm/base/err.h"
+#include "gtm/base/http_login.h"
 #include "gtm/base/json.h"
 #include "gtm/model/dnssec.h"
 
@@ -155,6 +156,7 @@ struct gtm_monitor {
     /* prometheus: the server as written, or NULL; from it `server`, `port`, `tls` and `path`. Its
      * token is push_token. */
     char *prometheus, *query;
+    struct gtm_http_login login;
     struct gtm_network server;
     bool has_above, has_below;
     double above, below;

@@ -4,19 +4,15 @@
  */
 #include "gtm/model/prometheus.h"
 
-#include "gtm/base/fs.h"
-#include "gtm/base/mem.h"
-#include "gtm/base/text.h"
+#include "gtm/base/url.h"
 
-#include <ctype.h>
 #include <math.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#define TOKEN_BYTES_MAX 16384
-#define LAST_MOMENT_S   253402300799.0 /* the end of 9999 */
+#define LAST_MOMENT_S 253402300799.0 /* the end of 9999 */
 
 void gtm_prometheus_url(struct gtm_buf *out, const char *server, const char *verb,
                         const char *query)
@@ -26,30 +22,7 @@ void gtm_prometheus_url(struct gtm_buf *out, const char *server, const char *ver
         len--;
     gtm_buf_add(out, server, len);
     gtm_buf_addf(out, "/api/v1/%s?query=", verb);
-    for (const unsigned char *c = (const unsigned char *)query; *c; c++) {
-        if (*c < 0x80 && (isalnum(*c) || strchr("-._~", *c)))
-            gtm_buf_addc(out, (char)*c);
-        else
-            gtm_buf_addf(out, "%%%02X", *c);
-    }
-}
-
-char *gtm_prometheus_bearer(const char *path, struct gtm_error *err)
-{
-    char *text = NULL, *bearer = NULL;
-    size_t read = 0;
-    if (gtm_fs_read_text(path, TOKEN_BYTES_MAX, &text, &read, err) != GTM_OK)
-        return NULL;
-    size_t len = gtm_glyph_fold(text, read), from = strspn(text, " \t\r\n"), end = from;
-    while (end < len && text[end] > ' ' && text[end] < 0x7f)
-        end++;
-    if (end == from || end + strspn(text + end, " \t\r\n") != len)
-        gtm_error_set(err, GTM_EPARSE, "%s must hold a token, alone on one line", path);
-    else if (!(bearer = gtm_asprintf("Bearer %.*s", (int)(end - from), text + from)))
-        gtm_error_set(err, GTM_ENOMEM, "%s: out of memory", path);
-    explicit_bzero(text, read);
-    gtm_free(text);
-    return bearer;
+    gtm_url_escape(out, query);
 }
 
 /* The server's words stay on one line, and in ASCII, so that they may be cut anywhere. */
@@ -83,7 +56,10 @@ bool gtm_prometheus_read(int status, const char *body, size_t len, bool range,
     *ret = (struct gtm_prometheus_answer){.root = gtm_json_parse(body, len, NULL)};
     const char *error = gtm_json_str(ret->root, "error", NULL);
     if (status == 401 || status == 403)
-        return unknown(why, "Prometheus refuses (HTTP %d): check 'token'", status);
+        return unknown(
+            why,
+            "Prometheus refuses (HTTP %d): check 'token', or 'user' and 'password', and 'tenant'",
+            status);
     if (error)
         return unknown(why, "Prometheus says (HTTP %d): %s", status, error);
     const struct gtm_json *data = gtm_json_get(ret->root, "data");

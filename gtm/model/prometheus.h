@@ -2,7 +2,7 @@
  *
  * Questions to Prometheus and its answers (HTTP API v1: query, query_range), for signals and for
  * monitors. Whatever is not exactly a finite number of at least 0 is unknown, with the reason.
- * Thread-safe; only gtm_prometheus_bearer does I/O.
+ * Pure; any thread.
  */
 #ifndef GTM_MODEL_PROMETHEUS_H
 #define GTM_MODEL_PROMETHEUS_H
@@ -14,10 +14,6 @@
 /* Appends "SERVER/api/v1/VERB?query=…"; server may also be a path alone. */
 void gtm_prometheus_url(struct gtm_buf *out, const char *server, const char *verb,
                         const char *query);
-
-/* "Bearer …" from a file, as a new text that the caller wipes. NULL with err, which names the file
- * and never its content. */
-char *gtm_prometheus_bearer(const char *path, struct gtm_error *err);
 
 struct gtm_prometheus_answer {
     struct gtm_json *root;         /* the caller's, also after a failure; may be NULL */

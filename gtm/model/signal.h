@@ -7,15 +7,38 @@
 
 #include "gtm/model/intent.h"
 
+/* What is asked may differ by region, and is read from the kept JSON (gtm/aws/metric.h). */
+struct gtm_signal_cloudwatch {
+    bool by_region; /* else one number counts for all regions */
+    bool per_second;
+    unsigned period_s, delay_s;
+};
+
 struct gtm_signal {
     char *name;
-    char *prometheus, *query; /* NULL: it is pushed */
-    char *token_file, *ca;    /* paths, or NULL */
-    char *region_label;       /* NULL: one series for all regions */
+    char *prometheus, *query; /* or NULL */
+    struct gtm_http_login login;
+    char *sigv4_region, *sigv4_service; /* NULL: queries are not signed */
+    char *ca;                           /* a path, or NULL */
+    bool has_cloudwatch;
+    struct gtm_signal_cloudwatch cloudwatch;
+    char *region_label; /* NULL: one series for all regions */
     unsigned interval_ms, max_age_ms;
     bool total;       /* of all replicas together */
     bool may_be_zero; /* also everywhere at once */
     struct gtm_srcpos pos;
 };
+
+/* False: it is pushed. */
+static inline bool gtm_signal_is_polled(const struct gtm_signal *signal)
+{
+    return signal->prometheus || signal->has_cloudwatch;
+}
+
+/* Is it polled, and gives one number for all regions? */
+static inline bool gtm_signal_is_global(const struct gtm_signal *signal)
+{
+    return gtm_signal_is_polled(signal) && !signal->region_label && !signal->cloudwatch.by_region;
+}
 
 #endif

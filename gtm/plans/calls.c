@@ -273,6 +273,7 @@ static int run_program(const struct asking *a, struct plans__call *call)
     const struct gtm_child_ask ask = {
         .exec_dir = call->room->opts.now->node->exec_dir,
         .argv = argv,
+        .proxy = true,
         .env = (const char *const[]){env[0], env[1], env[2], env[3], env[4], env[5], NULL},
         .input = a->body,
         .input_len = strlen(a->body),
@@ -292,9 +293,10 @@ static int ask_address(const struct asking *a, struct plans__call *call)
     struct address to;
     char key[PLANS_TEXT_BYTES];
     if (!room->http)
-        room->http = gtm_http_new(
-            &(struct gtm_http_opts){.loop = room->opts.loop, .connections = POLICY_PLAN_STEPS_MAX},
-            &err);
+        room->http = gtm_http_new(&(struct gtm_http_opts){.loop = room->opts.loop,
+                                                          .connections = POLICY_PLAN_STEPS_MAX,
+                                                          .proxy = true},
+                                  &err);
     if (!room->http)
         return GTM_ENOMEM;
     policy_plan_say(key, "Idempotency-Key: %s", gtm_json_str(a->told, "key", ""));

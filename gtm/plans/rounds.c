@@ -5,6 +5,7 @@
  */
 #include "gtm/base/map.h"
 #include "gtm/base/mem.h"
+#include "gtm/base/scrub.h"
 #include "gtm/config/config.h"
 #include "gtm/model/intent_later.h"
 #include "gtm/model/schema/schema_forms.h"
@@ -269,6 +270,7 @@ static void add_steps(struct gtm_plans *room, const char *name, struct gtm_json 
     bool read = r && !plans__prepare(r, &(struct gtm_plan_start){.plan = name}, &err);
     for (unsigned i = 0; read && i < r->plan.count; i++) {
         struct gtm_json *one = gtm_json_copy(r->plan.steps[i].item);
+        gtm_json_edit(one, gtm_scrub_passwords);
         gtm_json_add_str(one, "kind", policy_plan_kind_words[r->plan.steps[i].kind]);
         if (r->record.steps[i].usual_ms)
             gtm_json_add_num(one, "usual_seconds", (double)r->record.steps[i].usual_ms / 1000);

@@ -2,90 +2,37 @@
  *
  * Asking Prometheus. A failure replaces the numbers at once: an old one must not lower anything.
  */
-#include "gtm/base/mem.h"
 #include "gtm/signals/signals_int.h"
 
 #include <stdio.h>
 #include <string.h>
 
-#define TIMEOUT_MS      10000u
-#define PAST_TIMEOUT_MS 60000u
-#define PAST_BYTES_MAX  (8u << 20)
-#define EARLY_MS        200u /* the seconds do not come exactly */
+#define EARLY_MS 200u /* the seconds do not come exactly */
 
-static void free_client(void *client)
+/* past is NULL for the present. A signed query goes in the body: see struct gtm_http_sign. */
+static int start(struct signals__call *call, const struct gtm_signal_past *past)
 {
-    gtm_http_free(client);
-}
-
-void signals__hang_up(struct gtm_signals *room)
-{
-    gtm_map_free(room->clients, free_client);
-    room->clients = NULL;
-    room->past_request = NULL;
-}
-
-static struct gtm_http *client_of(struct gtm_signals *room, const char *ca, struct gtm_error *err)
-{
-    if (!room->clients && !(room->clients = gtm_map_new()))
-        return NULL;
-    struct gtm_http *http = gtm_map_get(room->clients, ca ? ca : "");
-    if (http)
-        return http;
-    http = gtm_http_new(&(struct gtm_http_opts){.loop = room->opts.loop,
-                                                .tls.ca = ca,
-                                                .connect_ms = TIMEOUT_MS / 2},
-                        err);
-    if (http && gtm_map_put(room->clients, ca ? ca : "", http, NULL) != GTM_OK) {
-        gtm_http_free(http);
-        return NULL;
+    const struct gtm_signal *conf = call->one->conf;
+    gtm_prometheus_url(&call->url, conf->prometheus, past ? "query_range" : "query", conf->query);
+    if (past)
+        gtm_buf_addf(&call->url, "&start=%lld&end=%lld&step=%u", (long long)past->from_s,
+                     (long long)past->to_s, past->step_s);
+    char *mark = conf->sigv4_region && !call->url.failed ? strrchr(call->url.data, '?') : NULL;
+    if (mark) {
+        gtm_buf_adds(&call->form, mark + 1);
+        *mark = '\0';
     }
-    return http;
+    return signals__call_start(call, conf->sigv4_region);
 }
 
-static void wipe(char *secret)
-{
-    if (secret)
-        explicit_bzero(secret, strlen(secret));
-    gtm_free(secret);
-}
-
-/* ask: its done, arg and bounds. Empties url. */
-static int start(struct signals__one *one, struct gtm_buf *url, struct gtm_http_ask ask,
-                 struct gtm_http_request **ret, char why[GTM_PROMETHEUS_WHY_BYTES])
-{
-    struct gtm_error err = {.code = GTM_ENOMEM, .text = "out of memory"};
-    const char *token_file = one->conf->token_file;
-    struct gtm_http *http = client_of(one->room, one->conf->ca, &err);
-    char *bearer = http && token_file ? gtm_prometheus_bearer(token_file, &err) : NULL;
-    char *header = bearer ? gtm_asprintf("Authorization: %s", bearer) : NULL;
-    const char *const headers[] = {header, NULL};
-    int rc = err.code;
-    if (http && !url->failed && (header || !token_file)) {
-        ask.method = "GET";
-        ask.url = url->data;
-        ask.headers = headers;
-        rc = gtm_http_start(http, &ask, ret);
-        gtm_error_set(&err, rc, "%s", gtm_err_text(rc));
-    }
-    char text[GTM_ERROR_TEXT_BYTES];
-    if (rc != GTM_OK)
-        snprintf(why, GTM_PROMETHEUS_WHY_BYTES, "it cannot be asked: %.135s",
-                 gtm_error_format(&err, text, sizeof(text)));
-    wipe(bearer);
-    wipe(header);
-    gtm_buf_fini(url);
-    return rc;
-}
-
-static bool read_result(const struct gtm_http_result *result, bool range,
-                        struct gtm_prometheus_answer *ret, char why[GTM_PROMETHEUS_WHY_BYTES])
+static bool read_result(const struct signals__call *call, const struct gtm_http_result *result,
+                        bool range, struct gtm_prometheus_answer *ret,
+                        char why[GTM_PROMETHEUS_WHY_BYTES])
 {
     *ret = (struct gtm_prometheus_answer){0};
-    if (result->code == GTM_OK)
+    if (result)
         return gtm_prometheus_read(result->status, result->body, result->body_len, range, ret, why);
-    snprintf(why, GTM_PROMETHEUS_WHY_BYTES, "no answer from Prometheus: %.130s",
-             result->err ? result->err->text : gtm_err_text(result->code));
+    memcpy(why, call->why, sizeof(call->why));
     return false;
 }
 
@@ -139,13 +86,12 @@ static void take_regions(struct signals__one *one, const struct gtm_prometheus_a
     }
 }
 
-static void on_answer(void *arg, const struct gtm_http_result *result)
+static void on_answer(struct signals__call *call, const struct gtm_http_result *result)
 {
-    struct signals__one *one = arg;
+    struct signals__one *one = call->one;
     struct gtm_prometheus_answer answer;
     char why[GTM_PROMETHEUS_WHY_BYTES] = "";
-    one->request = NULL;
-    bool good = read_result(result, false, &answer, why);
+    bool good = read_result(call, result, false, &answer, why);
     set_unknown(one, why);
     if (good && one->conf->region_label && answer.count > 0)
         take_regions(one, &answer);
@@ -158,16 +104,15 @@ void signals__ask(struct signals__one *one)
 {
     const struct gtm_signal *conf = one->conf;
     uint64_t now_ms = signals__now_ms(one->room);
-    if (!conf->prometheus || one->request ||
+    if (!gtm_signal_is_polled(conf) || one->calls->busy ||
         (one->asked_ms && now_ms + EARLY_MS - one->asked_ms < conf->interval_ms))
         return;
     one->asked_ms = now_ms;
-    char why[GTM_PROMETHEUS_WHY_BYTES];
-    struct gtm_buf url = {0};
-    gtm_prometheus_url(&url, conf->prometheus, "query", conf->query);
-    struct gtm_http_ask ask = {.timeout_ms = TIMEOUT_MS, .done = on_answer, .arg = one};
-    if (start(one, &url, ask, &one->request, why) != GTM_OK)
-        set_unknown(one, why);
+    *one->calls = (struct signals__call){.one = one, .answer = on_answer};
+    if (conf->has_cloudwatch)
+        signals__cloudwatch_ask(one);
+    else if (start(one->calls, NULL) != GTM_OK)
+        set_unknown(one, one->calls->why);
 }
 
 /* --- the past --- */
@@ -207,14 +152,13 @@ static void tell_past(const struct signals__one *one, const struct gtm_signal_pa
     }
 }
 
-static void on_past(void *arg, const struct gtm_http_result *result)
+static void on_past(struct signals__call *call, const struct gtm_http_result *result)
 {
-    struct signals__one *one = arg;
+    struct signals__one *one = call->one;
     struct gtm_signal_past past = one->room->past;
     struct gtm_prometheus_answer answer;
     char why[GTM_PROMETHEUS_WHY_BYTES];
-    one->room->past_request = NULL;
-    bool good = read_result(result, true, &answer, why);
+    bool good = read_result(call, result, true, &answer, why);
     if (good)
         tell_past(one, &past, &answer);
     gtm_json_free(answer.root);
@@ -224,26 +168,20 @@ static void on_past(void *arg, const struct gtm_http_result *result)
 int gtm_signals_past(struct gtm_signals *signals, const struct gtm_signal_past *past,
                      char why[GTM_PROMETHEUS_WHY_BYTES])
 {
-    if (!signals__follow(signals) || signals->past_request || past->signal >= signals->count ||
-        !signals->all[past->signal].conf->prometheus) {
+    if (!signals__follow(signals) || signals->past_call.busy || past->signal >= signals->count ||
+        !gtm_signal_is_polled(signals->all[past->signal].conf)) {
         snprintf(why, GTM_PROMETHEUS_WHY_BYTES, "it cannot be asked now");
         return GTM_ESTATE;
     }
-    struct signals__one *one = &signals->all[past->signal];
-    struct gtm_buf url = {0};
-    gtm_prometheus_url(&url, one->conf->prometheus, "query_range", one->conf->query);
-    gtm_buf_addf(&url, "&start=%lld&end=%lld&step=%u", (long long)past->from_s,
-                 (long long)past->to_s, past->step_s);
+    struct signals__call *call = &signals->past_call;
+    *call = (struct signals__call){.one = &signals->all[past->signal], .answer = on_past};
     signals->past = *past;
-    return start(
-        one, &url,
-        (struct gtm_http_ask){
-            .timeout_ms = PAST_TIMEOUT_MS, .body_max = PAST_BYTES_MAX, .done = on_past, .arg = one},
-        &signals->past_request, why);
+    int rc = call->one->conf->has_cloudwatch ? signals__cloudwatch_past(call) : start(call, past);
+    memcpy(why, call->why, sizeof(call->why));
+    return rc;
 }
 
 void gtm_signals_past_cancel(struct gtm_signals *signals)
 {
-    gtm_http_cancel(signals->past_request);
-    signals->past_request = NULL;
+    signals__call_cancel(&signals->past_call);
 }

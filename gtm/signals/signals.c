@@ -3,6 +3,7 @@
  * See signals.h: who wants what, and what is believed.
  */
 #include "gtm/base/mem.h"
+#include "gtm/model/intent_later.h"
 #include "gtm/signals/signals_int.h"
 
 #include <stdio.h>
@@ -15,8 +16,10 @@
 static void drop(struct gtm_signals *room)
 {
     signals__hang_up(room);
-    for (size_t i = 0; i < room->count; i++)
+    for (size_t i = 0; i < room->count; i++) {
         gtm_free(room->all[i].numbers);
+        gtm_free(room->all[i].calls);
+    }
     gtm_free(room->all);
     gtm_intent_unref(room->intent);
     room->all = NULL;
@@ -29,15 +32,19 @@ bool signals__follow(struct gtm_signals *room)
     struct gtm_intent *intent = room->opts.now->intent;
     if (room->intent == intent)
         return intent != NULL;
-    bool interrupted = room->past_request != NULL;
+    bool interrupted = room->past_call.busy;
     drop(room);
     room->all = intent ? gtm_calloc(intent->signals_count + 1, sizeof(*room->all)) : NULL;
     if (room->all) {
         room->intent = gtm_intent_ref(intent);
         room->count = intent->signals_count;
     }
-    for (size_t i = 0; room->all && i < room->count; i++)
-        room->all[i] = (struct signals__one){.room = room, .conf = &intent->signals[i]};
+    const struct gtm_json *kept =
+        room->count ? gtm_json_first(gtm_intent_section(intent, "signals")) : NULL;
+    for (size_t i = 0; room->all && i < room->count; i++, kept = gtm_json_next(kept))
+        room->all[i] = (struct signals__one){.room = room,
+                                             .conf = &intent->signals[i],
+                                             .cloudwatch = gtm_json_get(kept, "cloudwatch")};
     if (interrupted)
         room->past.done(room->past.arg, "the configuration has changed");
     return room->all != NULL;
@@ -53,10 +60,17 @@ struct gtm_signals *gtm_signals_new(const struct gtm_signals_opts *opts)
     return room;
 }
 
+static void free_session(void *session)
+{
+    gtm_aws_free(session);
+}
+
 void gtm_signals_free(struct gtm_signals *signals)
 {
-    if (signals)
-        drop(signals);
+    if (!signals)
+        return;
+    drop(signals);
+    gtm_map_free(signals->sessions, free_session);
     gtm_free(signals);
 }
 
@@ -87,6 +101,10 @@ static struct signals__one *want(struct gtm_signals *room, size_t signal)
     struct signals__one *one = &room->all[signal];
     if (!one->numbers) {
         size_t count = room->intent->regions_count + 1;
+        size_t calls = one->conf->cloudwatch.by_region ? count : 1;
+        if (!one->calls && !(one->calls = gtm_calloc(calls, sizeof(*one->calls))))
+            return NULL;
+        one->calls_count = calls;
         if (!(one->numbers = gtm_calloc(count, sizeof(*one->numbers))))
             return NULL;
         for (size_t i = 0; i < count; i++)
@@ -105,7 +123,15 @@ static struct signals__one *want(struct gtm_signals *room, size_t signal)
 static bool is_fresh(const struct signals__one *one, const struct signals__number *n)
 {
     int64_t age_ms = gtm_wall_ms(one->room->opts.clock) - n->at_ms, most_ms = one->conf->max_age_ms;
-    return n->value >= 0 && age_ms <= most_ms && age_ms >= -most_ms;
+    int64_t lag_ms =
+        ((int64_t)one->conf->cloudwatch.period_s + one->conf->cloudwatch.delay_s) * 1000;
+    return n->value >= 0 && age_ms <= most_ms + lag_ms && age_ms >= -most_ms;
+}
+
+/* NULL: it is pushed. */
+static const char *source_of(const struct gtm_signal *conf)
+{
+    return conf->has_cloudwatch ? "cloudwatch" : conf->prometheus;
 }
 
 /* Judged without memory, so that a new leader or configuration believes no more than the old.
@@ -113,10 +139,10 @@ static bool is_fresh(const struct signals__one *one, const struct signals__numbe
 static bool source_is_silent(const struct signals__one *of)
 {
     const struct gtm_signals *room = of->room;
-    const char *source = of->conf->prometheus;
+    const char *source = source_of(of->conf);
     size_t zeros = 0;
     for (struct signals__one *one = room->all; one < room->all + room->count; one++) {
-        const char *its = one->conf->prometheus;
+        const char *its = source_of(one->conf);
         if ((one != of && !lately(room, one->used_ms, WANTED_MS)) ||
             (source && its ? strcmp(source, its) != 0 : source != its))
             continue;
@@ -137,8 +163,8 @@ static bool source_is_silent(const struct signals__one *of)
 static const struct signals__number *number_of(struct signals__one *one, int region)
 {
     const struct signals__number *own = &one->numbers[region + 1];
-    if (one->conf->prometheus)
-        return one->conf->region_label ? own : one->numbers;
+    if (gtm_signal_is_polled(one->conf))
+        return gtm_signal_is_global(one->conf) ? one->numbers : own;
     signals__pushed(one, GTM_SIGNAL_EVERYWHERE);
     signals__pushed(one, region);
     return is_fresh(one, own) || (own->revision && !is_fresh(one, one->numbers)) ? own
@@ -151,15 +177,19 @@ static void judge(struct signals__one *one, int region, struct gtm_signal_readin
     long long age_s = (gtm_wall_ms(one->room->opts.clock) - n->at_ms) / 1000;
     *ret = (struct gtm_signal_reading){
         .value = -1, .at_ms = n->value >= 0 ? n->at_ms : 0, .regional = n != one->numbers};
-    if (one->conf->prometheus && !one->answered) {
+    if (!one->answered && (one->conf->prometheus ||
+                           (one->conf->has_cloudwatch && one->calls[n - one->numbers].busy))) {
         ret->waiting = true;
-        snprintf(ret->why, sizeof(ret->why), "Prometheus is being asked");
+        snprintf(ret->why, sizeof(ret->why),
+                 one->conf->prometheus ? "Prometheus is being asked" : "CloudWatch is being asked");
     } else if (n->value < 0) {
         snprintf(ret->why, sizeof(ret->why), "%s", n->why);
     } else if (!is_fresh(one, n)) {
         snprintf(ret->why, sizeof(ret->why),
                  age_s < 0 ? "its number is from %lld s in the future: check the clocks"
-                           : "its number is %lld s old, more than 'max_age'",
+                 : one->conf->has_cloudwatch ? "CloudWatch's newest data is %lld s old: if that is "
+                                               "usual, raise 'delay' or 'period'"
+                                             : "its number is %lld s old, more than 'max_age'",
                  age_s < 0 ? -age_s : age_s);
     } else if (n->value == 0 && !one->conf->may_be_zero && source_is_silent(one)) {
         ret->silent = true;
@@ -197,8 +227,8 @@ void gtm_signals_read(struct gtm_signals *signals, size_t signal, int region, bo
 static bool is_listed(struct signals__one *one, int region)
 {
     const struct gtm_intent *intent = one->room->intent;
-    if (one->conf->prometheus)
-        return (region != GTM_SIGNAL_EVERYWHERE) == (one->conf->region_label != NULL);
+    if (gtm_signal_is_polled(one->conf))
+        return (region == GTM_SIGNAL_EVERYWHERE) == gtm_signal_is_global(one->conf);
     signals__pushed(one, region);
     if (one->numbers[region + 1].revision || region != GTM_SIGNAL_EVERYWHERE)
         return one->numbers[region + 1].revision != 0;
@@ -239,7 +269,10 @@ static void add_item(struct signals__one *one, int region, struct gtm_json *item
     struct gtm_json *item = gtm_json_append_object(items);
     judge(one, region, &r);
     gtm_json_add_str(item, "name", one->conf->name);
-    gtm_json_add_str(item, "source", one->conf->prometheus ? "prometheus" : "pushed");
+    gtm_json_add_str(item, "source",
+                     one->conf->prometheus       ? "prometheus"
+                     : one->conf->has_cloudwatch ? "cloudwatch"
+                                                 : "pushed");
     gtm_json_add_str(item, "region", region < 0 ? NULL : one->room->intent->regions[region].name);
     if (r.value >= 0)
         gtm_json_add_num(item, "value", r.value);
@@ -270,7 +303,7 @@ void gtm_signals_problems(struct gtm_signals *signals, struct gtm_problem_list *
         const struct signals__one *one = &signals->all[i];
         uint64_t lasts_ms = one->trouble_ms - one->trouble_from_ms;
         uint64_t patience_ms =
-            one->conf->prometheus ? 2 * one->conf->interval_ms : one->conf->max_age_ms;
+            gtm_signal_is_polled(one->conf) ? 2 * one->conf->interval_ms : one->conf->max_age_ms;
         if (!lately(signals, one->trouble_ms, TROUBLE_MS) || lasts_ms < patience_ms)
             continue;
         char subject[GTM_NAME_MAX + 8];
@@ -297,7 +330,7 @@ void gtm_signals_metrics(struct gtm_signals *signals, struct gtm_metrics *m)
          one++) {
         if (lately(signals, one->used_ms, WANTED_MS))
             gtm_metrics_sample(m,
-                               (one->answered || !one->conf->prometheus) &&
+                               (one->answered || !gtm_signal_is_polled(one->conf)) &&
                                    !lately(signals, one->trouble_ms, TROUBLE_MS),
                                "signal", one->conf->name, NULL);
     }

@@ -2,7 +2,7 @@
  *
  * Numbers from outside.
  *
- *   Prometheus ◄── asked by each node that reads the signal, while it does ──┐
+ *   Prometheus, CloudWatch ◄── polled by each node while it reads it ────────┐
  *   a push to any node ► signal/<name>[/<region>] ► all nodes ───────────────┴► a reading
  *
  * Signals and regions are indexes into the intent in force. The control thread. Unknown is never
@@ -55,14 +55,14 @@ unsigned gtm_signals_read_worst(struct gtm_signals *signals, size_t signal, bool
  * New. */
 struct gtm_json *gtm_signals_list(struct gtm_signals *signals, int signal);
 
-/* For a signal without `prometheus`; value is finite and not negative. As gtm_store_commit, but
+/* For a signal that is not polled; value is finite and not negative. As gtm_store_commit, but
  * done must be given. Of two that cross, the younger stands, and both succeed. */
 int gtm_signals_push(struct gtm_signals *signals, size_t signal, int region, double value,
                      gtm_store_done_fn *done, void *arg) GTM_MUST_CHECK;
 
 /* A stretch of the past, of at most a few hundred steps. */
 struct gtm_signal_past {
-    size_t signal; /* with `prometheus` */
+    size_t signal; /* one that is polled */
     int64_t from_s, to_s;
     unsigned step_s;
     /* Series by series, each from its oldest point; then done. why: NULL, or why nothing came. */

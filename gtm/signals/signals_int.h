@@ -5,15 +5,37 @@
 #ifndef GTM_SIGNALS_SIGNALS_INT_H
 #define GTM_SIGNALS_SIGNALS_INT_H
 
-#include "gtm/base/http.h"
+#include "gtm/aws/aws.h"
+#include "gtm/aws/metric.h"
 #include "gtm/base/map.h"
 #include "gtm/signals/signals.h"
+
+/* One request to a signal's source. */
+struct signals__call;
+/* result is NULL when there is no answer or AWS has refused; then call->why says why. */
+typedef void signals__answer_fn(struct signals__call *call, const struct gtm_http_result *result);
+struct signals__call {
+    struct signals__one *one;
+    signals__answer_fn *answer;
+    struct gtm_buf url, form; /* a signed request has a form; CloudWatch needs no url */
+    int region;               /* CloudWatch: for which region it asks, and what */
+    struct gtm_aws_metric metric;
+
+    /* call.c's */
+    bool busy;
+    bool invalid; /* AWS refuses the request itself, so repeating it is useless */
+    struct gtm_aws *aws;
+    struct gtm_aws_waiter waiter;
+    struct gtm_http_request *request;
+    char why[GTM_PROMETHEUS_WHY_BYTES];
+};
 
 /* As it came; whether it is still to be believed is judged when it is read. */
 struct signals__number {
     double value; /* negative: unknown */
     int64_t at_ms;
-    int64_t revision; /* pushed: of its key; 0 = there is none */
+    int64_t settled_s; /* CloudWatch: the period that ends then need not be asked for again */
+    int64_t revision;  /* pushed: of its key; 0 = there is none */
     char why[GTM_PROMETHEUS_WHY_BYTES];
 };
 
@@ -21,10 +43,12 @@ struct signals__number {
 struct signals__one {
     struct gtm_signals *room;
     const struct gtm_signal *conf;
+    const struct gtm_json *cloudwatch; /* its keys as written, or NULL */
     struct signals__number *numbers; /* for all regions, then by region; NULL before it is wanted */
     uint64_t wanted_ms, used_ms, asked_ms;
-    bool answered; /* since it is wanted */
-    struct gtm_http_request *request;
+    bool answered;               /* since it is wanted */
+    struct signals__call *calls; /* one; for CloudWatch by region, one for each number */
+    size_t calls_count;
     /* Readers have met no value from then until then; last for this reason. */
     uint64_t trouble_from_ms, trouble_ms;
     int trouble_region;
@@ -36,9 +60,10 @@ struct gtm_signals {
     struct gtm_intent *intent; /* a reference: whose signals `all` are */
     struct signals__one *all;
     size_t count;
-    struct gtm_map *clients; /* the path of `ca`, or "" → struct gtm_http */
+    struct gtm_map *clients;  /* the path of `ca`, or "" → struct gtm_http */
+    struct gtm_map *sessions; /* a region of AWS → struct gtm_aws; they outlive an intent */
     struct gtm_signal_past past;
-    struct gtm_http_request *past_request;
+    struct signals__call past_call;
     uint64_t swept_ms;
 };
 
@@ -49,10 +74,21 @@ static inline uint64_t signals__now_ms(const struct gtm_signals *room)
 /* False: out of memory, and there are no signals. */
 bool signals__follow(struct gtm_signals *room);
 
-/* ask.c: if it is due. */
-void signals__ask(struct signals__one *one);
+/* call.c. Empties url and form. aws_region is NULL for a request that is not signed. After an error
+ * call->why says it, and there is no answer. */
+int signals__call_start(struct signals__call *call, const char *aws_region) GTM_MUST_CHECK;
+void signals__call_cancel(struct signals__call *call);
 /* Drops all requests and clients. */
 void signals__hang_up(struct gtm_signals *room);
+/* Formats a reason. A long one loses its middle, since the next step stands at its end. */
+void signals__say(char why[GTM_PROMETHEUS_WHY_BYTES], const char *fmt, ...) GTM_PRINTF(2, 3);
+
+/* ask.c: if it is due. */
+void signals__ask(struct signals__one *one);
+
+/* cloudwatch.c. The second starts past_call for room->past, with errors as signals__call_start. */
+void signals__cloudwatch_ask(struct signals__one *one);
+int signals__cloudwatch_past(struct signals__call *call) GTM_MUST_CHECK;
 
 /* push.c: brings a number up to the store's. */
 void signals__pushed(struct signals__one *one, int region);

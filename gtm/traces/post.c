@@ -3,9 +3,9 @@
  * One request by OTLP/HTTP. Its files are read anew each time, on a helper thread, so that a new
  * token needs no reload. See traces_int.h.
  */
+#include "gtm/base/http_login.h"
 #include "gtm/traces/traces_int.h"
 
-#include "gtm/base/fs.h"
 #include "gtm/base/http.h"
 #include "gtm/base/loop.h"
 #include "gtm/base/mem.h"
@@ -17,18 +17,13 @@
 
 #define TIMEOUT_MS   10000
 #define CONNECT_MS   4000
-#define FILE_BYTES   16384
 #define ANSWER_BYTES 65536
-#define HEADERS_MAX  16 /* of the file */
-#define OWN_HEADERS  3
-#define NAME_CHARS   "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_."
 
 struct traces__post {
     struct gtm_loop *loop;
     struct gtm_node_traces to;
-    char *body, *bearer, *lines;
-    const char *headers[OWN_HEADERS + HEADERS_MAX + 1];
-    size_t headers_count;
+    char *body;
+    struct gtm_http_headers headers;
     bool reading; /* all above is the helper thread's, and the answer */
     struct gtm_http *http;
     struct gtm_timer *ending; /* a client cannot be freed by its own callback */
@@ -36,13 +31,6 @@ struct traces__post {
     traces__post_fn *done; /* NULL: cancelled */
     void *arg;
 };
-
-static void wipe(char *text, size_t len)
-{
-    if (text)
-        explicit_bzero(text, len);
-    gtm_free(text);
-}
 
 static void free_post(struct traces__post *post)
 {
@@ -53,8 +41,7 @@ static void free_post(struct traces__post *post)
     gtm_free(post->to.headers_file);
     gtm_free(post->to.ca);
     gtm_free(post->body);
-    gtm_free(post->bearer);
-    gtm_free(post->lines);
+    gtm_http_headers_fini(&post->headers);
     gtm_free(post);
 }
 
@@ -68,69 +55,16 @@ void traces__post_cancel(struct traces__post *post)
 
 /* --- its files --- */
 
-static char *read_file(struct traces__post *post, const char *path)
-{
-    struct gtm_error err = {0};
-    char *text = NULL;
-    size_t len = 0;
-    int rc = gtm_fs_read_text(path, FILE_BYTES, &text, &len, &err);
-    if (rc)
-        snprintf(post->answer.why, TRACES__WHY_BYTES, "%.300s: %s", path, gtm_err_text(rc));
-    while (len > 0 && strchr(" \t\r\n", text[len - 1]))
-        text[--len] = '\0';
-    return text;
-}
-
-static bool is_printable(const char *text)
-{
-    while (*text >= ' ' && *text < 0x7f)
-        text++;
-    return !*text;
-}
-
-static void read_token(struct traces__post *post)
-{
-    char *text = read_file(post, post->to.token_file);
-    if (!text)
-        return;
-    const char *word = text + strspn(text, " \t\r\n");
-    if (word[0] && is_printable(word) && !strchr(word, ' '))
-        post->bearer = gtm_asprintf("Authorization: Bearer %s", word);
-    if (post->bearer)
-        post->headers[post->headers_count++] = post->bearer;
-    else
-        snprintf(post->answer.why, TRACES__WHY_BYTES, "%.300s must hold a token, and nothing else",
-                 post->to.token_file);
-    wipe(text, strlen(text));
-}
-
-static void read_headers(struct traces__post *post)
-{
-    char *rest = NULL;
-    unsigned count = 0;
-    post->lines = read_file(post, post->to.headers_file);
-    for (char *line = post->lines ? strtok_r(post->lines, "\r\n", &rest) : NULL; line;
-         line = strtok_r(NULL, "\r\n", &rest)) {
-        size_t name = strspn(line, NAME_CHARS);
-        if (++count > HEADERS_MAX || !name || line[name] != ':' || !is_printable(line)) {
-            snprintf(post->answer.why, TRACES__WHY_BYTES,
-                     "%.300s must hold at most %d lines `Name: value`, and nothing else",
-                     post->to.headers_file, HEADERS_MAX);
-            return;
-        }
-        post->headers[post->headers_count++] = line;
-    }
-}
-
 static void read_files(void *arg)
 {
     struct traces__post *post = arg;
-    post->headers[post->headers_count++] = "Content-Type: application/json";
-    post->headers[post->headers_count++] = "User-Agent: gtm/" GTM_VERSION;
-    if (post->to.token_file)
-        read_token(post);
-    if (post->to.headers_file)
-        read_headers(post);
+    struct gtm_error err = {0};
+    const struct gtm_http_login login = {.token_file = post->to.token_file,
+                                         .headers_file = post->to.headers_file};
+    if (gtm_http_headers_add(&post->headers, "Content-Type: ", "application/json", &err) !=
+            GTM_OK ||
+        gtm_http_headers_login(&post->headers, &login, &err) != GTM_OK)
+        snprintf(post->answer.why, TRACES__WHY_BYTES, "%.380s", err.text);
 }
 
 /* --- the request --- */
@@ -189,13 +123,13 @@ static void on_read(void *arg)
     }
     post->ending = gtm_timer_new(post->loop, on_end, post);
     if (post->ending && !post->answer.why[0])
-        post->http = gtm_http_new(&(struct gtm_http_opts){.loop = post->loop,
-                                                          .tls.ca = post->to.ca,
-                                                          .connect_ms = CONNECT_MS},
-                                  &err);
+        post->http = gtm_http_new(
+            &(struct gtm_http_opts){
+                .loop = post->loop, .tls.ca = post->to.ca, .connect_ms = CONNECT_MS, .proxy = true},
+            &err);
     const struct gtm_http_ask ask = {.method = "POST",
                                      .url = post->to.url,
-                                     .headers = post->headers,
+                                     .headers = post->headers.lines,
                                      .body = post->body,
                                      .body_len = strlen(post->body),
                                      .timeout_ms = TIMEOUT_MS,

@@ -82,9 +82,12 @@ bool health__http_prepare(struct http_prober *p)
         return false;
     if (spec->host && !add_header(p, "Host", spec->host))
         return false;
-    if (spec->prometheus && spec->prometheus->bearer &&
-        !add_header(p, "Authorization", spec->prometheus->bearer))
-        return false;
+    for (size_t i = 0; spec->prometheus && i < spec->prometheus->headers.count; i++) {
+        struct curl_slist *more = curl_slist_append(p->headers, spec->prometheus->headers.lines[i]);
+        if (!more)
+            return false;
+        p->headers = more;
+    }
     return spec->kind != GTM_MONITOR_GRPC || prepare_grpc(p);
 }
 

@@ -36,18 +36,19 @@ int health_prometheus_new(struct health_spec *spec, const struct health_target *
     p->above = m->has_above ? m->above : INFINITY;
     p->below = m->has_below ? m->below : -INFINITY;
     struct gtm_error err = {0};
-    if (m->push_token && !(p->bearer = gtm_prometheus_bearer(m->push_token, &err)))
-        p->trouble = gtm_strdup(err.text);
-    return !m->push_token || p->bearer || p->trouble ? GTM_OK : GTM_ENOMEM;
+    struct gtm_http_login login = m->login;
+    login.token_file = m->push_token;
+    if (gtm_http_headers_login(&p->headers, &login, &err) == GTM_OK)
+        return GTM_OK;
+    p->trouble = gtm_strdup(err.text);
+    return p->trouble ? GTM_OK : GTM_ENOMEM;
 }
 
 void health_prometheus_free(struct health_prometheus *prometheus)
 {
     if (!prometheus)
         return;
-    if (prometheus->bearer)
-        explicit_bzero(prometheus->bearer, strlen(prometheus->bearer));
-    gtm_free(prometheus->bearer);
+    gtm_http_headers_fini(&prometheus->headers);
     gtm_free(prometheus->trouble);
     gtm_free(prometheus);
 }
@@ -56,8 +57,10 @@ bool health_prometheus_equal(const struct health_prometheus *a, const struct hea
 {
     if (!a || !b)
         return a == b;
+    for (size_t i = 0; i <= a->headers.count; i++)
+        if (!health__spec_same_text(a->headers.lines[i], b->headers.lines[i]))
+            return false;
     return a->above == b->above && a->below == b->below &&
-           health__spec_same_text(a->bearer, b->bearer) &&
            health__spec_same_text(a->trouble, b->trouble);
 }
 

@@ -11,11 +11,11 @@
 
 struct health_prometheus {
     double above, below;
-    char *bearer;  /* or NULL */
-    char *trouble; /* the token cannot be read; or NULL */
+    struct gtm_http_headers headers;
+    char *trouble; /* a file of the login cannot be read; or NULL */
 };
 
-/* Sets the spec's path and `prometheus`; its pool and endpoint are set. Reads the token.
+/* Sets the spec's path and `prometheus`; its pool and endpoint are set. Reads the login.
  * GTM_ENOMEM. */
 int health_prometheus_new(struct health_spec *spec,
                           const struct health_target *target) GTM_MUST_CHECK;

@@ -29,6 +29,8 @@ sys.path.insert(0, str(ROOT / "tests" / "support"))
 TOOLS = pathlib.Path(os.environ.get("GTM_TOOLS", "/opt/gtm-tools"))  # deploy/install-deps --tools
 os.environ["PATH"] = f"{os.environ.get('PATH', os.defpath)}:{TOOLS}/bin"
 os.environ.pop("KUBERNETES_SERVICE_HOST", None)  # tests may run in a pod, whose cluster is none of theirs
+for inherited in [name for name in os.environ if name.startswith("AWS_")]:  # nor is its IAM role
+    del os.environ[inherited]
 
 DNS_PORT = 5353
 METRICS_PORT = 9153

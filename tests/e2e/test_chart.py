@@ -6,6 +6,7 @@ import subprocess
 
 import jsonschema
 import pytest
+import yaml
 
 from certs import Certs
 from chart import ADDITIONS, CHART, CLUSTER, DEFAULTS, helm, merged, must, needs_helm, render
@@ -51,6 +52,16 @@ def test_the_version_is_the_projects():
 @pytest.mark.parametrize("values", one_in(3, [merged(CLUSTER, *ADDITIONS), STANDALONE, None]))
 def test_lint(tmp_path, values):
     must(helm(tmp_path, "lint", "--strict", CHART, values=values))
+
+
+@needs_helm
+def test_pods_get_the_role_of_the_manual(tmp_path):
+    values = yaml.safe_load(re.search(r"```yml\n(serviceAccount:.*?)```", (ROOT / "deploy" / "docs" / "aws.md").read_text(), re.S)[1])
+    objects = render(tmp_path, merged(STANDALONE, values))
+    pod = objects["StatefulSet", "gtm"]["spec"]["template"]
+    assert objects["ServiceAccount", pod["spec"]["serviceAccountName"]]["metadata"]["annotations"] == values["serviceAccount"]["annotations"]
+    assert "role: pod" in pod["metadata"]["annotations"]["gtm/node-file"]
+    assert not render(tmp_path, STANDALONE)["StatefulSet", "gtm"]["spec"]["template"]["spec"]["automountServiceAccountToken"]
 
 
 @needs_helm

@@ -5,8 +5,10 @@
  */
 #include "gtm/act/aws_read_int.h"
 #include "gtm/act/protocol_int.h"
+#include "gtm/aws/metric.h"
 #include "gtm/base/mem.h"
 
+#include <math.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -36,20 +38,38 @@ static void as_xml(const char *text, size_t len)
 {
     struct gtm_error err = {0};
     struct aws_fault fault = {0};
-    struct gtm_json *doc = aws__xml_parse(text, len, &err);
+    struct gtm_json *doc = gtm_aws_xml_parse(text, len, &err);
     check(doc ? gtm_json_type(doc) == GTM_JSON_OBJECT : err.code == GTM_EPARSE);
     check(aws__count(doc, "MinSize") >= GTM_ACT_UNKNOWN &&
           aws__count(doc, "MinSize") <= AWS_COUNT_MAX);
     gtm_json_free(doc);
-    aws__fault_read(400, text, len, "a:B", &fault);
+    gtm_aws_fault_read(400, text, len, "a:B", &fault);
     check(fault.code != GTM_OK && !strpbrk(fault.text, "\033\n"));
+}
+
+static void on_point(void *arg, int64_t end_s, double value)
+{
+    const struct gtm_aws_metric *metric = arg;
+    check(end_s <= metric->to_s && (value == -1 || (value >= 0 && isfinite(value))));
+}
+
+static void as_metric_and_role(const char *text, size_t len)
+{
+    static struct aws_keys keys;
+    struct gtm_aws_metric metric = {.to_s = 1800000000, .period_s = 60};
+    struct gtm_error err = {0};
+    check(gtm_aws_metric_read(&metric, text, len, on_point, &metric, &err) == GTM_OK ||
+          err.text[0]);
+    for (int sts = 0; sts < 2; sts++)
+        check((gtm_aws_role_keys_parse(text, len, sts, &keys, &err) == GTM_OK) ==
+              (keys.secret[0] != 0));
 }
 
 static void as_keys(const char *text)
 {
     static struct aws_keys keys;
     struct gtm_error err = {0};
-    int rc = aws__keys_parse(text, "default", &keys, &err);
+    int rc = gtm_aws_keys_parse(text, "default", &keys, &err);
     check(rc == GTM_OK ? keys.id[0] && keys.secret[0] : err.text[0] && !keys.secret[0]);
     check(!strpbrk(keys.id, " \r\n") && !strpbrk(keys.token, " \r\n"));
 }
@@ -63,6 +83,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     as_answer(text, size);
     as_xml(text, size);
     as_keys(text);
+    as_metric_and_role(text, size);
     gtm_free(text);
     return 0;
 }

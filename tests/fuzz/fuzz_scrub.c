@@ -5,6 +5,7 @@
  */
 #include "gtm/base/mem.h"
 #include "gtm/base/scrub.h"
+#include "gtm/base/url.h"
 #include "gtm/model/schema/redact.h"
 #include "gtm/model/tables/intent_tables.h"
 #include "gtm/traces/traces_int.h"
@@ -37,6 +38,13 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     gtm_yaml_free(yaml);
     gtm_diags_fini(&diags);
     gtm_secrets_free(secrets);
+    memcpy(text, data, len);
+    (void)gtm_url_hosts_valid(text);
+    (void)gtm_url_matches("http://a.test", text);
+    gtm_scrub_urls(text, true);
+    if (strlen(text) != len)
+        abort();
+    gtm_scrub_passwords(text);
     gtm_free(text);
     return 0;
 }

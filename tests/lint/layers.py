@@ -7,6 +7,7 @@ LINES = [line.split() for line in (
     "gtm/model/schema gtm/etcdc",
     "gtm/model/revision",
     "gtm/model/tables",
+    "gtm/aws",
     "gtm/coord policies gtm/act dns dns/wire health/probe replication/core",
     "dns/zone dns/geo dns/key health replication/store",
     "dns/proof dns/parent",
@@ -26,7 +27,7 @@ LINES = [line.split() for line in (
 MODEL = {"gtm/base", "gtm/model", "gtm/model/schema", "gtm/model/revision", "gtm/model/tables"}
 STORE = {"gtm/etcdc", "gtm/coord"}
 # A wing knows itself, MODEL and what is named here, whatever the lines say.
-WINGS = {"dns": set(), "health": set(), "policies": set(), "gtm/act": set(), "gtm/coord": STORE, "replication/core": set(),
+WINGS = {"dns": set(), "health": set(), "policies": set(), "gtm/act": {"gtm/aws"}, "gtm/coord": STORE, "replication/core": set(),
          "replication": STORE}
 # Programs of their own.
 ALLOWED = {

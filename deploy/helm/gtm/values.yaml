@@ -59,6 +59,9 @@ serviceMonitor:
   labels: {}                # by which your Prometheus selects it
 
 serviceAccountName: ""      # one of yours, for fleets that gtm scales. Without it a pod gets no token
+serviceAccount:
+  create: false             # true: the chart makes it, named serviceAccountName or like the StatefulSet
+  annotations: {}           # such as eks.amazonaws.com/role-arn; then set node.aws.credentials.role to pod
 priorityClassName: ""
 nodeSelector: {}
 tolerations: []

@@ -23,7 +23,8 @@ static void add_value(struct gtm_buf *out, const struct gtm_yaml_node *node)
     if (out->len > GTM_DIFF_VALUE_MAX)
         return;
     if (node->kind == GTM_YAML_SCALAR) {
-        gtm_buf_add(out, node->text, node->len < 1024 ? node->len : 1024);
+        char shown[GTM__DIFF_SHOWN_BYTES];
+        gtm_buf_add(out, shown, gtm__diff_shown(node->text, node->len, shown));
         return;
     }
     bool map = node->kind == GTM_YAML_MAP;

@@ -129,14 +129,14 @@ struct telling {
 
 static void tell(struct telling *t, const char *sign, const struct side *side, int32_t i)
 {
-    const char *from = side->text + side->lines[i].at;
-    char text[GTM_DIFF_LINE_BYTES + sizeof("…")];
-    size_t len = side->lines[i].len, cut = 0, bytes;
+    char from[GTM__DIFF_SHOWN_BYTES], text[GTM_DIFF_LINE_BYTES + sizeof("…")];
+    size_t cut = 0, bytes;
     if (t->room == 0) {
         t->more += side->lines[i].changed;
         return;
     }
     t->room--;
+    size_t len = gtm__diff_shown(side->text + side->lines[i].at, side->lines[i].len, from);
     len -= len > 0 && from[len - 1] == '\r';
     while (cut < len && (bytes = gtm_utf8_len(from + cut, len - cut)) > 0 &&
            cut + bytes <= GTM_DIFF_LINE_BYTES)

@@ -23,4 +23,9 @@ uint64_t gtm__diff_hash(const char *text, size_t len);
 void gtm__diff_hunks(struct gtm_json *file, const struct gtm_intent_text *before,
                      const struct gtm_intent_text *after, size_t *room);
 
+/* The start of a text without the passwords of its URLs, so that it may be cut anywhere within the
+ * bounds of intent_diff.h. Returns its length. */
+#define GTM__DIFF_SHOWN_BYTES 8192
+size_t gtm__diff_shown(const char *text, size_t len, char out[GTM__DIFF_SHOWN_BYTES]);
+
 #endif

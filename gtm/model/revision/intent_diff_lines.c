@@ -4,6 +4,7 @@
  * hash, sorted, so that it costs 16 bytes a line. See intent_diff_int.h.
  */
 #include "gtm/base/mem.h"
+#include "gtm/base/scrub.h"
 #include "gtm/model/revision/intent_diff.h"
 #include "gtm/model/revision/intent_diff_int.h"
 
@@ -89,16 +90,25 @@ static size_t unmatched(const struct lines *lines, const struct lines *other, st
     return n;
 }
 
+size_t gtm__diff_shown(const char *text, size_t len, char out[GTM__DIFF_SHOWN_BYTES])
+{
+    len = len < GTM__DIFF_SHOWN_BYTES ? len : GTM__DIFF_SHOWN_BYTES - 1;
+    memcpy(out, text, len);
+    out[len] = '\0';
+    gtm_scrub_passwords(out);
+    return strlen(out);
+}
+
 static void add_sample(struct gtm_json *file, const char *key, const char *text, struct line *lines,
                        size_t count, size_t most)
 {
     struct gtm_json *list = gtm_json_add_array(file, key);
     qsort(lines, count, sizeof(*lines), by_place);
     for (size_t i = 0; i < count && i < most; i++) {
-        size_t len = lines[i].len < GTM_DIFF_VALUE_MAX ? lines[i].len : GTM_DIFF_VALUE_MAX;
-        char *copy = gtm_strndup(text + lines[i].at, len);
-        gtm_json_append_str(list, copy);
-        gtm_free(copy);
+        char shown[GTM__DIFF_SHOWN_BYTES];
+        gtm__diff_shown(text + lines[i].at, lines[i].len, shown);
+        shown[GTM_DIFF_VALUE_MAX] = '\0';
+        gtm_json_append_str(list, shown);
     }
 }
 

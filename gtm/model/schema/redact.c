@@ -133,10 +133,11 @@ bool gtm_secrets_scrub(const struct gtm_secrets *secrets, struct gtm_json *value
 static bool is_open(const char *key)
 {
     static const char *const keys[] = {
-        "alpn",     "answer",  "api_user", "classes",  "cloud",        "cluster", "currency",
-        "database", "except",  "fate",     "hostname", "http_version", "method",  "name",
-        "nsid",     "object",  "profile",  "query",    "rcode",        "reason",  "service",
-        "status",   "subject", "text",     "unit",     "user",         "version"};
+        "alpn",     "answer",    "api_user",  "classes",  "cloud",        "cluster", "currency",
+        "database", "except",    "fate",      "hostname", "http_version", "method",  "name",
+        "nsid",     "object",    "profile",   "query",    "rcode",        "reason",  "service",
+        "status",   "subject",   "text",      "unit",     "user",         "version", "namespace",
+        "metric",   "statistic", "expression"};
     for (size_t i = 0; i < sizeof(keys) / sizeof(keys[0]); i++)
         if (strcmp(keys[i], key) == 0)
             return true;

@@ -4,6 +4,7 @@
  */
 #include "gtm/base/idn.h"
 #include "gtm/base/mem.h"
+#include "gtm/base/scrub.h"
 #include "gtm/model/schema/schema.h"
 #include "gtm/model/schema/schema_forms.h"
 #include "gtm/model/schema/suggest.h"
@@ -348,6 +349,15 @@ static void parse_string(struct gtm_parse *p, const struct gtm_field *field, con
         put_string(p, dest, node->text);
 }
 
+/* Was the URL copied from gtmctl's output, where stars stand for its secret? */
+static bool is_masked(const char *url)
+{
+    char *copy = gtm_strdup(url);
+    bool masked = copy && gtm_scrub_urls(copy, true) && strcmp(copy, url) == 0;
+    gtm_free(copy);
+    return masked;
+}
+
 static void parse_form(struct gtm_parse *p, const struct gtm_field *field, const char *label,
                        const struct gtm_yaml_node *node, struct gtm_dest dest)
 {
@@ -364,8 +374,17 @@ static void parse_form(struct gtm_parse *p, const struct gtm_field *field, const
     }
     if (rc == GTM_OK)
         rc = form->parse(text, form->heap ? NULL : dest.at, &err);
+    if (form == &gtm_form_url && is_masked(text))
+        gtm_parse_late_error_at(p, (struct gtm_srcpos){node->line, node->col},
+                                "'%s' has stars in place of its password or token: take the "
+                                "address from the original file",
+                                label);
     if (rc != GTM_OK && err.text[0])
         gtm_parse_error(p, node, "'%s': %s", label, err.text);
+    else if (rc != GTM_OK && form == &gtm_form_url && strchr(text, '@'))
+        /* It may hold a password. Without a column, the line is not quoted either. */
+        gtm_parse_error_at(p, (struct gtm_srcpos){node->line, 0}, "'%s' wants %s", label,
+                           form->what);
     else if (rc != GTM_OK)
         gtm_parse_error(p, node, "'%s' wants %s, not '%.*s'", label, form->what, SHOW(node));
     else if (form->heap)

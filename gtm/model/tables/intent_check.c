@@ -265,6 +265,13 @@ static void check_zones(struct gtm_parse *p, struct gtm_intent *intent)
 
 /* --- the whole --- */
 
+static void resolve_login(struct gtm_parse *p, const char *dir, struct gtm_http_login *login)
+{
+    gtm_config_resolve(p, dir, &login->token_file);
+    gtm_config_resolve(p, dir, &login->password_file);
+    gtm_config_resolve(p, dir, &login->headers_file);
+}
+
 void gtm_intent_resolve_paths(struct gtm_parse *p, struct gtm_intent *intent)
 {
     char *dir = gtm_fs_dirname(p->file);
@@ -279,9 +286,10 @@ void gtm_intent_resolve_paths(struct gtm_parse *p, struct gtm_intent *intent)
         gtm_config_resolve(p, local, &m->tls_cert);
         gtm_config_resolve(p, local, &m->tls_key);
         gtm_config_resolve(p, local, &m->push_token);
+        resolve_login(p, local, &m->login);
     }
     for (size_t i = 0; i < intent->signals_count && !p->nomem; i++) {
-        gtm_config_resolve(p, local, &intent->signals[i].token_file);
+        resolve_login(p, local, &intent->signals[i].login);
         gtm_config_resolve(p, local, &intent->signals[i].ca);
     }
     for (size_t i = 0; i < intent->policies_count && !p->nomem; i++)

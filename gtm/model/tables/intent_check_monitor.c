@@ -6,6 +6,7 @@
 #include "gtm/base/mem.h"
 #include "gtm/model/schema/schema_forms.h"
 #include "gtm/model/tables/intent_tables.h"
+#include "gtm/model/tables/login_fields.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -46,6 +47,10 @@ static const struct kind_key monitor_keys[] = {
     {"prometheus", KIND(PROMETHEUS)},
     {"url", KIND(PROMETHEUS)},
     {"query", KIND(PROMETHEUS)},
+    {"user", KIND(PROMETHEUS)},
+    {"password", KIND(PROMETHEUS)},
+    {"tenant", KIND(PROMETHEUS)},
+    {"headers", KIND(PROMETHEUS)},
     {"above", KIND(PROMETHEUS)},
     {"below", KIND(PROMETHEUS)},
     {"port", ~(KIND(ICMP) | KIND(PUSH) | KIND(PROMETHEUS))},
@@ -219,6 +224,12 @@ static void fill_times(struct gtm_parse *p, struct gtm_monitor *m, const struct 
 static void fill_server(struct gtm_parse *p, struct gtm_monitor *m,
                         const struct gtm_yaml_node *node)
 {
+    if (gtm_check_login(p, node, "prometheus")) {
+        gtm_parse_error(p, gtm_yaml_get(node, "prometheus"),
+                        "monitor '%s': move the login from the address to 'user' and 'password'",
+                        m->name);
+        return;
+    }
     m->tls = strncmp(m->prometheus, "https", 5) == 0;
     const char *host = strstr(m->prometheus, "://") + 3;
     bool six = *host == '[';

@@ -304,7 +304,7 @@ static const struct gtm_field intent_fields[] = {
     LATER("plans", GTM_REF_PLAN, plan_elem, "ordered steps of a failover or switchover"),
     LATER("drills", GTM_REF_DRILL, drill_elem, "scheduled, measured operations"),
     {.key = "signals",
-     .doc = "numbers from Prometheus, or pushed, for scaling, forecasts and drills",
+     .doc = "numbers from Prometheus or CloudWatch, or pushed, for scaling, forecasts and drills",
      .type = GTM_T_LIST,
      .flags = GTM_F_KEEP | GTM_F_NAMED,
      GTM_LIST_AT(struct gtm_intent, signals, signals_count),

@@ -5,11 +5,11 @@
  */
 #include "gtm/model/schema/schema_forms.h"
 #include "gtm/model/tables/intent_tables.h"
+#include "gtm/model/tables/login_fields.h"
 
 #define SECOND 1000.0
 #define MINUTE (60 * SECOND)
 #define HOUR   (60 * MINUTE)
-#define DAY    (24 * HOUR)
 
 const char *const gtm_monitor_kind_words[GTM_MONITOR_KIND_COUNT] = {
     "http", "https",      "tcp",   "tls",  "dns",  "icmp",
@@ -204,6 +204,7 @@ static const struct gtm_field monitor_fields[] = {
      .type = GTM_T_STRING,
      GTM_AT(struct gtm_monitor, query),
      .max = 4096},
+    PROMETHEUS_LOGIN_FIELDS(struct gtm_monitor),
     {.key = "above",
      .doc = "prometheus: down when the number is above this",
      .type = GTM_T_NUMBER,

@@ -1,10 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * The tables of signals, and of a fleet's scaling and forecast. See gtm/model/schema/schema.h.
+ * The tables of a fleet's scaling and forecast. See gtm/model/schema/schema.h.
  */
 #include "gtm/model/scaling.h"
 #include "gtm/model/schema/schema_forms.h"
-#include "gtm/model/signal.h"
 #include "gtm/model/tables/intent_tables.h"
 #include "gtm/model/tables/later_fields.h"
 
@@ -15,66 +14,6 @@ static struct gtm_srcpos place_of(const struct gtm_yaml_node *node)
 {
     return (struct gtm_srcpos){node->line, node->col};
 }
-
-/* --- signals --- */
-
-static void check_signal(struct gtm_parse *p, const struct gtm_yaml_node *node, void *obj)
-{
-    static const char *const asking[] = {"query", "token", "ca", "region_label", "interval"};
-    const struct gtm_signal *signal = obj;
-    const char *name = gtm_parse_text(node, "name", "");
-    bool asked = gtm_yaml_get(node, "prometheus") != NULL;
-    if (asked && !gtm_yaml_get(node, "query"))
-        gtm_parse_error_at(p, place_of(node), "signal '%s' lacks the key 'query'", name);
-    for (size_t i = 0; !asked && i < sizeof(asking) / sizeof(asking[0]); i++) {
-        const struct gtm_yaml_node *member = gtm_yaml_get(node, asking[i]);
-        if (member)
-            gtm_parse_key_error(p, member,
-                                "signal '%s': '%s' needs 'prometheus'; without it the signal is "
-                                "pushed",
-                                name, asking[i]);
-    }
-    if (asked && signal && signal->max_age_ms < 2 * signal->interval_ms)
-        gtm_parse_error_at(p, place_of(node),
-                           "signal '%s': 'max_age' (1m unless given) must be at least twice the "
-                           "'interval'",
-                           name);
-}
-
-#define IN_SIGNAL(member) GTM_AT(struct gtm_signal, member)
-static const struct gtm_field signal_fields[] = {
-    NAMED("the signal's name", IN_SIGNAL(name)),
-    FORM("prometheus", 0, gtm_form_url,
-         "the Prometheus server; without it the number is pushed (gtmctl signal push)",
-         IN_SIGNAL(prometheus)),
-    TEXT("query", 0, 4096, "a query that gives one number, or one for each region",
-         IN_SIGNAL(query)),
-    FORM("region_label", 0, gtm_form_name,
-         "the label whose value is the region's name, or its name in `cloud`; default: one series "
-         "for all regions",
-         IN_SIGNAL(region_label)),
-    {.key = "token",
-     .doc = "the file with a bearer token; read for each query",
-     .type = GTM_T_SECRET,
-     IN_SIGNAL(token_file)},
-    FORM("ca", 0, gtm_form_path, "the certificates that are trusted; default: the system's",
-         IN_SIGNAL(ca)),
-    DURATION("interval", 0, 1000, DAY / 24, "15s", "how often it is asked while it is used",
-             IN_SIGNAL(interval_ms)),
-    DURATION("max_age", 0, 1000, DAY, "1m", "an older number is unknown", IN_SIGNAL(max_age_ms)),
-    {.key = "total",
-     .doc = "it counts for all replicas together, as a queue does: scaling divides it by them",
-     .type = GTM_T_BOOL,
-     IN_SIGNAL(total)},
-    {.key = "may_be_zero",
-     .doc = "it is believed also when all numbers of its source fall to 0 at once",
-     .type = GTM_T_BOOL,
-     IN_SIGNAL(may_be_zero)},
-};
-const struct gtm_table gtm_signal_table = {.title = "signal",
-                                           GTM_FIELDS(signal_fields),
-                                           .pos_offset = offsetof(struct gtm_signal, pos),
-                                           .check = check_signal};
 
 /* --- scaling --- */
 

@@ -154,7 +154,10 @@ static const struct gtm_field node_fields[] = {
     SECTION("push", 0, push_table, "where heartbeats of push monitors come in"),
     SECTION("kubernetes", 0, gtm_node_kubernetes_table,
             "how fleets reach the cluster of its region; not needed inside a pod"),
-    SECTION("aws", 0, gtm_node_aws_table, "how fleets reach AWS"),
+    SECTION("aws", 0, gtm_node_aws_table, "how fleets and signals reach AWS"),
+    SECTION(
+        "proxy", 0, gtm_node_proxy_table,
+        "the outgoing proxy for alerts, AWS, signals, traces, the hooks of plans and providers"),
     SECTION("geo", 0, geo_table, "where clients are"),
     SECTION("trial", 0, trial_table, "limits of the child process that tries each change first"),
     SECTION("api", GTM_F_DEFAULTS, gtm_node_api_table, "where operators reach it"),
@@ -217,6 +220,29 @@ static void default_geo(struct gtm_parse *p, const struct gtm_yaml_node *root,
     p->nomem |= !node->geo_databases || !node->geo_databases[0];
 }
 
+static void resolve_agent_paths(struct gtm_parse *p, const char *dir, struct gtm_node *node)
+{
+    for (size_t i = 0; i < node->members_count; i++) {
+        gtm_config_resolve(p, dir, &node->members[i].data);
+        gtm_config_resolve(p, dir, &node->members[i].guard);
+        gtm_config_resolve(p, dir, &node->members[i].config);
+        gtm_config_resolve(p, dir, &node->members[i].password);
+        gtm_config_resolve(p, dir, &node->members[i].api_password);
+        gtm_config_resolve(p, dir, &node->members[i].api_ca);
+        gtm_config_resolve(p, dir, &node->members[i].api_cert);
+        gtm_config_resolve(p, dir, &node->members[i].api_key);
+        gtm_config_resolve(p, dir, &node->members[i].copy_dir);
+        gtm_config_resolve(p, dir, &node->members[i].bin_dir);
+        gtm_config_resolve(p, dir, &node->members[i].environment);
+        struct gtm_node_rejoin *rejoin = &node->members[i].rejoin;
+        gtm_config_resolve(p, dir, &rejoin->wal_dir);
+        for (size_t k = 0; k < rejoin->tablespaces_count; k++)
+            gtm_config_resolve(p, dir, &rejoin->tablespaces[k].location);
+    }
+    for (size_t i = 0; i < node->poolers_count; i++)
+        gtm_config_resolve(p, dir, &node->poolers[i].file);
+}
+
 static void resolve_paths(struct gtm_parse *p, struct gtm_node *node)
 {
     char *dir = gtm_fs_dirname(p->file);
@@ -243,6 +269,8 @@ static void resolve_paths(struct gtm_parse *p, struct gtm_node *node)
                       &node->kubernetes.key,
                       &node->aws.file,
                       &node->aws.program,
+                      &node->proxy.password_file,
+                      &node->proxy.ca,
                       &node->traces.token_file,
                       &node->traces.headers_file,
                       &node->traces.ca,
@@ -255,25 +283,7 @@ static void resolve_paths(struct gtm_parse *p, struct gtm_node *node)
         gtm_config_resolve(p, dir, paths[i]);
     for (size_t i = 0; i < node->geo_databases_count; i++)
         gtm_config_resolve(p, dir, &node->geo_databases[i]);
-    for (size_t i = 0; i < node->members_count; i++) {
-        gtm_config_resolve(p, dir, &node->members[i].data);
-        gtm_config_resolve(p, dir, &node->members[i].guard);
-        gtm_config_resolve(p, dir, &node->members[i].config);
-        gtm_config_resolve(p, dir, &node->members[i].password);
-        gtm_config_resolve(p, dir, &node->members[i].api_password);
-        gtm_config_resolve(p, dir, &node->members[i].api_ca);
-        gtm_config_resolve(p, dir, &node->members[i].api_cert);
-        gtm_config_resolve(p, dir, &node->members[i].api_key);
-        gtm_config_resolve(p, dir, &node->members[i].copy_dir);
-        gtm_config_resolve(p, dir, &node->members[i].bin_dir);
-        gtm_config_resolve(p, dir, &node->members[i].environment);
-        struct gtm_node_rejoin *rejoin = &node->members[i].rejoin;
-        gtm_config_resolve(p, dir, &rejoin->wal_dir);
-        for (size_t k = 0; k < rejoin->tablespaces_count; k++)
-            gtm_config_resolve(p, dir, &rejoin->tablespaces[k].location);
-    }
-    for (size_t i = 0; i < node->poolers_count; i++)
-        gtm_config_resolve(p, dir, &node->poolers[i].file);
+    resolve_agent_paths(p, dir, node);
     gtm_free(dir);
 }
 

@@ -7,6 +7,7 @@
 #define GTM_MODEL_TABLES_NODE_H
 
 #include "gtm/base/diag.h"
+#include "gtm/base/http_proxy.h"
 #include "gtm/model/intent.h"
 
 #include <netinet/in.h>
@@ -93,12 +94,24 @@ struct gtm_node_kubernetes {
     char *ca, *token_file, *cert, *key;
 };
 
-/* How AWS is reached. Each may be NULL; with a section there is file or program. */
+extern const char *const gtm_aws_service_words[];
+struct gtm_node_aws_endpoint {
+    int service;  /* an index into gtm_aws_service_words */
+    char *region; /* NULL = every region */
+    char *url;
+};
+
+/* How AWS is reached. Each may be NULL; with a section there is a file, a program or a role. */
+enum gtm_aws_role { GTM_AWS_ROLE_POD = 0, GTM_AWS_ROLE_TASK };
 struct gtm_node_aws {
     char *file, *program; /* paths */
     char **args;
     size_t args_count;
     char *profile, *endpoint;
+    bool has_role;
+    enum gtm_aws_role role;
+    struct gtm_node_aws_endpoint *endpoints;
+    size_t endpoints_count;
 };
 
 /* Where traces of operations go. All but the first are paths, or NULL. */
@@ -171,6 +184,7 @@ struct gtm_node {
     struct gtm_node_api api;
     struct gtm_node_kubernetes kubernetes;
     struct gtm_node_aws aws;
+    struct gtm_proxy proxy;
     struct gtm_node_traces traces;
     char *secret_key; /* path of a file with 64 hex digits: what is secret in etcd is encrypted with
                          it; NULL = nothing secret is kept there */
@@ -203,9 +217,9 @@ struct gtm_node *gtm_node_load(const char *path, struct gtm_diags *diags);
 struct gtm_node *gtm_node_parse(const char *path, const char *text, size_t len,
                                 struct gtm_diags *diags);
 /* The same for a start. What is wrong in a section that answering does not need (agent, exec_dir,
- * secret_key, kubernetes, aws, push, geo, trial, metrics, traces, log, api, ui) goes to faults,
- * with all other findings, and the node is as if the section was missing; of `api` the socket
- * stays. */
+ * secret_key, kubernetes, aws, proxy, push, geo, trial, metrics, traces, log, api, ui) goes to
+ * faults, with all other findings, and the node is as if the section was missing; of `api` the
+ * socket stays. */
 struct gtm_node *gtm_node_load_on(const char *path, struct gtm_diags *diags,
                                   struct gtm_diags *faults);
 struct gtm_node *gtm_node_parse_on(const char *path, const char *text, size_t len,

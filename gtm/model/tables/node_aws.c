@@ -2,12 +2,17 @@
  *
  * The table of the node file's section `aws`. See node.h for what the settings mean.
  */
+#include "gtm/model/tables/login_fields.h"
 #include "gtm/model/tables/node_tables.h"
 
 #include <string.h>
 
+static const char *const role_words[] = {"pod", "task"};
 static const struct gtm_field argument_item = {.type = GTM_T_STRING, .size = sizeof(char *)};
 static const struct gtm_field credentials_fields[] = {
+    ENUM("role", 0, role_words, NULL,
+         "the IAM role of gtmd's pod (IRSA or EKS Pod Identity) or of its ECS task",
+         GTM_AT(struct gtm_node, aws.role), .has_offset = offsetof(struct gtm_node, aws.has_role)),
     NODE_TEXT("file", 0, aws.file, gtm_form_path, NULL,
               "a credentials file as the AWS CLI has it; it is read for each call"),
     NODE_TEXT("program", 0, aws.program, gtm_form_path, NULL,
@@ -28,11 +33,35 @@ static void check_credentials(struct gtm_parse *p, const struct gtm_yaml_node *s
         gtm_parse_error(p, args, "'args' needs 'program'");
 }
 
-static const char *const sources[] = {"file", "program", NULL};
+static const char *const sources[] = {"file", "program", "role", NULL};
 static const struct gtm_table credentials_table = {.title = "aws.credentials",
                                                    GTM_FIELDS(credentials_fields),
                                                    .one_of = sources,
                                                    .check = check_credentials};
+
+/* Of the section, and of an entry of `endpoints`. */
+static void check_address(struct gtm_parse *p, const struct gtm_yaml_node *map, void *obj)
+{
+    const struct gtm_yaml_node *url =
+        gtm_yaml_get(map, gtm_yaml_get(map, "url") ? "url" : "endpoint");
+    (void)obj;
+    if (url && strpbrk(url->text, "?#@"))
+        gtm_parse_error(p, url, "'%s' is an address without a user or parameters", url->key);
+}
+
+const char *const gtm_aws_service_words[] = {
+    "application-autoscaling", "autoscaling", "ec2", "ecs", "monitoring", "servicequotas", "sts"};
+#define IN_ENDPOINT(member) GTM_AT(struct gtm_node_aws_endpoint, member)
+static const struct gtm_field endpoint_fields[] = {
+    ENUM("service", GTM_F_REQUIRED, gtm_aws_service_words, NULL,
+         "the service; CloudWatch is `monitoring`", IN_ENDPOINT(service)),
+    FORM("region", 0, gtm_form_aws_region, "the AWS region; default: every region",
+         IN_ENDPOINT(region)),
+    FORM("url", GTM_F_REQUIRED, gtm_form_url, "its address", IN_ENDPOINT(url)),
+};
+static const struct gtm_table endpoint_table = {
+    .title = "aws.endpoints", GTM_FIELDS(endpoint_fields), .check = check_address};
+static const struct gtm_field endpoint_item = OBJECT_ITEM(endpoint_table);
 
 static const struct gtm_field fields[] = {
     SECTION("credentials", GTM_F_REQUIRED, credentials_table,
@@ -45,14 +74,11 @@ static const struct gtm_field fields[] = {
      .max = 64},
     NODE_TEXT("endpoint", 0, aws.endpoint, gtm_form_url, NULL,
               "one address for all services and regions, instead of AWS's own"),
+    LIST("endpoints", 0, endpoint_item, 1, 256,
+         "addresses of single services, such as VPC or FIPS endpoints; the first that fits is "
+         "used, before `endpoint`",
+         GTM_LIST_AT(struct gtm_node, aws.endpoints, aws.endpoints_count)),
 };
 
-static void check(struct gtm_parse *p, const struct gtm_yaml_node *section, void *obj)
-{
-    const struct gtm_yaml_node *endpoint = gtm_yaml_get(section, "endpoint");
-    (void)obj;
-    if (endpoint && strpbrk(endpoint->text, "?#@"))
-        gtm_parse_error(p, endpoint, "'endpoint' is an address without a user or parameters");
-}
-
-const struct gtm_table gtm_node_aws_table = {.title = "aws", GTM_FIELDS(fields), .check = check};
+const struct gtm_table gtm_node_aws_table = {
+    .title = "aws", GTM_FIELDS(fields), .check = check_address};

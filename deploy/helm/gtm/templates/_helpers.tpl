@@ -26,6 +26,11 @@ helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version | replace "+" "_" }}
 {{ include "gtm.name" . }}-intent-{{ toJson .Values.intent | sha256sum | trunc 12 }}
 {{- end }}
 
+{{/* Empty: the pods have none. */}}
+{{- define "gtm.serviceAccount" -}}
+{{ if .Values.serviceAccountName }}{{ .Values.serviceAccountName }}{{ else if (.Values.serviceAccount).create }}{{ include "gtm.name" . }}{{ end }}
+{{- end }}
+
 {{/* Empty for a witness. */}}
 {{- define "gtm.answersDns" -}}
 {{ $roles := dig "roles" "dns" (.Values.node | default dict) }}

@@ -24,12 +24,16 @@ spec:
         kubectl.kubernetes.io/default-container: gtmd
         {{- /* Not in a ConfigMap: a pod that an upgrade has not reached keeps the file that it is known to start with. */}}
         gtm/node-file: | {{- include "gtm.nodeFile" . | nindent 10 }}
+        {{- /* EKS gives a pod its role only when the pod is made, so another role must replace the pods. */}}
+        {{- with ($v.serviceAccount).annotations }}
+        gtm/service-account: {{ toJson . | sha256sum | trunc 12 | quote }}
+        {{- end }}
         {{- with $v.podAnnotations }}{{ toYaml . | nindent 8 }}{{ end }}
     spec:
       terminationGracePeriodSeconds: {{ add $delay 10 }}
       enableServiceLinks: false
-      automountServiceAccountToken: {{ not (empty $v.serviceAccountName) }}
-      {{- with $v.serviceAccountName }}
+      automountServiceAccountToken: {{ not (empty (include "gtm.serviceAccount" .)) }}
+      {{- with (include "gtm.serviceAccount" .) }}
       serviceAccountName: {{ quote . }}
       {{- end }}
       {{- with $v.priorityClassName }}

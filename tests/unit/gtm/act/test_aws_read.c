@@ -18,7 +18,7 @@ static void xml_is_whole_or_refused_whatever_memory_there_is(void **state)
     for (uint64_t n = 1; n < 200; n++) {
         struct gtm_error err = {0};
         gtm_mem_fail_at(n, 0);
-        struct gtm_json *doc = aws__xml_parse(xml, strlen(xml), &err);
+        struct gtm_json *doc = gtm_aws_xml_parse(xml, strlen(xml), &err);
         gtm_mem_fail_at(0, 0);
         assert_true(doc || (err.code != GTM_OK && n < 199));
         char *text = gtm_json_print(doc, false);
@@ -37,7 +37,7 @@ static void refused_with(const char *piece, size_t times, const char *why)
     for (size_t i = 0; i < times; i++)
         gtm_buf_adds(&text, piece);
     gtm_buf_adds(&text, "</s></r>");
-    assert_null(aws__xml_parse(text.data, text.len, &err));
+    assert_null(gtm_aws_xml_parse(text.data, text.len, &err));
     assert_string_equal(err.text, why);
     gtm_buf_fini(&text);
 }
@@ -67,7 +67,7 @@ static void wrong_keys_are_told_and_not_quoted(void **state)
     static struct aws_keys keys;
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
         struct gtm_error err = {0};
-        assert_int_not_equal(aws__keys_parse(cases[i][0], "default", &keys, &err), GTM_OK);
+        assert_int_not_equal(gtm_aws_keys_parse(cases[i][0], "default", &keys, &err), GTM_OK);
         assert_non_null(strstr(err.text, cases[i][1]));
         assert_null(strstr(err.text, "hush"));
     }
@@ -77,13 +77,17 @@ static void wrong_keys_are_told_and_not_quoted(void **state)
 static void names(void **state)
 {
     char url[AWS_URL_BYTES];
-    assert_string_equal(aws__address("ecs", "eu-west-1", url),
+    assert_string_equal(gtm_aws_address("ecs", "eu-west-1", url),
                         "https://ecs.eu-west-1.amazonaws.com/");
-    assert_string_equal(aws__address("ec2", "cn-north-1", url),
+    assert_string_equal(gtm_aws_address("ec2", "cn-north-1", url),
                         "https://ec2.cn-north-1.amazonaws.com.cn/");
-    assert_true(aws__region_good("us-gov-west-1"));
-    assert_false(aws__region_good("us-east-1a") || aws__region_good("a.b/-1") ||
-                 aws__region_good(""));
+    assert_string_equal(gtm_aws_address("sts", "eusc-de-east-1", url),
+                        "https://sts.eusc-de-east-1.amazonaws.eu/");
+    assert_string_equal(gtm_aws_address("ec2", "us-isob-east-1", url),
+                        "https://ec2.us-isob-east-1.sc2s.sgov.gov/");
+    assert_true(gtm_aws_region_good("us-gov-west-1"));
+    assert_false(gtm_aws_region_good("us-east-1a") || gtm_aws_region_good("a.b/-1") ||
+                 gtm_aws_region_good(""));
     assert_string_equal(aws__quota_code("i4i.large", false), "L-1216C47A");
     assert_string_equal(aws__quota_code("inf2.xlarge", false), "L-1945791B");
     assert_string_equal(aws__quota_code("g5.xlarge", true), "L-3819A6DF");

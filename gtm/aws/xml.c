@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * XML to JSON, by libexpat, so that all of AWS's answers are read in one way. See aws_read_int.h.
+ * XML to JSON, by libexpat, so that all of AWS's answers are read in one way. See read.h.
  * What an element is shows with its first child or its end; only then is it added to its parent.
  */
-#include "gtm/act/aws_read_int.h"
+#include "gtm/aws/read.h"
 #include "gtm/base/mem.h"
 
 #include <expat.h>
@@ -116,7 +116,7 @@ static int read_all(struct reading *r, const char *text, size_t len, struct gtm_
     return whole(r) ? GTM_OK : gtm_error_set(err, GTM_ENOMEM, "out of memory");
 }
 
-struct gtm_json *aws__xml_parse(const char *text, size_t len, struct gtm_error *err)
+struct gtm_json *gtm_aws_xml_parse(const char *text, size_t len, struct gtm_error *err)
 {
     static const XML_Memory_Handling_Suite memory = {gtm_malloc, gtm_realloc, gtm_free};
     struct reading r = {.parser = XML_ParserCreate_MM(NULL, &memory, NULL),
