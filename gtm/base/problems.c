@@ -4,13 +4,10 @@
  */
 #include "gtm/base/problems.h"
 
-#include "gtm/base/clock.h"
+#include "gtm/base/credentials.h"
 
 #include <stdarg.h>
 #include <stdio.h>
-
-#define DAY_MS             INT64_C(86400000)
-#define CERT_CRITICAL_DAYS 3
 
 void gtm_problems_begin(struct gtm_problem_list *c, int64_t now_ms)
 {
@@ -56,19 +53,12 @@ void gtm_problem_add(struct gtm_problem_list *c, const struct gtm_problem *findi
 void gtm_problem_add_certificate(struct gtm_problem_list *c, const char *subject,
                                  int64_t expires_ms)
 {
-    char time[GTM_TIME_TEXT_BYTES];
-    int64_t left_ms = expires_ms - c->now_ms;
-    if (!expires_ms || left_ms > GTM_PROBLEM_SOON_DAYS * DAY_MS)
-        return;
-    gtm_problem_add(
-        c,
-        &(struct gtm_problem){
-            left_ms <= CERT_CRITICAL_DAYS * DAY_MS ? GTM_PROBLEM_CRITICAL : GTM_PROBLEM_WARNING,
-            "CertificateExpiresSoon", subject,
-            "renew the certificate; a new one is seen by the next check, that of this "
-            "node within seconds",
-            expires_ms - GTM_PROBLEM_SOON_DAYS * DAY_MS},
-        "%s %s", left_ms > 0 ? "expires" : "has expired", gtm_time_format(expires_ms, time));
+    const struct gtm_problem like = {
+        .severity = GTM_PROBLEM_CRITICAL,
+        .subject = subject,
+        .hint = "renew the certificate; a new one is seen by the next check, that of this "
+                "node within seconds"};
+    gtm_problem_add_expiry(c, &like, "", expires_ms);
 }
 
 struct gtm_json *gtm_problems_end(struct gtm_problem_list *c, struct gtm_problem_counts *ret_counts)

@@ -7,6 +7,7 @@
 
 #include "tests/support/health_pki.h"
 #include "tests/support/temp_dir.h"
+#include "gtm/base/credentials.h"
 
 #include <openssl/pem.h>
 #include <setjmp.h>
@@ -237,9 +238,30 @@ static void files_of_a_client(void **state)
     pki_free(&ca);
 }
 
+static void the_issuer_that_expires_first_counts(void **state)
+{
+    struct pki_cert root, other, middle, leaf;
+    pki_make(&root, &(struct pki_want){.name = "root", .authority = true, .until_days = 9}, dir);
+    pki_make(&other, &(struct pki_want){.name = "other", .authority = true, .until_days = 900}, dir);
+    pki_make(&middle, &(struct pki_want){.name = "middle", .authority = true, .until_days = 2, .issuer = &root}, dir);
+    pki_make(&leaf, &(struct pki_want){.name = "leaf", .issuer = &middle}, dir);
+    pki_append(&leaf, &middle);
+    pki_append(&other, &root);
+    assert_int_equal(gtm_expiry_of(leaf.path, other.path).cert_ms, gtm_tls_cert_expires_ms(leaf.cert));
+    assert_int_equal(gtm_expiry_of(leaf.path, other.path).ca_ms, gtm_tls_cert_expires_ms(middle.cert));
+    assert_int_equal(gtm_expiry_of(middle.path, other.path).ca_ms, gtm_tls_cert_expires_ms(root.cert));
+    assert_int_equal(gtm_expiry_of(NULL, other.path).ca_ms, gtm_tls_cert_expires_ms(other.cert));
+    assert_int_equal(gtm_expiry_of(dir, NULL).cert_ms, 0);
+    pki_free(&root);
+    pki_free(&other);
+    pki_free(&middle);
+    pki_free(&leaf);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(the_issuer_that_expires_first_counts),
         cmocka_unit_test(the_one_identity),
         cmocka_unit_test(no_identity),
         cmocka_unit_test(odd_identities),

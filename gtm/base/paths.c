@@ -1,0 +1,256 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * See paths.h.
+ */
+#include "gtm/base/paths.h"
+
+#include "gtm/base/http_files.h"
+#include "gtm/base/http_int.h"
+#include "gtm/base/map.h"
+#include "gtm/base/mem.h"
+#include "gtm/base/tls.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+
+#define TCP         "tcp://"
+#define TRY_MS      6000L /* TCP, TLS and a request at 300 ms, with several packets lost */
+#define AGAIN_MS    3000u /* after a failure */
+#define FAILURES    3u
+#define AT_ONCE_MAX 64u
+
+struct target {
+    struct gtm_path path;
+    struct gtm_paths *paths;
+    CURL *easy; /* of the try that is under way */
+    bool wanted;
+    unsigned every_ms;
+    uint64_t began_ms, next_ms, failing_ms;
+    char error[CURL_ERROR_SIZE];
+};
+
+struct gtm_paths {
+    const struct gtm_clock *clock;
+    struct http__pool *pool;
+    struct http__files *files;
+    bool has_ca;
+    struct gtm_map *targets; /* by URL */
+};
+
+static void end_try(struct target *t)
+{
+    if (!t->easy)
+        return;
+    http__pool_remove(t->paths->pool, t->easy);
+    curl_easy_cleanup(t->easy);
+    t->easy = NULL;
+}
+
+static void free_target(void *t)
+{
+    end_try(t);
+    gtm_free(t);
+}
+
+/* curl's texts for these hold the time that it took. */
+static const char *cause_of(const struct target *t, CURLcode code)
+{
+    long error = 0;
+    curl_easy_getinfo(t->easy, CURLINFO_OS_ERRNO, &error);
+    if (code == CURLE_OPERATION_TIMEDOUT)
+        return strerror(ETIMEDOUT);
+    if (code == CURLE_COULDNT_CONNECT)
+        return error ? strerror((int)error) : curl_easy_strerror(code);
+    return t->error[0] ? t->error : curl_easy_strerror(code);
+}
+
+static void take_result(struct target *t, CURLcode code)
+{
+    struct gtm_path *path = &t->path;
+    uint64_t now_ms = gtm_mono_ms(t->paths->clock);
+    bool failed = code != CURLE_OK && code != CURLE_OUT_OF_MEMORY && code != CURLE_URL_MALFORMAT;
+    if (!path->failures)
+        t->failing_ms = t->began_ms;
+    path->failures = failed ? path->failures + 1 : 0;
+    path->broken = path->failures >= FAILURES && now_ms - t->failing_ms >= GTM_PATHS_BROKEN_MS;
+    snprintf(path->why, sizeof(path->why), "%.127s", failed ? cause_of(t, code) : "");
+    t->next_ms = t->began_ms + (failed ? AGAIN_MS : t->every_ms);
+    end_try(t);
+}
+
+static void after_curl(void *arg)
+{
+    const struct gtm_paths *paths = arg;
+    struct target *t;
+    CURLcode code;
+    for (CURL *easy; (easy = http__pool_ended(paths->pool, &code));)
+        if (curl_easy_getinfo(easy, CURLINFO_PRIVATE, (char **)&t) == CURLE_OK)
+            take_result(t, code);
+}
+
+/* The root is left out: it is a file of this host, which is checked by itself. */
+static int on_connected(void *arg, char *server, char *local, int server_port, int local_port)
+{
+    (void)server, (void)local, (void)server_port, (void)local_port;
+    struct target *t = arg;
+    struct curl_tlssessioninfo *tls = NULL;
+    if (curl_easy_getinfo(t->easy, CURLINFO_TLS_SSL_PTR, &tls) != CURLE_OK ||
+        tls->backend != CURLSSLBACKEND_OPENSSL || !tls->internals)
+        return CURL_PREREQFUNC_OK;
+    STACK_OF(X509) *chain = SSL_get0_verified_chain(tls->internals);
+    int count = sk_X509_num(chain);
+    for (int i = 0; i < count - (count > 1); i++) {
+        int64_t ms = gtm_tls_cert_expires_ms(sk_X509_value(chain, i));
+        if (i == 0 || ms < t->path.expires_ms)
+            t->path.expires_ms = ms;
+    }
+    return CURL_PREREQFUNC_OK;
+}
+
+static size_t discard(char *data, size_t size, size_t count, void *arg)
+{
+    (void)data, (void)arg;
+    return size * count;
+}
+
+static void begin_try(struct target *t, const char *url)
+{
+    const struct gtm_paths *paths = t->paths;
+    char whole[GTM_PATH_URL_BYTES + 16];
+    bool tcp = strncmp(url, TCP, strlen(TCP)) == 0;
+    snprintf(whole, sizeof(whole), tcp ? "http://%s" : "%s/version", tcp ? url + strlen(TCP) : url);
+    CURL *easy = curl_easy_init();
+    if (!easy)
+        return;
+    curl_easy_setopt(easy, CURLOPT_PRIVATE, t);
+    curl_easy_setopt(easy, CURLOPT_NOSIGNAL, 1L);
+    curl_easy_setopt(easy, CURLOPT_QUICK_EXIT, 1L); /* no waiting for a resolver's thread */
+    curl_easy_setopt(easy, CURLOPT_CONNECT_ONLY, (long)tcp);
+    curl_easy_setopt(easy, CURLOPT_TIMEOUT_MS, TRY_MS);
+    curl_easy_setopt(easy, CURLOPT_HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1);
+    curl_easy_setopt(easy, CURLOPT_SSLVERSION, (long)CURL_SSLVERSION_TLSv1_2);
+    curl_easy_setopt(easy, CURLOPT_FORBID_REUSE, 1L);
+    curl_easy_setopt(easy, CURLOPT_DNS_CACHE_TIMEOUT, 0L);
+    curl_easy_setopt(easy, CURLOPT_ERRORBUFFER, t->error);
+    curl_easy_setopt(easy, CURLOPT_WRITEFUNCTION, discard);
+    curl_easy_setopt(easy, CURLOPT_PREREQFUNCTION, on_connected);
+    curl_easy_setopt(easy, CURLOPT_PREREQDATA, t);
+    if (paths->has_ca) {
+        curl_easy_setopt(easy, CURLOPT_CA_CACHE_TIMEOUT, 0L);
+        curl_easy_setopt(easy, CURLOPT_CAPATH, NULL);
+    }
+    t->began_ms = gtm_mono_ms(paths->clock);
+    if (curl_easy_setopt(easy, CURLOPT_URL, whole) == CURLE_OK &&
+        curl_easy_setopt(easy, CURLOPT_PROXY, "") == CURLE_OK &&
+        (tcp || !paths->files || http__files_use(paths->files, easy)) &&
+        http__pool_add(paths->pool, easy) == GTM_OK)
+        t->easy = easy;
+    else
+        curl_easy_cleanup(easy);
+}
+
+void gtm_paths_want(struct gtm_paths *paths, const char *url, unsigned every_ms)
+{
+    if (!paths)
+        return;
+    struct target *t = gtm_map_get(paths->targets, url);
+    if (!t) {
+        t = gtm_calloc(1, sizeof(*t));
+        if (!t || gtm_map_put(paths->targets, url, t, NULL) != GTM_OK) {
+            gtm_free(t);
+            return;
+        }
+        t->paths = paths;
+        t->next_ms = gtm_mono_ms(paths->clock) + (every_ms > GTM_PATHS_EVERY_MS ? every_ms : 0);
+    }
+    t->wanted = true;
+    t->every_ms = every_ms;
+}
+
+/* With more paths than can be tried at once, each must still get its turn. */
+static bool try_longest_due(const struct gtm_paths *paths)
+{
+    struct target *first = NULL;
+    const char *url, *first_url = NULL;
+    void *value;
+    for (size_t it = 0; gtm_map_next(paths->targets, &it, &url, &value);) {
+        struct target *t = value;
+        if (!t->easy && (!first || t->next_ms < first->next_ms)) {
+            first = t;
+            first_url = url;
+        }
+    }
+    if (!first || first->next_ms > gtm_mono_ms(paths->clock))
+        return false;
+    begin_try(first, first_url);
+    return first->easy != NULL;
+}
+
+void gtm_paths_round(struct gtm_paths *paths)
+{
+    const char *url;
+    void *value;
+    if (!paths)
+        return;
+    for (size_t it = 0; gtm_map_next(paths->targets, &it, &url, &value);) {
+        struct target *t = value;
+        if (t->wanted)
+            t->wanted = false;
+        else
+            free_target(gtm_map_remove(paths->targets, url));
+    }
+    while (http__pool_count(paths->pool) < AT_ONCE_MAX && try_longest_due(paths))
+        ;
+}
+
+const struct gtm_path *gtm_paths_get(const struct gtm_paths *paths, const char *url)
+{
+    static const struct gtm_path unknown;
+    const struct target *t = paths ? gtm_map_get(paths->targets, url) : NULL;
+    return t ? &t->path : &unknown;
+}
+
+const char *gtm_path_hint(const char *why)
+{
+    if (strstr(why, "resolve"))
+        return "correct the host name, or the DNS resolver of the host that connects";
+    if (strstr(why, "certificate") || strstr(why, "SSL") || strstr(why, "was expected"))
+        return "check the certificates of both ends: each must be valid, come from a CA that the "
+               "other trusts, and name its owner";
+    if (strstr(why, "refused") || strstr(why, "connect to server"))
+        return "check that the address is right, that the service listens there, and that no "
+               "firewall rejects the connection";
+    return "check the address, and the firewalls and routes between the two hosts";
+}
+
+struct gtm_paths *gtm_paths_new(struct gtm_loop *loop, const struct gtm_clock *clock,
+                                const struct gtm_http_tls *tls)
+{
+    struct gtm_paths *paths = gtm_calloc(1, sizeof(*paths));
+    if (!paths || curl_global_init(CURL_GLOBAL_DEFAULT) != CURLE_OK) {
+        gtm_free(paths);
+        return NULL;
+    }
+    bool has_files = tls && (tls->ca || tls->cert);
+    paths->clock = clock;
+    paths->has_ca = tls && tls->ca;
+    paths->targets = gtm_map_new();
+    paths->pool = http__pool_new(loop, AT_ONCE_MAX, after_curl, paths);
+    paths->files = has_files ? http__files_get(tls->ca, tls->cert, tls->key) : NULL;
+    if (paths->targets && paths->pool && (paths->files || !has_files))
+        return paths;
+    gtm_paths_free(paths);
+    return NULL;
+}
+
+void gtm_paths_free(struct gtm_paths *paths)
+{
+    if (!paths)
+        return;
+    gtm_map_free(paths->targets, free_target);
+    http__pool_free(paths->pool);
+    http__files_put(paths->files);
+    gtm_free(paths);
+    curl_global_cleanup();
+}
