@@ -36,7 +36,7 @@ paths:
   /problems:
     get: {summary: "What is wrong now, here, in the whole cluster and on other nodes", responses: {"200": {$ref: "#/components/responses/ProblemList"}}}
   /problems/{problem}/acknowledge:
-    parameters: [{name: problem, in: path, required: true, description: its name, schema: {type: string}}]
+    parameters: [{name: problem, in: path, required: true, description: "its name; PrimaryAway:GROUP if several groups have that", schema: {type: string}}]
     post:
       summary: "Somebody knows of what happened: it is a problem no more (StateLost)"
       parameters: [{$ref: "#/components/parameters/dryRun"}]
@@ -402,7 +402,7 @@ paths:
   /nodes/{node}/forget:
     parameters: [{name: node, in: path, required: true, schema: {type: string}}]
     post:
-      summary: "Keys wait no more for a name server that is gone"
+      summary: "Remove a node that is gone for good"
       parameters: [{$ref: "#/components/parameters/dryRun"}]
       requestBody: {required: true, content: {application/json: {schema: {type: object, additionalProperties: false, properties: {reason: {type: string, maxLength: 1000}}}}}}
       responses: {"200": {$ref: "#/components/responses/NodeForgotten"}, "400": {$ref: "#/components/responses/Problem"}, "404": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
@@ -1141,7 +1141,7 @@ components:
     Policy: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: Policy}, item: {allOf: [{$ref: "#/components/schemas/Policy"}, {required: [routes]}]}}}]}}}}
     RegionList: {description: list, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ListEnvelope"}, {properties: {kind: {const: RegionList}, items: {items: {$ref: "#/components/schemas/Region"}}}}]}}}}
     Region: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: Region}, item: {$ref: "#/components/schemas/Region"}}}]}}}}
-    NodeList: {description: list, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ListEnvelope"}, {properties: {kind: {const: NodeList}, items: {items: {type: object, required: [name, region, state, mode, admin, vantage, vantage_why, view, intent, build, api, started, seen_by, unseen_by, unheard, problems], properties: {vantage_why: {type: [string, "null"], description: why it has no vote}, problems: {type: [object, "null"], required: [critical, warning], description: "its own, as it says; null = an earlier version, which does not", properties: {critical: {type: integer}, warning: {type: integer}}}, seen_by: {type: [array, "null"], items: {type: string}, description: "the other nodes that see it; null where nobody can ask (no api.listen, here or there)"}, unseen_by: {type: [array, "null"], items: {type: string}, description: those that do not}, unheard: {type: [array, "null"], items: {type: string}, description: those whose word the node that was asked does not have}}}}}}]}}}}
+    NodeList: {description: list, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ListEnvelope"}, {properties: {kind: {const: NodeList}, missing: {type: array, items: {type: object, required: [name, region, state]}, description: "nodes that are not connected to etcd and were not forgotten; as the items, with the state missing"}, items: {items: {type: object, required: [name, region, state, mode, admin, vantage, vantage_why, view, intent, build, api, started, seen_by, unseen_by, unheard, problems], properties: {vantage_why: {type: [string, "null"], description: why it has no vote}, problems: {type: [object, "null"], required: [critical, warning], description: "its own, as it says; null = an earlier version, which does not", properties: {critical: {type: integer}, warning: {type: integer}}}, seen_by: {type: [array, "null"], items: {type: string}, description: "the other nodes that see it; null where nobody can ask (no api.listen, here or there)"}, unseen_by: {type: [array, "null"], items: {type: string}, description: those that do not}, unheard: {type: [array, "null"], items: {type: string}, description: those whose word the node that was asked does not have}}}}}}]}}}}
     Leader: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: Leader}, item: {type: object, required: [node, region, fence, since, this_node], properties: {resigned: {type: string, description: who led before}}}}}]}}}}
     AuditList: {description: list, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ListEnvelope"}, {properties: {kind: {const: AuditList}, items: {items: {$ref: "#/components/schemas/AuditEntry"}}}}]}}}}
     AuditCheck: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: AuditCheck}, item: {$ref: "#/components/schemas/AuditCheck"}}}]}}}}
@@ -2264,16 +2264,16 @@ components:
         HealthUnknown, InMaintenance, IntentDamaged, IntentNotServed, IsolatedFrozen, KindNotActive,
         KvCopyLags, KvCopyStopped, KvDeadLetters, KvLeaderDrained, KvMemberAway, KvNoMajority, KvPlacement, KvQuota, KvRefused,
         LagBeyondRpo,
-        LatencyTableMissing, LatencyTableWrong, LoadReportsStale, LoadUnknown, MemberAdvice, MemberRebuilding, MemberTrouble,
-        MetricsNotListening, MixImpossible, MoveAtRisk, NoLeader, NoVerdict, NoZones, NodeDrained, NodeFileWrong, NodeNameTaken, NothingApplied,
+        LatencyTableMissing, LatencyTableWrong, LoadReportsStale, LoadUnknown, MemberAdvice, MemberRebuilding, MemberTrouble, MemberUnreachable,
+        MetricsNotListening, MixImpossible, MoveAtRisk, NoLeader, NoVerdict, NoZones, NodeDrained, NodeFileWrong, NodeMissing, NodeNameTaken, NodeUnreachable, NodeWithoutApi, NothingApplied,
         NothingServed, ObservationsDamaged, OperationParked, OutOfReach, OverrideActive, PanicHeld, ParentHasNoDs, ParentSilent, ParentsDisagree, PlanNotGreen, PlanStepSlow, PlanWaitsForApproval, PoolDegraded, PoolDown, PoolNotChecked,
-        PoolerTrouble, PricesUnusable, PrimaryBusy, PrimaryCannotCommit, PrimaryLeaving, PrimaryLost, PrimaryRecovering,
+        PoolerTrouble, PricesUnusable, PrimaryAway, PrimaryBusy, PrimaryCannotCommit, PrimaryLeaving, PrimaryLost, PrimaryRecovering,
         PushNotListening, PushTokenMissing, RateLimiting, RecordsBehind, RecordsDamaged, RecordsHidden, RegionDown, RegionFull,
         RegionLossNotCovered, ReplicationProtection,
-        RestartWouldFail, RevisionOnItsWay, RevisionTakenBack, RevocationsOld, RouteMatchesNobody, RuleOverridden, SavedSignaturesLost, SecondPrimary, SecretNotUsed, SecretWrong,
+        RestartWouldFail, RevisionOnItsWay, RevisionTakenBack, RevocationsOld, RouteMatchesNobody, RuleOverridden, SavedSignaturesLost, SecondPrimary, SecretFileWrong, SecretNotUsed, SecretWrong,
         SharedFate, ShiftHeld, SignalUnknown, SignaturesEnd, SignaturesMissing, SignaturesNotFetched, SignaturesNotSaved, SigningFails, SigningStopped, SlotIdle, SolverFailed,
         StandbyRefusesClients, StateDamaged, StateLost, StateNotSaved, SteppedBack, StoreAlienObjects, StoreAway, StoreFull, StoreLarge,
-        StoreMemberAway, StoreNotWritable, StoreRefused, TailKept, TimeoutTooShort, TracesFailing, TrialNotPossible, UpdateRefused, UpgradeFailed, UsersHaveNoRoom, VantageMissing, VantageQuorumLost, VantageUnfit, VantagesDisagree,
+        StoreMemberAway, StoreMemberUnreachable, StoreNotWritable, StoreRefused, TailKept, TimeoutTooShort, TracesFailing, TrialNotPossible, UpdateRefused, UpgradeFailed, UsersHaveNoRoom, VantageMissing, VantageQuorumLost, VantageUnfit, VantagesDisagree,
         VerdictsDamaged, WaitsToBegin, WritesLost, WritesWait, ZoneBehind, ZoneExpired, ZoneFileWrong, ZoneHasNoKeys,
         ZoneKeysDiffer, ZoneKeysMended, ZoneKeysNotSaved, ZoneKeysUnusable, ZoneKeysWait, ZoneNotSaved, ZoneNotTransferred,
         ZoneRefreshFailed, ZoneSerial, ZoneSerialWentBack, ZoneShrunk, ZoneSigned, ZoneStaysSigned]

@@ -35,6 +35,8 @@ static const struct {
     {"GroupUnprotected", "group/", GTM_API_AILING_STANDBYS},
     {"LagBeyondRpo", "group/", GTM_API_AILING_STANDBYS},
     {"MemberTrouble", "group/", GTM_API_AILING_MEMBER},
+    {"NodeMissing", "node/", GTM_API_AILING_NODE},
+    {"NodeUnreachable", "node/", GTM_API_AILING_NODE},
     {"PoolDegraded", "pool/", GTM_API_AILING_ENDPOINTS},
     {"VantageMissing", "health", GTM_API_AILING_VANTAGES},
     {"VantageUnfit", "", GTM_API_AILING_NODE},

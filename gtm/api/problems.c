@@ -63,6 +63,12 @@ static void find_node(void *arg, const struct gtm_node_entry *node)
         s->in(s->arg, node->region);
 }
 
+static void find_known_node(struct search *s)
+{
+    gtm_nodes_each(s->d->store, find_node, s);
+    gtm_roster_each_absent(s->d->store, find_node, s);
+}
+
 static void find_members(const struct search *s, bool standbys)
 {
     char name[REPL_NAME_BYTES];
@@ -92,7 +98,7 @@ static void regions_of(const void *ctx, enum gtm_api_ailing what, const char *na
     else if (what == GTM_API_AILING_VANTAGES)
         find_vantages(&s);
     else if (what == GTM_API_AILING_NODE)
-        gtm_nodes_each(s.d->store, find_node, &s);
+        find_known_node(&s);
     else
         find_members(&s, what == GTM_API_AILING_STANDBYS);
 }
@@ -139,6 +145,35 @@ static void on_acknowledged(void *arg, const struct gtm_store_result *result)
         reply(arg, false);
 }
 
+static void on_settled(void *arg, const struct gtm_store_result *result)
+{
+    if (result->code)
+        gtm_api_problem(arg, 503, gtm_err_word(result->code),
+                        "the acknowledgement was not confirmed; repeat it: %s",
+                        result->err ? result->err->text : gtm_err_text(result->code));
+    else
+        reply(arg, false);
+}
+
+/* False: the request is for another problem than PrimaryAway[:GROUP], and is not answered yet. */
+static bool acknowledge_away(struct gtm_api_req *req, const struct gtm_lost_word *word, bool dry_run)
+{
+    const char *name = gtm_api_path(req, "problem");
+    size_t len = strlen(GTM_PRIMARY_AWAY);
+    if (strncmp(name, GTM_PRIMARY_AWAY, len) != 0 || (name[len] && name[len] != ':'))
+        return false;
+    struct gtm_error err = {0};
+    const struct gtm_audit_entry by = {.who = word->who, .role = word->role, .why = word->why};
+    int rc = gtm_groups_accept_home(gtm_api_parts(req)->groups, name[len] ? name + len + 1 : NULL,
+                                    dry_run ? NULL : &by, on_settled, req, &err);
+    if (rc)
+        gtm_api_problem(req, rc == GTM_ENOTFOUND ? 404 : rc == GTM_EINVAL ? 400 : 503,
+                        rc == GTM_EINVAL ? "badrequest" : gtm_err_word(rc), "%s", err.text);
+    else if (dry_run)
+        reply(req, true);
+    return true;
+}
+
 void gtm_api_post_acknowledge(struct gtm_api_req *req)
 {
     const struct gtm_api_parts *d = gtm_api_parts(req);
@@ -153,6 +188,10 @@ void gtm_api_post_acknowledge(struct gtm_api_req *req)
     gtm_api_owner(req, owner);
     const struct gtm_lost_word word = {owner, gtm_api_role_word(gtm_api_role(req)),
                                        gtm_json_str(body, "reason", NULL)};
+    if (acknowledge_away(req, &word, dry_run)) {
+        gtm_json_free(body);
+        return;
+    }
     int rc = !lost || strcmp(name, lost) != 0 ? GTM_ENOTFOUND
              : dry_run                        ? GTM_OK
                        : gtm_lost_acknowledge(d->lost, &word, on_acknowledged, req);

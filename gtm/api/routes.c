@@ -101,7 +101,7 @@ const struct gtm_api_route gtm_api_routes[] = {
     {GTM_API_PUT, V1 "/nodes/{node}/admin", gtm_api_put_node_admin, GTM_API_OPERATOR, NULL,
      "Drain a node: it answers, but has no vote, does not lead and is not ready", 0},
     {GTM_API_POST, V1 "/nodes/{node}/forget", gtm_api_post_node_forget, GTM_API_ADMIN, NULL,
-     "Keys wait no more for a name server that is gone", 0},
+     "Remove a node that is gone for good", 0},
     {GTM_API_GET, V1 "/leader", gtm_api_get_leader, GTM_API_VIEWER, NULL, "Who leads", 0},
     {GTM_API_POST, V1 "/leader/resign", gtm_api_post_leader_resign, GTM_API_OPERATOR, NULL,
      "Give leadership up, so that another node leads", 0},

@@ -11,6 +11,7 @@
 #include "gtm/cluster/cluster_int.h"
 #include "gtm/config/config.h"
 #include "gtm/state/state.h"
+#include "gtm/base/map.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -307,7 +308,7 @@ int gtm_cluster_start(struct gtm_cluster *cluster, struct gtm_state *state,
     gtm_cluster__yield(c);
     if (!c->registry || !c->canaries || !c->look || !c->leaders || !c->orders ||
         gtm_cluster__make_parts(c) ||
-        gtm_members_start(&c->members, c->opts.loop, c->client, c->opts.clock))
+        gtm_members_start(&c->members, c->opts.loop, c->client, c->opts.clock, &c->opts.now->node->etcd))
         return GTM_ENOMEM;
     gtm_cluster_intent_changed(c);
     if (start_leader(c))
@@ -342,6 +343,7 @@ void gtm_cluster_free(struct gtm_cluster *cluster)
     if (!cluster)
         return;
     etcdc_free(cluster->client);
+    gtm_map_free(cluster->absent, gtm_free);
     gtm_free(cluster);
 }
 

@@ -14,6 +14,7 @@
  * observations.
  *
  *   registry.h       who is there: node/<name>, this node's own and the others'
+ *   roster.h         who should be there
  *   peers.h          the other nodes, asked directly
  *   told.h           what nodes tell each other of their problems
  *   resign.h         leadership given up by word of any node
@@ -42,6 +43,7 @@
 #include "gtm/coord/leader.h"
 #include "gtm/publish/publish.h"
 #include "policies/role.h"
+#include "gtm/cluster/roster.h"
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -122,6 +124,8 @@ void gtm_cluster_problems_own(const struct gtm_cluster *cluster, struct gtm_prob
 void gtm_cluster_metrics(const struct gtm_cluster *cluster, struct gtm_metrics *m);
 /* How many etcd.endpoints names; *ret_away of them have not answered twice in a row. */
 size_t gtm_cluster_etcd_members(const struct gtm_cluster *cluster, size_t *ret_away);
+/* Has the member of etcd at this URL been answering here? See gtm_members_answers. */
+bool gtm_cluster_etcd_answers(const struct gtm_cluster *cluster, const char *url);
 /* Grows when a vantage changes its vote, or gains or loses the right to one. */
 uint64_t gtm_cluster_votes_changed(const struct gtm_cluster *cluster);
 /* For GET /status: adds "cluster": {mode, why, leader, store, view, intent, nodes}. */

@@ -32,6 +32,7 @@ struct gtm_cluster {
     struct gtm_registry *registry;
     struct gtm_canaries *canaries;
     struct gtm_members members;
+    struct gtm_map *absent; /* roster.c: name → uint64_t, since when (monotonic); may be NULL */
     struct gtm_store_watch *leaders, *orders;
     struct gtm_verdicts *verdicts;
     struct gtm_timer *look;
@@ -55,6 +56,11 @@ void gtm_cluster__name_changed(struct gtm_cluster *cluster);
 void gtm_cluster__yield(struct gtm_cluster *cluster);
 /* Something that the mode depends on has changed: looks again, soon. */
 void gtm_cluster__poke(struct gtm_cluster *cluster);
+
+/* roster.c: marks the nodes that have been absent for too long. */
+void gtm_cluster__roster_second(struct gtm_cluster *cluster);
+/* Does an override drain the node of this name? */
+bool gtm_cluster__is_drained(const struct gtm_cluster *cluster, const char *name);
 
 /* parts.c: verdicts, resigning. */
 int gtm_cluster__make_parts(struct gtm_cluster *cluster) GTM_MUST_CHECK; /* GTM_ENOMEM */

@@ -5,17 +5,23 @@
 #include "gtm/cluster/members.h"
 
 #include "gtm/base/loop.h"
+#include "gtm/model/tables/node.h"
 
 #include <stdio.h>
+#include <string.h>
 
 #define ROUND_MS     10000u
 #define AGAIN_MS     1000u /* after a first failure */
 #define FAILURES_BAD 2     /* one may be a pause */
 
-/* What a server says about itself is an answer, also "you may not ask that". */
-static bool is_away(const struct etcdc_status *status)
+/* What a server says about itself is an answer, also "you may not ask that". A failed TLS
+ * handshake has the same code as that, and is none. */
+static bool is_away(const struct gtm_etcd_member *member, const struct etcdc_status *status)
 {
-    return status->code == ETCDC_E_CONNECT || status->code == ETCDC_E_TIMEOUT ||
+    if (status->code == ETCDC_E_DENIED)
+        return gtm_paths_get(member->all->paths, member->url)->failures > 0;
+    return status->code == ETCDC_E_CLUSTER_CHANGED || status->code == ETCDC_E_VERSION ||
+           status->code == ETCDC_E_CONNECT || status->code == ETCDC_E_TIMEOUT ||
            status->code == ETCDC_E_UNAVAILABLE || status->code == ETCDC_E_NO_LEADER ||
            status->code == ETCDC_E_PROTOCOL || status->code == ETCDC_E_STALE_MEMBER;
 }
@@ -27,7 +33,10 @@ static void on_status(void *arg, const struct etcdc_status *status)
     member->asking = false;
     if (status->code == ETCDC_OK)
         member->db_bytes = status->db_bytes;
-    if (!cut_off && !is_away(status)) {
+    bool fails = cut_off || is_away(member, status);
+    if (!member->steady_ms || fails != (member->failures > 0))
+        member->steady_ms = gtm_mono_ms(member->all->clock);
+    if (!fails) {
         member->failures = 0;
         return;
     }
@@ -58,17 +67,19 @@ static void on_timer(void *arg)
 }
 
 int gtm_members_start(struct gtm_members *members, struct gtm_loop *loop, struct etcdc *client,
-                      const struct gtm_clock *clock)
+                      const struct gtm_clock *clock, const struct gtm_node_etcd *etcd)
 {
     struct etcdc_endpoint_info info[ETCDC_ENDPOINTS_MAX];
     members->client = client;
     members->clock = clock;
     members->count = etcdc_endpoints(client, info, ETCDC_ENDPOINTS_MAX);
     members->timer = gtm_timer_new(loop, on_timer, members);
-    if (!members->timer)
+    members->paths = gtm_paths_new(
+        loop, clock, &(struct gtm_http_tls){.ca = etcd->ca, .cert = etcd->cert, .key = etcd->key});
+    if (!members->timer || !members->paths)
         return GTM_ENOMEM;
     for (size_t i = 0; i < members->count; i++)
-        members->members[i].all = members;
+        members->members[i] = (struct gtm_etcd_member){.all = members, .url = info[i].url};
     if (members->count > 1) /* of the only one the client knows everything */
         gtm_timer_start(members->timer, ROUND_MS / members->count);
     return GTM_OK;
@@ -78,10 +89,52 @@ void gtm_members_stop(struct gtm_members *members)
 {
     gtm_timer_free(members->timer);
     members->timer = NULL;
+    gtm_paths_free(members->paths);
+    members->paths = NULL;
 }
 
 const struct gtm_etcd_member *gtm_members_away(const struct gtm_members *members, size_t endpoint)
 {
     const struct gtm_etcd_member *member = &members->members[endpoint];
     return endpoint < members->count && member->failures >= FAILURES_BAD ? member : NULL;
+}
+
+void gtm_members_second(struct gtm_members *members)
+{
+    for (size_t i = 0; i < members->count; i++)
+        if (strncmp(members->members[i].url, "https:", 6) == 0)
+            gtm_paths_want(members->paths, members->members[i].url, GTM_PATHS_EVERY_MS);
+    gtm_paths_round(members->paths);
+}
+
+static bool is_steady(const struct gtm_etcd_member *member)
+{
+    return member->steady_ms &&
+           gtm_mono_ms(member->all->clock) - member->steady_ms >= GTM_PATHS_BROKEN_MS;
+}
+
+void gtm_members_tell(const struct gtm_members *members, struct gtm_json *entry)
+{
+    struct gtm_json *unreached = NULL;
+    for (size_t i = 0; i < members->count; i++) {
+        const struct gtm_etcd_member *member = &members->members[i];
+        const struct gtm_path *path = gtm_paths_get(members->paths, member->url);
+        if (!path->broken && !(member->failures > FAILURES_BAD && is_steady(member)))
+            continue;
+        unreached = unreached ? unreached : gtm_json_add_object(entry, "etcd_unreached");
+        gtm_json_add_str(unreached, member->url, path->broken ? path->why : member->why);
+    }
+}
+
+bool gtm_members_answers(const struct gtm_members *members, const char *url)
+{
+    bool all = true;
+    for (size_t i = 0; members->count > 1 && i < members->count; i++) {
+        const struct gtm_etcd_member *member = &members->members[i];
+        bool answers = !member->failures && is_steady(member);
+        if (strcmp(member->url, url) == 0)
+            return answers;
+        all &= answers;
+    }
+    return all;
 }

@@ -2,7 +2,8 @@
  *
  * Do the others of etcd.endpoints answer, too? The client asks one of them and goes on to the next
  * only when that one fails, so a member that died would show when it is needed. Each is asked for
- * its status every ten seconds, which writes nothing. Control thread.
+ * its status every ten seconds, which writes nothing. A member with TLS also gets a new
+ * connection, which shows the certificate that it has now. Control thread.
  */
 #ifndef GTM_CLUSTER_MEMBERS_H
 #define GTM_CLUSTER_MEMBERS_H
@@ -10,6 +11,8 @@
 #include "gtm/base/clock.h"
 #include "gtm/base/err.h"
 #include "gtm/etcdc/etcdc.h"
+#include "gtm/base/json.h"
+#include "gtm/base/paths.h"
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -18,9 +21,12 @@
 struct gtm_loop;
 struct gtm_timer;
 struct gtm_members;
+struct gtm_node_etcd;
 
 struct gtm_etcd_member {
     struct gtm_members *all;
+    const char *url; /* the client's */
+    uint64_t steady_ms; /* since when it has only answered, or only failed; monotonic; 0 = not asked */
     bool asking;
     unsigned failures; /* in a row */
     int64_t since_ms;  /* Unix time of the first of them */
@@ -33,15 +39,22 @@ struct gtm_members {
     struct etcdc *client;
     const struct gtm_clock *clock;
     struct gtm_timer *timer;
+    struct gtm_paths *paths; /* by URL */
     size_t count, next;
     struct gtm_etcd_member members[ETCDC_ENDPOINTS_MAX];
 };
 
 int gtm_members_start(struct gtm_members *members, struct gtm_loop *loop, struct etcdc *client,
-                      const struct gtm_clock *clock) GTM_MUST_CHECK; /* GTM_ENOMEM */
+                      const struct gtm_clock *clock, const struct gtm_node_etcd *etcd) GTM_MUST_CHECK; /* GTM_ENOMEM */
 void gtm_members_stop(struct gtm_members *members);
 /* Has not answered twice in a row? Borrowed until the loop goes on; NULL: it is well, or not known
  * yet. */
 const struct gtm_etcd_member *gtm_members_away(const struct gtm_members *members, size_t endpoint);
+void gtm_members_second(struct gtm_members *members);
+/* Adds "etcd_unreached" to this node's entry, if a member has failed for longer than a restart. */
+void gtm_members_tell(const struct gtm_members *members, struct gtm_json *entry);
+/* Another host says that it does not reach this URL. Is that its own trouble? Not while the member
+ * fails here too, or has just come back. A URL that this node does not use may be any member's. */
+bool gtm_members_answers(const struct gtm_members *members, const char *url);
 
 #endif

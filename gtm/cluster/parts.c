@@ -228,6 +228,8 @@ void gtm_cluster_pause(struct gtm_cluster *cluster, bool paused)
 void gtm_cluster_second(struct gtm_cluster *cluster, struct health_engine *engine)
 {
     gtm_cluster__yield(cluster);
+    gtm_cluster__roster_second(cluster);
+    gtm_members_second(&cluster->members);
     if (cluster->verdicts)
         gtm_verdicts_second(cluster->verdicts, engine);
 }
@@ -256,10 +258,15 @@ struct gtm_resign *gtm_cluster_resign(struct gtm_cluster *cluster)
 
 bool gtm_cluster_drained(const struct gtm_cluster *cluster)
 {
+    return gtm_cluster__is_drained(cluster, cluster->opts.now->node->name);
+}
+
+bool gtm_cluster__is_drained(const struct gtm_cluster *cluster, const char *name)
+{
     struct gtm_store_entry entry;
     struct gtm_order order;
     char key[96];
-    snprintf(key, sizeof(key), "override/node/%s", cluster->opts.now->node->name);
+    snprintf(key, sizeof(key), "override/node/%s", name);
     return gtm_store_get(cluster->store, key, &entry) == GTM_OK &&
            gtm_order_parse(entry.value, entry.value_len, &order) == GTM_OK &&
            order.admin == GTM_ADMIN_DRAIN;

@@ -15,6 +15,8 @@
 #include "gtm/cluster/registry.h"
 #include "gtm/model/schema/schema_forms.h"
 #include "policies/clocks.h"
+#include "gtm/base/paths.h"
+#include "gtm/cluster/roster.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -23,6 +25,7 @@
 #define CONNECT_MS    2500u /* TCP and TLS at 300 ms, with the first packet lost */
 #define ROUND_TRIPS   6u    /* for a lost packet that is lost again, or for a new connection */
 #define TICK_MS       100u
+#define FAILURES_BAD 4u
 #define TIME_SOON_MS  2000u
 #define TIME_LATE_MS  10000u
 #define ANSWER_MAX    65536u
@@ -35,6 +38,8 @@ struct peer {
     struct gtm_http_request *request;
     struct gtm_json *answer; /* the last one; pub.sees is in it */
     uint64_t next_ms, gone_ms;
+    uint64_t excused_ms; /* when it last answered, or could not be expected to */
+    bool starting;
     unsigned rtt_ms; /* of the network */
 };
 
@@ -130,6 +135,7 @@ static void take_entry(struct gtm_peers *peers, const struct gtm_store_entry *en
     if (!peer)
         return;
     peer->pub.listed = true;
+    peer->starting = strcmp(node.state, "starting") == 0;
     if (strcmp(peer->pub.api, node.api) == 0 && strcmp(peer->pub.region, node.region) == 0)
         return;
     copy(peer->pub.region, sizeof(peer->pub.region), node.region);
@@ -226,6 +232,7 @@ static void on_done(void *arg, const struct gtm_http_result *result)
     struct peer *peer = arg;
     char why[64];
     peer->request = NULL;
+    peer->pub.code = result->code;
     if (result->code != GTM_OK) {
         failed(peer, result->err->text);
     } else if (result->status != 200) {
@@ -277,7 +284,16 @@ static void ask(struct peer *peer)
 
 static bool forgotten(const struct peer *peer, uint64_t now_ms)
 {
-    return !peer->pub.listed && now_ms - peer->gone_ms >= GTM_PEERS_KEEP_MS;
+    return !peer->pub.listed && now_ms - peer->gone_ms >= GTM_PEERS_KEEP_MS &&
+           !(peer->pub.up && gtm_roster_knows(peer->peers->opts.store, peer->pub.name));
+}
+
+static void judge_path(struct peer *peer, uint64_t now_ms)
+{
+    if (!peer->pub.failures || !peer->pub.listed || peer->starting)
+        peer->excused_ms = now_ms;
+    peer->pub.unreachable =
+        peer->pub.failures >= FAILURES_BAD && now_ms - peer->excused_ms >= GTM_PATHS_BROKEN_MS;
 }
 
 static void on_tick(void *arg)
@@ -292,6 +308,7 @@ static void on_tick(void *arg)
             continue;
         }
         peers->list[kept++] = peer;
+        judge_path(peer, now_ms);
         if (peer->request || now_ms < peer->next_ms)
             continue;
         peer->next_ms = now_ms + peers->opts.every_ms * 9 / 10 +

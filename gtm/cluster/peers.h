@@ -3,7 +3,8 @@
  * The other nodes, asked directly: every node that has an entry node/<name> with an "api" in the
  * store is asked GET /api/v1/peer over mutual TLS about every two seconds, over a connection that
  * is kept. The answering certificate must name that node. So nodes know of each other also while
- * etcd is away; an entry that goes is asked on for five minutes.
+ * etcd is away; an entry that goes is asked on for five minutes, and for as long as a node of the
+ * roster answers.
  *
  * Control thread. Nothing is decided here: those who use it look at what was answered, and when.
  */
@@ -50,6 +51,8 @@ struct gtm_peer {
     uint64_t latency_us;         /* of the last answer */
     unsigned failures;           /* since the last answer */
     char error[160];             /* why it did not answer; "" when up, or not asked yet */
+    int code; /* of the last request */
+    bool unreachable; /* it is listed, and has failed for longer than a restart takes */
     char mode[16];               /* the last answer: policies/role.h's word, or "standalone" */
     int64_t view, intent;        /* … the revisions that it serves */
     bool serving;                /* … whether it answers DNS */
@@ -89,7 +92,7 @@ int64_t gtm_peers_clock_off_ms(const struct gtm_peers *peers);
 bool gtm_peers_know_the_time(const struct gtm_peers *peers);
 /* By how much the time of day of one that has_clock is ahead of this node's, as it is now. */
 int64_t gtm_peer_ahead_ms(const struct gtm_peer *peer, const struct gtm_clock *clock);
-/* A clock that is off. */
+/* A clock that is off, and nodes that are unreachable. */
 void gtm_peers_problems(const struct gtm_peers *peers, const char *own_name,
                         struct gtm_problem_list *list);
 /* gtm_peer_up, gtm_peer_latency_seconds, gtm_peer_clock_ahead_seconds. */

@@ -5,9 +5,14 @@
 #include "gtm/base/problems.h"
 #include "gtm/base/mem.h"
 #include "gtm/cluster/cluster_int.h"
+#include "gtm/base/credentials.h"
+#include "gtm/coord/secret.h"
+#include "gtm/base/fs.h"
 
+#include <limits.h>
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 /* etcd's quota is 2 GiB when nobody says otherwise. */
 #define DB_LARGE_BYTES (INT64_C(1700) << 20)
@@ -85,6 +90,77 @@ static void check_copy(struct gtm_problem_list *list, const struct gtm_cluster *
                         (unsigned long long)info.alien, info.alien_key, info.alien_why);
 }
 
+/* The reader's shell is in another folder than gtmd. */
+static void add_file_option(struct gtm_buf *out, const char *option, const char *path)
+{
+    char here[PATH_MAX];
+    char *whole = path ? gtm_fs_join(getcwd(here, sizeof(here)) ? here : ".", path) : NULL;
+    if (whole)
+        gtm_buf_addf(out, strchr(whole, ' ') ? " %s '%s'" : " %s %s", option, whole);
+    gtm_free(whole);
+}
+
+/* Ends with a command that works as it stands, on this node. */
+static const char *hint_member_away(const struct gtm_cluster *c, const char *why, struct gtm_buf *out)
+{
+    const struct gtm_node *node = c->opts.now->node;
+    bool runs = strstr(why, "certificate") || strstr(why, "resolve");
+    gtm_buf_addf(out, "%s; to see all members, run on %s: etcdctl --endpoints ",
+                 runs ? gtm_path_hint(why)
+                      : "start the member again, restore the network to it, or replace it",
+                 node->name);
+    for (size_t i = 0; i < c->members.count; i++)
+        gtm_buf_addf(out, "%s%s", i ? "," : "", c->members.members[i].url);
+    add_file_option(out, "--cacert", node->etcd.ca);
+    add_file_option(out, "--cert", node->etcd.cert);
+    add_file_option(out, "--key", node->etcd.key);
+    if (node->etcd.user)
+        gtm_buf_addf(out, " --user %s", node->etcd.user);
+    gtm_buf_adds(out, " endpoint status");
+    return out->failed ? "start the member again, or replace it" : out->data;
+}
+
+static void check_member_certificates(struct gtm_problem_list *list, const struct gtm_cluster *c)
+{
+    char subject[GTM_PATH_URL_BYTES + 8], what[GTM_PATH_URL_BYTES + 40];
+    const struct gtm_problem like = {
+        .severity = GTM_PROBLEM_CRITICAL,
+        .subject = subject,
+        .hint = "renew the member's certificate and its peer certificate (gtm-make-certs(8)), and "
+                "install them on its host; without etcd nothing fails over"};
+    for (size_t i = 0; i < c->members.count; i++) {
+        const char *url = c->members.members[i].url, *host = strstr(url, "//");
+        snprintf(subject, sizeof(subject), "etcd/%s", host ? host + 2 : url);
+        snprintf(what, sizeof(what), "the certificate of etcd member %s", url);
+        gtm_problem_add_expiry(list, &like, what, gtm_paths_get(c->members.paths, url)->expires_ms);
+    }
+}
+
+struct unreached {
+    const struct gtm_cluster *cluster;
+    struct gtm_problem_list *list;
+};
+
+static int check_unreached(void *arg, const struct gtm_store_entry *entry)
+{
+    const struct unreached *u = arg;
+    if (!strstr(entry->value, "\"etcd_unreached\""))
+        return 0;
+    struct gtm_json *json = gtm_json_parse(entry->value, entry->value_len, NULL);
+    for (const struct gtm_json *one = gtm_json_first(gtm_json_get(json, "etcd_unreached")); one;
+         one = gtm_json_next(one)) {
+        const char *url = gtm_json_key(one), *why = gtm_json_as_str(one);
+        if (url && why && gtm_cluster_etcd_answers(u->cluster, url))
+            gtm_problem_add(u->list,
+                            &(struct gtm_problem){GTM_PROBLEM_WARNING, "StoreMemberUnreachable",
+                                                  entry->key, gtm_path_hint(why), 0},
+                            "node %s may lose etcd when another member fails: it cannot connect to %s (%s)",
+                            entry->key + strlen(GTM_NODE_KEY_PREFIX), url, why);
+    }
+    gtm_json_free(json);
+    return 0;
+}
+
 /* A store that can be used, and is nearer to its end than it looks. */
 static void check_members(struct gtm_problem_list *list, const struct gtm_cluster *c)
 {
@@ -104,15 +180,15 @@ static void check_members(struct gtm_problem_list *list, const struct gtm_cluste
     gtm_store_etcd_info(c->store, &store);
     const char *why = c->members.members[first].why;
     bool has_url = away && strstr(why, info[first].url);
+    struct gtm_buf hint = {0};
     if (away && store.link == GTM_STORE_FRESH)
         gtm_problem_add(list,
                         &(struct gtm_problem){GTM_PROBLEM_WARNING, "StoreMemberAway", "etcd",
-                                              "start it again, or replace it: etcdctl endpoint "
-                                              "status --cluster shows all members",
-                                              since_ms},
+                                              hint_member_away(c, why, &hint), since_ms},
                         "%zu of %zu members in etcd.endpoints do not answer; nothing is lost yet, "
                         "but without a majority no order, verdict or intent can be written: %s%s%s",
                         away, count, has_url ? "" : info[first].url, has_url ? "" : ": ", why);
+    gtm_buf_fini(&hint);
     if (db_bytes > DB_LARGE_BYTES)
         gtm_problem_add(list,
                         &(struct gtm_problem){GTM_PROBLEM_NOTE, "StoreLarge", "etcd",
@@ -323,6 +399,8 @@ void gtm_cluster_problems(const struct gtm_cluster *c, struct gtm_problem_list *
     check_alone(list, c);
     check_applied(list, c);
     check_members(list, c);
+    check_member_certificates(list, c);
+    (void)!gtm_store_list(c->store, GTM_NODE_KEY_PREFIX, check_unreached, &(struct unreached){c, list});
     check_leader(list, c);
     check_vantages(list, c);
     check_verdicts(list, c);
@@ -353,10 +431,29 @@ void gtm_cluster_problems_own(const struct gtm_cluster *c, struct gtm_problem_li
             "this node is drained: it answers, but has no vote and does not lead");
 }
 
+static void check_peer(void *list, const struct gtm_peer *peer)
+{
+    char subject[GTM_KNOWN_KEY_BYTES], hint[400];
+    if (!peer->unreachable)
+        return;
+    /* libcurl's text holds the time that it took, which would keep the nodes' reports apart. */
+    const char *why = peer->code == GTM_ETIMEOUT ? "timed out"
+                      : strstr(peer->error, "Failed to connect") ? "refused, or no route"
+                                                                 : peer->error;
+    snprintf(subject, sizeof(subject), GTM_NODE_KEY_PREFIX "%s", peer->name);
+    snprintf(hint, sizeof(hint), "%s; the address is api.advertise or api.listen of %s",
+             gtm_path_hint(why), peer->name);
+    gtm_problem_add(list,
+                    &(struct gtm_problem){GTM_PROBLEM_WARNING, "NodeUnreachable", subject, hint, 0},
+                    "an emergency drain or a recovery of etcd from this node may miss %s, which "
+                    "does not answer at %s (%s)", peer->name, peer->api, why);
+}
+
 void gtm_peers_problems(const struct gtm_peers *peers, const char *own_name,
                         struct gtm_problem_list *list)
 {
     long long off_ms = gtm_peers_clock_off_ms(peers);
+    gtm_peers_each(peers, check_peer, list);
     if (off_ms)
         gtm_problem_add(list,
                         &(struct gtm_problem){GTM_PROBLEM_WARNING, "ClockOff", own_name,
@@ -373,12 +470,13 @@ void gtm_shared_cookie_problems(const struct gtm_shared_cookie *cookie,
                                 struct gtm_problem_list *list)
 {
     const char *why = gtm_shared_cookie_problem(cookie);
+    const char *otherwise = why && (strstr(why, "secret_key") || strstr(why, "sealed with key"))
+        ? GTM_HINT_SECRET_KEY
+        : "delete " GTM_STORE_PREFIX GTM_SHARED_COOKIE_KEY " in etcd; the leader makes a new one";
     if (why)
         gtm_problem_add(list,
                         &(struct gtm_problem){GTM_PROBLEM_WARNING, "SecretNotUsed",
                                               GTM_SHARED_COOKIE_KEY,
-                                              "every node needs the same secret_key; to begin "
-                                              "anew, delete the key in etcd",
-                                              0},
+                                              gtm_credentials_hint(why, otherwise), 0},
                         "%s; this node makes cookies with a secret of its own", why);
 }

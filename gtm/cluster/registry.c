@@ -103,13 +103,15 @@ int gtm_node_entry_parse(const struct gtm_store_entry *entry, struct gtm_node_en
     ret->keyless = gtm_json_bool(json, "keyless", false);
     ret->can = parse_can(gtm_json_get(json, "can"));
     ret->started_ms = gtm_json_i64(json, "started", 0);
+    ret->missing_ms = gtm_json_i64(json, "missing", 0);
     ret->view = gtm_json_i64(json, "view", 0);
     ret->intent = gtm_json_i64(json, "intent", 0);
     const struct gtm_json *problems = gtm_json_get(json, "problems");
     ret->critical = gtm_json_i64(problems, "critical", -1);
     ret->warning = gtm_json_i64(problems, "warning", -1);
     gtm_json_free(json);
-    return strcmp(entry->key + strlen(GTM_NODE_KEY_PREFIX), ret->name) == 0 ? GTM_OK : GTM_EPARSE;
+    const char *slash = strchr(entry->key, '/');
+    return slash && strcmp(slash + 1, ret->name) == 0 ? GTM_OK : GTM_EPARSE;
 }
 
 struct each {
@@ -174,12 +176,9 @@ static void add_roles(struct gtm_json *json, unsigned roles)
             gtm_json_append_str(list, words[i]);
 }
 
-static char *make_text(const struct gtm_registry *registry)
+/* What the entry shares with the record of roster.h. */
+static struct gtm_json *describe(const struct gtm_node *node)
 {
-    const struct gtm_cluster *c = registry->cluster;
-    const struct gtm_node *node = c->opts.now->node;
-    const char *why = "";
-    bool fit = gtm_cluster__fit(c, &why);
     struct gtm_json *json = gtm_json_object();
     gtm_json_add_i64(json, "v", 1);
     gtm_json_add_str(json, "node", node->name);
@@ -188,10 +187,34 @@ static char *make_text(const struct gtm_registry *registry)
     if (!node->dnssec_keys)
         gtm_json_add_bool(json, "keyless", true);
     gtm_json_add_str(json, "build", GTM_VERSION);
-    gtm_json_add_str(json, "process", registry->self);
     if (node->api.has_listen)
         gtm_json_add_str(json, "api",
                          node->api.advertise ? node->api.advertise : node->api.listen.text);
+    return json;
+}
+
+/* This node's record for the roster, new; NULL if the store has it already. */
+static char *make_known(const struct gtm_cluster *c, char key[GTM_KNOWN_KEY_BYTES])
+{
+    struct gtm_store_entry entry;
+    struct gtm_json *json = describe(c->opts.now->node);
+    char *text = gtm_json_print(json, false);
+    gtm_json_free(json);
+    snprintf(key, GTM_KNOWN_KEY_BYTES, GTM_KNOWN_KEY_PREFIX "%s", c->opts.now->node->name);
+    if (text && (gtm_store_get(c->store, key, &entry) || strcmp(entry.value, text) != 0))
+        return text;
+    gtm_free(text);
+    return NULL;
+}
+
+static char *make_text(const struct gtm_registry *registry)
+{
+    const struct gtm_cluster *c = registry->cluster;
+    const struct gtm_node *node = c->opts.now->node;
+    const char *why = "";
+    bool fit = gtm_cluster__fit(c, &why);
+    struct gtm_json *json = describe(node);
+    gtm_json_add_str(json, "process", registry->self);
     struct gtm_json *dns = gtm_json_add_array(json, "dns");
     for (size_t i = 0; (node->roles & GTM_ROLE_DNS) && i < node->dns_listen_count; i++)
         gtm_json_append_str(dns, node->dns_listen[i].text);
@@ -207,6 +230,7 @@ static char *make_text(const struct gtm_registry *registry)
     for (size_t i = 0; i < CAN_WORDS; i++)
         gtm_json_append_str(can, can_words[i]);
     gtm_json_add(json, "problems", gtm_json_copy(gtm_told_now(c->opts.told)));
+    gtm_members_tell(&c->members, json);
     char *text = gtm_json_print(json, false);
     gtm_json_free(json);
     return text;
@@ -268,7 +292,7 @@ static void on_written(void *arg, const struct gtm_store_result *result)
 
 /* Of two that start at once one gets it, and the other one's copy shows whose it is. What the copy
  * does not show is no node's entry, and is written over. */
-/* lint: late — over the revision that was seen, unless what is there is no JSON. */
+/* lint: late — over the revision that was seen, unless what is there is no JSON. The roster's record goes with it. */
 static int put_entry(struct gtm_registry *registry, const char *key, const char *text,
                      int64_t revision)
 {
@@ -276,16 +300,15 @@ static int put_entry(struct gtm_registry *registry, const char *key, const char 
     int64_t expect = junk ? GTM_STORE_ANY : revision;
     struct pending *pending = gtm_calloc(1, sizeof(*pending));
     registry->expected = revision;
-    struct gtm_store_change put = {.kind = GTM_STORE_PUT,
-                                   .key = key,
-                                   .value = text,
-                                   .value_len = strlen(text),
-                                   .expect = expect,
-                                   .leased = true};
     if (!pending)
         return GTM_ENOMEM;
     *pending = (struct pending){registry, registry->alive};
-    int rc = gtm_store_commit(registry->cluster->store, &put, 1, on_written, pending);
+    char known_key[GTM_KNOWN_KEY_BYTES], *known = make_known(registry->cluster, known_key);
+    const struct gtm_store_change changes[] = {
+        {GTM_STORE_PUT, key, text, strlen(text), expect, true},
+        {GTM_STORE_PUT, known_key, known, known ? strlen(known) : 0, GTM_STORE_ANY, false}};
+    int rc = gtm_store_commit(registry->cluster->store, changes, known ? 2 : 1, on_written, pending);
+    gtm_free(known);
     if (rc)
         gtm_free(pending);
     return rc;
@@ -325,6 +348,7 @@ static void on_timer(void *arg)
     char *text = make_text(registry);
     /* Not what was written last: one of the same name that is gone may take the entry along. */
     bool same = text && there && !registry->session_changed && !is_refused(c) &&
+ gtm_roster_knows(c->store, c->opts.now->node->name) &&
                 entry.value_len == strlen(text) && memcmp(entry.value, text, entry.value_len) == 0;
     if (!same) {
         registry->writing =

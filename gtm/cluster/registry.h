@@ -5,7 +5,8 @@
  *
  * {"v":1,"node","region","roles":["dns",…],"build","api":"HOST:PORT"|null,"dns":["ADDR:PORT",…],
  *  "started":MS,"mode":"follow","view":N,"intent":N,"vantage":{"fit":bool,"why":""},
- *  "state":"starting|serving|draining","can":["groups"],"problems":{…}}    (told.c)
+ *  "state":"starting|serving|draining","can":["groups"],"problems":{…} (told.c),
+ *  "etcd_unreached":{URL:WHY} (members.h)}
  *
  * Written when something of it changes, at most once a second, and whenever the lease is another.
  *
@@ -54,6 +55,7 @@ struct gtm_node_entry {
     bool fit;     /* as a vantage */
     unsigned can; /* bits of enum gtm_node_can */
     int64_t started_ms, view, intent;
+    int64_t missing_ms; /* of a record of roster.h: since when, Unix time; 0 = not yet */
     int64_t critical, warning; /* problems of its own; -1: it does not say */
 };
 /* GTM_EPARSE for what is no entry. Pure. */

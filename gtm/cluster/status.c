@@ -109,6 +109,11 @@ size_t gtm_cluster_etcd_members(const struct gtm_cluster *cluster, size_t *ret_a
     return cluster->members.count;
 }
 
+bool gtm_cluster_etcd_answers(const struct gtm_cluster *cluster, const char *url)
+{
+    return gtm_store_etcd_linked_ms(cluster->store) && gtm_members_answers(&cluster->members, url);
+}
+
 uint64_t gtm_cluster_votes_changed(const struct gtm_cluster *cluster)
 {
     return cluster->verdicts ? gtm_quorum_table_changed(gtm_verdicts_table(cluster->verdicts)) : 0;

@@ -11,6 +11,7 @@
 #include "gtm/base/mem.h"
 #include "gtm/base/rand.h"
 #include "gtm/base/text.h"
+#include "gtm/coord/store.h"
 
 #include <errno.h>
 #include <openssl/crypto.h>
@@ -59,8 +60,10 @@ int gtm_secret_key_load(const char *path, struct gtm_secret_key *ret_key, struct
                              "only its group read it: chmod 0600 or 0640",
                              path, (unsigned)(st.st_mode & 07777));
     int rc = gtm_fs_read_text(path, KEY_FILE_MAX, &text, &len, err);
-    if (rc != GTM_OK)
+    if (rc != GTM_OK) {
+        gtm_error_wrap(err, "secret_key %s", path);
         return rc;
+    }
     len = gtm_glyph_fold(text, len);
     size_t blank = strspn(text, " \t\r\n"), word = strcspn(text + blank, " \t\r\n");
     bool alone = blank + word + strspn(text + blank + word, " \t\r\n") == len;
@@ -76,6 +79,33 @@ int gtm_secret_key_load(const char *path, struct gtm_secret_key *ret_key, struct
 void gtm_secret_key_clear(struct gtm_secret_key *key)
 {
     OPENSSL_cleanse(key, sizeof(*key));
+}
+
+struct fitting {
+    const char *id;
+    char other[sizeof(((struct gtm_secret_key *)0)->id)];
+};
+
+/* Without parsing: there is a secret for each signed zone. */
+static int is_sealed_by(void *arg, const struct gtm_store_entry *entry)
+{
+    static const char mark[] = "\"alg\":\"" ALGORITHM "\",\"key\":\"";
+    struct fitting *fitting = arg;
+    const char *at = strstr(entry->value, mark);
+    if (at)
+        snprintf(fitting->other, sizeof(fitting->other), "%.8s", at + strlen(mark));
+    return at && strcmp(fitting->other, fitting->id) == 0;
+}
+
+int gtm_secret_key_fits(const struct gtm_store *store, const char *prefix, const char *id,
+                        const char *path, struct gtm_error *err)
+{
+    struct fitting fitting = {.id = id};
+    if (gtm_store_list(store, prefix, is_sealed_by, &fitting) != 0 || !fitting.other[0])
+        return GTM_OK;
+    return gtm_error_set(err, GTM_EDENIED,
+                         "secret_key %s holds key %s, but the stored secrets need key %s", path, id,
+                         fitting.other);
 }
 
 /* --- sealing --- */

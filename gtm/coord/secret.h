@@ -34,6 +34,15 @@ int gtm_secret_key_load(const char *path, struct gtm_secret_key *ret_key,
                         struct gtm_error *err) GTM_MUST_CHECK;
 void gtm_secret_key_clear(struct gtm_secret_key *key);
 
+/* Would a key with this id open the secrets under that prefix of the store? GTM_EDENIED, with err
+ * naming `path`: there are some, and all are sealed with other keys. The store's thread. */
+struct gtm_store;
+int gtm_secret_key_fits(const struct gtm_store *store, const char *prefix, const char *id,
+                        const char *path, struct gtm_error *err) GTM_MUST_CHECK;
+#define GTM_HINT_SECRET_KEY \
+    "restore the secret_key file from another host or from your backup; a new key cannot decrypt " \
+    "what is stored"
+
 /* A new text for the store (gtm_free); NULL with err. name is what follows GTM_SECRET_PREFIX. */
 char *gtm_secret_seal(const struct gtm_secret_key *key, const char *name, const void *data,
                       size_t len, struct gtm_error *err);

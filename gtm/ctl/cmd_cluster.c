@@ -41,7 +41,16 @@ static const struct ctl_column node_columns[] = {
 
 int ctl_node_list(struct ctl *ctl)
 {
-    return ctl_get_and_show(ctl, ctl_path("/api/v1/nodes"), node_columns, COUNT(node_columns));
+    struct gtm_json *root = NULL;
+    int rc = ctl_get(ctl, ctl_path("/api/v1/nodes"), &root);
+    const struct gtm_json *missing = ctl_machine(ctl) ? NULL : gtm_json_get(root, "missing");
+
+    for (const struct gtm_json *n = gtm_json_first(missing); n != NULL; n = gtm_json_next(n))
+        gtm_json_append(gtm_json_get(root, "items"), gtm_json_copy(n));
+    if (rc == CTL_OK)
+        rc = ctl_show(ctl, root, node_columns, COUNT(node_columns));
+    gtm_json_free(root);
+    return rc;
 }
 
 static int order_node(struct ctl *ctl, const char *node, const char *state)

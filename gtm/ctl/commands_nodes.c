@@ -18,7 +18,7 @@ static const struct ctl_command rows[] = {
     {"node", "list", "", 0, 0, WATCH, "who is there, and what each serves",
      "  PROBLEMS are a node's own, WHY says why it has no vote. With -o wide also which of the\n"
      "  others see it: \"5 of 5\", else who does not, and whose word the node that was asked does\n"
-     "  not have.\n",
+     "  not have. A node that is down stays listed as missing until node forget.\n",
      ctl_node_list},
     {"node", "drain", "NODE…", 1, CTL_ARGS_MAX, GIVE | CTL_OPT_FOR | CTL_OPT_RULE | CTL_OPT_BATCH,
      "take nodes out of votes and elections; their DNS answers on",
@@ -29,8 +29,9 @@ static const struct ctl_command rows[] = {
     {"node", "undrain", "NODE…", 1, CTL_ARGS_MAX, GIVE, "nodes take part again", NULL,
      ctl_node_undrain},
     {"node", "forget", "NODE", 1, 1, CTL_KEYS_ORDER | CTL_OPT_YES,
-     "keys wait no more for a name server that is gone",
-     "  Only for one that answers no more: it would go on with old keys, or with none.\n",
+     "remove a node that is gone for good",
+     "  Its row and its problem NodeMissing go, and DNSSEC key changes stop waiting for it. Be sure\n"
+     "  that it no longer answers DNS: it would go on with old keys, or with none.\n",
      ctl_node_forget},
     {"leader", "show", "", 0, 0, WATCH, "who leads", NULL, ctl_leader_show},
     {"leader", "resign", "", 0, 0, OUT | CTL_OPT_DRY_RUN | CTL_OPT_YES,

@@ -9,6 +9,7 @@
 #include "gtm/base/mem.h"
 #include "gtm/base/tls.h"
 #include "gtm/daemon/daemon.h"
+#include "gtm/base/credentials.h"
 
 #include <limits.h>
 #include <stdio.h>
@@ -33,19 +34,20 @@ static void clear(struct gtmd *d, struct set *set)
 static bool judge(struct gtmd *d, struct set *set, const struct gtm_tls_files *files)
 {
     struct gtm_error err = {0};
-    char detail[GTM_ERROR_TEXT_BYTES + 64];
+    char detail[GTM_ERROR_TEXT_BYTES + 128];
     if (gtm_tls_client_check(files, &err) == GTM_OK) {
         clear(d, set);
         return true;
     }
     if (!set->subject[0])
         snprintf(set->subject, sizeof(set->subject), "%s", files->section);
-    snprintf(detail, sizeof(detail), "%s; what was read before is used on, until gtmd ends",
+    snprintf(detail, sizeof(detail), "%s; the loaded certificate stays in use, but a restart would have none",
              err.text);
+    const char *hint = gtm_credentials_hint(err.text, "install a valid certificate with its key; new files are seen within seconds");
     gtm_faults_set(d->faults, &(struct gtm_fault){.name = FAULT,
                                                   .subject = set->subject,
                                                   .detail = detail,
-                                                  .hint = "new files are seen within seconds"});
+                                                  .hint = hint});
     return false;
 }
 

@@ -60,6 +60,11 @@ static bool store_degraded(void *ctx)
     return away > 0;
 }
 
+static bool etcd_answers(void *ctx, const char *url)
+{
+    return gtm_cluster_etcd_answers(((const struct gtmd *)ctx)->cluster, url);
+}
+
 static bool serves_revision(void *ctx, int64_t rev, const char *sha256)
 {
     const struct gtmd *d = ctx;
@@ -152,6 +157,7 @@ int gtmd__start_cluster(struct gtmd *d)
                                                          .before_keepers = before_keepers,
                                                          .try_store = try_store,
                                                          .store_degraded = store_degraded,
+.etcd_answers = etcd_answers,
                                                          .survey = survey,
                                                          .ctx = d});
     bool ok = d->intent_sync && d->groups && d->collector &&

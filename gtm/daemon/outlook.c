@@ -7,19 +7,19 @@
 #include "gtm/base/fs.h"
 #include "gtm/base/loop_long.h"
 #include "gtm/base/mem.h"
-#include "gtm/base/tls.h"
 #include "gtm/daemon/daemon.h"
 #include "gtm/trial/trial.h"
+#include "gtm/base/credentials.h"
+#include "gtm/coord/secret.h"
 
 #include <errno.h>
-#include <openssl/err.h>
-#include <openssl/pem.h>
 #include <stdio.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 
 #define LOOK_MS    10000
 #define SCARCE_PCT 5
+#define REPLACE_S  2 /* a file may be missing or empty while it is replaced */
 #define PRIME      0x100000001b3u
 
 const char *const gtm_outlook_cert_words[GTM_OUTLOOK_CERTS] = {
@@ -44,24 +44,17 @@ static void look_at_disk(struct gtm_outlook *o, const char *data_dir)
     o->files_total = fs.f_files;
 }
 
-/* When the first certificate of a file ends, or the last: while a CA is replaced its file has both.
- * 0: there is none. */
-static int64_t end_of(const char *path, bool first_only)
+/* The process goes on with the key that it has read, so only a restart would show this. */
+static void look_at_secret_key(struct gtm_outlook *o, const struct gtmd *d)
 {
-    FILE *f = path ? fopen(path, "re") : NULL;
-    int64_t last_ms = 0;
-    X509 *cert;
-    while (f && (cert = PEM_read_X509(f, NULL, NULL, NULL)) != NULL) {
-        int64_t end_ms = gtm_tls_cert_expires_ms(cert);
-        last_ms = end_ms > last_ms ? end_ms : last_ms;
-        X509_free(cert);
-        if (first_only)
-            break;
-    }
-    if (f)
-        fclose(f);
-    ERR_clear_error(); /* that there are no more is one */
-    return last_ms;
+    const char *path = d->now.node->secret_key;
+    struct gtm_secret_key key = {0};
+    struct gtm_error err = {0};
+    bool wrong = path && (gtm_secret_key_load(path, &key, &err) ||
+                          gtm_secret_key_fits(d->store, GTM_SECRET_PREFIX, key.id, path, &err));
+    gtm_secret_key_clear(&key);
+    o->key_wrong_s = wrong ? o->key_wrong_s + 1 : 0;
+    snprintf(o->key_why, sizeof(o->key_why), "%s", o->key_wrong_s > REPLACE_S ? err.text : "");
 }
 
 struct node_job {
@@ -136,14 +129,15 @@ void gtm_outlook_second(struct gtmd *d)
     const struct gtm_node *node = d->now.node;
     uint64_t now_ms = gtm_mono_ms(d->clock);
     look_at_node(o, d);
+    look_at_secret_key(o, d);
     if (now_ms < o->next_ms)
         return;
     o->next_ms = now_ms + LOOK_MS;
     look_at_disk(o, node->data_dir);
-    const char *const paths[GTM_OUTLOOK_CERTS] = {
-        [GTM_OUTLOOK_ETCD_CERT] = node->has_etcd ? node->etcd.cert : NULL,
-        [GTM_OUTLOOK_ETCD_CA] = node->has_etcd ? node->etcd.ca : NULL,
-        [GTM_OUTLOOK_API_CA] = node->api.has_listen ? node->api.ca : NULL};
-    for (int i = 0; i < GTM_OUTLOOK_CERTS; i++)
-        o->cert_until_ms[i] = end_of(paths[i], i == GTM_OUTLOOK_ETCD_CERT);
+    struct gtm_expiry etcd = gtm_expiry_of(node->etcd.cert, node->etcd.ca);
+    o->cert_until_ms[GTM_OUTLOOK_ETCD_CERT] = etcd.cert_ms;
+    o->cert_until_ms[GTM_OUTLOOK_ETCD_CA] = etcd.ca_ms;
+    o->cert_until_ms[GTM_OUTLOOK_API_CA] =
+        node->api.has_listen ? gtm_expiry_of(node->api.cert, node->api.ca).ca_ms : 0;
+    o->password_errno = gtm_credentials_errno(node->etcd.password_file);
 }

@@ -16,6 +16,8 @@
 #include "gtm/signer/signer.h"
 #include "gtm/traces/traces.h"
 #include "gtm/updates/updates.h"
+#include "gtm/base/credentials.h"
+#include "gtm/coord/secret.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -45,6 +47,32 @@ static void check_outlook(struct gtm_problem_list *c, const struct gtmd *d)
                         d->now.node->data_dir);
 }
 
+static void check_credentials(struct gtm_problem_list *c, const struct gtmd *d)
+{
+    const struct gtm_outlook *o = &d->outlook;
+    for (int i = 0; i < GTM_OUTLOOK_CERTS; i++) {
+        const struct gtm_problem ca = {GTM_PROBLEM_CRITICAL, NULL, gtm_outlook_cert_words[i],
+                                       GTM_HINT_RENEW_CA, 0};
+        if (i == GTM_OUTLOOK_ETCD_CERT)
+            gtm_problem_add_certificate(c, gtm_outlook_cert_words[i], o->cert_until_ms[i]);
+        else
+            gtm_problem_add_expiry(c, &ca, "the CA or an intermediate", o->cert_until_ms[i]);
+    }
+    if (o->key_why[0] && !gtm_shared_cookie_problem(d->cookie))
+        gtm_problem_add(c,
+                        &(struct gtm_problem){GTM_PROBLEM_WARNING, "SecretFileWrong", "secret_key",
+                                              gtm_credentials_hint(o->key_why, GTM_HINT_SECRET_KEY), 0},
+                        "after a restart this node could not decrypt DNSSEC keys or the DNS cookie "
+                        "secret: %s", o->key_why);
+    const char *why = o->password_errno ? strerror(o->password_errno) : NULL;
+    if (why && d->now.node->etcd.password_file)
+        gtm_problem_add(c,
+                        &(struct gtm_problem){GTM_PROBLEM_WARNING, "SecretFileWrong", "etcd.password",
+                                              gtm_credentials_hint(why, "restore the file"), 0},
+                        "this node's next login to etcd would fail: %s: %s",
+                        d->now.node->etcd.password_file, why);
+}
+
 static void check_dns(struct gtm_problem_list *c, const struct gtmd *d)
 {
     if (d->now.settings)
@@ -54,8 +82,6 @@ static void check_dns(struct gtm_problem_list *c, const struct gtmd *d)
         gtm_problem_add_certificate(c, "api.tls", api_tls->expires_ms);
     if (gtm_certificates_good(d, GTM_CERTIFICATE_PUSH)) /* an ended one is a fault */
         gtm_problem_add_certificate(c, "push.tls", d->certificates.until_ms[GTM_CERTIFICATE_PUSH]);
-    for (int i = 0; i < GTM_OUTLOOK_CERTS; i++)
-        gtm_problem_add_certificate(c, gtm_outlook_cert_words[i], d->outlook.cert_until_ms[i]);
     if (api_tls && api_tls->crl_until_ms && api_tls->crl_until_ms <= c->now_ms)
         gtm_problem_add(
             c,
@@ -131,6 +157,7 @@ static void collect_own(struct gtm_problem_list *c, const struct gtmd *d,
     gtm_updates_problems(d->updates, c);
     gtm_notifier_problems(d->notifier, c);
     check_dns(c, d);
+    check_credentials(c, d);
     check_agent(c, d);
     gtm_plans_problems_own(d->plans, c);
     if (d->health) {
@@ -155,6 +182,7 @@ static struct gtm_json *collect(const struct gtmd *d, struct gtm_problem_counts 
     c.node = NULL;
     if (!own_only) {
         gtm_cluster_problems(d->cluster, &c);
+        gtm_roster_problems(d->cluster, d->peers, &c);
         gtm_groups_problems(d->groups, d->now.intent, &c);
         gtm_regions_problems(d->regions, &c);
         gtm_plans_problems(d->plans, &c);

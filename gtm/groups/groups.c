@@ -7,6 +7,7 @@
 #include "gtm/base/log.h"
 #include "gtm/base/mem.h"
 #include "gtm/groups/groups_int.h"
+#include "gtm/base/paths.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -238,6 +239,7 @@ void gtm_groups_second(struct gtm_groups *groups)
     }
     gtm_groups__mind_store(groups);
     gtm_groups__sweep(groups);
+    gtm_groups__try_paths(groups);
     gtm_lags_sweep(&groups->lags, gtm_mono_ms(groups->opts.clock));
     look_soon(groups, false);
 }
@@ -284,6 +286,7 @@ void gtm_groups_free(struct gtm_groups *groups)
     wake(groups, false);
     gtm_executor_free(groups->executor);
     gtm_groups__forget_commit(groups);
+    gtm_paths_free(groups->paths);
     gtm_lags_fini(&groups->lags);
     repl_table_free(groups->table);
     gtm_store_unwatch(groups->opts.store, groups->head_watch);

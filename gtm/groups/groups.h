@@ -47,6 +47,8 @@ struct gtm_groups_opts {
     void (*try_store)(void *ctx);
     /* Is a member of etcd away? May be NULL. */
     bool (*store_degraded)(void *ctx);
+    /* Does the member of etcd at this URL answer this node? May be NULL. */
+    bool (*etcd_answers)(void *ctx, const char *url);
     /* Loads and room now, borrowed; NULL: nobody looks at them. */
     const struct policy_survey *(*survey)(void *ctx);
     void *ctx;
@@ -68,6 +70,14 @@ void gtm_groups_metrics(const struct gtm_groups *groups, struct gtm_metrics *m);
 /* For the metrics: the gates that block what an operator has asked for. */
 void gtm_groups_count_refusals(struct gtm_groups *groups, const char *group,
                                const struct repl_plan *plan);
+
+/* Ends the problem of this name: the region of the group's primary becomes its home. group NULL:
+ * the only one that is away. `by` has who, role and why; NULL is a dry run. done comes unless it is
+ * one, or err is set: GTM_ENOTFOUND (none is away), GTM_EINVAL (several are), or of a commit. */
+#define GTM_PRIMARY_AWAY "PrimaryAway"
+int gtm_groups_accept_home(struct gtm_groups *groups, const char *group,
+                           const struct gtm_audit_entry *by, gtm_store_done_fn *done, void *arg,
+                           struct gtm_error *err) GTM_MUST_CHECK;
 
 /* Does a node run that knows nothing of maintenance, approvals and operations of regions? It drops
  * them from what it writes. groups NULL: a standalone node. */

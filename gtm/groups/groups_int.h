@@ -17,6 +17,16 @@ struct gtm__refusals {
     uint64_t count;
 };
 
+/* home.c: what a group's lineage says. Members may be REPL_NOBODY. */
+struct gtm__home {
+    int64_t revisions[3]; /* of home, spec and own, when it was read */
+    int member; /* the last primary in the home region */
+    int primary, previous;
+    int64_t epoch; /* of `primary` */
+    int64_t left_ms; /* when it left home, Unix time */
+    char drill[GTM_OPERATION_ID_BYTES]; /* that took it away; "" = none */
+};
+
 /* A group of the intent, or of the store. */
 struct gtm__group {
     bool stored;                                        /* it has a spec */
@@ -29,6 +39,7 @@ struct gtm__group {
     bool by_design;            /* `why` is nothing that went wrong */
     char why[REPL_TEXT_BYTES]; /* the spec is not what the intent says; "" = it is, or soon */
     struct gtm__refusals refusals[GTM__REFUSALS_MAX];
+    struct gtm__home home;
 };
 
 #define GTM__WAITERS_MAX 256
@@ -57,6 +68,8 @@ struct gtm_groups {
     uint64_t sweep_ms;    /* when the next is due; monotonic */
     struct gtm_executor *executor;
     struct gtm_error executor_error; /* why it cannot be started */
+    struct gtm_paths *paths; /* to members; NULL until one is tried */
+    bool path_broken;
 };
 
 static inline bool gtm_groups__controls(const struct gtm_groups *groups)
@@ -92,11 +105,19 @@ void gtm_groups__forget_commit(struct gtm_groups *groups);
 const struct repl_report *gtm_groups__last_known(const struct repl_view *view, int member);
 /* preflight.c: adds problems. */
 void gtm_groups__preflight(const struct repl_view *view, struct gtm_problem_list *list);
+/* home.c, risks.c: the same. */
+void gtm_groups__home(const struct gtm_groups *groups, const struct repl_group *group,
+                      struct gtm_problem_list *list);
+void gtm_groups__risks(const struct gtm_groups *groups, const struct repl_view *view,
+                       struct gtm_problem_list *list);
+void gtm_groups__path_problems(const struct gtm_groups *groups, struct gtm_problem_list *list);
+void gtm_groups__try_paths(struct gtm_groups *groups); /* every second */
 
 /* sweep.c: if it is due. */
 void gtm_groups__sweep(struct gtm_groups *groups);
 
 /* orders.c: as the store has them now. */
+bool gtm_groups__is_vantage(const struct gtm_groups *groups);
 void gtm_groups__read_drills(struct gtm_groups *groups); /* sets `unrehearsed` */
 void gtm_groups__orders(const struct gtm_groups *groups, struct gtm_executor_orders *ret);
 /* Every second. */

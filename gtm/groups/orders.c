@@ -59,7 +59,7 @@ void gtm_groups__read_drills(struct gtm_groups *groups)
     }
 }
 
-static bool is_vantage(const struct gtm_groups *groups)
+bool gtm_groups__is_vantage(const struct gtm_groups *groups)
 {
     const struct gtm_in_force *now = groups->opts.now;
     int region = gtm_intent_region(now->intent, now->node->region);
@@ -241,7 +241,7 @@ void gtm_groups__orders(const struct gtm_groups *groups, struct gtm_executor_ord
                                         .before_keepers = before_keepers(groups),
                                         .paused = paused(groups),
                                         .unrehearsed = groups->unrehearsed,
-                                        .vantage = is_vantage(groups),
+                                        .vantage = gtm_groups__is_vantage(groups),
                                         .decides = gtm_groups__controls(groups)};
     ask_gates(groups, false, NULL, ret->forbidden);
     closed_gates(groups, ret->closed);

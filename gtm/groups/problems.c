@@ -463,6 +463,8 @@ static void check_stored(struct check *c, const struct gtm__group *g)
         check_member(c, m);
     check_poolers(c);
     gtm_groups__preflight(c->view, c->list);
+    gtm_groups__risks(c->groups, c->view, c->list);
+    gtm_groups__home(c->groups, &group, c->list);
     c->view = NULL;
 }
 
@@ -495,6 +497,7 @@ void gtm_groups_problems(const struct gtm_groups *groups, const struct gtm_inten
 
 void gtm_groups_problems_own(const struct gtm_groups *groups, struct gtm_problem_list *list)
 {
+    gtm_groups__path_problems(groups, list);
     if (groups && groups->executor_error.code)
         gtm_problem_add(
             list,

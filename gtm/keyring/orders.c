@@ -382,14 +382,15 @@ static void forget(struct keyring__job *job)
     char subject[KEYRING__KEY_BYTES];
     keyring__read_roster(k);
     const struct keyring__server *server = gtm_map_get(k->roster, order->subject);
-    if (!server || server->here) {
-        REFUSE(job, server ? GTM_EBLOCKED : GTM_ENOTFOUND, "%s",
-               server ? "it is there; only a name server that is gone can be forgotten"
-                      : "no such name server is known");
+    bool here = (server && server->here) || gtm_roster_is_registered(k->parts.store, order->subject);
+    if (here || !(server || gtm_roster_knows(k->parts.store, order->subject))) {
+        REFUSE(job, here ? GTM_EBLOCKED : GTM_ENOTFOUND, "%s",
+               here ? "it is there; only a node that is gone can be forgotten"
+                    : "no such node is known; see gtmctl node list");
         keyring__finish(job, NULL, false);
         return;
     }
-    snprintf(subject, sizeof(subject), GTM_NODE_KEY_PREFIX "%s", server->name);
+    snprintf(subject, sizeof(subject), GTM_NODE_KEY_PREFIX "%s", order->subject);
     const struct gtm_audit_entry entry = {.time_ms = gtm_wall_ms(k->opts.clock),
                                           .who = order->who,
                                           .role = order->role,
@@ -397,7 +398,7 @@ static void forget(struct keyring__job *job)
                                           .verb = verbs[order->verb],
                                           .subject = subject,
                                           .why = order->reason};
-    int rc = order->dry_run ? GTM_OK : keyring__forget(k, server->name, &entry, on_forgotten, job);
+    int rc = order->dry_run ? GTM_OK : keyring__forget(k, order->subject, &entry, on_forgotten, job);
     if (rc || order->dry_run)
         on_forgotten(job, &(struct gtm_store_result){.code = rc});
 }

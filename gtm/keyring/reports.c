@@ -272,8 +272,8 @@ struct keyring__word keyring__word_of(struct gtm_keyring *k, struct keyring__ser
 int keyring__forget(struct gtm_keyring *k, const char *node, const struct gtm_audit_entry *entry,
                     gtm_store_done_fn *done, void *arg)
 {
-    struct gtm_store_change changes[KEYS + 1];
-    char keys[KEYS + 1][KEY_BYTES];
+    struct gtm_store_change changes[KEYS + 2];
+    char keys[KEYS + 2][KEY_BYTES];
     for (unsigned page = 0; page < KEYS; page++)
         changes[page] =
             (struct gtm_store_change){.kind = GTM_STORE_DELETE,
@@ -282,5 +282,6 @@ int keyring__forget(struct gtm_keyring *k, const char *node, const struct gtm_au
     snprintf(keys[KEYS], KEY_BYTES, GTM_NODE_KEY_PREFIX "%.63s", node);
     changes[KEYS] = (struct gtm_store_change){
         .kind = GTM_STORE_CHECK, .key = keys[KEYS], .expect = GTM_STORE_ABSENT};
-    return gtm_audit_commit(k->parts.store, entry, changes, KEYS + 1, done, arg);
+    changes[KEYS + 1] = gtm_roster_forget(k->parts.store, node, keys[KEYS + 1]);
+    return gtm_audit_commit(k->parts.store, entry, changes, KEYS + 2, done, arg);
 }

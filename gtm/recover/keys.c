@@ -33,6 +33,7 @@ const struct gtm_key_kind gtm_key_kinds[] = {
     {"intent/", GTM_KEY_KEPT, NULL},
     {"intent/next", GTM_KEY_PASSING, NULL}, /* a revision that has proved nothing yet */
     {"intent/rev/", GTM_KEY_KEPT, "revisions of the intent"},
+    {"known/", GTM_KEY_KEPT, NULL},
     {"lastgood/", GTM_KEY_KEPT, NULL}, /* a standalone node's */
     {"leader/", GTM_KEY_LEASED, NULL},
     {"load/", GTM_KEY_PASSING, NULL},

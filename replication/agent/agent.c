@@ -227,7 +227,7 @@ static int start(struct repl_agent *agent, const char *data_dir, struct gtm_erro
     }
     agent__host_id(data_dir, agent->host);
     int rc = open_store(agent, err);
-    if (rc == GTM_OK && !(start_members(agent, data_dir) && start_poolers(agent, data_dir)))
+    if (rc == GTM_OK && !(start_members(agent, data_dir) && start_poolers(agent, data_dir) && agent__survey_start(agent)))
         return gtm_error_set(err, GTM_ENOMEM, "out of memory, threads or descriptors");
     return rc;
 }
@@ -293,6 +293,8 @@ bool repl_agent_free(struct repl_agent *agent)
     for (size_t i = 0; i < agent->poolers_count; i++)
         if (!agent__worker_free(agent->poolers[i].worker, END_MS))
             return false;
+    if (!agent__survey_end(agent, END_MS))
+        return false;
     repl_table_free(agent->table);
     agent->table = NULL;
     gtm_store_close(agent->store);

@@ -94,6 +94,8 @@ struct agent__member {
     struct agent__password password;
     struct agent__guard guard;
     struct agent__hang hang;
+    struct repl_tls_files tls; /* as its server last answered */
+    struct repl_risks risks; /* the agent's, and its own */
     struct agent__ledger *ledger; /* NULL: no drill wants one */
     int64_t swept_epoch; /* in which it has seen to it, as the primary, that no ledger is left */
     struct agent__copier *copier; /* may be NULL */
@@ -139,6 +141,8 @@ struct repl_agent {
     size_t members_count;
     struct agent__pooler *poolers;
     size_t poolers_count;
+    struct agent__survey *survey;
+    struct repl_risks risks;
 };
 
 /* Keeps the id of own's operation, and tells the log its trace. */
@@ -175,6 +179,10 @@ void agent__copier_report(const struct agent__member *m, struct repl_report *rep
 void agent__ledger_changed(struct agent__member *m);
 bool agent__ledger_stop(struct agent__member *m, unsigned wait_ms);
 void agent__ledger_free(struct agent__member *m);
+
+/* survey.c keeps `risks` up to date. False: out of memory; its thread has not ended in time. */
+bool agent__survey_start(struct repl_agent *agent);
+bool agent__survey_end(struct repl_agent *agent, unsigned wait_ms);
 
 /* claim.c */
 void agent__host_id(const char *data_dir, char out[REPL_HOST_ID_BYTES]);

@@ -105,6 +105,8 @@ static void send_report(struct agent__pooler *p)
         return;
     p->sent = p->latest;
     p->sent.commit_ms = p->commit_ms;
+    if (!p->agent->members_count) /* else their reports say it */
+        p->sent.risks = p->agent->risks;
     p->sent.at_ms = gtm_wall_ms(clock);
     p->sent_ms = gtm_mono_ms(clock);
     char *text = repl_pooler_report_print(&p->sent);

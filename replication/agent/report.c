@@ -78,6 +78,7 @@ static bool compose(const struct agent__member *m, const struct repl_view *view,
     ret->age_ms = look_ms < UINT32_MAX ? (uint32_t)look_ms : UINT32_MAX;
     ret->commit_ms = m->reporter.commit_ms;
     agent__copier_report(m, ret);
+    ret->risks = m->risks;
     ret->guarded = repl_grant_guarded(&m->mind.grant);
     if (m->mind.grant.wanted != REPL_KEEP && repl_traits(view->spec)->guardable)
         memcpy(ret->guard_trouble, m->guard.trouble, sizeof(ret->guard_trouble));

@@ -233,6 +233,8 @@ static void looked(struct agent__member *m)
     agent__note_operation(m->agent, m->config->group, view->own, m->operation);
     m->looked_ms = view->now_ms;
     m->hang.server = m->job.findings.server;
+    if (m->job.findings.tls.known)
+        m->tls = m->job.findings.tls;
     m->own_revision = group.own_revision;
     m->sync_revision = group.sync_revision;
     if (group.trial) {

@@ -498,6 +498,7 @@ static const struct gtm_codec_field report_fields[] = {
     {GTM_CODEC_OBJECT(repl_report, tail, tail_fields)},
     {GTM_CODEC_OBJECT(repl_report, outlook, outlook_fields)},
     {GTM_CODEC_OBJECT(repl_report, access, repl_access_fields)},
+    {GTM_CODEC_OBJECT(repl_report, risks, repl_risks_fields)},
     {0},
 };
 
@@ -552,6 +553,7 @@ static const struct gtm_codec_field pooler_fields[] = {
     {GTM_CODEC(repl_pooler_report, trouble, gtm_codec_text)},
     {GTM_CODEC(repl_pooler_report, commit_ms, gtm_codec_number)},
     {GTM_CODEC(repl_pooler_report, at_ms, gtm_codec_time)},
+    {GTM_CODEC_OBJECT(repl_pooler_report, risks, repl_risks_fields)},
     {0},
 };
 

@@ -9,6 +9,7 @@
  *     lineage/<epoch>  `own` as that epoch became ACTIVE     "
  *     seen/<region>    whether that region reaches the primary
  *     copy             a drill's order for one (copy.h)      "
+ *     home             an epoch whose place was accepted     "
  *     member/<name>    what its agent finds                written by that agent
  *     pooler/<name>    where a pooler sends its clients    written by its agent
  *     evidence         what the present operation's decisions rested on (evidence.h)
@@ -26,6 +27,7 @@
 #include "replication/core/copy_state.h"
 #include "replication/core/flaws.h"
 #include "replication/core/kinds.h"
+#include "replication/core/risks.h"
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -402,6 +404,7 @@ struct repl_report {
     struct repl_outlook outlook;
     struct repl_flaws flaws;   /* as its server last answered; the gate preflight reads them too */
     struct repl_access access; /* the same; the other members' agents read it */
+    struct repl_risks risks;
 
     /* For drills. */
     enum repl_copy_offer copies;
@@ -441,6 +444,7 @@ struct repl_pooler_report {
     uint32_t commit_ms; /* that etcd took for the report before; 0 = not known */
     int64_t at_ms;      /* Unix time */
     uint64_t heard_ms;  /* not in the document: as in struct repl_view */
+    struct repl_risks risks;
 };
 
 /* --- all of it, as one process knows it; perhaps late, but of one revision --- */

@@ -55,7 +55,10 @@ static const char rules_sql[] =
     "  g (name) JOIN pg_authid o ON '+' || o.rolname = g.name, pg_authid m WHERE m.rolcanlogin"
     "  AND NOT m.rolsuper AND pg_has_role(m.oid, o.oid, 'member') LIMIT 2000))" AS_TEXT
     ", (SELECT string_agg(DISTINCT substr(o, 5), ',') FROM tcp, unnest(options) o"
-    "  WHERE o LIKE 'map=%') AS maps FROM lines";
+    "  WHERE o LIKE 'map=%') AS maps,"
+    " current_setting('ssl')::bool AS ssl, current_setting('ssl_cert_file') AS cert,"
+    " current_setting('ssl_ca_file') AS ca,"
+    " ceil(extract(epoch FROM pg_conf_load_time()) * 1000)::int8 AS loaded FROM lines";
 
 #define FROM_MAPS                                                                              \
     AS_TEXT " FROM (SELECT 0, 0, concat_ws(' ', '0 ident', translate(sys_name, " TO_WORDS ")," \
@@ -91,6 +94,27 @@ static unsigned line_of(const char *text, const char *mark)
     return line;
 }
 
+/* No client can verify the placeholder that Debian installs, so its expiry harms nobody. */
+static void note_server_files(struct repl_tls_files *tls, const PGresult *r)
+{
+    bool used = pg_flag(r, 0, "ssl") && !strstr(pg_text(r, 0, "cert"), "ssl-cert-snakeoil");
+    tls->known = true;
+    tls->loaded_ms = strtoll(pg_text(r, 0, "loaded"), NULL, 10);
+    snprintf(tls->server.cert, sizeof(tls->server.cert), "%s", used ? pg_text(r, 0, "cert") : "");
+    snprintf(tls->server.ca, sizeof(tls->server.ca), "%s", used ? pg_text(r, 0, "ca") : "");
+}
+
+static void note_client_file(const char *options, const char *key, const char *by_default,
+                             char out[REPL_HOST_BYTES])
+{
+    struct pg_option given;
+    const char *home = getenv("HOME");
+    if (pg_option_get(options, key, &given))
+        snprintf(out, REPL_HOST_BYTES, "%.255s", given.value);
+    else
+        snprintf(out, REPL_HOST_BYTES, "%s/.postgresql/%s", home ? home : "", by_default);
+}
+
 static bool read_rules(struct pg *pg, const char *hba)
 {
     struct gtm_buf *rules = &pg->owner.rules;
@@ -105,6 +129,7 @@ static bool read_rules(struct pg *pg, const char *hba)
         *maps ? pg_ask(pg, pg->version < 15 ? old_ident_sql : ident_sql, maps) : NULL;
     bool ok = r && (idents || !*maps);
     if (ok) {
+        note_server_files(&pg->owner.tls, r);
         gtm_buf_clear(rules);
         gtm_buf_addf(rules, "%s%s\n", pg_text(r, 0, "text"), pg_text(idents, 0, "text"));
     }
@@ -270,6 +295,8 @@ static bool find_means(struct pg *pg, struct repl_flaws *flaws)
     struct gtm_buf options = {0};
     if (!pg_link_options(pg, &pg->call->spec->members[pg->call->me], &options))
         return false;
+    note_client_file(options.data, "sslcert", "postgresql.crt", owner->tls.client.cert);
+    note_client_file(options.data, "sslrootcert", "root.crt", owner->tls.client.ca);
     owner->access.met = (uint16_t)judge_means(pg, options.data, wanted, owner->unmet);
     if (wanted || are_strict(options.data))
         shake_hands(pg, wanted & owner->access.met & REPL_BY_TLS);

@@ -100,12 +100,22 @@ struct repl_call {
     atomic_uint *percent;           /* of a long action, for that thread */
 };
 
+/* The PEM files that a database uses, absolute or relative to its folder; "" = none. */
+struct repl_tls_files {
+    bool known;
+    int64_t loaded_ms; /* when the server last read its own, Unix time; 0 = unknown */
+    struct repl_tls_pair {
+        char cert[REPL_HOST_BYTES], ca[REPL_HOST_BYTES];
+    } server, client; /* client: as which it replicates */
+};
+
 /* What a look finds for people. */
 struct repl_findings {
     char trouble[REPL_TEXT_BYTES]; /* why it is UNKNOWN, does not start, or does not stream */
     char advice[REPL_TEXT_BYTES];  /* the next in one line */
     struct repl_flaws flaws;
     struct repl_access access;
+    struct repl_tls_files tls;
     struct repl_outlook outlook; /* in a trial */
     struct repl_tail tail;       /* the last that was kept */
     struct repl_process server;  /* for the agent to watch while a later call does not return */

@@ -490,6 +490,7 @@ void pg_look(struct pg *pg, struct repl_database *db, struct repl_findings *find
     pg_tend_settings(pg, db, findings);
     pg_save_environment(pg); /* also of one that does not answer; a check names a failure */
     findings->access = pg->owner.access;
+    findings->tls = pg->owner.tls;
     repl_flaws_advise(&findings->flaws, findings->advice, sizeof(findings->advice));
     pg_trim_log(pg);
 }

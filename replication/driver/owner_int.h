@@ -33,6 +33,7 @@ struct pg_owner {
     const char *user; /* as whom the agent logs in; NULL = by the folder's owner */
     struct pg_link link;
     struct repl_access access;
+    struct repl_tls_files tls;
     struct gtm_buf rules;            /* of the owner, as hba.h has them */
     bool owners_rules;               /* they let gtm's role in by a method of their own */
     char unmet[REPL_TEXT_BYTES];     /* why it cannot meet the group's demands */

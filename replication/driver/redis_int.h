@@ -97,6 +97,7 @@ bool rd_start_tls(struct rd *rd, const char *peer);
 void rd_end_tls(struct rd *rd);
 /* Also forgets the certificates, which are kept from one link to the next. */
 void rd_free_tls(struct rd *rd);
+void rd_name_tls_files(const struct rd *rd, struct repl_tls_files *ret);
 /* NULL: the link has failed; rd->err is left alone. */
 redisReply *rd_tls_answer(struct rd *rd);
 

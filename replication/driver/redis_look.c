@@ -83,6 +83,7 @@ static void look_at_settings(struct rd *rd, struct repl_database *ret,
     rd->mind.tethered &= rd_number(rd, "min-replicas-to-write") == 1;
     ret->min_standbys = rd_owners_min_replicas(rd);
     rd_find_flaws(rd, &findings->flaws);
+    rd_name_tls_files(rd, &findings->tls);
 }
 
 static void look_at_silence(struct rd *rd, struct repl_database *ret, char trouble[REPL_TEXT_BYTES])

@@ -26,6 +26,17 @@ void rd_free_tls(struct rd *rd)
     rd->tls_files = NULL;
 }
 
+void rd_name_tls_files(const struct rd *rd, struct repl_tls_files *ret)
+{
+    const struct rd_start *start = &rd->start;
+    *ret = (struct repl_tls_files){.known = true};
+    if (!rd_number(rd, "tls-port") && !start->tls_replication)
+        return;
+    snprintf(ret->server.cert, sizeof(ret->server.cert), "%.255s", start->identities[0].cert);
+    snprintf(ret->server.ca, sizeof(ret->server.ca), "%.255s", start->ca_file);
+    snprintf(ret->client.cert, sizeof(ret->client.cert), "%.255s", start->identities[1].cert);
+}
+
 static bool load_files(struct rd *rd, SSL_CTX *ctx)
 {
     struct rd_start *start = &rd->start;

@@ -196,7 +196,8 @@ def test_a_failover_is_approved(demo, page):
 @long
 def test_the_region_returns_and_takes_its_primary_back(demo, page):
     demo.bring_back(FAR)
-    page.heading(CALM, 120)
+    page.heading(r"(?!.*is out)Users are served.*", 120)
+    page.sees("Database orders writes outside its home region", ".problems", 60)
     wait_for(lambda: (demo.databases.item("replication").get("health"), demo.databases.item("replication").get("settled")) == ("up", True),
              "the group is whole", 60, 0.2)
     page.go("#/data")

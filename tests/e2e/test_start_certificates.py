@@ -188,7 +188,7 @@ def test_a_wrong_identity_closes_the_api_only(certs, kind, says):
         node.start()
         assert node.addresses("plain.example.com") == ["192.0.2.99"]
         one = faults(node)["api.tls"]
-        assert says in one["detail"] and "make-certs node us-east test-1 --force" in one["hint"], one
+        assert says in one["detail"] and ("put the file back" if kind == "ca" else "make-certs node us-east test-1 --force") in one["hint"], one
         assert refused(API_PORT)
         assert [p["name"] for p in node.get("/problems").items if p["subject"] == "api.tls"] == [FAULT], "told once"
         assert run("--socket", str(node.socket), "status").code == 0
@@ -349,7 +349,7 @@ def test_a_revision_of_the_cluster_needs_no_certificate_of_this_node(certs, tmp_
             new_name(node, name)
             assert apply()
             wait_for(lambda n=name: node.addresses(f"{n}.example.com"), "the revision is in force")
-            assert "is used on" in faults(node)["api.tls"]["detail"]
+            assert "stays in use" in faults(node)["api.tls"]["detail"]
             assert api_serves(certs), "what was read before is in force"
         assert "ConfigReloadFailed" not in [p["name"] for p in node.get("/problems").items]
         install(node, certs, "test-1", ["api.tls"])

@@ -299,6 +299,59 @@ static void of_two_moves_that_saw_the_same_free_place_one_fails(void **state)
     assert_int_equal(both[0].code + both[1].code, GTM_ECONFLICT);
 }
 
+static void what_would_stop_a_failover(void **state)
+{
+    begin();
+    struct repl_risks *risks = &reports[1].risks;
+    repl_risk_add(risks, REPL_RISK_SECRET_KEY, "", "secret_key /k: Permission denied", 0);
+    repl_risk_add(risks, REPL_RISK_CERTIFICATE, "/agent.pem", "", 1000);
+    repl_risk_add(risks, REPL_RISK_DB_CERTIFICATE, "/server.pem", "", 1000);
+    repl_risk_add(risks, REPL_RISK_MEMBER_PATH, "c", "Connection timed out", 0);
+    write_all();
+    HAS(problems(), "Permission denied | correct the owner or mode");
+    HAS(problems(), "critical CertificateExpiresSoon group/g/b: the certificate of the agent of b");
+    HAS(problems(), "warning CertificateExpiresSoon group/g/b: the certificate of database server");
+    HAS(problems(), "warning MemberUnreachable group/g/b: b could not replicate from c");
+    reports[2].db.role = REPL_STOPPED;
+    write_all();
+    assert_null(strstr(problems(), "MemberUnreachable"));
+}
+
+/* The next epoch. more: further fields of its lineage. Returns what is said of PrimaryAway. */
+static const char *move_to(int member, const char *more)
+{
+    char key[REPL_KEY_BYTES];
+    own.member = own.named = member;
+    snprintf(key, sizeof(key), "group/g/lineage/%d", (int)++own.epoch);
+    give(key, gtm_asprintf("{\"v\":1,\"member\":\"%s\",\"since_ms\":%lld%s}", spec.members[member].name,
+                           (long long)gtm_wall_ms(&fake.clock) - 60000, more));
+    write_all();
+    return strstr(problems(), "PrimaryAway");
+}
+
+static void a_primary_away_from_home(void **state)
+{
+    static const char switchover[] = ",\"chosen\":true";
+    const struct gtm_audit_entry by = {.who = "alice", .role = "operator"};
+    struct gtm_error err = {0};
+    begin();
+    snprintf(spec.members[1].region, REPL_NAME_BYTES, "eu");
+    snprintf(spec.members[2].region, REPL_NAME_BYTES, "eu");
+    give("group/g/spec", repl_spec_print(&spec));
+    assert_null(move_to(0, ""));
+    HAS(move_to(1, ""), "gtmctl failback run g;");
+    HAS(move_to(1, switchover), "gtmctl failback run g;"); /* one that was aborted */
+    HAS(move_to(2, switchover), "gtmctl switchover run g --to a;");
+    assert_null(move_to(0, ""));
+    assert_null(move_to(1, switchover));
+    assert_null(move_to(2, ""));
+    HAS(move_to(0, ",\"chosen\":true,\"parent\":\"plan\""), "away from its home region eu");
+    assert_int_equal(gtm_groups_accept_home(groups, "", &by, NULL, NULL, &err), GTM_ENOTFOUND);
+    assert_int_equal(gtm_groups_accept_home(groups, "g", &by, NULL, NULL, &err), GTM_OK);
+    WAIT(!strstr(problems(), "PrimaryAway"));
+    HAS(move_to(1, ""), "away from its home region us");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -306,10 +359,12 @@ int main(void)
         cmocka_unit_test(voters_that_are_away_or_hang),
         cmocka_unit_test(a_lost_primary_and_a_parked_operation),
         cmocka_unit_test(what_agents_say),
+        cmocka_unit_test(what_would_stop_a_failover),
         cmocka_unit_test(a_store_that_is_behind_or_damaged),
         cmocka_unit_test(orders_and_gates),
         cmocka_unit_test(what_counts_as_a_group_that_moves),
         cmocka_unit_test(of_two_moves_that_saw_the_same_free_place_one_fails),
+        cmocka_unit_test(a_primary_away_from_home),
     };
     return cmocka_run_group_tests(tests, open_room, close_room);
 }

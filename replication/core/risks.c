@@ -1,0 +1,57 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * See risks.h.
+ */
+#include "replication/core/group.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#define EVERY_MS  10000u
+#define RARELY_MS 600000u /* for a server that logs each try */
+#define HEARD_MS  10000u  /* well below the time after which a path counts as broken */
+
+static const char *const kind_words[REPL_RISK_KINDS] = {
+    "unknown", "tls_files", "secret_key", "password", "certificate", "ca", "db_certificate", "db_ca", "etcd_path", "member_path"};
+
+static const struct gtm_codec_field risk_fields[] = {
+    {GTM_CODEC_WORD(repl_risk, kind, kind_words)},
+    {GTM_CODEC(repl_risk, what, gtm_codec_text)},
+    {GTM_CODEC(repl_risk, why, gtm_codec_text)},
+    {GTM_CODEC(repl_risk, expires_ms, gtm_codec_time)},
+    {0},
+};
+
+const struct gtm_codec_field repl_risks_fields[] = {
+    {GTM_CODEC_LIST(repl_risks, list, count, risk_fields)},
+    {0},
+};
+
+void repl_risk_add(struct repl_risks *risks, enum repl_risk_kind kind, const char *what,
+                   const char *why, int64_t expires_ms)
+{
+    struct repl_risk risk = {.kind = kind, .expires_ms = expires_ms};
+    snprintf(risk.what, sizeof(risk.what), "%s", what);
+    snprintf(risk.why, sizeof(risk.why), "%s", why);
+    for (unsigned i = 0; i < risks->count; i++)
+        if (risks->list[i].kind == kind && strcmp(risks->list[i].what, risk.what) == 0)
+            return;
+    if (risks->count < REPL_RISKS_MAX)
+        risks->list[risks->count++] = risk;
+}
+
+unsigned repl_path_to(const struct repl_view *view, int member, bool as_client,
+                      char ret_url[REPL_URL_BYTES])
+{
+    const struct repl_member *to = &view->spec->members[member];
+    const struct repl_report *report = view->reports[member];
+    const char *host = as_client && to->address[0] ? to->address : to->host;
+    snprintf(ret_url, REPL_URL_BYTES, strchr(host, ':') ? "tcp://[%s]:%u" : "tcp://%s:%u", host,
+             to->port);
+    /* A managed member may be several servers, of which this one need not run. */
+    if (repl_traits(view->spec)->managed || to->leaving || (view->own->resting & repl_bit(member)) ||
+        !report || !view->heard_ms[member] || view->now_ms - view->heard_ms[member] > HEARD_MS ||
+        (report->db.role != REPL_PRIMARY && report->db.role != REPL_STANDBY) || report->db.unreachable)
+        return 0;
+    return report->flaws.tls ? RARELY_MS : EVERY_MS;
+}

@@ -1,0 +1,185 @@
+# SPDX-License-Identifier: Apache-2.0
+"""What a failover, an emergency drain or a recovery depends on is a problem before the day it is needed."""
+import contextlib
+import json
+import re
+import shutil
+import subprocess
+
+import pytest
+
+from certs import API_PORT, Certs
+from cluster_harness import REGIONS, Cluster, Etcd, Node, OverWan
+from group_harness import GROUP, MANUAL, Group, gtm_group
+from group_servers import give
+from harness import address, wait_for
+from lengths import long
+from netns_harness import Wan
+
+KEY = "a" * 64
+PATHS = ("NodeMissing", "NodeUnreachable", "MemberUnreachable", "StoreMemberUnreachable")
+
+
+def problems(node, *names):
+    return [p for p in node.get("/problems").items if p["name"] in names]
+
+
+def told(node, name, text=""):
+    return wait_for(lambda: next((p for p in problems(node, name) if text in p["detail"]), None), f"{name}: {text}", 90, 0.2)
+
+
+def ends(node, *names):
+    wait_for(lambda: not problems(node, *names), f"the end of {names}", 60, 0.2)
+
+
+def start(node):
+    wait_for(node.spawn_only().up, f"{node.name} is up")
+    return node
+
+
+class World:
+    """One member of etcd with TLS, whose certificate expires tomorrow."""
+
+    def __init__(self, stack, folder):
+        self.stack, self.certs = stack, Certs(folder)
+        self.certs.make("etcd", "member", address(101), "--days", "1")
+        cert, key = self.certs.pair("member")
+        self.etcd = stack.enter_context(Etcd(1, tls={"ca": self.certs.ca, "cert": cert, "key": key}))
+
+    def node(self, n, more_urls=(), port=API_PORT, **kw):
+        """port: the one that it advertises; None: it has no api.listen."""
+        cert, key = self.certs.node("us-east", f"n{n}")
+        tls = f"tls: {{ca: {self.certs.ca}, cert: {cert}, key: {key}}}"
+        node = Node(address(n), f"n{n}", "us-east", [*self.etcd.urls, *more_urls], "secret_key: {file: secret.key}\n", etcd=", " + tls, **kw)
+        self.stack.callback(node.close)
+        api = f'listen: "{node.address}:{API_PORT}", advertise: "{node.address}:{port}", {tls}, ' if port else ""
+        node.write("node.yaml", node.node_text.replace("api: {", "api: {" + api))
+        node.write("secret.key", KEY)
+        (node.dir / "secret.key").chmod(0o600)
+        return start(node)
+
+
+@pytest.fixture(name="world")
+def world_fixture(tmp_path):
+    with contextlib.ExitStack() as stack:
+        yield World(stack, tmp_path)
+
+
+def test_the_certificate_of_etcd_and_the_secret_key(world):
+    node = world.node(1)
+    found = told(node, "CertificateExpiresSoon")
+    assert (found["subject"], found["severity"]) == (f"etcd/{address(101)}:2379", "critical")
+    world.certs.make("etcd", "member", address(101), "--force")
+    key = node.dir / "secret.key"
+    wait_for(lambda: "shared secret is in force" in node.log_text(), "a secret is stored")
+    key.write_text("b" * 64)
+    assert "from another host" in told(node, "SecretFileWrong", "the stored secrets need key")["hint"]
+    key.write_text(KEY)
+    key.chmod(0o644)
+    assert "chmod 0600" in told(node, "SecretFileWrong", "0644")["hint"]
+    key.chmod(0o600)
+    ends(node, "SecretFileWrong", "CertificateExpiresSoon")
+
+
+def test_a_dead_node_stays_until_it_is_forgotten(world):
+    node, witness = world.node(1), world.node(2, port=None, roles=["witness"])
+    assert told(node, "NodeWithoutApi", "n2")["severity"] == "warning"
+    assert node.ctl("node", "forget", "n2", "--yes").code == 5
+    witness.stop()
+    wait_for(lambda: re.search("^n2 +us-east +missing", node.ctl("node", "list").out, re.M), "its row stays", every_s=0.2)
+    listed = json.loads(node.ctl("node", "list", "-o", "json").out)
+    assert [[n["name"] for n in listed[key]] for key in ("items", "missing")] == [["n1"], ["n2"]]
+    assert not problems(node, *PATHS), "it may only be restarting"
+    assert node.ctl("node", "forget", "n2", "--yes").code == 0
+    assert "n2" not in node.ctl("node", "list").out
+
+
+@long
+def test_nodes_and_the_paths_between_them(world, tmp_path):
+    foreign = Certs(tmp_path / "foreign")
+    foreign.make("etcd", "member", address(111))
+    cert, key = foreign.pair("member")
+    stranger = world.stack.enter_context(Etcd(1, tls={"ca": foreign.ca, "cert": cert, "key": key}, first=111))
+    node, dead, astray = world.node(1), world.node(2), world.node(3, stranger.urls, port=API_PORT + 1)
+    wait_for(lambda: len(node.get("/nodes").items) == 3, "all are there")
+    dead.kill()
+    assert "api.advertise" in told(node, "NodeUnreachable", "may miss n3")["hint"]
+    assert "certificates" in told(node, "StoreMemberUnreachable", stranger.urls[0])["hint"]
+    hint = told(astray, "StoreMemberAway", "certificate")["hint"]
+    shown = subprocess.run(hint[hint.index("etcdctl"):], shell=True, capture_output=True, text=True, check=False, timeout=60)
+    assert world.etcd.urls[0] in shown.stdout and stranger.urls[0] in shown.stderr
+    missing = told(node, "NodeMissing", "name server n2")
+    assert sorted((p["name"], p["subject"]) for p in problems(node, *PATHS)) == [
+        ("NodeMissing", "node/n2"), ("NodeUnreachable", "node/n3"), ("StoreMemberUnreachable", "node/n3")]
+    node.stop()
+    assert told(start(node), "NodeMissing") == missing
+    start(dead)
+    ends(node, "NodeMissing")
+    dead.stop()
+    wait_for(lambda: node.get("/nodes").json["missing"], "it has left")
+    assert not problems(node, "NodeMissing"), "each absence has its own grace period"
+
+
+@long
+def test_the_files_of_agents_and_a_primary_away_from_home(tmp_path):
+    def install(name, days):
+        certs.make("etcd", name, host.address, "--days", days, "--force")
+        for path in (certs.ca, *certs.pair(name)):
+            give(shutil.copy(path, host.dir))
+
+    certs = Certs(tmp_path)
+    with Cluster(nodes=1) as world, Group(world) as group:
+        node, host = world.nodes[1], group["pg-ap"]
+        install("agent", "1")
+        install("server", "1")
+        config = host.agent.config
+        config.write_text(config.read_text().replace("etcd: {", "etcd: {tls: {ca: ca.pem, cert: agent.pem, key: agent.key}, "))
+        for setting in (f"ssl_cert_file = '{host.dir}/server.pem'", f"ssl_key_file = '{host.dir}/server.key'", "ssl = on"):
+            host.sql("ALTER SYSTEM SET " + setting)
+        host.sql("SELECT pg_reload_conf()")
+        home = group.found(failover=MANUAL)
+        assert told(node, "CertificateExpiresSoon", "the agent of pg-ap")["severity"] == "critical"
+        told(node, "CertificateExpiresSoon", "database server pg-ap")
+        install("agent", "90")
+        install("server", "90")
+        secret = (host.dir / "secret.key").read_text()
+        (host.dir / "secret.key").write_text(KEY)
+        (host.dir / "agent.key").chmod(0)
+        told(node, "SecretFileWrong", "the agent of pg-ap")
+        assert "chown" in told(node, "CertificateWrong", "agent.key")["hint"]
+        assert ["database server" in p["detail"] for p in problems(node, "CertificateExpiresSoon")] == [True], "it is not loaded yet"
+        host.sql("SELECT pg_reload_conf()")
+        (host.dir / "secret.key").write_text(secret)
+        (host.dir / "agent.key").chmod(0o600)
+        ends(node, "CertificateExpiresSoon", "CertificateWrong", "SecretFileWrong")
+
+        for way_out in (0, 1):
+            home.kill_host()
+            told(node, "PrimaryLost")
+            group.run("failover", "--to", "pg-eu", node=node)
+            group.heal()
+            command = re.findall("gtmctl ([^;]+)", told(node, "PrimaryAway", "home region us-east")["hint"])[way_out]
+            ran = node.ctl(*command.split(), *["--yes"][way_out:])
+            assert ran.code == 0, ran.out + ran.err
+            ends(world.nodes[2], "PrimaryAway")
+            assert group.wait_whole().name == ("pg-us", "pg-eu")[way_out]
+        assert node.ctl("problems", "--acknowledge", f"PrimaryAway:{GROUP}").code == 4
+        assert not problems(node, *PATHS)
+
+
+@long
+def test_paths_that_only_a_failover_would_use():
+    def rules(verb):
+        for to, port in ((group["pg-eu"].address, group["pg-eu"].port), (group.etcd.members[1].address, 2379)):
+            subprocess.run([*wan.prefix("ap-south"), "ip", "rule", verb, "to", to, "dport", str(port), "unreachable"], check=True)
+
+    with Wan(REGIONS) as wan, gtm_group(place=OverWan(wan)) as group:
+        node = group.world.nodes[0]
+        rules("add")
+        told(node, "MemberUnreachable", "pg-ap could not replicate from pg-eu")
+        assert told(node, "MemberUnreachable", "cannot connect to pg-eu")["nodes"] == ["ap-south-1"]
+        told(node, "StoreMemberUnreachable", "the agent of pg-ap")
+        told(node, "StoreMemberUnreachable", "node ap-south-1")
+        assert len(problems(node, *PATHS)) == 4
+        rules("del")
+        ends(node, *PATHS)
