@@ -16,7 +16,7 @@ etcd:
   endpoints: ["https://10.0.1.5:2379", "https://10.0.2.5:2379", "https://10.0.3.5:2379"]
   tls: {ca: ca.pem, cert: gtm-us-1.pem, key: gtm-us-1.key}
 
-# The same on every node, mode 0600: openssl rand -hex 32 > secret.key
+# The same on every node, mode 0600: (umask 077; openssl rand -hex 32 > secret.key)
 secret_key: {file: secret.key}
 
 dns:

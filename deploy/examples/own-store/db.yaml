@@ -9,7 +9,7 @@ roles: [agent]
 data_dir: /var/lib/gtm-agent
 etcd:
   endpoints: ["https://10.0.1.5:2379", "https://10.0.2.5:2379", "https://10.0.3.5:2379"]   # the nearest first
-  tls: {ca: ca.pem, cert: carts-us-1.pem, key: carts-us-1.key}
+  tls: {ca: agent/ca.pem, cert: agent/carts-us-1.pem, key: agent/carts-us-1.key}
 agent:
   members:
     - {group: carts, member: carts-us, driver: exec, program: /usr/local/lib/gtm/redis-store, args: [/etc/gtm/carts.password]}

@@ -10,7 +10,7 @@ roles: [agent]
 data_dir: /var/lib/gtm-agent
 etcd:                                      # gtm's, not Patroni's
   endpoints: ["https://10.0.1.5:2379", "https://10.0.2.5:2379", "https://10.0.3.5:2379"]   # the nearest first
-  tls: {ca: ca.pem, cert: orders-us-agent.pem, key: orders-us-agent.key}
+  tls: {ca: agent/ca.pem, cert: agent/orders-us-agent.pem, key: agent/orders-us-agent.key}
 agent:
   members:
     - group: orders

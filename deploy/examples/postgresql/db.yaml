@@ -10,8 +10,8 @@ roles: [agent]                             # alone: an agent is a process of its
 data_dir: /var/lib/gtm-agent               # not that of another gtmd
 etcd:
   endpoints: ["https://10.0.1.5:2379", "https://10.0.2.5:2379", "https://10.0.3.5:2379"]   # the nearest first
-  tls: {ca: ca.pem, cert: db-us-1.pem, key: db-us-1.key}
-secret_key: {file: secret.key}             # the same for all agents of a group; it seals the password of replication
+  tls: {ca: agent/ca.pem, cert: agent/db-us-1.pem, key: agent/db-us-1.key}   # apart from a node's files
+secret_key: {file: agent/secret.key}       # the same for all agents of a group; it seals the password of replication
 agent:
   members:
     - {group: orders, member: pg-us, data: /var/lib/postgresql/15/main}

@@ -9,7 +9,7 @@ roles: [agent]
 data_dir: /var/lib/gtm-agent
 etcd:
   endpoints: ["https://10.0.1.5:2379", "https://10.0.2.5:2379", "https://10.0.3.5:2379"]
-  tls: {ca: ca.pem, cert: app-us-1.pem, key: app-us-1.key}
+  tls: {ca: agent/ca.pem, cert: agent/app-us-1.pem, key: agent/app-us-1.key}
 agent:
   poolers:
     - {group: orders, file: /etc/pgbouncer/gtm/orders.ini}

@@ -10,8 +10,8 @@ roles: [agent]
 data_dir: /var/lib/gtm-agent-redis
 etcd:
   endpoints: ["https://10.0.1.5:2379", "https://10.0.2.5:2379", "https://10.0.3.5:2379"]   # the nearest first
-  tls: {ca: ca.pem, cert: redis-us-1.pem, key: redis-us-1.key}
-secret_key: {file: secret.key}             # the same for all agents of a group; it seals the password of replication
+  tls: {ca: agent-redis/ca.pem, cert: agent-redis/redis-us-1.pem, key: agent-redis/redis-us-1.key}   # apart from a node's files
+secret_key: {file: agent-redis/secret.key} # the same for all agents of a group; it seals the password of replication
 agent:
   members:                                 # socket, port and requirepass are read from `config`
     - {group: sessions, member: redis-us, driver: redis, data: /var/lib/redis, config: /etc/redis/redis.conf}
