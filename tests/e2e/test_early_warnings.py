@@ -5,6 +5,7 @@ import json
 import re
 import shutil
 import subprocess
+import time
 
 import pytest
 
@@ -14,7 +15,7 @@ from group_harness import GROUP, MANUAL, Group, gtm_group
 from group_servers import give
 from harness import address, wait_for
 from lengths import long
-from netns_harness import Wan
+from netns_harness import Wan, etcd_timers
 
 KEY = "a" * 64
 PATHS = ("NodeMissing", "NodeUnreachable", "MemberUnreachable", "StoreMemberUnreachable")
@@ -128,12 +129,16 @@ def test_the_files_of_agents_and_a_primary_away_from_home(tmp_path):
             give(shutil.copy(path, host.dir))
 
     certs = Certs(tmp_path)
-    with Cluster(nodes=1) as world, Group(world) as group:
+    certs.make("etcd", "member", address(101))
+    cert, key = certs.pair("member")
+    secure = f"https://{address(101)}:2479"
+    etcd = Etcd(1, ["--listen-client-urls", f"http://{address(101)}:2379,{secure}", "--cert-file", cert, "--key-file", key])
+    with etcd, Cluster(nodes=1, etcd=etcd) as world, Group(world) as group:
         node, host = world.nodes[1], group["pg-ap"]
         install("agent", "1")
         install("server", "1")
         config = host.agent.config
-        config.write_text(config.read_text().replace("etcd: {", "etcd: {tls: {ca: ca.pem, cert: agent.pem, key: agent.key}, "))
+        config.write_text(config.read_text().replace(json.dumps(etcd.urls), f'["{secure}"], tls: {{ca: ca.pem, cert: agent.pem, key: agent.key}}'))
         for setting in (f"ssl_cert_file = '{host.dir}/server.pem'", f"ssl_key_file = '{host.dir}/server.key'", "ssl = on"):
             host.sql("ALTER SYSTEM SET " + setting)
         host.sql("SELECT pg_reload_conf()")
@@ -157,7 +162,8 @@ def test_the_files_of_agents_and_a_primary_away_from_home(tmp_path):
             home.kill_host()
             told(node, "PrimaryLost")
             group.run("failover", "--to", "pg-eu", node=node)
-            group.heal()
+            home.start_host()
+            group.wait_whole()
             command = re.findall("gtmctl ([^;]+)", told(node, "PrimaryAway", "home region us-east")["hint"])[way_out]
             ran = node.ctl(*command.split(), *["--yes"][way_out:])
             assert ran.code == 0, ran.out + ran.err
@@ -183,3 +189,24 @@ def test_paths_that_only_a_failover_would_use():
         assert len(problems(node, *PATHS)) == 4
         rules("del")
         ends(node, *PATHS)
+
+
+@long
+def test_a_rolling_restart_far_apart_raises_nothing():
+    with Wan(REGIONS, delay_ms=140) as wan, gtm_group(place=OverWan(wan, etcd_timers([280])), failover=MANUAL) as group:
+        def quiet_for(seconds):
+            end = time.monotonic() + seconds
+            wait_for(lambda: time.monotonic() > end or problems(nodes[0], *PATHS), "the time has passed", 60, 0.5)
+            assert not problems(nodes[0], *PATHS)
+
+        nodes = group.world.nodes
+        for node in nodes[1:]:
+            node.stop()
+            group[node.region].agent.stop()
+            quiet_for(8)
+            start(node)
+            group[node.region].agent.start()
+        group.etcd.members[2].kill()
+        quiet_for(40)
+        group.etcd.members[2].start()
+        quiet_for(30)
