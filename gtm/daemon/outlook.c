@@ -11,6 +11,7 @@
 #include "gtm/trial/trial.h"
 #include "gtm/base/credentials.h"
 #include "gtm/coord/secret.h"
+#include "gtm/base/fs_look.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -45,9 +46,13 @@ static void look_at_disk(struct gtm_outlook *o, const char *data_dir)
 }
 
 /* The process goes on with the key that it has read, so only a restart would show this. */
-static void look_at_secret_key(struct gtm_outlook *o, const struct gtmd *d)
+static void look_at_secret_key(struct gtm_outlook *o, const struct gtmd *d, bool due)
 {
     const char *path = d->now.node->secret_key;
+    uint64_t look = gtm_fs_look(&path, 1);
+    if (!due && look == o->key_seen && (!o->key_wrong_s || o->key_why[0]))
+        return;
+    o->key_seen = look;
     struct gtm_secret_key key = {0};
     struct gtm_error err = {0};
     bool wrong = path && (gtm_secret_key_load(path, &key, &err) ||
@@ -129,7 +134,7 @@ void gtm_outlook_second(struct gtmd *d)
     const struct gtm_node *node = d->now.node;
     uint64_t now_ms = gtm_mono_ms(d->clock);
     look_at_node(o, d);
-    look_at_secret_key(o, d);
+    look_at_secret_key(o, d, now_ms >= o->next_ms);
     if (now_ms < o->next_ms)
         return;
     o->next_ms = now_ms + LOOK_MS;

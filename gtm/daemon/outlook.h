@@ -31,6 +31,7 @@ struct gtm_outlook {
     bool node_reading;                        /* on a helper thread, behind a trial */
     int64_t node_wrong_ms; /* since when the next start would refuse it; 0 = no */
     char node_why[600];
+    uint64_t key_seen;
     unsigned key_wrong_s;
     char key_why[600]; /* why the file of secret_key would not do for a restart; "" = it would */
     int password_errno; /* of reading etcd.password */

@@ -39,7 +39,8 @@ static void follow(struct gtm__home *home, const struct repl_spec *spec, const s
     bool moved = !same_region(spec, member, home->primary);
     bool practice = gtm_json_bool(own, "practice", false);
     const char *parent = gtm_json_str(own, "parent", ""); /* a drill, a plan, a region's move */
-    bool placed = moved && !*parent && gtm_json_bool(own, "chosen", false);
+    bool half_way_back = home->primary != home->member && member == home->previous;
+    bool placed = moved && !half_way_back && !*parent && gtm_json_bool(own, "chosen", false);
     if (accepted || placed || home->member < 0 || same_region(spec, member, home->member)) {
         home->member = member;
     } else if (home->primary == home->member) {

@@ -350,6 +350,10 @@ static void a_primary_away_from_home(void **state)
     assert_int_equal(gtm_groups_accept_home(groups, "g", &by, NULL, NULL, &err), GTM_OK);
     WAIT(!strstr(problems(), "PrimaryAway"));
     HAS(move_to(1, ""), "away from its home region us");
+    snprintf(spec.members[2].region, REPL_NAME_BYTES, "ap");
+    give("group/g/spec", repl_spec_print(&spec));
+    assert_non_null(move_to(2, ""));
+    HAS(move_to(1, switchover), "away from its home region us"); /* a failback of the second move */
 }
 
 int main(void)
