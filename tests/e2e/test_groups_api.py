@@ -69,7 +69,8 @@ class World:
 
     def wait_problems(self, group, *names):
         def found():
-            return sorted(p["name"] for p in self.node.get("/problems").items if p["subject"].split("/")[:2] == ["group", group])
+            return sorted(p["name"] for p in self.node.get("/problems").items if p["subject"].split("/")[:2] == ["group", group]
+                          and p["name"] != "MemberUnreachable")  # no server listens behind the reports that are played
         wait_for(lambda: found() == sorted(names), f"{group} has only {names}; at first it had {found()}", every_s=0.1)
 
     def asking(self, group):

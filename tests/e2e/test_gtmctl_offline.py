@@ -98,8 +98,9 @@ def fixture_copy(tmp_path_factory):
                            capture_output=True, timeout=60)
     (copy / "cluster" / "secret.key").write_text("0f" * 32 + "\n")
     (copy / "cluster" / "secret.key").chmod(0o600)
-    shutil.copy(copy / "cluster" / "secret.key", copy / "postgresql")
-    shutil.copy(copy / "cluster" / "secret.key", copy / "redis")
+    for folder in ("postgresql/agent", "redis/agent-redis"):
+        (copy / folder).mkdir()
+        shutil.copy(copy / "cluster" / "secret.key", copy / folder)
     for name in ("patroni", "postgres"):
         (copy / "patroni" / f"{name}.password").write_text("for tests only\n")
         (copy / "patroni" / f"{name}.password").chmod(0o600)
