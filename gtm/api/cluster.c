@@ -137,7 +137,8 @@ void gtm_api_get_nodes(struct gtm_api_req *req)
     struct node_list list = {.d = gtm_api_parts(req), .items = gtm_json_array()};
     each_node(&list);
     /* Apart from the items, which scripts count as the nodes that run. */
-    struct gtm_json *root = gtm_api_list_root("NodeList", gtm_publisher_revision(list.d->publisher), list.items);
+    struct gtm_json *root =
+        gtm_api_list_root("NodeList", gtm_publisher_revision(list.d->publisher), list.items);
     list.items = gtm_json_add_array(root, "missing");
     gtm_roster_each_absent(list.d->store, add_node, &list);
     gtm_api_json(req, 200, root);
@@ -149,7 +150,8 @@ void gtm_api_put_node_admin(struct gtm_api_req *req)
     struct node_list list = {.d = gtm_api_parts(req), .items = gtm_json_array(), .wanted = name};
     each_node(&list);
     gtm_json_free(list.items);
-    if (list.found || gtm_roster_knows(list.d->store, name) || node_order(list.d, name)) /* an order outlives its node */
+    if (list.found || gtm_roster_knows(list.d->store, name) ||
+        node_order(list.d, name)) /* an order outlives its node */
         gtm_api_order_admin(req, "node", name, NULL);
     else
         gtm_api_problem(req, 404, "notfound", "there is no node '%.100s'", name);

@@ -156,7 +156,8 @@ static void on_settled(void *arg, const struct gtm_store_result *result)
 }
 
 /* False: the request is for another problem than PrimaryAway[:GROUP], and is not answered yet. */
-static bool acknowledge_away(struct gtm_api_req *req, const struct gtm_lost_word *word, bool dry_run)
+static bool acknowledge_away(struct gtm_api_req *req, const struct gtm_lost_word *word,
+                             bool dry_run)
 {
     const char *name = gtm_api_path(req, "problem");
     size_t len = strlen(GTM_PRIMARY_AWAY);
@@ -167,7 +168,10 @@ static bool acknowledge_away(struct gtm_api_req *req, const struct gtm_lost_word
     int rc = gtm_groups_accept_home(gtm_api_parts(req)->groups, name[len] ? name + len + 1 : NULL,
                                     dry_run ? NULL : &by, on_settled, req, &err);
     if (rc)
-        gtm_api_problem(req, rc == GTM_ENOTFOUND ? 404 : rc == GTM_EINVAL ? 400 : 503,
+        gtm_api_problem(req,
+                        rc == GTM_ENOTFOUND ? 404
+                        : rc == GTM_EINVAL  ? 400
+                                            : 503,
                         rc == GTM_EINVAL ? "badrequest" : gtm_err_word(rc), "%s", err.text);
     else if (dry_run)
         reply(req, true);

@@ -5,8 +5,8 @@
 #include "gtm/base/credentials.h"
 
 #include "gtm/base/clock.h"
-#include "gtm/base/tls.h"
 #include "gtm/base/fs_env.h"
+#include "gtm/base/tls.h"
 
 #include <errno.h>
 #include <openssl/err.h>
@@ -83,10 +83,10 @@ void gtm_problem_add_expiry(struct gtm_problem_list *list, const struct gtm_prob
     int64_t left_ms = expires_ms - list->now_ms;
     if (!expires_ms || left_ms > GTM_PROBLEM_SOON_DAYS * DAY_MS)
         return;
-    const struct gtm_problem problem = {
-        left_ms <= CRITICAL_DAYS * DAY_MS ? like->severity : GTM_PROBLEM_WARNING,
-        "CertificateExpiresSoon", like->subject, like->hint,
-        expires_ms - GTM_PROBLEM_SOON_DAYS * DAY_MS};
+    const struct gtm_problem problem = {left_ms <= CRITICAL_DAYS * DAY_MS ? like->severity
+                                                                          : GTM_PROBLEM_WARNING,
+                                        "CertificateExpiresSoon", like->subject, like->hint,
+                                        expires_ms - GTM_PROBLEM_SOON_DAYS * DAY_MS};
     gtm_problem_add(list, &problem, "%s%s%s %s", what, *what ? " " : "",
                     left_ms > 0 ? "expires" : "has expired", gtm_time_format(expires_ms, time));
 }
@@ -101,7 +101,8 @@ const char *gtm_credentials_hint(const char *why, const char *otherwise)
 {
     if (strstr(why, strerror(EACCES)))
         return "correct the owner or mode of the file and its folders (chown, chmod), so that the "
-               "service's user may read it; a node and an agent on one host each need their own copy";
+               "service's user may read it; a node and an agent on one host each need their own "
+               "copy";
     if (strstr(why, "its mode is"))
         return "restrict the file's mode with chmod 0600";
     if (strstr(why, strerror(ENOENT)) || strstr(why, strerror(ENOTDIR)))

@@ -17,7 +17,7 @@ struct gtm_expiry {
 /* cert and ca are PEM files, or NULL. Reads up to 500 certificates of each; blocks for the disk. */
 struct gtm_expiry gtm_expiry_of(const char *cert, const char *ca);
 
-#define GTM_HINT_RENEW_CA                                                                        \
+#define GTM_HINT_RENEW_CA                                                                          \
     "renew the CA or its intermediate, and install it on every host; restart the members of etcd " \
     "one by one, since they read it only at the start"
 

@@ -7,11 +7,11 @@
 
 #include "gtm/base/log.h"
 #include "gtm/base/loop.h"
+#include "gtm/base/map.h"
 #include "gtm/base/mem.h"
 #include "gtm/cluster/cluster_int.h"
 #include "gtm/config/config.h"
 #include "gtm/state/state.h"
-#include "gtm/base/map.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -308,7 +308,8 @@ int gtm_cluster_start(struct gtm_cluster *cluster, struct gtm_state *state,
     gtm_cluster__yield(c);
     if (!c->registry || !c->canaries || !c->look || !c->leaders || !c->orders ||
         gtm_cluster__make_parts(c) ||
-        gtm_members_start(&c->members, c->opts.loop, c->client, c->opts.clock, &c->opts.now->node->etcd))
+        gtm_members_start(&c->members, c->opts.loop, c->client, c->opts.clock,
+                          &c->opts.now->node->etcd))
         return GTM_ENOMEM;
     gtm_cluster_intent_changed(c);
     if (start_leader(c))

@@ -38,12 +38,12 @@
 #include "gtm/cluster/peers.h"
 #include "gtm/cluster/registry.h"
 #include "gtm/cluster/resign.h"
+#include "gtm/cluster/roster.h"
 #include "gtm/cluster/shared_cookie.h"
 #include "gtm/cluster/told.h"
 #include "gtm/coord/leader.h"
 #include "gtm/publish/publish.h"
 #include "policies/role.h"
-#include "gtm/cluster/roster.h"
 
 #include <stdbool.h>
 #include <stdint.h>

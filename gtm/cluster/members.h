@@ -10,9 +10,9 @@
 
 #include "gtm/base/clock.h"
 #include "gtm/base/err.h"
-#include "gtm/etcdc/etcdc.h"
 #include "gtm/base/json.h"
 #include "gtm/base/paths.h"
+#include "gtm/etcdc/etcdc.h"
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -26,7 +26,8 @@ struct gtm_node_etcd;
 struct gtm_etcd_member {
     struct gtm_members *all;
     const char *url; /* the client's */
-    uint64_t steady_ms; /* since when it has only answered, or only failed; monotonic; 0 = not asked */
+    uint64_t
+        steady_ms; /* since when it has only answered, or only failed; monotonic; 0 = not asked */
     bool asking;
     unsigned failures; /* in a row */
     int64_t since_ms;  /* Unix time of the first of them */
@@ -45,7 +46,8 @@ struct gtm_members {
 };
 
 int gtm_members_start(struct gtm_members *members, struct gtm_loop *loop, struct etcdc *client,
-                      const struct gtm_clock *clock, const struct gtm_node_etcd *etcd) GTM_MUST_CHECK; /* GTM_ENOMEM */
+                      const struct gtm_clock *clock,
+                      const struct gtm_node_etcd *etcd) GTM_MUST_CHECK; /* GTM_ENOMEM */
 void gtm_members_stop(struct gtm_members *members);
 /* Has not answered twice in a row? Borrowed until the loop goes on; NULL: it is well, or not known
  * yet. */

@@ -11,12 +11,12 @@
 #include "gtm/base/loop.h"
 #include "gtm/base/map.h"
 #include "gtm/base/mem.h"
+#include "gtm/base/paths.h"
 #include "gtm/base/rand.h"
 #include "gtm/cluster/registry.h"
+#include "gtm/cluster/roster.h"
 #include "gtm/model/schema/schema_forms.h"
 #include "policies/clocks.h"
-#include "gtm/base/paths.h"
-#include "gtm/cluster/roster.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -25,7 +25,7 @@
 #define CONNECT_MS    2500u /* TCP and TLS at 300 ms, with the first packet lost */
 #define ROUND_TRIPS   6u    /* for a lost packet that is lost again, or for a new connection */
 #define TICK_MS       100u
-#define FAILURES_BAD 4u
+#define FAILURES_BAD  4u
 #define TIME_SOON_MS  2000u
 #define TIME_LATE_MS  10000u
 #define ANSWER_MAX    65536u

@@ -51,8 +51,8 @@ struct gtm_peer {
     uint64_t latency_us;         /* of the last answer */
     unsigned failures;           /* since the last answer */
     char error[160];             /* why it did not answer; "" when up, or not asked yet */
-    int code; /* of the last request */
-    bool unreachable; /* it is listed, and has failed for longer than a restart takes */
+    int code;                    /* of the last request */
+    bool unreachable;            /* it is listed, and has failed for longer than a restart takes */
     char mode[16];               /* the last answer: policies/role.h's word, or "standalone" */
     int64_t view, intent;        /* … the revisions that it serves */
     bool serving;                /* … whether it answers DNS */

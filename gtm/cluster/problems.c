@@ -3,11 +3,11 @@
  * What is wrong with a node among others. See cluster.h.
  */
 #include "gtm/base/problems.h"
+#include "gtm/base/credentials.h"
+#include "gtm/base/fs.h"
 #include "gtm/base/mem.h"
 #include "gtm/cluster/cluster_int.h"
-#include "gtm/base/credentials.h"
 #include "gtm/coord/secret.h"
-#include "gtm/base/fs.h"
 
 #include <limits.h>
 #include <stdio.h>
@@ -101,7 +101,8 @@ static void add_file_option(struct gtm_buf *out, const char *option, const char 
 }
 
 /* Ends with a command that works as it stands, on this node. */
-static const char *hint_member_away(const struct gtm_cluster *c, const char *why, struct gtm_buf *out)
+static const char *hint_member_away(const struct gtm_cluster *c, const char *why,
+                                    struct gtm_buf *out)
 {
     const struct gtm_node *node = c->opts.now->node;
     bool runs = strstr(why, "certificate") || strstr(why, "resolve");
@@ -151,11 +152,12 @@ static int check_unreached(void *arg, const struct gtm_store_entry *entry)
          one = gtm_json_next(one)) {
         const char *url = gtm_json_key(one), *why = gtm_json_as_str(one);
         if (url && why && gtm_cluster_etcd_answers(u->cluster, url))
-            gtm_problem_add(u->list,
-                            &(struct gtm_problem){GTM_PROBLEM_WARNING, "StoreMemberUnreachable",
-                                                  entry->key, gtm_path_hint(why), 0},
-                            "node %s may lose etcd when another member fails: it cannot connect to %s (%s)",
-                            entry->key + strlen(GTM_NODE_KEY_PREFIX), url, why);
+            gtm_problem_add(
+                u->list,
+                &(struct gtm_problem){GTM_PROBLEM_WARNING, "StoreMemberUnreachable", entry->key,
+                                      gtm_path_hint(why), 0},
+                "node %s may lose etcd when another member fails: it cannot connect to %s (%s)",
+                entry->key + strlen(GTM_NODE_KEY_PREFIX), url, why);
     }
     gtm_json_free(json);
     return 0;
@@ -400,7 +402,8 @@ void gtm_cluster_problems(const struct gtm_cluster *c, struct gtm_problem_list *
     check_applied(list, c);
     check_members(list, c);
     check_member_certificates(list, c);
-    (void)!gtm_store_list(c->store, GTM_NODE_KEY_PREFIX, check_unreached, &(struct unreached){c, list});
+    (void)!gtm_store_list(c->store, GTM_NODE_KEY_PREFIX, check_unreached,
+                          &(struct unreached){c, list});
     check_leader(list, c);
     check_vantages(list, c);
     check_verdicts(list, c);
@@ -437,7 +440,7 @@ static void check_peer(void *list, const struct gtm_peer *peer)
     if (!peer->unreachable)
         return;
     /* libcurl's text holds the time that it took, which would keep the nodes' reports apart. */
-    const char *why = peer->code == GTM_ETIMEOUT ? "timed out"
+    const char *why = peer->code == GTM_ETIMEOUT                 ? "timed out"
                       : strstr(peer->error, "Failed to connect") ? "refused, or no route"
                                                                  : peer->error;
     snprintf(subject, sizeof(subject), GTM_NODE_KEY_PREFIX "%s", peer->name);
@@ -446,7 +449,8 @@ static void check_peer(void *list, const struct gtm_peer *peer)
     gtm_problem_add(list,
                     &(struct gtm_problem){GTM_PROBLEM_WARNING, "NodeUnreachable", subject, hint, 0},
                     "an emergency drain or a recovery of etcd from this node may miss %s, which "
-                    "does not answer at %s (%s)", peer->name, peer->api, why);
+                    "does not answer at %s (%s)",
+                    peer->name, peer->api, why);
 }
 
 void gtm_peers_problems(const struct gtm_peers *peers, const char *own_name,
@@ -471,8 +475,9 @@ void gtm_shared_cookie_problems(const struct gtm_shared_cookie *cookie,
 {
     const char *why = gtm_shared_cookie_problem(cookie);
     const char *otherwise = why && (strstr(why, "secret_key") || strstr(why, "sealed with key"))
-        ? GTM_HINT_SECRET_KEY
-        : "delete " GTM_STORE_PREFIX GTM_SHARED_COOKIE_KEY " in etcd; the leader makes a new one";
+                                ? GTM_HINT_SECRET_KEY
+                                : "delete " GTM_STORE_PREFIX GTM_SHARED_COOKIE_KEY
+                                  " in etcd; the leader makes a new one";
     if (why)
         gtm_problem_add(list,
                         &(struct gtm_problem){GTM_PROBLEM_WARNING, "SecretNotUsed",

@@ -292,7 +292,8 @@ static void on_written(void *arg, const struct gtm_store_result *result)
 
 /* Of two that start at once one gets it, and the other one's copy shows whose it is. What the copy
  * does not show is no node's entry, and is written over. */
-/* lint: late — over the revision that was seen, unless what is there is no JSON. The roster's record goes with it. */
+/* lint: late — over the revision that was seen, unless what is there is no JSON. The roster's
+ * record goes with it. */
 static int put_entry(struct gtm_registry *registry, const char *key, const char *text,
                      int64_t revision)
 {
@@ -307,7 +308,8 @@ static int put_entry(struct gtm_registry *registry, const char *key, const char 
     const struct gtm_store_change changes[] = {
         {GTM_STORE_PUT, key, text, strlen(text), expect, true},
         {GTM_STORE_PUT, known_key, known, known ? strlen(known) : 0, GTM_STORE_ANY, false}};
-    int rc = gtm_store_commit(registry->cluster->store, changes, known ? 2 : 1, on_written, pending);
+    int rc =
+        gtm_store_commit(registry->cluster->store, changes, known ? 2 : 1, on_written, pending);
     gtm_free(known);
     if (rc)
         gtm_free(pending);
@@ -348,7 +350,7 @@ static void on_timer(void *arg)
     char *text = make_text(registry);
     /* Not what was written last: one of the same name that is gone may take the entry along. */
     bool same = text && there && !registry->session_changed && !is_refused(c) &&
- gtm_roster_knows(c->store, c->opts.now->node->name) &&
+                gtm_roster_knows(c->store, c->opts.now->node->name) &&
                 entry.value_len == strlen(text) && memcmp(entry.value, text, entry.value_len) == 0;
     if (!same) {
         registry->writing =

@@ -55,7 +55,7 @@ struct gtm_node_entry {
     bool fit;     /* as a vantage */
     unsigned can; /* bits of enum gtm_node_can */
     int64_t started_ms, view, intent;
-    int64_t missing_ms; /* of a record of roster.h: since when, Unix time; 0 = not yet */
+    int64_t missing_ms;        /* of a record of roster.h: since when, Unix time; 0 = not yet */
     int64_t critical, warning; /* problems of its own; -1: it does not say */
 };
 /* GTM_EPARSE for what is no entry. Pure. */

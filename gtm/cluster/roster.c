@@ -179,12 +179,13 @@ void gtm_roster_problems(const struct gtm_cluster *cluster, const struct gtm_pee
     gtm_nodes_each(cluster->store, count_closed, &check);
     /* A cluster in which no node listens was meant to be so. */
     if (check.nodes > 1 && check.closed_names.data)
-        gtm_problem_add(
-            list,
-            &(struct gtm_problem){check.closed < check.nodes ? GTM_PROBLEM_WARNING : GTM_PROBLEM_NOTE,
-                                  "NodeWithoutApi", "cluster",
-                                  "add api.listen and api.tls to their node files, and restart them", 0},
-            "an emergency drain and a recovery of etcd cannot reach the nodes without api.listen: %.600s",
-            check.closed_names.data);
+        gtm_problem_add(list,
+                        &(struct gtm_problem){
+                            check.closed < check.nodes ? GTM_PROBLEM_WARNING : GTM_PROBLEM_NOTE,
+                            "NodeWithoutApi", "cluster",
+                            "add api.listen and api.tls to their node files, and restart them", 0},
+                        "an emergency drain and a recovery of etcd cannot reach the nodes without "
+                        "api.listen: %.600s",
+                        check.closed_names.data);
     gtm_buf_fini(&check.closed_names);
 }

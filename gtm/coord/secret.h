@@ -39,7 +39,7 @@ void gtm_secret_key_clear(struct gtm_secret_key *key);
 struct gtm_store;
 int gtm_secret_key_fits(const struct gtm_store *store, const char *prefix, const char *id,
                         const char *path, struct gtm_error *err) GTM_MUST_CHECK;
-#define GTM_HINT_SECRET_KEY \
+#define GTM_HINT_SECRET_KEY                                                                        \
     "restore the secret_key file from another host or from your backup; a new key cannot decrypt " \
     "what is stored"
 

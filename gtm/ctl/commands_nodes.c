@@ -30,7 +30,8 @@ static const struct ctl_command rows[] = {
      ctl_node_undrain},
     {"node", "forget", "NODE", 1, 1, CTL_KEYS_ORDER | CTL_OPT_YES,
      "remove a node that is gone for good",
-     "  Its row and its problem NodeMissing go, and DNSSEC key changes stop waiting for it. Be sure\n"
+     "  Its row and its problem NodeMissing go, and DNSSEC key changes stop waiting for it. Be "
+     "sure\n"
      "  that it no longer answers DNS: it would go on with old keys, or with none.\n",
      ctl_node_forget},
     {"leader", "show", "", 0, 0, WATCH, "who leads", NULL, ctl_leader_show},

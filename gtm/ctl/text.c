@@ -185,7 +185,7 @@ const char *ctl_colour(const struct ctl *ctl, const char *word)
         const char *word, *code;
     } colours[] = {{"up", "\033[32m"},
                    {"down", "\033[31m"},
-{"missing", "\033[31m"},
+                   {"missing", "\033[31m"},
                    {"critical", "\033[31m"},
                    {"degraded", "\033[33m"},
                    {"drain", "\033[33m"},

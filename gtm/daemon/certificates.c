@@ -5,11 +5,11 @@
 #include "gtm/daemon/certificates.h"
 
 #include "dns/server/server.h"
+#include "gtm/base/credentials.h"
 #include "gtm/base/fs_look.h"
 #include "gtm/base/http_own.h"
 #include "gtm/base/tls.h"
 #include "gtm/daemon/daemon.h"
-#include "gtm/base/credentials.h"
 
 #include <stdio.h>
 
@@ -137,18 +137,21 @@ static void tell(struct gtmd *d, unsigned i, const char *why)
     char detail[GTM_ERROR_TEXT_BYTES + 128], hint[320];
     snprintf(detail, sizeof(detail), "%s; %s", why,
              !d->certificates.until_ms[i] ? words[i].without
-             : good(&d->certificates, i)  ? "the loaded certificate stays in use, but a restart would have none"
-                                          : "it is shown all the same, and many refuse it");
+             : good(&d->certificates, i)
+                 ? "the loaded certificate stays in use, but a restart would have none"
+                 : "it is shown all the same, and many refuse it");
     if (i == GTM_CERTIFICATE_API)
         snprintf(hint, sizeof(hint),
                  "where the CA is kept: /usr/libexec/gtm/make-certs node %s %s --force "
                  "(gtm-make-certs(8)); new files are seen within seconds",
                  d->now.node->region, d->now.node->name);
     else
-        snprintf(hint, sizeof(hint), "install a valid certificate with its key; new files are seen within seconds");
-    gtm_faults_set(d->faults,
-                   &(struct gtm_fault){
-                       .name = FAULT, .subject = words[i].section, .detail = detail, .hint = gtm_credentials_hint(why, hint)});
+        snprintf(hint, sizeof(hint),
+                 "install a valid certificate with its key; new files are seen within seconds");
+    gtm_faults_set(d->faults, &(struct gtm_fault){.name = FAULT,
+                                                  .subject = words[i].section,
+                                                  .detail = detail,
+                                                  .hint = gtm_credentials_hint(why, hint)});
 }
 
 static void use(struct gtmd *d, unsigned i, struct gtm_certificate_files *files)

@@ -4,12 +4,12 @@
  */
 #include "gtm/daemon/client_files.h"
 
+#include "gtm/base/credentials.h"
 #include "gtm/base/fs_look.h"
 #include "gtm/base/map.h"
 #include "gtm/base/mem.h"
 #include "gtm/base/tls.h"
 #include "gtm/daemon/daemon.h"
-#include "gtm/base/credentials.h"
 
 #include <limits.h>
 #include <stdio.h>
@@ -41,13 +41,13 @@ static bool judge(struct gtmd *d, struct set *set, const struct gtm_tls_files *f
     }
     if (!set->subject[0])
         snprintf(set->subject, sizeof(set->subject), "%s", files->section);
-    snprintf(detail, sizeof(detail), "%s; the loaded certificate stays in use, but a restart would have none",
-             err.text);
-    const char *hint = gtm_credentials_hint(err.text, "install a valid certificate with its key; new files are seen within seconds");
-    gtm_faults_set(d->faults, &(struct gtm_fault){.name = FAULT,
-                                                  .subject = set->subject,
-                                                  .detail = detail,
-                                                  .hint = hint});
+    snprintf(detail, sizeof(detail),
+             "%s; the loaded certificate stays in use, but a restart would have none", err.text);
+    const char *hint = gtm_credentials_hint(
+        err.text, "install a valid certificate with its key; new files are seen within seconds");
+    gtm_faults_set(d->faults,
+                   &(struct gtm_fault){
+                       .name = FAULT, .subject = set->subject, .detail = detail, .hint = hint});
     return false;
 }
 

@@ -157,7 +157,7 @@ int gtmd__start_cluster(struct gtmd *d)
                                                          .before_keepers = before_keepers,
                                                          .try_store = try_store,
                                                          .store_degraded = store_degraded,
-.etcd_answers = etcd_answers,
+                                                         .etcd_answers = etcd_answers,
                                                          .survey = survey,
                                                          .ctx = d});
     bool ok = d->intent_sync && d->groups && d->collector &&

@@ -4,14 +4,14 @@
  */
 #include "gtm/daemon/outlook.h"
 
+#include "gtm/base/credentials.h"
 #include "gtm/base/fs.h"
+#include "gtm/base/fs_look.h"
 #include "gtm/base/loop_long.h"
 #include "gtm/base/mem.h"
+#include "gtm/coord/secret.h"
 #include "gtm/daemon/daemon.h"
 #include "gtm/trial/trial.h"
-#include "gtm/base/credentials.h"
-#include "gtm/coord/secret.h"
-#include "gtm/base/fs_look.h"
 
 #include <errno.h>
 #include <stdio.h>

@@ -33,7 +33,7 @@ struct gtm_outlook {
     char node_why[600];
     uint64_t key_seen;
     unsigned key_wrong_s;
-    char key_why[600]; /* why the file of secret_key would not do for a restart; "" = it would */
+    char key_why[600];  /* why the file of secret_key would not do for a restart; "" = it would */
     int password_errno; /* of reading etcd.password */
 };
 

@@ -5,7 +5,9 @@
 #include "gtm/daemon/problems.h"
 
 #include "gtm/alerts/alerts.h"
+#include "gtm/base/credentials.h"
 #include "gtm/config/config.h"
+#include "gtm/coord/secret.h"
 #include "gtm/daemon/daemon.h"
 #include "gtm/emergency/emergency.h"
 #include "gtm/fates/fates.h"
@@ -16,8 +18,6 @@
 #include "gtm/signer/signer.h"
 #include "gtm/traces/traces.h"
 #include "gtm/updates/updates.h"
-#include "gtm/base/credentials.h"
-#include "gtm/coord/secret.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -61,13 +61,16 @@ static void check_credentials(struct gtm_problem_list *c, const struct gtmd *d)
     if (o->key_why[0] && !gtm_shared_cookie_problem(d->cookie))
         gtm_problem_add(c,
                         &(struct gtm_problem){GTM_PROBLEM_WARNING, "SecretFileWrong", "secret_key",
-                                              gtm_credentials_hint(o->key_why, GTM_HINT_SECRET_KEY), 0},
+                                              gtm_credentials_hint(o->key_why, GTM_HINT_SECRET_KEY),
+                                              0},
                         "after a restart this node could not decrypt DNSSEC keys or the DNS cookie "
-                        "secret: %s", o->key_why);
+                        "secret: %s",
+                        o->key_why);
     const char *why = o->password_errno ? strerror(o->password_errno) : NULL;
     if (why && d->now.node->etcd.password_file)
         gtm_problem_add(c,
-                        &(struct gtm_problem){GTM_PROBLEM_WARNING, "SecretFileWrong", "etcd.password",
+                        &(struct gtm_problem){GTM_PROBLEM_WARNING, "SecretFileWrong",
+                                              "etcd.password",
                                               gtm_credentials_hint(why, "restore the file"), 0},
                         "this node's next login to etcd would fail: %s: %s",
                         d->now.node->etcd.password_file, why);

@@ -6,8 +6,8 @@
 
 #include "gtm/base/log.h"
 #include "gtm/base/mem.h"
-#include "gtm/groups/groups_int.h"
 #include "gtm/base/paths.h"
+#include "gtm/groups/groups_int.h"
 
 #include <stdio.h>
 #include <string.h>

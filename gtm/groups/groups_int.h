@@ -20,10 +20,10 @@ struct gtm__refusals {
 /* home.c: what a group's lineage says. Members may be REPL_NOBODY. */
 struct gtm__home {
     int64_t revisions[3]; /* of home, spec and own, when it was read */
-    int member; /* the last primary in the home region */
+    int member;           /* the last primary in the home region */
     int primary, previous;
-    int64_t epoch; /* of `primary` */
-    int64_t left_ms; /* when it left home, Unix time */
+    int64_t epoch;                      /* of `primary` */
+    int64_t left_ms;                    /* when it left home, Unix time */
     char drill[GTM_OPERATION_ID_BYTES]; /* that took it away; "" = none */
 };
 
@@ -68,7 +68,7 @@ struct gtm_groups {
     uint64_t sweep_ms;    /* when the next is due; monotonic */
     struct gtm_executor *executor;
     struct gtm_error executor_error; /* why it cannot be started */
-    struct gtm_paths *paths; /* to members; NULL until one is tried */
+    struct gtm_paths *paths;         /* to members; NULL until one is tried */
     bool path_broken;
 };
 

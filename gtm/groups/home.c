@@ -1,14 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * A primary that a failover, an evacuation or a plan has taken out of its home region is a problem, until it
- * is back or an operator accepts the new place. Home is where the group was founded, or where an
- * operator last put it: by a switchover to another region, or by that acknowledgement, which is
+ * A primary that a failover, an evacuation or a plan has taken out of its home region is a problem,
+ * until it is back or an operator accepts the new place. Home is where the group was founded, or
+ * where an operator last put it: by a switchover to another region, or by that acknowledgement,
+ * which is
  *
  *     group/<name>/home    {"v":1,"epoch":N}
  */
+#include "gtm/base/num.h"
 #include "gtm/coord/audit.h"
 #include "gtm/groups/groups_int.h"
-#include "gtm/base/num.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -17,7 +18,8 @@
 #define AWAY_MS 60000 /* the failover's own alerts come first */
 
 /* *ret_revision is GTM_STORE_ABSENT, and the result NULL, if there is no such key. */
-static struct gtm_json *read_key(const struct gtm_groups *groups, const char *key, int64_t *ret_revision)
+static struct gtm_json *read_key(const struct gtm_groups *groups, const char *key,
+                                 int64_t *ret_revision)
 {
     struct gtm_store_entry entry;
     bool there = gtm_store_get(groups->opts.store, key, &entry) == GTM_OK;
@@ -31,7 +33,8 @@ static bool same_region(const struct repl_spec *spec, int a, int b)
     return a >= 0 && b >= 0 && strcmp(spec->members[a].region, spec->members[b].region) == 0;
 }
 
-/* Takes the next epoch of the lineage. Not by repl_own_parse: it may name members that have left. */
+/* Takes the next epoch of the lineage. Not by repl_own_parse: it may name members that have left.
+ */
 static void follow(struct gtm__home *home, const struct repl_spec *spec, const struct gtm_json *own,
                    bool accepted)
 {
@@ -53,7 +56,8 @@ static void follow(struct gtm__home *home, const struct repl_spec *spec, const s
 }
 
 /* NULL: the primary is at home. The lineage is read again only after a change. */
-static const struct gtm__home *find_away(const struct gtm_groups *groups, const struct repl_group *group)
+static const struct gtm__home *find_away(const struct gtm_groups *groups,
+                                         const struct repl_group *group)
 {
     const struct repl_spec *spec = group->view.spec;
     struct gtm__group *g = gtm_map_get(groups->all, spec->name);
@@ -62,14 +66,16 @@ static const struct gtm__home *find_away(const struct gtm_groups *groups, const 
     if (!g)
         return NULL;
     struct gtm__home *home = &g->home;
-    struct gtm_json *json = read_key(groups, repl_key(spec->name, "home", NULL, key), &revisions[0]);
+    struct gtm_json *json =
+        read_key(groups, repl_key(spec->name, "home", NULL, key), &revisions[0]);
     int64_t accepted = gtm_json_i64(json, "epoch", 0), last = group->view.own->epoch;
     gtm_json_free(json);
     if (memcmp(revisions, home->revisions, sizeof(revisions)) == 0)
         return home->member != home->primary && home->primary >= 0 ? home : NULL;
     *home = (struct gtm__home){.member = REPL_NOBODY, .primary = REPL_NOBODY};
     memcpy(home->revisions, revisions, sizeof(revisions));
-    for (int64_t epoch = gtm_max(spec->past_epoch, last - GTM__LINEAGE_KEEP) + 1; epoch <= last; epoch++) {
+    for (int64_t epoch = gtm_max(spec->past_epoch, last - GTM__LINEAGE_KEEP) + 1; epoch <= last;
+         epoch++) {
         snprintf(number, sizeof(number), "%" PRId64, epoch);
         json = read_key(groups, repl_key(spec->name, "lineage", number, key), &unused);
         if (!json)
@@ -111,13 +117,14 @@ void gtm_groups__home(const struct gtm_groups *groups, const struct repl_group *
     snprintf(hint, sizeof(hint),
              "to move it back%s: gtmctl %s run %s%s%s; to keep it there: gtmctl problems "
              "--acknowledge " GTM_PRIMARY_AWAY ":%s",
-             ready ? "" : " once that member replicates", one_move ? "failback" : "switchover", name,
-             one_move ? "" : " --to ", one_move ? "" : from->name, name);
-    gtm_problem_add(list,
-                    &(struct gtm_problem){GTM_PROBLEM_WARNING, GTM_PRIMARY_AWAY, subject, hint, home->left_ms},
-                    "database %s writes on %s in %s, away from its home region %s; %s there %s", name,
-                    to->name, to->region, from->region, from->name,
-                    ready ? "is a standby now" : "does not replicate yet");
+             ready ? "" : " once that member replicates", one_move ? "failback" : "switchover",
+             name, one_move ? "" : " --to ", one_move ? "" : from->name, name);
+    gtm_problem_add(
+        list,
+        &(struct gtm_problem){GTM_PROBLEM_WARNING, GTM_PRIMARY_AWAY, subject, hint, home->left_ms},
+        "database %s writes on %s in %s, away from its home region %s; %s there %s", name, to->name,
+        to->region, from->region, from->name,
+        ready ? "is a standby now" : "does not replicate yet");
 }
 
 /* --- the acknowledgement --- */
@@ -159,7 +166,8 @@ int gtm_groups_accept_home(struct gtm_groups *groups, const char *group,
                              group ? " such" : "");
     if (s.count > 1)
         return gtm_error_set(err, GTM_EINVAL,
-                             "%u databases are away from home; name one, as in " GTM_PRIMARY_AWAY ":%s",
+                             "%u databases are away from home; name one, as in " GTM_PRIMARY_AWAY
+                             ":%s",
                              s.count, s.name);
     if (!by)
         return GTM_OK;

@@ -30,7 +30,8 @@ static void add_expiry(const struct reporter *r, const struct repl_risk *risk)
     bool agents = risk->kind == REPL_RISK_CERTIFICATE || risk->kind == REPL_RISK_CA;
     bool issuer = risk->kind == REPL_RISK_CA || risk->kind == REPL_RISK_DB_CA;
     char what[REPL_TEXT_BYTES];
-    snprintf(what, sizeof(what), "the %s of %s %s (%s)", issuer ? "CA or an intermediate" : "certificate",
+    snprintf(what, sizeof(what), "the %s of %s %s (%s)",
+             issuer ? "CA or an intermediate" : "certificate",
              agents ? "the agent of" : "database server", r->name, risk->what);
     const struct gtm_problem like = {
         .severity = agents ? GTM_PROBLEM_CRITICAL : GTM_PROBLEM_WARNING,
@@ -45,11 +46,14 @@ static void add_expiry(const struct reporter *r, const struct repl_risk *risk)
 static void add_file(const struct reporter *r, const struct repl_risk *risk)
 {
     bool tls = risk->kind == REPL_RISK_TLS_FILES, key = risk->kind == REPL_RISK_SECRET_KEY;
-    const char *hint = gtm_credentials_hint(risk->why, tls ? "install a valid certificate with its key"
-                                            : key ? GTM_HINT_SECRET_KEY : "restore the file");
+    const char *hint =
+        gtm_credentials_hint(risk->why, tls   ? "install a valid certificate with its key"
+                                        : key ? GTM_HINT_SECRET_KEY
+                                              : "restore the file");
     gtm_problem_add(r->list,
                     &(struct gtm_problem){tls ? GTM_PROBLEM_CRITICAL : GTM_PROBLEM_WARNING,
-                                          tls ? "CertificateWrong" : "SecretFileWrong", r->subject, hint, 0},
+                                          tls ? "CertificateWrong" : "SecretFileWrong", r->subject,
+                                          hint, 0},
                     "after a restart the agent of %s could not %s: %s%s%s", r->name,
                     key ? "decrypt the replication password" : "connect to etcd", risk->what,
                     risk->what[0] ? ": " : "", risk->why);
@@ -59,11 +63,13 @@ static void add_etcd_path(const struct reporter *r, const struct repl_risk *risk
 {
     const struct gtm_groups_opts *opts = &r->groups->opts;
     if (!opts->etcd_answers || opts->etcd_answers(opts->ctx, risk->what))
-        gtm_problem_add(r->list,
-                        &(struct gtm_problem){GTM_PROBLEM_WARNING, "StoreMemberUnreachable",
-                                              r->subject, gtm_path_hint(risk->why), 0},
-                        "the agent of %s may lose etcd when another member fails: it cannot connect "
-                        "to %s (%s)", r->name, risk->what, risk->why);
+        gtm_problem_add(
+            r->list,
+            &(struct gtm_problem){GTM_PROBLEM_WARNING, "StoreMemberUnreachable", r->subject,
+                                  gtm_path_hint(risk->why), 0},
+            "the agent of %s may lose etcd when another member fails: it cannot connect "
+            "to %s (%s)",
+            r->name, risk->what, risk->why);
 }
 
 static void add_member_path(const struct reporter *r, const struct repl_risk *risk)
@@ -71,11 +77,13 @@ static void add_member_path(const struct reporter *r, const struct repl_risk *ri
     char url[REPL_URL_BYTES];
     int to = repl_member_find(r->view->spec, risk->what);
     if (to >= 0 && repl_path_to(r->view, to, false, url))
-        gtm_problem_add(r->list,
-                        &(struct gtm_problem){GTM_PROBLEM_WARNING, "MemberUnreachable", r->subject,
-                                              gtm_path_hint(risk->why), 0},
-                        "%s could not replicate from %s after a failover or restart: its host cannot "
-                        "connect to %s (%s)", r->name, risk->what, url, risk->why);
+        gtm_problem_add(
+            r->list,
+            &(struct gtm_problem){GTM_PROBLEM_WARNING, "MemberUnreachable", r->subject,
+                                  gtm_path_hint(risk->why), 0},
+            "%s could not replicate from %s after a failover or restart: its host cannot "
+            "connect to %s (%s)",
+            r->name, risk->what, url, risk->why);
 }
 
 static void add_risks(struct reporter *r, const char *name, const struct repl_risks *risks)
@@ -138,7 +146,8 @@ static void walk_members(void *arg, const char *name)
                         &(struct gtm_problem){GTM_PROBLEM_WARNING, "MemberUnreachable", subject,
                                               gtm_path_hint(path->why), 0},
                         "this node may misjudge the loss of a primary: it cannot connect to %s at "
-                        "%s (%s), although that server runs", member, url, path->why);
+                        "%s (%s), although that server runs",
+                        member, url, path->why);
     }
 }
 
@@ -157,5 +166,6 @@ void gtm_groups__try_paths(struct gtm_groups *groups)
 void gtm_groups__path_problems(const struct gtm_groups *groups, struct gtm_problem_list *list)
 {
     if (groups && groups->path_broken)
-        repl_table_each(groups->table, walk_members, &(struct walk){.groups = groups, .list = list});
+        repl_table_each(groups->table, walk_members,
+                        &(struct walk){.groups = groups, .list = list});
 }

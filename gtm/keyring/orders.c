@@ -382,7 +382,8 @@ static void forget(struct keyring__job *job)
     char subject[KEYRING__KEY_BYTES];
     keyring__read_roster(k);
     const struct keyring__server *server = gtm_map_get(k->roster, order->subject);
-    bool here = (server && server->here) || gtm_roster_is_registered(k->parts.store, order->subject);
+    bool here =
+        (server && server->here) || gtm_roster_is_registered(k->parts.store, order->subject);
     if (here || !(server || gtm_roster_knows(k->parts.store, order->subject))) {
         REFUSE(job, here ? GTM_EBLOCKED : GTM_ENOTFOUND, "%s",
                here ? "it is there; only a node that is gone can be forgotten"
@@ -398,7 +399,8 @@ static void forget(struct keyring__job *job)
                                           .verb = verbs[order->verb],
                                           .subject = subject,
                                           .why = order->reason};
-    int rc = order->dry_run ? GTM_OK : keyring__forget(k, order->subject, &entry, on_forgotten, job);
+    int rc =
+        order->dry_run ? GTM_OK : keyring__forget(k, order->subject, &entry, on_forgotten, job);
     if (rc || order->dry_run)
         on_forgotten(job, &(struct gtm_store_result){.code = rc});
 }

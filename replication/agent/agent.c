@@ -227,7 +227,8 @@ static int start(struct repl_agent *agent, const char *data_dir, struct gtm_erro
     }
     agent__host_id(data_dir, agent->host);
     int rc = open_store(agent, err);
-    if (rc == GTM_OK && !(start_members(agent, data_dir) && start_poolers(agent, data_dir) && agent__survey_start(agent)))
+    if (rc == GTM_OK && !(start_members(agent, data_dir) && start_poolers(agent, data_dir) &&
+                          agent__survey_start(agent)))
         return gtm_error_set(err, GTM_ENOMEM, "out of memory, threads or descriptors");
     return rc;
 }

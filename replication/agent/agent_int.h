@@ -94,8 +94,8 @@ struct agent__member {
     struct agent__password password;
     struct agent__guard guard;
     struct agent__hang hang;
-    struct repl_tls_files tls; /* as its server last answered */
-    struct repl_risks risks; /* the agent's, and its own */
+    struct repl_tls_files tls;    /* as its server last answered */
+    struct repl_risks risks;      /* the agent's, and its own */
     struct agent__ledger *ledger; /* NULL: no drill wants one */
     int64_t swept_epoch; /* in which it has seen to it, as the primary, that no ledger is left */
     struct agent__copier *copier; /* may be NULL */

@@ -72,7 +72,8 @@ static void read_files(void *arg)
 {
     struct agent__survey *s = arg;
     const struct gtm_node *node = s->agent->opts.node;
-    const struct gtm_tls_files tls = {.ca = node->etcd.ca, .cert = node->etcd.cert, .key = node->etcd.key};
+    const struct gtm_tls_files tls = {
+        .ca = node->etcd.ca, .cert = node->etcd.cert, .key = node->etcd.key};
     struct gtm_secret_key key = {0};
     s->tls_error = s->key_error = (struct gtm_error){0};
     s->etcd = gtm_expiry_of(tls.cert, tls.ca);
@@ -106,7 +107,8 @@ static void add_expiry(const struct agent__survey *s, struct repl_risks *risks,
                       expiry.ca_ms);
 }
 
-/* Files are replaced one after the other, so one must be wrong twice in a row. why "": it is not. */
+/* Files are replaced one after the other, so one must be wrong twice in a row. why "": it is not.
+ */
 static void add_wrong(struct agent__survey *s, enum repl_risk_kind kind, const char *what,
                       const char *why)
 {
@@ -154,7 +156,8 @@ static void survey_peers(const struct agent__survey *s, struct agent__member *m)
         gtm_paths_want(s->paths, url, every_ms);
         const struct gtm_path *path = gtm_paths_get(s->paths, url);
         if (path->broken)
-            repl_risk_add(&m->risks, REPL_RISK_MEMBER_PATH, spec->members[other].name, path->why, 0);
+            repl_risk_add(&m->risks, REPL_RISK_MEMBER_PATH, spec->members[other].name, path->why,
+                          0);
     }
 }
 
@@ -205,7 +208,8 @@ bool agent__survey_start(struct repl_agent *agent)
 {
     const struct gtm_node_etcd *etcd = &agent->opts.node->etcd;
     const struct gtm_http_tls tls = {.ca = etcd->ca, .cert = etcd->cert, .key = etcd->key};
-    struct agent__survey *s = gtm_calloc(1, sizeof(*s) + agent->members_count * sizeof(*s->databases));
+    struct agent__survey *s =
+        gtm_calloc(1, sizeof(*s) + agent->members_count * sizeof(*s->databases));
     agent->survey = s;
     if (!s)
         return false;

@@ -12,7 +12,8 @@
 #define HEARD_MS  10000u  /* well below the time after which a path counts as broken */
 
 static const char *const kind_words[REPL_RISK_KINDS] = {
-    "unknown", "tls_files", "secret_key", "password", "certificate", "ca", "db_certificate", "db_ca", "etcd_path", "member_path"};
+    "unknown", "tls_files",      "secret_key", "password",  "certificate",
+    "ca",      "db_certificate", "db_ca",      "etcd_path", "member_path"};
 
 static const struct gtm_codec_field risk_fields[] = {
     {GTM_CODEC_WORD(repl_risk, kind, kind_words)},
@@ -49,9 +50,11 @@ unsigned repl_path_to(const struct repl_view *view, int member, bool as_client,
     snprintf(ret_url, REPL_URL_BYTES, strchr(host, ':') ? "tcp://[%s]:%u" : "tcp://%s:%u", host,
              to->port);
     /* A managed member may be several servers, of which this one need not run. */
-    if (repl_traits(view->spec)->managed || to->leaving || (view->own->resting & repl_bit(member)) ||
-        !report || !view->heard_ms[member] || view->now_ms - view->heard_ms[member] > HEARD_MS ||
-        (report->db.role != REPL_PRIMARY && report->db.role != REPL_STANDBY) || report->db.unreachable)
+    if (repl_traits(view->spec)->managed || to->leaving ||
+        (view->own->resting & repl_bit(member)) || !report || !view->heard_ms[member] ||
+        view->now_ms - view->heard_ms[member] > HEARD_MS ||
+        (report->db.role != REPL_PRIMARY && report->db.role != REPL_STANDBY) ||
+        report->db.unreachable)
         return 0;
     return report->flaws.tls ? RARELY_MS : EVERY_MS;
 }

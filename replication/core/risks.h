@@ -20,8 +20,8 @@ enum repl_risk_kind {
     REPL_RISK_CA,             /* an issuer of it does */
     REPL_RISK_DB_CERTIFICATE, /* the same two of the database */
     REPL_RISK_DB_CA,
-    REPL_RISK_ETCD_PATH,      /* the URL `what` is not reached */
-    REPL_RISK_MEMBER_PATH,    /* the member `what` is not reached */
+    REPL_RISK_ETCD_PATH,   /* the URL `what` is not reached */
+    REPL_RISK_MEMBER_PATH, /* the member `what` is not reached */
     REPL_RISK_KINDS
 };
 struct repl_risk {

@@ -5,9 +5,9 @@
  */
 #include "gtm/base/tls.h"
 
+#include "gtm/base/credentials.h"
 #include "tests/support/health_pki.h"
 #include "tests/support/temp_dir.h"
-#include "gtm/base/credentials.h"
 
 #include <openssl/pem.h>
 #include <setjmp.h>
@@ -242,14 +242,21 @@ static void the_issuer_that_expires_first_counts(void **state)
 {
     struct pki_cert root, other, middle, leaf;
     pki_make(&root, &(struct pki_want){.name = "root", .authority = true, .until_days = 9}, dir);
-    pki_make(&other, &(struct pki_want){.name = "other", .authority = true, .until_days = 900}, dir);
-    pki_make(&middle, &(struct pki_want){.name = "middle", .authority = true, .until_days = 2, .issuer = &root}, dir);
+    pki_make(&other, &(struct pki_want){.name = "other", .authority = true, .until_days = 900},
+             dir);
+    pki_make(
+        &middle,
+        &(struct pki_want){.name = "middle", .authority = true, .until_days = 2, .issuer = &root},
+        dir);
     pki_make(&leaf, &(struct pki_want){.name = "leaf", .issuer = &middle}, dir);
     pki_append(&leaf, &middle);
     pki_append(&other, &root);
-    assert_int_equal(gtm_expiry_of(leaf.path, other.path).cert_ms, gtm_tls_cert_expires_ms(leaf.cert));
-    assert_int_equal(gtm_expiry_of(leaf.path, other.path).ca_ms, gtm_tls_cert_expires_ms(middle.cert));
-    assert_int_equal(gtm_expiry_of(middle.path, other.path).ca_ms, gtm_tls_cert_expires_ms(root.cert));
+    assert_int_equal(gtm_expiry_of(leaf.path, other.path).cert_ms,
+                     gtm_tls_cert_expires_ms(leaf.cert));
+    assert_int_equal(gtm_expiry_of(leaf.path, other.path).ca_ms,
+                     gtm_tls_cert_expires_ms(middle.cert));
+    assert_int_equal(gtm_expiry_of(middle.path, other.path).ca_ms,
+                     gtm_tls_cert_expires_ms(root.cert));
     assert_int_equal(gtm_expiry_of(NULL, other.path).ca_ms, gtm_tls_cert_expires_ms(other.cert));
     assert_int_equal(gtm_expiry_of(dir, NULL).cert_ms, 0);
     pki_free(&root);

@@ -323,8 +323,9 @@ static const char *move_to(int member, const char *more)
     char key[REPL_KEY_BYTES];
     own.member = own.named = member;
     snprintf(key, sizeof(key), "group/g/lineage/%d", (int)++own.epoch);
-    give(key, gtm_asprintf("{\"v\":1,\"member\":\"%s\",\"since_ms\":%lld%s}", spec.members[member].name,
-                           (long long)gtm_wall_ms(&fake.clock) - 60000, more));
+    give(key,
+         gtm_asprintf("{\"v\":1,\"member\":\"%s\",\"since_ms\":%lld%s}", spec.members[member].name,
+                      (long long)gtm_wall_ms(&fake.clock) - 60000, more));
     write_all();
     return strstr(problems(), "PrimaryAway");
 }
