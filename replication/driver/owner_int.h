@@ -8,6 +8,7 @@
 
 #include "gtm/base/sha.h"
 #include "replication/driver/hba.h"
+#include "replication/driver/driver.h"
 
 #include <sys/resource.h>
 #include <sys/types.h>
