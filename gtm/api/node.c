@@ -48,7 +48,7 @@ static void count_share(const struct gtm_facts *facts, size_t p, size_t e, size_
     unsigned least = GTM_SHARE_FULL;
     for (unsigned f = 0; f < GTM_FAMILY_COUNT; f++) {
         unsigned share = gtm_states_share(facts->states, p, e, f);
-        if (gtm_endpoint_has(&facts->intent->pools[p].endpoints[e], f) && share < least)
+        if (gtm_endpoint_has_share(&facts->intent->pools[p].endpoints[e], f) && share < least)
             least = share;
     }
     *held += least == 0;

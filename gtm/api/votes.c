@@ -179,7 +179,7 @@ static struct gtm_json *endpoint_json(const struct gtm_api_parts *d, size_t p, s
         one, "effective_admin",
         gtm_admin_word(gtm_states_effective(facts->states, p, e, GTM_FAMILY_V4).admin));
     gtm_json_add(one, "admin", gtm_api_order(gtm_facts_order_over(facts, p, e)));
-    gtm_json_add_bool(one, "serves", gtm_facts_gets_users(facts, p, e));
+    gtm_json_add_bool(one, "serves", gtm_facts_endpoint_serves(facts, p, e));
     gtm_json_add_bool(one, "unwell", gtm_facts_unwell(facts, p, e));
     gtm_json_add_time(one, "since", since_ms[0] > since_ms[1] ? since_ms[0] : since_ms[1]);
     gtm_json_add_str(one, "why", why_of(d, facts, p, e, why));

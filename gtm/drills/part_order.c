@@ -32,7 +32,7 @@ static struct census census_of(const struct gtm_drills *room, const char *name)
         for (size_t e = 0; e < pool->endpoints_count; e++) {
             if ((int)pool->endpoints[e].region != region)
                 continue;
-            bool serves = gtm_facts_serves(facts, p, e, GTM_FAMILY_ANY);
+            bool serves = gtm_facts_endpoint_serves(facts, p, e);
             bool whole =
                 serves && gtm_states_share(facts->states, p, e, GTM_FAMILY_ANY) >= GTM_SHARE_FULL;
             c.whole += whole;

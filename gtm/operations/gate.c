@@ -46,7 +46,7 @@ static void put_share(void *ctx, size_t pool, size_t endpoint)
 {
     const struct sharing *s = ctx;
     for (unsigned f = 0; f < GTM_FAMILY_COUNT; f++)
-        if (gtm_endpoint_has(&s->facts->intent->pools[pool].endpoints[endpoint], f))
+        if (gtm_endpoint_has_share(&s->facts->intent->pools[pool].endpoints[endpoint], f))
             gtm_facts_put_share(s->facts, pool, endpoint, (enum gtm_family)f, s->clock, NULL);
 }
 

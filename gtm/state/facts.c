@@ -403,6 +403,8 @@ enum gtm_health gtm_facts_endpoint_health(const struct gtm_facts *facts, size_t 
 
 bool gtm_facts_endpoint_serves(const struct gtm_facts *facts, size_t pool, size_t endpoint)
 {
+    if (gtm_endpoint_host_only(&facts->intent->pools[pool].endpoints[endpoint]))
+        return gtm_states_serves(facts->states, pool, endpoint, GTM_FAMILY_ANY);
     return gtm_facts_serves(facts, pool, endpoint, GTM_FAMILY_V4) ||
            gtm_facts_serves(facts, pool, endpoint, GTM_FAMILY_V6);
 }

@@ -211,7 +211,7 @@ void gtm_facts_update_doubts(struct gtm_facts *facts, gtm_facts_doubt_fn *change
  * well: as good as down. */
 bool gtm_facts_believed(const struct gtm_facts *facts, size_t pool, size_t endpoint,
                         enum gtm_family family);
-/* Do answers have it? */
+/* Do answers have this address? family is not GTM_FAMILY_ANY. */
 bool gtm_facts_serves(const struct gtm_facts *facts, size_t pool, size_t endpoint,
                       enum gtm_family family);
 
@@ -235,10 +235,19 @@ static inline enum gtm_health gtm_facts_tallied_health(uint8_t tallied)
 /* Up and down together are degraded; unknown counts only when nothing else is known. */
 enum gtm_health gtm_facts_endpoint_health(const struct gtm_facts *facts, size_t pool,
                                           size_t endpoint);
-/* In any family. */
+/* An endpoint without addresses, such as a CNAME target. No health check or verdict covers it. */
+static inline bool gtm_endpoint_host_only(const struct gtm_endpoint *endpoint)
+{
+    return !endpoint->has_v4 && !endpoint->has_v6;
+}
+/* Is a share kept for this family? A host-only endpoint has the same share in both. */
+static inline bool gtm_endpoint_has_share(const struct gtm_endpoint *endpoint, enum gtm_family family)
+{
+    return gtm_endpoint_has(endpoint, family) || gtm_endpoint_host_only(endpoint);
+}
+/* Can answers have the endpoint, by any address or by its host? Everything that shows or counts
+ * serving endpoints asks this. */
 bool gtm_facts_endpoint_serves(const struct gtm_facts *facts, size_t pool, size_t endpoint);
-/* The same, but true also of one that serves with nothing but a host. */
-bool gtm_facts_gets_users(const struct gtm_facts *facts, size_t pool, size_t endpoint);
 /* Does it deserve a look? It is checked and not up, fails in a panic, does not serve, or is under
  * an order. */
 bool gtm_facts_unwell(const struct gtm_facts *facts, size_t pool, size_t endpoint);

@@ -66,9 +66,8 @@ void gtm_facts_unpractise(struct gtm_facts *facts, const struct gtm_clock *clock
         for (size_t e = 0; e < intent->pools[p].endpoints_count; e++) {
             if (intent->pools[p].endpoints[e].region != region)
                 continue;
-            gtm_states_set_share(facts->states, p, e, GTM_FAMILY_ANY, GTM_SHARE_FULL, NULL);
             for (unsigned f = 0; f < GTM_FAMILY_COUNT; f++)
-                if (gtm_endpoint_has(&intent->pools[p].endpoints[e], f))
+                if (gtm_endpoint_has_share(&intent->pools[p].endpoints[e], f))
                     gtm_facts_put_share(facts, p, e, (enum gtm_family)f, clock, NULL);
         }
     }

@@ -25,14 +25,6 @@ const struct gtm_order *gtm_facts_order_over(const struct gtm_facts *facts, size
     return nearest ? nearest : gtm_facts_drill(facts, p->endpoints[endpoint].region);
 }
 
-bool gtm_facts_gets_users(const struct gtm_facts *facts, size_t pool, size_t endpoint)
-{
-    const struct gtm_endpoint *ep = &facts->intent->pools[pool].endpoints[endpoint];
-    return ep->has_v4 || ep->has_v6
-               ? gtm_facts_endpoint_serves(facts, pool, endpoint)
-               : gtm_states_serves(facts->states, pool, endpoint, GTM_FAMILY_ANY);
-}
-
 static bool checked(const struct gtm_intent *intent, const struct gtm_pool *pool, size_t endpoint)
 {
     const struct gtm_endpoint *ep = &pool->endpoints[endpoint];
@@ -65,6 +57,6 @@ bool gtm_facts_unwell(const struct gtm_facts *facts, size_t pool, size_t endpoin
         gtm_facts_order_over(facts, pool, endpoint))
         return true;
     const bool *held = &facts->panic_held[(facts->base[pool] + endpoint) * 2];
-    return held[0] || held[1] || !gtm_facts_gets_users(facts, pool, endpoint) ||
+    return held[0] || held[1] || !gtm_facts_endpoint_serves(facts, pool, endpoint) ||
            out_of_reach(facts, pool, endpoint);
 }

@@ -13,6 +13,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#define HOSTS_STEP_MS 500
+
 /* --- verdicts --- */
 
 void gtm_state__put_health(struct gtm_state *state, size_t pool, size_t endpoint, unsigned family,
@@ -31,6 +33,11 @@ static void put_share(const struct gtm_state *state, struct gtm_state_next *next
                       size_t endpoint, unsigned family)
 {
     struct gtm_facts *facts = next->facts;
+    if (gtm_endpoint_host_only(&facts->intent->pools[pool].endpoints[endpoint])) {
+        /* Verdicts list addresses only, so each node works this share out from the overrides. */
+        gtm_state__put_share(state, next, pool, endpoint, family);
+        return;
+    }
     unsigned share =
         GTM_SHARE_FULL - next->addresses[(facts->base[pool] + endpoint) * 2 + family].withheld;
     gtm_states_set_share(
@@ -190,14 +197,36 @@ static void put_panic(struct gtm_state *state, size_t pool, const struct gtm_ver
 
 /* --- gradual drains --- */
 
+struct hosts {
+    const struct gtm_state *state;
+    struct gtm_state_next *next;
+};
+
+static void put_host(void *ctx, size_t pool, size_t endpoint)
+{
+    const struct hosts *h = ctx;
+    if (gtm_endpoint_host_only(&h->next->facts->intent->pools[pool].endpoints[endpoint]))
+        for (unsigned f = 0; f < GTM_FAMILY_COUNT; f++)
+            put_share(h->state, h->next, pool, endpoint, f);
+}
+
+static void put_hosts(const struct gtm_state *state, struct gtm_state_next *next)
+{
+    const struct gtm_intent *intent = next->facts->intent;
+    for (size_t p = 0; p < intent->pools_count; p++)
+        for (size_t e = 0; e < intent->pools[p].endpoints_count; e++)
+            put_host(&(struct hosts){state, next}, p, e);
+}
+
 struct taking {
     const struct gtm_facts *facts;
-    bool any;
+    bool any, hosts;
 };
 
 static void take(void *ctx, size_t pool, size_t endpoint)
 {
     struct taking *t = ctx;
+    t->hosts |= gtm_endpoint_host_only(&t->facts->intent->pools[pool].endpoints[endpoint]);
     for (unsigned f = 0; f < GTM_FAMILY_COUNT; f++)
         if (gtm_endpoint_has(&t->facts->intent->pools[pool].endpoints[endpoint], f) &&
             gtm_states_share(t->facts->states, pool, endpoint, (enum gtm_family)f) > 0)
@@ -205,10 +234,13 @@ static void take(void *ctx, size_t pool, size_t endpoint)
 }
 
 /* Does anything that the order names still take users? */
-static bool takes_users(const struct gtm_state_next *next, const char *key)
+static bool takes_users(const struct gtm_state *state, const struct gtm_state_next *next, const char *key, const struct gtm_order *order)
 {
     struct taking t = {.facts = next->facts};
     gtm_facts_each(next->facts, key, take, &t);
+    t.any |= t.hosts && gtm_wall_ms(state->clock) - order->since_ms < (int64_t)order->over_ms;
+    if (t.any && t.hosts)
+        gtm_timer_soon(state->follow->hosts_timer, HOSTS_STEP_MS);
     return t.any;
 }
 
@@ -225,10 +257,20 @@ static void follow_drains(struct gtm_state *state, struct gtm_state_next *next)
             continue;
         next->drains++;
         bool was = o->draining;
-        o->draining = takes_users(next, key);
+        o->draining = takes_users(state, next, key, o);
         if (was != o->draining)
             gtm_facts_apply_order(next->facts, key, next == state->now ? &next->touched : NULL);
     }
+}
+
+static void step_hosts(void *arg)
+{
+    struct gtm_state *state = arg;
+    if (!state->now)
+        return;
+    follow_drains(state, state->now);
+    put_hosts(state, state->now);
+    gtm_state__publish(state);
 }
 
 /* --- from the store --- */
@@ -272,9 +314,11 @@ static int prepare(struct gtm_state *state, struct gtm_state_next *next)
     int rc = state->now ? 0 : gtm_state__boot_orders(state, next);
     if (!rc)
         rc = gtm_state__own_prepared(next);
-    if (!rc)
-        follow_drains(state, next);
-    return rc;
+    if (rc)
+        return rc;
+    follow_drains(state, next);
+    put_hosts(state, next);
+    return GTM_OK;
 }
 
 static void committed(struct gtm_state *state)
@@ -287,11 +331,14 @@ static void ordered(struct gtm_state *state, const char *key)
 {
     if (strcmp(key, GTM_AUTOMATION_KEY) != 0)
         follow_drains(state, state->now);
+    gtm_facts_each(state->now->facts, key, put_host, &(struct hosts){state, state->now});
     gtm_state__weigh_again(state);
 }
 
 static void free_follow(struct gtm_state *state)
 {
+    if (state->follow)
+        gtm_timer_free(state->follow->hosts_timer);
     gtm_free(state->follow);
 }
 
@@ -310,7 +357,9 @@ struct gtm_state *gtm_state_new_follower(const struct gtm_state_opts *opts)
     if (!state)
         return NULL;
     state->follow = gtm_calloc(1, sizeof(*state->follow));
-    if (!state->follow) {
+    if (state->follow)
+        state->follow->hosts_timer = gtm_timer_new(opts->loop, step_hosts, state);
+    if (!state->follow || !state->follow->hosts_timer) {
         gtm_state_free(state);
         return NULL;
     }

@@ -14,27 +14,22 @@
 /* --- into the states --- */
 
 static void put_endpoint(const struct gtm_state *state, struct gtm_state_next *next, size_t pool,
-                         size_t e, struct gtm_touched *touched)
+                         size_t e)
 {
     struct gtm_facts *facts = next->facts;
     const struct gtm_endpoint *endpoint = &facts->intent->pools[pool].endpoints[e];
-    if (!endpoint->has_v4 && !endpoint->has_v6)
-        gtm_states_set_share(
-            facts->states, pool, e, GTM_FAMILY_ANY,
-            gtm_facts_practised_share(facts, pool, e, GTM_FAMILY_ANY, GTM_SHARE_FULL), touched);
     for (unsigned f = 0; f < GTM_FAMILY_COUNT; f++)
-        if (gtm_endpoint_has(endpoint, f))
+        if (gtm_endpoint_has_share(endpoint, f))
             state->machine->put_share(state, next, pool, e, (enum gtm_family)f);
 }
 
 static void put_region(struct gtm_state *state, struct gtm_state_next *next, size_t region)
 {
     const struct gtm_intent *intent = next->facts->intent;
-    struct gtm_touched *touched = next == state->now ? &next->touched : NULL;
     for (size_t p = 0; p < intent->pools_count; p++)
         for (size_t e = 0; e < intent->pools[p].endpoints_count; e++)
             if (intent->pools[p].endpoints[e].region == region)
-                put_endpoint(state, next, p, e, touched);
+                put_endpoint(state, next, p, e);
     state->machine->put_sheds(state, next, (unsigned)region);
 }
 

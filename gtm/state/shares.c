@@ -209,7 +209,7 @@ static void put_one(void *ctx, size_t pool, size_t endpoint)
 {
     const struct putting *put = ctx;
     for (unsigned f = 0; f < GTM_FAMILY_COUNT; f++)
-        if (gtm_endpoint_has(&pool_of(put->next, pool)->endpoints[endpoint], f))
+        if (gtm_endpoint_has_share(&pool_of(put->next, pool)->endpoints[endpoint], f))
             gtm_state__put_share(put->state, put->next, pool, endpoint, f);
 }
 
