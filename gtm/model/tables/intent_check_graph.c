@@ -7,6 +7,8 @@
 #include "gtm/base/mem.h"
 #include "gtm/model/tables/intent_tables.h"
 
+#include <string.h>
+
 /* --- the graph --- */
 
 enum colour { WHITE = 0, GREY, BLACK };
@@ -22,6 +24,9 @@ struct place {
 };
 static const struct place nowhere = {GTM_UNRESOLVED, GTM_UNRESOLVED};
 
+/* Address families as bits. What has an error of its own counts as BOTH, to avoid a second one. */
+enum { V4 = 1, V6 = 2, BOTH = V4 | V6 };
+
 struct graph {
     struct gtm_parse *p;
     const struct gtm_intent *intent;
@@ -29,6 +34,7 @@ struct graph {
     unsigned *depth;         /* of what hangs below, itself included */
     unsigned *pool_hostless; /* by pool: its first endpoint without a host, or GTM_UNRESOLVED */
     struct place *hostless;  /* by policy: an endpoint without a host that can be its answer */
+    uint8_t *pool_families, *families; /* what a pool, and a policy, has addresses of */
     struct frame *stack;
     size_t stack_count;
 };
@@ -111,6 +117,60 @@ static struct place hostless_target(const struct graph *g, const struct gtm_targ
     return (struct place){target->index, target->endpoint};
 }
 
+/* --- address families --- */
+
+static unsigned endpoint_families(const struct gtm_endpoint *e)
+{
+    unsigned families = (e->has_v4 ? V4 : 0) | (e->has_v6 ? V6 : 0);
+    return families || e->host ? families : BOTH;
+}
+
+static void find_pools_families(struct graph *g)
+{
+    for (size_t i = 0; i < g->intent->pools_count; i++) {
+        const struct gtm_pool *pool = &g->intent->pools[i];
+        g->pool_families[i] = pool->endpoints_count ? 0 : BOTH;
+        for (size_t e = 0; e < pool->endpoints_count; e++)
+            g->pool_families[i] |= endpoint_families(&pool->endpoints[e]);
+    }
+}
+
+static unsigned target_families(const struct graph *g, const struct gtm_target *target)
+{
+    if (target->kind == GTM_TARGET_POLICY)
+        return edge_to_policy(g, target) && g->colour[target->index] == BLACK ? g->families[target->index] : BOTH;
+    if (target->index >= g->intent->pools_count)
+        return BOTH;
+    const struct gtm_pool *pool = &g->intent->pools[target->index];
+    if (target->kind == GTM_TARGET_POOL)
+        return g->pool_families[target->index];
+    return target->endpoint < pool->endpoints_count ? endpoint_families(&pool->endpoints[target->endpoint]) : BOTH;
+}
+
+/* The backup does not count: it is never asked for a family that the policy itself lacks. */
+static unsigned policy_families(const struct graph *g, const struct gtm_policy *policy)
+{
+    struct gtm_target target = {.kind = GTM_TARGET_POOL, .index = policy->pool};
+    size_t edges = policy->to_count + policy->routes_count;
+    unsigned families = policy->has_pool ? target_families(g, &target) : edges ? 0 : BOTH;
+    for (size_t i = 0; i < edges && edge(policy, i, &target); i++)
+        families |= target_families(g, &target);
+    return families;
+}
+
+/* A member without addresses is answered with the one that its group learns later. */
+static unsigned group_families(const struct gtm_group *group)
+{
+    unsigned families = group->members_count ? 0 : BOTH;
+    for (size_t m = 0; m < group->members_count; m++) {
+        const struct gtm_member *member = &group->members[m];
+        families |= member->addresses_count ? 0 : BOTH;
+        for (size_t i = 0; i < member->addresses_count; i++)
+            families |= member->addresses[i].family == 4 ? V4 : V6;
+    }
+    return families;
+}
+
 /* --- the walk --- */
 
 /* What a policy is, once all below it is known. */
@@ -126,6 +186,7 @@ static void finish(struct graph *g, unsigned index)
         if (g->hostless[index].pool == GTM_UNRESOLVED)
             g->hostless[index] = hostless_target(g, &target);
     }
+    g->families[index] = (uint8_t)policy_families(g, policy);
     g->depth[index] = deepest + 1;
     g->colour[index] = BLACK;
     if (deepest == GTM_POLICY_DEPTH) /* once, where it crosses the limit */
@@ -172,9 +233,33 @@ static const char *host_type(const struct gtm_dynamic_name *name)
     return NULL;
 }
 
+/* has: the families of the name's policy or group. Earlier versions accepted such a name, so in a
+ * configuration that is already active this is only a warning. */
+static void check_can_answer(struct graph *g, const struct gtm_zone_conf *zone, const struct gtm_dynamic_name *name, unsigned has)
+{
+    unsigned wants = 0;
+    for (size_t i = 0; i < name->types_count; i++) {
+        if (name->types[i] != GTM_TYPE_A && name->types[i] != GTM_TYPE_AAAA)
+            return;
+        wants |= name->types[i] == GTM_TYPE_A ? V4 : V6;
+    }
+    if (!wants || (wants & has))
+        return;
+    gtm_parse_late_error_at(g->p, name->pos,
+        "name '%s' in zone '%s' can never answer: no %s has an %saddress; add 'addresses'%s",
+        name->name, zone->name, name->has_group ? "member of its group" : "endpoint of its policy",
+        !has ? "" : wants == V4 ? "IPv4 " : "IPv6 ",
+        has == V4 ? ", or give the name 'types: [A]'"
+        : has == V6 ? ", or give the name 'types: [AAAA]'"
+        : strcmp(name->name, "@") != 0 ? ", or give the name 'types: [CNAME]'"
+        : " (gtm does not resolve a 'host', and a zone apex cannot be a CNAME)");
+}
+
 static void check_name(struct graph *g, const struct gtm_zone_conf *zone,
                        const struct gtm_dynamic_name *name)
 {
+    if (name->name && name->has_group && name->group < g->intent->groups_count)
+        check_can_answer(g, zone, name, group_families(&g->intent->groups[name->group]));
     if (!name->has_policy || name->policy >= g->intent->policies_count || !name->name)
         return;
     const struct gtm_policy *policy = &g->intent->policies[name->policy];
@@ -190,6 +275,7 @@ static void check_name(struct graph *g, const struct gtm_zone_conf *zone,
                                "pool '%s', which policy '%s' can choose, needs a 'host' for that",
                                name->name, zone->name, type, endpoint, pool->name, policy->name);
     }
+    check_can_answer(g, zone, name, g->families[name->policy]);
     if (ttl_s > GTM_TTL_SLOW_S)
         gtm_parse_warn_at(g->p, name->pos,
                           "name '%s' in zone '%s' has a TTL of %u s: users stay on a dead region "
@@ -201,6 +287,7 @@ static void check_all(struct graph *g)
 {
     const struct gtm_intent *intent = g->intent;
     find_pools_hostless(g);
+    find_pools_families(g);
     for (unsigned i = 0; i < intent->policies_count; i++) {
         if (g->colour[i] == WHITE)
             visit(g, i);
@@ -220,7 +307,9 @@ void gtm_check_graph(struct gtm_parse *p, const struct gtm_intent *intent)
     g.hostless = gtm_calloc(count + 1, sizeof(*g.hostless));
     g.pool_hostless = gtm_calloc(intent->pools_count + 1, sizeof(*g.pool_hostless));
     g.stack = gtm_calloc(count + 1, sizeof(*g.stack));
-    if (g.colour && g.depth && g.hostless && g.pool_hostless && g.stack)
+    g.families = gtm_calloc(count + 1, 1);
+    g.pool_families = gtm_calloc(intent->pools_count + 1, 1);
+    if (g.colour && g.depth && g.families && g.pool_families && g.hostless && g.pool_hostless && g.stack)
         check_all(&g);
     else
         p->nomem = true;
@@ -228,5 +317,7 @@ void gtm_check_graph(struct gtm_parse *p, const struct gtm_intent *intent)
     gtm_free(g.depth);
     gtm_free(g.hostless);
     gtm_free(g.pool_hostless);
+    gtm_free(g.families);
+    gtm_free(g.pool_families);
     gtm_free(g.stack);
 }
