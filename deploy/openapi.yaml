@@ -1977,7 +1977,7 @@ components:
             required: [what, unit, target, actual, ok]
             properties:
               what: {type: string}
-              unit: {type: string, description: "ms, rows, bytes, requests"}
+              unit: {type: string, description: "ms, rows, bytes, requests, %"}
               target: {type: [number, "null"]}
               actual: {type: [number, "null"]}
               at_least: {type: [number, "null"], description: where actual is the upper end of an interval}
@@ -2000,7 +2000,7 @@ components:
             resolver: {type: [string, "null"]}
             baseline_in_region: {type: [number, "null"], description: "of the baseline's answers, the share that the left region gave"}
             left_after_ms: {type: [number, "null"], description: "from the step leave to the region's last answer; null: some stayed"}
-            tail: {type: [object, "null"], description: "{of, before, share, for_ms, goes_on}: what the region still got after the TTL, by load reports"}
+            tail: {type: [object, "null"], description: "{of, before, share, remaining, for_ms, goes_on}: what the region still got after the TTL, by load reports; remaining is compared with max_remaining"}
             phases: {type: array, description: "{phase, vantages: [{node, region (whose user it played), resolver, requests, failed, outage_ms, p50_ms, worst_ms, answered_by, last_error}]}"}
         not_exercised: {type: array, items: {type: string}}
         last_runs: {type: array, items: {$ref: "#/components/schemas/DrillRun"}}

@@ -172,6 +172,10 @@ struct policy_outage_verdict policy_outage_judge(const struct policy_outage_case
 
 /* --- the tail --- */
 
+#define TAIL_ABOVE_IDLE 1.5
+/* The mean covers about the last tenth of the samples: neither a slow start nor one burst decides. */
+#define TAIL_PARTS 10.0
+
 void policy_tail_before(struct policy_tail *tail, double value)
 {
     tail->before += value;
@@ -200,4 +204,19 @@ double policy_tail_share(const struct policy_tail *tail)
     if (tail->after_count == 0)
         return 0;
     return tail->after / (double)tail->after_count / (tail->before / (double)tail->before_count);
+}
+
+void policy_tail_fresh(struct policy_tail *tail, double value, double idle)
+{
+    double before = tail->before_count ? tail->before / (double)tail->before_count : 0;
+    if (before <= TAIL_ABOVE_IDLE * idle)
+        return;
+    double share = value > idle ? (value - idle) / (before - idle) : 0;
+    double weight = TAIL_PARTS / (double)++tail->lately_count;
+    tail->lately += (share - tail->lately) * (weight < 1 ? weight : 1);
+}
+
+double policy_tail_remaining(const struct policy_tail *tail)
+{
+    return !tail->lately_count ? -1 : tail->lately < 1 ? tail->lately : 1;
 }

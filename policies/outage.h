@@ -100,11 +100,18 @@ struct policy_tail {
     double pending;  /* samples since then: they count once the tail is seen again */
     uint64_t pending_count;
     bool looked;
+    double lately;  /* a moving mean of what stands above the idle level, as a share of the baseline */
+    uint64_t lately_count;
 };
 void policy_tail_before(struct policy_tail *tail, double value);
 /* since_ms: since every answer that led there has run out. */
 void policy_tail_after(struct policy_tail *tail, double value, uint64_t since_ms);
 /* Its mean, as a share of what was before; -1: unknown. */
 double policy_tail_share(const struct policy_tail *tail);
+/* A sample made only of reports from after the TTL. idle: what servers may report without any user.
+ * It is ignored if the baseline cannot be told from that. */
+void policy_tail_fresh(struct policy_tail *tail, double value, double idle);
+/* The share of the traffic that was still there towards the end, from 0 to 1; -1: unknown. */
+double policy_tail_remaining(const struct policy_tail *tail);
 
 #endif

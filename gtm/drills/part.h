@@ -88,7 +88,7 @@ void drills__stop(struct drills__run *run, enum gtm_drill_outcome outcome, const
  * interval with the target inside it, INCONCLUSIVE. */
 struct drills__measure {
     const char *what; /* "orders: time without writes" */
-    const char *unit; /* "ms", "rows", "bytes", "requests" */
+    const char *unit; /* "ms", "rows", "bytes", "requests", "%" */
     double target, actual;
     double at_least; /* where actual is the upper end of an interval */
     double forecast;

@@ -2,11 +2,13 @@
  *
  * What scouts say of a drill: whether it may go on, when users have left and are home, and what
  * they saw. own: `standby`, writers leave a region to which no user is sent, so scouts only see
- * whether others suffer; `home`, one was answered there again; `worse`, they have ended the run.
+ * whether others suffer; `home`, one was answered there again; `worse`, they have ended the run;
+ * `percent`, how many of the users a plan has moved.
  */
 #include "gtm/drills/drills_int.h"
 #include "gtm/scouts/scouts.h"
 
+#include <math.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -77,6 +79,15 @@ static void look_for_incident(struct drills__run *run, struct gtm_json *own)
     drills__stop(run, GTM_DRILL_ABORTED, "gave way to %.150s; scouts saw it first: %s", why, first);
 }
 
+/* A plan may move only a part of the users. */
+static void note_percent(struct drills__run *run, struct gtm_json *own)
+{
+    struct gtm_practice_now order;
+    gtm_practice_now(run->opts->operations, run->op.id, &order);
+    if (order.state == GTM_PRACTICE_IN_FORCE && order.percent > gtm_json_i64(own, "percent", 0))
+        gtm_json_add_i64(gtm_json_without(own, "percent"), "percent", order.percent);
+}
+
 static void watch(struct drills__run *run, struct gtm_json *own)
 {
     struct policy_drill *drill = &run->drill;
@@ -84,6 +95,8 @@ static void watch(struct drills__run *run, struct gtm_json *own)
     if (drill->step < POLICY_DRILL_BASELINE)
         return;
     ask(run, &now);
+    if (run->conf.plan && drill->step == POLICY_DRILL_SOAK)
+        note_percent(run, own);
     bool baseline = drill->step == POLICY_DRILL_BASELINE;
     if (now.word == GTM_SCOUTS_WORSE && baseline)
         drills__stop(run, GTM_DRILL_PRECHECK_FAILED, "%s", now.text);
@@ -153,6 +166,26 @@ static double figure(const struct drills__run *run, const char *pointer)
     return gtm_json_as_num(gtm_json_pointer(run->record, pointer), -1);
 }
 
+/* Scouts follow DNS. Whether the real clients did shows only in the load that servers report. */
+static void judge_traffic(struct drills__run *run, const struct gtm_json *own)
+{
+    const struct gtm_json *tail = gtm_json_pointer(run->record, "/scouts/tail");
+    const char *of = gtm_json_str(tail, "of", "");
+    double moved = run->conf.plan ? gtm_json_num(own, "percent", 0) : 100;
+    double percent = round(gtm_json_num(tail, "remaining", -1) * 100);
+    double allowed = round(100 - moved * (1 - run->conf.max_remaining));
+    if (percent < 0 || moved <= 0 || stands_by(own)) {
+        drills__left_out(run, "long-lived connections, and clients that keep an answer beyond its TTL: no load report shows whether they left");
+        return;
+    }
+    if (percent > allowed)
+        drills__stop(run, GTM_DRILL_FAIL,
+                     "the traffic stayed: %s still had %.0f %% of its %s at the end (max_remaining allows %.0f %%); "
+                     "look for a CDN, proxy or connection pool that does not resolve the name again",
+                     run->op.from, percent, strcmp(of, "requests_per_s") == 0 ? "requests" : of, allowed);
+    drills__measure(run, &(struct drills__measure){"traffic that stayed in the region", "%", allowed, percent, -1, -1});
+}
+
 static void report(struct drills__run *run, struct gtm_json *own)
 {
     if (!has_left(&run->op))
@@ -184,6 +217,7 @@ static void report(struct drills__run *run, struct gtm_json *own)
         drills__measure(
             run, &(struct drills__measure){"of the leaving: TTL, resolvers, connections", "ms", -1,
                                            left_ms > ours_ms ? left_ms - ours_ms : 0, -1, -1});
+    judge_traffic(run, own);
     if (!gtm_json_as_bool(gtm_json_pointer(run->record, "/scouts/whole"), false))
         drills__stop(run, GTM_DRILL_INCONCLUSIVE, "a scout came late, or fell silent");
     if (left_ms < 0 && !run->conf.plan) /* an own plan may move only some */
@@ -191,7 +225,6 @@ static void report(struct drills__run *run, struct gtm_json *own)
                      "%s still answered users at the end: is the TTL (%.0f s) too long for this "
                      "drill, or has a policy nowhere else to go?",
                      run->op.from, figure(run, "/scouts/ttl_ms") / 1000);
-    drills__left_out(run, "long-lived connections, and clients that keep an answer beyond its TTL");
     if (!run->conf.plan) /* which may have asked for approvals */
         drills__left_out(run, "people: nobody had to notice or decide anything");
 }

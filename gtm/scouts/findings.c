@@ -5,6 +5,7 @@
  */
 #include "gtm/scouts/scouts_int.h"
 
+#include <math.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -108,8 +109,10 @@ static void add_names(const struct scouts__hearing *hearing, struct gtm_json *na
 static void add_tail(const struct scouts__hearing *hearing, struct gtm_json *root)
 {
     const struct gtm_json *longest = NULL;
+    double remaining = -1;
     for (size_t i = 0; i < hearing->count; i++) {
         const struct gtm_json *tail = gtm_json_get(hearing->heard[i].word, "tail");
+        remaining = fmax(remaining, gtm_json_num(tail, "remaining", -1));
         if (tail &&
             (!longest || scouts__number(tail, "for_ms") > scouts__number(longest, "for_ms")))
             longest = tail;
@@ -122,6 +125,7 @@ static void add_tail(const struct scouts__hearing *hearing, struct gtm_json *roo
     copy_text(out, longest, "of");
     copy_figure(out, longest, "before");
     copy_figure(out, longest, "share");
+    gtm_json_add_figure(out, "remaining", fmin(remaining, 1));
     copy_figure(out, longest, "for_ms");
     gtm_json_add_bool(out, "goes_on", gtm_json_bool(longest, "goes_on", false));
 }

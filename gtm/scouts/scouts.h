@@ -77,6 +77,7 @@ void gtm_scouts_now(struct gtm_scouts *scouts, const struct gtm_operation *op, b
  *      "baseline_in_region": 0..1,
  *      "left_after_ms": MS,     from `leave` to the region's last answer; null: some have stayed
  *      "tail": {"of": "requests_per_s" | "connections" | "load", "before": N, "share": 0..,
+ *               "remaining": 0..1,                 towards the end, without the idle level
  *               "for_ms": MS, "goes_on": BOOL},    what the region still got after the TTL
  *      "phases": [{"phase": STEP, "vantages": [{"node", "region", "resolver": BOOL, "requests",
  *                  "failed", "outage_ms": {"from", "to"}, "p50_ms", "worst_ms",

@@ -12,7 +12,8 @@ ZONES = {"example.com.zone": ZONE}
 
 
 def drill(name="weekly", **keys):
-    return {"name": name, "with": {"region": EU}, "schedule": NEVER, "duration": "4s", "target": "20s", **keys}
+    """The servers of this world report a constant load, so by default all of it may stay."""
+    return {"name": name, "with": {"region": EU}, "schedule": NEVER, "duration": "4s", "target": "20s", "max_remaining": "100%", **keys}
 
 
 def intent(*drills, addresses=None, extra="", ttl="1s"):

@@ -51,6 +51,18 @@ def test_a_resolver_that_keeps_answers_and_the_tail_are_shown():
     assert (tail["of"], tail["before"], tail["share"], tail["goes_on"]) == ("requests_per_s", 200, 1, True)
 
 
+@pytest.mark.parametrize("rps, outcome, words, percent", [
+    (200, "FAIL", "the traffic stayed: eu-west still had 100 % of its requests", 100),
+    pytest.param(6, "PASS", "eu-west was left", 0, marks=long)])  # only health checks remain
+def test_a_drill_is_judged_by_the_traffic_that_servers_report(rps, outcome, words, percent):
+    item = {key: value for key, value in drill().items() if key != "max_remaining"}
+    with standalone(intent(item).replace("interval: 5s, timeout: 4s, fall: 1", "interval: 1s, timeout: 1s, fall: 5")) as node:
+        run = soaking(node, duration_s=6)
+        node.webs["eu-west"].report = {"load": 0.2, "rps": rps}
+        done = end(node, run, outcome, words)
+    assert [(m["target"], m["actual"]) for m in done["measures"] if m["unit"] == "%"] == [(20, percent)]
+
+
 def test_an_address_that_is_no_endpoint_is_not_asked():
     with standalone(intent(THROUGH)) as node, webs(address(19)) as (stranger,), resolver(node, f'local-data: "www.example.com. 1 A {address(19)}"'):
         done = end(node, begin(node), "INCONCLUSIVE", f"leads to {address(19)}, which is none of its endpoints")

@@ -10,6 +10,7 @@
 #include <string.h>
 
 #define DURATION_MS    600000u
+#define MAX_REMAINING 0.2
 #define TARGET_MS      2000u
 #define LOSS_TARGET_MS 60000u /* detection and a usual TTL */
 
@@ -48,6 +49,7 @@ void gtm_drill_read(const struct gtm_intent *intent, const struct gtm_json *item
     for (int level = 0; level < GTM_DRILL_LEVELS; level++)
         if (strcmp(gtm_json_str(item, "level", ""), gtm_drill_level_words[level]) == 0)
             ret->level = (enum gtm_drill_level)level;
+    ret->max_remaining = ratio_of(item, "max_remaining", MAX_REMAINING);
     ret->target_ms =
         duration_of(item, "target", ret->level == GTM_DRILL_FAULT ? LOSS_TARGET_MS : TARGET_MS);
 }

@@ -56,6 +56,7 @@ static const struct gtm_field drill_fields[] = {
     DURATION("duration", 0, 1000, 7 * DAY, "10m", "how long it lasts before the way back"),
     DURATION("target", 0, 250, DAY, NULL,
              "the longest time without an answer that passes; default: 2s, at level fault 1m"),
+    RATIO("max_remaining", 0, 1, "the share of its traffic that the region may still report at the end; default: 20%"),
     ENUM("when_overdue", 0, overdue_words, "alert",
          "approve: failovers of mode auto also wait for an approval until it passes"),
     FORM("resolver", 0, gtm_form_resolver,

@@ -207,9 +207,32 @@ static void a_tail_has_a_share_and_an_end(void **state)
     assert_true(policy_tail_share(&tail) < 0);
 }
 
+/* In percent, after five minutes at `early` and five at `late`, with one last sample. */
+static long remaining(double before, double early, double late, double last)
+{
+    struct policy_tail tail = {0};
+    policy_tail_before(&tail, before);
+    for (int s = 0; s < 600; s++)
+        policy_tail_fresh(&tail, s < 300 ? early : late, 10);
+    policy_tail_fresh(&tail, last, 10);
+    return lround(policy_tail_remaining(&tail) * 100);
+}
+
+static void what_remains_is_judged_by_the_end(void **state)
+{
+    assert_int_equal(remaining(410, 410, 900, 900), 100);
+    assert_int_equal(remaining(410, 0, 210, 210), 50);
+    assert_int_equal(remaining(410, 410, 0, 0), 0); /* slow clients */
+    assert_int_equal(remaining(410, 0, 0, 410), 2); /* a burst */
+    assert_int_equal(remaining(410, 410, 410, 0), 98); /* a gap */
+    assert_int_equal(remaining(20, 10, 10, 10), 0); /* health checks */
+    assert_int_equal(remaining(12, 12, 12, 12), -100); /* no users to begin with */
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(what_remains_is_judged_by_the_end),
         cmocka_unit_test(an_outage_is_never_shorter_and_at_most_two_intervals_longer),
         cmocka_unit_test(a_hang_is_right_to_a_quarter_of_a_second),
         cmocka_unit_test(a_hung_server_is_seen_although_nothing_failed),
