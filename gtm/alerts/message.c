@@ -6,6 +6,7 @@
 
 #include "gtm/base/mem.h"
 
+#include <ctype.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -13,8 +14,11 @@
 #define PAGERDUTY_SUMMARY   1024 /* characters; we count bytes, which are never fewer */
 #define PAGERDUTY_GAP_MS    500  /* about 120 calls a minute */
 #define SLACK_TEXT_BYTES    3000 /* of a block */
+#define SLACK_FIELD_BYTES 2000
 #define SLACK_GAP_MS        1000
 #define ALERTMANAGER_ALERTS "/api/v2/alerts"
+#define INSTALLED_DOCS "file:///usr/share/doc/gtmd/docs"
+#define HELP_BYTES (2048 + 32 + ALERT_NAME_BYTES)
 
 static bool is(const struct gtm_receiver *to, enum gtm_alert_format format)
 {
@@ -61,6 +65,17 @@ const char *alert_level_word(int level)
                                          : "firing";
 }
 
+/* The address of the problem's section in the manual. Returns out. */
+static const char *help_url(const struct gtm_receiver *to, const struct alert *a, char out[HELP_BYTES])
+{
+    const char *docs = to->docs ? to->docs : INSTALLED_DOCS;
+    char anchor[ALERT_NAME_BYTES] = "";
+    for (size_t i = 0; isalnum((unsigned char)a->name[i]); i++)
+        anchor[i] = (char)tolower((unsigned char)a->name[i]);
+    snprintf(out, HELP_BYTES, "%s%sproblems.md#%s", docs, docs[strlen(docs) - 1] == '/' ? "" : "/", anchor);
+    return out;
+}
+
 /* --- our own --- */
 
 static const char *or_null(const char *text)
@@ -99,6 +114,7 @@ static int repeats(int level)
 static struct gtm_json *own(const struct alert_message *m)
 {
     struct gtm_json *root = gtm_json_object();
+    char help[HELP_BYTES];
     gtm_json_add_i64(root, "version", 1);
     gtm_json_add_str(root, "source", m->to->source);
     gtm_json_add_str(root, "node", m->node);
@@ -107,6 +123,7 @@ static struct gtm_json *own(const struct alert_message *m)
     for (size_t i = 0; i < m->count; i++) {
         struct gtm_json *one = gtm_json_append_object(list);
         alert_add_facts(one, m->alerts[i], alert_level_word(m->levels[i]));
+        gtm_json_add_str(one, "help", help_url(m->to, m->alerts[i], help));
         gtm_json_add_i64(one, "repeat", repeats(m->levels[i]));
     }
     return root;
@@ -123,7 +140,7 @@ static struct gtm_json *pagerduty(const struct alert_message *m)
 {
     const struct alert *a = m->alerts[0];
     int level = m->levels[0];
-    char dedup[GTM_NAME_MAX + ALERT_NAME_BYTES + 32], summary[PAGERDUTY_SUMMARY];
+    char dedup[GTM_NAME_MAX + ALERT_NAME_BYTES + 32], summary[PAGERDUTY_SUMMARY], help[HELP_BYTES];
     struct gtm_json *root = gtm_json_object();
     if (m->key)
         gtm_json_add_str(root, "routing_key", m->key);
@@ -146,19 +163,26 @@ static struct gtm_json *pagerduty(const struct alert_message *m)
     gtm_json_add_time(payload, "timestamp", a->since_ms);
     gtm_json_add_str(payload, "component", a->subject);
     gtm_json_add_str(payload, "class", a->name);
-    alert_add_facts(gtm_json_add_object(payload, "custom_details"), a, "firing");
+    struct gtm_json *details = gtm_json_add_object(payload, "custom_details");
+    alert_add_facts(details, a, "firing");
+    gtm_json_add_str(details, "help", help_url(m->to, a, help));
+    if (m->to->docs) { /* a web page cannot open a file: link */
+        struct gtm_json *link = gtm_json_append_object(gtm_json_add_array(root, "links"));
+        gtm_json_add_str(link, "href", help);
+        gtm_json_add_str(link, "text", "What to do");
+    }
     return root;
 }
 
 /* --- Slack --- */
 
 /* Slack reads <…> as a link or a mention, and undoes just these three entities. */
-static void add_slack_text(struct gtm_json *object, const char *text)
+static void add_slack_text(struct gtm_json *object, const char *text, size_t max_bytes)
 {
     struct gtm_buf out = {0};
     for (const char *c = text ? text : ""; *c; c++) {
         bool starts = ((unsigned char)*c & 0xc0) != 0x80;
-        if (starts && out.len + 8 > SLACK_TEXT_BYTES)
+        if (starts && out.len + 8 > max_bytes)
             break;
         if (*c == '&' || *c == '<' || *c == '>')
             gtm_buf_adds(&out, *c == '&' ? "&amp;" : *c == '<' ? "&lt;" : "&gt;");
@@ -191,6 +215,15 @@ static void add_story(struct gtm_buf *out, const struct alert *a, int level)
                      a->detail, a->hint[0] ? a->hint : "gtmctl problems", a->id);
 }
 
+/* Slack makes links only in mrkdwn, so the address gets a field that holds no text of the alert. */
+static void add_slack_help(struct gtm_json *block, const struct gtm_receiver *to, const struct alert *a)
+{
+    char help[HELP_BYTES];
+    struct gtm_json *field = gtm_json_append_object(gtm_json_add_array(block, "fields"));
+    gtm_json_add_str(field, "type", to->docs ? "mrkdwn" : "plain_text");
+    add_slack_text(field, help_url(to, a, help), SLACK_FIELD_BYTES);
+}
+
 static struct gtm_json *slack(const struct alert_message *m)
 {
     struct gtm_json *root = gtm_json_object();
@@ -198,7 +231,7 @@ static struct gtm_json *slack(const struct alert_message *m)
     add_headline(&text, m, 0);
     if (m->count > 1)
         gtm_buf_addf(&text, " (and %zu more)", m->count - 1);
-    add_slack_text(root, text.data); /* what a telephone shows */
+    add_slack_text(root, text.data, SLACK_TEXT_BYTES); /* what a telephone shows */
     gtm_json_add_bool(root, "mrkdwn", false);
     gtm_json_add_bool(root, "unfurl_links", false);
     struct gtm_json *blocks = gtm_json_add_array(root, "blocks");
@@ -211,7 +244,9 @@ static struct gtm_json *slack(const struct alert_message *m)
         struct gtm_json *plain = gtm_json_add_object(block, "text");
         gtm_json_add_str(plain, "type", "plain_text");
         gtm_json_add_bool(plain, "emoji", false);
-        add_slack_text(plain, text.data);
+        add_slack_text(plain, text.data, SLACK_TEXT_BYTES);
+        if (m->levels[i] < ALERT_ACKNOWLEDGED)
+            add_slack_help(block, m->to, m->alerts[i]);
     }
     gtm_buf_fini(&text);
     return root;
@@ -223,6 +258,7 @@ static struct gtm_json *slack(const struct alert_message *m)
 static struct gtm_json *alertmanager(const struct alert_message *m)
 {
     struct gtm_json *root = gtm_json_array();
+    char help[HELP_BYTES];
     for (size_t i = 0; i < m->count; i++) {
         const struct alert *a = m->alerts[i];
         struct gtm_json *one = gtm_json_append_object(root);
@@ -235,6 +271,7 @@ static struct gtm_json *alertmanager(const struct alert_message *m)
         gtm_json_add_str(words, "summary", a->title);
         gtm_json_add_str(words, "description", a->detail);
         gtm_json_add_str(words, "hint", a->hint);
+        gtm_json_add_str(words, "runbook_url", help_url(m->to, a, help));
         gtm_json_add_str(words, "nodes", a->nodes);
         gtm_json_add_str(words, "id", a->id);
         int64_t ends_ms = a->ended_ms ? a->ended_ms : m->now_ms + INT64_C(4) * ALERT_REFRESH_MS;

@@ -8,6 +8,7 @@
 #include "gtm/base/timetext.h"
 #include "gtm/model/intent.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -38,6 +39,21 @@ static const struct {
     {"PoolDegraded", "pool/", GTM_API_AILING_ENDPOINTS},
     {"VantageMissing", "health", GTM_API_AILING_VANTAGES},
     {"VantageUnfit", "", GTM_API_AILING_NODE},
+};
+
+#define NO_PRIMARY {"ApprovalWaits", "PrimaryLost", "PrimaryRecovering", "PrimaryCannotCommit", "OperationParked"}
+
+/* The cause is about the same object, or about the group of this member. */
+static const struct {
+    const char *name, *causes[5];
+    bool if_misses_primary;
+} by_subject[] = {
+    {"AgentSilent", NO_PRIMARY, true},
+    {"GroupUnprotected", {"WritesWait"}, false},
+    {"KvCopyLags", {"KvNoMajority"}, false},
+    {"KvMemberAway", {"KvNoMajority"}, false},
+    {"MemberTrouble", NO_PRIMARY, true},
+    {"ZoneRefreshFailed", {"ZoneExpired"}, false},
 };
 
 struct causes {
@@ -146,6 +162,39 @@ static const struct gtm_json *cause_by_crash(const struct causes *c, const struc
     return NULL;
 }
 
+static const struct gtm_json *cause_by_subject(const struct causes *c, const struct gtm_json *problem)
+{
+    const char *member = behind(problem, "group/");
+    size_t row = 0;
+    while (row < COUNT(by_subject) && !is(problem, "name", by_subject[row].name))
+        row++;
+    if (row == COUNT(by_subject) || (by_subject[row].if_misses_primary && !(member && c->where->misses_primary(c->where->ctx, member))))
+        return NULL;
+    for (const struct gtm_json *one = gtm_json_first(c->problems); one && is(one, "severity", "critical"); one = gtm_json_next(one)) {
+        const char *rest = behind(problem, gtm_json_str(one, "subject", ""));
+        if (!rest || (rest[0] && rest[0] != '/'))
+            continue;
+        for (size_t i = 0; i < COUNT(by_subject[row].causes) && by_subject[row].causes[i]; i++)
+            if (is(one, "name", by_subject[row].causes[i]) && is_on_nodes_of(problem, one))
+                return one;
+    }
+    return NULL;
+}
+
+/* Two kinds stop writes only at times, and then their title says so. */
+static const char *title_of(const struct causes *c, const struct gtm_json *problem, char out[GTM_API_TITLE_BYTES])
+{
+    const char *group = behind(problem, "group/"), *why = NULL;
+    if (group && is(problem, "name", "OperationParked") && c->where->parked_without_writer(c->where->ctx, group))
+        why = "the change of its primary is blocked and needs your decision";
+    else if (group && is(problem, "name", "KvQuota") && is(problem, "severity", "critical"))
+        why = "its etcd is full";
+    else
+        return gtm_api_problem_title(gtm_json_str(problem, "name", ""), gtm_json_str(problem, "subject", ""), out);
+    snprintf(out, GTM_API_TITLE_BYTES, "Database %.160s takes no writes: %s", group, why);
+    return out;
+}
+
 void gtm_api_problems_explain(struct gtm_json *problems, const struct gtm_api_whereabouts *where)
 {
     struct causes c = {.problems = problems, .where = where};
@@ -162,9 +211,8 @@ void gtm_api_problems_explain(struct gtm_json *problems, const struct gtm_api_wh
         cause = cause ? cause : cause_by_time(&c, one);
         cause = cause ? cause : cause_by_name(&c, one);
         cause = cause ? cause : cause_by_crash(&c, one);
-        gtm_json_add_str(one, "title",
-                         gtm_api_problem_title(gtm_json_str(one, "name", ""),
-                                               gtm_json_str(one, "subject", ""), title));
+        cause = cause ? cause : cause_by_subject(&c, one);
+        gtm_json_add_str(one, "title", title_of(&c, one, title));
         if (!cause) {
             gtm_json_add_null(one, "because_of");
             continue;

@@ -12,7 +12,7 @@
 
 #define GTM_API_TITLE_BYTES 256
 
-/* A few plain words: "eu-west is out". The name itself where a later version has told it. Returns
+/* The effect first: "Database orders takes no writes: its primary is lost". The name itself where a later version has told it. Returns
  * out. */
 const char *gtm_api_problem_title(const char *name, const char *subject,
                                   char out[GTM_API_TITLE_BYTES]);
@@ -31,6 +31,10 @@ struct gtm_api_whereabouts {
                     void (*in)(void *arg, const char *region), void *arg);
     const void *ctx;
     size_t etcd_members_away;
+    /* Is GROUP/MEMBER the primary, or a standby whose trouble is that it gets no stream from it? */
+    bool (*misses_primary)(const void *ctx, const char *member);
+    /* Has the group no writer while its operation is blocked? */
+    bool (*parked_without_writer)(const void *ctx, const char *group);
 };
 
 /* Adds "title" and "because_of" to each problem of the array. A cause is in the array, is critical,

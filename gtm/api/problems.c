@@ -63,13 +63,37 @@ static void find_node(void *arg, const struct gtm_node_entry *node)
         s->in(s->arg, node->region);
 }
 
-static void find_members(const struct search *s, bool standbys)
+/* path: GROUP or GROUP/MEMBER. */
+static bool find_group(const struct gtm_api_parts *d, const char *path, struct repl_group *ret)
 {
     char name[REPL_NAME_BYTES];
+    snprintf(name, sizeof(name), "%.*s", (int)strcspn(path, "/"), path);
+    return d->groups && repl_table_get(gtm_groups_table(d->groups), name, ret, NULL) == GTM_OK;
+}
+
+static bool misses_primary(const void *ctx, const char *member)
+{
+    struct repl_group group;
+    const char *slash = strchr(member, '/');
+    if (!slash || !find_group(ctx, member, &group))
+        return false;
+    int m = repl_member_find(group.view.spec, slash + 1), primary = group.view.own->member;
+    const struct repl_report *report = m < 0 ? NULL : repl_fresh(&group.view, m);
+    /* Agents report their trouble only as text; all built-in drivers use these words. */
+    return m == primary || (report && report->db.upstream == primary && strstr(report->trouble, "no stream from"));
+}
+
+static bool parked_without_writer(const void *ctx, const char *name)
+{
+    struct repl_group group;
+    return find_group(ctx, name, &group) && group.view.own->parked;
+}
+
+static void find_members(const struct search *s, bool standbys)
+{
     size_t len = strcspn(s->name, "/");
     struct repl_group group;
-    snprintf(name, sizeof(name), "%.*s", (int)len, s->name);
-    if (!s->d->groups || repl_table_get(gtm_groups_table(s->d->groups), name, &group, NULL))
+    if (!find_group(s->d, s->name, &group))
         return;
     const struct repl_view *view = &group.view;
     const struct repl_report *primary = repl_fresh(view, view->own->member);
@@ -99,7 +123,7 @@ static void regions_of(const void *ctx, enum gtm_api_ailing what, const char *na
 
 void gtm_api_problems_place(const struct gtm_api_parts *d, struct gtm_json *problems)
 {
-    struct gtm_api_whereabouts where = {.regions = regions_of, .ctx = d};
+    struct gtm_api_whereabouts where = {.regions = regions_of, .ctx = d, .misses_primary = misses_primary, .parked_without_writer = parked_without_writer};
     if (d->cluster)
         gtm_cluster_etcd_members(d->cluster, &where.etcd_members_away);
     gtm_api_problems_explain(problems, &where);

@@ -37,6 +37,7 @@ struct gtm_receiver {
     char **command; /* none: it is told over HTTP */
     size_t command_count;
     char *source;
+    char *docs; /* where the manual is served; NULL = the installed files */
     uint64_t after_ms;
 };
 

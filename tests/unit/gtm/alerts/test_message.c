@@ -119,9 +119,33 @@ static void long_texts_fit(void **state)
     }
 }
 
+static void every_format_links_to_the_help(void **state)
+{
+    static const char *const cases[][3] = {
+        {"json", "/alerts/0/help", "/alerts/0/help"},
+        {"pagerduty", "/payload/custom_details/help", "/links/0/href"},
+        {"slack", "/blocks/0/fields/0/text", "/blocks/0/fields/0/text"},
+        {"alertmanager", "/0/annotations/runbook_url", "/0/annotations/runbook_url"}};
+    const struct alert *which = &(struct alert){.name = "PoolDown", .since_ms = 1};
+    char text[200], first[640];
+    for (size_t i = 0; i < 8; i++) {
+        bool served = i % 2;
+        snprintf(text, sizeof(text), "{webhook: {file: x}, format: %s%s}", cases[i / 2][0], served ? ", docs: 'https://example.com/gtm/'" : "");
+        struct gtm_intent *intent = parse(NULL, text, first);
+        char *body = alert_message_body(&(struct alert_message){intent->alerts[0].to, "key", "n", 2, &which, &(int){ALERT_FIRING}, 1});
+        struct gtm_json *root = gtm_json_parse(body, strlen(body), NULL);
+        assert_string_equal(gtm_json_as_str(gtm_json_pointer(root, cases[i / 2][1 + served])),
+                            served ? "https://example.com/gtm/problems.md#pooldown" : "file:///usr/share/doc/gtmd/docs/problems.md#pooldown");
+        gtm_json_free(root);
+        gtm_free(body);
+        gtm_intent_unref(intent);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(every_format_links_to_the_help),
         cmocka_unit_test(receivers_as_written),
         cmocka_unit_test(a_receiver_is_the_same_on_every_node),
         cmocka_unit_test(addresses),

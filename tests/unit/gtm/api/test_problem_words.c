@@ -23,6 +23,11 @@ static void regions(const void *ctx, enum gtm_api_ailing what, const char *name,
         in(arg, at[1] == '?' ? NULL : (char[]){at[1], at[2], 0});
 }
 
+static bool is_marked(const void *ctx, const char *name)
+{
+    return strchr(name, '!') != NULL;
+}
+
 static void add(struct gtm_problem_list *list, enum gtm_problem_severity severity, const char *name,
                 const char *subject, int64_t since_ms)
 {
@@ -32,7 +37,7 @@ static void add(struct gtm_problem_list *list, enum gtm_problem_severity severit
 static struct gtm_json *explained(struct gtm_problem_list *list, size_t members_away)
 {
     struct gtm_json *all = gtm_problems_end(list, NULL);
-    gtm_api_problems_explain(all, &(struct gtm_api_whereabouts){regions, NULL, members_away});
+    gtm_api_problems_explain(all, &(struct gtm_api_whereabouts){regions, NULL, members_away, is_marked, is_marked});
     return all;
 }
 
@@ -94,6 +99,34 @@ static void questions_and_unserved_users_never_hide(void **state)
     }
 }
 
+static void an_outage_folds_only_its_own_consequences(void **state)
+{
+    static const struct {
+        const char *cause, *of, *name, *subject;
+        bool folded;
+    } cases[] = {
+        {"ApprovalWaits", "group/g", "MemberTrouble", "group/g/m!", true},
+        {"PrimaryLost", "group/g", "AgentSilent", "group/g/m!", true},
+        {"PrimaryRecovering", "group/g", "MemberTrouble", "group/g/m!", true},
+        {"PrimaryLost", "group/g", "MemberTrouble", "group/g/other", false},
+        {"PrimaryLost", "group/g", "MemberTrouble", "group/g2/m!", false},
+        {"OperationParked", "group/g!", "WritesLost", "group/g!", false},
+        {"WritesWait", "group/g", "GroupUnprotected", "group/g", true},
+        {"KvNoMajority", "group/g", "KvMemberAway", "group/g/m", true},
+        {"KvQuota", "group/g", "KvMemberAway", "group/g/m", false},
+    };
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        struct gtm_problem_list list;
+        gtm_problems_begin(&list, LOST_MS);
+        add(&list, GTM_PROBLEM_CRITICAL, cases[i].cause, cases[i].of, 0);
+        add(&list, GTM_PROBLEM_WARNING, cases[i].name, cases[i].subject, 0);
+        struct gtm_json *all = explained(&list, 0);
+        assert_non_null(strstr(gtm_json_str(gtm_json_first(all), "title", ""), " takes no writes: "));
+        assert_string_equal(gtm_json_str(gtm_json_pointer(all, "/1/because_of"), "name", ""), cases[i].folded ? cases[i].cause : "");
+        gtm_json_free(all);
+    }
+}
+
 static void the_worst_keep_their_causes(void **state)
 {
     struct gtm_problem_list list;
@@ -129,6 +162,7 @@ static void titles_take_the_subject_as_text(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(an_outage_folds_only_its_own_consequences),
         cmocka_unit_test(lost_regions_explain_only_what_lies_in_them),
         cmocka_unit_test(a_member_of_etcd_goes_with_a_region_by_time),
         cmocka_unit_test(the_store_explains_silence),
