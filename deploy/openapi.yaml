@@ -1665,7 +1665,7 @@ components:
         operation: {type: [string, "null"]}
         gates: {type: array, items: {$ref: "#/components/schemas/Gate"}, description: "its own, and the safety rules on its users"}
         blocked_by: {type: array, items: {type: string}}
-        users: {type: object, properties: {order: {enum: [drain, auto, null]}, over_seconds: {type: number}, serving_before: {type: integer}, serving_after: {type: integer}}}
+        users: {type: object, properties: {order: {enum: [drain, auto, null]}, over_seconds: {type: number}, effects: {type: array, description: as in AdminChange}, effects_more: {type: integer}, serving_before: {type: integer}, serving_after: {type: integer}}}
         groups: {type: array, items: {$ref: "#/components/schemas/RegionGroup"}}
         plan: {type: string, description: "lossless, or a hash of what its groups risk"}
     LostWrites:
@@ -2871,6 +2871,9 @@ components:
         after: {$ref: "#/components/schemas/Admin"}
         serving_before: {type: integer, description: "endpoints that get users: of the pool, or of all pools"}
         serving_after: {type: integer, description: when a gradual drain is over}
+        effects: {type: array, description: "{endpoint, before, after}: the endpoints whose share of their weight (0 to 1) changes; at most 1,000"}
+        effects_more: {type: integer, description: further endpoints that change}
+        ends_drill: {type: [string, "null"], description: the running drill that this aborts}
         empties_policy: {type: [string, "null"], description: "a policy that names ask for and that has nothing left which serves"}
         empties_region: {type: [string, "null"], description: "a region where a policy that goes by regions has nothing left"}
         rules: {type: array, items: {$ref: "#/components/schemas/Verdict"}}

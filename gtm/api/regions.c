@@ -229,6 +229,7 @@ static bool plan_users(struct call *c)
     gtm_json_add_num(users, "over_seconds", (double)order.put.over_ms / 1000);
     gtm_json_add_i64(users, "serving_before", (int64_t)plan.serving_before);
     gtm_json_add_i64(users, "serving_after", (int64_t)plan.serving_after);
+    gtm_api_order_effects(users, &plan);
     gtm_order_plan_fini(&plan);
     return true;
 }

@@ -43,6 +43,7 @@ static void add_users(struct gtm_buf *out, const struct gtm_json *users)
                                          : "the region is drained at once",
              over_s > 0 ? ctl_took(over_s, took) : "", gtm_json_i64(users, "serving_before", 0),
              gtm_json_i64(users, "serving_after", 0));
+    ctl_order_effects(out, users);
 }
 
 /* all: also the gates that are open. Returns how many groups cannot move. */

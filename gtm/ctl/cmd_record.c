@@ -121,6 +121,8 @@ static int tell(const struct gtm_json *item)
         add_side(&out, '-', gtm_json_get(one, "before"));
         add_side(&out, '+', gtm_json_get(one, "after"));
     }
+    if (changed > (int64_t)gtm_json_count(list))
+        ctl_line(&out, 4, "… and %" PRId64 " more", changed - (int64_t)gtm_json_count(list));
     if (changed == 0)
         ctl_line(&out, 2, "%s: it is so already; nothing was changed", zone);
     else

@@ -100,6 +100,24 @@ static void describe(struct gtm_buf *out, const struct ctl_order *o, const struc
         ctl_addf(out, ", in steps over %" PRId64 " s", over_s);
 }
 
+void ctl_order_effects(struct gtm_buf *out, const struct gtm_json *item)
+{
+    const struct gtm_json *before = gtm_json_get(item, "before");
+    const char *owner = gtm_json_str(before, "owner", NULL);
+    const char *drill = gtm_json_str(item, "ends_drill", NULL);
+    int64_t more = gtm_json_i64(item, "effects_more", 0);
+
+    for (const struct gtm_json *e = gtm_json_first(gtm_json_get(item, "effects")); e != NULL; e = gtm_json_next(e))
+        ctl_line(out, 4, "  %s: %g %% → %g %% of its weight", gtm_json_str(e, "endpoint", "?"),
+                 gtm_json_num(e, "before", 0) * 100, gtm_json_num(e, "after", 0) * 100);
+    if (more > 0)
+        ctl_line(out, 4, "  and %" PRId64 " more endpoints", more);
+    if (owner != NULL)
+        ctl_line(out, 4, "  This replaces the override of %s (%s).", owner, gtm_json_str(before, "reason", "no reason given"));
+    if (drill != NULL)
+        ctl_line(out, 4, "  This aborts %s, and its users return.", drill);
+}
+
 static const struct ctl_column rule_columns[] = {
     {"RULE", "name", CTL_COL_TEXT, false, false},
     {"STATE", "state", CTL_COL_WORD, false, false},
@@ -129,6 +147,8 @@ static int show(const struct ctl *ctl, const struct ctl_order *o, const struct g
     } else {
         describe(&out, o, item);
         gtm_buf_adds(&out, ctl->dry_run ? " (dry run: nothing was changed)\n" : "\n");
+        if (ctl->dry_run)
+            ctl_order_effects(&out, item);
         if (ctl->dry_run && gtm_json_first(gtm_json_get(item, "rules")) != NULL)
             ctl_rulings_table(ctl, &out, gtm_json_get(item, "rules"));
         if (spread != NULL)
@@ -182,7 +202,9 @@ static bool tell_danger(const struct ctl_order *o, const struct gtm_json *dry,
     if (!empties_pool && !empties_region && o->endpoint != NULL)
         return false;
     describe(&out, o, item);
-    fprintf(stderr, "%s\n", out.data != NULL ? out.data : "");
+    gtm_buf_addc(&out, '\n');
+    ctl_order_effects(&out, item);
+    fputs(out.data != NULL ? out.data : "", stderr);
     gtm_buf_fini(&out);
     ctl_tell_rules(gtm_json_get(item, "rules"));
     if (empties_pool && (policy != NULL || o->pool != NULL))

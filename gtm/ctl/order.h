@@ -53,4 +53,7 @@ int ctl_show_orders(struct ctl *ctl, char *path, const struct ctl_column *column
 void ctl_emergency_table(const struct ctl *ctl, struct gtm_buf *out, const struct gtm_json *report);
 int ctl_emergency_outcome(const struct ctl *ctl, const struct gtm_json *report);
 
+/* Appends what a dry run says will change: each endpoint, a replaced override, a running drill. */
+void ctl_order_effects(struct gtm_buf *out, const struct gtm_json *item);
+
 #endif

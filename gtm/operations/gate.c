@@ -55,13 +55,15 @@ static int put_order(struct gtm_facts *facts, const struct gtm_order_change *cha
                      const struct gtm_clock *clock)
 {
     struct sharing sharing = {facts, clock};
+    const struct gtm_order *had = gtm_orders_get(&facts->orders, change->key);
+    bool gradual = had && had->over_ms > 0; /* its shares go with it */
     int rc = 0;
     if (change->clear)
         gtm_orders_remove(&facts->orders, change->key);
     else
         rc = gtm_orders_put(&facts->orders, change->key, &change->put);
     gtm_facts_apply_order(facts, change->key, NULL);
-    if (strncmp(change->key, "shift/", 6) == 0)
+    if (gradual || strncmp(change->key, "shift/", 6) == 0)
         gtm_facts_each(facts, change->key, put_share, &sharing);
     return rc;
 }
@@ -276,6 +278,36 @@ static int make_worlds(const struct gtm_operations *ops, const struct gtm_order_
     return rc;
 }
 
+struct effects {
+    const struct gtm_facts *now, *after;
+    struct gtm_order_plan *plan;
+};
+
+static unsigned share_of(const struct gtm_facts *facts, size_t pool, size_t endpoint)
+{
+    if (!gtm_facts_endpoint_serves(facts, pool, endpoint))
+        return 0;
+    return gtm_states_effective(facts->states, pool, endpoint, GTM_FAMILY_ANY).admin == GTM_ADMIN_UP
+               ? GTM_SHARE_FULL : gtm_states_share(facts->states, pool, endpoint, GTM_FAMILY_ANY);
+}
+
+static void add_effect(void *ctx, size_t pool, size_t endpoint)
+{
+    const struct effects *e = ctx;
+    const struct gtm_pool *p = &e->now->intent->pools[pool];
+    unsigned before = share_of(e->now, pool, endpoint), after = share_of(e->after, pool, endpoint);
+    char name[2 * GTM_NAME_MAX + 2];
+    if (before == after || e->plan->effects_count++ >= GTM_ORDER_EFFECTS_MAX)
+        return;
+    if (!e->plan->effects)
+        e->plan->effects = gtm_json_array();
+    struct gtm_json *one = gtm_json_append_object(e->plan->effects);
+    snprintf(name, sizeof(name), "%s/%s", p->name, p->endpoints[endpoint].name);
+    gtm_json_add_str(one, "endpoint", name);
+    gtm_json_add_num(one, "before", before / (double)GTM_SHARE_FULL);
+    gtm_json_add_num(one, "after", after / (double)GTM_SHARE_FULL);
+}
+
 int gtm_operations_plan(struct gtm_operations *ops, const struct gtm_order_change *change,
                         struct gtm_order_plan *ret_plan, struct gtm_error *err)
 {
@@ -299,6 +331,7 @@ int gtm_operations_plan(struct gtm_operations *ops, const struct gtm_order_chang
         /* As users have it now; `before` is what is left when all drains are over. */
         ret_plan->serving_before = count_serving(facts, pool);
         ret_plan->serving_after = count_serving(after, pool);
+        gtm_facts_each(facts, change->key, add_effect, &(struct effects){facts, after, ret_plan});
         rc = apply_overridden(ret_plan, change->clear ? "" : change->put.rules, err);
     }
     gtm_facts_free(before);
@@ -310,6 +343,8 @@ int gtm_operations_plan(struct gtm_operations *ops, const struct gtm_order_chang
 
 void gtm_order_plan_fini(struct gtm_order_plan *plan)
 {
+    gtm_json_free(plan->effects);
+    plan->effects = NULL;
     gtm_free(plan->rulings);
     plan->rulings = NULL;
     plan->rulings_count = 0;

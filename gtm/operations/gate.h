@@ -29,6 +29,8 @@ struct gtm_order_change {
 };
 
 /* What it would do, and what the rules say of that. */
+#define GTM_ORDER_EFFECTS_MAX 1000
+
 struct gtm_order_plan {
     bool had_before;
     struct gtm_order before;       /* the order that it replaces */
@@ -36,6 +38,10 @@ struct gtm_order_plan {
     size_t rulings_count;
     size_t serving_before, serving_after; /* endpoints of the pool, else of all pools */
     struct policy_taken taken;            /* the first answer that it empties */
+    /* The endpoints whose share of their weight changes, from 0 to 1; further ones are counted:
+     * [{"endpoint": "POOL/ENDPOINT", "before": 1, "after": 0}]. NULL: none. */
+    struct gtm_json *effects;
+    size_t effects_count;
     int64_t head; /* of the world that was looked at: see gtm_operations_commit */
 };
 

@@ -18,37 +18,37 @@
 
 /* --- values --- */
 
-static void add_value(struct gtm_buf *out, const struct gtm_yaml_node *node)
+static void add_value(struct gtm_buf *out, const struct gtm_yaml_node *node, size_t max_bytes)
 {
-    if (out->len > GTM_DIFF_VALUE_MAX)
+    if (out->len > max_bytes)
         return;
     if (node->kind == GTM_YAML_SCALAR) {
-        gtm_buf_add(out, node->text, node->len < 1024 ? node->len : 1024);
+        gtm_buf_add(out, node->text, node->len <= max_bytes ? node->len : max_bytes + 1);
         return;
     }
     bool map = node->kind == GTM_YAML_MAP;
     gtm_buf_addc(out, map ? '{' : '[');
-    for (const struct gtm_yaml_node *n = node->first; n && out->len <= GTM_DIFF_VALUE_MAX;
+    for (const struct gtm_yaml_node *n = node->first; n && out->len <= max_bytes;
          n = n->next) {
         gtm_buf_adds(out, n == node->first ? "" : ", ");
         if (map)
             gtm_buf_addf(out, "%.100s: ", n->key);
-        add_value(out, n);
+        add_value(out, n, max_bytes);
     }
     gtm_buf_addc(out, map ? '}' : ']');
 }
 
 /* "…" stands for what is left out; a character is not cut in two. */
-static void add_text(struct gtm_json *field, const char *key, const struct gtm_yaml_node *node)
+static void add_text(struct gtm_json *field, const char *key, const struct gtm_yaml_node *node, size_t max_bytes)
 {
     struct gtm_buf text = {0};
     if (!node) {
         gtm_json_add_null(field, key);
         return;
     }
-    add_value(&text, node);
-    if (text.len > GTM_DIFF_VALUE_MAX && !text.failed) {
-        size_t at = GTM_DIFF_VALUE_MAX;
+    add_value(&text, node, max_bytes);
+    if (text.len > max_bytes && !text.failed) {
+        size_t at = max_bytes;
         while (at > 0 && ((unsigned char)text.data[at] & 0xc0) == 0x80)
             at--;
         text.data[at] = 0;
@@ -63,19 +63,19 @@ static void add_text(struct gtm_json *field, const char *key, const struct gtm_y
 
 struct fields {
     struct gtm_json *list;
-    size_t count;
+    size_t count, most, value_bytes;
     const char *skip; /* a member of the top that is not compared, or NULL */
 };
 
 static void add_field(struct fields *f, const char *path, const struct gtm_yaml_node *before,
                       const struct gtm_yaml_node *after)
 {
-    if (f->count++ >= GTM_DIFF_FIELDS_MAX)
+    if (f->count++ >= f->most)
         return;
     struct gtm_json *field = gtm_json_append_object(f->list);
     gtm_json_add_str(field, "path", path);
-    add_text(field, "before", before);
-    add_text(field, "after", after);
+    add_text(field, "before", before, f->value_bytes);
+    add_text(field, "after", after, f->value_bytes);
 }
 
 static const struct gtm_yaml_node *element(const struct gtm_yaml_node *list, const char *name)
@@ -107,6 +107,62 @@ static const struct gtm_yaml_node *same(const struct gtm_yaml_node *other,
     return n->key ? gtm_yaml_get(other, n->key) : element(other, gtm__node_name(n));
 }
 
+static bool is_long(const struct gtm_yaml_node *node)
+{
+    struct gtm_buf text = {0};
+    add_value(&text, node, GTM_DIFF_VALUE_MAX);
+    bool cut = text.len > GTM_DIFF_VALUE_MAX;
+    gtm_buf_fini(&text);
+    return cut;
+}
+
+/* Of two lists by name: do the elements that both have stand in another order? */
+static bool is_reordered(const struct gtm_yaml_node *before, const struct gtm_yaml_node *after)
+{
+    const struct gtm_yaml_node *at = after->first;
+    for (const struct gtm_yaml_node *n = before->first; n; n = n->next) {
+        const struct gtm_yaml_node *twin = same(after, n);
+        while (twin && at && at != twin)
+            at = at->next;
+        if (twin && !at)
+            return true;
+    }
+    return false;
+}
+
+/* A long list would be cut, perhaps before the change. So its elements are compared by position,
+ * counted from 1. Where two differ, the longer list is taken to have an extra one. */
+static void compare_positions(struct fields *f, const char *path, const struct gtm_yaml_node *before, const struct gtm_yaml_node *after)
+{
+    char below[PATH_BYTES];
+    const struct gtm_yaml_node *a = before->first, *b = after->first;
+    for (size_t i = 0, k = 0; a || b;) {
+        bool paired = a && b && (before->count - i == after->count - k || gtm__node_equal(a, b));
+        bool removed = a && !paired && before->count - i > after->count - k;
+        snprintf(below, sizeof(below), "%s/%zu", path, (removed ? i : k) + 1);
+        if (paired)
+            compare(f, below, a, b);
+        else
+            add_field(f, below, removed ? a : NULL, removed ? NULL : b);
+        if (paired || removed) {
+            a = a->next;
+            i++;
+        }
+        if (b && !removed) {
+            b = b->next;
+            k++;
+        }
+    }
+}
+
+static void compare_lists(struct fields *f, const char *path, const struct gtm_yaml_node *before, const struct gtm_yaml_node *after)
+{
+    if (is_long(before) || is_long(after))
+        compare_positions(f, path, before, after);
+    else
+        add_field(f, path, before, after);
+}
+
 static void compare_children(struct fields *f, const char *path, const struct gtm_yaml_node *before,
                              const struct gtm_yaml_node *after)
 {
@@ -127,8 +183,8 @@ static void compare_children(struct fields *f, const char *path, const struct gt
         snprintf(below, sizeof(below), "%s%s%s", path, join, word);
         add_field(f, below, NULL, n);
     }
-    if (f->count == found && before->kind == GTM_YAML_LIST) /* the same ones in another order */
-        add_field(f, path, before, after);
+    if (before->kind == GTM_YAML_LIST && (f->count == found || is_reordered(before, after)))
+        compare_lists(f, path, before, after);
 }
 
 static void compare(struct fields *f, const char *path, const struct gtm_yaml_node *before,
@@ -141,6 +197,8 @@ static void compare(struct fields *f, const char *path, const struct gtm_yaml_no
     else if (after && by_name(before) && by_name(after) && before->count <= 1000 &&
              after->count <= 1000)
         compare_children(f, path, before, after);
+    else if (after && before->kind == GTM_YAML_LIST && after->kind == GTM_YAML_LIST)
+        compare_lists(f, path, before, after);
     else
         add_field(f, path, before, after);
 }
@@ -167,6 +225,7 @@ struct work {
     size_t kinds_count;
     size_t count, more;
     size_t most;                       /* told */
+    bool first; /* there was no configuration before */
     int64_t endpoints, endpoints_gone; /* of pools that stay */
 };
 
@@ -179,6 +238,22 @@ static struct tally *tally(struct work *w, const char *kind)
         return &w->kinds[w->kinds_count - 1]; /* no such file is ever valid */
     w->kinds[w->kinds_count] = (struct tally){.kind = kind};
     return &w->kinds[w->kinds_count++];
+}
+
+static void add_new(struct fields *f, const struct gtm__object *object)
+{
+    if (object->node->kind != GTM_YAML_MAP) {
+        add_field(f, object->kind, NULL, object->node);
+        return;
+    }
+    for (const struct gtm_yaml_node *n = object->node->first; n; n = n->next) {
+        if (strcmp(n->key, "name") == 0 || (f->skip && strcmp(n->key, f->skip) == 0))
+            continue;
+        if (n->kind == GTM_YAML_LIST && is_long(n))
+            compare_positions(f, n->key, &(struct gtm_yaml_node){.kind = GTM_YAML_LIST}, n);
+        else
+            add_field(f, n->key, NULL, n);
+    }
 }
 
 static void note(struct work *w, const char *change, const struct gtm__object *before,
@@ -196,17 +271,20 @@ static void note(struct work *w, const char *change, const struct gtm__object *b
              object->zone ? "/" : "", object->name);
     gtm_json_add_str(one, "name", name);
     gtm_json_add_str(one, "change", change);
-    if (!before || !after)
+    if (!after || w->first)
         return;
-    struct fields f = {.list = gtm_json_add_array(one, "fields")};
+    bool all = w->most > GTM_DIFF_OBJECTS_MAX;
+    struct fields f = {.list = gtm_json_add_array(one, "fields"), .most = all ? w->most : GTM_DIFF_FIELDS_MAX, .value_bytes = all ? GTM_DIFF_LONG_MAX : GTM_DIFF_VALUE_MAX};
     bool zone = strcmp(object->kind, "zones") == 0 && object->list;
     f.skip = zone ? "names" : NULL;
-    if (before->node->kind == GTM_YAML_MAP && after->node->kind == GTM_YAML_MAP)
+    if (!before)
+        add_new(&f, after);
+    else if (before->node->kind == GTM_YAML_MAP && after->node->kind == GTM_YAML_MAP)
         compare_children(&f, "", before->node, after->node);
     else
         compare(&f, object->kind, before->node, after->node);
-    if (f.count > GTM_DIFF_FIELDS_MAX)
-        gtm_json_add_i64(one, "fields_more", (int64_t)(f.count - GTM_DIFF_FIELDS_MAX));
+    if (f.count > f.most)
+        gtm_json_add_i64(one, "fields_more", (int64_t)(f.count - f.most));
 }
 
 static void count_endpoints(struct work *w, const struct gtm__object *then,
@@ -358,6 +436,7 @@ static struct gtm_json *diff_of(const struct gtm_diff_side *before,
         rc = parse_side(after, &now_yaml, &now, err);
     if (rc == GTM_OK && w) {
         w->objects = gtm_json_array();
+        w->first = then.count == 0;
         w->most = most ? most : GTM_DIFF_OBJECTS_MAX;
         rc = compare_objects(w, &then, &now);
         add_kinds(root, w);

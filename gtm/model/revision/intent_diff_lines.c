@@ -18,6 +18,7 @@ struct line {
 struct lines {
     struct line *items;
     size_t count;
+    uint64_t order; /* a hash of all lines in their order */
 };
 
 uint64_t gtm__diff_hash(const char *text, size_t len)
@@ -50,6 +51,17 @@ static size_t count_lines(const struct gtm_intent_text *file)
     return count;
 }
 
+/* An indented record belongs to the last owner name (RFC 1035 5.1), so it changes when it moves. */
+static uint64_t hash_line(const char *text, size_t len, uint64_t *owner)
+{
+    size_t word = 0;
+    while (word < len && text[word] != ' ' && text[word] != '\t')
+        word++;
+    if (word > 0 && text[0] != '$')
+        *owner = gtm__diff_hash(text, word);
+    return gtm__diff_hash(text, len) ^ (word ? 0 : *owner);
+}
+
 /* 0 or GTM_ENOMEM. */
 static int split(const struct gtm_intent_text *file, struct lines *ret)
 {
@@ -58,6 +70,7 @@ static int split(const struct gtm_intent_text *file, struct lines *ret)
     ret->items = gtm_calloc(count_lines(file), sizeof(*ret->items));
     if (!ret->items)
         return GTM_ENOMEM;
+    uint64_t owner = 0;
     for (size_t at = 0; at < file->len;) {
         const char *end = memchr(file->text + at, '\n', file->len - at);
         size_t next = end ? (size_t)(end - file->text) + 1 : file->len, len = next - at;
@@ -66,10 +79,12 @@ static int split(const struct gtm_intent_text *file, struct lines *ret)
             len--;
         size_t blank = len ? strspn(text, " \t") : 0;
         if (len && text[blank] != ';' && text[blank] != '#')
-            ret->items[ret->count++] = (struct line){gtm__diff_hash(text, len), (uint32_t)at,
+            ret->items[ret->count++] = (struct line){hash_line(text, len, &owner), (uint32_t)at,
                                                      (uint32_t)(len < UINT32_MAX ? len : 0)};
         at = next;
     }
+    for (size_t i = 0; i < ret->count; i++)
+        ret->order = ret->order * 31 + ret->items[i].hash;
     qsort(ret->items, ret->count, sizeof(*ret->items), by_hash);
     return GTM_OK;
 }
@@ -95,8 +110,8 @@ static void add_sample(struct gtm_json *file, const char *key, const char *text,
     struct gtm_json *list = gtm_json_add_array(file, key);
     qsort(lines, count, sizeof(*lines), by_place);
     for (size_t i = 0; i < count && i < most; i++) {
-        size_t len = lines[i].len < GTM_DIFF_VALUE_MAX ? lines[i].len : GTM_DIFF_VALUE_MAX;
-        char *copy = gtm_strndup(text + lines[i].at, len);
+        size_t len = lines[i].len < GTM_DIFF_LONG_MAX ? lines[i].len : GTM_DIFF_LONG_MAX;
+        char *copy = gtm_asprintf("%.*s%s", (int)len, text + lines[i].at, len < lines[i].len ? "…" : "");
         gtm_json_append_str(list, copy);
         gtm_free(copy);
     }
@@ -120,6 +135,8 @@ struct gtm_json *gtm__diff_lines(struct gtm_json *files, const char *name,
         gtm_json_add_i64(file, "added", (int64_t)added);
         gtm_json_add_i64(file, "removed", (int64_t)removed);
         gtm_json_add_i64(file, "before", (int64_t)then.count);
+        if (!added && !removed && then.order != now.order)
+            gtm_json_add_bool(file, "reordered", true);
         add_sample(file, "lines_added", after ? after->text : "", come, added, most);
         add_sample(file, "lines_removed", before ? before->text : "", gone, removed, most);
     } else {
