@@ -11,6 +11,7 @@
 #include "gtm/base/map.h"
 #include "gtm/base/mem.h"
 #include "gtm/model/trace.h"
+#include "gtm/operations/journal.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -173,6 +174,17 @@ static void note_health(struct gtm_api_chronicle *c, const char *name, struct gr
     g->health = health;
 }
 
+/* The pause in a planned switchover is no outage, unless it gets blocked or loses the primary. */
+static bool is_switching(const struct gtm_api_chronicle *c, const struct repl_own *own)
+{
+    struct gtm_operation op;
+    struct gtm_error err = {0};
+    int64_t revision;
+    return own->operation[0] && !own->lost_ms &&
+           gtm_journal_get(c->parts->store, own->operation, &op, &revision, &err) == GTM_OK &&
+           op.state == GTM_OPERATION_RUNNING && strcmp(op.kind, repl_switchover.kind) == 0;
+}
+
 static uint64_t digest_group(uint64_t digest, const struct repl_group *group)
 {
     digest = gtm_api_digest(digest, (uint64_t)group->spec_revision);
@@ -202,7 +214,8 @@ static void look_at_group(void *arg, const char *name)
     g->round = c->round;
     note_writer(c, name, g, &group.view);
     note_kv_leader(c, name, g);
-    note_health(c, name, g, health, why.data);
+    if (!is_switching(c, group.view.own))
+        note_health(c, name, g, health, why.data);
     c->said.groups = gtm_api_digest_sentence(digest_group(c->said.groups, &group), health);
     c->said.groups = gtm_api_digest_sentence(c->said.groups, why.data);
     gtm_buf_fini(&why);

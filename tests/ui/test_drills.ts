@@ -35,6 +35,11 @@ test('the heading says "passed" only if every drill has, and none is overdue', (
   for (const [drills, heading] of cases) assert.equal(say.answerOf(drills), heading);
 });
 
+test('why a drill failed comes first', () => {
+  const [a, b] = [drill('a', PASSED), drill('b', [{...run('12-15', 'FAIL'), verdict: 'the traffic stayed'}])];
+  assert.equal(plain(say.leadOf([a, b], a)), 'Drill b: the traffic stayed. Of the last 2 runs, 1 passed.');
+});
+
 test('the trend is that of runs that passed', () => {
   const a = drill('a', [run('12-15', 'ABORTED', 90), run('12-08', 'PASS', 300), run('12-01', 'PASS'), run('11-24', 'PASS', 900)]);
   assert.equal(

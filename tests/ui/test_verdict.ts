@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 import assert from 'node:assert/strict';
 import {test} from 'node:test';
+import {failoverStateOf} from '../../gtm/ui/src/say/plans';
 import {causesOf, verdictOf, whyOf} from '../../gtm/ui/src/say/verdict';
-import type {Overview} from '../../gtm/ui/src/shapes';
+import type {Operation, Overview} from '../../gtm/ui/src/shapes';
 import {calm, chance, plain, problem, region} from './world';
 
 const GROUPS = {total: 3, up: 0, degraded: 0, down: 0, unknown: 0, operations: 0, approvals: 0};
@@ -113,4 +114,22 @@ test('why a region is not as on other days', () => {
     now.regions.map((one) => whyOf(one, now)),
     ['full: sends some on', 'helps us-east', ''],
   );
+});
+
+test('a planned switchover is an outage only when it is blocked or has lost its primary', () => {
+  const said = (state: string, lost: number | null): string => {
+    const now = calm();
+    now.groups = [{name: 'carts', health: 'down', why: null, writer: null, awaits_approval: false, outage_so_far_seconds: lost}];
+    now.status.groups = {...GROUPS, down: 1};
+    now.operations = [{kind: 'switchover', subject: 'group/carts', state} as Operation];
+    return `${verdictOf(now).state}: ${plain(verdictOf(now).short)}`;
+  };
+  assert.equal(said('RUNNING', null), 'moved: writes to carts pause for a planned switchover');
+  assert.equal(said('PARKED', null), 'down: carts cannot be written');
+  assert.equal(said('RUNNING', 3), 'down: carts cannot be written');
+});
+
+test('a failover is green only if it met a target', () => {
+  const state = (outage: number | null, target: number | null): string => failoverStateOf({outage_seconds: outage, rto_seconds: target, lossless: true});
+  assert.deepEqual([state(144, null), state(144, 30), state(3, null), state(null, 30), state(3, 30)], ['degraded', 'degraded', 'moved', 'unknown', 'ok']);
 });

@@ -201,6 +201,7 @@ export interface GroupGlance {
   why: string | null;
   writer: string | null;
   awaits_approval: boolean;
+  outage_so_far_seconds?: number | null;
 }
 export type Subject = 'health' | 'names' | 'groups' | 'operations' | 'intent' | 'audit';
 
@@ -315,6 +316,9 @@ export interface OrderChange {
   before: Admin;
   serving_before: number;
   serving_after: number;
+  effects?: {endpoint: string}[];
+  effects_more?: number;
+  ends_drill?: string | null;
   rules: Gate[];
   blocked_by: string[];
   warning: string | null;

@@ -6,7 +6,7 @@ import type {ComponentChildren, JSX} from 'preact';
 import {useEffect, useId, useRef, useState} from 'preact/hooks';
 import {ask, type Live, refusalOf, useLive, useVersion} from '../live/live';
 import type {State} from '../say/states';
-import {command, count} from '../say/words';
+import {command, count, listed} from '../say/words';
 import type {Gate, One, OrderChange, Role} from '../shapes';
 import {Loading, Refused} from './states';
 import {Sym} from './sym';
@@ -245,6 +245,8 @@ export function orderDeed(of: [string] | [string, string], order: string): Deed<
           Dry run: {count(seen.serving_after, 'endpoint')} would get users, of {seen.serving_before} now.{' '}
           <Prose text={seen.warning} />
         </p>
+        {seen.effects?.length ? (<p>It changes the traffic of {listed(seen.effects.map(({endpoint}) => endpoint), 20, seen.effects.length + (seen.effects_more ?? 0))}.</p>) : null}
+        {seen.ends_drill ? <p>It aborts {seen.ends_drill}.</p> : null}
         {seen.before.state === 'auto' ? null : (
           <p>
             It ends the order “{seen.before.state}” of {seen.before.owner}

@@ -58,6 +58,8 @@ export function leadOf(drills: Drill[], chosen: Drill): string {
   if (!runs.length) return 'Until a drill has passed, nothing is known.';
   const passed = runs.filter((run) => run.outcome === 'PASS').length;
   const tally = runs.length > 1 ? `Of the last ${count(runs.length, 'run')}, ${num(passed)} passed.` : 'One run so far.';
+  const failed = [chosen, ...drills].find(({runs: [run]}) => run?.outcome === 'FAIL' && run.verdict);
+  if (failed) return `Drill ${failed.name}: ${failed.runs[0]?.verdict ?? ''}. ${tally}`;
   return last && first && measured.length >= TREND_RUNS && dayOf(first.began) !== dayOf(last.began)
     ? `${tally} In ${chosen.name}, users waited at most ${ms(first.outage_ms)} on ${dayOf(first.began)}, and ${ms(last.outage_ms)} on ${dayOf(last.began)}.`
     : tally;

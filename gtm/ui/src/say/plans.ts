@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Operations and the price of a plan, in the words of gtmctl. Pure.
-import type {Operation, Plan} from '../shapes';
+import type {Operation, Overview, Plan} from '../shapes';
 import type {Said, State} from './states';
 import {command, nameOf, size, took} from './words';
 
@@ -29,6 +29,14 @@ export function titleOf({kind, subject, to}: Operation): string {
 export function resultOf({state, step}: Operation): string {
   if (state === 'PARKED') return step === 'approve' ? 'waits for an approval' : `stands at ${step}, and waits for a person`;
   return {RUNNING: `at ${step}`, DONE: 'done', ABORTED: 'aborted'}[state];
+}
+
+const LONG_OUTAGE_S = 60;
+
+/** Green only for an outage that is known to have met its target. */
+export function failoverStateOf({outage_seconds: outage, rto_seconds: target, lossless}: Pick<NonNullable<Overview['last_failover']>, 'outage_seconds' | 'rto_seconds' | 'lossless'>): State {
+  if (!lossless || (outage ?? 0) > (target ?? LONG_OUTAGE_S)) return 'degraded';
+  return outage === null ? 'unknown' : target === null ? 'moved' : 'ok';
 }
 
 export function timeOf({to, forecast}: Plan): string {

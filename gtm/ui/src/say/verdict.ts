@@ -33,17 +33,25 @@ export function heldOf({name}: Region, {emergency = []}: Overview): string | nul
   return held ? (held.why ?? 'nothing else would be left') : null;
 }
 
+/** The groups that have no writer only because a planned switchover is under way. */
+export const switchingOf = ({groups, operations}: Overview): string[] =>
+  groups
+    .filter(({name, health, outage_so_far_seconds: lost}) => health === 'down' && lost == null &&
+      operations.some(({kind, state, subject}) => kind === 'switchover' && state === 'RUNNING' && subject === `group/${name}`))
+    .map(({name}) => name);
+
 /** What users feel. */
 function harm(now: Overview): string[] {
   const down = now.status.groups?.down ?? 0;
   const {unserved: all = 0, unserved_writers: writers = 0, hurt = []} = now.names ?? {};
   const unserved = all - writers || (down ? 0 : all); // a group that is down says it of its writer's name
-  const groups = now.groups.filter((group) => group.health === 'down').map((group) => group.name);
+  const planned = switchingOf(now);
+  const groups = now.groups.filter(({name, health}) => health === 'down' && !planned.includes(name)).map(({name}) => name);
   const zones = now.problems.filter((problem) => problem.name === 'ZoneExpired' || problem.name === 'ZoneNotTransferred');
   const bogus = now.problems.find(({name, severity}) => severity === 'critical' && OF_VALIDATORS.includes(name));
   const said = [
     unserved > 0 ? `${listed(hurt, 2, unserved)} ${is(unserved)} not served` : '',
-    down > 0 ? `${listed(groups, 3, down)} cannot be written` : '',
+    down > planned.length ? `${listed(groups, 3, down - planned.length)} cannot be written` : '',
     unserved ? '' : (zones[0]?.title ?? ''),
   ].filter(Boolean);
   return bogus ? [...said, said.length ? small(bogus.title) : bogus.title] : said;
@@ -59,6 +67,7 @@ function outages(now: Overview): string[] {
   const urgent = ordered.filter(({admin}) => admin.emergency);
   const cut = cutOf(now);
   const {down, total} = now.status.endpoints;
+  const planned = switchingOf(now);
   const moved = now.flows.reduce((sum, flow) => sum + flow.share, 0);
   return [
     out.length
@@ -72,6 +81,7 @@ function outages(now: Overview): string[] {
     ...now.regions.flatMap(({name, admin}) =>
       drillOf(admin.state) ? [`${name} is ${drillOf(admin.state) ?? ''} in a drill`] : [],
     ),
+    planned.length ? `writes to ${listed(planned)} pause for a planned switchover` : '',
     moved > 0 ? `${percent(moved)} of users moved` : '',
   ].filter(Boolean);
 }

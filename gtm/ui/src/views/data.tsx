@@ -14,6 +14,7 @@ import {type Column, RowButton, Table} from '../parts/table';
 import {Cli, Prose, Section, When} from '../parts/text';
 import {westToEast} from '../say/places';
 import type {Said} from '../say/states';
+import {switchingOf} from '../say/verdict';
 import {address, capital, command, count, listed, num, took, UNKNOWN} from '../say/words';
 import type {Group, Lag, Many, Member, One, Overview, Plan} from '../shapes';
 import {KvParts, kvStandingOf} from './data_kv';
@@ -21,13 +22,15 @@ import {KvParts, kvStandingOf} from './data_kv';
 const LAG_MS = 60_000;
 const KV_MS = 5_000; // revisions and lag of copies change no version
 
-function headingOf(groups: Group[]): string {
+function headingOf(groups: Group[], switching: string[]): string {
   const named = (health: string): string[] => groups.filter((group) => group.health === health).map((group) => group.name);
-  const down = named('down');
+  const down = named('down').filter((name) => !switching.includes(name));
+  const planned = named('down').filter((name) => switching.includes(name));
   const unknown = named('unknown');
-  const rest = groups.length - down.length - unknown.length;
+  const rest = groups.length - down.length - planned.length - unknown.length;
   const parts = [
     down.length ? `${listed(down)} cannot be written` : '',
+    planned.length ? `${listed(planned)}: writes pause for a planned switchover` : '',
     unknown.length ? `whether ${listed(unknown)} can be written is unknown` : '',
   ];
   if (rest === groups.length)
@@ -102,7 +105,7 @@ function GroupTable({groups, now, chosen}: {groups: Group[]; now: Overview; chos
           cell: ({name, health, awaits_approval: waits, mode, kv}) => (
             <>
               <RowButton on={name === chosen} choose={() => go(address('data', {group: name}))}>
-                <Sym state={waits ? 'waits' : health === 'up' ? 'ok' : health} label={waits ? 'waits for a person' : health} />
+                {switchingOf(now).includes(name) ? <Sym state="run" label="switching over" /> : <Sym state={waits ? 'waits' : health === 'up' ? 'ok' : health} label={waits ? 'waits for a person' : health} />}
                 {name}
               </RowButton>
               <small>{kv ? 'keys and values' : mode}</small>
@@ -245,7 +248,7 @@ export function DataView({now}: {now: Overview}): JSX.Element {
         const group = items.find(({name}) => name === chosen('group')) ?? items.find(({health}) => health !== 'up') ?? items[0];
         return group ? (
           <>
-            <h1 class="title">{headingOf(items)}</h1>
+            <h1 class="title">{headingOf(items, switchingOf(now))}</h1>
             <p class="lead">
               One member of a group may write. Its number, the epoch, only rises. At risk: the age of the oldest acknowledged
               write that only the primary holds.

@@ -16,7 +16,7 @@ import {type Column, RowButton, Table} from '../parts/table';
 import {Age, Cli, Linked, Prose, Section, When} from '../parts/text';
 import {linesOf} from '../say/events';
 import {westToEast} from '../say/places';
-import {titleOf} from '../say/plans';
+import {failoverStateOf, titleOf} from '../say/plans';
 import {isAboutRoom} from '../say/room';
 import {standing, type State} from '../say/states';
 import {type Cause, causesOf, heldOf, verdictOf, whyOf} from '../say/verdict';
@@ -289,7 +289,6 @@ function Figure(props: {title: string; href: string; state: State; value: string
 
 function Figures({now: {last_failover: last, users}}: {now: Overview}): JSX.Element | null {
   const answered = users?.answered.share == null ? null : {...users.answered, share: users.answered.share};
-  const late = last?.outage_seconds != null && last.rto_seconds !== null && last.outage_seconds > last.rto_seconds;
   return last || answered ? (
     <Section title="How we are doing">
       <dl class="figures">
@@ -297,11 +296,11 @@ function Figures({now: {last_failover: last, users}}: {now: Overview}): JSX.Elem
           <Figure
             title="Last failover"
             href={address('operations', {id: last.operation})}
-            state={late || !last.lossless ? 'degraded' : 'ok'}
+            state={failoverStateOf(last)}
             value={last.outage_seconds === null ? UNKNOWN : took(last.outage_seconds)}
           >
             until {last.group} took writes, <When time={last.ended} />;{' '}
-            {last.rto_seconds === null ? '' : `target ${took(last.rto_seconds)}, `}
+            {last.rto_seconds === null ? 'no targets.rto, ' : `target ${took(last.rto_seconds)}, `}
             {last.lossless ? 'no write lost' : 'writes may be lost'}
           </Figure>
         ) : null}
