@@ -117,7 +117,7 @@ def test_signatures_are_missing(page):
         signer.saved(node).unlink()
         signer.set_clock(node, 60 - time.time())
         with opened(page, node.start(), "zones"):
-            page.heading(f"{NAME} lacks signatures")
+            page.heading(f"Answers of zone {NAME} fail validation: signatures are missing")
             assert "Users are served" not in page.text() and page.texts(".ds") == []
             page.look("zones-missing", ["light"])
             page.go(f"#/names?name=plain.{NAME}")

@@ -149,10 +149,10 @@ static void titles_take_the_subject_as_text(void **state)
 {
     char out[GTM_API_TITLE_BYTES], subject[1000];
     assert_string_equal(gtm_api_problem_title("AgentSilent", "group/a/b", out),
-                        "The agent of a/b is silent");
+                        "Database member a/b is not managed: its agent is silent");
     assert_string_equal(gtm_api_problem_title("VantageUnfit", "%s@", out),
-                        "The network of %s@ is in doubt");
-    assert_string_equal(gtm_api_problem_title("StoreAway", "etcd", out), "etcd does not answer");
+                        "Health checks from %s@ do not count: its network is in doubt");
+    assert_string_equal(gtm_api_problem_title("StoreLarge", "etcd", out), "etcd is nearly full");
     assert_string_equal(gtm_api_problem_title("OfALaterVersion", "x", out), "OfALaterVersion");
     memset(subject, 'x', sizeof(subject) - 1);
     subject[sizeof(subject) - 1] = '\0';
