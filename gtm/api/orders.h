@@ -62,4 +62,7 @@ void gtm_api_order_admin(struct gtm_api_req *req, const char *noun, const char *
 /* The same for an emergency order. */
 void gtm_api_order_emergency(struct gtm_api_req *req, const char *region);
 
+/* Adds the plan's "effects" and "effects_more". */
+void gtm_api_order_effects(struct gtm_json *item, const struct gtm_order_plan *plan);
+
 #endif

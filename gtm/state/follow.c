@@ -317,6 +317,7 @@ static int prepare(struct gtm_state *state, struct gtm_state_next *next)
     if (rc)
         return rc;
     follow_drains(state, next);
+    gtm_facts_apply_orders(next->facts, NULL);
     put_hosts(state, next);
     return GTM_OK;
 }
@@ -331,6 +332,8 @@ static void ordered(struct gtm_state *state, const char *key)
 {
     if (strcmp(key, GTM_AUTOMATION_KEY) != 0)
         follow_drains(state, state->now);
+    if (strncmp(key, "shift/", 6) == 0)
+        gtm_facts_apply_order(state->now->facts, key, &state->now->touched);
     gtm_facts_each(state->now->facts, key, put_host, &(struct hosts){state, state->now});
     gtm_state__weigh_again(state);
 }

@@ -7,6 +7,7 @@
 #include "gtm/model/intent_later.h"
 #include "gtm/model/schema/schema_forms.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 #define DURATION_MS    600000u
@@ -23,6 +24,13 @@ static uint64_t duration_of(const struct gtm_json *item, const char *key, uint64
 {
     uint64_t ms;
     return gtm_duration_parse(gtm_json_str(item, key, ""), &ms) ? fallback_ms : ms;
+}
+
+/* 0.3 or "30%", as the table has checked it. */
+static double ratio_of(const struct gtm_json *item, const char *key, double fallback)
+{
+    const char *text = gtm_json_str(item, key, NULL);
+    return text ? strtod(text, NULL) / (strchr(text, '%') ? 100 : 1) : gtm_json_num(item, key, fallback);
 }
 
 void gtm_drill_read(const struct gtm_intent *intent, const struct gtm_json *item,
