@@ -4,10 +4,14 @@
  */
 #include "gtm/base/problems.h"
 
+#include "gtm/base/buf.h"
 #include "gtm/base/clock.h"
 
+#include <ctype.h>
 #include <stdarg.h>
 #include <stdio.h>
+#include <string.h>
+#include <strings.h>
 
 #define DAY_MS             INT64_C(86400000)
 #define CERT_CRITICAL_DAYS 3
@@ -25,6 +29,37 @@ bool gtm_problems_room(const struct gtm_problem_list *c, enum gtm_problem_severi
     for (unsigned s = 0; s <= severity; s++)
         before += c->counts[s];
     return before < GTM_PROBLEMS_MAX;
+}
+
+/* Appends what a word in capitals stands for; see struct gtm_problem. */
+static void add_placeholder(struct gtm_buf *out, const char *word, size_t len, const char *subject)
+{
+    if (len == 5 && strncmp(word, "ORDER", len) == 0)
+        gtm_buf_adds(out, subject);
+    else if (strncasecmp(word, subject, len) == 0 && subject[len] == '/')
+        gtm_buf_add(out, subject + len + 1, strcspn(subject + len + 1, strncmp(subject, "group/", 6) == 0 ? "/" : ""));
+    else
+        gtm_buf_add(out, word, len);
+}
+
+static void add_hint(struct gtm_json *one, const char *hint, const char *subject)
+{
+    const char *at = hint && subject ? strstr(hint, "gtmctl ") : NULL;
+    struct gtm_buf out = {0};
+    for (const char *c = subject; at && *c; c++)
+        if (!isalnum((unsigned char)*c) && !strchr("/.-_", *c))
+            at = NULL; /* a shell would not take it as one word */
+    if (at)
+        gtm_buf_add(&out, hint, (size_t)(at - hint));
+    for (size_t len; at && *at; at += len ? len : 1) {
+        len = strspn(at, "ABCDEFGHIJKLMNOPQRSTUVWXYZ");
+        if (len && at[-1] == ' ' && strchr(" ,;:.)`/", at[len]))
+            add_placeholder(&out, at, len, subject);
+        else
+            gtm_buf_add(&out, at, len ? len : 1);
+    }
+    gtm_json_add_str(one, "hint", at && !out.failed ? out.data : hint);
+    gtm_buf_fini(&out);
 }
 
 void gtm_problem_add(struct gtm_problem_list *c, const struct gtm_problem *finding, const char *fmt,
@@ -46,7 +81,7 @@ void gtm_problem_add(struct gtm_problem_list *c, const struct gtm_problem *findi
     gtm_json_add_str(one, "subject", finding->subject);
     gtm_json_add_time(one, "since", finding->since_ms);
     gtm_json_add_str(one, "detail", detail);
-    gtm_json_add_str(one, "hint", finding->hint);
+    add_hint(one, finding->hint, finding->subject);
     struct gtm_json *nodes = c->nodes ? gtm_json_copy(c->nodes) : gtm_json_array();
     if (!c->nodes && c->node)
         gtm_json_append_str(nodes, c->node);

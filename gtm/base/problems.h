@@ -35,7 +35,8 @@ struct gtm_problem_list {
     const struct gtm_json *nodes; /* or a list of names */
 };
 
-/* All texts are borrowed for the call. */
+/* All texts are borrowed for the call. After "gtmctl" in a hint, the subject's noun in capitals is
+ * replaced by its name (POOL by www for "pool/www"), and ORDER by the whole subject. */
 struct gtm_problem {
     enum gtm_problem_severity severity;
     const char *name, *subject, *hint;

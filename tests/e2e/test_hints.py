@@ -1,0 +1,100 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Every gtmctl command that a message in the sources prints is run, against a socket that does not exist. None may be a usage error.
+
+A command ends at punctuation or at the first word of prose. So write its arguments as %s or in CAPITALS, or add the word to LITERALS."""
+import functools
+import re
+import subprocess
+
+import pytest
+
+from harness import BUILD, ROOT
+
+USAGE = 2
+STRING = r'"((?:\\.|[^"\\])*)"'
+C_TEXT = re.compile(rf"""/\*.*?\*/|'(?:\\.|[^'\\])'|((?:{STRING}(?:[\s\\]|PRI\w+)*)+)""", re.S)
+FORMAT = re.compile(r"%[-.*\d]*[lz]*[sdufg]|\$\{[^}]*\}|\$\([^)]*\)")
+WORD = re.compile(r""""[^"]*"|'[^']*'|\S+""")
+LITERALS = set("on off json yaml wide html md bash import imported intent name drain failed www orders weekly fast test mail".split())
+PROSE = {"and", "cannot", "does", "gtmctl", "is", "has", "or"}  # gtmctl is the subject of the sentence
+# Help and the manual of keys may name a command without its arguments.
+REFERENCE = re.compile(r"gtm/ctl/(commands|options|help)|gtm/model/tables/\w*tables|gtm/ui/")
+VALUES = ("1", "pool/a", "on")  # for placeholders: one of them must do
+SERVERS = {"ui", "external-dns"}  # they would listen, so they are only parsed
+CONNECTION = {"--server", "--context", "--config", "--socket", "--ca", "--cert", "--key", "--node"}
+
+
+def texts():
+    """(file, line, text) of each string; neighbouring literals of C are joined."""
+    for folder in ("gtm", "dns", "health", "policies", "replication"):
+        for path in sorted((ROOT / folder).rglob("*.[ch]")):
+            source = path.read_text()
+            for found in C_TEXT.finditer(source if "gtmctl" in source and path.name != "cmd_completion.c" else ""):
+                text = "".join(re.findall(STRING, re.sub(r"PRI[diux]\d+", '"d"', found[1] or "")))
+                if "gtmctl " in text:
+                    yield path, source.count("\n", 0, found.start()) + 1, text.replace("\\n", "\n").replace('\\"', '"')
+    for path in sorted((ROOT / "gtm/ui/src").rglob("*.ts*")):
+        for number, line in enumerate(path.read_text().splitlines(), 1):
+            yield from ((path, number, text) for text in re.findall(r"""["'`](gtmctl [^"'`]*)""", line))
+
+
+@functools.cache
+def verbs():
+    """By noun; "" where the noun is a command by itself."""
+    out = subprocess.run([BUILD / "bin/gtmctl", "--help"], capture_output=True, text=True, check=True).stdout
+    found = {}
+    for noun, verb in re.findall(r"^  ([a-z][a-z-]*)(?: ([a-z][a-z-]*) )?", out, re.M):
+        found.setdefault(noun, set()).add(verb)
+    return found
+
+
+def commands(text):
+    """Each as a tuple of words, with @ for a placeholder."""
+    for rest in re.findall(r"(?<![\w/])gtmctl (?=([a-z].*))", FORMAT.sub("@", text)):
+        noun, *words = WORD.findall(re.split(r"[,;:.](?: |$)|[()`]| [>|#] |  ", rest + "@" * rest.endswith(" "))[0])
+        known = verbs().get(noun, {""})
+        if noun in PROSE or ("" not in known and words[:1] == ["@"]):
+            continue
+        taken = [noun]
+        if words and (words[0] in known or "" not in known):
+            taken.append(words.pop(0))
+        for word in words:
+            if re.fullmatch(r"[a-z']+", word) and word not in LITERALS:
+                break
+            taken.append("@" if re.fullmatch(r"@+|[A-Z][A-Z/|]*[.…]*", word) else word.strip("\"'").split("|")[0])
+        yield tuple(re.sub(r"(?<=[a-z])@+$", "", word) for word in taken)
+
+
+@functools.cache
+def refusal(words, folder):
+    """What gtmctl says against the command; None if it takes it."""
+    words = [word.lstrip("/") for before, word in zip(("", *words), words) if not {before, word} & CONNECTION]
+    where = ["--config", "missing.yaml"] if words[0] in SERVERS else ["--socket", "missing.sock"]
+    for value in VALUES:
+        ran = subprocess.run([BUILD / "bin/gtmctl", *where, "--timeout", "1", *(word.replace("@", value) for word in words)], cwd=folder,
+                             env={"HOME": str(folder)}, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=30)
+        # A question is refused for want of a terminal, which the reader of a hint has.
+        if ran.returncode >= 0 and (ran.returncode != USAGE or re.search(r"missing\.yaml|--yes", ran.stderr)):
+            return None
+    return ran.stderr.strip() or f"exit {ran.returncode}"
+
+
+def test_every_command_in_a_message_runs(tmp_path):
+    found = [(str(path.relative_to(ROOT)), line, words) for path, line, text in texts() for words in commands(text)]
+    assert len(found) > 400
+    wrong = []
+    for name, line, words in found:
+        why = refusal(words, tmp_path)
+        if why and REFERENCE.match(name) and len(words) <= 3:
+            why = refusal((words[0], "--help", *words[1:], "@"), tmp_path)
+        if why:
+            wrong.append(f"{name}:{line}: gtmctl {' '.join(words)}: {why}")
+    if wrong:
+        pytest.fail("\n".join(wrong), pytrace=False)
+
+
+@pytest.mark.parametrize("hint", ["gtmctl health list --pool shows the evidence", "see gtmctl pool show.", "gtmctl region evacuate %s",
+                                  "gtmctl nodes", "gtmctl status --force", "gtmctl ui --ned", "gtmctl rollback undoes it"])
+def test_a_wrong_hint_is_found(hint, tmp_path):
+    words, = commands(hint)
+    assert refusal(words, tmp_path)
