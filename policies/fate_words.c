@@ -251,7 +251,7 @@ void policy_fates_warn(const struct gtm_intent *intent, struct gtm_diags *diags)
     said = warn_taken(t, said, diags);
     if (said > POLICY_FATE_WARNINGS)
         gtm_diags_add(diags, GTM_SEV_WARNING, intent->path, 0, 0,
-                      "%zu more about fates: gtmctl fate --file shows them",
+                      "%zu more about fates: gtmctl fate --file FILE shows them",
                       said - POLICY_FATE_WARNINGS);
     policy_fates_free(t);
 }

@@ -236,7 +236,7 @@ const char *policy_recovery_say(const struct policy_recovery *r, const struct gt
         break;
     case POLICY_RECOVERY_WAITING:
         snprintf(out, POLICY_RECOVERY_TEXT,
-                 "recovered, waits for gtmctl endpoint resume (failback.mode: manual)");
+                 "recovered, waits for gtmctl endpoint resume POOL/ENDPOINT (failback.mode: manual)");
         break;
     case POLICY_RECOVERY_RAMPING:
         snprintf(out, POLICY_RECOVERY_TEXT, "ramping up: %u %% of its weight (failback.ramp)",

@@ -47,10 +47,10 @@ static bool check_signers(const struct policy_zone_move_facts *f, struct policy_
     if (!f->they_sign)
         return check(move, false, "other_signs", "the other provider signs it, with our algorithm",
                      "have the other provider sign the zone; where it cannot, %s",
-                     f->away ? "gtmctl zone unsign first" : "the parent's DS must go first");
+                     f->away ? "gtmctl zone unsign ZONE first" : "the parent's DS must go first");
     return check(move, f->same_algorithm || !f->we_sign, "other_signs",
                  "the other provider signs it, with our algorithm",
-                 "roll to a common algorithm first, there or with gtmctl zone roll") &&
+                 "roll to a common algorithm first, there or with gtmctl zone roll ZONE") &&
            fine;
 }
 
@@ -148,7 +148,7 @@ static void judge_end(const struct policy_zone_move_facts *f, struct policy_zone
                  f->away ? "take the zone out of gtm's configuration"
                  : f->any_ds
                      ? "nothing; the zone may be deleted at the other provider"
-                     : "nothing; for validation, give the registrar what gtmctl zone ds shows");
+                     : "nothing; for validation, give the registrar what gtmctl zone ds ZONE shows");
 }
 
 void policy_zone_move_judge(const struct policy_zone_move_facts *f,

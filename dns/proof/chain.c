@@ -244,7 +244,7 @@ static bool keys_fit(const struct dns_chain_spec *spec, struct gtm_diags *diags)
     char name[DNS_NAME_TEXT_MAX];
 
     if (spec->keys == NULL && !spec->keep)
-        return dns__chain_refuse(spec->zone, diags, "it has no key: run gtmctl zone sign");
+        return dns__chain_refuse(spec->zone, diags, "it has no key: run gtmctl zone sign ZONE");
     for (size_t i = 0; spec->keys != NULL && i < spec->keys->count; i++) {
         const struct dns_key_info *key = dns_key_info(spec->keys->keys[i].key);
         if (!dns_name_equal(key->zone, spec->zone->apex_name))

@@ -33,7 +33,7 @@ void gtm_api_post_peer_emergency(struct gtm_api_req *req)
     if (!gtm_api_node(req)) {
         gtm_api_problem(req, 403, "denied",
                         "only a node's certificate may hand emergency orders over; people give "
-                        "them with gtmctl region drain --emergency");
+                        "them with gtmctl region drain REGION --emergency");
         return;
     }
     bool dry_run = false;

@@ -210,7 +210,7 @@ static const char *other_door(const struct gtm_api_order *o)
 {
     bool open = !o->emergency && gtm_api_parts(o->req)->emergency &&
                 strncmp(o->order.key, "region/", strlen("region/")) == 0;
-    return open ? "; gtmctl region drain and undrain work without etcd with --emergency" : "";
+    return open ? "; without etcd use gtmctl region drain REGION --emergency, or undrain" : "";
 }
 
 static void fail(struct gtm_api_order *o, int code, const char *text)

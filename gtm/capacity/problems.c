@@ -31,7 +31,7 @@ static void say_present(const struct saying *y)
         return;
     gtm_problem_add(y->list,
                     &(struct gtm_problem){GTM_PROBLEM_CRITICAL, "UsersHaveNoRoom", y->subject,
-                                          "add capacity (gtmctl fleet scale), or bring the region "
+                                          "add capacity (gtmctl fleet scale FLEET --max), or bring the region "
                                           "back; gtmctl capacity says what is missing",
                                           0},
                     "the regions that are left cannot carry all users: split as evenly as can be, "
@@ -82,7 +82,7 @@ static void say_sites(const struct saying *y)
             gtm_problem_add(
                 y->list,
                 &(struct gtm_problem){GTM_PROBLEM_WARNING, "LoadUnknown", y->subject,
-                                      "look at what its monitors read: gtmctl pool show", 0},
+                                      "look at what its monitors read: gtmctl pool show POOL", 0},
                 "%s%s: the last demand stands for five minutes, and nothing is lowered",
                 f->demand_is == POLICY_DEMAND_STALE ? "load reports have stopped in "
                                                     : "the load has fallen to 0 everywhere at once",

@@ -15,7 +15,7 @@
 static void add_unwritable(struct gtm_problem_list *list, const struct gtm_store_etcd_info *info)
 {
     bool full = info->unwritable_code == ETCDC_E_NO_SPACE;
-    const char *hint = full ? "etcdctl compact, defrag, then alarm disarm; raise "
+    const char *hint = full ? "etcdctl compaction REVISION, defrag, then alarm disarm; raise "
                               "--quota-backend-bytes"
                        : info->unwritable_code == ETCDC_E_DENIED
                            ? "give the etcd user readwrite on /gtm/v1/"
@@ -349,7 +349,7 @@ void gtm_cluster_problems_own(const struct gtm_cluster *c, struct gtm_problem_li
     if (gtm_cluster_drained(c))
         gtm_problem_add(
             list,
-            &(struct gtm_problem){GTM_PROBLEM_NOTE, "NodeDrained", name, "gtmctl node undrain", 0},
+            &(struct gtm_problem){GTM_PROBLEM_NOTE, "NodeDrained", name, "gtmctl node undrain NODE", 0},
             "this node is drained: it answers, but has no vote and does not lead");
 }
 

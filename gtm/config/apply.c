@@ -110,7 +110,7 @@ static void fail_conflict(struct apply *a)
     if (way_is_free(a))
         a->code = gtm_error_set(&a->err, GTM_ECONFLICT,
                                 "somebody else applied at the same time: look at the differences "
-                                "again (gtmctl diff)");
+                                "again (gtmctl diff FILE)");
     finish(a);
 }
 
@@ -539,7 +539,7 @@ static int read_base(struct apply *a)
         return gtm_error_set(&a->err, GTM_ECONFLICT,
                              "revision %lld is in force, and this was based on revision %lld: "
                              "nothing was changed; see what came since (gtmctl history, gtmctl "
-                             "diff), then try again with what is right on top of it",
+                             "diff FILE), then try again with what is right on top of it",
                              (long long)a->base_rev, (long long)a->want.expect_rev);
     if (gtm_store_list(a->opts.store, GTM_INTENT_REV_PREFIX, copy_manifest, a))
         return gtm_error_set(&a->err, GTM_ENOMEM, "out of memory");

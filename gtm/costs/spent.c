@@ -90,7 +90,7 @@ static void sum_up(struct gtm_costs *costs, const struct costs_fleet *f, size_t 
                      price < 0           ? "there is no price"
                      : reading.ready < 0 ? "no provider says what runs"
                      : at.actual < 0     ? "a type runs that the catalogue does not have"
-                                         : "there is no floor; see gtmctl fleet why");
+                                         : "there is no floor; see gtmctl fleet why FLEET");
         struct gtm_json *one = regions ? gtm_json_append_object(regions) : NULL;
         if (!one)
             continue;
@@ -250,7 +250,7 @@ void gtm_costs_problems(struct gtm_costs *costs, struct gtm_problem_list *list)
             gtm_problem_add(
                 list,
                 &(struct gtm_problem){GTM_PROBLEM_WARNING, "PricesUnusable", subject,
-                                      "make the file with `gtmctl fleet catalog import`, and apply "
+                                      "make the file with `gtmctl fleet catalog import LIST`, and apply "
                                       "it; floors go on, and the mix stays as it is",
                                       0},
                 "%s", f->unusable);

@@ -124,7 +124,7 @@ static int ask_delete(struct ctl *ctl, struct change *c, bool dry_run, struct gt
 /* What shows all of long differences. */
 static const char *seen_by(const struct ctl *ctl)
 {
-    return strcmp(ctl->command->noun, "apply") == 0 ? "gtmctl diff" : "-o json";
+    return strcmp(ctl->command->noun, "apply") == 0 ? "gtmctl diff FILE --limit 100000" : "-o json";
 }
 
 /* Follows a roll-out, which changes the item. */
@@ -307,7 +307,7 @@ int ctl_apply_if(struct ctl *ctl, int (*check)(struct ctl *ctl, const struct ctl
         rc = check(ctl, &(struct ctl_proposal){item, c.list, false});
     if (rc == CTL_OK && !ctl->dry_run) {
         c.base_rev = gtm_json_i64(item, "base_rev", 0);
-        ctl_tell_changes(item, "gtmctl diff");
+        ctl_tell_changes(item, "gtmctl diff FILE --limit 100000");
         rc = ctl_confirm(ctl);
         if (rc == CTL_OK && !ctl->yes) /* the question may have stood for long */
             rc = check(ctl, &(struct ctl_proposal){item, c.list, true});

@@ -293,7 +293,7 @@ static int check_diff(const struct ctl *ctl, const struct gtm_json *diff, const 
               "member %s",
               ctl->file, ctl->argv[0], strcmp(absent, "before") == 0 ? "gains" : "loses",
               ctl->argv[1]);
-    ctl_hint("Edit it so, and see: gtmctl diff -f %s. Other changes go by gtmctl apply.",
+    ctl_hint("Edit it so, and see: gtmctl diff -f %s. Other changes go by gtmctl apply FILE.",
              ctl->file);
     return CTL_BLOCKED;
 }

@@ -320,7 +320,7 @@ static void tell_way_on(const struct ctl *ctl, const struct ctl_pipeline *p)
         ctl_hint("--replaces names revision %" PRIu64 ", which is not the one in force.",
                  ctl->pipeline.replaces);
     ctl_hint("To replace it all the same: --replaces %" PRId64
-             ". What that takes away: gtmctl diff.",
+             ". What that takes away: gtmctl diff FILE.",
              p->base_rev);
 }
 

@@ -119,7 +119,7 @@ int ctl_pipeline_markdown(const struct gtm_json *plan_item)
         ctl_addf(&text, "%s\n", gtm_json_as_str(mass) != NULL ? gtm_json_as_str(mass) : "?");
     add_block(&out, "**It needs `--allow-mass-delete`, for it removes:**", "text", &text);
     if (changed)
-        ctl_add_changes(&text, plan_item, "gtmctl diff");
+        ctl_add_changes(&text, plan_item, "gtmctl diff FILE --limit 100000");
     add_block(&out, "What changes:", "diff", &text);
     if (changed)
         ctl_add_trial(&text, plan_item);
@@ -168,7 +168,7 @@ static int hold_against(const struct ctl *ctl, const struct ctl_pipeline *p,
     } else {
         return CTL_OK;
     }
-    ctl_hint("Make a new plan (gtmctl diff --plan), and have it reviewed.");
+    ctl_hint("Make a new plan (gtmctl diff FILE --plan PLAN), and have it reviewed.");
     return CTL_CONFLICT;
 }
 
@@ -183,11 +183,11 @@ int ctl_pipeline_check_plan(const struct ctl *ctl, const struct ctl_pipeline *p)
     struct gtm_json *root = gtm_json_parse(text, len, &err);
     const struct gtm_json *item = gtm_json_get(root, "item");
     if (root == NULL)
-        ctl_error("%s:%u:%u: %s; a plan is what gtmctl diff --plan writes", ctl->plan, err.line,
+        ctl_error("%s:%u:%u: %s; a plan is what gtmctl diff FILE --plan PLAN writes", ctl->plan, err.line,
                   err.col, err.text);
     else if (strcmp(gtm_json_str(root, "kind", ""), KIND) != 0 ||
              gtm_json_i64(item, "base_rev", -1) < 0)
-        ctl_error("%s is no plan; a plan is what gtmctl diff --plan writes", ctl->plan);
+        ctl_error("%s is no plan; a plan is what gtmctl diff FILE --plan PLAN writes", ctl->plan);
     else
         rc = hold_against(ctl, p, item);
     gtm_json_free(root);

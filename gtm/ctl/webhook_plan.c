@@ -382,7 +382,7 @@ static void check_place(const struct planning *p, const struct wish *w, bool cre
     else if (w->set != NULL && !is_own(w))
         ctl_name_refuse(w->change,
                         "%s: the set was written for something else; remove it first: gtmctl "
-                        "record unset",
+                        "record unset ZONE NAME",
                         w->key);
     else if (w->set != NULL && creates && !same_label(w, "owner"))
         ctl_name_refuse(w->change,

@@ -29,7 +29,7 @@ static void tell_left_out(struct gtmd *d, const struct health_target *first, siz
              "at most %d can be made: from endpoint %s of pool %s on none is checked, and what "
              "dies there stays in the answers",
              total, HEALTH_TARGETS_MAX, first->endpoint, first->pool);
-    tell(d, "health", detail, "take out monitors or endpoints, then gtmctl apply or reload");
+    tell(d, "health", detail, "take out monitors or endpoints, then gtmctl apply FILE or reload");
 }
 
 /* Targets on their way to the engine, in turns. */
@@ -63,7 +63,7 @@ static int add(struct gtmd *d, struct health_set *set, size_t i, struct gtm_erro
     snprintf(detail, sizeof(detail), "what only it checks stays in the answers when it dies: %s",
              err->text);
     if (i == 0 || targets[i - 1].monitor != targets[i].monitor)
-        tell(d, subject, detail, "correct the monitor, then gtmctl apply or reload");
+        tell(d, subject, detail, "correct the monitor, then gtmctl apply FILE or reload");
     return GTM_OK;
 }
 

@@ -83,7 +83,7 @@ void gtm_emergency_problems(const struct gtm_emergency *e, struct gtm_problem_li
             &(struct gtm_problem){w->drain ? GTM_PROBLEM_WARNING : GTM_PROBLEM_NOTE,
                                   "EmergencyOrder", key,
                                   w->drain ? "it ends by itself: give it again to keep it; gtmctl "
-                                             "region undrain --emergency ends it now"
+                                             "region undrain REGION --emergency ends it now"
                                            : "it enters the store when that takes changes again",
                                   w->given_ms},
             "%s by %s on %s%s%s%s%s%s", w->drain ? "drain" : "undrain", w->who, w->node,

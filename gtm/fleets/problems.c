@@ -44,7 +44,7 @@ const char *fleets__trouble(const struct fleets__site *site, char out[FLEETS_TEX
     if (acts && fleets__count(put_back, "count") >= FLEETS_PUT_BACKS) {
         snprintf(out, FLEETS_TEXT_BYTES,
                  "its floor was put back twice, last by %.200s: gtm writes it only once an hour, "
-                 "for a lost region, and for gtmctl fleet scale",
+                 "for a lost region, and for gtmctl fleet scale FLEET --max",
                  gtm_json_str(put_back, "by", "?"));
         return "FleetFloorPutBack";
     }
@@ -86,15 +86,15 @@ static void add_trouble(const struct place *p)
          0},
         {GTM_PROBLEM_WARNING, "FleetFloorPutBack", NULL,
          "Take the field out of what the other one applies, or use the provider `metric`; then "
-         "gtmctl fleet start.",
+         "gtmctl fleet start FLEET.",
          0},
         {GTM_PROBLEM_CRITICAL, "FleetLate", NULL,
          "See why replicas do not start there. The other regions take the room meanwhile: gtmctl "
          "capacity.",
          0},
         {GTM_PROBLEM_WARNING, "FleetProviderFailing", NULL,
-         "Nothing is lowered meanwhile. gtmctl fleet start --dry-run asks again at once.", 0},
-        {GTM_PROBLEM_WARNING, "FleetNotKept", NULL, "If the change is meant: gtmctl fleet start.",
+         "Nothing is lowered meanwhile. gtmctl fleet start FLEET --dry-run asks again at once.", 0},
+        {GTM_PROBLEM_WARNING, "FleetNotKept", NULL, "If the change is meant: gtmctl fleet start FLEET.",
          0}};
     const struct gtm_json *report = p->site->report.json;
     const int64_t since_ms[] = {0, gtm_json_i64(gtm_json_get(report, "put_back"), "at", 0),
@@ -147,7 +147,7 @@ static void add_event(const struct place *p)
             &(struct gtm_problem){p->reading.mode == GTM_FLEET_ADVICE ? GTM_PROBLEM_WARNING
                                                                       : GTM_PROBLEM_CRITICAL,
                                   "FleetEventShort", p->subject,
-                                  "gtmctl fleet why tells what is in the way.", due_ms},
+                                  "gtmctl fleet why FLEET tells what is in the way.", due_ms},
             "%s: %" PRId64 " replicas serve, but event %s at %s needs %" PRId64, p->site->name,
             p->reading.ready, event->name, gtm_time_format(event->at_ms, at), needs);
 }
@@ -212,7 +212,7 @@ static int add_not_kept(void *arg, const struct gtm_store_entry *entry)
     char subject[FLEETS_KEY_BYTES];
     struct gtm_problem problem = {
         GTM_PROBLEM_WARNING, "FleetNotKept", subject,
-        "Put it back, gtmctl fleet stop, and remove it then; or set the floors by hand.", 0};
+        "Put it back, gtmctl fleet stop FLEET, and remove it then; or set the floors by hand.", 0};
     gtm_json_free(stray);
     snprintf(subject, sizeof(subject), "fleet/%.100s", name);
     if (stopped)
@@ -222,12 +222,12 @@ static int add_not_kept(void *arg, const struct gtm_store_entry *entry)
                         "%s was removed without a stop: its last floors stay",
                         fleet ? "its provider" : "it");
     } else if (fleets__mode(fleet) == GTM_FLEET_ADVICE) {
-        problem.hint = "Upgrade this node if it is older than others; else gtmctl fleet start.";
+        problem.hint = "Upgrade this node if it is older than others; else gtmctl fleet start FLEET.";
         gtm_problem_add(
             words->list, &problem,
             "what operators said of it is damaged, or of a newer gtmd: its last floors stay");
     } else if (region_left(fleet)) {
-        problem.hint = "Set that floor by hand; then gtmctl fleet start ends this.";
+        problem.hint = "Set that floor by hand; then gtmctl fleet start FLEET ends this.";
         gtm_problem_add(words->list, &problem,
                         "%.100s was taken out while it acted: the last floor there stays",
                         region_left(fleet));

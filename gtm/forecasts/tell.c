@@ -146,7 +146,7 @@ static void say_forecast(const struct policy_forecast_of *of, struct gtm_problem
         gtm_problem_add(list,
                         &(struct gtm_problem){GTM_PROBLEM_WARNING, "DemandAboveRoom", subject,
                                               "add capacity there, or move users away (gtmctl "
-                                              "traffic shift)",
+                                              "traffic shift REGION)",
                                               0},
                         "%s", policy_forecast_say(of, text));
 }

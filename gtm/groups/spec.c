@@ -115,7 +115,7 @@ static int add_leaving(const struct gtm__spec_source *source, struct repl_spec *
             return gtm_error_set(
                 err, GTM_EINVAL,
                 "with %s, which is still in use, it has more than %d members: remove old ones with "
-                "one gtmctl apply, and add new ones with the next",
+                "one gtmctl apply FILE, and add new ones with the next",
                 old->name, REPL_MEMBERS_MAX);
         struct repl_member *m = &spec->members[spec->members_count++];
         *m = *old;
@@ -132,9 +132,9 @@ static int check_servers(const struct repl_spec *spec, struct gtm_error *err)
             if (a->port == b->port && strcmp(a->host, b->host) == 0)
                 return gtm_error_set(
                     err, GTM_EINVAL, "%s and %s have the same host and port: %s", a->name, b->name,
-                    b->leaving ? "to rename a member, remove it with one gtmctl apply, and add it "
+                    b->leaving ? "to rename a member, remove it with one gtmctl apply FILE, and add it "
                                  "once it has left"
-                               : "give each its own in its dsn, then gtmctl apply");
+                               : "give each its own in its dsn, then gtmctl apply FILE");
     return GTM_OK;
 }
 
@@ -206,18 +206,18 @@ static int check_driver(const struct gtm__spec_source *source, const struct repl
         return gtm_error_set(err, GTM_EINVAL,
                              "%s acknowledges a write before any standby has it, so no group of it "
                              "is synchronous: write mode: asynchronous, bound the loss by "
-                             "on_store_loss: promise and targets.rpo, then gtmctl apply",
+                             "on_store_loss: promise and targets.rpo, then gtmctl apply FILE",
                              repl_traits(spec)->product);
     if (repl_traits(spec)->managed && spec->acks)
         return gtm_error_set(
             err, GTM_EINVAL,
             "with driver: %s gtm cannot make a write wait for a standby, so no such group "
-            "is synchronous: write mode: asynchronous, then gtmctl apply",
+            "is synchronous: write mode: asynchronous, then gtmctl apply FILE",
             repl_kind_words[spec->driver]);
     if (source->in_use && source->old->driver != spec->driver)
         return gtm_error_set(err, GTM_EINVAL,
                              "it runs with driver: %s, which cannot change: take the group out "
-                             "with one gtmctl apply, and bring it back with the next",
+                             "with one gtmctl apply FILE, and bring it back with the next",
                              repl_kind_words[source->old->driver]);
     return GTM_OK;
 }
@@ -247,13 +247,13 @@ int gtm_groups__spec(const struct gtm__spec_source *source, struct repl_spec *re
     if (group->members_count > REPL_MEMBERS_MAX)
         return gtm_error_set(
             err, GTM_EINVAL,
-            "it has %zu members, and gtm runs at most %d: remove some, then gtmctl apply",
+            "it has %zu members, and gtm runs at most %d: remove some, then gtmctl apply FILE",
             group->members_count, REPL_MEMBERS_MAX);
     for (size_t i = 0; i < group->members_count; i++) {
         const struct gtm_member *member = &group->members[i];
         const char *wrong = add_member(source, member, ret);
         if (wrong)
-            return gtm_error_set(err, GTM_EINVAL, "member %s (line %u) %s, then gtmctl apply",
+            return gtm_error_set(err, GTM_EINVAL, "member %s (line %u) %s, then gtmctl apply FILE",
                                  member->name, member->pos.line, wrong);
     }
     rc = add_leaving(source, ret, err);

@@ -164,7 +164,7 @@ static bool may_begin(struct round *round, enum gtm_groups_level level, struct g
         snprintf(g->why, sizeof(g->why),
                  "node %s runs an older gtmd, which cannot answer for groups like this: upgrade "
                  "it, or stop it%s",
-                 round->older, g->by_design ? "; then gtmctl apply" : "");
+                 round->older, g->by_design ? "; then gtmctl apply FILE" : "");
     else if (g->by_design)
         snprintf(g->why, sizeof(g->why),
                  "it was applied with an older gtmd, and an upgrade starts nothing: gtmctl apply "
@@ -338,7 +338,7 @@ bool gtm_groups_waits(const struct gtm_groups *groups, const struct gtm_intent *
         why = "the intent has no such group: gtmctl replication list";
     else if (intent->groups[index].driver == GTM_DRIVER_KV)
         why = "it holds keys and values: its etcd elects a leader by itself, which leaves a region "
-              "that is drained. See gtmctl replication show";
+              "that is drained. See gtmctl replication show GROUP";
     else if (!groups)
         why = GTM_GROUPS_STANDALONE;
     else if (g && g->why[0])

@@ -126,7 +126,7 @@ static struct checks checks_of(struct gdnsd *g, const struct scope *s)
         if (same(n->text, "down"))
             import__say(g->d, IMPORT_HAND, n->at,
                         "service type down is not imported, so these servers answer: take them "
-                        "out of their pools, or use gtmctl endpoint down");
+                        "out of their pools, or use gtmctl endpoint down POOL/ENDPOINT");
         else if (type == NULL && !same(n->text, "up"))
             import__say(g->d, IMPORT_ERROR, n->at, "there is no service type '%s'", n->text);
         if (name != NULL && checks.monitors == NULL)
@@ -430,7 +430,7 @@ static void tell_rest(struct gdnsd *g, const struct node *options)
         else
             import__once(g->d, r->node->at,
                          "what admin_state forces is not read: give such orders again, by gtmctl "
-                         "endpoint up or down");
+                         "endpoint up POOL/ENDPOINT or down");
     }
 }
 

@@ -31,7 +31,7 @@ static const struct gtm_json *find(const struct use *u, const char *id)
              !import__among(type, "HTTP HTTPS HTTP_STR_MATCH HTTPS_STR_MATCH TCP CALCULATED"))
         import__say(u->r->d, IMPORT_HAND, u->at,
                     "health check %s (%s%s) has no counterpart, so %s counts as up: give its pool "
-                    "a monitor, or use gtmctl endpoint down",
+                    "a monitor, or use gtmctl endpoint down POOL/ENDPOINT",
                     id, gtm_json_bool(config, "Inverted", false) ? "inverted " : "", type,
                     u->value);
     else if (gtm_json_bool(config, "Disabled", false))

@@ -135,16 +135,16 @@ static bool sign_again(struct keyring__job *job, struct keyring__zone *z)
         if (order->given_count > 0 && !keyring__has_key(roll, dns_key_info(job->fresh[i].key)->ds))
             return !REFUSE(
                 job, GTM_EBLOCKED,
-                "it has other keys than %u already; gtmctl zone roll --import replaces them",
+                "it has other keys than %u already; gtmctl zone roll ZONE --import FILE replaces them",
                 dns_key_info(job->fresh[i].key)->tag);
     if (order->algorithm && order->algorithm != policy_keyroll_algorithm(roll->keys[0].ds))
         return !REFUSE(job, GTM_EBLOCKED,
-                       "it has keys of %s already; gtmctl zone roll --algorithm changes that",
+                       "it has keys of %s already; gtmctl zone roll ZONE --algorithm NAME changes that",
                        dns_algorithm_name(policy_keyroll_algorithm(roll->keys[0].ds)));
     if (order->split && roll->keys[0].job == POLICY_KEYROLL_CSK)
         return !REFUSE(
             job, GTM_EBLOCKED,
-            "it has one key for both jobs already; gtmctl zone roll --split changes that");
+            "it has one key for both jobs already; gtmctl zone roll ZONE --split changes that");
     keyring__open(job->keyring, z);
     bool mends = order->given_count > 0 && (z->unusable || !z->record->fits);
     SAY(job, "%s", mends ? "has its private keys again" : "has its keys already");
@@ -228,7 +228,7 @@ static bool unsign(struct keyring__job *job, const struct keyring__zone *z,
         return !REFUSE(
             job, GTM_EBLOCKED,
             "no name server has its private keys, so the way back cannot be signed%s. "
-            "Give them to gtmctl zone sign --import; or have the DS removed, wait for its "
+            "Give them to gtmctl zone sign ZONE --import FILE; or have the DS removed, wait for its "
             "TTL, and add --anyway",
             ours ? ", and its parent has the DS" : "");
     if (job->order.anyway)
@@ -349,7 +349,7 @@ static int check_zone(struct keyring__job *job, const struct keyring__zone *z)
                       "it has keys that cannot be read, and the parent may count on them; see "
                       "gtmctl problems");
     if (!z->record && !signs)
-        return REFUSE(job, GTM_ENOTFOUND, "it has no keys; gtmctl zone sign makes them");
+        return REFUSE(job, GTM_ENOTFOUND, "it has no keys; gtmctl zone sign ZONE makes them");
     const struct gtm_keyring *k = job->keyring;
     size_t most = k->parts.in_cluster ? KEYRING__ZONES_MAX : KEYRING__ALONE_MAX;
     if (k->zones_count >= most && !gtm_map_get(k->by_name, z->name))

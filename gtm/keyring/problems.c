@@ -69,9 +69,9 @@ static void add_own(const struct gtm_keyring *k, const struct keyring__zone *z,
                 GTM_PROBLEM_CRITICAL, "ZoneKeysUnusable", subject,
                 k->parts.in_cluster
                     ? "give this node the secret_key of the others; if no node has the keys, "
-                      "gtmctl zone sign --import takes them from a backup"
+                      "gtmctl zone sign ZONE --import FILE takes them from a backup"
                     : "put the file in data_dir/keys back, or give the keys of a backup to gtmctl "
-                      "zone sign --import",
+                      "zone sign ZONE --import FILE",
                 0},
             "the keys of %s cannot be used here, so nothing new is signed: %s", z->name, unusable);
     if (z->stored == KEYRING__FOREIGN || z->held)

@@ -363,7 +363,7 @@ struct gtm_json *gtm_keyring_show(struct gtm_keyring *keyring, const char *zone,
         return NULL;
     }
     if (!z || !z->record) {
-        gtm_error_set(err, GTM_ENOTFOUND, "it has no keys; gtmctl zone sign makes them");
+        gtm_error_set(err, GTM_ENOTFOUND, "it has no keys; gtmctl zone sign ZONE makes them");
         return NULL;
     }
     if (keyring__signs(z))

@@ -132,7 +132,7 @@ const char *kv_ailment(const struct kv_member *m)
     if (wrong_cluster(m))
         return wrong_cluster(m);
     if (m->learner)
-        return "it is a learner: etcdctl member promote";
+        return "it is a learner: etcdctl member promote ID";
     if (m->refusal[0])
         return m->refusal;
     if (!m->leader)

@@ -71,7 +71,7 @@ static void find_in_copy(struct findings *f, const struct kv_member *m)
                     "filled anew"),
             "copy %s is not fed: %s", m->name, kv_copy_stopped(copy));
     else if (ms > (int64_t)f->group->lag_max_ms && ms > LAG_LEAST_MS)
-        say(f, m, PROBLEM(WARNING, "KvCopyLags", "gtmctl replication show says who feeds it"),
+        say(f, m, PROBLEM(WARNING, "KvCopyLags", "gtmctl replication show GROUP says who feeds it"),
             "copy %s is behind by more than %" PRIu64 " s (targets.rpo)%s%s", m->name,
             f->group->lag_max_ms / 1000, why[0] ? ": " : "", why);
     else if (ms < 0 && kv_usable(m))
@@ -80,14 +80,14 @@ static void find_in_copy(struct findings *f, const struct kv_member *m)
     if (copy->dead_count > 0)
         say(f, m,
             PROBLEM(WARNING, "KvDeadLetters",
-                    "gtmctl kv dead says why; mend that, and write or delete each key again"),
+                    "gtmctl kv dead GROUP says why; mend that, and write or delete each key again"),
             "copy %s has refused %" PRId64 " key%s", m->name, copy->dead_count,
             copy->dead_count == 1 ? "" : "s");
 }
 
 static void find_space(struct findings *f, const struct kv_member *m, bool *told)
 {
-    static const char hint[] = "delete keys, then etcdctl compaction, defrag and alarm disarm; run "
+    static const char hint[] = "delete keys, then etcdctl compaction REVISION, defrag and alarm disarm; run "
                                "etcd with --auto-compaction-retention; or raise "
                                "--quota-backend-bytes and kv.quota_mib";
     int64_t percent = m->db_bytes / (f->group->quota_bytes / 100);
@@ -156,7 +156,7 @@ static void find(struct findings *f)
     if (!g->leader && lasts)
         say(f, NULL,
             PROBLEM(CRITICAL, "KvNoMajority",
-                    "bring its members back: gtmctl replication show; kv get --local reads what "
+                    "bring its members back: gtmctl replication show GROUP; kv get --local reads what "
                     "is left"),
             "%s: no writes, and no linearizable reads",
             kv_any(g) ? "no member that works has a leader" : "this node can use no member");

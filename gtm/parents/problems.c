@@ -214,7 +214,7 @@ static void add_zone(struct gtm_problem_list *list, const struct parents__zone *
         gtm_problem_add(
             list,
             &(struct gtm_problem){GTM_PROBLEM_NOTE, "ParentHasNoDs", subject,
-                                  "give the registrar what gtmctl zone ds prints", 0},
+                                  "give the registrar what gtmctl zone ds ZONE prints", 0},
             "the zone is signed, but the parent %s has no DS for it: nobody validates it",
             zone->finding->parent);
 }

@@ -246,7 +246,7 @@ static bool is_own(struct work *w, const struct records__set *set)
         return true;
     snprintf(why, sizeof(why),
              "it belongs to %.80s, not to %.80s; that owner can remove it, or an admin: gtmctl "
-             "record unset --take-over",
+             "record unset ZONE NAME --take-over",
              set->is.owner, w->change->owner);
     return refuse(w, GTM_RECORDS_OF_OTHER, set->is.dns.name, set->is.dns.type, why);
 }

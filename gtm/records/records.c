@@ -241,7 +241,7 @@ static void zone_problems(const struct gtm_records *r, const struct records__zon
         gtm_problem_add(list,
                         &(struct gtm_problem){GTM_PROBLEM_WARNING, "RecordsHidden", z->name,
                                               "gtmctl record list ZONE --hidden shows them; "
-                                              "gtmctl record unset removes them",
+                                              "gtmctl record unset ZONE NAME removes them",
                                               0},
                         "%zu of the record sets that were written into zone %s are kept, and not "
                         "answered: %s",

@@ -140,7 +140,7 @@ static bool find_ours(struct gtm_recover_world *w, struct gtm_recover_choice *c)
     if (one < 0)
         return end(c, GTM_RECOVER_NO_COPY,
                    "no node that was reached has a copy: run this on one that has kept its "
-                   "data_dir, or gtmctl snapshot restore");
+                   "data_dir, or gtmctl snapshot restore PATH");
     mark_cluster(w, (size_t)one, ours);
     for (size_t i = 0; i < w->count; i++)
         if (ours[i])

@@ -174,7 +174,7 @@ static int park(struct gtm_content *content, const char *key, struct gtm_operati
 static int mend_operation(struct gtm_content *content, const char *key, struct gtm_operation *op,
                           const char *who, struct gtm_json *report)
 {
-    const char *fate = "is PARKED: look what it had done, then gtmctl operation resume or abort";
+    const char *fate = "is PARKED: look what it had done, then gtmctl operation resume ID or abort";
     int rc = GTM_OK;
     if (strncmp(op->subject, REPL_PREFIX, strlen(REPL_PREFIX)) == 0) {
         fate = "goes on if no agent knows a later state, and ends otherwise";
@@ -318,7 +318,7 @@ int gtm_content_finish(struct gtm_content *content, const struct gtm_content_fin
         return gtm_error_set(err, rc,
                              "no node that was reached has all files of revision %" PRId64
                              " of the intent: start one that has served it, name a node with an "
-                             "older copy, or gtmctl snapshot restore",
+                             "older copy, or gtmctl snapshot restore PATH",
                              content->card.intent);
     rc = rc ? rc : mend_view(content);
     rc = rc ? rc : mend_operations(content, how->entry.who, report);

@@ -234,7 +234,7 @@ void gtm_rollouts_problems(const struct gtm_rollouts *rollouts, struct gtm_probl
         return;
     gtm_problem_add(list,
                     &(struct gtm_problem){GTM_PROBLEM_WARNING, "RevisionTakenBack", "intent",
-                                          "mend it and gtmctl apply again; gtmctl rollout status "
+                                          "mend it and gtmctl apply FILE again; gtmctl rollout status "
                                           "has the steps",
                                           record->moved_ms},
                     "revision %lld of %s was taken back, and %lld stays in force: %s",

@@ -110,7 +110,7 @@ static void check_panic(struct gtm_problem_list *c, const struct gtm_facts *fact
         &(struct gtm_problem){
             GTM_PROBLEM_CRITICAL, "PanicHeld", subject,
             "a check or a release is wrong more likely than that many servers; if the "
-            "servers are: gtmctl endpoint down, or panic: 0 for the pool",
+            "servers are: gtmctl endpoint down POOL/ENDPOINT, or panic: 0 for the pool",
             since_ms},
         "failures of content of %zu of %zu endpoints are not believed, and they go on serving%s: "
         "%s",
@@ -160,7 +160,7 @@ static void check_pool(struct gtm_problem_list *c, const struct gtm_facts *facts
         gtm_problem_add(
             c,
             &(struct gtm_problem){GTM_PROBLEM_CRITICAL, "PoolDown", subject,
-                                  "gtmctl health list --pool shows the evidence of every check",
+                                  "gtmctl health list --pool POOL shows the evidence of every check",
                                   facts->pools[p].since_ms},
             "none of %zu endpoints may get users; %s%s%s", pool->endpoints_count,
             policies[0] ? "its policies now do as all_down says (" : "its users go to others",
@@ -182,7 +182,7 @@ static void check_pool(struct gtm_problem_list *c, const struct gtm_facts *facts
     gtm_problem_add(
         c,
         &(struct gtm_problem){GTM_PROBLEM_WARNING, "PoolDegraded", subject,
-                              "gtmctl health list --pool shows the evidence of every check",
+                              "gtmctl health list --pool POOL shows the evidence of every check",
                               facts->pools[p].since_ms},
         "%zu of %zu endpoints are not well: %s%s", down.count, pool->endpoints_count,
         names_end(&down), listed ? elsewhere(facts, p, marks, away) : "");
@@ -259,7 +259,7 @@ static void check_held(struct gtm_problem_list *c, const struct gtm_state_age *a
     const struct gtm_problem problem = {
         away[0] || n[WAIT_PENALTY] || n[WAIT_OPERATOR] ? GTM_PROBLEM_WARNING : GTM_PROBLEM_NOTE,
         "EndpointHeld", subject,
-        "gtmctl endpoint list says what each waits for; gtmctl endpoint resume ends a wait",
+        "gtmctl endpoint list says what each waits for; gtmctl endpoint resume POOL/ENDPOINT ends a wait",
         since_ms};
     if (names.count == 1)
         add_one_held(c, age, p, first, &problem, away);
@@ -297,7 +297,7 @@ static void check_full(struct gtm_problem_list *c, const struct gtm_facts *facts
                 most * 2 >= GTM_SHARE_FULL && !facts->practised.region ? GTM_PROBLEM_WARNING
                                                                        : GTM_PROBLEM_NOTE,
                 "RegionFull", subject,
-                "add endpoints there; gtmctl pool show says how full they are", 0},
+                "add endpoints there; gtmctl pool show POOL says how full they are", 0},
             "full regions send a part of their users to the next one: %s", names_end(&names));
 }
 
@@ -337,7 +337,7 @@ static void check_unknown(struct gtm_problem_list *c, const struct gtm_state_age
         gtm_problem_add(c,
                         &(struct gtm_problem){
                             GTM_PROBLEM_WARNING, "HealthUnknown", subject,
-                            "gtmctl health list --pool says what each check waits for; a check of "
+                            "gtmctl health list --pool POOL says what each check waits for; a check of "
                             "kind push waits for the first heartbeat",
                             since_ms},
                         "%zu of %zu endpoints get users, though no check has said yet whether "
@@ -450,10 +450,10 @@ static void check_overrides(struct gtm_problem_list *c, const struct gtm_facts *
                 : override->rules[0]                ? "RuleOverridden"
                                                     : "OverrideActive",
                 key,
-                held  ? "gtmctl traffic resume, or undo"
-                : old ? "is it still wanted? gtmctl override clear withdraws it; given "
+                held  ? "gtmctl traffic resume REGION, or undo"
+                : old ? "is it still wanted? gtmctl override clear ORDER withdraws it; given "
                         "again with --for it has an end"
-                      : "withdraw it when it has served: gtmctl override clear",
+                      : "withdraw it when it has served: gtmctl override clear ORDER",
                 override->since_ms},
             "%s by %s, %s%s%s%s%s%s%s", word, override->owner, until,
             override->reason[0] ? ": " : "", override->reason,

@@ -17,7 +17,7 @@ static void check_copy(struct gtm_problem_list *c, const char *subject,
                 GTM_PROBLEM_WARNING, copy->went_back ? "ZoneSerialWentBack" : "ZoneBehind", subject,
                 copy->went_back
                     ? "raise the serial at the primary, or take the zone as it is there: "
-                      "gtmctl zone refresh --force"
+                      "gtmctl zone refresh ZONE --force"
                     : "correct the zone there, or let this node transfer it; it is tried again by "
                       "itself",
                 copy->lag_ms},
@@ -51,7 +51,7 @@ void gtm_secondary_problems(const struct gtm_secondary *secondary, const struct 
                             copy.expired   ? "ZoneExpired"
                             : !copy.loaded ? "ZoneNotTransferred"
                                            : "ZoneRefreshFailed",
-                            subject, "gtmctl zone show says when the primaries are asked again",
+                            subject, "gtmctl zone show ZONE says when the primaries are asked again",
                             copy.failed_ms ? copy.failed_ms : copy.expires_ms},
                         "%s%s", dead ? "it answers SERVFAIL: " : "",
                         copy.error ? copy.error : "no primary has answered");

@@ -57,7 +57,7 @@ static void add_out(struct gtm_problem_list *list, const struct gtm_intent *inte
     gtm_problem_add(list,
                     &(struct gtm_problem){GTM_PROBLEM_WARNING, "OutOfReach", region,
                                           "look at the network between them; gtmctl health list "
-                                          "names all, and gtmctl endpoint up overrides it",
+                                          "names all, and gtmctl endpoint up POOL/ENDPOINT overrides it",
                                           found->first.since_ms},
                     "%s does not reach %zu address%s that other regions do, first %s/%s (%s): its "
                     "users go elsewhere, where anything is left",

@@ -311,7 +311,7 @@ const struct repl_flaw_kind repl_flaw_kinds[REPL_FLAWS] = {
          "its agent sets yes, since a former master would go on taking writes that are lost",
          "take that line out of the start file", AT_ONCE},
     [REPL_FLAW_IN_BACKUPS] = {"backups", "its backups contain gtm's settings:",
-                              "a restored backup takes no writes before gtmctl replication clean",
+                              "a restored backup takes no writes before gtmctl replication clean FOLDER",
                               "give the agent a data_dir on a disk that it can write to", AT_ONCE},
     [REPL_FLAW_START_FILE] =
         {"start_file", "its start file has no brake:",

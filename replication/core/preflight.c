@@ -320,7 +320,7 @@ static const struct proof {
     const char *cost, *mend;
 } proofs[] = {
     {"founded", prove_founded, 0, false, "nothing fails over",
-     "gtmctl replication show says what it waits for"},
+     "gtmctl replication show GROUP says what it waits for"},
     {"agents", prove_agents, 0, false, "such a member can be neither checked, sealed nor promoted",
      "start gtm-agent there, and see its log. In etcd it must read the prefixes "
      "/gtm/v1/group/GROUP/ and store/id, and write group/GROUP/member/MEMBER, group/GROUP/secret "

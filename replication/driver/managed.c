@@ -159,7 +159,7 @@ static void add_findings(const struct managed *m, const struct repl_database *db
         !findings->trouble[0])
         snprintf(findings->trouble, sizeof(findings->trouble),
                  "gtm does not know whose data it holds: make it follow the primary, or gtmctl "
-                 "replication rebuild");
+                 "replication rebuild GROUP MEMBER");
 }
 
 static void look(struct repl_driver *driver, const struct repl_call *call,

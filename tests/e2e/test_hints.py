@@ -18,7 +18,7 @@ WORD = re.compile(r""""[^"]*"|'[^']*'|\S+""")
 LITERALS = set("on off json yaml wide html md bash import imported intent name drain failed www orders weekly fast test mail".split())
 PROSE = {"and", "cannot", "does", "gtmctl", "is", "has", "or"}  # gtmctl is the subject of the sentence
 # Help and the manual of keys may name a command without its arguments.
-REFERENCE = re.compile(r"gtm/ctl/(commands|options|help)|gtm/model/tables/\w*tables|gtm/ui/")
+REFERENCE = re.compile(r"gtm/ctl/(commands|options|help)|gtm/model/tables/(\w*tables|intent_rules)|gtm/ui/")
 VALUES = ("1", "pool/a", "on")  # for placeholders: one of them must do
 SERVERS = {"ui", "external-dns"}  # they would listen, so they are only parsed
 CONNECTION = {"--server", "--context", "--config", "--socket", "--ca", "--cert", "--key", "--node"}
@@ -31,7 +31,7 @@ def texts():
             source = path.read_text()
             for found in C_TEXT.finditer(source if "gtmctl" in source and path.name != "cmd_completion.c" else ""):
                 text = "".join(re.findall(STRING, re.sub(r"PRI[diux]\d+", '"d"', found[1] or "")))
-                if "gtmctl " in text:
+                if "gtmctl " in text and not re.search(r"strstr\([^,]*, $", source[found.start() - 60:found.start()]):
                     yield path, source.count("\n", 0, found.start()) + 1, text.replace("\\n", "\n").replace('\\"', '"')
     for path in sorted((ROOT / "gtm/ui/src").rglob("*.ts*")):
         for number, line in enumerate(path.read_text().splitlines(), 1):

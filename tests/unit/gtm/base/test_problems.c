@@ -50,6 +50,6 @@ static void a_hint_names_its_subject(void **state)
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(warnings_hide_nothing_critical)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(a_hint_names_its_subject), cmocka_unit_test(warnings_hide_nothing_critical)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
