@@ -100,6 +100,18 @@ static void describe(struct gtm_buf *out, const struct ctl_order *o, const struc
         ctl_addf(out, ", in steps over %" PRId64 " s", over_s);
 }
 
+/* A traffic shift goes on by itself after the step that the preview shows. */
+static void add_steps(struct gtm_buf *out, const struct gtm_json *shift)
+{
+    const struct gtm_json *first = gtm_json_first(gtm_json_get(shift, "steps"));
+
+    if (gtm_json_str(shift, "next", NULL) == NULL)
+        return;
+    for (const struct gtm_json *step = first; step != NULL; step = gtm_json_next(step))
+        ctl_addf(out, "%s%" PRId64 " %%", step == first ? "  The shift goes on by itself. Its steps: " : ", ", gtm_json_as_i64(step, 0));
+    ctl_addf(out, " of the users, %g s apart.\n", gtm_json_num(shift, "pause_s", 0));
+}
+
 void ctl_order_effects(struct gtm_buf *out, const struct gtm_json *item)
 {
     const struct gtm_json *before = gtm_json_get(item, "before");
@@ -112,6 +124,7 @@ void ctl_order_effects(struct gtm_buf *out, const struct gtm_json *item)
                  gtm_json_num(e, "before", 0) * 100, gtm_json_num(e, "after", 0) * 100);
     if (more > 0)
         ctl_line(out, 4, "  and %" PRId64 " more endpoints", more);
+    add_steps(out, gtm_json_get(item, "after"));
     if (owner != NULL)
         ctl_line(out, 4, "  This replaces the override of %s (%s).", owner, gtm_json_str(before, "reason", "no reason given"));
     if (drill != NULL)

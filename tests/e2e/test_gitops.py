@@ -295,7 +295,7 @@ def test_only_the_reviewed_plan(world, repo):
     ran = world.node.ctl("apply", "-f", str(repo.path / "gtm" / "main.yaml"), "--plan", str(path), "--yes")
     assert ran.code == 6 and "was made with --repository git.example.com/sre/dns" in ran.err
     for text, code, said in ((good.replace(base["base_sha256"], "0" * 64), 6, "of another cluster, or before a restore"),
-                             (good[:200], 2, "a plan is what gtmctl diff --plan writes"), ("{}", 2, "is no plan")):
+                             (good[:200], 2, "a plan is what gtmctl diff FILE --plan PLAN writes"), ("{}", 2, "is no plan")):
         path.write_text(text)
         ran = repo.job("apply")
         assert ran.code == code and said in ran.err, ran.err

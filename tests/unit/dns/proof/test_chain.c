@@ -209,7 +209,7 @@ static void keys_must_be_the_zones(void **state)
     struct dns_chain_spec spec = small_spec(FIXTURE_TOP);
 
     spec.keys = NULL;
-    assert_made(&spec, false, CANNOT "it has no key: run gtmctl zone sign\n");
+    assert_made(&spec, false, CANNOT "it has no key: run gtmctl zone sign ZONE\n");
     spec = small_spec(FIXTURE_TOP);
     spec.keys = signed_keys("example.org", DNS_ALG_ED25519);
     assert_made(&spec, false, " is one of zone example.org.\n");
@@ -326,7 +326,7 @@ static void of_a_kept_zone_only_dynamic_names_are_ours(void **state)
     assert_int_equal(dns_chain_info(chain)->kept_until_s, FIXTURE_NOW_S + 3600);
     dns_chain_unref(chain);
     assert_made(&spec, false,
-                CANNOT "its dynamic names need a key of ours: run gtmctl zone sign, and add that "
+                CANNOT "its dynamic names need a key of ours: run gtmctl zone sign ZONE, and add that "
                        "key to the DNSKEY set at its primary\n");
     spec = kept_spec(KEPT, "", in_time(), NULL, "");
     spec.keys = NULL;

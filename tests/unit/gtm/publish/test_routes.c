@@ -190,7 +190,7 @@ static void warnings_are_bounded(void **state)
         diags.items[0].text,
         "policy 'p0': route 1 (and 1 more) matches nobody: the geography databases in "
         "force have no network in AS65000 (databases of node n1); gtmctl geo "
-        "lookup shows what the databases say; correct the route or take it out");
+        "lookup ADDRESS shows what the databases say; correct the route or take it out");
     assert_non_null(strstr(diags.items[10].text, "20 more policies"));
     gtm_diags_fini(&diags);
     gtm_compiled_unref(c);
