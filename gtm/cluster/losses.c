@@ -13,8 +13,10 @@
 #include <string.h>
 
 #define ORDERS "override/"
+#define FLEETS "capacity/word/"
+#define RECORDS "records/"
 
-const char *const gtm_losses_prefixes[] = {GTM_AUDIT_HEAD, "intent/", ORDERS, NULL};
+const char *const gtm_losses_prefixes[] = {FLEETS, GTM_AUDIT_HEAD, "intent/", ORDERS, RECORDS, NULL};
 
 struct losses__pair {
     char *key, *here, *there;
@@ -314,6 +316,23 @@ static void look_at_audit(struct gtm_losses *l)
     snprintf(loss->now, sizeof(loss->now), "up to entry %lld", (long long)there.seq);
 }
 
+/* Written records, by the head of each zone, and what operators told fleets. Neither can be kept. */
+static void look_at_other(struct gtm_losses *l, const struct losses__pair *p)
+{
+    const char *last = strrchr(p->key, '/');
+    bool fleet = strncmp(p->key, FLEETS, strlen(FLEETS)) == 0;
+    bool zone = strncmp(p->key, RECORDS, strlen(RECORDS)) == 0 && last && strcmp(last, "/head") == 0;
+    struct gtm_loss *loss = (fleet || zone) && !same(p) ? add(l, fleet ? "fleet" : "records") : NULL;
+    if (!loss)
+        return;
+    if (fleet)
+        snprintf(loss->subject, sizeof(loss->subject), "fleet/%s", p->key + strlen(FLEETS));
+    else
+        snprintf(loss->subject, sizeof(loss->subject), "%.*s", (int)(last - p->key), p->key);
+    snprintf(loss->was, sizeof(loss->was), "%s", !p->here ? "none" : fleet ? "the latest commands" : "the latest records");
+    snprintf(loss->now, sizeof(loss->now), "%s", p->there ? "those of the backup" : "none");
+}
+
 void gtm_losses_work(struct gtm_losses *l, const char *data_dir, int64_t now_ms)
 {
     for (size_t i = 0; i < l->pairs_count && !l->code; i++)
@@ -323,4 +342,6 @@ void gtm_losses_work(struct gtm_losses *l, const char *data_dir, int64_t now_ms)
         look_at_intent(l, data_dir);
     if (!l->code)
         look_at_audit(l);
+    for (size_t i = 0; i < l->pairs_count && !l->code; i++)
+        look_at_other(l, &l->pairs[i]);
 }

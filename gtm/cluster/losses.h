@@ -2,7 +2,7 @@
  *
  * What would be lost when etcd's copy of the store, restored from a backup, became the truth: what
  * operators did after the backup, as this node still has it. Orders that were given, and those that
- * were withdrawn and come back; revisions of the intent; entries of the audit chain. Orders and the
+ * were withdrawn and come back; revisions of the intent; entries of the audit chain; written records; commands to fleets. Orders and the
  * revision in force can be written back.
  *
  * Happy path: gtm_losses_new (loop's thread) → gtm_losses_work (any thread; reads chunks of the
@@ -19,7 +19,7 @@
 #define GTM_LOSS_STATE_BYTES 40
 
 struct gtm_loss {
-    const char *kind;                  /* "order", "intent", "audit" */
+    const char *kind;                  /* "order", "intent", "audit", "records", "fleet" */
     char subject[GTM_ORDER_KEY_BYTES]; /* "endpoint/www/a", "intent/7", "audit" */
     char was[GTM_LOSS_STATE_BYTES];    /* "down", "in force" */
     char now[GTM_LOSS_STATE_BYTES];    /* in etcd: "auto", "revision 5 is in force" */

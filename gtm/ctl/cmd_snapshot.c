@@ -174,11 +174,12 @@ static int show_replaced(const struct ctl *ctl, const struct gtm_json *root)
     if (ctl->dry_run && ctl_machine(ctl))
         return ctl_show_machine(ctl, root);
     if (gtm_json_first(lost) == NULL)
-        ctl_hint("It replaces no order, and no revision of the intent.");
+        ctl_hint("It replaces no override, configuration revision, written record or fleet command.");
     else
         ctl_table(ctl, &out, lost, restore_columns, COUNT(restore_columns));
     if (more > 0)
         ctl_hint("and %lld more", (long long)more);
+    ctl_hint("The journal of operations and the drill reports also go back to the snapshot's.");
     if (ctl->dry_run)
         return ctl_put(&out);
     fputs(out.data != NULL ? out.data : "", stderr);
