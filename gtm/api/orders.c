@@ -176,7 +176,7 @@ static struct gtm_json *item_of(const struct gtm_api_order *o, const struct gtm_
     gtm_json_add_i64(item, "serving_before", (int64_t)plan->serving_before);
     gtm_json_add_i64(item, "serving_after", (int64_t)plan->serving_after);
     gtm_api_order_effects(item, plan);
-    gtm_json_add_str(item, "ends_drill", running_drill(gtm_api_facts(gtm_api_parts(o->req))));
+    gtm_json_add_str(item, "ends_drill", running_drill(gtm_state_facts(gtm_api_parts(o->req)->state)));
     const struct gtm_intent *intent = gtm_api_parts(o->req)->now->intent;
     gtm_json_add_str(item, "empties_policy",
                      plan->taken.policy < 0 ? NULL : intent->policies[plan->taken.policy].name);

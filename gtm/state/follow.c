@@ -6,6 +6,7 @@
 #include "gtm/state/follow.h"
 
 #include "gtm/base/log.h"
+#include "gtm/base/loop.h"
 #include "gtm/base/mem.h"
 #include "gtm/base/num.h"
 #include "gtm/state/state_int.h"
