@@ -346,10 +346,12 @@ void gtm_cluster_problems_own(const struct gtm_cluster *c, struct gtm_problem_li
                                               since_ms},
                         "%s; this one follows and answers, but has no vote and does not lead",
                         rival);
+    char undrain[GTM_NAME_MAX + 32];
+    snprintf(undrain, sizeof(undrain), "gtmctl node undrain %s", name);
     if (gtm_cluster_drained(c))
         gtm_problem_add(
             list,
-            &(struct gtm_problem){GTM_PROBLEM_NOTE, "NodeDrained", name, "gtmctl node undrain NODE", 0},
+            &(struct gtm_problem){GTM_PROBLEM_NOTE, "NodeDrained", name, undrain, 0},
             "this node is drained: it answers, but has no vote and does not lead");
 }
 

@@ -175,7 +175,7 @@ static void judge_traffic(struct drills__run *run, const struct gtm_json *own)
     double percent = round(gtm_json_num(tail, "remaining", -1) * 100);
     double allowed = round(100 - moved * (1 - run->conf.max_remaining));
     if (percent < 0 || moved <= 0 || stands_by(own)) {
-        drills__left_out(run, "long-lived connections, and clients that keep an answer beyond its TTL: no load report shows whether they left");
+        drills__left_out(run, "long-lived connections, and clients that keep an answer beyond its TTL: load reports were missing, or showed too little traffic to tell whether they left");
         return;
     }
     if (percent > allowed)

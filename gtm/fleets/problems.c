@@ -44,7 +44,7 @@ const char *fleets__trouble(const struct fleets__site *site, char out[FLEETS_TEX
     if (acts && fleets__count(put_back, "count") >= FLEETS_PUT_BACKS) {
         snprintf(out, FLEETS_TEXT_BYTES,
                  "its floor was put back twice, last by %.200s: gtm writes it only once an hour, "
-                 "for a lost region, and for gtmctl fleet scale FLEET --max",
+                 "for a lost region, and for the command fleet scale",
                  gtm_json_str(put_back, "by", "?"));
         return "FleetFloorPutBack";
     }

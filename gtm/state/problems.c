@@ -450,7 +450,7 @@ static void check_overrides(struct gtm_problem_list *c, const struct gtm_facts *
                 : override->rules[0]                ? "RuleOverridden"
                                                     : "OverrideActive",
                 key,
-                held  ? "gtmctl traffic resume REGION, or undo"
+                held  ? "gtmctl traffic resume SHIFT, or gtmctl traffic undo SHIFT"
                 : old ? "is it still wanted? gtmctl override clear ORDER withdraws it; given "
                         "again with --for it has an end"
                       : "withdraw it when it has served: gtmctl override clear ORDER",

@@ -6,6 +6,7 @@
 #include "gtm/model/revision/intent_diff.h"
 
 #include "gtm/base/mem.h"
+#include "gtm/base/scrub.h"
 #include "gtm/model/revision/intent_diff_int.h"
 #include "gtm/model/revision/intent_objects.h"
 #include "gtm/model/revision/manifest.h"
@@ -283,6 +284,8 @@ static void note(struct work *w, const char *change, const struct gtm__object *b
         compare_children(&f, "", before->node, after->node);
     else
         compare(&f, object->kind, before->node, after->node);
+    if (!before) /* plans are posted in pull requests, and a webhook's path is a secret */
+        gtm_json_edit(f.list, gtm_scrub);
     if (f.count > f.most)
         gtm_json_add_i64(one, "fields_more", (int64_t)(f.count - f.most));
 }

@@ -145,6 +145,10 @@ static void no_change_is_hidden(void **state)
     struct gtm_json *diff = diff_files(base, base, texts[0], texts[1]);
     assert_non_null(strstr(gtm_json_as_str(gtm_json_pointer(diff, "/files/0/lines_added/0")), ends[1]));
     gtm_json_free(diff);
+    diff = diff_files("health: {}", "health: {}\nalerts: [{to: [{webhook: 'https://u:hush@h.example/hush'}]}]", NULL, NULL);
+    const char *shown = gtm_json_as_str(gtm_json_pointer(diff, "/objects/0/fields/0/after"));
+    assert_true(shown && strstr(shown, "h.example") && !strstr(shown, "hush"));
+    gtm_json_free(diff);
 }
 
 static void long_things_are_cut(void **state)
