@@ -173,7 +173,8 @@ struct policy_outage_verdict policy_outage_judge(const struct policy_outage_case
 /* --- the tail --- */
 
 #define TAIL_ABOVE_IDLE 1.5
-/* The mean covers about the last tenth of the samples: in a run of minutes, neither a slow start nor one burst decides. */
+/* The mean covers about the last tenth of the samples: in a run of minutes, neither a slow start
+ * nor one burst decides. */
 #define TAIL_PARTS 10.0
 
 void policy_tail_before(struct policy_tail *tail, double value)

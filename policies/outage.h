@@ -100,7 +100,8 @@ struct policy_tail {
     double pending;  /* samples since then: they count once the tail is seen again */
     uint64_t pending_count;
     bool looked;
-    double lately;  /* a moving mean of what stands above the idle level, as a share of the baseline */
+    double
+        lately; /* a moving mean of what stands above the idle level, as a share of the baseline */
     uint64_t lately_count;
 };
 void policy_tail_before(struct policy_tail *tail, double value);

@@ -235,8 +235,9 @@ const char *policy_recovery_say(const struct policy_recovery *r, const struct gt
                  (unsigned long long)left_s);
         break;
     case POLICY_RECOVERY_WAITING:
-        snprintf(out, POLICY_RECOVERY_TEXT,
-                 "recovered, waits for gtmctl endpoint resume POOL/ENDPOINT (failback.mode: manual)");
+        snprintf(
+            out, POLICY_RECOVERY_TEXT,
+            "recovered, waits for gtmctl endpoint resume POOL/ENDPOINT (failback.mode: manual)");
         break;
     case POLICY_RECOVERY_RAMPING:
         snprintf(out, POLICY_RECOVERY_TEXT, "ramping up: %u %% of its weight (failback.ramp)",

@@ -144,11 +144,12 @@ static void judge_end(const struct policy_zone_move_facts *f, struct policy_zone
                            : "remove dnssec.other_signers");
     move->stage = clean ? POLICY_ZONE_MOVE_DONE : POLICY_ZONE_MOVE_CLEANING;
     if (clean)
-        snprintf(move->next, sizeof(move->next), "%s",
-                 f->away ? "take the zone out of gtm's configuration"
-                 : f->any_ds
-                     ? "nothing; the zone may be deleted at the other provider"
-                     : "nothing; for validation, give the registrar what gtmctl zone ds ZONE shows");
+        snprintf(
+            move->next, sizeof(move->next), "%s",
+            f->away ? "take the zone out of gtm's configuration"
+            : f->any_ds
+                ? "nothing; the zone may be deleted at the other provider"
+                : "nothing; for validation, give the registrar what gtmctl zone ds ZONE shows");
 }
 
 void policy_zone_move_judge(const struct policy_zone_move_facts *f,

@@ -102,9 +102,10 @@ bool dns__kept_keys(const struct dns_chain *chain, const struct dns_keyset *keys
     if (chain->zone->info.dynamics == 0)
         return true;
     if (keys == NULL)
-        return dns__chain_refuse(chain->zone, diags,
-                                 "its dynamic names need a key of ours: run gtmctl zone sign ZONE, and "
-                                 "add that key to the DNSKEY set at its primary");
+        return dns__chain_refuse(
+            chain->zone, diags,
+            "its dynamic names need a key of ours: run gtmctl zone sign ZONE, and "
+            "add that key to the DNSKEY set at its primary");
     for (size_t i = 0; i < keys->count; i++) {
         const struct dns_key_info *key = dns_key_info(keys->keys[i].key);
         if (keys->keys[i].signs_zone && !publishes(chain->zone, key))

@@ -14,11 +14,11 @@
 #define PAGERDUTY_SUMMARY   1024 /* characters; we count bytes, which are never fewer */
 #define PAGERDUTY_GAP_MS    500  /* about 120 calls a minute */
 #define SLACK_TEXT_BYTES    3000 /* of a block */
-#define SLACK_FIELD_BYTES 2000
+#define SLACK_FIELD_BYTES   2000
 #define SLACK_GAP_MS        1000
 #define ALERTMANAGER_ALERTS "/api/v2/alerts"
-#define INSTALLED_DOCS "file:///usr/share/doc/gtmd/docs"
-#define HELP_BYTES (2048 + 32 + ALERT_NAME_BYTES)
+#define INSTALLED_DOCS      "file:///usr/share/doc/gtmd/docs"
+#define HELP_BYTES          (2048 + 32 + ALERT_NAME_BYTES)
 
 static bool is(const struct gtm_receiver *to, enum gtm_alert_format format)
 {
@@ -66,13 +66,15 @@ const char *alert_level_word(int level)
 }
 
 /* The address of the problem's section in the manual. Returns out. */
-static const char *help_url(const struct gtm_receiver *to, const struct alert *a, char out[HELP_BYTES])
+static const char *help_url(const struct gtm_receiver *to, const struct alert *a,
+                            char out[HELP_BYTES])
 {
     const char *docs = to->docs ? to->docs : INSTALLED_DOCS;
     char anchor[ALERT_NAME_BYTES] = "";
     for (size_t i = 0; isalnum((unsigned char)a->name[i]); i++)
         anchor[i] = (char)tolower((unsigned char)a->name[i]);
-    snprintf(out, HELP_BYTES, "%s%sproblems.md#%s", docs, docs[strlen(docs) - 1] == '/' ? "" : "/", anchor);
+    snprintf(out, HELP_BYTES, "%s%sproblems.md#%s", docs, docs[strlen(docs) - 1] == '/' ? "" : "/",
+             anchor);
     return out;
 }
 
@@ -216,7 +218,8 @@ static void add_story(struct gtm_buf *out, const struct alert *a, int level)
 }
 
 /* Slack makes links only in mrkdwn, so the address gets a field that holds no text of the alert. */
-static void add_slack_help(struct gtm_json *block, const struct gtm_receiver *to, const struct alert *a)
+static void add_slack_help(struct gtm_json *block, const struct gtm_receiver *to,
+                           const struct alert *a)
 {
     char help[HELP_BYTES];
     struct gtm_json *field = gtm_json_append_object(gtm_json_add_array(block, "fields"));

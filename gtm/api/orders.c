@@ -154,13 +154,15 @@ static struct gtm_json *blocked_json(const struct gtm_order_plan *plan)
 void gtm_api_order_effects(struct gtm_json *item, const struct gtm_order_plan *plan)
 {
     gtm_json_add(item, "effects", plan->effects ? gtm_json_copy(plan->effects) : gtm_json_array());
-    gtm_json_add_i64(item, "effects_more", (int64_t)(plan->effects_count - gtm_json_count(plan->effects)));
+    gtm_json_add_i64(item, "effects_more",
+                     (int64_t)(plan->effects_count - gtm_json_count(plan->effects)));
 }
 
 /* Every override ends a drill that has moved users. NULL: there is none. */
 static const char *running_drill(const struct gtm_facts *facts)
 {
-    const struct gtm_order *drill = facts->practised.region ? gtm_facts_drill(facts, facts->practised.region - 1) : NULL;
+    const struct gtm_order *drill =
+        facts->practised.region ? gtm_facts_drill(facts, facts->practised.region - 1) : NULL;
     return drill ? drill->owner : NULL;
 }
 
@@ -176,7 +178,8 @@ static struct gtm_json *item_of(const struct gtm_api_order *o, const struct gtm_
     gtm_json_add_i64(item, "serving_before", (int64_t)plan->serving_before);
     gtm_json_add_i64(item, "serving_after", (int64_t)plan->serving_after);
     gtm_api_order_effects(item, plan);
-    gtm_json_add_str(item, "ends_drill", running_drill(gtm_state_facts(gtm_api_parts(o->req)->state)));
+    gtm_json_add_str(item, "ends_drill",
+                     running_drill(gtm_state_facts(gtm_api_parts(o->req)->state)));
     const struct gtm_intent *intent = gtm_api_parts(o->req)->now->intent;
     gtm_json_add_str(item, "empties_policy",
                      plan->taken.policy < 0 ? NULL : intent->policies[plan->taken.policy].name);

@@ -41,19 +41,20 @@ static const struct {
     {"VantageUnfit", "", GTM_API_AILING_NODE},
 };
 
-#define NO_PRIMARY {"ApprovalWaits", "PrimaryLost", "PrimaryRecovering", "PrimaryCannotCommit", "OperationParked"}
+#define NO_PRIMARY                                                                  \
+    {                                                                               \
+        "ApprovalWaits", "PrimaryLost", "PrimaryRecovering", "PrimaryCannotCommit", \
+            "OperationParked"                                                       \
+    }
 
 /* The cause is about the same object, or about the group of this member. */
 static const struct {
     const char *name, *causes[5];
     bool if_misses_primary;
 } by_subject[] = {
-    {"AgentSilent", NO_PRIMARY, true},
-    {"GroupUnprotected", {"WritesWait"}, false},
-    {"KvCopyLags", {"KvNoMajority"}, false},
-    {"KvMemberAway", {"KvNoMajority"}, false},
-    {"MemberTrouble", NO_PRIMARY, true},
-    {"ZoneRefreshFailed", {"ZoneExpired"}, false},
+    {"AgentSilent", NO_PRIMARY, true},       {"GroupUnprotected", {"WritesWait"}, false},
+    {"KvCopyLags", {"KvNoMajority"}, false}, {"KvMemberAway", {"KvNoMajority"}, false},
+    {"MemberTrouble", NO_PRIMARY, true},     {"ZoneRefreshFailed", {"ZoneExpired"}, false},
 };
 
 struct causes {
@@ -162,15 +163,18 @@ static const struct gtm_json *cause_by_crash(const struct causes *c, const struc
     return NULL;
 }
 
-static const struct gtm_json *cause_by_subject(const struct causes *c, const struct gtm_json *problem)
+static const struct gtm_json *cause_by_subject(const struct causes *c,
+                                               const struct gtm_json *problem)
 {
     const char *member = behind(problem, "group/");
     size_t row = 0;
     while (row < COUNT(by_subject) && !is(problem, "name", by_subject[row].name))
         row++;
-    if (row == COUNT(by_subject) || (by_subject[row].if_misses_primary && !(member && c->where->misses_primary(c->where->ctx, member))))
+    if (row == COUNT(by_subject) || (by_subject[row].if_misses_primary &&
+                                     !(member && c->where->misses_primary(c->where->ctx, member))))
         return NULL;
-    for (const struct gtm_json *one = gtm_json_first(c->problems); one && is(one, "severity", "critical"); one = gtm_json_next(one)) {
+    for (const struct gtm_json *one = gtm_json_first(c->problems);
+         one && is(one, "severity", "critical"); one = gtm_json_next(one)) {
         const char *rest = behind(problem, gtm_json_str(one, "subject", ""));
         if (!rest || (rest[0] && rest[0] != '/'))
             continue;
@@ -182,15 +186,18 @@ static const struct gtm_json *cause_by_subject(const struct causes *c, const str
 }
 
 /* Two kinds stop writes only at times, and then their title says so. */
-static const char *title_of(const struct causes *c, const struct gtm_json *problem, char out[GTM_API_TITLE_BYTES])
+static const char *title_of(const struct causes *c, const struct gtm_json *problem,
+                            char out[GTM_API_TITLE_BYTES])
 {
     const char *group = behind(problem, "group/"), *why = NULL;
-    if (group && is(problem, "name", "OperationParked") && c->where->parked_without_writer(c->where->ctx, group))
+    if (group && is(problem, "name", "OperationParked") &&
+        c->where->parked_without_writer(c->where->ctx, group))
         why = "the change of its primary is blocked and needs your decision";
     else if (group && is(problem, "name", "KvQuota") && is(problem, "severity", "critical"))
         why = "its etcd is full";
     else
-        return gtm_api_problem_title(gtm_json_str(problem, "name", ""), gtm_json_str(problem, "subject", ""), out);
+        return gtm_api_problem_title(gtm_json_str(problem, "name", ""),
+                                     gtm_json_str(problem, "subject", ""), out);
     snprintf(out, GTM_API_TITLE_BYTES, "Database %.160s takes no writes: %s", group, why);
     return out;
 }

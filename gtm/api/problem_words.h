@@ -12,8 +12,8 @@
 
 #define GTM_API_TITLE_BYTES 256
 
-/* The effect first: "Database orders takes no writes: its primary is lost". The name itself where a later version has told it. Returns
- * out. */
+/* The effect first: "Database orders takes no writes: its primary is lost". The name itself where a
+ * later version has told it. Returns out. */
 const char *gtm_api_problem_title(const char *name, const char *subject,
                                   char out[GTM_API_TITLE_BYTES]);
 

@@ -80,7 +80,8 @@ static bool misses_primary(const void *ctx, const char *member)
     int m = repl_member_find(group.view.spec, slash + 1), primary = group.view.own->member;
     const struct repl_report *report = m < 0 ? NULL : repl_fresh(&group.view, m);
     /* Agents report their trouble only as text; all built-in drivers use these words. */
-    return m == primary || (report && report->db.upstream == primary && strstr(report->trouble, "no stream from"));
+    return m == primary ||
+           (report && report->db.upstream == primary && strstr(report->trouble, "no stream from"));
 }
 
 static bool parked_without_writer(const void *ctx, const char *name)
@@ -123,7 +124,10 @@ static void regions_of(const void *ctx, enum gtm_api_ailing what, const char *na
 
 void gtm_api_problems_place(const struct gtm_api_parts *d, struct gtm_json *problems)
 {
-    struct gtm_api_whereabouts where = {.regions = regions_of, .ctx = d, .misses_primary = misses_primary, .parked_without_writer = parked_without_writer};
+    struct gtm_api_whereabouts where = {.regions = regions_of,
+                                        .ctx = d,
+                                        .misses_primary = misses_primary,
+                                        .parked_without_writer = parked_without_writer};
     if (d->cluster)
         gtm_cluster_etcd_members(d->cluster, &where.etcd_members_away);
     gtm_api_problems_explain(problems, &where);

@@ -133,8 +133,9 @@ static void take_back(struct gtm_api_req *req, const char *reason, bool dry_run)
     struct policy_rollout rollout;
     int64_t revision = 0;
     if (!taken_back(req, reason, &rollout, &revision)) {
-        gtm_api_problem(req, 404, "notfound",
-                        "no revision is on its way; gtmctl rollback --to REVISION undoes one that is in force");
+        gtm_api_problem(
+            req, 404, "notfound",
+            "no revision is on its way; gtmctl rollback --to REVISION undoes one that is in force");
         return;
     }
     if (dry_run) {

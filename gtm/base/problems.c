@@ -37,7 +37,8 @@ static void add_placeholder(struct gtm_buf *out, const char *word, size_t len, c
     if (len == 5 && strncmp(word, "ORDER", len) == 0)
         gtm_buf_adds(out, subject);
     else if (strncasecmp(word, subject, len) == 0 && subject[len] == '/')
-        gtm_buf_add(out, subject + len + 1, strcspn(subject + len + 1, strncmp(subject, "group/", 6) == 0 ? "/" : ""));
+        gtm_buf_add(out, subject + len + 1,
+                    strcspn(subject + len + 1, strncmp(subject, "group/", 6) == 0 ? "/" : ""));
     else
         gtm_buf_add(out, word, len);
 }

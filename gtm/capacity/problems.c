@@ -29,17 +29,17 @@ static void say_present(const struct saying *y)
     if (row->fit[POLICY_HOT] != POLICY_SHORT || row->fullest < 0 ||
         policy_service_whole(&y->survey->all->services[y->service]))
         return;
-    gtm_problem_add(y->list,
-                    &(struct gtm_problem){GTM_PROBLEM_CRITICAL, "UsersHaveNoRoom", y->subject,
-                                          "add capacity (gtmctl fleet scale FLEET --max), or bring the region "
-                                          "back; gtmctl capacity says what is missing",
-                                          0},
-                    "the regions that are left cannot carry all users: split as evenly as can be, "
-                    "they fill %s to %.0f %%%s",
-                    region_of(y, (size_t)row->fullest), fmax(row->level[POLICY_HOT] * 100, 101),
-                    y->survey->intent->capacity.shed_count > 0
-                        ? "; capacity.shed sends some to their backups"
-                        : "");
+    gtm_problem_add(
+        y->list,
+        &(struct gtm_problem){GTM_PROBLEM_CRITICAL, "UsersHaveNoRoom", y->subject,
+                              "add capacity (gtmctl fleet scale FLEET --max), or bring the region "
+                              "back; gtmctl capacity says what is missing",
+                              0},
+        "the regions that are left cannot carry all users: split as evenly as can be, "
+        "they fill %s to %.0f %%%s",
+        region_of(y, (size_t)row->fullest), fmax(row->level[POLICY_HOT] * 100, 101),
+        y->survey->intent->capacity.shed_count > 0 ? "; capacity.shed sends some to their backups"
+                                                   : "");
 }
 
 static void say_short(const struct saying *y, const struct policy_loss_row *first,

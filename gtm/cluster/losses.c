@@ -12,11 +12,12 @@
 #include <stdio.h>
 #include <string.h>
 
-#define ORDERS "override/"
-#define FLEETS "capacity/word/"
+#define ORDERS  "override/"
+#define FLEETS  "capacity/word/"
 #define RECORDS "records/"
 
-const char *const gtm_losses_prefixes[] = {FLEETS, GTM_AUDIT_HEAD, "intent/", ORDERS, RECORDS, NULL};
+const char *const gtm_losses_prefixes[] = {FLEETS, GTM_AUDIT_HEAD, "intent/",
+                                           ORDERS, RECORDS,        NULL};
 
 struct losses__pair {
     char *key, *here, *there;
@@ -316,20 +317,26 @@ static void look_at_audit(struct gtm_losses *l)
     snprintf(loss->now, sizeof(loss->now), "up to entry %lld", (long long)there.seq);
 }
 
-/* Written records, by the head of each zone, and what operators told fleets. Neither can be kept. */
+/* Written records, by the head of each zone, and what operators told fleets. Neither can be kept.
+ */
 static void look_at_other(struct gtm_losses *l, const struct losses__pair *p)
 {
     const char *last = strrchr(p->key, '/');
     bool fleet = strncmp(p->key, FLEETS, strlen(FLEETS)) == 0;
-    bool zone = strncmp(p->key, RECORDS, strlen(RECORDS)) == 0 && last && strcmp(last, "/head") == 0;
-    struct gtm_loss *loss = (fleet || zone) && !same(p) ? add(l, fleet ? "fleet" : "records") : NULL;
+    bool zone =
+        strncmp(p->key, RECORDS, strlen(RECORDS)) == 0 && last && strcmp(last, "/head") == 0;
+    struct gtm_loss *loss =
+        (fleet || zone) && !same(p) ? add(l, fleet ? "fleet" : "records") : NULL;
     if (!loss)
         return;
     if (fleet)
         snprintf(loss->subject, sizeof(loss->subject), "fleet/%s", p->key + strlen(FLEETS));
     else
         snprintf(loss->subject, sizeof(loss->subject), "%.*s", (int)(last - p->key), p->key);
-    snprintf(loss->was, sizeof(loss->was), "%s", !p->here ? "none" : fleet ? "the latest commands" : "the latest records");
+    snprintf(loss->was, sizeof(loss->was), "%s",
+             !p->here ? "none"
+             : fleet  ? "the latest commands"
+                      : "the latest records");
     snprintf(loss->now, sizeof(loss->now), "%s", p->there ? "those of the backup" : "none");
 }
 

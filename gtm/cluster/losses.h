@@ -2,8 +2,8 @@
  *
  * What would be lost when etcd's copy of the store, restored from a backup, became the truth: what
  * operators did after the backup, as this node still has it. Orders that were given, and those that
- * were withdrawn and come back; revisions of the intent; entries of the audit chain; written records; commands to fleets. Orders and the
- * revision in force can be written back.
+ * were withdrawn and come back; revisions of the intent; entries of the audit chain; written
+ * records; commands to fleets. Orders and the revision in force can be written back.
  *
  * Happy path: gtm_losses_new (loop's thread) → gtm_losses_work (any thread; reads chunks of the
  * intent from data_dir) → items, keep.

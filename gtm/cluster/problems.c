@@ -42,7 +42,7 @@ static void check_store(struct gtm_problem_list *list, const struct gtm_cluster 
             list,
             &(struct gtm_problem){
                 GTM_PROBLEM_CRITICAL, "StoreRefused", "etcd",
-                "if this etcd is meant: gtmctl store recover gives it what the nodes have, gtmctl "
+                "if this etcd is meant: gtmctl store recover --reason TEXT gives it what the nodes have, gtmctl "
                 "snapshot adopt accepts it as it is (both with --dry-run first); "
                 "else correct etcd.endpoints",
                 info.since_ms},
@@ -349,10 +349,9 @@ void gtm_cluster_problems_own(const struct gtm_cluster *c, struct gtm_problem_li
     char undrain[GTM_NAME_MAX + 32];
     snprintf(undrain, sizeof(undrain), "gtmctl node undrain %s", name);
     if (gtm_cluster_drained(c))
-        gtm_problem_add(
-            list,
-            &(struct gtm_problem){GTM_PROBLEM_NOTE, "NodeDrained", name, undrain, 0},
-            "this node is drained: it answers, but has no vote and does not lead");
+        gtm_problem_add(list,
+                        &(struct gtm_problem){GTM_PROBLEM_NOTE, "NodeDrained", name, undrain, 0},
+                        "this node is drained: it answers, but has no vote and does not lead");
 }
 
 void gtm_peers_problems(const struct gtm_peers *peers, const char *own_name,

@@ -17,15 +17,15 @@ static void check_config(struct gtm_problem_list *c, const struct gtm_reload *re
 {
     const struct gtm_reload_status *status = gtm_reload_status(reload);
     if (!status->config_ok)
-        gtm_problem_add(
-            c,
-            &(struct gtm_problem){GTM_PROBLEM_CRITICAL, "ConfigReloadFailed", "config",
-                                  status->config_held
-                                      ? "gtmctl reload --dry-run shows what would go; if it is "
-                                        "meant: gtmctl reload --allow-mass-delete"
-                                      : "correct the file, check it with gtmctl validate FILE, reload",
-                                  status->config_fail_ms},
-            "the old configuration stays in force: %s", status->config_error);
+        gtm_problem_add(c,
+                        &(struct gtm_problem){
+                            GTM_PROBLEM_CRITICAL, "ConfigReloadFailed", "config",
+                            status->config_held
+                                ? "gtmctl reload --dry-run shows what would go; if it is "
+                                  "meant: gtmctl reload --allow-mass-delete"
+                                : "correct the file, check it with gtmctl validate FILE, reload",
+                            status->config_fail_ms},
+                        "the old configuration stays in force: %s", status->config_error);
     for (size_t i = 0; i < now->intent->inactive_count; i++) {
         const struct gtm_inactive *inactive = &now->intent->inactive[i];
         char subject[256];
@@ -115,9 +115,10 @@ void gtm_intent_sync_problems(const struct gtm_intent_sync *sync, struct gtm_pro
     gtm_intent_sync_status(sync, &status);
     if (status.problem[0])
         gtm_problem_add(list,
-                        &(struct gtm_problem){GTM_PROBLEM_CRITICAL, "IntentNotServed", "intent",
-                                              "mend it and gtmctl apply FILE again, or gtmctl rollback --to REVISION",
-                                              status.problem_ms},
+                        &(struct gtm_problem){
+                            GTM_PROBLEM_CRITICAL, "IntentNotServed", "intent",
+                            "mend it and gtmctl apply FILE again, or gtmctl rollback --to REVISION",
+                            status.problem_ms},
                         "revision %lld is wanted, %lld is served: %s", (long long)status.wanted_rev,
                         (long long)status.served_rev, status.problem);
 }

@@ -247,13 +247,13 @@ void gtm_costs_problems(struct gtm_costs *costs, struct gtm_problem_list *list)
             continue;
         snprintf(subject, sizeof(subject), "fleet/%s", intent->fleets[i].name);
         if (f->unusable)
-            gtm_problem_add(
-                list,
-                &(struct gtm_problem){GTM_PROBLEM_WARNING, "PricesUnusable", subject,
-                                      "make the file with `gtmctl fleet catalog import LIST`, and apply "
-                                      "it; floors go on, and the mix stays as it is",
-                                      0},
-                "%s", f->unusable);
+            gtm_problem_add(list,
+                            &(struct gtm_problem){
+                                GTM_PROBLEM_WARNING, "PricesUnusable", subject,
+                                "make the file with `gtmctl fleet catalog import LIST`, and apply "
+                                "it; floors go on, and the mix stays as it is",
+                                0},
+                            "%s", f->unusable);
         else
             mix_problems(f, subject, list);
         waste_problems(f, subject, list);

@@ -192,7 +192,7 @@ static int conclude(const struct ctl *ctl, const struct import_result *result)
     if (!ok)
         ctl_error("nothing was written");
     else if (warnings > 0)
-        ctl_hint("gtmctl validate has %zu warning%s about the result", warnings,
+        ctl_hint("gtmctl validate FILE has %zu warning%s about the result", warnings,
                  warnings == 1 ? "" : "s");
     if (ok && !ctl_machine(ctl)) {
         ctl_addf(&out, "%s: %s, %zu zone%s, %zu dynamic name%s; ", ctl->dir,

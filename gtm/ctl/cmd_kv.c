@@ -107,7 +107,8 @@ static void tell_age(const struct gtm_json *item)
             "from the copy %s, as the group was %s ago (revision %" PRId64 ")%s",
             gtm_json_str(item, "member", "?"), ctl_took(gtm_json_num(item, "age_seconds", -1), age),
             gtm_json_i64(item, "revision", 0),
-            gtm_json_bool(item, "dead_letters", false) ? "; keys are missing: gtmctl kv dead GROUP" : "");
+            gtm_json_bool(item, "dead_letters", false) ? "; keys are missing: gtmctl kv dead GROUP"
+                                                       : "");
 }
 
 /* ---- one key ---- */

@@ -174,7 +174,8 @@ static int show_replaced(const struct ctl *ctl, const struct gtm_json *root)
     if (ctl->dry_run && ctl_machine(ctl))
         return ctl_show_machine(ctl, root);
     if (gtm_json_first(lost) == NULL)
-        ctl_hint("It replaces no override, configuration revision, written record or fleet command.");
+        ctl_hint(
+            "It replaces no override, configuration revision, written record or fleet command.");
     else
         ctl_table(ctl, &out, lost, restore_columns, COUNT(restore_columns));
     if (more > 0)

@@ -201,10 +201,10 @@ int ctl_zone_check(struct ctl *ctl)
         snprintf(more, sizeof(more), ", serial %" PRIu32 ", %zu records, %zu names", info.serial,
                  info.records, info.names);
         if (info.is_signed)
-            gtm_diags_add(
-                &diags, GTM_SEV_WARNING, spec.path, info.signed_at, 0,
-                "%s, unless it has dnssec: {sign: true, mode: keep}, which gtmctl validate FILE checks",
-                DNS_ZONE_SIGNED_WHY);
+            gtm_diags_add(&diags, GTM_SEV_WARNING, spec.path, info.signed_at, 0,
+                          "%s, unless it has dnssec: {sign: true, mode: keep}, which gtmctl "
+                          "validate FILE checks",
+                          DNS_ZONE_SIGNED_WHY);
     }
     dns_zone_unref(zone);
     verdict.more = more;

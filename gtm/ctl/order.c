@@ -108,7 +108,9 @@ static void add_steps(struct gtm_buf *out, const struct gtm_json *shift)
     if (gtm_json_str(shift, "next", NULL) == NULL)
         return;
     for (const struct gtm_json *step = first; step != NULL; step = gtm_json_next(step))
-        ctl_addf(out, "%s%" PRId64 " %%", step == first ? "  The shift goes on by itself. Its steps: " : ", ", gtm_json_as_i64(step, 0));
+        ctl_addf(out, "%s%" PRId64 " %%",
+                 step == first ? "  The shift goes on by itself. Its steps: " : ", ",
+                 gtm_json_as_i64(step, 0));
     ctl_addf(out, " of the users, %g s apart.\n", gtm_json_num(shift, "pause_s", 0));
 }
 
@@ -119,14 +121,16 @@ void ctl_order_effects(struct gtm_buf *out, const struct gtm_json *item)
     const char *drill = gtm_json_str(item, "ends_drill", NULL);
     int64_t more = gtm_json_i64(item, "effects_more", 0);
 
-    for (const struct gtm_json *e = gtm_json_first(gtm_json_get(item, "effects")); e != NULL; e = gtm_json_next(e))
+    for (const struct gtm_json *e = gtm_json_first(gtm_json_get(item, "effects")); e != NULL;
+         e = gtm_json_next(e))
         ctl_line(out, 4, "  %s: %g %% → %g %% of its weight", gtm_json_str(e, "endpoint", "?"),
                  gtm_json_num(e, "before", 0) * 100, gtm_json_num(e, "after", 0) * 100);
     if (more > 0)
         ctl_line(out, 4, "  and %" PRId64 " more endpoints", more);
     add_steps(out, gtm_json_get(item, "after"));
     if (owner != NULL)
-        ctl_line(out, 4, "  This replaces the override of %s (%s).", owner, gtm_json_str(before, "reason", "no reason given"));
+        ctl_line(out, 4, "  This replaces the override of %s (%s).", owner,
+                 gtm_json_str(before, "reason", "no reason given"));
     if (drill != NULL)
         ctl_line(out, 4, "  This aborts %s, and its users return.", drill);
 }

@@ -183,8 +183,8 @@ int ctl_pipeline_check_plan(const struct ctl *ctl, const struct ctl_pipeline *p)
     struct gtm_json *root = gtm_json_parse(text, len, &err);
     const struct gtm_json *item = gtm_json_get(root, "item");
     if (root == NULL)
-        ctl_error("%s:%u:%u: %s; a plan is what gtmctl diff FILE --plan PLAN writes", ctl->plan, err.line,
-                  err.col, err.text);
+        ctl_error("%s:%u:%u: %s; a plan is what gtmctl diff FILE --plan PLAN writes", ctl->plan,
+                  err.line, err.col, err.text);
     else if (strcmp(gtm_json_str(root, "kind", ""), KIND) != 0 ||
              gtm_json_i64(item, "base_rev", -1) < 0)
         ctl_error("%s is no plan; a plan is what gtmctl diff FILE --plan PLAN writes", ctl->plan);

@@ -114,7 +114,7 @@ static void watch(struct drills__run *run, struct gtm_json *own)
         run->step_ms > CATCH_UP_MS)
         drills__stop(run, GTM_DRILL_INCONCLUSIVE,
                      "no scout is sent to %s, so none would see its users leave: does it only "
-                     "stand by, or is a geo database missing? gtmctl explain NAME",
+                     "stand by, or is a geo database missing? gtmctl explain NAME --client ADDRESS",
                      run->op.from);
 }
 
@@ -175,15 +175,20 @@ static void judge_traffic(struct drills__run *run, const struct gtm_json *own)
     double percent = round(gtm_json_num(tail, "remaining", -1) * 100);
     double allowed = round(100 - moved * (1 - run->conf.max_remaining));
     if (percent < 0 || moved <= 0 || stands_by(own)) {
-        drills__left_out(run, "long-lived connections, and clients that keep an answer beyond its TTL: load reports were missing, or showed too little traffic to tell whether they left");
+        drills__left_out(
+            run, "long-lived connections, and clients that keep an answer beyond its TTL: load "
+                 "reports were missing, or showed too little traffic to tell whether they left");
         return;
     }
     if (percent > allowed)
-        drills__stop(run, GTM_DRILL_FAIL,
-                     "the traffic stayed: %s still had %.0f %% of its %s at the end (max_remaining allows %.0f %%); "
-                     "look for a CDN, proxy or connection pool that does not resolve the name again",
-                     run->op.from, percent, strcmp(of, "requests_per_s") == 0 ? "requests" : of, allowed);
-    drills__measure(run, &(struct drills__measure){"traffic that stayed in the region", "%", allowed, percent, -1, -1});
+        drills__stop(
+            run, GTM_DRILL_FAIL,
+            "the traffic stayed: %s still had %.0f %% of its %s at the end (max_remaining allows "
+            "%.0f %%); "
+            "look for a CDN, proxy or connection pool that does not resolve the name again",
+            run->op.from, percent, strcmp(of, "requests_per_s") == 0 ? "requests" : of, allowed);
+    drills__measure(run, &(struct drills__measure){"traffic that stayed in the region", "%",
+                                                   allowed, percent, -1, -1});
 }
 
 static void report(struct drills__run *run, struct gtm_json *own)

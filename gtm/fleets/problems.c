@@ -94,8 +94,8 @@ static void add_trouble(const struct place *p)
          0},
         {GTM_PROBLEM_WARNING, "FleetProviderFailing", NULL,
          "Nothing is lowered meanwhile. gtmctl fleet start FLEET --dry-run asks again at once.", 0},
-        {GTM_PROBLEM_WARNING, "FleetNotKept", NULL, "If the change is meant: gtmctl fleet start FLEET.",
-         0}};
+        {GTM_PROBLEM_WARNING, "FleetNotKept", NULL,
+         "If the change is meant: gtmctl fleet start FLEET.", 0}};
     const struct gtm_json *report = p->site->report.json;
     const int64_t since_ms[] = {0, gtm_json_i64(gtm_json_get(report, "put_back"), "at", 0),
                                 gtm_json_i64(report, "late", 0),
@@ -222,7 +222,8 @@ static int add_not_kept(void *arg, const struct gtm_store_entry *entry)
                         "%s was removed without a stop: its last floors stay",
                         fleet ? "its provider" : "it");
     } else if (fleets__mode(fleet) == GTM_FLEET_ADVICE) {
-        problem.hint = "Upgrade this node if it is older than others; else gtmctl fleet start FLEET.";
+        problem.hint =
+            "Upgrade this node if it is older than others; else gtmctl fleet start FLEET.";
         gtm_problem_add(
             words->list, &problem,
             "what operators said of it is damaged, or of a newer gtmd: its last floors stay");

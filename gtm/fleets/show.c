@@ -108,11 +108,10 @@ struct gtm_json *gtm_fleets_json(struct gtm_fleets *fleets, size_t fleet, bool r
     add_text(item, "reason", gtm_json_str(f->word.json, "reason", NULL));
     add_text(item, "covered", gtm_json_str(f->allocation.json, "covered", NULL));
     gtm_json_add_time(item, "decided", gtm_json_i64(f->allocation.json, "at", 0));
-    add_text(
-        item, "trouble",
-        f->fault[0] || fleets__begun(f)
-            ? f->fault
-            : "it is older than this version, and waits for an apply or for gtmctl fleet start FLEET");
+    add_text(item, "trouble",
+             f->fault[0] || fleets__begun(f) ? f->fault
+                                             : "it is older than this version, and waits for an "
+                                               "apply or for gtmctl fleet start FLEET");
     struct gtm_json *regions = gtm_json_add_array(item, "regions");
     for (size_t i = 0; i < f->sites_count; i++) {
         struct gtm_json *region = gtm_json_append_object(regions);

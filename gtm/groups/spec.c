@@ -132,9 +132,10 @@ static int check_servers(const struct repl_spec *spec, struct gtm_error *err)
             if (a->port == b->port && strcmp(a->host, b->host) == 0)
                 return gtm_error_set(
                     err, GTM_EINVAL, "%s and %s have the same host and port: %s", a->name, b->name,
-                    b->leaving ? "to rename a member, remove it with one gtmctl apply FILE, and add it "
-                                 "once it has left"
-                               : "give each its own in its dsn, then gtmctl apply FILE");
+                    b->leaving
+                        ? "to rename a member, remove it with one gtmctl apply FILE, and add it "
+                          "once it has left"
+                        : "give each its own in its dsn, then gtmctl apply FILE");
     return GTM_OK;
 }
 

@@ -17,11 +17,11 @@ void gtm_push_problems(const struct gtm_push *push, const struct gtm_in_force *n
             continue;
         snprintf(subject, sizeof(subject), "monitor/%s", monitor->name);
         if (!push)
-            gtm_problem_add(
-                c,
-                &(struct gtm_problem){GTM_PROBLEM_NOTE, "PushNotListening", subject,
-                                      "set push.listen in the node file", started_ms},
-                "the node has no push.listen: heartbeats come from gtmctl health push POOL/ENDPOINT only");
+            gtm_problem_add(c,
+                            &(struct gtm_problem){GTM_PROBLEM_NOTE, "PushNotListening", subject,
+                                                  "set push.listen in the node file", started_ms},
+                            "the node has no push.listen: heartbeats come from gtmctl health push "
+                            "POOL/ENDPOINT only");
         else if (!gtm_push_has_token(push, monitor->name))
             gtm_problem_add(c,
                             &(struct gtm_problem){GTM_PROBLEM_WARNING, "PushTokenMissing", subject,

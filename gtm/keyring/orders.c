@@ -133,14 +133,15 @@ static bool sign_again(struct keyring__job *job, struct keyring__zone *z)
     const struct gtm_keyring_order *order = &job->order;
     for (size_t i = 0; i < job->fresh_count; i++)
         if (order->given_count > 0 && !keyring__has_key(roll, dns_key_info(job->fresh[i].key)->ds))
-            return !REFUSE(
-                job, GTM_EBLOCKED,
-                "it has other keys than %u already; gtmctl zone roll ZONE --import FILE replaces them",
-                dns_key_info(job->fresh[i].key)->tag);
+            return !REFUSE(job, GTM_EBLOCKED,
+                           "it has other keys than %u already; gtmctl zone roll ZONE --import FILE "
+                           "replaces them",
+                           dns_key_info(job->fresh[i].key)->tag);
     if (order->algorithm && order->algorithm != policy_keyroll_algorithm(roll->keys[0].ds))
-        return !REFUSE(job, GTM_EBLOCKED,
-                       "it has keys of %s already; gtmctl zone roll ZONE --algorithm NAME changes that",
-                       dns_algorithm_name(policy_keyroll_algorithm(roll->keys[0].ds)));
+        return !REFUSE(
+            job, GTM_EBLOCKED,
+            "it has keys of %s already; gtmctl zone roll ZONE --algorithm NAME changes that",
+            dns_algorithm_name(policy_keyroll_algorithm(roll->keys[0].ds)));
     if (order->split && roll->keys[0].job == POLICY_KEYROLL_CSK)
         return !REFUSE(
             job, GTM_EBLOCKED,
@@ -225,12 +226,12 @@ static bool unsign(struct keyring__job *job, const struct keyring__zone *z,
     if (lost && !ours && job->order.anyway)
         return drop_keys(job, roll, world->now_s, "no node could use them");
     if (lost)
-        return !REFUSE(
-            job, GTM_EBLOCKED,
-            "no name server has its private keys, so the way back cannot be signed%s. "
-            "Give them to gtmctl zone sign ZONE --import FILE; or have the DS removed, wait for its "
-            "TTL, and add --anyway",
-            ours ? ", and its parent has the DS" : "");
+        return !REFUSE(job, GTM_EBLOCKED,
+                       "no name server has its private keys, so the way back cannot be signed%s. "
+                       "Give them to gtmctl zone sign ZONE --import FILE; or have the DS removed, "
+                       "wait for its "
+                       "TTL, and add --anyway",
+                       ours ? ", and its parent has the DS" : "");
     if (job->order.anyway)
         return !REFUSE(job, GTM_EBLOCKED,
                        "--anyway is only for keys that all name servers have lost");

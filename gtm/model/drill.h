@@ -67,9 +67,9 @@ struct gtm_drill {
     const char *calendar; /* NULL: none */
     enum gtm_drill_level level;
     uint64_t duration_ms;
-    uint64_t target_ms;  /* the longest time without an answer that passes */
+    uint64_t target_ms;   /* the longest time without an answer that passes */
     double max_remaining; /* the share of its traffic that the region may keep */
-    bool overdue_lowers; /* failovers of mode auto wait for an approval while it is overdue */
+    bool overdue_lowers;  /* failovers of mode auto wait for an approval while it is overdue */
     const struct gtm_json *with, *abort; /* may be NULL */
 };
 void gtm_drill_read(const struct gtm_intent *intent, const struct gtm_json *item,

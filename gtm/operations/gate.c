@@ -288,7 +288,8 @@ static unsigned share_of(const struct gtm_facts *facts, size_t pool, size_t endp
     if (!gtm_facts_endpoint_serves(facts, pool, endpoint))
         return 0;
     return gtm_states_effective(facts->states, pool, endpoint, GTM_FAMILY_ANY).admin == GTM_ADMIN_UP
-               ? GTM_SHARE_FULL : gtm_states_share(facts->states, pool, endpoint, GTM_FAMILY_ANY);
+               ? GTM_SHARE_FULL
+               : gtm_states_share(facts->states, pool, endpoint, GTM_FAMILY_ANY);
 }
 
 static void add_effect(void *ctx, size_t pool, size_t endpoint)

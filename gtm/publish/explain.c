@@ -437,9 +437,10 @@ static int add_name(struct gtm__explain *x, struct gtm__trace *trace, bool *ret_
         *ret_on = rc == GTM_OK && gtm__explain_cname(x, x->qname);
         return rc;
     }
-    const char *source = is_written(c, zone, x, &found)
-                             ? "the records that were written into the zone (gtmctl record list ZONE)"
-                             : "the zone file";
+    const char *source =
+        is_written(c, zone, x, &found)
+            ? "the records that were written into the zone (gtmctl record list ZONE)"
+            : "the zone file";
     if (found.what == DNS_ZONE_CNAME) {
         snprintf(sentence, sizeof(sentence), "%s is a CNAME of %s: %s", name, source,
                  dns_name_text(found.target, target));

@@ -138,7 +138,8 @@ static const char *hint_of(const struct kept__entry *entry, bool all, char out[H
     if (entry->kind != GTM_KEPT_REVISION)
         return "change it, or put the one before back; if it was not the cause, " TRY_AGAIN;
     if (!v)
-        return "apply another revision, or gtmctl rollback --to REVISION; if it was not the cause, " TRY_AGAIN;
+        return "apply another revision, or gtmctl rollback --to REVISION; if it was not the "
+               "cause, " TRY_AGAIN;
     snprintf(out, HINT_BYTES, "%sgtmctl rollback --to %" PRId64 "; if it was not the cause, %s",
              all ? "no node serves it: " : "apply another revision, or ", v->rev, TRY_AGAIN);
     return out;

@@ -18,7 +18,8 @@
 
 #define GIVE_DATA \
     "name a database that knows them in geo.databases of the node file, or route by what is known"
-#define CORRECT "gtmctl geo lookup ADDRESS shows what the databases say; correct the route or take it out"
+#define CORRECT \
+    "gtmctl geo lookup ADDRESS shows what the databases say; correct the route or take it out"
 #define REORDER "put the narrower route first, or take it out"
 
 /* What a route can ask of a place. */

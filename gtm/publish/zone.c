@@ -346,11 +346,12 @@ static bool may_be_signed(const struct load *l, const struct gtm_compiled *out,
     if (!info.is_signed || !l->conf->file || out->if_signed == GTM_SIGNED_TAKEN)
         return true;
     bool fine = out->if_signed == GTM_SIGNED_WARNED || was_signed(l, out, previous);
-    gtm_diags_add(diags, fine ? GTM_SEV_WARNING : GTM_SEV_ERROR, l->path, info.signed_at, 0,
-                  "zone %s: " DNS_ZONE_SIGNED_WHY "; %s", l->conf->name,
-                  fine ? "it stays in force"
-                       : "name the unsigned zone file, or let gtm sign it: gtmctl zone sign ZONE, and "
-                         "dnssec: {sign: true}");
+    gtm_diags_add(
+        diags, fine ? GTM_SEV_WARNING : GTM_SEV_ERROR, l->path, info.signed_at, 0,
+        "zone %s: " DNS_ZONE_SIGNED_WHY "; %s", l->conf->name,
+        fine ? "it stays in force"
+             : "name the unsigned zone file, or let gtm sign it: gtmctl zone sign ZONE, and "
+               "dnssec: {sign: true}");
     return fine;
 }
 

@@ -9,7 +9,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#define NAME_ONE "name the node whose copy is to count: gtmctl store recover NODE"
+#define NAME_ONE "name the node whose copy is to count: gtmctl store recover NODE --reason TEXT"
 
 const char *const gtm_copy_standing_words[GTM_COPY_STANDINGS] = {
     "not reached",     "gtmd too old", "damaged",  "heard", "empty",

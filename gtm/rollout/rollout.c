@@ -232,13 +232,14 @@ void gtm_rollouts_problems(const struct gtm_rollouts *rollouts, struct gtm_probl
         list->now_ms - record->moved_ms > A_PROBLEM_MS ||
         gtm_intent_cur_rev(rollouts->opts.store) != record->base_rev)
         return;
-    gtm_problem_add(list,
-                    &(struct gtm_problem){GTM_PROBLEM_WARNING, "RevisionTakenBack", "intent",
-                                          "mend it and gtmctl apply FILE again; gtmctl rollout status "
-                                          "has the steps",
-                                          record->moved_ms},
-                    "revision %lld of %s was taken back, and %lld stays in force: %s",
-                    (long long)record->rev, record->who, (long long)record->base_rev, record->why);
+    gtm_problem_add(
+        list,
+        &(struct gtm_problem){GTM_PROBLEM_WARNING, "RevisionTakenBack", "intent",
+                              "mend it and gtmctl apply FILE again; gtmctl rollout status "
+                              "has the steps",
+                              record->moved_ms},
+        "revision %lld of %s was taken back, and %lld stays in force: %s", (long long)record->rev,
+        record->who, (long long)record->base_rev, record->why);
 }
 
 void gtm_rollouts_metrics(const struct gtm_rollouts *rollouts, struct gtm_metrics *m)

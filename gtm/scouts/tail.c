@@ -12,8 +12,8 @@ static const enum gtm_load figures[] = {GTM_LOAD_REQUESTS_PER_S, GTM_LOAD_CONNEC
                                         GTM_LOAD_LOAD};
 #define FIGURES (sizeof(figures) / sizeof(figures[0]))
 
-#define IDLE_LOAD 0.1 /* utilisation of a server without users */
-#define NODES_PER_REGION 2 /* that check, in the recommended layout */
+#define IDLE_LOAD        0.1 /* utilisation of a server without users */
+#define NODES_PER_REGION 2   /* that check, in the recommended layout */
 
 struct sum {
     double value; /* -1: none reports it, or one that did has stopped */
@@ -22,17 +22,22 @@ struct sum {
 };
 
 /* What an endpoint may report without users: servers often count gtm's own health checks. */
-static double idle_level(const struct gtm_intent *intent, const struct gtm_pool *pool, const struct gtm_endpoint *endpoint, enum gtm_load figure)
+static double idle_level(const struct gtm_intent *intent, const struct gtm_pool *pool,
+                         const struct gtm_endpoint *endpoint, enum gtm_load figure)
 {
     double checks = 0;
     if (figure == GTM_LOAD_LOAD)
         return IDLE_LOAD;
     for (size_t m = 0; m < pool->monitors_count; m++)
-        checks += figure == GTM_LOAD_CONNECTIONS ? 1 : 1000 / fmax(1, intent->monitors[pool->monitors[m]].interval_ms);
-    return checks * (endpoint->has_v4 + endpoint->has_v6) * (double)intent->vantages_count * NODES_PER_REGION;
+        checks += figure == GTM_LOAD_CONNECTIONS
+                      ? 1
+                      : 1000 / fmax(1, intent->monitors[pool->monitors[m]].interval_ms);
+    return checks * (endpoint->has_v4 + endpoint->has_v6) * (double)intent->vantages_count *
+           NODES_PER_REGION;
 }
 
-static struct sum region_sum(const struct gtm_facts *facts, unsigned region, enum gtm_load figure, uint64_t now_ms)
+static struct sum region_sum(const struct gtm_facts *facts, unsigned region, enum gtm_load figure,
+                             uint64_t now_ms)
 {
     struct sum sum = {.value = -1};
     for (size_t p = 0; p < facts->intent->pools_count; p++) {

@@ -107,8 +107,8 @@ void signals__pushed(struct signals__one *one, int region)
     char key[KEY_BYTES];
     if (gtm_store_get(one->room->opts.store, key_of(one->room->intent, one->conf, region, key),
                       &entry) != GTM_OK)
-        *n = (struct signals__number){.value = -1,
-                                      .why = "nothing was pushed yet (gtmctl signal push NAME VALUE)"};
+        *n = (struct signals__number){
+            .value = -1, .why = "nothing was pushed yet (gtmctl signal push NAME VALUE)"};
     else if (entry.revision != n->revision)
         *n = read_entry(&entry);
 }

@@ -236,7 +236,7 @@ void gtm_signer_problems(const struct gtm_signer *signer, struct gtm_problem_lis
         gtm_problem_add(list,
                         &(struct gtm_problem){GTM_PROBLEM_CRITICAL, "AnswersUnsigned", "dns",
                                               "another problem of this node says why; gtmctl "
-                                              "explain NAME says what an answer lacks",
+                                              "explain NAME --client ADDRESS says what an answer lacks",
                                               signer->unsigned_since_ms},
                         "%llu answers of signed zones went out without a signature, the last "
                         "within a minute; resolvers that validate refuse them",

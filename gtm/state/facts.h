@@ -241,7 +241,8 @@ static inline bool gtm_endpoint_host_only(const struct gtm_endpoint *endpoint)
     return !endpoint->has_v4 && !endpoint->has_v6;
 }
 /* Is a share kept for this family? A host-only endpoint has the same share in both. */
-static inline bool gtm_endpoint_has_share(const struct gtm_endpoint *endpoint, enum gtm_family family)
+static inline bool gtm_endpoint_has_share(const struct gtm_endpoint *endpoint,
+                                          enum gtm_family family)
 {
     return gtm_endpoint_has(endpoint, family) || gtm_endpoint_host_only(endpoint);
 }

@@ -235,7 +235,8 @@ static void take(void *ctx, size_t pool, size_t endpoint)
 }
 
 /* Does anything that the order names still take users? */
-static bool takes_users(const struct gtm_state *state, const struct gtm_state_next *next, const char *key, const struct gtm_order *order)
+static bool takes_users(const struct gtm_state *state, const struct gtm_state_next *next,
+                        const char *key, const struct gtm_order *order)
 {
     struct taking t = {.facts = next->facts};
     gtm_facts_each(next->facts, key, take, &t);

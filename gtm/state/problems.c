@@ -157,14 +157,15 @@ static void check_pool(struct gtm_problem_list *c, const struct gtm_facts *facts
     if (health == GTM_HEALTH_DOWN) {
         char policies[512];
         all_down_words(facts->intent, users, p, policies, sizeof(policies));
-        gtm_problem_add(
-            c,
-            &(struct gtm_problem){GTM_PROBLEM_CRITICAL, "PoolDown", subject,
-                                  "gtmctl health list --pool POOL shows the evidence of every check",
-                                  facts->pools[p].since_ms},
-            "none of %zu endpoints may get users; %s%s%s", pool->endpoints_count,
-            policies[0] ? "its policies now do as all_down says (" : "its users go to others",
-            policies, policies[0] ? ")" : "");
+        gtm_problem_add(c,
+                        &(struct gtm_problem){
+                            GTM_PROBLEM_CRITICAL, "PoolDown", subject,
+                            "gtmctl health list --pool POOL shows the evidence of every check",
+                            facts->pools[p].since_ms},
+                        "none of %zu endpoints may get users; %s%s%s", pool->endpoints_count,
+                        policies[0] ? "its policies now do as all_down says ("
+                                    : "its users go to others",
+                        policies, policies[0] ? ")" : "");
         return;
     }
     if (health != GTM_HEALTH_DEGRADED)
@@ -259,7 +260,8 @@ static void check_held(struct gtm_problem_list *c, const struct gtm_state_age *a
     const struct gtm_problem problem = {
         away[0] || n[WAIT_PENALTY] || n[WAIT_OPERATOR] ? GTM_PROBLEM_WARNING : GTM_PROBLEM_NOTE,
         "EndpointHeld", subject,
-        "gtmctl endpoint list says what each waits for; gtmctl endpoint resume POOL/ENDPOINT ends a wait",
+        "gtmctl endpoint list says what each waits for; gtmctl endpoint resume POOL/ENDPOINT ends "
+        "a wait",
         since_ms};
     if (names.count == 1)
         add_one_held(c, age, p, first, &problem, away);
@@ -334,15 +336,16 @@ static void check_unknown(struct gtm_problem_list *c, const struct gtm_state_age
     }
     snprintf(subject, sizeof(subject), "pool/%s", pool->name);
     if (names.count)
-        gtm_problem_add(c,
-                        &(struct gtm_problem){
-                            GTM_PROBLEM_WARNING, "HealthUnknown", subject,
-                            "gtmctl health list --pool POOL says what each check waits for; a check of "
-                            "kind push waits for the first heartbeat",
-                            since_ms},
-                        "%zu of %zu endpoints get users, though no check has said yet whether "
-                        "they are well: %s",
-                        names.count, pool->endpoints_count, names_end(&names));
+        gtm_problem_add(
+            c,
+            &(struct gtm_problem){
+                GTM_PROBLEM_WARNING, "HealthUnknown", subject,
+                "gtmctl health list --pool POOL says what each check waits for; a check of "
+                "kind push waits for the first heartbeat",
+                since_ms},
+            "%zu of %zu endpoints get users, though no check has said yet whether "
+            "they are well: %s",
+            names.count, pool->endpoints_count, names_end(&names));
 }
 
 /* As somebody wrote it: one note for all. */

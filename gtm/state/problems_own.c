@@ -66,7 +66,8 @@ static void check_loads(struct gtm_problem_list *c, const struct gtm_state_age *
         if (now_ms < age->started_mono_ms + gtm_state_stale_ms(facts->intent, policy->pool))
             continue; /* they may still come */
         for (size_t e = 0; e < pool->endpoints_count; e++)
-            unknown += !gtm_endpoint_host_only(&pool->endpoints[e]) && gtm_facts_endpoint_serves(facts, policy->pool, e) &&
+            unknown += !gtm_endpoint_host_only(&pool->endpoints[e]) &&
+                       gtm_facts_endpoint_serves(facts, policy->pool, e) &&
                        !load_known(facts, policy, e, now_ms);
         snprintf(subject, sizeof(subject), "policy/%s", policy->name);
         if (unknown)

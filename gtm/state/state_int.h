@@ -222,10 +222,10 @@ struct gtm_decide {
 };
 
 struct gtm_follow {
-    uint8_t own_checks; /* enum gtm_own_checks */
+    uint8_t own_checks;            /* enum gtm_own_checks */
     struct gtm_timer *hosts_timer; /* runs while host-only endpoints drain gradually */
-    uint64_t alone_ms;  /* gtm_state_alone's last look; monotonic */
-    size_t path_at;     /* the slot at which gtm_state__look_at_paths goes on */
+    uint64_t alone_ms;             /* gtm_state_alone's last look; monotonic */
+    size_t path_at;                /* the slot at which gtm_state__look_at_paths goes on */
 };
 
 /* --- live.c, next.c --- */

@@ -45,15 +45,16 @@ void gtm_secondary_problems(const struct gtm_secondary *secondary, const struct 
         if (!copy.failed_ms && !copy.expired)
             continue;
         bool dead = copy.expired || !copy.loaded;
-        gtm_problem_add(c,
-                        &(struct gtm_problem){
-                            dead ? GTM_PROBLEM_CRITICAL : GTM_PROBLEM_WARNING,
-                            copy.expired   ? "ZoneExpired"
-                            : !copy.loaded ? "ZoneNotTransferred"
-                                           : "ZoneRefreshFailed",
-                            subject, "gtmctl zone show ZONE says when the primaries are asked again",
-                            copy.failed_ms ? copy.failed_ms : copy.expires_ms},
-                        "%s%s", dead ? "it answers SERVFAIL: " : "",
-                        copy.error ? copy.error : "no primary has answered");
+        gtm_problem_add(
+            c,
+            &(struct gtm_problem){dead ? GTM_PROBLEM_CRITICAL : GTM_PROBLEM_WARNING,
+                                  copy.expired   ? "ZoneExpired"
+                                  : !copy.loaded ? "ZoneNotTransferred"
+                                                 : "ZoneRefreshFailed",
+                                  subject,
+                                  "gtmctl zone show ZONE says when the primaries are asked again",
+                                  copy.failed_ms ? copy.failed_ms : copy.expires_ms},
+            "%s%s", dead ? "it answers SERVFAIL: " : "",
+            copy.error ? copy.error : "no primary has answered");
     }
 }

@@ -54,15 +54,16 @@ static void add_out(struct gtm_problem_list *list, const struct gtm_intent *inte
 {
     const struct gtm_pool *pool = &intent->pools[found->pool];
     const char *region = intent->regions[found->first.region].name;
-    gtm_problem_add(list,
-                    &(struct gtm_problem){GTM_PROBLEM_WARNING, "OutOfReach", region,
-                                          "look at the network between them; gtmctl health list "
-                                          "names all, and gtmctl endpoint up POOL/ENDPOINT overrides it",
-                                          found->first.since_ms},
-                    "%s does not reach %zu address%s that other regions do, first %s/%s (%s): its "
-                    "users go elsewhere, where anything is left",
-                    region, found->count, found->count == 1 ? "" : "es", pool->name,
-                    pool->endpoints[found->first.endpoint].name, found->first.cause);
+    gtm_problem_add(
+        list,
+        &(struct gtm_problem){GTM_PROBLEM_WARNING, "OutOfReach", region,
+                              "look at the network between them; gtmctl health list "
+                              "names all, and gtmctl endpoint up POOL/ENDPOINT overrides it",
+                              found->first.since_ms},
+        "%s does not reach %zu address%s that other regions do, first %s/%s (%s): its "
+        "users go elsewhere, where anything is left",
+        region, found->count, found->count == 1 ? "" : "es", pool->name,
+        pool->endpoints[found->first.endpoint].name, found->first.cause);
 }
 
 static void add_lost(struct gtm_problem_list *list, const struct gtm_verdicts *v,

@@ -310,9 +310,10 @@ const struct repl_flaw_kind repl_flaw_kinds[REPL_FLAWS] = {
         {"writable_replica", "its start file says replica-read-only no",
          "its agent sets yes, since a former master would go on taking writes that are lost",
          "take that line out of the start file", AT_ONCE},
-    [REPL_FLAW_IN_BACKUPS] = {"backups", "its backups contain gtm's settings:",
-                              "a restored backup takes no writes before gtmctl replication clean FOLDER",
-                              "give the agent a data_dir on a disk that it can write to", AT_ONCE},
+    [REPL_FLAW_IN_BACKUPS] =
+        {"backups", "its backups contain gtm's settings:",
+         "a restored backup takes no writes before gtmctl replication clean FOLDER",
+         "give the agent a data_dir on a disk that it can write to", AT_ONCE},
     [REPL_FLAW_START_FILE] =
         {"start_file", "its start file has no brake:",
          "after a restart it may be a second master, with old data or none",

@@ -51,7 +51,7 @@ def verbs():
 def commands(text):
     """Each as a tuple of words, with @ for a placeholder."""
     for rest in re.findall(r"(?<![\w/])gtmctl (?=([a-z].*))", FORMAT.sub("@", text)):
-        noun, *words = WORD.findall(re.split(r"[,;:.](?: |$)|[()`]| [>|#] |  ", rest + "@" * rest.endswith(" "))[0])
+        noun, *words = WORD.findall(re.split(r"[,;:.](?: |$)|[()`]| [>|#] |  | on (?=[a-z@])", rest + "@" * rest.endswith(" "))[0])
         known = verbs().get(noun, {""})
         if noun in PROSE or ("" not in known and words[:1] == ["@"]):
             continue
@@ -73,8 +73,8 @@ def refusal(words, folder):
     for value in VALUES:
         ran = subprocess.run([BUILD / "bin/gtmctl", *where, "--timeout", "1", *(word.replace("@", value) for word in words)], cwd=folder,
                              env={"HOME": str(folder)}, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=30)
-        # A question is refused for want of a terminal, which the reader of a hint has.
-        if ran.returncode >= 0 and (ran.returncode != USAGE or re.search(r"missing\.yaml|--yes", ran.stderr)):
+        # The reader of a hint has the files, and a terminal for questions.
+        if ran.returncode >= 0 and (ran.returncode != USAGE or re.search(r"missing\.yaml|no such file|--yes", ran.stderr)):
             return None
     return ran.stderr.strip() or f"exit {ran.returncode}"
 

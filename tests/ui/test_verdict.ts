@@ -130,6 +130,10 @@ test('a planned switchover is an outage only when it is blocked or has lost its 
 });
 
 test('a failover is green only if it met a target', () => {
-  const state = (outage: number | null, target: number | null): string => failoverStateOf({outage_seconds: outage, rto_seconds: target, lossless: true});
-  assert.deepEqual([state(144, null), state(144, 30), state(3, null), state(null, 30), state(3, 30)], ['degraded', 'degraded', 'moved', 'unknown', 'ok']);
+  const state = (outage: number | null, target: number | null): string =>
+    failoverStateOf({outage_seconds: outage, rto_seconds: target, lossless: true});
+  assert.deepEqual(
+    [state(144, null), state(144, 30), state(3, null), state(null, 30), state(3, 30)],
+    ['degraded', 'degraded', 'moved', 'unknown', 'ok'],
+  );
 });

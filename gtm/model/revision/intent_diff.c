@@ -29,8 +29,7 @@ static void add_value(struct gtm_buf *out, const struct gtm_yaml_node *node, siz
     }
     bool map = node->kind == GTM_YAML_MAP;
     gtm_buf_addc(out, map ? '{' : '[');
-    for (const struct gtm_yaml_node *n = node->first; n && out->len <= max_bytes;
-         n = n->next) {
+    for (const struct gtm_yaml_node *n = node->first; n && out->len <= max_bytes; n = n->next) {
         gtm_buf_adds(out, n == node->first ? "" : ", ");
         if (map)
             gtm_buf_addf(out, "%.100s: ", n->key);
@@ -40,7 +39,8 @@ static void add_value(struct gtm_buf *out, const struct gtm_yaml_node *node, siz
 }
 
 /* "…" stands for what is left out; a character is not cut in two. */
-static void add_text(struct gtm_json *field, const char *key, const struct gtm_yaml_node *node, size_t max_bytes)
+static void add_text(struct gtm_json *field, const char *key, const struct gtm_yaml_node *node,
+                     size_t max_bytes)
 {
     struct gtm_buf text = {0};
     if (!node) {
@@ -133,7 +133,8 @@ static bool is_reordered(const struct gtm_yaml_node *before, const struct gtm_ya
 
 /* A long list would be cut, perhaps before the change. So its elements are compared by position,
  * counted from 1. Where two differ, the longer list is taken to have an extra one. */
-static void compare_positions(struct fields *f, const char *path, const struct gtm_yaml_node *before, const struct gtm_yaml_node *after)
+static void compare_positions(struct fields *f, const char *path,
+                              const struct gtm_yaml_node *before, const struct gtm_yaml_node *after)
 {
     char below[PATH_BYTES];
     const struct gtm_yaml_node *a = before->first, *b = after->first;
@@ -156,7 +157,8 @@ static void compare_positions(struct fields *f, const char *path, const struct g
     }
 }
 
-static void compare_lists(struct fields *f, const char *path, const struct gtm_yaml_node *before, const struct gtm_yaml_node *after)
+static void compare_lists(struct fields *f, const char *path, const struct gtm_yaml_node *before,
+                          const struct gtm_yaml_node *after)
 {
     if (is_long(before) || is_long(after))
         compare_positions(f, path, before, after);
@@ -226,7 +228,7 @@ struct work {
     size_t kinds_count;
     size_t count, more;
     size_t most;                       /* told */
-    bool first; /* there was no configuration before */
+    bool first;                        /* there was no configuration before */
     int64_t endpoints, endpoints_gone; /* of pools that stay */
 };
 
@@ -275,7 +277,9 @@ static void note(struct work *w, const char *change, const struct gtm__object *b
     if (!after || w->first)
         return;
     bool all = w->most > GTM_DIFF_OBJECTS_MAX;
-    struct fields f = {.list = gtm_json_add_array(one, "fields"), .most = all ? w->most : GTM_DIFF_FIELDS_MAX, .value_bytes = all ? GTM_DIFF_LONG_MAX : GTM_DIFF_VALUE_MAX};
+    struct fields f = {.list = gtm_json_add_array(one, "fields"),
+                       .most = all ? w->most : GTM_DIFF_FIELDS_MAX,
+                       .value_bytes = all ? GTM_DIFF_LONG_MAX : GTM_DIFF_VALUE_MAX};
     bool zone = strcmp(object->kind, "zones") == 0 && object->list;
     f.skip = zone ? "names" : NULL;
     if (!before)

@@ -23,11 +23,11 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-#define GTM_DIFF_OBJECTS_MAX 500 /* named; the others are only counted */
-#define GTM_DIFF_FIELDS_MAX  50  /* of one object */
-#define GTM_DIFF_VALUE_MAX   200 /* bytes of a value shown */
-#define GTM_DIFF_LONG_MAX 4096 /* bytes of a line of a file */
-#define GTM_DIFF_LINES_MAX   10  /* of one file, added and removed each */
+#define GTM_DIFF_OBJECTS_MAX 500  /* named; the others are only counted */
+#define GTM_DIFF_FIELDS_MAX  50   /* of one object */
+#define GTM_DIFF_VALUE_MAX   200  /* bytes of a value shown */
+#define GTM_DIFF_LONG_MAX    4096 /* bytes of a line of a file */
+#define GTM_DIFF_LINES_MAX   10   /* of one file, added and removed each */
 
 struct gtm_diff_side {
     const struct gtm_intent_text *files; /* none: before the first intent */
@@ -36,7 +36,9 @@ struct gtm_diff_side {
 /* A new object as above; NULL when out of memory, or a main file that is no YAML (err). */
 struct gtm_json *gtm_intent_diff(const struct gtm_diff_side *before,
                                  const struct gtm_diff_side *after, struct gtm_error *err);
-/* With up to `most` objects, and lines of each file, instead of the bounds above; 0 = those. Above GTM_DIFF_OBJECTS_MAX it also bounds the fields of an object, and values may have GTM_DIFF_LONG_MAX. */
+/* With up to `most` objects, and lines of each file, instead of the bounds above; 0 = those. Above
+ * GTM_DIFF_OBJECTS_MAX it also bounds the fields of an object, and values may have
+ * GTM_DIFF_LONG_MAX. */
 #define GTM_DIFF_MOST 100000u
 struct gtm_json *gtm_intent_diff_upto(const struct gtm_diff_side *before,
                                       const struct gtm_diff_side *after, size_t most,

@@ -111,7 +111,8 @@ static void add_sample(struct gtm_json *file, const char *key, const char *text,
     qsort(lines, count, sizeof(*lines), by_place);
     for (size_t i = 0; i < count && i < most; i++) {
         size_t len = lines[i].len < GTM_DIFF_LONG_MAX ? lines[i].len : GTM_DIFF_LONG_MAX;
-        char *copy = gtm_asprintf("%.*s%s", (int)len, text + lines[i].at, len < lines[i].len ? "…" : "");
+        char *copy =
+            gtm_asprintf("%.*s%s", (int)len, text + lines[i].at, len < lines[i].len ? "…" : "");
         gtm_json_append_str(list, copy);
         gtm_free(copy);
     }

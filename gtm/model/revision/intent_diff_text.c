@@ -127,7 +127,8 @@ static void add_file(struct gtm_buf *out, const struct gtm_json *file)
                  sign_of(gtm_json_str(file, "change", "?")), gtm_json_str(file, "name", "?"), added,
                  removed);
     if (gtm_json_bool(file, "reordered", false))
-        gtm_buf_adds(out, "    lines have moved; a record changes if it moved past $ORIGIN or $TTL\n");
+        gtm_buf_adds(out,
+                     "    lines have moved; a record changes if it moved past $ORIGIN or $TTL\n");
     add_lines(out, file, "lines_removed", '-', removed);
     add_lines(out, file, "lines_added", '+', added);
 }

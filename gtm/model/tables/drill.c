@@ -11,7 +11,7 @@
 #include <string.h>
 
 #define DURATION_MS    600000u
-#define MAX_REMAINING 0.2
+#define MAX_REMAINING  0.2
 #define TARGET_MS      2000u
 #define LOSS_TARGET_MS 60000u /* detection and a usual TTL */
 
@@ -30,7 +30,8 @@ static uint64_t duration_of(const struct gtm_json *item, const char *key, uint64
 static double ratio_of(const struct gtm_json *item, const char *key, double fallback)
 {
     const char *text = gtm_json_str(item, key, NULL);
-    return text ? strtod(text, NULL) / (strchr(text, '%') ? 100 : 1) : gtm_json_num(item, key, fallback);
+    return text ? strtod(text, NULL) / (strchr(text, '%') ? 100 : 1)
+                : gtm_json_num(item, key, fallback);
 }
 
 void gtm_drill_read(const struct gtm_intent *intent, const struct gtm_json *item,

@@ -138,13 +138,17 @@ static void find_pools_families(struct graph *g)
 static unsigned target_families(const struct graph *g, const struct gtm_target *target)
 {
     if (target->kind == GTM_TARGET_POLICY)
-        return edge_to_policy(g, target) && g->colour[target->index] == BLACK ? g->families[target->index] : BOTH;
+        return edge_to_policy(g, target) && g->colour[target->index] == BLACK
+                   ? g->families[target->index]
+                   : BOTH;
     if (target->index >= g->intent->pools_count)
         return BOTH;
     const struct gtm_pool *pool = &g->intent->pools[target->index];
     if (target->kind == GTM_TARGET_POOL)
         return g->pool_families[target->index];
-    return target->endpoint < pool->endpoints_count ? endpoint_families(&pool->endpoints[target->endpoint]) : BOTH;
+    return target->endpoint < pool->endpoints_count
+               ? endpoint_families(&pool->endpoints[target->endpoint])
+               : BOTH;
 }
 
 /* The backup does not count: it is never asked for a family that the policy itself lacks. */
@@ -235,7 +239,8 @@ static const char *host_type(const struct gtm_dynamic_name *name)
 
 /* has: the families of the name's policy or group. Earlier versions accepted such a name, so in a
  * configuration that is already active this is only a warning. */
-static void check_can_answer(struct graph *g, const struct gtm_zone_conf *zone, const struct gtm_dynamic_name *name, unsigned has)
+static void check_can_answer(struct graph *g, const struct gtm_zone_conf *zone,
+                             const struct gtm_dynamic_name *name, unsigned has)
 {
     unsigned wants = 0;
     for (size_t i = 0; i < name->types_count; i++) {
@@ -245,14 +250,18 @@ static void check_can_answer(struct graph *g, const struct gtm_zone_conf *zone, 
     }
     if (!wants || (wants & has))
         return;
-    gtm_parse_late_error_at(g->p, name->pos,
+    gtm_parse_late_error_at(
+        g->p, name->pos,
         "name '%s' in zone '%s' can never answer: no %s has an %saddress; add 'addresses'%s",
         name->name, zone->name, name->has_group ? "member of its group" : "endpoint of its policy",
-        !has ? "" : wants == V4 ? "IPv4 " : "IPv6 ",
-        has == V4 ? ", or give the name 'types: [A]'"
+        !has          ? ""
+        : wants == V4 ? "IPv4 "
+                      : "IPv6 ",
+        has == V4   ? ", or give the name 'types: [A]'"
         : has == V6 ? ", or give the name 'types: [AAAA]'"
-        : strcmp(name->name, "@") != 0 ? ", or give the name 'types: [CNAME]'"
-        : " (gtm does not resolve a 'host', and a zone apex cannot be a CNAME)");
+        : strcmp(name->name, "@") != 0
+            ? ", or give the name 'types: [CNAME]'"
+            : " (gtm does not resolve a 'host', and a zone apex cannot be a CNAME)");
 }
 
 static void check_name(struct graph *g, const struct gtm_zone_conf *zone,
@@ -309,7 +318,8 @@ void gtm_check_graph(struct gtm_parse *p, const struct gtm_intent *intent)
     g.stack = gtm_calloc(count + 1, sizeof(*g.stack));
     g.families = gtm_calloc(count + 1, 1);
     g.pool_families = gtm_calloc(intent->pools_count + 1, 1);
-    if (g.colour && g.depth && g.families && g.pool_families && g.hostless && g.pool_hostless && g.stack)
+    if (g.colour && g.depth && g.families && g.pool_families && g.hostless && g.pool_hostless &&
+        g.stack)
         check_all(&g);
     else
         p->nomem = true;

@@ -43,7 +43,9 @@ static const struct gtm_field receiver_fields[] = {
      .form = &gtm_form_name,
      .def = "gtm",
      TO(source)},
-    FORM("docs", 0, gtm_form_url, "the web folder with gtm's manual, for each alert's link; default: the installed files", TO(docs)),
+    FORM("docs", 0, gtm_form_url,
+         "the web folder with gtm's manual, for each alert's link; default: the installed files",
+         TO(docs)),
 };
 
 static void make_id(struct gtm_parse *p, struct gtm_receiver *to)

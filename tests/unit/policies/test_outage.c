@@ -222,10 +222,10 @@ static void what_remains_is_judged_by_the_end(void **state)
 {
     assert_int_equal(remaining(410, 410, 900, 900), 100);
     assert_int_equal(remaining(410, 0, 210, 210), 50);
-    assert_int_equal(remaining(410, 410, 0, 0), 0); /* slow clients */
-    assert_int_equal(remaining(410, 0, 0, 410), 2); /* a burst */
+    assert_int_equal(remaining(410, 410, 0, 0), 0);    /* slow clients */
+    assert_int_equal(remaining(410, 0, 0, 410), 2);    /* a burst */
     assert_int_equal(remaining(410, 410, 410, 0), 98); /* a gap */
-    assert_int_equal(remaining(20, 10, 10, 10), 0); /* health checks */
+    assert_int_equal(remaining(20, 10, 10, 10), 0);    /* health checks */
     assert_int_equal(remaining(12, 12, 12, 12), -100); /* no users to begin with */
 }
 

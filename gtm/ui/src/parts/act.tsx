@@ -245,7 +245,17 @@ export function orderDeed(of: [string] | [string, string], order: string): Deed<
           Dry run: {count(seen.serving_after, 'endpoint')} would get users, of {seen.serving_before} now.{' '}
           <Prose text={seen.warning} />
         </p>
-        {seen.effects?.length ? (<p>It changes the traffic of {listed(seen.effects.map(({endpoint}) => endpoint), 20, seen.effects.length + (seen.effects_more ?? 0))}.</p>) : null}
+        {seen.effects?.length ? (
+          <p>
+            It changes the traffic of{' '}
+            {listed(
+              seen.effects.map(({endpoint}) => endpoint),
+              20,
+              seen.effects.length + (seen.effects_more ?? 0),
+            )}
+            .
+          </p>
+        ) : null}
         {seen.ends_drill ? <p>It aborts {seen.ends_drill}.</p> : null}
         {seen.before.state === 'auto' ? null : (
           <p>

@@ -34,7 +34,11 @@ export function resultOf({state, step}: Operation): string {
 const LONG_OUTAGE_S = 60;
 
 /** Green only for an outage that is known to have met its target. */
-export function failoverStateOf({outage_seconds: outage, rto_seconds: target, lossless}: Pick<NonNullable<Overview['last_failover']>, 'outage_seconds' | 'rto_seconds' | 'lossless'>): State {
+export function failoverStateOf({
+  outage_seconds: outage,
+  rto_seconds: target,
+  lossless,
+}: Pick<NonNullable<Overview['last_failover']>, 'outage_seconds' | 'rto_seconds' | 'lossless'>): State {
   if (!lossless || (outage ?? 0) > (target ?? LONG_OUTAGE_S)) return 'degraded';
   return outage === null ? 'unknown' : target === null ? 'moved' : 'ok';
 }

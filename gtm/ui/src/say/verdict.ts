@@ -36,9 +36,19 @@ export function heldOf({name}: Region, {emergency = []}: Overview): string | nul
 /** The groups that have no writer only because a planned switchover is under way. */
 export const switchingOf = ({groups, operations}: Overview): string[] =>
   groups
-    .filter(({name, health, outage_so_far_seconds: lost}) => health === 'down' && lost == null &&
-      operations.some(({kind, state, subject}) => kind === 'switchover' && state === 'RUNNING' && subject === `group/${name}`))
+    .filter(
+      ({name, health, outage_so_far_seconds: lost}) =>
+        health === 'down' &&
+        lost == null &&
+        operations.some(({kind, state, subject}) => kind === 'switchover' && state === 'RUNNING' && subject === `group/${name}`),
+    )
     .map(({name}) => name);
+
+/** The groups that take no writes for any other reason. */
+export function downOf(now: Overview): string[] {
+  const planned = switchingOf(now);
+  return now.groups.filter(({name, health}) => health === 'down' && !planned.includes(name)).map(({name}) => name);
+}
 
 /** What users feel. */
 function harm(now: Overview): string[] {
@@ -46,7 +56,7 @@ function harm(now: Overview): string[] {
   const {unserved: all = 0, unserved_writers: writers = 0, hurt = []} = now.names ?? {};
   const unserved = all - writers || (down ? 0 : all); // a group that is down says it of its writer's name
   const planned = switchingOf(now);
-  const groups = now.groups.filter(({name, health}) => health === 'down' && !planned.includes(name)).map(({name}) => name);
+  const groups = downOf(now);
   const zones = now.problems.filter((problem) => problem.name === 'ZoneExpired' || problem.name === 'ZoneNotTransferred');
   const bogus = now.problems.find(({name, severity}) => severity === 'critical' && OF_VALIDATORS.includes(name));
   const said = [

@@ -81,6 +81,11 @@ function Members({group, region}: {group: Group; region: string}): JSX.Element {
   );
 }
 
+function markOf(health: Group['health'], waits: boolean, switching: boolean): {state: Said['state']; label: string} {
+  if (switching) return {state: 'run', label: 'switching over'};
+  return waits ? {state: 'waits', label: 'waits for a person'} : {state: health === 'up' ? 'ok' : health, label: health};
+}
+
 function GroupTable({groups, now, chosen}: {groups: Group[]; now: Overview; chosen: string}): JSX.Element {
   const used = new Set(groups.flatMap((group) => placesOf(group).map((member) => member.region)));
   const seconds = (s: number | null | undefined): string => (s == null ? UNKNOWN : took(s));
@@ -105,7 +110,7 @@ function GroupTable({groups, now, chosen}: {groups: Group[]; now: Overview; chos
           cell: ({name, health, awaits_approval: waits, mode, kv}) => (
             <>
               <RowButton on={name === chosen} choose={() => go(address('data', {group: name}))}>
-                {switchingOf(now).includes(name) ? <Sym state="run" label="switching over" /> : <Sym state={waits ? 'waits' : health === 'up' ? 'ok' : health} label={waits ? 'waits for a person' : health} />}
+                <Sym {...markOf(health, waits, switchingOf(now).includes(name))} />
                 {name}
               </RowButton>
               <small>{kv ? 'keys and values' : mode}</small>

@@ -9,7 +9,7 @@ import {Sym} from '../parts/sym';
 import {Pager, RowButton, Table} from '../parts/table';
 import {Cli, Prose, Section} from '../parts/text';
 import {headOf, placeOf, remarksOf, withDrills, withReach} from '../say/explain';
-import {switchingOf} from '../say/verdict';
+import {downOf} from '../say/verdict';
 import {address, command, count, listed, NB, num, percent, query, rate, UNKNOWN} from '../say/words';
 import type {Explanation, Many, Name, One, Overview, Region, Stop} from '../shapes';
 
@@ -348,7 +348,7 @@ export function NamesView({now}: {now: Overview}): JSX.Element {
   const search = chosen('search');
   const after = chosen('after');
   const names = useRead<Many<Name>>(`/names${query({limit: PAGE, after, search})}`, version, {everyMs: FIGURES_MS, keep: true});
-  const down = now.groups.filter(({name, health}) => health === 'down' && !switchingOf(now).includes(name)).map((group) => group.name);
+  const down = downOf(now);
   const lost =
     names.data?.items.filter(({group, role, state}) => role === 'writer' && state !== 'unserved' && down.includes(group ?? '')) ??
     [];

@@ -326,8 +326,9 @@ static void of_a_kept_zone_only_dynamic_names_are_ours(void **state)
     assert_int_equal(dns_chain_info(chain)->kept_until_s, FIXTURE_NOW_S + 3600);
     dns_chain_unref(chain);
     assert_made(&spec, false,
-                CANNOT "its dynamic names need a key of ours: run gtmctl zone sign ZONE, and add that "
-                       "key to the DNSKEY set at its primary\n");
+                CANNOT
+                "its dynamic names need a key of ours: run gtmctl zone sign ZONE, and add that "
+                "key to the DNSKEY set at its primary\n");
     spec = kept_spec(KEPT, "", in_time(), NULL, "");
     spec.keys = NULL;
     assert_made(&spec, true, "");

@@ -130,12 +130,15 @@ static void every_format_links_to_the_help(void **state)
     char text[200], first[640];
     for (size_t i = 0; i < 8; i++) {
         bool served = i % 2;
-        snprintf(text, sizeof(text), "{webhook: {file: x}, format: %s%s}", cases[i / 2][0], served ? ", docs: 'https://example.com/gtm/'" : "");
+        snprintf(text, sizeof(text), "{webhook: {file: x}, format: %s%s}", cases[i / 2][0],
+                 served ? ", docs: 'https://example.com/gtm/'" : "");
         struct gtm_intent *intent = parse(NULL, text, first);
-        char *body = alert_message_body(&(struct alert_message){intent->alerts[0].to, "key", "n", 2, &which, &(int){ALERT_FIRING}, 1});
+        char *body = alert_message_body(&(struct alert_message){intent->alerts[0].to, "key", "n", 2,
+                                                                &which, &(int){ALERT_FIRING}, 1});
         struct gtm_json *root = gtm_json_parse(body, strlen(body), NULL);
         assert_string_equal(gtm_json_as_str(gtm_json_pointer(root, cases[i / 2][1 + served])),
-                            served ? "https://example.com/gtm/problems.md#pooldown" : "file:///usr/share/doc/gtmd/docs/problems.md#pooldown");
+                            served ? "https://example.com/gtm/problems.md#pooldown"
+                                   : "file:///usr/share/doc/gtmd/docs/problems.md#pooldown");
         gtm_json_free(root);
         gtm_free(body);
         gtm_intent_unref(intent);

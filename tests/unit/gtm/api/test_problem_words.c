@@ -37,7 +37,8 @@ static void add(struct gtm_problem_list *list, enum gtm_problem_severity severit
 static struct gtm_json *explained(struct gtm_problem_list *list, size_t members_away)
 {
     struct gtm_json *all = gtm_problems_end(list, NULL);
-    gtm_api_problems_explain(all, &(struct gtm_api_whereabouts){regions, NULL, members_away, is_marked, is_marked});
+    gtm_api_problems_explain(
+        all, &(struct gtm_api_whereabouts){regions, NULL, members_away, is_marked, is_marked});
     return all;
 }
 
@@ -121,8 +122,10 @@ static void an_outage_folds_only_its_own_consequences(void **state)
         add(&list, GTM_PROBLEM_CRITICAL, cases[i].cause, cases[i].of, 0);
         add(&list, GTM_PROBLEM_WARNING, cases[i].name, cases[i].subject, 0);
         struct gtm_json *all = explained(&list, 0);
-        assert_non_null(strstr(gtm_json_str(gtm_json_first(all), "title", ""), " takes no writes: "));
-        assert_string_equal(gtm_json_str(gtm_json_pointer(all, "/1/because_of"), "name", ""), cases[i].folded ? cases[i].cause : "");
+        assert_non_null(
+            strstr(gtm_json_str(gtm_json_first(all), "title", ""), " takes no writes: "));
+        assert_string_equal(gtm_json_str(gtm_json_pointer(all, "/1/because_of"), "name", ""),
+                            cases[i].folded ? cases[i].cause : "");
         gtm_json_free(all);
     }
 }

@@ -32,7 +32,8 @@ static void warnings_hide_nothing_critical(void **state)
 static void a_hint_names_its_subject(void **state)
 {
     static const char *const cases[][3] = {
-        {"pool/www", "a POOL: gtmctl x POOL, POOL/ENDPOINT POOLS ZONE", "a POOL: gtmctl x www, www/ENDPOINT POOLS ZONE"},
+        {"pool/www", "a POOL: gtmctl x POOL, POOL/ENDPOINT POOLS ZONE",
+         "a POOL: gtmctl x www, www/ENDPOINT POOLS ZONE"},
         {"group/g/m", "gtmctl x GROUP", "gtmctl x g"},
         {"zone/0/25.example", "gtmctl x ZONE", "gtmctl x 0/25.example"},
         {"endpoint/a/b", "gtmctl x ORDER", "gtmctl x endpoint/a/b"},
@@ -41,7 +42,8 @@ static void a_hint_names_its_subject(void **state)
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
         struct gtm_problem_list list;
         gtm_problems_begin(&list, 1);
-        gtm_problem_add(&list, &(struct gtm_problem){GTM_PROBLEM_NOTE, "X", cases[i][0], cases[i][1], 0}, "x");
+        gtm_problem_add(
+            &list, &(struct gtm_problem){GTM_PROBLEM_NOTE, "X", cases[i][0], cases[i][1], 0}, "x");
         struct gtm_json *all = gtm_problems_end(&list, NULL);
         assert_string_equal(gtm_json_str(gtm_json_first(all), "hint", ""), cases[i][2]);
         gtm_json_free(all);
@@ -50,6 +52,7 @@ static void a_hint_names_its_subject(void **state)
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(a_hint_names_its_subject), cmocka_unit_test(warnings_hide_nothing_critical)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(a_hint_names_its_subject),
+                                       cmocka_unit_test(warnings_hide_nothing_critical)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -233,7 +233,9 @@ static int teardown(void **state)
 static void written_records_and_fleet_commands_are_listed(void **state)
 {
     const struct gtm_store_pair pairs[] = {{"capacity/word/www", "1", NULL, 1, 0},
-        {"records/a.example/000000000002", "2", NULL, 1, 0}, {"records/a.example/head", "2", "1", 1, 1}, {"records/b.example/head", "1", "1", 1, 1}};
+                                           {"records/a.example/000000000002", "2", NULL, 1, 0},
+                                           {"records/a.example/head", "2", "1", 1, 1},
+                                           {"records/b.example/head", "1", "1", 1, 1}};
     struct gtm_losses *l = gtm_losses_new(pairs, 4);
     gtm_losses_work(l, NULL, 1);
     assert_int_equal(l->count, 2);
@@ -245,7 +247,8 @@ static void written_records_and_fleet_commands_are_listed(void **state)
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(written_records_and_fleet_commands_are_listed), 
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(written_records_and_fleet_commands_are_listed),
         cmocka_unit_test(orders_given_withdrawn_and_changed),
         cmocka_unit_test(the_revision_in_force_can_be_kept),
         cmocka_unit_test(a_revision_that_cannot_be_kept),

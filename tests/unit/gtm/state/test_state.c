@@ -217,8 +217,8 @@ static void what_recovers_is_held(void **state)
     assert_int_equal(share(w, 0, 0), 0);
     assert_false(gtm_states_serves(gtm_state_facts(w->state)->states, 0, 0, GTM_FAMILY_V4));
     gtm_facts_share_text(gtm_state_facts(w->state), 0, 0, GTM_FAMILY_V4, gtm_clock_system(), text);
-    assert_string_equal(text,
-                        "recovered, waits for gtmctl endpoint resume POOL/ENDPOINT (failback.mode: manual)");
+    assert_string_equal(
+        text, "recovered, waits for gtmctl endpoint resume POOL/ENDPOINT (failback.mode: manual)");
     struct gtm_state_next *next = gtm_state_prepare(w->state, w->intent);
     assert_non_null(next);
     gtm_state_commit(w->state, next);

@@ -99,7 +99,8 @@ static void objects_fields_and_files(void **state)
     changed("  - {name: x, policy: p}\n", "",
             "- names example.com/x\nnames: 0 added, 0 changed, 1 removed\n");
     changed("- name: other.org\n  file: o.zone\n", "- name: new.org\n  file: o.zone\n",
-            "+ zones new.org\n    file: (none) → o.zone\n- zones other.org\nzones: 1 added, 0 changed, 1 removed\n");
+            "+ zones new.org\n    file: (none) → o.zone\n- zones other.org\nzones: 1 added, 0 "
+            "changed, 1 removed\n");
     changed("file: o.zone", "file: p.zone",
             "~ zones other.org\n    file: o.zone → p.zone\n"
             "zones: 0 added, 1 changed, 0 removed\n");
@@ -134,18 +135,28 @@ static void no_change_is_hidden(void **state)
     char texts[3][400];
     for (int i = 0; i < 3; i++)
         snprintf(texts[i], sizeof(texts[i]), "health: {routes: [x%0250d, %s]}\n", 0, ends[i]);
-    says(diff_files(texts[0], texts[1], NULL, NULL), "~ health\n    routes/2/to: a → b\nhealth: 0 added, 1 changed, 0 removed\n");
-    says(diff_files(texts[0], texts[2], NULL, NULL), "~ health\n    routes/2: {to: a} → (none)\nhealth: 0 added, 1 changed, 0 removed\n");
-    says(diff_files(texts[2], texts[1], NULL, NULL), "~ health\n    routes/2: (none) → {to: b}\nhealth: 0 added, 1 changed, 0 removed\n");
-    says(diff_files("health: {s: [{name: a}, {name: b}]}", "health: {s: [{name: b, x: 1}, {name: a}]}", NULL, NULL),
-         "~ health\n    s/b/x: (none) → 1\n    s: [{name: a}, {name: b}] → [{name: b, x: 1}, {name: a}]\nhealth: 0 added, 1 changed, 0 removed\n");
-    says(diff_files(base, base, "a A 1\n A 3\nb A 2\n", "a A 1\nb A 2\n A 3\n"), "~ file z: 1 lines added, 1 removed\n    -  A 3\n    +  A 3\n");
+    says(diff_files(texts[0], texts[1], NULL, NULL),
+         "~ health\n    routes/2/to: a → b\nhealth: 0 added, 1 changed, 0 removed\n");
+    says(diff_files(texts[0], texts[2], NULL, NULL),
+         "~ health\n    routes/2: {to: a} → (none)\nhealth: 0 added, 1 changed, 0 removed\n");
+    says(diff_files(texts[2], texts[1], NULL, NULL),
+         "~ health\n    routes/2: (none) → {to: b}\nhealth: 0 added, 1 changed, 0 removed\n");
+    says(diff_files("health: {s: [{name: a}, {name: b}]}",
+                    "health: {s: [{name: b, x: 1}, {name: a}]}", NULL, NULL),
+         "~ health\n    s/b/x: (none) → 1\n    s: [{name: a}, {name: b}] → [{name: b, x: 1}, "
+         "{name: a}]\nhealth: 0 added, 1 changed, 0 removed\n");
+    says(diff_files(base, base, "a A 1\n A 3\nb A 2\n", "a A 1\nb A 2\n A 3\n"),
+         "~ file z: 1 lines added, 1 removed\n    -  A 3\n    +  A 3\n");
     says(diff_files(base, base, "a A 1\n$ORIGIN x\n", "$ORIGIN x\na A 1\n"),
-         "~ file z: 0 lines added, 0 removed\n    lines have moved; a record changes if it moved past $ORIGIN or $TTL\n");
+         "~ file z: 0 lines added, 0 removed\n    lines have moved; a record changes if it moved "
+         "past $ORIGIN or $TTL\n");
     struct gtm_json *diff = diff_files(base, base, texts[0], texts[1]);
-    assert_non_null(strstr(gtm_json_as_str(gtm_json_pointer(diff, "/files/0/lines_added/0")), ends[1]));
+    assert_non_null(
+        strstr(gtm_json_as_str(gtm_json_pointer(diff, "/files/0/lines_added/0")), ends[1]));
     gtm_json_free(diff);
-    diff = diff_files("health: {}", "health: {}\nalerts: [{to: [{webhook: 'https://u:hush@h.example/hush'}]}]", NULL, NULL);
+    diff = diff_files("health: {}",
+                      "health: {}\nalerts: [{to: [{webhook: 'https://u:hush@h.example/hush'}]}]",
+                      NULL, NULL);
     const char *shown = gtm_json_as_str(gtm_json_pointer(diff, "/objects/0/fields/0/after"));
     assert_true(shown && strstr(shown, "h.example") && !strstr(shown, "hush"));
     gtm_json_free(diff);

@@ -124,14 +124,16 @@ static void a_thousand_policies_are_not_a_thousand_lines(void **state)
 
 static void a_stored_name_that_cannot_answer_still_loads(void **state)
 {
-    static const char text[] = "regions: [{name: r}]\n"
+    static const char text[] =
+        "regions: [{name: r}]\n"
         "pools: [{name: p, endpoints: [{name: e, region: r, host: lb.example.net}]}]\n"
         "policies: [{name: p, pool: p, steer: weighted}]\n"
         "zones: [{name: example.com, file: z, names: [{name: www, policy: p}]}]\n";
     for (int stored = 0; stored < 2; stored++) {
         struct gtm_diags diags = {0};
         const struct gtm_intent_reading reading = {.taken = stored ? GTM_INTENT_TAKEN : NULL};
-        struct gtm_intent *intent = gtm_intent_parse_as("t.yaml", text, strlen(text), &reading, &diags);
+        struct gtm_intent *intent =
+            gtm_intent_parse_as("t.yaml", text, strlen(text), &reading, &diags);
         bool told = false;
         for (size_t i = 0; i < diags.count; i++)
             told |= strstr(diags.items[i].text, "can never answer") != NULL;
@@ -144,7 +146,8 @@ static void a_stored_name_that_cannot_answer_still_loads(void **state)
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(a_stored_name_that_cannot_answer_still_loads), 
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_stored_name_that_cannot_answer_still_loads),
         cmocka_unit_test(each_kind_of_steering_says_where_they_go),
         cmocka_unit_test(only_what_answers_aaaa_counts),
         cmocka_unit_test(a_thousand_policies_are_not_a_thousand_lines),
