@@ -26,7 +26,8 @@ static const char *const mends[POLICY_FATE_KINDS] = {
     [GTM_FATE_QUORUM] = "move or add members until most are outside it",
     [GTM_FATE_POLICY] = "add endpoints outside it, or a backup",
     [GTM_FATE_POOL] = "add endpoints outside it",
-    [GTM_FATE_ROOM] = "add capacity outside it (gtmctl capacity simulate --lose REGION says how much)",
+    [GTM_FATE_ROOM] =
+        "add capacity outside it (gtmctl capacity simulate --lose REGION says how much)",
 };
 
 /* --- sentences --- */

@@ -40,12 +40,12 @@ static void check_store(struct gtm_problem_list *list, const struct gtm_cluster 
     if (info.link == GTM_STORE_REFUSED)
         gtm_problem_add(
             list,
-            &(struct gtm_problem){
-                GTM_PROBLEM_CRITICAL, "StoreRefused", "etcd",
-                "if this etcd is meant: gtmctl store recover --reason TEXT gives it what the nodes have, gtmctl "
-                "snapshot adopt accepts it as it is (both with --dry-run first); "
-                "else correct etcd.endpoints",
-                info.since_ms},
+            &(struct gtm_problem){GTM_PROBLEM_CRITICAL, "StoreRefused", "etcd",
+                                  "if this etcd is meant: gtmctl store recover --reason TEXT gives "
+                                  "it what the nodes have, gtmctl "
+                                  "snapshot adopt accepts it as it is (both with --dry-run first); "
+                                  "else correct etcd.endpoints",
+                                  info.since_ms},
             "%s; the last verdicts stand", info.why);
     else if (info.link != GTM_STORE_FRESH)
         gtm_problem_add(

@@ -233,14 +233,15 @@ void gtm_signer_problems(const struct gtm_signer *signer, struct gtm_problem_lis
         check_delegated(signer, z, list);
     }
     if (signer->unsigned_total != signer->unsigned_before)
-        gtm_problem_add(list,
-                        &(struct gtm_problem){GTM_PROBLEM_CRITICAL, "AnswersUnsigned", "dns",
-                                              "another problem of this node says why; gtmctl "
-                                              "explain NAME --client ADDRESS says what an answer lacks",
-                                              signer->unsigned_since_ms},
-                        "%llu answers of signed zones went out without a signature, the last "
-                        "within a minute; resolvers that validate refuse them",
-                        (unsigned long long)(signer->unsigned_total - signer->unsigned_before));
+        gtm_problem_add(
+            list,
+            &(struct gtm_problem){GTM_PROBLEM_CRITICAL, "AnswersUnsigned", "dns",
+                                  "another problem of this node says why; gtmctl "
+                                  "explain NAME --client ADDRESS says what an answer lacks",
+                                  signer->unsigned_since_ms},
+            "%llu answers of signed zones went out without a signature, the last "
+            "within a minute; resolvers that validate refuse them",
+            (unsigned long long)(signer->unsigned_total - signer->unsigned_before));
 }
 
 static int64_t earlier(int64_t a_s, int64_t b_s)
