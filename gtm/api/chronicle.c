@@ -11,16 +11,17 @@
 #include "gtm/base/map.h"
 #include "gtm/base/mem.h"
 #include "gtm/model/trace.h"
-#include "gtm/operations/journal.h"
+#include "gtm/operations/operations.h"
 
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
-#define GROUPS_MS      1000 /* silence is no change in the store */
-#define GROUPS_SOON_MS 50
-#define GROUPS_SHARE   500 /* judging all groups takes at most one in so many of the time */
-#define UNKNOWN        "unknown"
+#define PLANNED_PAUSE_MS 60000 /* as in gtm/ui/src/say/verdict.ts */
+#define GROUPS_MS        1000  /* silence is no change in the store */
+#define GROUPS_SOON_MS   50
+#define GROUPS_SHARE     500 /* judging all groups takes at most one in so many of the time */
+#define UNKNOWN          "unknown"
 
 struct group {
     const char *health; /* static; NULL: not known since the start */
@@ -174,14 +175,15 @@ static void note_health(struct gtm_api_chronicle *c, const char *name, struct gr
     g->health = health;
 }
 
-/* The pause in a planned switchover is no outage, unless it gets blocked or loses the primary. */
+/* The pause in a planned switchover is no outage, unless it gets blocked or drags on. */
 static bool is_switching(const struct gtm_api_chronicle *c, const struct repl_own *own)
 {
     struct gtm_operation op;
     struct gtm_error err = {0};
     int64_t revision;
-    return own->operation[0] && !own->lost_ms &&
+    return own->operation[0] &&
            gtm_journal_get(c->parts->store, own->operation, &op, &revision, &err) == GTM_OK &&
+           gtm_wall_ms(c->parts->clock) - op.began_ms < PLANNED_PAUSE_MS &&
            op.state == GTM_OPERATION_RUNNING && strcmp(op.kind, repl_switchover.kind) == 0;
 }
 

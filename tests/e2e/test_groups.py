@@ -56,6 +56,10 @@ def test_dry_run_changes_nothing(group):
 
 
 def test_switchover_under_load_loses_no_late_commit_and_the_way_back_is_open(group, writer):
+    def outages():
+        return {(node.name, e["id"], e["cause"]) for node in group.world.nodes for e in node.get("/events").items
+                if (e["type"], e["to"]) == ("GroupChanged", "down")}
+    earlier = outages()
     with group.writer(by_name=True, pause_s=0.001) as named:
         named.wait()
         for target in (*group.standbys(), group.primary()):
@@ -67,6 +71,7 @@ def test_switchover_under_load_loses_no_late_commit_and_the_way_back_is_open(gro
     assert group.ctl("audit", "verify").code == 0
     forecast = {s["name"]: s["forecast_seconds"] for s in group.run("switchover", "--dry-run")["steps"]}
     assert all(forecast[s["name"]] >= s["seconds"] for s in done["steps"] if s["seconds"] < 15), (forecast, done)
+    assert outages() <= earlier, str(outages())  # a planned move is none
 
 
 def test_switchover_does_not_hang_on_a_hanging_standby(group, writer):

@@ -71,5 +71,6 @@ def test_hosts_serve_shift_and_drain(node):
 def test_a_name_that_can_never_answer_does_not_validate(name, advice, tmp_path):
     (tmp_path / "example.com.zone").write_text(ZONE)
     (tmp_path / "c.yaml").write_text(INTENT.replace("name: cdn, types: [CNAME], policy: lb", name))
-    ran = subprocess.run([BUILD / "bin/gtmctl", "validate", tmp_path / "c.yaml"], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False)
+    ran = subprocess.run([BUILD / "bin/gtmctl", "validate", tmp_path / "c.yaml"], stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
+                         text=True, check=False)
     assert (ran.returncode, "can never answer" in ran.stdout) == ((1, True) if advice else (0, False)) and (advice or "") in ran.stdout, ran.stdout

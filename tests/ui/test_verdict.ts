@@ -116,17 +116,17 @@ test('why a region is not as on other days', () => {
   );
 });
 
-test('a planned switchover is an outage only when it is blocked or has lost its primary', () => {
-  const said = (state: string, lost: number | null): string => {
+test('a planned switchover is an outage only when it is blocked or drags on', () => {
+  const said = (state: string, seconds: number): string => {
     const now = calm();
-    now.groups = [{name: 'carts', health: 'down', why: null, writer: null, awaits_approval: false, outage_so_far_seconds: lost}];
+    now.groups = [{name: 'carts', health: 'down', why: null, writer: null, awaits_approval: false}];
     now.status.groups = {...GROUPS, down: 1};
-    now.operations = [{kind: 'switchover', subject: 'group/carts', state} as Operation];
+    now.operations = [{kind: 'switchover', subject: 'group/carts', state, seconds} as Operation];
     return `${verdictOf(now).state}: ${plain(verdictOf(now).short)}`;
   };
-  assert.equal(said('RUNNING', null), 'moved: writes to carts pause for a planned switchover');
-  assert.equal(said('PARKED', null), 'down: carts cannot be written');
-  assert.equal(said('RUNNING', 3), 'down: carts cannot be written');
+  assert.equal(said('RUNNING', 3), 'moved: writes to carts pause for a planned switchover');
+  assert.equal(said('PARKED', 3), 'down: carts cannot be written');
+  assert.equal(said('RUNNING', 90), 'down: carts cannot be written');
 });
 
 test('a failover is green only if it met a target', () => {

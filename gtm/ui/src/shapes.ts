@@ -201,7 +201,6 @@ export interface GroupGlance {
   why: string | null;
   writer: string | null;
   awaits_approval: boolean;
-  outage_so_far_seconds?: number | null;
 }
 export type Subject = 'health' | 'names' | 'groups' | 'operations' | 'intent' | 'audit';
 

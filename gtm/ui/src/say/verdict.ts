@@ -33,16 +33,17 @@ export function heldOf({name}: Region, {emergency = []}: Overview): string | nul
   return held ? (held.why ?? 'nothing else would be left') : null;
 }
 
-/** The groups that have no writer only because a planned switchover is under way. */
-export const switchingOf = ({groups, operations}: Overview): string[] =>
-  groups
-    .filter(
-      ({name, health, outage_so_far_seconds: lost}) =>
-        health === 'down' &&
-        lost == null &&
-        operations.some(({kind, state, subject}) => kind === 'switchover' && state === 'RUNNING' && subject === `group/${name}`),
-    )
+const PLANNED_PAUSE_S = 60;
+
+/** The groups that have no writer only because a planned switchover is under way, and not yet for long. */
+export function switchingOf({groups, operations}: Overview): string[] {
+  const planned = operations.filter(
+    ({kind, state, seconds}) => kind === 'switchover' && state === 'RUNNING' && seconds < PLANNED_PAUSE_S,
+  );
+  return groups
+    .filter(({name, health}) => health === 'down' && planned.some(({subject}) => subject === `group/${name}`))
     .map(({name}) => name);
+}
 
 /** The groups that take no writes for any other reason. */
 export function downOf(now: Overview): string[] {
