@@ -183,7 +183,7 @@ static bool is_switching(const struct gtm_api_chronicle *c, const struct repl_ow
     int64_t revision;
     return own->operation[0] &&
            gtm_journal_get(c->parts->store, own->operation, &op, &revision, &err) == GTM_OK &&
-           gtm_wall_ms(c->parts->clock) - op.began_ms < PLANNED_PAUSE_MS &&
+           gtm_wall_ms(c->parts->common) - op.began_ms < PLANNED_PAUSE_MS &&
            op.state == GTM_OPERATION_RUNNING && strcmp(op.kind, repl_switchover.kind) == 0;
 }
 

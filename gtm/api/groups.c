@@ -279,8 +279,10 @@ static enum health judge_serving(const struct repl_group *group, struct gtm_buf 
     const struct repl_quorum quorum = view->sync->database;
     char text[REPL_TEXT_BYTES];
     unsigned acks = 0;
+    bool settling = false; /* after a switchover, voters need a moment to reconnect */
     for (int m = 0; m < view->spec->members_count; m++) {
         const struct repl_follower *seen = follower(view, m);
+        settling |= gtm_group_handed_over(view, m);
         acks += (quorum.voters & repl_bit(m)) && seen && seen->connected &&
                 seen->flush_lag_ms < REPL_AWAY_MS;
     }
@@ -297,7 +299,7 @@ static enum health judge_serving(const struct repl_group *group, struct gtm_buf 
                          ailment(view, m));
     if (group->unread)
         gtm_buf_addf(why, "%s%s", why->len ? "; " : "", group->unread);
-    return acks < quorum.acks ? DOWN : why->len || why->failed ? DEGRADED : UP;
+    return acks < quorum.acks && !settling ? DOWN : why->len || why->failed ? DEGRADED : UP;
 }
 
 /* What the controllers are about to do, or wait for. */
