@@ -1352,7 +1352,7 @@ components:
           items:
             type: object
             required: [subject, was, now, owner, reason, since]
-            properties: {subject: {type: string, description: "an order's key, intent/REVISION, or audit"}, was: {type: string}, now: {type: string}, can_keep: {type: boolean, description: "in a dry run: with keep it is written back"}, kept: {type: boolean}, owner: {type: [string, "null"]}, reason: {type: [string, "null"]}, since: {$ref: "#/components/schemas/Time"}}
+            properties: {subject: {type: string, description: "an order's key, intent/REVISION, records/ZONE, fleet/FLEET, or audit"}, was: {type: string}, now: {type: string}, can_keep: {type: boolean, description: "in a dry run: with keep it is written back"}, kept: {type: boolean}, owner: {type: [string, "null"]}, reason: {type: [string, "null"]}, since: {$ref: "#/components/schemas/Time"}}
     Time: {type: [string, "null"], format: date-time}
     HealthWord: {enum: [unknown, up, degraded, down]}
     AdminWord: {enum: [auto, up, down, drain]}
@@ -1666,7 +1666,7 @@ components:
         operation: {type: [string, "null"]}
         gates: {type: array, items: {$ref: "#/components/schemas/Gate"}, description: "its own, and the safety rules on its users"}
         blocked_by: {type: array, items: {type: string}}
-        users: {type: object, properties: {order: {enum: [drain, auto, null]}, over_seconds: {type: number}, serving_before: {type: integer}, serving_after: {type: integer}}}
+        users: {type: object, properties: {order: {enum: [drain, auto, null]}, over_seconds: {type: number}, effects: {type: array, description: as in AdminChange}, effects_more: {type: integer}, serving_before: {type: integer}, serving_after: {type: integer}}}
         groups: {type: array, items: {$ref: "#/components/schemas/RegionGroup"}}
         plan: {type: string, description: "lossless, or a hash of what its groups risk"}
     LostWrites:
@@ -1978,7 +1978,7 @@ components:
             required: [what, unit, target, actual, ok]
             properties:
               what: {type: string}
-              unit: {type: string, description: "ms, rows, bytes, requests"}
+              unit: {type: string, description: "ms, rows, bytes, requests, %"}
               target: {type: [number, "null"]}
               actual: {type: [number, "null"]}
               at_least: {type: [number, "null"], description: where actual is the upper end of an interval}
@@ -2001,7 +2001,7 @@ components:
             resolver: {type: [string, "null"]}
             baseline_in_region: {type: [number, "null"], description: "of the baseline's answers, the share that the left region gave"}
             left_after_ms: {type: [number, "null"], description: "from the step leave to the region's last answer; null: some stayed"}
-            tail: {type: [object, "null"], description: "{of, before, share, for_ms, goes_on}: what the region still got after the TTL, by load reports"}
+            tail: {type: [object, "null"], description: "{of, before, share, remaining, for_ms, goes_on}: what the region still got after the TTL, by load reports; remaining is compared with max_remaining"}
             phases: {type: array, description: "{phase, vantages: [{node, region (whose user it played), resolver, requests, failed, outage_ms, p50_ms, worst_ms, answered_by, last_error}]}"}
         not_exercised: {type: array, items: {type: string}}
         last_runs: {type: array, items: {$ref: "#/components/schemas/DrillRun"}}
@@ -2873,6 +2873,9 @@ components:
         after: {$ref: "#/components/schemas/Admin"}
         serving_before: {type: integer, description: "endpoints that get users: of the pool, or of all pools"}
         serving_after: {type: integer, description: when a gradual drain is over}
+        effects: {type: array, description: "{endpoint, before, after}: the endpoints whose share of their weight (0 to 1) changes; at most 1,000"}
+        effects_more: {type: integer, description: further endpoints that change}
+        ends_drill: {type: [string, "null"], description: the running drill that this aborts}
         empties_policy: {type: [string, "null"], description: "a policy that names ask for and that has nothing left which serves"}
         empties_region: {type: [string, "null"], description: "a region where a policy that goes by regions has nothing left"}
         rules: {type: array, items: {$ref: "#/components/schemas/Verdict"}}
@@ -3402,7 +3405,7 @@ components:
         from: {type: [integer, "null"], description: "GET /intent/diff; null = nothing"}
         to: {type: integer}
         endpoints: {type: object, description: of pools that stay, required: [before, removed], properties: {before: {type: integer}, removed: {type: integer}}}
-        files: {type: array, items: {type: object, required: [name, change, added, removed, before, lines_added, lines_removed], properties: {name: {type: string}, change: {enum: [added, changed, removed]}, added: {type: integer}, removed: {type: integer}, before: {type: integer, description: lines}, lines_added: {type: array, items: {type: string}}, lines_removed: {type: array, items: {type: string}}, lines: {type: array, maxItems: 400, description: "GET /intent/diff: changed lines in their places with three around them, at most 4,000 of all files; number is the old one of a line that was removed, else the new one; a text is cut at 400 bytes", items: {type: object, required: [sign, number, text], properties: {sign: {enum: [" ", "+", "-"]}, number: {type: integer}, text: {type: string}}}}, lines_more: {type: integer, description: changed lines that are left out}, records: {type: object, description: "reload: of the zone or table, by name and type", required: [added, removed, before], properties: {added: {type: integer}, removed: {type: integer}, before: {type: integer}}}}}}
+        files: {type: array, items: {type: object, required: [name, change, added, removed, before, lines_added, lines_removed], properties: {name: {type: string}, change: {enum: [added, changed, removed]}, added: {type: integer}, removed: {type: integer}, before: {type: integer, description: lines}, lines_added: {type: array, items: {type: string}}, lines_removed: {type: array, items: {type: string}}, reordered: {type: boolean, description: the same lines in another order}, lines: {type: array, maxItems: 400, description: "GET /intent/diff: changed lines in their places with three around them, at most 4,000 of all files; number is the old one of a line that was removed, else the new one; a text is cut at 400 bytes", items: {type: object, required: [sign, number, text], properties: {sign: {enum: [" ", "+", "-"]}, number: {type: integer}, text: {type: string}}}}, lines_more: {type: integer, description: changed lines that are left out}, records: {type: object, description: "reload: of the zone or table, by name and type", required: [added, removed, before], properties: {added: {type: integer}, removed: {type: integer}, before: {type: integer}}}}}}
     IntentChange:
       type: object
       required: [dry_run, changed, base_rev, rev, diff, mass_delete, summary, warnings, diagnostics]

@@ -26,7 +26,8 @@ static const char *const mends[POLICY_FATE_KINDS] = {
     [GTM_FATE_QUORUM] = "move or add members until most are outside it",
     [GTM_FATE_POLICY] = "add endpoints outside it, or a backup",
     [GTM_FATE_POOL] = "add endpoints outside it",
-    [GTM_FATE_ROOM] = "add capacity outside it (gtmctl capacity simulate says how much)",
+    [GTM_FATE_ROOM] =
+        "add capacity outside it (gtmctl capacity simulate --lose REGION says how much)",
 };
 
 /* --- sentences --- */
@@ -251,7 +252,7 @@ void policy_fates_warn(const struct gtm_intent *intent, struct gtm_diags *diags)
     said = warn_taken(t, said, diags);
     if (said > POLICY_FATE_WARNINGS)
         gtm_diags_add(diags, GTM_SEV_WARNING, intent->path, 0, 0,
-                      "%zu more about fates: gtmctl fate --file shows them",
+                      "%zu more about fates: gtmctl fate --file FILE shows them",
                       said - POLICY_FATE_WARNINGS);
     policy_fates_free(t);
 }

@@ -29,17 +29,17 @@ static void say_present(const struct saying *y)
     if (row->fit[POLICY_HOT] != POLICY_SHORT || row->fullest < 0 ||
         policy_service_whole(&y->survey->all->services[y->service]))
         return;
-    gtm_problem_add(y->list,
-                    &(struct gtm_problem){GTM_PROBLEM_CRITICAL, "UsersHaveNoRoom", y->subject,
-                                          "add capacity (gtmctl fleet scale), or bring the region "
-                                          "back; gtmctl capacity says what is missing",
-                                          0},
-                    "the regions that are left cannot carry all users: split as evenly as can be, "
-                    "they fill %s to %.0f %%%s",
-                    region_of(y, (size_t)row->fullest), fmax(row->level[POLICY_HOT] * 100, 101),
-                    y->survey->intent->capacity.shed_count > 0
-                        ? "; capacity.shed sends some to their backups"
-                        : "");
+    gtm_problem_add(
+        y->list,
+        &(struct gtm_problem){GTM_PROBLEM_CRITICAL, "UsersHaveNoRoom", y->subject,
+                              "add capacity (gtmctl fleet scale FLEET --max), or bring the region "
+                              "back; gtmctl capacity says what is missing",
+                              0},
+        "the regions that are left cannot carry all users: split as evenly as can be, "
+        "they fill %s to %.0f %%%s",
+        region_of(y, (size_t)row->fullest), fmax(row->level[POLICY_HOT] * 100, 101),
+        y->survey->intent->capacity.shed_count > 0 ? "; capacity.shed sends some to their backups"
+                                                   : "");
 }
 
 static void say_short(const struct saying *y, const struct policy_loss_row *first,
@@ -101,7 +101,7 @@ static void say_sites(const struct saying *y)
             gtm_problem_add(
                 y->list,
                 &(struct gtm_problem){GTM_PROBLEM_WARNING, "LoadUnknown", y->subject,
-                                      "look at what its monitors read: gtmctl pool show", 0},
+                                      "look at what its monitors read: gtmctl pool show POOL", 0},
                 "%s%s: the last demand stands for five minutes, and nothing is lowered",
                 f->demand_is == POLICY_DEMAND_STALE ? "load reports have stopped in "
                                                     : "the load has fallen to 0 everywhere at once",

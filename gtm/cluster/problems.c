@@ -20,7 +20,7 @@
 static void add_unwritable(struct gtm_problem_list *list, const struct gtm_store_etcd_info *info)
 {
     bool full = info->unwritable_code == ETCDC_E_NO_SPACE;
-    const char *hint = full ? "etcdctl compact, defrag, then alarm disarm; raise "
+    const char *hint = full ? "etcdctl compaction REVISION, defrag, then alarm disarm; raise "
                               "--quota-backend-bytes"
                        : info->unwritable_code == ETCDC_E_DENIED
                            ? "give the etcd user readwrite on /gtm/v1/"
@@ -45,12 +45,12 @@ static void check_store(struct gtm_problem_list *list, const struct gtm_cluster 
     if (info.link == GTM_STORE_REFUSED)
         gtm_problem_add(
             list,
-            &(struct gtm_problem){
-                GTM_PROBLEM_CRITICAL, "StoreRefused", "etcd",
-                "if this etcd is meant: gtmctl store recover gives it what the nodes have, gtmctl "
-                "snapshot adopt accepts it as it is (both with --dry-run first); "
-                "else correct etcd.endpoints",
-                info.since_ms},
+            &(struct gtm_problem){GTM_PROBLEM_CRITICAL, "StoreRefused", "etcd",
+                                  "if this etcd is meant: gtmctl store recover --reason TEXT gives "
+                                  "it what the nodes have, gtmctl "
+                                  "snapshot adopt accepts it as it is (both with --dry-run first); "
+                                  "else correct etcd.endpoints",
+                                  info.since_ms},
             "%s; the last verdicts stand", info.why);
     else if (info.link != GTM_STORE_FRESH)
         gtm_problem_add(
@@ -427,11 +427,12 @@ void gtm_cluster_problems_own(const struct gtm_cluster *c, struct gtm_problem_li
                                               since_ms},
                         "%s; this one follows and answers, but has no vote and does not lead",
                         rival);
+    char undrain[GTM_NAME_MAX + 32];
+    snprintf(undrain, sizeof(undrain), "gtmctl node undrain %s", name);
     if (gtm_cluster_drained(c))
-        gtm_problem_add(
-            list,
-            &(struct gtm_problem){GTM_PROBLEM_NOTE, "NodeDrained", name, "gtmctl node undrain", 0},
-            "this node is drained: it answers, but has no vote and does not lead");
+        gtm_problem_add(list,
+                        &(struct gtm_problem){GTM_PROBLEM_NOTE, "NodeDrained", name, undrain, 0},
+                        "this node is drained: it answers, but has no vote and does not lead");
 }
 
 static void check_peer(void *list, const struct gtm_peer *peer)

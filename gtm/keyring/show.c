@@ -372,7 +372,7 @@ struct gtm_json *gtm_keyring_show(struct gtm_keyring *keyring, const char *zone,
     }
     if (!z || !z->record) {
         gtm_error_set(err, GTM_ENOTFOUND,
-                      "it has no keys; gtmctl zone sign makes them, or takes with --import the key "
+                      "it has no keys; gtmctl zone sign ZONE makes them, or takes with --import the key "
                       "that the parent's DS names");
         return NULL;
     }

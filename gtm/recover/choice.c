@@ -9,7 +9,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#define NAME_ONE "name the node whose copy is to count: gtmctl store recover NODE"
+#define NAME_ONE "name the node whose copy is to count: gtmctl store recover NODE --reason TEXT"
 
 const char *const gtm_copy_standing_words[GTM_COPY_STANDINGS] = {
     "not reached",     "gtmd too old", "damaged",  "heard", "empty",
@@ -140,7 +140,7 @@ static bool find_ours(struct gtm_recover_world *w, struct gtm_recover_choice *c)
     if (one < 0)
         return end(c, GTM_RECOVER_NO_COPY,
                    "no node that was reached has a copy: run this on one that has kept its "
-                   "data_dir, or gtmctl snapshot restore");
+                   "data_dir, or gtmctl snapshot restore PATH");
     mark_cluster(w, (size_t)one, ours);
     for (size_t i = 0; i < w->count; i++)
         if (ours[i])

@@ -7,9 +7,11 @@
 #include "gtm/model/intent_later.h"
 #include "gtm/model/schema/schema_forms.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 #define DURATION_MS    600000u
+#define MAX_REMAINING  0.2
 #define TARGET_MS      2000u
 #define LOSS_TARGET_MS 60000u /* detection and a usual TTL */
 
@@ -22,6 +24,14 @@ static uint64_t duration_of(const struct gtm_json *item, const char *key, uint64
 {
     uint64_t ms;
     return gtm_duration_parse(gtm_json_str(item, key, ""), &ms) ? fallback_ms : ms;
+}
+
+/* 0.3 or "30%", as the table has checked it. */
+static double ratio_of(const struct gtm_json *item, const char *key, double fallback)
+{
+    const char *text = gtm_json_str(item, key, NULL);
+    return text ? strtod(text, NULL) / (strchr(text, '%') ? 100 : 1)
+                : gtm_json_num(item, key, fallback);
 }
 
 void gtm_drill_read(const struct gtm_intent *intent, const struct gtm_json *item,
@@ -48,6 +58,7 @@ void gtm_drill_read(const struct gtm_intent *intent, const struct gtm_json *item
     for (int level = 0; level < GTM_DRILL_LEVELS; level++)
         if (strcmp(gtm_json_str(item, "level", ""), gtm_drill_level_words[level]) == 0)
             ret->level = (enum gtm_drill_level)level;
+    ret->max_remaining = ratio_of(item, "max_remaining", MAX_REMAINING);
     ret->target_ms =
         duration_of(item, "target", ret->level == GTM_DRILL_FAULT ? LOSS_TARGET_MS : TARGET_MS);
 }

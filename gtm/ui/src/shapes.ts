@@ -315,6 +315,9 @@ export interface OrderChange {
   before: Admin;
   serving_before: number;
   serving_after: number;
+  effects?: {endpoint: string}[];
+  effects_more?: number;
+  ends_drill?: string | null;
   rules: Gate[];
   blocked_by: string[];
   warning: string | null;
