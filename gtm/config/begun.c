@@ -227,6 +227,28 @@ static char *prometheus(const struct gtm_json *item, bool *ret_matters)
     return *ret_matters ? gtm_json_print(item, false) : NULL;
 }
 
+static char *load_or_margin(const struct gtm_json *item, bool *ret_matters)
+{
+    *ret_matters = !strcmp(gtm_json_key(item), "load") || !strcmp(gtm_json_key(item), "margin");
+    return *ret_matters ? member(item, ret_matters) : NULL;
+}
+
+/* Of a signal, or of a monitor. */
+static char *login(const struct gtm_json *item, bool *ret_matters)
+{
+    static const char *const keys[] = {"user", "password", "tenant", "headers", "sigv4"};
+    *ret_matters = gtm_json_get(item, "cloudwatch") != NULL;
+    for (size_t i = 0; gtm_json_get(item, "prometheus") && i < sizeof(keys) / sizeof(keys[0]); i++)
+        *ret_matters |= gtm_json_get(item, keys[i]) != NULL;
+    return *ret_matters ? gtm_json_print(item, false) : NULL;
+}
+
+static char *warm_up(const struct gtm_json *item, bool *ret_matters)
+{
+    *ret_matters = gtm_json_pointer(item, "/scaling/warm_up") != NULL;
+    return *ret_matters ? gtm_json_print(item, false) : NULL;
+}
+
 /* Without memory: yes. */
 static bool gains(const struct gtm_json *base, const struct gtm_json *next, item_text_fn *text_of)
 {
@@ -299,6 +321,10 @@ const char *gtm_begun_beyond_older(const struct gtm_intent *base, const struct g
         {GTM_BEGUN_CAPACITY, "monitors", "a monitor of kind prometheus", prometheus},
         {GTM_BEGUN_DB_SAFETY, "groups",
          "a group with failover.after, recovery_timeout, busy_timeout or commit_timeout", timeouts},
+        {GTM_BEGUN_SIGNALS, "capacity", "capacity.load or capacity.margin", load_or_margin},
+        {GTM_BEGUN_SIGNALS, "signals", "a signal with cloudwatch, headers or a login", login},
+        {GTM_BEGUN_SIGNALS, "monitors", "a monitor with headers or a login for Prometheus", login},
+        {GTM_BEGUN_SIGNALS, "fleets", "a fleet with scaling.warm_up", warm_up},
     };
     for (size_t i = 0; i < sizeof(beyond) / sizeof(beyond[0]); i++)
         if (beyond[i].level == level &&

@@ -27,6 +27,7 @@ enum gtm_begun_level {
     GTM_BEGUN_DNSSEC,
     GTM_BEGUN_RECORDS,
     GTM_BEGUN_DB_SAFETY,
+    GTM_BEGUN_SIGNALS,
     GTM_BEGUN_LEVELS
 };
 

@@ -77,7 +77,7 @@ static bool older_than_intent(void *ctx, enum gtm_begun_level level, char ret_no
     static const enum gtm_node_can can[GTM_BEGUN_LEVELS] = {
         [GTM_BEGUN_CAPACITY] = GTM_CAN_CAPACITY,   [GTM_BEGUN_FAIL_SMALL] = GTM_CAN_FAIL_SMALL,
         [GTM_BEGUN_DNSSEC] = GTM_CAN_DNSSEC,       [GTM_BEGUN_RECORDS] = GTM_CAN_RECORDS,
-        [GTM_BEGUN_DB_SAFETY] = GTM_CAN_DB_SAFETY,
+        [GTM_BEGUN_DB_SAFETY] = GTM_CAN_DB_SAFETY, [GTM_BEGUN_SIGNALS] = GTM_CAN_SIGNALS,
     };
     return d->cluster && gtm_nodes_older(d->store, can[level], ret_node);
 }

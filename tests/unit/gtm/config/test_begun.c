@@ -161,9 +161,32 @@ static void failover_timeouts_that_an_older_node_cannot_read(void **state)
     gtm_diags_fini(&diags);
 }
 
+static void logins_and_margins_wait_for_older_nodes(void **state)
+{
+#define QUERY "name: s, prometheus: 'http://127.0.0.1:9', query: up"
+    static const char *const texts[] = {
+        "regions: [{name: eu}]\ncapacity: {buffer: 0.2}\nsignals: [{" QUERY "}]",
+        "regions: [{name: eu}]\ncapacity: {margin: 0.1}",
+        "regions: [{name: eu}]\nsignals: [{" QUERY ", tenant: a}]"};
+    static const char empty[] = "regions: [{name: eu}]";
+    struct gtm_diags diags = {0};
+    struct gtm_intent *base = gtm_intent_parse("cluster.yaml", empty, strlen(empty), &diags);
+    (void)state;
+    for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++) {
+        struct gtm_intent *next = gtm_intent_parse("cluster.yaml", texts[i], strlen(texts[i]), &diags);
+        assert_non_null(next);
+        assert_int_equal(gtm_begun_beyond_older(base, next, GTM_BEGUN_SIGNALS) != NULL, i > 0);
+        assert_null(gtm_begun_beyond_older(next, next, GTM_BEGUN_SIGNALS));
+        gtm_intent_unref(next);
+    }
+    gtm_intent_unref(base);
+    gtm_diags_fini(&diags);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(logins_and_margins_wait_for_older_nodes),
         cmocka_unit_test(failover_timeouts_that_an_older_node_cannot_read),
         cmocka_unit_test(fates_that_an_older_node_cannot_read),
         cmocka_unit_test(updates_that_an_older_node_cannot_read),
