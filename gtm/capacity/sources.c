@@ -32,7 +32,10 @@ static void begin_site(struct gtm__world *w, size_t i)
         if (!conf->has_signal[key])
             continue;
         const struct gtm_signal *signal = &w->survey->intent->signals[conf->signal[key]];
-        late_ms = gtm_max(late_ms, signal->interval_ms + signal->max_age_ms);
+        uint64_t delay_ms =
+            ((uint64_t)signal->cloudwatch.period_s + signal->cloudwatch.delay_s) * 1000;
+        late_ms = gtm_max(late_ms, signal->interval_ms + signal->max_age_ms +
+                                       (signal->has_cloudwatch ? delay_ms : 0));
         to->named[key % GTM_FIGURES] = true;
         to->value[key % GTM_FIGURES] = -1;
         to->fault = POLICY_SUSPECT_NO_SIGNAL;

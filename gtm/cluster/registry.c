@@ -56,8 +56,9 @@ static void copy(char *out, size_t bytes, const char *text)
 }
 
 /* By bit of enum gtm_node_can. */
-static const char *const can_words[] = {"groups", "grants",  "capacity",  "drivers",  "fail-small",
-                                        "dnssec", "records", "db-safety", "distance", "takeover", "signals"};
+static const char *const can_words[] = {"groups",     "grants",   "capacity", "drivers",
+                                        "fail-small", "dnssec",   "records",  "db-safety",
+                                        "distance",   "takeover", "signals"};
 #define CAN_WORDS (sizeof(can_words) / sizeof(can_words[0]))
 
 static unsigned parse_can(const struct gtm_json *list)

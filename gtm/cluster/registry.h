@@ -44,8 +44,8 @@ enum gtm_node_can {
     GTM_CAN_RECORDS = 64,
     GTM_CAN_DB_SAFETY = 128, /* the timeouts of a group's failover, and what came with them */
     GTM_CAN_DISTANCE = 256,  /* the direct handover of a switchover */
-    GTM_CAN_TAKEOVER = 512, /* the direct failover */
-    GTM_CAN_SIGNALS = 1024 /* load from signals, their logins, and what came with them */
+    GTM_CAN_TAKEOVER = 512,  /* the direct failover */
+    GTM_CAN_SIGNALS = 1024   /* load from signals, their logins, and what came with them */
 };
 
 /* An entry, parsed; texts cut to fit. */

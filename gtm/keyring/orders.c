@@ -379,9 +379,10 @@ static int check_zone(struct keyring__job *job, const struct keyring__zone *z)
                       "it has keys that cannot be read, and the parent may count on them; see "
                       "gtmctl problems");
     if (!z->record && !signs)
-        return REFUSE(job, GTM_ENOTFOUND,
-                      "it has no keys; gtmctl zone sign ZONE makes them, or takes with --import the key "
-                      "that the parent's DS names");
+        return REFUSE(
+            job, GTM_ENOTFOUND,
+            "it has no keys; gtmctl zone sign ZONE makes them, or takes with --import the key "
+            "that the parent's DS names");
     const struct gtm_keyring *k = job->keyring;
     size_t most = k->parts.in_cluster ? KEYRING__ZONES_MAX : KEYRING__ALONE_MAX;
     if (k->zones_count >= most && !gtm_map_get(k->by_name, z->name))

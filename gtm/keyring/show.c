@@ -371,9 +371,10 @@ struct gtm_json *gtm_keyring_show(struct gtm_keyring *keyring, const char *zone,
         return NULL;
     }
     if (!z || !z->record) {
-        gtm_error_set(err, GTM_ENOTFOUND,
-                      "it has no keys; gtmctl zone sign ZONE makes them, or takes with --import the key "
-                      "that the parent's DS names");
+        gtm_error_set(
+            err, GTM_ENOTFOUND,
+            "it has no keys; gtmctl zone sign ZONE makes them, or takes with --import the key "
+            "that the parent's DS names");
         return NULL;
     }
     if (keyring__signs(z))

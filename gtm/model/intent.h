@@ -483,10 +483,9 @@ struct gtm_canary {
 enum gtm_survive { GTM_SURVIVE_ANY_REGION = 0, GTM_SURVIVE_NONE };
 struct gtm_capacity_conf {
     enum gtm_survive survive;
-    double buffer, hot_share, margin;
+    double buffer, hot_share, margin, budget_per_month;
     uint64_t warm_ms, burst_ms;
     bool has_budget;
-    double budget_per_month;
     unsigned *shed; /* policies, the least important first */
     struct gtm_load_source *load;
     size_t shed_count, load_count;

@@ -7,8 +7,8 @@
 #define GTM_REPLICATION_DRIVER_OWNER_INT_H
 
 #include "gtm/base/sha.h"
-#include "replication/driver/hba.h"
 #include "replication/driver/driver.h"
+#include "replication/driver/hba.h"
 
 #include <sys/resource.h>
 #include <sys/types.h>

@@ -120,7 +120,7 @@ static void check_source(struct gtm_parse *p, const struct gtm_intent *intent,
             gtm_parse_error_at(
                 p, source->pos, "the %s of pool '%s' is given in two units: keep one key",
                 key == GTM_FIGURE_REQUESTS_PER_MINUTE ? "request rate" : "utilisation", pool->name);
-        if (signal->prometheus && !signal->region_label && gtm_figure_needs_region(source, key))
+        if (gtm_signal_is_global(signal) && gtm_figure_needs_region(source, key))
             gtm_parse_error_at(p, source->pos,
                                "signal '%s' has one number for all regions: give the signal a "
                                "'region_label', or this entry a 'region'",

@@ -173,7 +173,8 @@ static void logins_and_margins_wait_for_older_nodes(void **state)
     struct gtm_intent *base = gtm_intent_parse("cluster.yaml", empty, strlen(empty), &diags);
     (void)state;
     for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++) {
-        struct gtm_intent *next = gtm_intent_parse("cluster.yaml", texts[i], strlen(texts[i]), &diags);
+        struct gtm_intent *next =
+            gtm_intent_parse("cluster.yaml", texts[i], strlen(texts[i]), &diags);
         assert_non_null(next);
         assert_int_equal(gtm_begun_beyond_older(base, next, GTM_BEGUN_SIGNALS) != NULL, i > 0);
         assert_null(gtm_begun_beyond_older(next, next, GTM_BEGUN_SIGNALS));
