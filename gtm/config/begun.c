@@ -243,9 +243,14 @@ static char *login(const struct gtm_json *item, bool *ret_matters)
     return *ret_matters ? gtm_json_print(item, false) : NULL;
 }
 
-static char *warm_up(const struct gtm_json *item, bool *ret_matters)
+/* Of a fleet, a drill or an alert. */
+static char *later_key(const struct gtm_json *item, bool *ret_matters)
 {
-    *ret_matters = gtm_json_pointer(item, "/scaling/warm_up") != NULL;
+    const struct gtm_json *to = gtm_json_get(item, "to");
+    *ret_matters = gtm_json_pointer(item, "/scaling/warm_up") ||
+                   gtm_json_get(item, "max_remaining") || gtm_json_get(to, "docs");
+    for (const struct gtm_json *one = gtm_json_first(to); one; one = gtm_json_next(one))
+        *ret_matters |= gtm_json_get(one, "docs") != NULL;
     return *ret_matters ? gtm_json_print(item, false) : NULL;
 }
 
@@ -324,7 +329,9 @@ const char *gtm_begun_beyond_older(const struct gtm_intent *base, const struct g
         {GTM_BEGUN_SIGNALS, "capacity", "capacity.load or capacity.margin", load_or_margin},
         {GTM_BEGUN_SIGNALS, "signals", "a signal with cloudwatch, headers or a login", login},
         {GTM_BEGUN_SIGNALS, "monitors", "a monitor with headers or a login for Prometheus", login},
-        {GTM_BEGUN_SIGNALS, "fleets", "a fleet with scaling.warm_up", warm_up},
+        {GTM_BEGUN_SIGNALS, "fleets", "a fleet with scaling.warm_up", later_key},
+        {GTM_BEGUN_SIGNALS, "drills", "a drill with max_remaining", later_key},
+        {GTM_BEGUN_SIGNALS, "alerts", "an alert's receiver with docs", later_key},
     };
     for (size_t i = 0; i < sizeof(beyond) / sizeof(beyond[0]); i++)
         if (beyond[i].level == level &&
