@@ -70,7 +70,7 @@ class Watch:
                 self.look(every_shape=True)
             if state == "signed":
                 return steps
-            self.step(LOOK_S if re.search(r"\bDS\b|parent", waits_for or "") else HOUR_S / 4)
+            self.step(LOOK_S if re.search(r"\bDS\b|parent|next step", waits_for or "") else HOUR_S / 4)
         raise AssertionError(f"it does not end: {self.state()}")
 
     def tags(self):
