@@ -25,7 +25,8 @@ def fixture_moto(tmp_path):
 
     if not shutil.which("moto_server"):
         pytest.skip("no moto_server on PATH: deploy/install-deps --tools")
-    with open(tmp_path / "moto.log", "wb") as log, subprocess.Popen(["moto_server", "-H", address(201), "-p", str(PORT)], stdout=log, stderr=log) as p:
+    command = ["moto_server", "-H", address(201), "-p", str(PORT)]
+    with open(tmp_path / "moto.log", "wb") as log, subprocess.Popen(command, stdout=log, stderr=log) as p:
         try:
             wait_for(listens, "moto listens", 120, 0.2)
             yield f"http://{address(201)}:{PORT}"
