@@ -113,6 +113,8 @@ def alone_with_its_clock(world, node):
         for other in others:
             os.kill(other.process.pid, signal.SIGCONT)
     wait_for(lambda: all(n.mode() in ("follow", "lead") for n in world.nodes), "all follow again")
+    # A node whose clock is behind takes the new certificates for not yet valid, so the connections must stand before that.
+    wait_for(lambda: all(n.metrics()[f'gtm_peer_up{{peer="{o.name}"}}'] for n in world.nodes for o in world.nodes if o is not n), "all are connected")
 
 
 @pytest.mark.parametrize("who", one_in(2, ["leader", "follower"]))
