@@ -77,7 +77,11 @@ export function waitOf({waits_for: what, until, wait}: KeysBrief, nowMs: number)
 /** gtmd's sentence names its commands; the last of them is to be copied. */
 export function nextOf({name, zone, keys}: Held): {text: string; cli: string} {
   if (!keys || (keys.state === 'unsigned' && !keys.next)) {
-    if (zone?.dnssec === 'unsigned') return {text: 'To do: make its keys.', cli: command('zone', 'sign', name)};
+    if (zone?.dnssec === 'unsigned')
+      return {
+        text: 'To do: make its keys. If the parent zone has a DS record, add --import with the key that it names.',
+        cli: command('zone', 'sign', name),
+      };
     if (zone?.dnssec) return {text: '', cli: ''};
     return {text: 'To sign it, give it dnssec: {sign: true} in cluster.yaml, and keys.', cli: command('zone', 'sign', name)};
   }
