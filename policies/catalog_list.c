@@ -168,7 +168,7 @@ static int read_heading(struct parse *p)
         return FAIL(p, "no column of prices: expected on_demand, spot or reserved");
     if (needs_region(p) && p->catalog->regions_count == 0)
         return FAIL(p, "the list does not say which region its prices are for: add a column "
-                       "region, or import it as REGION=FILE with gtmctl fleet catalog import");
+                       "region, or run gtmctl fleet catalog import REGION=FILE");
     if (needs_region(p) && p->catalog->regions_count > 1)
         SAY(p, GTM_SEV_WARNING, csv->line,
             "the list names no region, so all %zu regions get its prices. For their own prices, "

@@ -96,6 +96,7 @@ def test_no_answer_is_lost_or_flaps(world):
         wait_for(lambda: watcher.seen[-1:] == [[EU]], "users leave")
         servers[0].set("ok")
         wait_for(lambda: watcher.seen[-1:] == [[US]], "users come back")
+    wait_for(lambda: watcher.asked > 100, "enough queries, also on a busy machine")
     watcher.ended.set()
     watcher.join(DEADLINE_S)
     assert watcher.seen == [[US], [EU], [US], [EU], [US]]

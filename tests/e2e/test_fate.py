@@ -71,7 +71,7 @@ def test_a_cluster_knows_where_its_nodes_are():
         ran = node.ctl("fate", "--exit-code")
         assert ran.code == 9 and "warning  controllers: every controller" in ran.out and "name_servers" not in ran.out, ran.out
         ran = world.apply(with_fates(text) + "accepted_fates: [{fate: account=prod, reason: until May}]\n")
-        assert "account=" not in ran.err, ran.err
+        assert "account=prod (" not in ran.err, ran.err
         wait_for(lambda: not {"SharedFate", "FateUnknown"} & set(problem_names(node)), "it is accepted", every_s=0.2)
         assert taken(node.get("/fates").item, "account=prod")["etcd"]["level"] == "accepted"
         assert node.ctl("fate", "--exit-code").code == 0

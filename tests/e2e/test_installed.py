@@ -23,7 +23,7 @@ INSTALLED = re.compile(r"/usr/(?:bin|sbin|lib|libexec|share)/[\w/.-]*gtm[\w/.-]*
 COMMAND = re.compile(r"gtmctl (?:--config [\w/.]+ )?([a-z]+)(?: ([a-z]+))?")
 # What follows the word in a sentence, and is no command.
 PROSE = {"and", "answers", "can", "cannot", "does", "gtmctl", "here", "is", "itself", "on", "says", "shows", "speaks", "talks", "to", "uses", "waits",
-         "adds", "judges", "leaves", "wants"}
+         "adds", "also", "connects", "divides", "has", "judges", "leaves", "refuses", "then", "wants", "where", "with"}
 
 
 @pytest.fixture(scope="module", name="host")

@@ -4,8 +4,8 @@ import contextlib
 import json
 import pathlib
 
+from harness import DNS_PORT, Gtmd, address, wait_for  # which puts tests/support on the path
 from dns_peers import Nsd
-from harness import DNS_PORT, Gtmd, address, wait_for
 from lengths import long
 from signed_net import Internet, place
 from test_keyring import NAME, SIGNED, UNSIGNED, ctl, keys, problem, signers, tags, wait_state

@@ -129,8 +129,11 @@ static void each_zone_has_its_turn(void **state)
     gtm_map_free(keys, drop_keys);
     keys = gtm_map_new();
     signer__prune(signer->folder, keys);
-    assert_true(rmdir(signer->folder) == 0 && rmdir(dir) == 0);
+    assert_int_equal(rmdir(signer->folder), 0);
     end(signer);
+    char history[sizeof(dir) + 32];
+    snprintf(history, sizeof(history), "%s/" GTM_SIGNER_HISTORY, dir);
+    assert_true(unlink(history) == 0 && rmdir(dir) == 0);
     gtm_map_free(keys, NULL);
     gtm_compiled_unref(compiled);
 }
