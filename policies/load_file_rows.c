@@ -45,7 +45,7 @@ static size_t series_count(const struct load_parse *p)
 
 static struct load_series *series_of(const struct load_parse *p, const struct policy_load_row *row)
 {
-    if (!p->all || row->region < 0)
+    if (!p->intent || !p->all || row->region < 0)
         return &p->series[p->all ? row->pool : 0];
     const struct policy_site *site = p->all->services[p->all->of_pool[row->pool]].sites +
                                      policy_site_of(p->all, (size_t)row->pool, (size_t)row->region);
@@ -54,7 +54,8 @@ static struct load_series *series_of(const struct load_parse *p, const struct po
 
 static const char *region_of(const struct load_parse *p, const struct policy_load_row *row)
 {
-    return row->region >= 0 ? p->intent->regions[row->region].name : "all regions together";
+    return p->intent && row->region >= 0 ? p->intent->regions[row->region].name
+                                         : "all regions together";
 }
 
 static double *figure_of(struct policy_load_row *row, enum load_figure figure)
@@ -313,7 +314,7 @@ static bool is_idle_standby(const struct load_parse *p, const struct load_series
 {
     const struct policy_load_row *row = series->first;
     double shares[POLICY_SITES_MAX];
-    if (series->most > 0 || row->region < 0)
+    if (!p->all || series->most > 0 || row->region < 0)
         return false;
     policy_calm_shares(p->all, (size_t)p->all->of_pool[row->pool], shares);
     return shares[policy_site_of(p->all, (size_t)row->pool, (size_t)row->region)] <= 0;

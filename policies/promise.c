@@ -420,7 +420,7 @@ static void say_in_force(const struct work *w, const struct offer *o, struct gtm
     if (o->sums[POLICY_WARM] > 0)
         gtm_buf_addf(out, ", besides %" PRId64 " warm ones", o->sums[POLICY_WARM]);
     gtm_buf_addc(out, '.');
-    if (o->per_month >= 0 && w->first->mixable)
+    if (o->per_month >= 0 && w->first && w->first->mixable)
         gtm_buf_adds(
             out, w->first->mixed > 0
                      ? " Each replica has the mean size and price of the fleet's mix."

@@ -433,7 +433,7 @@ static void read_primary(struct bind *b, struct zone *zone, const struct node *s
                     statement->text);
     if (policy != NULL && !import__among(policy->text, "none insecure"))
         import__signed(d, zone, policy->at);
-    if (import__among(text_of(policy), "insecure"))
+    if (policy != NULL && import__among(policy->text, "insecure"))
         import__say(
             d, IMPORT_HAND, policy->at,
             "zone %s is imported unsigned: wait until its DS has left the parent and all caches",
