@@ -116,6 +116,7 @@ def test_all_nodes_follow_the_serial_of_one_whose_clock_was_ahead():
 def test_a_node_without_its_keys_is_not_ready_unless_other_zones_need_it():
     with signed_node() as node:
         wait_state(node, "signed")
+        wait_for(lambda: '"to":"step 2"' in node.log_text(), "the signatures of that step are made")
         node.stop()
         key_file(node).unlink()
         assert signers(node.start()) and not not_ready(node)  # by saved signatures
