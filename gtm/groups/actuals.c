@@ -83,16 +83,6 @@ int64_t gtm_group_outage_ms(const struct repl_view *view)
     return ms > 0 ? ms : 0;
 }
 
-void gtm_group_offer(const struct repl_world *world, const struct gtm_operation *last,
-                     struct repl_plan *ret)
-{
-    struct repl_request request = {.machine = &repl_failover, .last = last};
-    repl_plan(world, &request, ret);
-    request.accept_loss = true;
-    if (ret->blocked && !ret->lossless)
-        repl_plan(world, &request, ret);
-}
-
 void gtm_group_held_by(const struct repl_world *world, struct gtm_buf *out)
 {
     const struct repl_request request = {.machine = &repl_failover, .automatic = true};

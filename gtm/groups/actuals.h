@@ -20,10 +20,6 @@ const char *gtm_group_loss_text(const struct repl_loss *loss, char out[REPL_TEXT
 
 /* For how long the primary has been lost or deposed. -1: it is neither, or unknown. */
 int64_t gtm_group_outage_ms(const struct repl_view *view);
-/* The failover that an operator could begin now; it accepts a loss only where it must. `last` as in
- * a request. */
-void gtm_group_offer(const struct repl_world *world, const struct gtm_operation *last,
-                     struct repl_plan *ret);
 /* Adds what holds an automatic failover, without the commands that the gates suggest. */
 void gtm_group_held_by(const struct repl_world *world, struct gtm_buf *out);
 

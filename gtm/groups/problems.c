@@ -87,7 +87,7 @@ static void check_approval(struct check *c, const struct repl_world *world)
     char evidence[REPL_TEXT_BYTES];
     struct repl_plan plan;
     repl_still_lost(c->view, evidence);
-    gtm_group_offer(world, NULL, &plan);
+    repl_offer(world, NULL, &plan);
     struct gtm_problem *waits =
         problem(c, GTM_PROBLEM_CRITICAL, "ApprovalWaits",
                 "gtmctl operation show %s has the costs; gtmctl operation approve %s%s begins it",

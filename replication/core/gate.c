@@ -557,3 +557,13 @@ void repl_plan(const struct repl_world *world, const struct repl_request *reques
         gate_approval(view, request, ret);
     repl__forecast(world, request, ret);
 }
+
+void repl_offer(const struct repl_world *world, const struct gtm_operation *last,
+                struct repl_plan *ret)
+{
+    struct repl_request request = {.machine = &repl_failover, .last = last};
+    repl_plan(world, &request, ret);
+    request.accept_loss = true;
+    if (ret->blocked && !ret->lossless && repl__awaited(world->view) < 0)
+        repl_plan(world, &request, ret);
+}

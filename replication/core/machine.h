@@ -147,6 +147,10 @@ void repl_plan(const struct repl_world *world, const struct repl_request *reques
  * asks (own.asks) is approved by that, and goes on under its id. */
 bool repl_begin(const struct repl_world *world, const struct repl_request *request,
                 struct repl_plan *ret_plan, struct repl_change *ret);
+/* The failover that an operator could begin now. It accepts a loss only where it must, and not
+ * while a voter may only be slow to report. `last` is as in a request. */
+void repl_offer(const struct repl_world *world, const struct gtm_operation *last,
+                struct repl_plan *ret);
 
 enum repl_verb {
     REPL_RESUME = 0, /* PARKED: tries the step again */

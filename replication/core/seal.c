@@ -108,6 +108,9 @@ uint32_t repl__overdue(const struct repl_view *view)
 int repl__awaited(const struct repl_view *view)
 {
     uint32_t present = repl__present(view), overdue = repl__overdue(view) & view->sync->seal.voters;
+    /* A report that etcd has held back through an election makes a lost primary look present. */
+    if (overdue && !repl__attended(view))
+        present &= ~repl_bit(view->own->member);
     return overdue && !repl__would_prove(view, present) &&
                    repl__would_prove(view, present | overdue)
                ? __builtin_ctz(overdue)

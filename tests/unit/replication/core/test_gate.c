@@ -213,13 +213,34 @@ static void no_loss_is_advised_for_a_voter_that_is_only_slow_to_report(void **st
     assert_true(plan_of(&repl_failover, NULL)->blocked);
     assert_non_null(strstr(gate_named("seal")->text, "slow to report"));
     assert_null(strstr(gate_named("seal")->text, "--accept-loss"));
+    repl_offer(&world, NULL, &plan);
+    assert_false(plan.accepts_loss);
     view.heard_ms[C] = NOW_MS - 11000;
+    repl_offer(&world, NULL, &plan);
+    assert_true(plan.accepts_loss);
     assert_true(plan_of(&repl_failover, NULL)->blocked);
     assert_non_null(strstr(gate_named("seal")->text, "--accept-loss"));
     view.linked_ms = NOW_MS - 2000; /* etcd was away, so nobody could report */
     assert_int_equal(repl__awaited(&view), C);
     reports[C].sound = false; /* its next report would not help */
     assert_int_equal(repl__awaited(&view), REPL_NOBODY);
+}
+
+/* etcd's new leader commits what the lost one had sent, so the primary's last report looks new. */
+static void a_late_report_of_a_lost_primary_does_not_end_the_wait_for_a_voter(void **state)
+{
+    static struct repl_change change;
+    const struct repl_sighting down = {.epoch = 2, .down = true, .heard_ms = NOW_MS};
+    spec.automatic = spec.asks = true;
+    view.sightings = &down;
+    view.sightings_count = 1;
+    view.heard_ms[C] = NOW_MS - 4000;
+    reports[A].age_ms = 4000;
+    assert_true(repl_lost(&view, NULL));
+    assert_true(plan_of(&repl_failover, NULL)->blocked);
+    assert_non_null(strstr(gate_named("seal")->text, "slow to report"));
+    repl_decide(&world, &change);
+    assert_false(change.has_op); /* nobody is asked for an approval */
 }
 
 static void a_switchover_waits_for_an_agent_that_is_slow_to_report(void **state)
@@ -320,6 +341,7 @@ int main(void)
         TEST(only_an_operator_fails_over_to_a_standby_that_is_no_target),
         TEST(a_standby_that_has_the_failover_slots_is_preferred_and_waited_for),
         TEST(no_loss_is_advised_for_a_voter_that_is_only_slow_to_report),
+        TEST(a_late_report_of_a_lost_primary_does_not_end_the_wait_for_a_voter),
         TEST(a_switchover_waits_for_an_agent_that_is_slow_to_report),
         TEST(a_lower_limit_counts_only_if_the_primary_needs_more),
         TEST(of_equals_the_one_that_shares_no_fate_takes_over),
