@@ -30,14 +30,18 @@ static bool streams(const struct repl_view *view, int member)
            report->db.upstream == view->own->member;
 }
 
-/* When etcd has just come back, a standby has not had the time to repeat itself. */
+/* When etcd has just come back, a standby has not had the time to repeat itself. The voters of a
+ * direct failover are waited for longer: any failover needs both, and a claim that comes just
+ * before their next report cannot be direct. */
 static uint32_t still_streaming(const struct repl_view *view)
 {
     bool early = since_ms(view, view->linked_ms) < REPL_REPORT_MS;
-    uint32_t set = 0;
-    for (int m = 0; m < view->spec->members_count; m++)
-        if (streams(view, m) && (early || since_ms(view, view->heard_ms[m]) <= VETO_MS))
+    uint32_t set = 0, needed = repl__suits_takeover(view) ? view->sync->seal.voters : 0;
+    for (int m = 0; m < view->spec->members_count; m++) {
+        uint64_t veto_ms = needed & repl_bit(m) ? REPL_FRESH_MS : VETO_MS;
+        if (streams(view, m) && (early || since_ms(view, view->heard_ms[m]) <= veto_ms))
             set |= repl_bit(m);
+    }
     return set;
 }
 

@@ -69,7 +69,8 @@ struct repl_quorum repl_quorum_of(const struct repl_spec *spec, int primary, uin
 static uint32_t keeping_up(const struct repl_view *view, const struct repl_report *primary,
                            uint32_t *ret_attended)
 {
-    uint32_t well = 0;
+    /* When the primary's report has waited for an election in etcd, so have those of the others. */
+    uint32_t well = 0, away_ms = REPL_AWAY_MS + view->late_ms[view->own->member];
     *ret_attended = 0;
     for (int m = 0; m < view->spec->members_count; m++) {
         const struct repl_follower *follower = &primary->db.followers[m];
@@ -84,7 +85,7 @@ static uint32_t keeping_up(const struct repl_view *view, const struct repl_repor
         /* Nobody could catch up from it, or it is about to go away. */
         if (report->db.unreachable || ((view->own->resting | view->own->rebuilding) & repl_bit(m)))
             continue;
-        if (votes ? !repl__silent(view, m, REPL_AWAY_MS) : repl_fresh(view, m) != NULL)
+        if (votes ? !repl__silent(view, m, away_ms) : repl_fresh(view, m) != NULL)
             *ret_attended |= repl_bit(m);
     }
     return well;

@@ -226,21 +226,58 @@ static void no_loss_is_advised_for_a_voter_that_is_only_slow_to_report(void **st
     assert_int_equal(repl__awaited(&view), REPL_NOBODY);
 }
 
+static void vote_the_primary_down(void)
+{
+    static const struct repl_sighting down = {.epoch = 2, .down = true, .heard_ms = NOW_MS};
+    spec.automatic = spec.asks = true;
+    view.sightings = &down;
+    view.sightings_count = 1;
+    view.late_ms[A] = 4000;
+}
+
 /* etcd's new leader commits what the lost one had sent, so the primary's last report looks new. */
 static void a_late_report_of_a_lost_primary_does_not_end_the_wait_for_a_voter(void **state)
 {
     static struct repl_change change;
-    const struct repl_sighting down = {.epoch = 2, .down = true, .heard_ms = NOW_MS};
-    spec.automatic = spec.asks = true;
-    view.sightings = &down;
-    view.sightings_count = 1;
+    vote_the_primary_down();
     view.heard_ms[C] = NOW_MS - 4000;
-    reports[A].age_ms = 4000;
     assert_true(repl_lost(&view, NULL));
     assert_true(plan_of(&repl_failover, NULL)->blocked);
     assert_non_null(strstr(gate_named("seal")->text, "slow to report"));
     repl_decide(&world, &change);
     assert_false(change.has_op); /* nobody is asked for an approval */
+}
+
+static void a_late_report_of_the_primary_takes_no_voter_away(void **state)
+{
+    static struct repl_change change;
+    spec.members[A].region[0] = 'a';
+    view.heard_ms[C] = NOW_MS - 5500;
+    view.late_ms[A] = 4000;
+    assert_false(repl_decide(&world, &change));
+    view.late_ms[A] = 0;
+    assert_true(repl_decide(&world, &change));
+    assert_int_equal(change.sync.database.voters, repl_bit(B));
+}
+
+static void a_failover_that_could_be_direct_waits_for_the_report_of_both_voters(void **state)
+{
+    static struct repl_change change;
+    vote_the_primary_down();
+    reports[C].db.streaming = true;
+    reports[C].db.upstream = A;
+    view.heard_ms[C] = NOW_MS - 2500;
+    assert_true(repl_lost(&view, NULL));
+    for (int m = 0; m < MEMBERS; m++) {
+        reports[m].db.has_keeper = true;
+        reports[m].commit_ms = reports[A].db.followers[m].round_trip_ms = 80;
+    }
+    assert_false(repl_decide(&world, &change));
+    reports[C].db.streaming = false;
+    view.heard_ms[C] = NOW_MS;
+    assert_true(repl_decide(&world, &change));
+    assert_int_equal(change.own.next, B);
+    assert_int_equal(change.own.direct.timeline, 2);
 }
 
 static void a_switchover_waits_for_an_agent_that_is_slow_to_report(void **state)
@@ -342,6 +379,8 @@ int main(void)
         TEST(a_standby_that_has_the_failover_slots_is_preferred_and_waited_for),
         TEST(no_loss_is_advised_for_a_voter_that_is_only_slow_to_report),
         TEST(a_late_report_of_a_lost_primary_does_not_end_the_wait_for_a_voter),
+        TEST(a_late_report_of_the_primary_takes_no_voter_away),
+        TEST(a_failover_that_could_be_direct_waits_for_the_report_of_both_voters),
         TEST(a_switchover_waits_for_an_agent_that_is_slow_to_report),
         TEST(a_lower_limit_counts_only_if_the_primary_needs_more),
         TEST(of_equals_the_one_that_shares_no_fate_takes_over),
