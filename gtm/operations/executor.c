@@ -21,6 +21,7 @@
 
 #define TICK_MS           100u
 #define FAILURES_A_MINUTE 10u /* in the log */
+#define RENEW_VOTE_MS     (REPL_FRESH_MS - REPL_REPORT_MS)
 
 /* A group, as this executor attends to it. */
 struct charge {
@@ -31,6 +32,7 @@ struct charge {
     uint64_t due_ms;           /* since when another node's operation could go on; 0 = it cannot */
     bool sighting_lost;        /* the last one met another revision … */
     int64_t sighted_over;      /* … than this */
+    uint64_t sighted_ms;       /* when it was sent; 0 = it has been renewed since */
     int64_t op_revision;
     uint64_t op_heard_ms;
     char text[REPL_TEXT_BYTES];             /* of the commit under way */
@@ -83,6 +85,19 @@ static void on_sighted(void *arg, const struct gtm_store_result *result)
         failed(charge, NULL, result->err->text);
 }
 
+/* A vote that has waited for a long election in etcd would be too old when it arrives, and the
+ * failover would wait for a second commit. */
+static void renew_vote(struct charge *charge, const char *key, const struct repl_sighting *seen,
+                       uint64_t now_ms)
+{
+    if (!charge->sighted_ms || now_ms - charge->sighted_ms < RENEW_VOTE_MS)
+        return;
+    char *text = repl_sighting_print(seen);
+    if (text && gtm_store_etcd_amend(charge->executor->store, key, text))
+        charge->sighted_ms = 0;
+    gtm_free(text);
+}
+
 static void sight(struct charge *charge, struct repl_view *view, bool votes)
 {
     struct gtm_executor *x = charge->executor;
@@ -93,16 +108,22 @@ static void sight(struct charge *charge, struct repl_view *view, bool votes)
     charge->probe = view->probe;
     charge->probed_epoch = view->own->epoch;
     pthread_mutex_unlock(&x->mutex);
-    if (!due || charge->sighting)
+    if (!due)
         return;
+    repl_key(charge->name, "seen", x->region, key);
+    if (charge->sighting) {
+        renew_vote(charge, key, &seen, view->now_ms);
+        return;
+    }
     char *text = repl_sighting_print(&seen);
     struct gtm_store_entry before;
-    if (gtm_store_get(x->store, repl_key(charge->name, "seen", x->region, key), &before))
+    if (gtm_store_get(x->store, key, &before))
         before.revision = GTM_STORE_ABSENT;
     /* lint: late — older nodes count a vote from its arrival, so it goes only over what was seen.
      * What the copy does not show is no JSON, and is written over. */
     bool junk = charge->sighting_lost && charge->sighted_over == before.revision;
     charge->sighted_over = before.revision;
+    charge->sighted_ms = view->now_ms;
     const struct gtm_store_change put = {.key = key,
                                          .value = text,
                                          .value_len = text ? strlen(text) : 0,
