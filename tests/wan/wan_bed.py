@@ -213,10 +213,13 @@ class Bed:
         tls.load_cert_chain(self.dir / "gtm-a.pem", self.dir / "gtm-a.key")
         return tls
 
+    def connect_to_etcd(self, region):
+        """The bed asks over a link of its own, which has no delay and no cuts."""
+        return http.client.HTTPSConnection(address(region), 2379, timeout=5, context=self.etcd_tls)
+
     def etcd(self, region, path="/v3/maintenance/status", body=None):
-        """The member's answer, or {}. The bed asks over a link of its own, which has no delay and no cuts."""
-        with contextlib.suppress(OSError, ValueError, http.client.HTTPException), \
-                contextlib.closing(http.client.HTTPSConnection(address(region), 2379, timeout=5, context=self.etcd_tls)) as con:
+        """The member's answer, or {}."""
+        with contextlib.suppress(OSError, ValueError, http.client.HTTPException), contextlib.closing(self.connect_to_etcd(region)) as con:
             con.request(*(("POST", path, json.dumps(body or {})) if path.startswith("/v3") else ("GET", path)))
             return json.load(con.getresponse())
         return {}
@@ -230,6 +233,23 @@ class Bed:
                 self.etcd(self.etcd_ids.index(leader), "/v3/maintenance/transfer-leadership", {"targetID": self.etcd_ids[region]})
             return leader == self.etcd_ids[region]
         wait_for(leads, f"etcd's leader is in {NAMES[region]}", PATIENCE_S, every_s=0.5)
+
+    def await_election(self, without):
+        """Until a member outside that region leads etcd. Returns when that was seen, and how many terms it has taken. The
+        connections are kept, since a handshake for each look would load the members that are being timed."""
+        with contextlib.ExitStack() as stack:
+            kept = {r: stack.enter_context(contextlib.closing(self.connect_to_etcd(r))) for r in others(without)}
+            terms = []
+
+            def leads(region):
+                kept[region].request("POST", "/v3/maintenance/status", "{}")
+                status = json.load(kept[region].getresponse())
+                terms.append(int(status["raftTerm"]))
+                return status.get("leader") == self.etcd_ids[region]
+            wait_for(lambda: any(map(leads, kept)), "etcd has a new leader", PATIENCE_S, every_s=0.05)
+            elected = time.time()
+            wait_for(lambda: any(map(leads, kept)) and terms[-1] > terms[0], "it has committed in its term", PATIENCE_S, every_s=0.2)
+        return elected, terms[-1] - terms[0]
 
     # --- PostgreSQL
 

@@ -54,6 +54,15 @@ class PatroniBed(Bed):
         self.start_etcd(region)
         self.start_agent(region)
 
+    def reconnect(self, region):
+        """A deposed Patroni 3.0.2 that reaches etcd again goes by its old copy of the keys: it takes the leader's key back, and what its
+        successor has acknowledged is lost. So it is restarted, which the gap in writes does not include."""
+        deposed = self.pids(region, "patroni")
+        self.kill(deposed)
+        super().reconnect(region)
+        if deposed:
+            self.start_agent(region)
+
     def agrees(self, primary):
         return "sync" in self.standbys(primary).values()
 

@@ -77,12 +77,17 @@ class Round:
         def gap(kind, regions):
             return longest_gap([a for a in acks if a.kind == kind and a.region in regions], self.began, end)
         self.found.update(began=self.began, gap_s=gap("local", ALL), promotions=len({a.timeline for a in acks if a.timeline > old}))
+        if "election_s" in self.found:
+            self.found["after_election_s"] = self.found["gap_s"] - self.found["election_s"]
         if "named" in self.bed.clients:
             self.found["named_s"] = max(gap("named", [r]) for r in others(self.isolated))
         if self.bed.setup.pooler:
             self.found.update(pooled_s=gap("pooled", ALL), pooled_failed=sum(f.kind == "pooled" and f.ended > self.began for f in history.failures))
 
-    def await_successor(self):
+    def await_successor(self, election=True):
+        if election:
+            elected, terms = self.bed.await_election(self.isolated)
+            self.found.update(election_s=elected - self.began, split_votes=terms - 1)
         self.bed.wait_writes(time.time(), but=self.isolated)
         time.sleep(STEADY_S)
 
@@ -108,16 +113,16 @@ class Round:
         self.bed.kill(self.bed.pids(A, "postgres"))
         self.bed.wait_writes(time.time())
 
-    def region(self):
+    def region(self, election=True):
         self.lose(A)
-        self.await_successor()
+        self.await_successor(election)
         self.bring_back(A)
 
     def region_of_follower(self):
         """etcd needs no election."""
         self.bed.move_etcd_leader(B)
         time.sleep(STEADY_S + self.chance.random())
-        self.region()
+        self.region(election=False)
 
     def cut(self, ways="both"):
         self.isolated = A
@@ -145,7 +150,7 @@ class Round:
         self.lose(A)
         time.sleep(SEAL_S)
         bed.sql(C, "SELECT pg_wal_replay_resume()")
-        self.await_successor()
+        self.await_successor(election=False)  # it is over by now
         self.bring_back(A)
 
     def after_switchover(self):

@@ -157,7 +157,7 @@ def unsafe(scenario, found):
 
 def line(found):
     words = {"gap_s": "gap {:.2f} s", "named_s": "by name {:.2f}", "pooled_s": "pooled {:.2f}", "pooled_failed": "{} failed", "to": "to {}",
-             "forecast_s": "forecast {:.2f}",
+             "forecast_s": "forecast {:.2f}", "election_s": "election {:.2f}", "split_votes": "split votes {}",
              "rejoin_s": "rejoin {:.1f}", "after_first_write_s": "{:.2f} s after the first write", "waited_for_region": "waited for the region: {}",
              "lost": "lost {}", "second_primary": "by a second primary {}", "stale_reads": "stale reads {}", "late_ms": "wire late {:.0f} ms",
              "load": "load {:.1f}", "failed": "FAILED: {}", "logs": "logs in {}"}
@@ -193,7 +193,7 @@ def tell(report, results):
     for (name, event, system), rounds in groups.items():
         title, whole = SCENARIOS[name].title + WAYS.get(event, ""), not any("failed" in r for r in rounds)
         rows.append([title, system, len(rounds), sum("failed" in r for r in rounds),
-                     *(cell(times(rounds, key)) for key in ("gap_s", "named_s", "pooled_s", "rejoin_s")),
+                     *(cell(times(rounds, key)) for key in ("gap_s", "election_s", "after_election_s", "named_s", "pooled_s", "rejoin_s")),
                      *(total(rounds, key) for key in ("rows", "lost", "second_primary"))])
         if system == GTM and SCENARIOS[name].bar_s:
             bar(title, times(rounds, "gap_s"), SCENARIOS[name].bar_s)
@@ -206,7 +206,8 @@ def tell(report, results):
     wrong, unchecked = sum(unsafe(r["scenario"], r) for r in ours), sum("failed" in r for r in ours)
     report.bar("rounds with lost rows or two primaries", f"{wrong} of {len(ours)}; {unchecked} not checked", not wrong and not unchecked, "0")
     report.table("Seconds without an acknowledged write, median / worst",
-                 ["", "", "rounds", "failed", "gap", "by name", "by pgbouncer", "rejoin", "rows", "lost", "by a second primary"], rows,
+                 ["", "", "rounds", "failed", "gap", "etcd's election", "after it", "by name", "by pgbouncer", "rejoin", "rows", "lost",
+                  "by a second primary"], rows,
                  [f"✗ {line(r)}" for r in results if "failed" in r or unsafe(r["scenario"], r)])
 
 
