@@ -42,7 +42,7 @@ static bool read_service(struct aws *aws, const struct gtm_json *result)
 
 static void on_service(struct aws *aws, const struct gtm_json *result)
 {
-    if (read_service(aws, result) && aws->new_count >= 0)
+    if (read_service(aws, result) && aws->new_count >= 0 && aws->count != aws->new_count)
         aws__read_back(aws);
 }
 
@@ -98,7 +98,7 @@ static void on_target(struct aws *aws, const struct gtm_json *result)
         gtm_act_fail(&aws->act, GTM_EPARSE, 0,
                      "DescribeScalableTargets of %s in %s: the answer is not whole", aws->object,
                      aws->region);
-    else if (aws->new_count < 0) /* else the service's answer shows both */
+    else if (aws->least != aws->new_least && aws->new_least >= 0)
         aws__read_back(aws);
 }
 

@@ -264,6 +264,11 @@ def test_a_target_without_a_policy_owns_no_count(aws, drive):
     d = drive(SERVICE)
     for floor in 9, 6:
         assert part(d.ok("order", floor=floor), "wanted", "own_floor", "autoscaler") == (floor, 4, "")
+    aws.instead["DescribeScalableTargets"] = [None, {"ScalableTargets": [copy.deepcopy(region.targets[name])]}]
+    aws.calls.clear()
+    d.ok("order", floor=8)
+    reads = [action for action, _ in aws.calls]
+    assert (reads.count("DescribeScalableTargets"), reads.count("DescribeServices")) == (3, 2), "only what shows the old value is read again"
     d.ok("order", release=True)
     assert (region.targets[name]["MinCapacity"], service["desiredCount"]) == (2, 4)
     aws.denied = {"DescribeScalingPolicies"}
