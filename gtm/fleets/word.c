@@ -15,7 +15,6 @@
 #include <string.h>
 
 #define REQUESTS_MAX 64
-#define OTHERS_MS    3000 /* that a `scale` waits for more regions once a floor has risen */
 
 const char *const gtm_fleet_verb_words[GTM_FLEET_VERBS] = {"start", "pause", "stop", "scale"};
 
@@ -29,10 +28,9 @@ struct fleets__request {
     int64_t check_before; /* the revision of the question before ours */
     /* Of a `scale` or `stop` that waits. It is in the list from its commit on. */
     bool listed, committing;
-    int code;                        /* of that commit */
-    int64_t release_before;          /* the time of the last `stop` */
-    int64_t before[GTM_REGIONS_MAX]; /* by site */
-    char region[GTM_NAME_MAX + 1];   /* "" = all */
+    int code;                      /* of that commit */
+    int64_t release_before;        /* the time of the last `stop` */
+    char region[GTM_NAME_MAX + 1]; /* "" = all */
     struct gtm_buf text;
     char who[GTM_ORDER_OWNER_BYTES], role[32], reason[GTM_ORDER_REASON_BYTES];
 };
@@ -279,57 +277,40 @@ static void on_committed(void *arg, const struct gtm_store_result *result)
         finish(r, result->code);
 }
 
-/* Its floor, counted up to what the `scale` asks for. */
-static int64_t progress(const struct fleets__request *r, const struct fleets__site *site,
-                        bool *ret_done)
+/* Has it the floor that the `scale` asks for? */
+static bool has_reached(const struct fleets__request *r, const struct fleets__site *site)
 {
     const struct gtm_json *seen = fleets__seen(site);
     int64_t floor = fleets__count(seen, "floor");
     int64_t goal = r->word.min < 0 ? fleets__count(seen, "ceiling") : r->word.min;
     if (floor < 0) /* this provider reads nothing back; an older node does not say what it took */
         floor = gtm_json_i64(gtm_json_get(site->report.json, "taken"), "floor",
-                             seen ? fleets__count(site->share, "floor") : -1);
-    *ret_done = goal == 0 || (seen && floor >= goal);
-    return floor < 0 ? 0 : floor < goal ? floor : goal;
+                             fleets__count(site->share, "floor"));
+    return goal == 0 || (seen && floor >= goal);
 }
 
-/* lacking may be NULL. It gets a sentence for each region that is not there yet. */
-static bool any_has_risen(const struct fleets__request *r, const struct fleets__fleet *fleet,
-                          bool *ret_all, struct gtm_buf *lacking)
-{
-    bool risen = false;
-    *ret_all = true;
-    for (size_t i = 0; i < fleet->sites_count; i++) {
-        bool done = true;
-        risen |=
-            is_meant(r, &fleet->sites[i]) && progress(r, &fleet->sites[i], &done) > r->before[i];
-        if (!done && lacking)
-            gtm_buf_addf(lacking, " In %s it is NOT reached yet.", fleet->sites[i].name);
-        *ret_all &= done;
-    }
-    return risen;
-}
-
-/* GTM_ESTATE: it waits. A region that is lost must not hold the answer up for long. */
+/* GTM_ESTATE: it waits. */
 static int judge_scale(struct fleets__request *r, const struct fleets__fleet *fleet,
                        uint64_t now_ms)
 {
-    bool all, risen = any_has_risen(r, fleet, &all, NULL);
-    if (r->code || all)
+    size_t lacking = 0;
+    for (size_t i = 0; i < fleet->sites_count; i++)
+        lacking += is_meant(r, &fleet->sites[i]) && !has_reached(r, &fleet->sites[i]);
+    if (r->code || !lacking)
         return r->code;
-    if (risen && r->until_ms > now_ms + OTHERS_MS)
-        r->until_ms = now_ms + OTHERS_MS;
     if (now_ms < r->until_ms)
         return GTM_ESTATE;
-    if (risen)
-        any_has_risen(r, fleet, &all, &r->text);
-    else
-        refuse(r, 0,
-               "no floor has risen yet. gtm goes on trying until the time is over, or until gtmctl "
-               "fleet scale %s --clear.",
-               r->fleet);
+    gtm_buf_clear(&r->text);
+    for (size_t i = 0; i < fleet->sites_count; i++)
+        if (is_meant(r, &fleet->sites[i]))
+            gtm_buf_addf(&r->text, "In %s the minimum is %s. ", fleet->sites[i].name,
+                         has_reached(r, &fleet->sites[i]) ? "set" : "NOT reached yet");
+    gtm_buf_addf(
+        &r->text,
+        "gtm goes on trying until the time is over, or until gtmctl fleet scale %s --clear.",
+        r->fleet);
     add_obstacles(r, fleet);
-    return risen ? GTM_OK : GTM_EBLOCKED;
+    return GTM_EBLOCKED;
 }
 
 /* GTM_ESTATE: it waits. */
@@ -358,9 +339,6 @@ static int judge_stop(struct fleets__request *r, const struct fleets__fleet *fle
 
 static void await_floors(struct fleets__request *r, const struct fleets__fleet *fleet)
 {
-    bool done;
-    for (size_t i = 0; i < fleet->sites_count; i++)
-        r->before[i] = progress(r, &fleet->sites[i], &done);
     r->release_before = gtm_json_i64(fleet->word.json, "release", 0);
     r->listed = r->committing = true;
     r->until_ms = fleets__mono_ms(fleet->room) + GTM_FLEET_CHECK_MS;

@@ -130,7 +130,8 @@ def test_a_provider_that_throttles_is_left_alone_as_told(clusters):
         times = []
         clusters[US].fail(429, 2, "PATCH", retry_after=2, before=lambda: times.append(time.monotonic()))
         clusters[EU].fail(500, 1000, "PATCH")
-        assert "In eu-west it is NOT reached yet" in w.say("scale", "--min", "30")
+        assert "In us-east the minimum is set. In eu-west the minimum is NOT reached yet" in w.say("scale", "--min", "30", code=5)
+        w.say("scale", "--min", "30", "--region", US)  # it is there already
         w.until(w.floors, [30, 27, 30])
         assert times[1] - times[0] >= 2 and "500" in w.regions()[EU]["trouble"] and "orders" in w.holds(EU)
         assert len(w.orders(EU)) <= 3 + (time.monotonic() - times[0]) // 2, "never a loop"

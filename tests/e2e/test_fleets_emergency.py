@@ -123,7 +123,7 @@ def test_a_loss_passes_a_rival_and_a_region_that_is_down_is_scaled(clusters):
         assert w.floors()[0] == 50
         clusters[US].fail(500, 1000, "PATCH")
         said = w.say("scale", "--min", "60", "--region", US, code=5)
-        assert "no floor has risen" in said and "500" in said
+        assert "NOT reached" in said and "500" in said
 
 
 @long

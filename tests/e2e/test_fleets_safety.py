@@ -36,7 +36,7 @@ def test_another_object_waits_for_another_start(clusters):
         ways[EU]["object"] = "deployments/db"
         reload(w, w.intent(provider={"in": ways}))
         w.until(lambda: w.column("ready")[1] != 27, True)
-        w.say("scale", "--min", "30")
+        w.say("scale", "--min", "30", code=5)
         w.until(w.floors, [30, 27, 30])
         w.looks(2, EU)
         assert clusters[EU].floor(w.space, "db") == 3
