@@ -24,6 +24,7 @@ struct turn {
     const struct policy_scaling_input *in;
     struct policy_scaling *ret;
     const char *unknown; /* the first metric that is */
+    uint64_t age_ms;     /* of the oldest metric */
 };
 
 static GTM_PRINTF(3, 4) void decide(struct turn *t, int64_t replicas, const char *fmt, ...)
@@ -62,7 +63,9 @@ static int64_t least(int64_t a, int64_t b)
 
 static double metric(struct turn *t, const char *name)
 {
-    double value = t->in->metric(t->in->ctx, name);
+    uint64_t age_ms = 0;
+    double value = t->in->metric(t->in->ctx, name, &age_ms);
+    t->age_ms = age_ms > t->age_ms ? age_ms : t->age_ms;
     if (value >= 0 && isfinite(value))
         return value;
     t->unknown = t->unknown ? t->unknown : name;
@@ -170,6 +173,18 @@ static void want(struct turn *t)
 }
 
 /* --- how fast --- */
+
+/* A number from before the last change has been acted on. Applied to the new count, it would lower
+ * that again and again. */
+static void await_numbers(struct turn *t)
+{
+    struct policy_scaler *s = t->scaler;
+    if (!t->age_ms || !s->changed_ms || t->age_ms < t->in->now_ms + 1 - s->changed_ms)
+        s->measured = t->ret->replicas;
+    else
+        restrain(t, most(t->ret->replicas, least(s->measured, t->in->current)),
+                 "its metrics are older than the last change");
+}
 
 static void forget(struct policy_scaling_marks *marks, uint64_t now_ms, uint64_t kept_ms)
 {
@@ -303,6 +318,7 @@ void policy_scaling_step(struct policy_scaler *scaler, const struct gtm_scaling 
     }
     observe(&t);
     want(&t);
+    await_numbers(&t);
     if (input->now_ms < scaler->warm_ms && !(input->loss && ret->replicas > input->current))
         restrain(&t, input->current, "new replicas are in their `warm_up`");
     stabilise(&t);

@@ -31,6 +31,7 @@ struct policy_scaler {
     bool begun;
     uint64_t last_ms, grew_ms, changed_ms; /* the last two: + 1, 0 = never */
     int64_t current;
+    int64_t measured; /* what was wanted when the metrics were last of the count that ran */
     int64_t started;  /* the most of `current` that were ready at once */
     uint64_t warm_ms; /* when the last of those will have warmed up */
     uint64_t true_since_ms[2][GTM_SCALING_CONDITIONS_MAX]; /* up, down; + 1, 0 = it is not */
@@ -41,8 +42,9 @@ struct policy_scaler {
 struct policy_scaling_input {
     uint64_t now_ms;        /* monotonic */
     int64_t current, ready; /* ordered, and of those serving; negative = unknown */
-    /* Of one replica that serves; negative = unknown. */
-    double (*metric)(void *ctx, const char *name);
+    /* Of one replica that serves; negative = unknown. *ret_age_ms, which is 0 unless it is set: how
+     * long ago its measurement began. */
+    double (*metric)(void *ctx, const char *name, uint64_t *ret_age_ms);
     void *ctx;
     const char *hold; /* why nothing may be lowered, or NULL */
     bool loss;        /* a region is lost, so growth does not wait for a warm-up */

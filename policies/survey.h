@@ -43,6 +43,7 @@ struct policy_figures {
     enum policy_capacity_from capacity_from;
     enum policy_demand_is demand_is;
     bool fleet;      /* `units` are replicas */
+    bool late;       /* a newer number of one of its signals is overdue */
     unsigned shed;   /* in force */
     uint64_t lag_ms; /* how late its users follow an answer: the longest TTL, and two reports */
 };

@@ -69,6 +69,7 @@ static const struct title {
     {"FleetLate", "Fleet @ lacks capacity: its replicas do not start"},
     {"FleetNotKept", "Fleet @ is no longer scaled as before"},
     {"FleetProviderFailing", "Fleet @ cannot be scaled: its provider fails"},
+    {"FleetStandbyUp", "Fleet @ keeps a standby running after a failover"},
     {"FleetUnreached", "Fleet @ cannot be scaled: no node reaches its provider"},
     {"FleetWrong", "Fleet @ cannot work as configured"},
     {"ForecastDropped", "The forecast of @ is not trusted now"},

@@ -32,10 +32,7 @@ static void begin_site(struct gtm__world *w, size_t i)
         if (!conf->has_signal[key])
             continue;
         const struct gtm_signal *signal = &w->survey->intent->signals[conf->signal[key]];
-        uint64_t delay_ms =
-            ((uint64_t)signal->cloudwatch.period_s + signal->cloudwatch.delay_s) * 1000;
-        late_ms = gtm_max(late_ms, signal->interval_ms + signal->max_age_ms +
-                                       (signal->has_cloudwatch ? delay_ms : 0));
+        late_ms = gtm_max(late_ms, signal->interval_ms + gtm_signal_oldest_ms(signal));
         to->named[key % GTM_FIGURES] = true;
         to->value[key % GTM_FIGURES] = -1;
         to->fault = POLICY_SUSPECT_NO_SIGNAL;
@@ -84,7 +81,7 @@ bool gtm__sources_same(const struct gtm__world *a, size_t a_site, const struct g
 }
 
 static void read_site(const struct gtm_load_source *conf, int region, struct gtm_signals *signals,
-                      struct policy_source *to)
+                      struct policy_source *to, bool *ret_late)
 {
     static const double units[GTM_FIGURE_KEYS] = {1, 1, 1, 1, 60, 100};
     enum policy_suspicion was = to->fault;
@@ -95,6 +92,7 @@ static void read_site(const struct gtm_load_source *conf, int region, struct gtm
         if (!conf->has_signal[key])
             continue;
         gtm_signals_read(signals, conf->signal[key], region, false, &reading);
+        *ret_late |= reading.late;
         if (reading.waiting && was == POLICY_PLAUSIBLE) /* each apply asks all signals again */
             continue;
         if (reading.value >= 0 && (reading.regional || !gtm_figure_needs_region(conf, key))) {
@@ -113,8 +111,10 @@ void gtm__sources_read(struct gtm__world *w, struct gtm_signals *signals)
     const struct policy_services *all = w->survey->all;
     for (size_t i = 0; i < all->sites_count; i++) {
         struct policy_source *to = &w->memory[i].source;
+        w->survey->figures[i].late = false;
         if (w->sources[i].conf && all->sites[i].serves)
-            read_site(w->sources[i].conf, all->sites[i].region, signals, to);
+            read_site(w->sources[i].conf, all->sites[i].region, signals, to,
+                      &w->survey->figures[i].late);
         else /* a region that is down has no series, and that is no fault of the signal */
             to->value[GTM_FIGURE_REQUESTS_PER_S] = to->value[GTM_FIGURE_UTILISATION] = -1;
     }

@@ -80,6 +80,8 @@ static void find_aim(const struct gtm_wishes *w, struct outcome *o)
         o->aim = gtm_max(o->total, gtm_max(w->reserved > 0 ? w->reserved : -1, w->prepared));
         o->total = o->aim;
     }
+    if (w->returns)
+        o->aim = o->total = o->needed = 0;
     if (w->while_out > 0) {
         o->needed = w->while_out;
         o->total = o->aim = w->most >= 0 && w->most < o->needed ? w->most : o->needed;
@@ -175,6 +177,12 @@ static void add_share(struct gtm_json *regions, const struct gtm_wishes *w, cons
         gtm_json_add_bool(share, "runaway", true);
     if (w->standby)
         gtm_json_add_bool(share, "standby", true);
+    if (w->woken)
+        gtm_json_add_bool(share, "woken", true);
+    if (w->returns)
+        gtm_json_add_bool(share, "returns", true);
+    if (w->stays)
+        gtm_json_add_str(share, "stays", w->stays);
     add_event(share, w);
     if (w->mix)
         gtm_json_add(share, "mix", gtm_json_copy(gtm_json_get(w->mix, "mix")));
@@ -198,7 +206,8 @@ static size_t holds_in(const struct gtm_json *share)
 static bool matters(const struct gtm_json *old, const struct gtm_json *share)
 {
     static const char *const keys[] = {"floor", "warm",        "held", "binds",   "ceiling_is",
-                                       "usual", "event_needs", "mix",  "runaway", "standby"};
+                                       "usual", "event_needs", "mix",  "runaway", "standby",
+                                       "woken", "returns",     "stays"};
     for (size_t i = 0; i < sizeof(keys) / sizeof(keys[0]); i++)
         if (!fleets__same(gtm_json_get(old, keys[i]), gtm_json_get(share, keys[i])))
             return true;

@@ -48,6 +48,8 @@ struct fleets__memory {
     double usual;           /* demand before an event; negative: none is on */
     double calm_latency_ms; /* a slow mean; 0: none yet */
     uint64_t latency_at_ms;
+    uint64_t stays_ms; /* since when a standby that was started is not on its way back; 0 = it is,
+                          or is needed */
 };
 
 /* A fleet in one region. */
@@ -145,8 +147,12 @@ const struct policy_service *fleets__service(const struct fleets__fleet *fleet,
                                              const struct policy_survey *survey);
 /* Is it meant to have no replicas, as a pilot light is? site may be NULL. */
 bool fleets__is_at_zero(const struct fleets__site *site);
+/* Does any site serve that has users of its own? */
+bool fleets__a_primary_serves(const struct policy_service *service);
 /* Is it out, while users need it? */
-bool fleets__is_lost(const struct fleets__fleet *fleet, const struct policy_site *site);
+bool fleets__is_lost(const struct fleets__fleet *fleet, const struct policy_service *service,
+                     const struct policy_site *site);
+bool fleets__orders_fail(const struct fleets__site *site); /* or bring no replicas */
 /* The floor for the verdicts of this moment; -1: none. *ret_loss may be NULL. */
 int64_t fleets__floor_now(const struct fleets__site *site, const struct policy_survey *survey,
                           bool *ret_loss);
@@ -180,7 +186,10 @@ struct gtm_wishes {
     double demand, per_replica, price;
     char demand_word[GTM_WISH_WORD_BYTES], ceiling_is[GTM_ACT_NAME_BYTES];
     bool held, late, absurd, runaway;
-    bool standby; /* it is down without an override, and has not served since it was at zero */
+    bool standby;      /* it is down without an override, and has not served since it was at zero */
+    bool woken;        /* gtm has started it from zero, and it is not back there */
+    bool returns;      /* it is woken and no longer needed, so its floor falls to 0 */
+    const char *stays; /* why a woken one is still up long after its need has ended; or NULL */
     int64_t ready, warm;
     struct gtm_json *mix; /* {"mix": […]}, or NULL */
     /* Worked out: for the present demand, for the peaks, and (region: replicas) for each loss. */
@@ -191,7 +200,10 @@ struct gtm_wishes {
 /* For each site of the fleet; ret: by site, all-zero. */
 void fleets__gather(struct fleets__fleet *fleet, const struct policy_survey *survey,
                     struct gtm_wishes *ret);
-/* standby.c. Raises `while_out` of the standbys that a lost region's users would come to. */
+/* standby.c. Sets `woken`, `returns` and `stays`. calm: every other region that has users of its
+ * own is healthy, and none is about to be left. */
+void fleets__judge_woken(struct gtm_wishes *w, const struct policy_survey *survey, bool calm);
+/* Raises `while_out` of the standbys that a lost region's users would come to. */
 void fleets__start_standbys(const struct fleets__fleet *fleet, const struct policy_survey *survey,
                             struct gtm_wishes *wishes);
 void fleets__add_reason(struct gtm_json *reasons, const char *kind, const char *word,

@@ -172,7 +172,7 @@ static bool note_emergency(struct fleets__actor *a, const struct policy_survey *
     const struct policy_service *service = fleets__service(a->site->fleet, survey);
     size_t lost = 0;
     for (size_t i = 0; service && i < service->sites_count; i++)
-        lost += fleets__is_lost(a->site->fleet, &service->sites[i]);
+        lost += fleets__is_lost(a->site->fleet, service, &service->sites[i]);
     int64_t until = gtm_json_i64(fleets__scale(a->site), "until", 0);
     bool asked = until && until != a->scale_until;
     if (asked || lost > a->lost) {

@@ -220,6 +220,8 @@ static int add_fleet(struct fleets__job *job, struct fleets__fleet *fleet,
     for (size_t i = 0; i < fleet->sites_count; i++) {
         int place = fleets__place(&fleet->sites[i], survey);
         part->wishes[place < 0 ? i : (size_t)place] = &wishes[i];
+        if (wishes[i].returns) /* the others must not count on it */
+            part->service->sites[place].serves = false;
     }
     /* Room for a second loss is not bought for a first that may be over in a minute. */
     if (fleet->lost_ms && fleets__mono_ms(job->room) - fleet->lost_ms < fleet->conf->lower_after_ms)

@@ -128,6 +128,21 @@ static void add_ceiling(const struct place *p)
                         lost ? " when " : "", lost ? lost : "", lost ? " is lost" : "");
 }
 
+static void add_standby(const struct place *p)
+{
+    const char *why = gtm_json_str(p->site->share, "stays", NULL);
+    if (why)
+        gtm_problem_add(
+            p->list,
+            &(struct gtm_problem){GTM_PROBLEM_WARNING, "FleetStandbyUp", p->subject,
+                                  "See gtmctl fleet why FLEET. Once it has no users, gtmctl fleet "
+                                  "stop FLEET returns it to zero; then run gtmctl fleet start "
+                                  "FLEET. To keep it, set a count of your own there.",
+                                  0},
+            "%s: gtm started it from zero replicas, and it stays up because %s", p->site->name,
+            why);
+}
+
 static void add_event(const struct place *p)
 {
     const struct fleets__fleet *fleet = p->site->fleet;
@@ -263,6 +278,7 @@ void gtm_fleets_problems(struct gtm_fleets *fleets, struct gtm_problem_list *lis
             fleets__read(p.site, survey, &p.reading);
             add_trouble(&p);
             add_ceiling(&p);
+            add_standby(&p);
             add_event(&p);
             add_unknown(&p);
             if (fleets__two_owners(p.site, text))

@@ -143,11 +143,24 @@ bool fleets__is_at_zero(const struct fleets__site *site)
             fleets__count(site->share, "floor") <= 0);
 }
 
-bool fleets__is_lost(const struct fleets__fleet *fleet, const struct policy_site *site)
+bool fleets__a_primary_serves(const struct policy_service *service)
 {
-    return !site->serves && (site->pool == fleet->conf->pool
-                                 ? !fleets__is_at_zero(fleets__site_in(fleet, site->region))
-                                 : site->demand > 0);
+    for (size_t i = 0; i < service->sites_count; i++)
+        if (service->sites[i].serves && !service->sites[i].passive)
+            return true;
+    return false;
+}
+
+bool fleets__is_lost(const struct fleets__fleet *fleet, const struct policy_service *service,
+                     const struct policy_site *site)
+{
+    if (site->serves || site->pool != fleet->conf->pool)
+        return !site->serves && site->demand > 0;
+    const struct fleets__site *ours = fleets__site_in(fleet, site->region);
+    if (fleets__is_at_zero(ours)) /* the last region with users of its own is no standby */
+        return !site->passive && site->demand > 0 && !fleets__a_primary_serves(service);
+    return !ours || fleets__mode(fleet) != GTM_FLEET_ACTING ||
+           !gtm_json_bool(ours->share, "returns", false);
 }
 
 int64_t fleets__floor_now(const struct fleets__site *site, const struct policy_survey *survey,
@@ -159,7 +172,7 @@ int64_t fleets__floor_now(const struct fleets__site *site, const struct policy_s
     bool loss = false, raises = place >= 0 && service->sites[place].serves &&
                                 fleets__mode(site->fleet) != GTM_FLEET_PAUSED;
     for (size_t i = 0; service && i < service->sites_count; i++) {
-        if (!fleets__is_lost(site->fleet, &service->sites[i]))
+        if (!fleets__is_lost(site->fleet, service, &service->sites[i]))
             continue;
         int64_t after = fleets__count(gtm_json_get(site->share, "after"),
                                       survey->intent->regions[service->sites[i].region].name);
@@ -239,7 +252,7 @@ static int64_t warm_in_time(const struct fleets__site *site, const struct gtm_js
     return warm > 0 && missed_ms > fleets__wall_ms(site->fleet->room) - FLEETS_DAY_MS ? 0 : warm;
 }
 
-static bool orders_fail(const struct fleets__site *site)
+bool fleets__orders_fail(const struct fleets__site *site)
 {
     const struct gtm_json *report = site->report.json;
     return gtm_json_get(report, "error") || gtm_json_get(report, "late") ||
@@ -313,7 +326,7 @@ void fleets__read(const struct fleets__site *site, const struct policy_survey *s
                                       .warm = warm_in_time(site, seen),
                                       .floor_there = fleets__count(seen, "floor"),
                                       .ceiling = fleets__count(seen, "ceiling"),
-                                      .orders_fail = orders_fail(site),
+                                      .orders_fail = fleets__orders_fail(site),
                                       .warm_floor = fleets__count(site->share, "warm"),
                                       .needed = fleets__count(site->share, "needed")};
     ret->floor = fleets__floor_now(site, survey, &ret->loss);
@@ -355,7 +368,7 @@ bool fleets__supply(void *ctx, size_t pool, size_t region, struct policy_supply 
     int64_t warm = warm_in_time(site, seen), with_warm = ready + (warm > 0 ? warm : 0);
     if (ceiling >= 0 && with_warm > ceiling)
         with_warm = ceiling > ready ? ceiling : ready;
-    int64_t burst = orders_fail(site) || ceiling < with_warm ? with_warm : ceiling;
+    int64_t burst = fleets__orders_fail(site) || ceiling < with_warm ? with_warm : ceiling;
     *ret = (struct policy_supply){.per_replica = configured_size(site),
                                   .replicas = {(double)ready, (double)with_warm, (double)burst},
                                   .acts = fleets__mode(site->fleet) == GTM_FLEET_ACTING &&

@@ -2,13 +2,18 @@
  *
  * A standby region with no replicas (a pilot light) fails its health checks, so no plan counts on
  * it. It is started when users would come to it if it were healthy. The other regions go on
- * planning without it until it is. The leader's control thread; see fleets_int.h.
+ * planning without it until it is, and again once it is no longer needed. The leader's control
+ * thread; see fleets_int.h.
  */
 #include "gtm/base/mem.h"
 #include "gtm/base/num.h"
 #include "gtm/fleets/fleets_int.h"
 
 #include <math.h>
+
+/* Health checks are requests too. A load below both of these counts as no users. */
+#define IDLE_OF_REPLICA 0.05
+#define IDLE_OF_SERVICE 0.01
 
 /* What the rest of the service tells of a region where nothing has ever run. */
 struct elsewhere {
@@ -49,10 +54,14 @@ static void start(struct gtm_wishes *standby, double load, struct elsewhere else
     standby->while_out = gtm_max(standby->while_out, replicas);
 }
 
+/* Another tool that resets the floor is overruled for a lost region, but not for a planned move. */
 static bool can_start(const struct gtm_wishes *standby)
 {
+    const struct fleets__site *site = standby->site;
     char text[FLEETS_TEXT_BYTES];
-    return standby->most != 0 && !fleets__trouble(standby->site, text);
+    return standby->most != 0 &&
+           (!fleets__trouble(site, text) || (site->fleet->lost_ms && fleets__allowed(site) &&
+                                             fleets__reported(site) && !fleets__orders_fail(site)));
 }
 
 /* Where the users would be if the standbys served: all of them, or those that can start. */
@@ -97,4 +106,63 @@ void fleets__start_standbys(const struct fleets__fleet *fleet, const struct poli
         else if (w->standby && !served && !known)
             start(w, -1, elsewhere);
     }
+}
+
+/* --- the way back --- */
+
+/* NULL: it has no users. */
+static const char *why_needed(const struct gtm_wishes *w, const struct policy_service *service,
+                              const struct policy_figures *figures, int place)
+{
+    double all = 0, load = figures[place].load;
+    if (!service->sites[place].passive)
+        return "a policy sends users there whenever it is healthy";
+    if (!service->sites[place].serves)
+        return NULL;
+    if (load < 0)
+        return "its load is unknown";
+    for (size_t i = 0; i < service->sites_count; i++)
+        all += fmax(figures[i].load, 0);
+    return load > 0 && load > fmin(w->per_replica * IDLE_OF_REPLICA, all * IDLE_OF_SERVICE)
+               ? "it still gets requests"
+               : NULL;
+}
+
+void fleets__judge_woken(struct gtm_wishes *w, const struct policy_survey *survey, bool calm)
+{
+    struct fleets__site *site = w->site;
+    const struct policy_service *service = fleets__service(site->fleet, survey);
+    const struct gtm_json *scale = fleets__scale(site);
+    uint64_t now_ms = fleets__mono_ms(site->fleet->room), since_ms = site->memory.stays_ms;
+    int place = fleets__place(site, survey);
+    bool was =
+        gtm_json_bool(site->share, "woken", false) ||
+        (gtm_json_bool(site->share, "standby", false) && fleets__count(site->share, "floor") > 0);
+    /* Whoever gives it a count of their own wants it to run. */
+    w->woken = was && fleets__mode(site->fleet) != GTM_FLEET_ADVICE &&
+               fleets__count(fleets__seen(site), "own_floor") <= 0;
+    site->memory.stays_ms = 0;
+    if (!w->woken || place < 0)
+        return;
+    if (!service->sites[place].serves && fleets__is_at_zero(site) &&
+        fleets__count(fleets__seen(site), "floor") <= 0) {
+        w->woken = false;
+        policy_descent_begin(&site->memory.descent, -1, now_ms);
+        return;
+    }
+    if (!calm || (scale && fleets__count(scale, "min") != 0))
+        return;
+    const char *needed = why_needed(
+        w, service, policy_figures_of(survey, (size_t)(service - survey->all->services)), place);
+    w->returns = !needed;
+    if (w->returns) {
+        w->not_below = -1;
+        fleets__add_reason(w->reasons, "floor", "standby", 0, false,
+                           "it is no longer needed, and goes back to zero");
+    }
+    if (!needed && !gtm_json_bool(site->share, "held", false))
+        return;
+    site->memory.stays_ms = since_ms ? since_ms : now_ms;
+    if (now_ms - site->memory.stays_ms >= site->fleet->conf->lower_after_ms)
+        w->stays = needed ? needed : "nothing may be lowered at present";
 }

@@ -193,11 +193,22 @@ static void by_last_week(struct gtm_wishes *w)
 /* What is so for all sites of a fleet; "" or NULL: nothing. */
 struct outlook {
     char operation[FLEETS_KEY_BYTES];
-    const char *lost, *reserved, *doubtful, *saturated, *suspect;
+    const char *lost, *reserved, *doubtful, *saturated, *suspect, *late;
     enum policy_demand_is doubt;
     const char *unwell[GTM_REGIONS_MAX]; /* by region: an endpoint */
     bool paused;
+    bool calm; /* every region that has users of its own serves them with all its endpoints */
 };
+
+/* A region that was never started stays at zero, even if it is the nearest for some users. */
+static bool is_calm(const struct fleets__fleet *fleet, const struct policy_site *site,
+                    const struct outlook *o)
+{
+    if (site->serves)
+        return !site->least_shed && !o->unwell[site->region];
+    return site->pool == fleet->conf->pool &&
+           fleets__is_at_zero(fleets__site_in(fleet, site->region));
+}
 
 static void look_out(const struct fleets__fleet *fleet, const struct policy_survey *survey,
                      struct outlook *o)
@@ -214,6 +225,7 @@ static void look_out(const struct fleets__fleet *fleet, const struct policy_surv
             !gtm_facts_order_over(facts, fleet->conf->pool, e))
             o->unwell[pool->endpoints[e].region] = pool->endpoints[e].name;
     }
+    o->calm = service && facts->intent == room->intent && fleets__a_primary_serves(service);
     for (size_t i = 0; service && i < service->sites_count; i++) {
         const struct policy_site *site = &service->sites[i];
         const char *name = room->intent->regions[site->region].name;
@@ -223,7 +235,11 @@ static void look_out(const struct fleets__fleet *fleet, const struct policy_surv
             o->saturated = name;
         if (site->suspicion != POLICY_PLAUSIBLE)
             o->suspect = name;
-        if (fleets__is_lost(fleet, site))
+        if (!site->passive && !is_calm(fleet, site, o))
+            o->calm = false;
+        if (figures->late)
+            o->late = name;
+        if (fleets__is_lost(fleet, service, site))
             o->lost = name;
         else if (fleets__reserved(room, site->region))
             o->reserved = name;
@@ -258,20 +274,9 @@ static void hold_for_latency(struct gtm_wishes *w, const struct policy_survey *s
     m->latency_at_ms = now_ms;
 }
 
-static void hold(struct gtm_wishes *w, const struct gtm_fleet_reading *r, const struct outlook *o)
+static void hold_for_figures(struct gtm_wishes *w, const struct gtm_fleet_reading *r,
+                             const struct outlook *o)
 {
-    const struct fleets__site *site = w->site;
-    char text[FLEETS_TEXT_BYTES];
-    if (o->lost)
-        HOLD(w, "loss", "%s does not serve", o->lost);
-    if (o->reserved)
-        HOLD(w, "reserve", "the users of %s are about to be moved", o->reserved);
-    if (o->saturated) /* they may be turning requests away, which no report counts */
-        HOLD(w, "saturated", "the servers in %s report a load of 90 %% or more", o->saturated);
-    if (o->operation[0])
-        HOLD(w, "operation", "an operation of %s is open", o->operation);
-    if (o->paused)
-        HOLD(w, "automation", "automation is paused");
     if (r->absurd)
         HOLD(w, "unknown", FLEETS_ABSURD);
     else if (w->runaway)
@@ -290,6 +295,28 @@ static void hold(struct gtm_wishes *w, const struct gtm_fleet_reading *r, const 
     else if (o->doubtful && !o->lost)
         HOLD(w, "doubt", "the demand of %s is not measured, but %s", o->doubtful,
              o->doubt == POLICY_DEMAND_NONE ? "unknown" : policy_demand_words[o->doubt]);
+}
+
+static void hold(struct gtm_wishes *w, const struct gtm_fleet_reading *r, const struct outlook *o)
+{
+    const struct fleets__site *site = w->site;
+    char text[FLEETS_TEXT_BYTES];
+    if (o->lost)
+        HOLD(w, "loss", "%s does not serve", o->lost);
+    if (o->reserved)
+        HOLD(w, "reserve", "the users of %s are about to be moved", o->reserved);
+    if (o->saturated) /* they may be turning requests away, which no report counts */
+        HOLD(w, "saturated", "the servers in %s report a load of 90 %% or more", o->saturated);
+    if (o->late)
+        HOLD(w, "late",
+             "CloudWatch's newest data for %s is missing: if that is usual, raise `delay`",
+             o->late);
+    if (o->operation[0])
+        HOLD(w, "operation", "an operation of %s is open", o->operation);
+    if (o->paused)
+        HOLD(w, "automation", "automation is paused");
+    if (r->serves || !w->returns) /* a standby that never came up has no figures to wait for */
+        hold_for_figures(w, r, o);
     if (o->unwell[site->region] && r->serves)
         HOLD(w, "errors", "endpoint %s is not up", o->unwell[site->region]);
     if (site->fleet->fault[0])
@@ -369,9 +396,11 @@ void fleets__gather(struct fleets__fleet *fleet, const struct policy_survey *sur
         by_the_rooms_above(w, &reading);
         by_provider_and_operator(w, &reading);
         by_last_week(w);
+        fleets__judge_woken(w, survey, outlook.calm && !outlook.reserved);
         hold(w, &reading, &outlook);
         hold_for_latency(w, survey);
-        bool starting = gtm_json_bool(w->site->share, "standby", false);
+        bool starting = gtm_json_bool(w->site->share, "standby", false) ||
+                        gtm_json_bool(w->site->share, "returns", false);
         w->standby = !reading.serves && (starting || fleets__is_at_zero(w->site)) &&
                      outlook.unwell[w->site->region] &&
                      !fleets__reserved(fleet->room, w->site->region);

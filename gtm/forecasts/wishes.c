@@ -37,6 +37,7 @@ struct asking {
     double latency_ms;
     bool alike; /* loads count replicas, not requests */
     bool held;
+    const char *late; /* a signal whose newest number is overdue */
     struct {
         const char *name;
         char text[GTM_WISH_TEXT_BYTES];
@@ -129,6 +130,7 @@ static void watch_symptoms(struct asking *a, struct memory *m)
         const char *name = a->intent->signals[a->fleet->symptoms[i]].name;
         struct gtm_signal_reading r;
         gtm_signals_read(a->room->opts.signals, a->fleet->symptoms[i], (int)a->region, true, &r);
+        a->late = r.late ? name : a->late;
         if (r.value < 0)
             wish(a, GTM_WISH_HOLD, "symptom", 0, "%s is unknown: %s", name, r.why);
         else if (policy_trend_rises(&m->symptoms[i], r.value, a->now_ms))
@@ -184,13 +186,19 @@ static double reported(const struct asking *a, const char *name)
     return r->per_replica > 0 ? r->load / (double)r->ready / r->per_replica : -1;
 }
 
-static double metric(void *ctx, const char *name)
+static double metric(void *ctx, const char *name, uint64_t *ret_age_ms)
 {
     struct asking *a = ctx;
     int signal = gtm_intent_find(a->intent, GTM_REF_SIGNAL, name);
     struct gtm_signal_reading r = {.value = -1, .why = "no signal has this name"};
     if (signal >= 0) {
         gtm_signals_read(a->room->opts.signals, (size_t)signal, (int)a->region, false, &r);
+        const struct gtm_signal *conf = &a->intent->signals[signal];
+        int64_t age_ms =
+            gtm_wall_ms(a->room->opts.clock) - r.at_ms + conf->cloudwatch.period_s * INT64_C(1000);
+        if (r.value >= 0 && !conf->total && age_ms > 0) /* a total is the same for any count */
+            *ret_age_ms = (uint64_t)age_ms;
+        a->late = r.late ? name : a->late;
     } else if (forecasts__is_reported(name)) {
         r.value = reported(a, name);
         snprintf(r.why, sizeof(r.why), "no load report says it now");
@@ -281,4 +289,7 @@ void forecasts__wishes(void *ctx, size_t fleet, size_t region,
         by_forecast(&a, survey);
     if (a.fleet->has_scaling)
         by_scaling(&a, m);
+    if (a.late)
+        wish(&a, GTM_WISH_HOLD, "late", 0,
+             "CloudWatch's newest data for %s is missing: if that is usual, raise `delay`", a.late);
 }

@@ -35,6 +35,13 @@ static inline bool gtm_signal_is_polled(const struct gtm_signal *signal)
     return signal->prometheus || signal->has_cloudwatch;
 }
 
+/* An older number is unknown. */
+static inline int64_t gtm_signal_oldest_ms(const struct gtm_signal *signal)
+{
+    int64_t lag_s = (int64_t)signal->cloudwatch.period_s + signal->cloudwatch.delay_s;
+    return signal->max_age_ms + (signal->has_cloudwatch ? lag_s * 1000 : 0);
+}
+
 /* Is it polled, and gives one number for all regions? */
 static inline bool gtm_signal_is_global(const struct gtm_signal *signal)
 {

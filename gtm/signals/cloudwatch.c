@@ -119,7 +119,9 @@ static void on_answer(struct signals__call *call, const struct gtm_http_result *
                                          "dimensions; some metrics are not sent while they are 0"};
     if (!result || read_points(call, result, take_newest) != GTM_OK)
         set_unknown(call);
-    else if (!n->at_ms || n->at_ms == call->metric.to_s * 1000) /* else it is late: ask again */
+    else if (n->at_ms && n->at_ms < call->metric.to_s * 1000)
+        n->late = true;
+    else
         n->settled_s = call->metric.to_s;
     note_answered(call->one);
 }

@@ -122,10 +122,9 @@ static struct signals__one *want(struct gtm_signals *room, size_t signal)
 
 static bool is_fresh(const struct signals__one *one, const struct signals__number *n)
 {
-    int64_t age_ms = gtm_wall_ms(one->room->opts.clock) - n->at_ms, most_ms = one->conf->max_age_ms;
-    int64_t lag_ms =
-        ((int64_t)one->conf->cloudwatch.period_s + one->conf->cloudwatch.delay_s) * 1000;
-    return n->value >= 0 && age_ms <= most_ms + lag_ms && age_ms >= -most_ms;
+    int64_t age_ms = gtm_wall_ms(one->room->opts.clock) - n->at_ms;
+    return n->value >= 0 && age_ms <= gtm_signal_oldest_ms(one->conf) &&
+           age_ms >= -(int64_t)one->conf->max_age_ms;
 }
 
 /* NULL: it is pushed. */
@@ -198,6 +197,7 @@ static void judge(struct signals__one *one, int region, struct gtm_signal_readin
     } else {
         ret->value = n->value;
     }
+    ret->late = n->late;
 }
 
 void gtm_signals_read(struct gtm_signals *signals, size_t signal, int region, bool zero_is_calm,
@@ -211,7 +211,8 @@ void gtm_signals_read(struct gtm_signals *signals, size_t signal, int region, bo
     judge(one, region, ret);
     one->used_ms = one->wanted_ms;
     if (ret->silent && zero_is_calm)
-        *ret = (struct gtm_signal_reading){.at_ms = ret->at_ms, .regional = ret->regional};
+        *ret = (struct gtm_signal_reading){
+            .at_ms = ret->at_ms, .regional = ret->regional, .late = ret->late};
     if (ret->value >= 0 || ret->waiting)
         return;
     if (!lately(signals, one->trouble_ms, TROUBLE_MS))

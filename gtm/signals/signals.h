@@ -38,6 +38,7 @@ struct gtm_signal_reading {
     int64_t at_ms; /* Unix time; 0 = there was no number */
     bool regional; /* it is of the region alone */
     bool waiting;  /* unknown only because the first answer is not there yet */
+    bool late;     /* a newer number is overdue: this one may raise a count, but lower none */
     bool silent;   /* unknown only because all numbers of its source are 0 */
     char why[GTM_PROMETHEUS_WHY_BYTES];
 };

@@ -35,6 +35,7 @@ struct signals__number {
     double value; /* negative: unknown */
     int64_t at_ms;
     int64_t settled_s; /* CloudWatch: the period that ends then need not be asked for again */
+    bool late;         /* CloudWatch: it had nothing for the last complete period */
     int64_t revision;  /* pushed: of its key; 0 = there is none */
     char why[GTM_PROMETHEUS_WHY_BYTES];
 };

@@ -79,14 +79,16 @@ class World:
             kube.deployment(self.space, "www", 20)
             kube.hpa(self.space, "www", 2, (most or {}).get(region, 100))
 
-    def intent(self, addresses=None, capacity=None, provider=None, **fleet):
+    def intent(self, addresses=None, capacity=None, provider=None, more="", near=True, **fleet):
+        """Without `near` all users go to us-east, and the other regions are standbys."""
         fleet = {"name": "www", "pool": "www", "types": [{"name": "replica", "units": PER_REPLICA}], "lower": {"after": "2s", "every": "1s"},
                  "provider": {"kind": "kubernetes", "namespace": self.space, "object": "deployments/www", **(provider or {})}, **fleet}
         if fleet["provider"]["kind"] != "kubernetes":
             fleet["provider"] = provider
         extra = (f"capacity: {json.dumps({'survive': 'any_region', **(capacity or {})})}\n"
-                 f"fleets: {json.dumps([{k: v for k, v in fleet.items() if v is not None}])}\n")
+                 f"fleets: {json.dumps([{k: v for k, v in fleet.items() if v is not None}])}\n{more}")
         text = cluster(extra=extra, addresses=addresses, monitor=", load: {requests_per_s: /rps, load: /load, latency_ms: /ms}")
+        text = text if near else "".join(line for line in text.splitlines(True) if " near" not in line)
         return text.replace("interval: 200ms, timeout: 150ms", "interval: 1s, timeout: 900ms").replace("30s}", "1s}").replace("5s}", "1s}")
 
     def report(self, **figures):
@@ -140,6 +142,10 @@ class World:
             wait_for(lambda last=last: any(r.method == "GET" and "deployments" in r.path for r in
                                            itertools.takewhile(lambda r: r is not last, reversed(list(kube.requests)))), "a look", every_s=0.1)
 
+    def start_at(self, ready):
+        self.until(lambda: (self.column("ready"), self.column("demand")[0]), (ready, DEMAND))
+        self.say("start")
+
     def start(self, floors=(27, 27, 27)):
         self.until(lambda: self.column("floor"), list(floors))
         self.say("start")
@@ -147,13 +153,13 @@ class World:
 
 
 @contextlib.contextmanager
-def standalone(clusters, most=None, provider=None, before=lambda world: None, **kw):
+def standalone(clusters, most=None, provider=None, before=lambda world: None, node="", **kw):
     world = World(clusters, most)
     ways = {"in": {region: kube.provider() for region, kube in clusters.items()}}
     with contextlib.ExitStack() as stack:
         world.webs = {r: stack.enter_context(contextlib.closing(Server(address(11 + i)))) for i, r in enumerate(REGIONS)}
         before(world)
-        world.node = stack.enter_context(gtmd(world.intent(provider=provider or ways, **kw), zones={"example.com.zone": ZONE}))
+        world.node = stack.enter_context(gtmd(world.intent(provider=provider or ways, **kw), zones={"example.com.zone": ZONE}, node=node))
         yield world
 
 

@@ -16,7 +16,9 @@ import pytest
 import gtmctl
 from act_driver import Driver
 from aws import KEY, SECRET, SESSION, Aws, Refusal, now, read_request, write_answer, write_refusal
+from fleet_world import DEMAND, REGIONS, US, kubes, standalone
 from harness import ZONE, address, cluster, gtmd, wait_for, webs
+from kube import HPAS
 from lengths import long
 from openapi import fits_openapi
 from prometheus import prometheus, serving
@@ -160,6 +162,33 @@ def test_a_forecast_reads_the_past_from_cloudwatch(aws, issuer):
             return {r: round(f["ahead"][1]["expected"] or 0) for r, f in forecasts(node).items() if f["history_days"] > 2.9 and f["ahead"]}
 
         wait_for(lambda: expected() == {"us-east": 6000, "eu-west": 420}, "the past is in the signal's unit", every_s=0.2)
+
+
+@pytest.mark.parametrize("use", [{"capacity": {"load": {"pool": "www", "requests_per_s": "rate"}}},
+                                 pytest.param({"symptoms": ["rate"]}, marks=long),
+                                 pytest.param({"scaling": {"min": 2, "max": 99, "target": {"rate": 1e6}}}, marks=long)], ids=lambda use: [*use][0])
+def test_late_data_lowers_no_count(aws, issuer, use):
+    def count():
+        return clusters[US].get("deployments", w.space, "www")["spec"]["replicas"]
+
+    def sixty(w):
+        for kube in clusters.values():
+            with kube.settled() as store:
+                store.delete((HPAS, w.space, "www"))
+        clusters[US].patch("deployments", w.space, "www", {"spec": {"replicas": 60}})
+
+    issuer.give("irsa")
+    aws.region().GetMetricData = lambda **query: metric_data(DEMAND)(**{**query, "EndTime": query["EndTime"] - behind})
+    behind = datetime.timedelta(minutes=3)
+    keys = {**REQUESTS, "per_second": True, "in": {region: {"region": "us-east-1"} for region in REGIONS}}
+    signals = [{"name": "rate", "cloudwatch": keys, "interval": "1s", "max_age": "10m"}]
+    with kubes() as clusters, standalone(clusters, before=sixty, node=issuer.node % "pod", more=f"signals: {json.dumps(signals)}\n", **use) as w:
+        w.until(lambda: (w.column("demand"), w.column("ready")), ([DEMAND] * 3, [60, 20, 20]))
+        w.say("start")
+        w.looks(5)
+        assert (count(), w.holds(US)) == (60, ["late"])
+        behind = datetime.timedelta()
+        w.until(lambda: "late" in w.holds(US), False)
 
 
 def test_signed_queries(aws, issuer):

@@ -55,6 +55,67 @@ def test_the_next_standby_at_zero_starts_when_the_primary_is_gone(clusters, even
         w.until(lambda: w.webs[starts].at in w.ctl("explain", "first.example.com", "--client", "192.0.2.0/24").split("answer ")[-1], True)
 
 
+QUICK = {"near": False, "types": [{"name": "pod", "units": 600}]}  # five replicas carry the load, so the way down is short
+
+
+def one_primary(w):
+    pilot_lights(w)
+    w.kubes[US].wish(w.space, "www", 5)
+
+
+@pytest.mark.parametrize("survive", ["none", pytest.param("any_region", marks=long)])
+def test_a_standby_goes_back_to_zero_when_its_last_users_have_left(clusters, survive):
+    with standalone(clusters, before=one_primary, capacity={"survive": survive}, **QUICK) as w:
+        w.start_at([5, 0, 0])
+        w.webs[US].set("stopped")
+        w.until(lambda: count(w, EU), 5)
+        w.webs[EU].report = lambda: {"rps": 200}
+        for region in EU, US:
+            w.webs[region].set("ok")
+        assert "still gets requests" in w.problem("FleetStandbyUp")["detail"] and count(w, EU) >= 3
+        w.webs[EU].report = lambda: {"rps": 1}
+        w.until(lambda: (count(w, EU), w.problems("FleetStandbyUp")), (0, []))
+        w.webs[EU].set("stopped")
+        w.until(lambda: w.column("floor"), [5, None, None])
+        w.webs[US].set("stopped")
+        w.until(lambda: count(w, EU), 5)
+
+
+@long
+def test_a_standby_that_never_served_goes_back_after_a_drain(clusters):
+    with standalone(clusters, before=one_primary, capacity={"survive": "none"}, **QUICK) as w:
+        w.start_at([5, 0, 0])
+        w.ctl("region", "drain", US, "--yes", "--reason", "drill")
+        w.until(lambda: count(w, EU), 5)
+        w.looks(4, EU)
+        assert count(w, EU) == 5
+        w.ctl("region", "undrain", US, "--yes")
+        w.until(lambda: (count(w, EU), w.column("floor"), w.holds(US)), (0, [5, None, None], []))
+
+
+@long
+def test_a_primary_that_is_scaled_to_zero_is_lost(clusters):
+    with standalone(clusters, before=one_primary, capacity={"survive": "none"}, **QUICK) as w:
+        w.until(lambda: w.column("floor"), [5, None, None])
+        clusters[US].patch("deployments", w.space, "www", {"spec": {"replicas": 0}})
+        w.until(lambda: w.column("ready"), [0] * 3)
+        w.webs[US].set("stopped")
+        w.until(lambda: "loss" in w.holds(EU), True)
+
+
+@long
+def test_a_standby_whose_count_was_reset_still_counts_as_able_to_start(clusters):
+    with standalone(clusters, before=one_primary, capacity={"survive": "none"}, **QUICK) as w:
+        w.start_at([5, 0, 0])
+        w.webs[US].set("stopped")
+        for _ in range(2):
+            w.until(lambda: (count(w, EU), w.column("floor_there")[1]), (5, 5))
+            clusters[EU].patch("deployments", w.space, "www", {"spec": {"replicas": 0}})
+        w.problem("FleetFloorPutBack")
+        w.looks(4, AP)
+        assert (count(w, EU), count(w, AP)) == (5, 0)
+
+
 @long
 def test_a_standby_that_has_served_goes_back_to_zero_and_starts_again(clusters):
     with standalone(clusters, before=pilot_lights, capacity={"survive": "none"}) as w:
@@ -67,6 +128,7 @@ def test_a_standby_that_has_served_goes_back_to_zero_and_starts_again(clusters):
             for region in US, EU:
                 w.webs[region].set("ok")
             w.until(lambda: "loss" in w.holds(US), False, 90)
+            assert "a policy sends users there" in w.problem("FleetStandbyUp")["detail"]
             w.say("stop")
             w.until(lambda: count(w, EU), 0)
             w.webs[EU].set("stopped")

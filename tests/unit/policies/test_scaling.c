@@ -21,14 +21,16 @@ struct world {
     double cpu, queue;
     const char *hold;
     bool loss;
+    uint64_t measured_ms; /* when the metrics were; 0 = at each pass */
     struct policy_scaling last;
 };
 
 static char cpu[] = "cpu", queue[] = "queue";
 
-static double metric(void *ctx, const char *name)
+static double metric(void *ctx, const char *name, uint64_t *ret_age_ms)
 {
     const struct world *w = ctx;
+    *ret_age_ms = w->measured_ms ? w->now_ms - w->measured_ms : 0;
     return strcmp(name, cpu) == 0 ? w->cpu : w->queue;
 }
 
@@ -235,6 +237,18 @@ static void a_rise_is_seen_and_passes(void **state)
     assert_in_range(s, 3600 + 900, 3600 + 1800);
 }
 
+static void an_old_number_lowers_only_once(void **state)
+{
+    struct world w = aiming(40, 0.5, 0.25);
+    w.measured_ms = 1;
+    w.now_ms = 180000;
+    assert_int_equal(pass(&w, 12), 20);
+    w.measured_ms = w.now_ms;
+    assert_int_equal(pass(&w, 12), 10);
+    w.cpu = 1;
+    assert_true(pass(&w, 1) > 10);
+}
+
 /* Twelve are needed. A new replica uses five processors at the first pass after it is ready. */
 static int64_t most_with_warm_up(uint64_t warm_up_ms)
 {
@@ -277,6 +291,7 @@ int main(void)
         cmocka_unit_test(what_runs_may_be_unknown),
         cmocka_unit_test(a_square_wave_never_makes_it_flap),
         cmocka_unit_test(unknown_and_holds_never_lower),
+        cmocka_unit_test(an_old_number_lowers_only_once),
         cmocka_unit_test(replicas_that_warm_up_order_no_more),
         cmocka_unit_test(a_rise_is_seen_and_passes),
     };
