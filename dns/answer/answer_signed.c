@@ -3,7 +3,7 @@
  * What the answers of a signed zone have more (RFC 4035 3.1, RFC 5155 7.2): the sets that its chain
  * adds, signatures, and proofs. answer.c finds the way and calls here. Proofs are noted on the way
  * and written at its end, since a chain of names may go on behind a wildcard. A signature that is
- * missing is left out and counted; one that does not fit truncates.
+ * missing is counted, and left out or SERVFAIL (dns_signed_info); one that does not fit truncates.
  */
 #include "dns/answer/answer_signed.h"
 
@@ -453,14 +453,28 @@ void dns__signed_begin(struct dns__compose *c)
     c->trail->links_count = 0;
 }
 
+static __attribute__((cold)) void withhold(struct dns__compose *c)
+{
+    dns__truncate(c);
+    c->flags &= (uint16_t) ~(FLAG_TC | FLAG_AA);
+    c->rcode = DNS_RCODE_SERVFAIL;
+    c->ede = EDE_NOT_READY;
+    c->ede_from = NULL;
+    c->note = 0;
+    c->referral = c->nodata = false;
+}
+
 void dns__signed_end(struct dns__compose *c)
 {
     if (c->signed_ == NULL || cut_short(c))
         return;
-    if (!put_proofs(c))
+    if (!put_proofs(c)) {
         dns__truncate(c);
-    else
-        DNS__COUNT(c->a, c->lacks_signature ? DNS_CNT_UNSIGNED : DNS_CNT_SIGNED, 1);
+        return;
+    }
+    DNS__COUNT(c->a, c->lacks_signature ? DNS_CNT_UNSIGNED : DNS_CNT_SIGNED, 1);
+    if (c->lacks_signature && dns_signed_info(c->signed_)->withholds)
+        withhold(c);
 }
 
 void dns__locate_proof(struct dns_query *q)

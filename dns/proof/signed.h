@@ -48,6 +48,9 @@ struct dns_signed_info {
     int64_t first_end_s; /* the first signature ends; 0 = it has none */
     int64_t renew_s;     /* dns_sign with `renew` has work from then on; 0 = never */
     int64_t newest_s;    /* the last one was made */
+    /* A private key is lacking, and the parent may have a DS: an answer without its signature is
+     * SERVFAIL, which also sends a resolver that does not validate to another server. */
+    bool withholds;
 };
 const struct dns_signed_info *dns_signed_info(const struct dns_signed *signed_);
 

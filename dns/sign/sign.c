@@ -295,6 +295,20 @@ static void work_is_due(struct dns_signed_info *info, int64_t at_s)
         info->renew_s = at_s;
 }
 
+static bool withholds(const struct dns_sign_spec *spec)
+{
+    const struct dns_keyset *keys = spec->keys;
+    bool lacks = false,
+         has_ds = keys && (keys->wants_no_ds || dns_chain_info(spec->chain)->kept_until_s);
+
+    for (size_t i = 0; keys && i < keys->count; i++) {
+        const struct dns_keyset_key *key = &keys->keys[i];
+        lacks |= (key->signs_keys || key->signs_zone) && !dns_key_info(key->key)->can_sign;
+        has_ds |= key->wants_ds;
+    }
+    return lacks && has_ds;
+}
+
 static void sum_up(struct dns__pass *pass)
 {
     const struct dns_sign_spec *spec = &pass->spec;
@@ -308,6 +322,7 @@ static void sum_up(struct dns__pass *pass)
     out->info.step = spec->keys ? spec->keys->step : 0;
     out->info.missing = was ? was->info.missing : pass->tally.missing + pass->tally.clashes;
     out->info.missing_drawn = pass->tally.missing_drawn;
+    out->info.withholds = withholds(spec);
     out->made_with = made_with(spec);
     out->lent_print = was ? was->lent_print : main_print(spec->saved);
     out->newest_pass_s = was && was->newest_pass_s > spec->now_s ? was->newest_pass_s : spec->now_s;

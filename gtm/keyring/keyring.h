@@ -64,8 +64,8 @@ int gtm_keyring_start(struct gtm_keyring *keyring,
 /* Is each zone that should be signed answered so, as far as can be known soon? */
 bool gtm_keyring_caught_up(struct gtm_keyring *keyring);
 /* Should this node get no queries? Yes, with why, when another node that is not drained can sign
- * more zones; and, while it has never been ready (starting), when none of its zones would validate.
- * NULL: no. */
+ * more zones; and, while it has never been ready (starting), when none of its zones would validate,
+ * or it knows no other name server and a zone fails for lack of its keys. NULL: no. */
 bool gtm_keyring_unready(struct gtm_keyring *keyring, bool starting, char *why, size_t why_bytes);
 void gtm_keyring_second(struct gtm_keyring *keyring);
 /* For these NULL is fine. Stop comes before the store is closed, free after the loop's end. */

@@ -10,8 +10,9 @@
 #define SETTLE_MS 5000 /* the others' reports of a fault that all share are on their way */
 
 struct faults {
-    size_t bogus; /* zones with answers that do not validate */
-    size_t all;   /* at a start, also those that only saved signatures carry */
+    size_t bogus;   /* zones with answers that do not validate */
+    size_t all;     /* at a start, also those that only saved signatures carry */
+    size_t keyless; /* of the bogus ones, those whose keys this node cannot use */
     const struct keyring__zone *example;
 };
 
@@ -44,6 +45,8 @@ static struct faults faults_of(struct gtm_keyring *k, struct keyring__server *se
         faults.bogus += bogus;
         if ((bogus || (starting && holds_keys && word.keyless)) && faults.all++ == 0)
             faults.example = z;
+        if (bogus && own && (z->unusable || !z->record) && faults.keyless++ == 0)
+            faults.example = z;
     }
     return faults;
 }
@@ -65,7 +68,9 @@ bool gtm_keyring_unready(struct gtm_keyring *keyring, bool starting, char *why, 
     k->faulty_zones = own.all;
     if (!own.example || (!starting && !k->unready && keyring__now_ms(k) - k->faulty_ms < SETTLE_MS))
         return k->unready = false;
-    bool unready = starting && own.bogus == k->opts.now->intent->zones_count;
+    /* A node that knows of no other cannot assume that they share its fault. */
+    bool unready = starting && (own.bogus == k->opts.now->intent->zones_count ||
+                                (own.keyless && gtm_map_count(k->roster) == 1));
     /* The others are counted strictly, since they may be starting. */
     for (size_t it = 0; !unready && gtm_map_next(k->roster, &it, &name, &value);) {
         struct keyring__server *server = value;
