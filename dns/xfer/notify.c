@@ -139,8 +139,8 @@ static struct message *find_same(const struct dns_notify *n, const uint8_t *zone
 {
     struct message *m = n->zones[zone_bucket(zone, dns_name_len(zone))];
 
-    while (m != NULL &&
-           !(dns_name_equal(m->zone, zone) && same_address(&m->target.addr, &target->addr)))
+    while (m != NULL && !(dns_name_equal(m->zone, zone) && m->target.asks == target->asks &&
+                          same_address(&m->target.addr, &target->addr)))
         m = m->zone_next;
     return m;
 }
@@ -152,13 +152,30 @@ static bool answers(const struct message *m, const uint8_t *data, size_t len,
                     const struct sockaddr_storage *from)
 {
     if (len < 12 + m->zone_len + 4 || dns_get16(data) != m->id || (data[2] & FLAG_QR) == 0 ||
-        (data[2] & 0x78) != OPCODE_NOTIFY || dns_get16(data + 4) != 1 ||
+        (data[2] & 0x78) != (m->data[2] & 0x78) || dns_get16(data + 4) != 1 ||
         !same_address(from, &m->target.addr))
         return false;
     const uint8_t *type = data + 12 + m->zone_len;
     return dns_name_check(data + 12, m->zone_len) == m->zone_len &&
            dns_name_equal(data + 12, m->zone) && dns_get16(type) == DNS_TYPE_SOA &&
            dns_get16(type + 2) == DNS_CLASS_IN;
+}
+
+/* From an authoritative answer whose first record is the SOA. */
+static bool take_serial(struct message *m, const uint8_t *data, size_t len)
+{
+    size_t at = 12 + m->zone_len + 4;
+
+    if ((data[2] & FLAG_AA) == 0 || dns_get16(data + 6) == 0 || at >= len)
+        return false;
+    at += data[at] >= 0xc0 ? 2 : m->zone_len;
+    if (at + 10 > len || dns_get16(data + at) != DNS_TYPE_SOA)
+        return false;
+    size_t rdlen = dns_get16(data + at + 8);
+    if (rdlen < 22 || at + 10 + rdlen > len)
+        return false;
+    m->serial = dns_get32(data + at + 10 + rdlen - 20);
+    return true;
 }
 
 static void take_answer(struct dns_notify *n, const uint8_t *data, size_t len,
@@ -181,7 +198,8 @@ static void take_answer(struct dns_notify *n, const uint8_t *data, size_t len,
         }
     }
     unsigned rcode = data[3] & 15u;
-    end(m, rcode == DNS_RCODE_NOERROR ? DNS_NOTIFY_TAKEN : DNS_NOTIFY_REFUSED, rcode);
+    bool taken = rcode == DNS_RCODE_NOERROR && (!m->target.asks || take_serial(m, data, len));
+    end(m, taken ? DNS_NOTIFY_TAKEN : DNS_NOTIFY_REFUSED, rcode);
 }
 
 static void on_readable(evutil_socket_t fd, short what, void *arg)
@@ -265,14 +283,17 @@ static void compose(struct message *m, const struct dns_zone *zone)
 
     memset(p, 0, 12);
     dns_put16(p, m->id);
-    p[2] = OPCODE_NOTIFY | FLAG_AA;
+    p[2] = m->target.asks ? 0 : OPCODE_NOTIFY | FLAG_AA;
     p[5] = 1;
-    p[7] = 1;
+    p[7] = !m->target.asks;
     memcpy(p + 12, m->zone, m->zone_len);
     p += 12 + m->zone_len;
     dns_put16(p, DNS_TYPE_SOA);
     dns_put16(p + 2, DNS_CLASS_IN);
     p += 4;
+    m->len = (size_t)(p - m->data);
+    if (m->target.asks)
+        return;
     size_t rdlen = dns_zone_soa(zone, p + 12, &ttl_s);
     dns_put16(p, 0xc00c);
     dns_put16(p + 2, DNS_TYPE_SOA);
@@ -280,7 +301,7 @@ static void compose(struct message *m, const struct dns_zone *zone)
     dns_put32(p + 6, ttl_s);
     dns_put16(p + 10, (uint16_t)rdlen);
     dns_put32(p + 12 + rdlen - 20, m->serial);
-    m->len = (size_t)(p - m->data) + 12 + rdlen;
+    m->len += 12 + rdlen;
 }
 
 static int send_one(struct dns_notify *n, const struct dns_zone *zone,

@@ -24,7 +24,7 @@ struct dns_notify;
 
 enum dns_notify_outcome {
     DNS_NOTIFY_TAKEN = 0, /* answered NOERROR */
-    DNS_NOTIFY_REFUSED,   /* answered with another RCODE */
+    DNS_NOTIFY_REFUSED,   /* answered with another RCODE; a query: or without the SOA */
     DNS_NOTIFY_BADSIG,    /* answered, but never with a good signature */
     DNS_NOTIFY_SILENT     /* never answered, or not to be reached */
 };
@@ -35,11 +35,12 @@ struct dns_notify_target {
     socklen_t addr_len;
     const struct dns_tsig_key *key; /* NULL = unsigned; copied */
     uint32_t serial_add;            /* the zone is served with a serial so much higher */
+    bool asks; /* no NOTIFY but a query for the SOA; neither replaces the other */
 };
 
 struct dns_notify_result {
-    const uint8_t *zone; /* wire, lower case */
-    uint32_t serial;
+    const uint8_t *zone;             /* wire, lower case */
+    uint32_t serial;                 /* of a query that was TAKEN: the target's */
     struct dns_notify_target target; /* key: a copy, until the callback returns */
     enum dns_notify_outcome outcome;
     unsigned rcode; /* of REFUSED */

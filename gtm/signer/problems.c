@@ -135,7 +135,7 @@ static void check_unsigned(const struct gtm_signer *signer, const struct signer_
 {
     const char *name = signer__conf(zone)->name;
     bool went_back = signer->keys.went_back && signer->keys.went_back(signer->keys.ctx, name);
-    char hint[2 * DNS_NAME_TEXT_MAX + 240];
+    char hint[2 * DNS_NAME_TEXT_MAX + 400];
     if (went_back)
         snprintf(hint, sizeof(hint),
                  "take dnssec: out of its configuration, unless it is to be signed anew");
@@ -143,8 +143,12 @@ static void check_unsigned(const struct gtm_signer *signer, const struct signer_
         snprintf(hint, sizeof(hint),
                  "if the parent has a DS record, only the key that it names will validate: gtmctl "
                  "zone sign %s --import FILE. If it has none: gtmctl zone sign %s, or take dnssec: "
-                 "out of the zone's configuration",
-                 name, name);
+                 "out of the zone's configuration%s",
+                 name, name,
+                 signer__conf(zone)->transfer_count && !signer__conf(zone)->secondaries_count
+                     ? ". If it was signed before, its serial fell and secondaries fetch nothing: "
+                       "once it is signed, raise the serial above theirs"
+                     : "");
     if (zone->fault.text)
         gtm_problem_add(list,
                         &(struct gtm_problem){GTM_PROBLEM_CRITICAL, "SigningFails", subject,
@@ -243,8 +247,8 @@ void gtm_signer_problems(const struct gtm_signer *signer, struct gtm_problem_lis
                                   "another problem of this node says why; gtmctl "
                                   "explain NAME --client ADDRESS says what an answer lacks",
                                   signer->unsigned_since_ms},
-            "%llu answers of signed zones went out without a signature, the last "
-            "within a minute; resolvers that validate refuse them",
+            "%llu answers of signed zones lacked a signature, the last within a minute; resolvers "
+            "that validate cannot use them",
             (unsigned long long)(signer->unsigned_total - signer->unsigned_before));
 }
 

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * Tells a zone's secondaries that it has changed (RFC 1996): when a view is installed in which its
- * serial is another one, and once after the start, when they may have missed something. Control
- * thread; see dns/xfer/notify.h for how.
+ * serial is another one, and once after the start, when they may have missed something. After the
+ * start, and after a serial fell, it asks them for theirs: one that is ahead fetches nothing.
+ * Control thread; see dns/xfer/notify.h for how.
  */
 #ifndef GTM_TRANSFER_NOTIFIER_H
 #define GTM_TRANSFER_NOTIFIER_H
@@ -16,6 +17,7 @@
 #include <stddef.h>
 
 struct gtm_notifier;
+struct gtm_signer;
 
 /* All borrowed until gtm_notifier_free. */
 struct gtm_notifier_opts {
@@ -23,12 +25,14 @@ struct gtm_notifier_opts {
     const struct gtm_clock *clock;
     const struct gtm_in_force *now;
     const struct gtm_publisher *publisher;
+    struct gtm_signer *const *signer; /* it is made later */
 };
 struct gtm_notifier *gtm_notifier_new(const struct gtm_notifier_opts *opts); /* NULL: no memory */
 void gtm_notifier_free(struct gtm_notifier *notifier);                       /* NULL is fine */
-/* Zones of the intent, or their serials, may have changed. */
+/* Zones of the intent, or their serials, may have changed; and every second. */
 void gtm_notifier_zones(struct gtm_notifier *notifier);
-/* Zones whose serial fell because it is raised by less. Forgotten at a restart. NULL is fine. */
+/* Zones whose serial is below that of a secondary, or is raised by less than before. NULL is fine.
+ */
 void gtm_notifier_problems(const struct gtm_notifier *notifier, struct gtm_problem_list *list);
 /* Tells the secondaries of the zone (an index of the intent, loaded) whether it changed or not.
  * False: there are none, or no memory or socket. */

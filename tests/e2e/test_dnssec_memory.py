@@ -3,16 +3,19 @@
 import contextlib
 import datetime
 import shutil
+import subprocess
 import time
 
+import dns.rcode
 import pytest
 
 from cluster_harness import REGIONS
 from harness import DNS_PORT, Gtmd, address, gtmd, wait_for
 from lengths import long
 from signed_net import DAY_S, ask
-from test_keyring import (FILES, NAME, SIGNED, UNSIGNED, ZONE, cluster_of, ctl, give_secret_key, key_file, keys, problem, sign_all, signed_node,
-                          signers, start, wait_state)
+from test_keyring import (FILES, NAME, SIGNED, UNSIGNED, ZONE, cluster_of, ctl, give_secret_key, key_file, keygen, keys, problem, sign_all,
+                          signed_node, signers, start, wait_state)
+from test_name_servers import imports, nsd
 from test_signer import own_clock, saved, set_clock
 
 TRANSFERRED = SIGNED + "    transfer: [{networks: 127.0.0.0/8}]\n"
@@ -113,10 +116,11 @@ def test_all_nodes_follow_the_serial_of_one_whose_clock_was_ahead():
         wait_for(lambda: serial_valid_at(leader, 0) == serial_valid_at(other, 0) > wrong, "both serve a higher serial")
 
 
-def test_a_node_without_its_keys_is_not_ready_unless_other_zones_need_it():
+def test_a_lone_node_without_its_keys_is_not_ready_and_answers_nothing_unsigned():
     with signed_node() as node:
         wait_state(node, "signed")
         wait_for(lambda: '"to":"step 2"' in node.log_text(), "the signatures of that step are made")
+        backup = imports(node)
         node.stop()
         key_file(node).unlink()
         assert signers(node.start()) and not not_ready(node)  # by saved signatures
@@ -125,7 +129,50 @@ def test_a_node_without_its_keys_is_not_ready_unless_other_zones_need_it():
         assert not_ready(node.start()).startswith("this node cannot sign zone example.com: ")
         node.write("cluster.yaml", WITH_PLAIN)
         ctl(node, "reload")
-        assert not not_ready(node)
+        for name, rtype in ((NAME, "DNSKEY"), ("plain." + NAME, "A"), ("nothing." + NAME, "A")):
+            reply = ask(node.address, name, rtype, port=DNS_PORT)
+            assert (reply.rcode(), reply.answer, reply.authority) == (dns.rcode.SERVFAIL, [], [])
+        assert not_ready(node).startswith("this node cannot sign zone example.com: ")
+        assert ask(node.address, "plain.plain.org", port=DNS_PORT).answer
+        ctl(node, "zone", "sign", NAME, *backup)
+        wait_for(lambda: not not_ready(node), "it has its key again")
+        assert signers(node)
+
+
+def test_a_secondary_that_is_ahead_after_a_lost_data_dir():
+    def secondary(serial):
+        return nsd(address(2), {NAME + ".": ZONE.replace("hostmaster 1", f"hostmaster {serial}")})
+
+    def went_back():
+        return problem(node, "ZoneSerialWentBack")
+    intent = SIGNED + f"    secondaries: [{{address: {address(2)}, port: {DNS_PORT}}}]\n"
+    with gtmd(intent, zones=FILES) as node:
+        with secondary(40):
+            found = wait_for(went_back, "it is told")
+            assert "it has serial 40, and this node 1" in found["detail"] and found["hint"].startswith("first have the zone signed again")
+            ctl(node, "zone", "sign", NAME)
+            wait_for(lambda: serial_valid_at(node, 0) > 40 and not went_back(), "the serial is above the secondary's")
+            wait_for(lambda: keys(node)["nodes"][0]["step"] == 2, "the record of the keys has the raise")
+            before = serial_valid_at(node, 0)
+            node.stop()
+        with secondary(90):  # a node that remembers its serial may be the one with the older zone
+            assert before <= serial_valid_at(node.start(), 0) < 50
+            assert wait_for(went_back, "it is told")["hint"] == "raise the serial in the zone above 90"
+            node.write("example.com.zone", ZONE.replace("hostmaster 1", "hostmaster 91"))
+            ctl(node, "reload")
+            wait_for(lambda: not went_back(), "the advice has helped")
+
+
+@long
+def test_a_secondary_that_is_ahead_of_a_kept_zone(tmp_path):
+    (tmp_path / "z").write_text(ZONE)
+    keygen(tmp_path, "-f", "KSK")
+    subprocess.run(["dnssec-signzone", "-q", "-S", "-z", "-o", NAME, "z"], cwd=tmp_path, check=True)
+    intent = UNSIGNED + f"    dnssec: {{sign: true, mode: keep}}\n    secondaries: [{{address: {address(2)}, port: {DNS_PORT}}}]\n"
+    with nsd(address(2), {NAME + ".": ZONE.replace("hostmaster 1", "hostmaster 40")}), \
+            gtmd(intent, zones={"example.com.zone": (tmp_path / "z.signed").read_text()}) as node:
+        assert "above 40, and have its signer sign" in wait_for(lambda: problem(node, "ZoneSerialWentBack"), "it is told")["hint"]
+        assert serial_valid_at(node, 0) == 1
 
 
 @long
