@@ -24,7 +24,7 @@ struct target {
     struct gtm_path path;
     struct gtm_paths *paths;
     CURL *easy; /* of the try that is under way */
-    bool wanted;
+    bool wanted, only_certificate;
     unsigned every_ms;
     uint64_t began_ms, next_ms, failing_ms;
     char error[CURL_ERROR_SIZE];
@@ -69,7 +69,8 @@ static void take_result(struct target *t, CURLcode code)
 {
     struct gtm_path *path = &t->path;
     uint64_t now_ms = gtm_mono_ms(t->paths->clock);
-    bool failed = code != CURLE_OK && code != CURLE_OUT_OF_MEMORY && code != CURLE_URL_MALFORMAT;
+    bool failed = !t->only_certificate && code != CURLE_OK && code != CURLE_OUT_OF_MEMORY &&
+                  code != CURLE_URL_MALFORMAT;
     if (!path->failures)
         t->failing_ms = t->began_ms;
     path->failures = failed ? path->failures + 1 : 0;
@@ -108,6 +109,21 @@ static int on_connected(void *arg, char *server, char *local, int server_port, i
     return CURL_PREREQFUNC_OK;
 }
 
+/* The server's certificate comes before the server can refuse this client's. */
+static int on_certificate(X509_STORE_CTX *store, void *arg)
+{
+    struct target *t = arg;
+    t->path.expires_ms = gtm_tls_cert_expires_ms(X509_STORE_CTX_get0_cert(store));
+    return 1;
+}
+
+static CURLcode on_context(CURL *easy, void *ctx, void *arg)
+{
+    (void)easy;
+    SSL_CTX_set_cert_verify_callback(ctx, on_certificate, arg);
+    return CURLE_OK;
+}
+
 static size_t discard(char *data, size_t size, size_t count, void *arg)
 {
     (void)data, (void)arg;
@@ -119,7 +135,12 @@ static void begin_try(struct target *t, const char *url)
     const struct gtm_paths *paths = t->paths;
     char whole[GTM_PATH_URL_BYTES + 16];
     bool tcp = strncmp(url, TCP, strlen(TCP)) == 0;
-    snprintf(whole, sizeof(whole), tcp ? "http://%s" : "%s/version", tcp ? url + strlen(TCP) : url);
+    size_t len = strlen(url);
+    if (tcp)
+        snprintf(whole, sizeof(whole), "http://%s", url + strlen(TCP));
+    else
+        snprintf(whole, sizeof(whole), "%.*s/version", (int)len - (len && url[len - 1] == '/'),
+                 url);
     CURL *easy = curl_easy_init();
     if (!easy)
         return;
@@ -136,6 +157,12 @@ static void begin_try(struct target *t, const char *url)
     curl_easy_setopt(easy, CURLOPT_WRITEFUNCTION, discard);
     curl_easy_setopt(easy, CURLOPT_PREREQFUNCTION, on_connected);
     curl_easy_setopt(easy, CURLOPT_PREREQDATA, t);
+    if (t->only_certificate) {
+        curl_easy_setopt(easy, CURLOPT_SSL_VERIFYPEER, 0L);
+        curl_easy_setopt(easy, CURLOPT_SSL_VERIFYHOST, 0L);
+        curl_easy_setopt(easy, CURLOPT_SSL_CTX_FUNCTION, on_context);
+        curl_easy_setopt(easy, CURLOPT_SSL_CTX_DATA, t);
+    }
     if (paths->has_ca) {
         curl_easy_setopt(easy, CURLOPT_CA_CACHE_TIMEOUT, 0L);
         curl_easy_setopt(easy, CURLOPT_CAPATH, NULL);
@@ -150,7 +177,7 @@ static void begin_try(struct target *t, const char *url)
         curl_easy_cleanup(easy);
 }
 
-void gtm_paths_want(struct gtm_paths *paths, const char *url, unsigned every_ms)
+static void want(struct gtm_paths *paths, const char *url, unsigned every_ms, bool only_certificate)
 {
     if (!paths)
         return;
@@ -162,10 +189,24 @@ void gtm_paths_want(struct gtm_paths *paths, const char *url, unsigned every_ms)
             return;
         }
         t->paths = paths;
-        t->next_ms = gtm_mono_ms(paths->clock) + (every_ms > GTM_PATHS_EVERY_MS ? every_ms : 0);
+        t->only_certificate = only_certificate;
+        t->next_ms = gtm_mono_ms(paths->clock) +
+                     (every_ms > GTM_PATHS_EVERY_MS && !only_certificate ? every_ms : 0);
     }
+    if (t->began_ms && t->began_ms + every_ms < t->next_ms)
+        t->next_ms = t->began_ms + every_ms;
     t->wanted = true;
     t->every_ms = every_ms;
+}
+
+void gtm_paths_want(struct gtm_paths *paths, const char *url, unsigned every_ms)
+{
+    want(paths, url, every_ms, false);
+}
+
+void gtm_paths_want_certificate(struct gtm_paths *paths, const char *url, unsigned every_ms)
+{
+    want(paths, url, every_ms, true);
 }
 
 /* With more paths than can be tried at once, each must still get its turn. */

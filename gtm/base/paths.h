@@ -32,10 +32,14 @@ struct gtm_path {
 struct gtm_paths *gtm_paths_new(struct gtm_loop *loop, const struct gtm_clock *clock,
                                 const struct gtm_http_tls *tls);
 void gtm_paths_free(struct gtm_paths *paths);
-/* "tcp://HOST:PORT" is connected to. An http:// or https:// URL is etcd's, and is asked for its
+/* "tcp://HOST:PORT" is connected to. An http:// or https:// URL is asked for its
  * /version; any answer will do. A path that works is tried every_ms; a new one at once, unless
  * every_ms is above GTM_PATHS_EVERY_MS. */
 void gtm_paths_want(struct gtm_paths *paths, const char *url, unsigned every_ms);
+/* For an https:// URL that may have another CA, and may refuse and log this client. Only
+ * expires_ms is learnt, of the server's own certificate and unverified. It is tried at once, and
+ * then every_ms whatever comes of it. */
+void gtm_paths_want_certificate(struct gtm_paths *paths, const char *url, unsigned every_ms);
 /* Forgets the paths that were not wanted since the last round, and tries those that are due. */
 void gtm_paths_round(struct gtm_paths *paths);
 /* Borrowed until the next round. Never NULL: an unknown path is all zero. */

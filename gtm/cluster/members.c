@@ -74,8 +74,9 @@ int gtm_members_start(struct gtm_members *members, struct gtm_loop *loop, struct
     members->clock = clock;
     members->count = etcdc_endpoints(client, info, ETCDC_ENDPOINTS_MAX);
     members->timer = gtm_timer_new(loop, on_timer, members);
-    members->paths = gtm_paths_new(
-        loop, clock, &(struct gtm_http_tls){.ca = etcd->ca, .cert = etcd->cert, .key = etcd->key});
+    const struct gtm_http_tls tls = {.ca = etcd->ca, .cert = etcd->cert, .key = etcd->key};
+    members->paths = gtm_paths_new(loop, clock, &tls);
+    members->peers = gtm_etcd_peers_new(loop, clock, &tls);
     if (!members->timer || !members->paths)
         return GTM_ENOMEM;
     for (size_t i = 0; i < members->count; i++)
@@ -91,6 +92,8 @@ void gtm_members_stop(struct gtm_members *members)
     members->timer = NULL;
     gtm_paths_free(members->paths);
     members->paths = NULL;
+    gtm_etcd_peers_free(members->peers);
+    members->peers = NULL;
 }
 
 const struct gtm_etcd_member *gtm_members_away(const struct gtm_members *members, size_t endpoint)
@@ -105,6 +108,7 @@ void gtm_members_second(struct gtm_members *members)
         if (strncmp(members->members[i].url, "https:", 6) == 0)
             gtm_paths_want(members->paths, members->members[i].url, GTM_PATHS_EVERY_MS);
     gtm_paths_round(members->paths);
+    gtm_etcd_peers_second(members->peers, members->members[members->next].url);
 }
 
 static bool is_steady(const struct gtm_etcd_member *member)

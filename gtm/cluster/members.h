@@ -10,6 +10,7 @@
 
 #include "gtm/base/clock.h"
 #include "gtm/base/err.h"
+#include "gtm/base/etcd_peers.h"
 #include "gtm/base/json.h"
 #include "gtm/base/paths.h"
 #include "gtm/etcdc/etcdc.h"
@@ -41,6 +42,7 @@ struct gtm_members {
     const struct gtm_clock *clock;
     struct gtm_timer *timer;
     struct gtm_paths *paths; /* by URL */
+    struct gtm_etcd_peers *peers;
     size_t count, next;
     struct gtm_etcd_member members[ETCDC_ENDPOINTS_MAX];
 };

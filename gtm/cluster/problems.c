@@ -124,6 +124,7 @@ static const char *hint_member_away(const struct gtm_cluster *c, const char *why
 static void check_member_certificates(struct gtm_problem_list *list, const struct gtm_cluster *c)
 {
     char subject[GTM_PATH_URL_BYTES + 8], what[GTM_PATH_URL_BYTES + 40];
+    int64_t expires_ms[ETCDC_ENDPOINTS_MAX] = {0};
     const struct gtm_problem like = {
         .severity = GTM_PROBLEM_CRITICAL,
         .subject = subject,
@@ -133,8 +134,10 @@ static void check_member_certificates(struct gtm_problem_list *list, const struc
         const char *url = c->members.members[i].url, *host = strstr(url, "//");
         snprintf(subject, sizeof(subject), "etcd/%s", host ? host + 2 : url);
         snprintf(what, sizeof(what), "the certificate of etcd member %s", url);
-        gtm_problem_add_expiry(list, &like, what, gtm_paths_get(c->members.paths, url)->expires_ms);
+        expires_ms[i] = gtm_paths_get(c->members.paths, url)->expires_ms;
+        gtm_problem_add_expiry(list, &like, what, expires_ms[i]);
     }
+    gtm_etcd_peers_problems(c->members.peers, expires_ms, c->members.count, list);
 }
 
 struct unreached {
