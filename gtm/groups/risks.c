@@ -76,7 +76,14 @@ static void add_member_path(const struct reporter *r, const struct repl_risk *ri
 {
     char url[REPL_URL_BYTES];
     int to = repl_member_find(r->view->spec, risk->what);
-    if (to >= 0 && repl_path_to(r->view, to, false, url))
+    if (strstr(risk->what, "://"))
+        gtm_problem_add(r->list,
+                        &(struct gtm_problem){GTM_PROBLEM_WARNING, "MemberUnreachable", r->subject,
+                                              gtm_path_hint(risk->why), 0},
+                        "a failover of %s may fail if it needs the Patroni node at %s: the agent "
+                        "cannot connect to it (%s)",
+                        r->name, risk->what, risk->why);
+    else if (to >= 0 && repl_path_to(r->view, to, false, url))
         gtm_problem_add(
             r->list,
             &(struct gtm_problem){GTM_PROBLEM_WARNING, "MemberUnreachable", r->subject,

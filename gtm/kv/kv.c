@@ -71,6 +71,7 @@ static void group_free(void *arg)
     if (!g)
         return;
     kv_calls_end(g, "the group was changed or removed, or gtmd stops");
+    kv_survey_free(g->survey);
     kv_tail_stop(&g->tail);
     for (size_t i = 0; i < g->members_count; i++)
         kv_copy_free(g->members[i].copy);

@@ -177,6 +177,14 @@ void kv_read_begin(struct kv_call *c);    /* read.c; get, list, dead */
 void kv_watch_begin(struct kv_call *c);   /* watch.c */
 void kv_watches_tick(struct kv_group *g);
 
+/* --- survey.c: certificates and new connections, checked ahead of time --- */
+
+struct kv_survey;
+/* files: CA, certificate and key, each may be NULL. NULL, as for lack of memory, is fine below. */
+struct kv_survey *kv_survey_new(const struct kv_group *g, char *const files[3]);
+void kv_survey_free(struct kv_survey *s);
+void kv_survey_problems(const struct kv_survey *s, struct gtm_problem_list *list);
+
 /* --- kv.c --- */
 
 struct kv_head {
@@ -204,6 +212,7 @@ struct kv_group {
     uint64_t led_ms, misplaced_ms; /* a member had a leader last; it is in a drained region since */
     const struct kv_member *is_own; /* of gtm's etcd */
     struct gtm_timer *timer;
+    struct kv_survey *survey;
     struct kv_move move;
     struct kv_call *calls;
     size_t calls_count, watches;

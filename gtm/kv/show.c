@@ -180,8 +180,11 @@ void gtm_kvs_problems(const struct gtm_kvs *kvs, struct gtm_problem_list *list)
 {
     const char *name;
     void *value;
-    for (size_t it = 0; kvs && gtm_map_next(kvs->groups, &it, &name, &value);)
-        find(&(struct findings){.group = value, .list = list});
+    for (size_t it = 0; kvs && gtm_map_next(kvs->groups, &it, &name, &value);) {
+        const struct kv_group *g = value;
+        find(&(struct findings){.group = g, .list = list});
+        kv_survey_problems(g->survey, list); /* they do not change its health */
+    }
 }
 
 const char *gtm_kvs_health(const struct gtm_kvs *kvs, const char *group, struct gtm_buf *why)

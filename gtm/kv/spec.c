@@ -116,6 +116,8 @@ static bool connect_member(struct kv_member *m, const struct gtm_json *conf, str
                                   .connections = CONNECTIONS};
         m->calls = etcdc_new(&opts, err);
         m->looks = m->calls ? etcdc_new(&opts, err) : NULL;
+        if (m->looks && !m->group->survey)
+            m->group->survey = kv_survey_new(m->group, files);
     }
     for (int i = 0; i < 4; i++)
         gtm_free(files[i]);

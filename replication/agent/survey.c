@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * Checks ahead of time what a failover or the agent's next start will need: its certificates and
- * keys, the databases' certificates, and the paths to each member of etcd and of its groups. The
- * reports carry what is wrong (replication/core/risks.h). Files are read on a thread of their own,
- * so a disk that hangs holds up no report.
+ * keys, the databases' certificates, and the paths to each member of etcd and of its groups, and to
+ * each node of Patroni. The reports carry what is wrong (replication/core/risks.h). Files are read
+ * on a thread of their own, so a disk that hangs holds up no report.
  */
 #include "replication/agent/agent_int.h"
 
@@ -19,10 +19,13 @@
 
 #define ROUND_MS     1000u
 #define FILES_ROUNDS 5u
+#define API_FAILURES 100u /* five minutes or more: a host of Patroni may be rebooted */
 #define SOON_MS      (GTM_PROBLEM_SOON_DAYS * INT64_C(86400000))
 
 struct database {
-    struct repl_risks risks; /* the loop's; the rest is the worker's while that is busy */
+    struct gtm_paths *api_paths; /* with the member's api_tls; NULL: it has no api */
+    struct repl_risks
+        risks; /* these two are the loop's; the rest is the worker's while that is busy */
     struct repl_tls_files files;
     struct gtm_expiry server, client, api;
 };
@@ -149,6 +152,13 @@ static void survey_peers(const struct agent__survey *s, struct agent__member *m)
         return;
     const struct repl_spec *spec = group.view.spec;
     int me = repl_member_find(spec, m->config->member);
+    /* At the first failure, so that the others stop before their paths count as broken. */
+    if (me >= 0 && spec->driver == REPL_PATRONI) {
+        (void)repl_path_to(&group.view, me, false, url);
+        gtm_paths_want(s->paths, url, GTM_PATHS_EVERY_MS);
+        if (gtm_paths_get(s->paths, url)->failures)
+            repl_risk_add(&m->risks, REPL_RISK_MEMBER_PATH, m->config->member, "", 0);
+    }
     for (int other = 0; me >= 0 && other < spec->members_count; other++) {
         unsigned every_ms = other == me ? 0 : repl_path_to(&group.view, other, false, url);
         if (!every_ms)
@@ -161,9 +171,25 @@ static void survey_peers(const struct agent__survey *s, struct agent__member *m)
     }
 }
 
-static void survey_member(const struct agent__survey *s, struct agent__member *m,
-                          const struct repl_risks *of_database)
+/* The driver asks one node until that fails, and any of them may be the next leader. */
+static void survey_apis(const struct agent__survey *s, struct agent__member *m,
+                        struct gtm_paths *paths)
 {
+    for (size_t i = 0; i < m->config->api_count; i++) {
+        const char *url = m->config->api[i];
+        gtm_paths_want(paths, url, GTM_PATHS_EVERY_MS);
+        const struct gtm_path *path = gtm_paths_get(paths, url);
+        add_expiry(s, &m->risks, (struct gtm_expiry){.cert_ms = path->expires_ms}, url, NULL);
+        if (path->broken && (path->failures >= API_FAILURES || strstr(path->why, "certificate")))
+            repl_risk_add(&m->risks, REPL_RISK_MEMBER_PATH, url, path->why, 0);
+    }
+    gtm_paths_round(paths);
+}
+
+static void survey_member(const struct agent__survey *s, struct agent__member *m,
+                          const struct database *db)
+{
+    const struct repl_risks *of_database = &db->risks;
     struct gtm_error err = {0};
     char key[REPL_KEY_BYTES];
     m->risks = s->agent->risks;
@@ -173,6 +199,7 @@ static void survey_member(const struct agent__survey *s, struct agent__member *m
                             s->key_id, s->agent->opts.node->secret_key, &err))
         repl_risk_add(&m->risks, REPL_RISK_SECRET_KEY, "", err.text, 0);
     survey_peers(s, m);
+    survey_apis(s, m, db->api_paths);
     for (unsigned i = 0; i < of_database->count; i++) {
         const struct repl_risk *risk = &of_database->list[i];
         repl_risk_add(&m->risks, risk->kind, risk->what, risk->why, risk->expires_ms);
@@ -194,7 +221,7 @@ static void on_round(void *arg)
             repl_risk_add(&agent->risks, REPL_RISK_ETCD_PATH, etcd->endpoints[i], path->why, 0);
     }
     for (size_t i = 0; i < agent->members_count; i++)
-        survey_member(s, &agent->members[i], &s->databases[i].risks);
+        survey_member(s, &agent->members[i], &s->databases[i]);
     gtm_paths_round(s->paths);
     if (s->busy || s->rounds++ % FILES_ROUNDS)
         return;
@@ -219,6 +246,12 @@ bool agent__survey_start(struct repl_agent *agent)
     s->worker = agent__worker_new(agent->opts.loop, read_files, files_read, s);
     if (!s->timer || !s->paths || !s->worker)
         return false;
+    for (size_t i = 0; i < agent->members_count; i++) {
+        const struct gtm_node_member *m = &agent->opts.node->members[i];
+        const struct gtm_http_tls api = {.ca = m->api_ca, .cert = m->api_cert, .key = m->api_key};
+        if (m->api_count)
+            s->databases[i].api_paths = gtm_paths_new(agent->opts.loop, agent->opts.clock, &api);
+    }
     gtm_timer_start(s->timer, 0);
     return true;
 }
@@ -232,6 +265,8 @@ bool agent__survey_end(struct repl_agent *agent, unsigned wait_ms)
         return false;
     gtm_timer_free(s->timer);
     gtm_paths_free(s->paths);
+    for (size_t i = 0; i < agent->members_count; i++)
+        gtm_paths_free(s->databases[i].api_paths);
     gtm_free(s);
     agent->survey = NULL;
     return true;

@@ -41,6 +41,16 @@ void repl_risk_add(struct repl_risks *risks, enum repl_risk_kind kind, const cha
         risks->list[risks->count++] = risk;
 }
 
+/* A managed member's address may be a floating one, which only the primary's site brings up. */
+static bool misses_itself(const struct repl_report *report, const char *name)
+{
+    for (unsigned i = 0; i < report->risks.count; i++)
+        if (report->risks.list[i].kind == REPL_RISK_MEMBER_PATH &&
+            strcmp(report->risks.list[i].what, name) == 0)
+            return true;
+    return false;
+}
+
 unsigned repl_path_to(const struct repl_view *view, int member, bool as_client,
                       char ret_url[REPL_URL_BYTES])
 {
@@ -49,12 +59,13 @@ unsigned repl_path_to(const struct repl_view *view, int member, bool as_client,
     const char *host = as_client && to->address[0] ? to->address : to->host;
     snprintf(ret_url, REPL_URL_BYTES, strchr(host, ':') ? "tcp://[%s]:%u" : "tcp://%s:%u", host,
              to->port);
-    /* A managed member may be several servers, of which this one need not run. */
-    if (repl_traits(view->spec)->managed || to->leaving ||
+    /* How the members of a user's own store reach each other is unknown, and some stores lock out a
+     * host that only connects. Nodes connect to them in any case. */
+    if ((view->spec->driver == REPL_EXEC && !as_client) || to->leaving ||
         (view->own->resting & repl_bit(member)) || !report || !view->heard_ms[member] ||
         view->now_ms - view->heard_ms[member] > HEARD_MS ||
         (report->db.role != REPL_PRIMARY && report->db.role != REPL_STANDBY) ||
-        report->db.unreachable)
+        report->db.unreachable || misses_itself(report, to->name))
         return 0;
     return report->flaws.tls ? RARELY_MS : EVERY_MS;
 }

@@ -89,11 +89,12 @@ class Member:
         self.tls = tls
         scheme = "https" if tls else "http"
         self.url = f"{scheme}://{self.address}:{CLIENT_PORT}"
-        peer = f"http://{self.address}:{PEER_PORT}"
+        peers = "https" if "--peer-cert-file" in extra else "http"
+        peer = f"{peers}://{self.address}:{PEER_PORT}"
         self.args = [*self.prefix, "/usr/bin/etcd", "--name", self.name, "--data-dir", str(self.dir),
                      "--listen-client-urls", self.url, "--advertise-client-urls", self.url,
                      "--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer,
-                     "--initial-cluster", ",".join(f"m{i}=http://{place.etcd(i)}:{PEER_PORT}" for i in range(members)),
+                     "--initial-cluster", ",".join(f"m{i}={peers}://{place.etcd(i)}:{PEER_PORT}" for i in range(members)),
                      "--initial-cluster-token", token, "--initial-cluster-state", "new",
                      "--heartbeat-interval", "50", "--election-timeout", "500", "--log-level", "warn",
                      "--snapshot-count=5000", "--pre-vote", *getattr(place, "etcd_flags", ()), *extra]

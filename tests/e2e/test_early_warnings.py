@@ -9,13 +9,15 @@ import time
 
 import pytest
 
+import kv_world
 from certs import API_PORT, Certs
-from cluster_harness import REGIONS, Cluster, Etcd, Node, OverWan
+from cluster_harness import PEER_PORT, REGIONS, Cluster, Etcd, Node, OverWan
 from group_harness import GROUP, MANUAL, Group, gtm_group
 from group_servers import give
 from harness import address, wait_for
-from lengths import long
+from lengths import LONG, long
 from netns_harness import Wan, etcd_timers
+from patroni_harness import REST_PORT, patroni_group
 
 KEY = "a" * 64
 PATHS = ("NodeMissing", "NodeUnreachable", "MemberUnreachable", "StoreMemberUnreachable")
@@ -38,14 +40,22 @@ def start(node):
     return node
 
 
+def peer_flags(folder, at):
+    """For a peer certificate that expires in ten days. Its CA is another, so that etcd refuses gtm's certificate."""
+    certs = Certs(folder)
+    certs.make("etcd", "peer", at, "--days", "10")
+    cert, key = certs.pair("peer")
+    return ["--peer-cert-file", cert, "--peer-key-file", key, "--peer-trusted-ca-file", certs.ca, "--peer-client-cert-auth"]
+
+
 class World:
     """One member of etcd with TLS, whose certificate expires tomorrow."""
 
-    def __init__(self, stack, folder):
+    def __init__(self, stack, folder, flags=()):
         self.stack, self.certs = stack, Certs(folder)
         self.certs.make("etcd", "member", address(101), "--days", "1")
         cert, key = self.certs.pair("member")
-        self.etcd = stack.enter_context(Etcd(1, tls={"ca": self.certs.ca, "cert": cert, "key": key}))
+        self.etcd = stack.enter_context(Etcd(1, flags, tls={"ca": self.certs.ca, "cert": cert, "key": key}))
 
     def node(self, n, more_urls=(), port=API_PORT, **kw):
         """port: the one that it advertises; None: it has no api.listen."""
@@ -80,6 +90,37 @@ def test_the_certificate_of_etcd_and_the_secret_key(world):
     assert "chmod 0600" in told(node, "SecretFileWrong", "0644")["hint"]
     key.chmod(0o600)
     ends(node, "SecretFileWrong", "CertificateExpiresSoon")
+
+
+def test_the_peer_certificate_of_etcd(tmp_path):
+    with contextlib.ExitStack() as stack:
+        world = World(stack, tmp_path, peer_flags(tmp_path / "peers", address(101)))
+        node = world.node(1)
+        found = told(node, "CertificateExpiresSoon", "peer certificate")
+        assert (found["subject"], found["severity"]) == (f"etcd/{address(101)}:{PEER_PORT}", "warning")
+        if LONG:
+            Certs(tmp_path / "renewed").make("etcd", "peer", address(101))
+            for path in (tmp_path / "renewed").glob("peer.*"):
+                shutil.copy(path, tmp_path / "peers")
+            wait_for(lambda: len(problems(node, "CertificateExpiresSoon")) == 1, "the renewal is seen", 90, 0.5)
+            assert world.etcd.members[0].log.read_text().count("rejected connection") <= 2
+
+
+def test_the_certificates_of_a_kv_group(tmp_path):
+    certs = Certs(tmp_path)
+    certs.make("etcd", "member", address(141), "--days", "1")
+    certs.make("node", "us-east", "client", "--days", "5")
+    (cert, key), mine = certs.pair("member"), certs.pair("client")
+    with Etcd(1, peer_flags(tmp_path / "peers", address(141)), {"ca": certs.ca, "cert": cert, "key": key}, first=141) as etcd, \
+            kv_world.running(kv_world.Node(3, "us-east", kv_world.config(
+                etcd.urls, kv=f", tls: {{ca: {certs.ca}, cert: {mine[0]}, key: {mine[1]}}}"))) as (node,):
+        for text, subject in (("member m0", "group/app/m0"), ("in kv.tls", "group/app"), ("peer", f"etcd/{address(141)}:{PEER_PORT}")):
+            assert told(node, "CertificateExpiresSoon", text)["subject"] == subject
+        assert node.group()["health"] == "up"
+        if LONG:  # the open connections go on
+            for path, to in zip((tmp_path / "peers" / "peer.pem", tmp_path / "peers" / "peer.key"), (cert, key)):
+                shutil.copy(path, to)
+            assert "certificates" in told(node, "MemberUnreachable", "loses m0")["hint"]
 
 
 def test_a_dead_node_stays_until_it_is_forgotten(world):
@@ -189,6 +230,34 @@ def test_paths_that_only_a_failover_would_use():
         assert len(problems(node, *PATHS)) == 4
         rules("del")
         ends(node, *PATHS)
+
+
+@long
+def test_the_paths_and_the_api_of_patroni(tmp_path):
+    """Two servers of etcd stand in for further nodes of Patroni: the one's certificate expires, the other's is of another CA."""
+    with contextlib.ExitStack() as stack:
+        soon, foreign = Certs(tmp_path / "soon"), Certs(tmp_path / "foreign")
+        urls = []
+        for n, certs in enumerate((soon, foreign), 141):
+            certs.make("etcd", "api", address(n), "--days", "1")
+            cert, key = certs.pair("api")
+            urls.append(f"https://{address(n)}:2479")
+            flags = ["--listen-client-urls", f"http://{address(n)}:2379,{urls[-1]}", "--cert-file", cert, "--key-file", key]
+            stack.enter_context(Etcd(1, flags, first=n))
+        group = stack.enter_context(patroni_group((1, 2)))
+        (home, away), node = group.hosts, group.world.nodes[0]
+        home.agent.stop()
+        ca = give(shutil.copy(soon.ca, home.dir))
+        home.agent.config.write_text(home.agent.config.read_text().replace(
+            f':{REST_PORT}"]', f':{REST_PORT}", "{urls[0]}", "{urls[1]}"]\n      api_tls: {{ca: {ca}}}'))
+        home.agent.start()
+        group.found()
+        away.proxy.kill()  # as a floating address that a standby cluster does not bring up
+        told(node, "CertificateExpiresSoon", urls[0])
+        assert "certificates" in told(node, "MemberUnreachable", urls[1])["hint"]
+        end = time.monotonic() + 40
+        wait_for(lambda: time.monotonic() > end or len(problems(node, *PATHS)) > 1, "the time has passed", 60, 0.5)
+        assert len(problems(node, *PATHS)) == 1
 
 
 @long
