@@ -139,6 +139,7 @@ def test_in_a_region_lost_a_roll_and_away():
         net.delegate(servers=(3, 4), ds=[operator.key.ds])
         with c:
             c.wait_leader()
+            wait_for(lambda: operator.node.status()["state"] != "starting", "the operator's node has started")
             users.start()
             try:
                 operator.move_in()
