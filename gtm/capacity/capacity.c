@@ -320,3 +320,10 @@ void gtm_capacity_supply(struct gtm_capacity *c, gtm_supply_fn *supply, void *ct
     c->supply = supply;
     c->supply_ctx = ctx;
 }
+
+double gtm_capacity_ready(const struct gtm_capacity *c, size_t pool, size_t region)
+{
+    struct policy_supply supply;
+    bool known = c->supply && c->supply(c->supply_ctx, pool, region, &supply);
+    return known ? supply.replicas[POLICY_HOT] : -1;
+}

@@ -46,6 +46,8 @@ void gtm_capacity_free(
     struct gtm_capacity *capacity); /* before the store is closed; NULL is fine */
 void gtm_capacity_second(struct gtm_capacity *capacity); /* every second while the node serves */
 void gtm_capacity_supply(struct gtm_capacity *capacity, gtm_supply_fn *supply, void *ctx);
+/* The replicas that a fleet has ready there, also in a region that is drained; -1: unknown. */
+double gtm_capacity_ready(const struct gtm_capacity *capacity, size_t pool, size_t region);
 
 /* Sites and their figures as they are now, with the verdicts of this moment, but without `losses`.
  * Of the intent in force. Borrowed until control returns to the loop; NULL: there is none. */

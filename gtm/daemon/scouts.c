@@ -6,6 +6,7 @@
 #include "gtm/scouts/scouts.h"
 
 #include "gtm/base/rand.h"
+#include "gtm/capacity/capacity.h"
 #include "gtm/daemon/daemon.h"
 
 struct lots {
@@ -38,6 +39,12 @@ static bool takes_part(void *ctx)
     return lots.lower < GTM_SCOUTS_NODES_MAX;
 }
 
+static double ready(void *ctx, size_t pool, size_t region)
+{
+    const struct gtmd *d = ctx;
+    return gtm_capacity_ready(d->capacity, pool, region);
+}
+
 int gtmd__start_scouts(struct gtmd *d)
 {
     d->scouts = gtm_scouts_new(&(struct gtm_scouts_opts){.loop = d->loop,
@@ -46,6 +53,8 @@ int gtmd__start_scouts(struct gtmd *d)
                                                          .store = d->store,
                                                          .state = d->state,
                                                          .publisher = d->publisher,
+                                                         .signals = &d->signals,
+                                                         .ready = ready,
                                                          .in_cluster = d->cluster != NULL,
                                                          .takes_part = takes_part,
                                                          .ctx = d});

@@ -166,7 +166,7 @@ static double figure(const struct drills__run *run, const char *pointer)
     return gtm_json_as_num(gtm_json_pointer(run->record, pointer), -1);
 }
 
-/* Scouts follow DNS. Whether the real clients did shows only in the load that servers report. */
+/* Scouts follow DNS. Whether the real clients did shows only in the region's load. */
 static void judge_traffic(struct drills__run *run, const struct gtm_json *own)
 {
     const struct gtm_json *tail = gtm_json_pointer(run->record, "/scouts/tail");
@@ -174,6 +174,10 @@ static void judge_traffic(struct drills__run *run, const struct gtm_json *own)
     double moved = run->conf.plan ? gtm_json_num(own, "percent", 0) : 100;
     double percent = round(gtm_json_num(tail, "remaining", -1) * 100);
     double allowed = round(100 - moved * (1 - run->conf.max_remaining));
+    const char *unseen = gtm_json_as_str(gtm_json_pointer(run->record, "/scouts/tail_unseen"));
+    if (percent < 0 && unseen && allowed < 100 && !stands_by(own))
+        drills__stop(run, GTM_DRILL_INCONCLUSIVE, "it is not known whether the traffic left %s: %s",
+                     run->op.from, unseen);
     if (percent < 0 || moved <= 0 || stands_by(own)) {
         drills__left_out(
             run, "long-lived connections, and clients that keep an answer beyond its TTL: load "

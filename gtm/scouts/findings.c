@@ -108,7 +108,7 @@ static void add_names(const struct scouts__hearing *hearing, struct gtm_json *na
 /* All nodes read the same load reports: the longest is told. */
 static void add_tail(const struct scouts__hearing *hearing, struct gtm_json *root)
 {
-    const struct gtm_json *longest = NULL;
+    const struct gtm_json *longest = NULL, *blind = NULL;
     double remaining = -1;
     for (size_t i = 0; i < hearing->count; i++) {
         const struct gtm_json *tail = gtm_json_get(hearing->heard[i].word, "tail");
@@ -116,7 +116,10 @@ static void add_tail(const struct scouts__hearing *hearing, struct gtm_json *roo
         if (tail &&
             (!longest || scouts__number(tail, "for_ms") > scouts__number(longest, "for_ms")))
             longest = tail;
+        if (gtm_json_get(hearing->heard[i].word, "tail_unseen"))
+            blind = hearing->heard[i].word;
     }
+    copy_text(root, blind, "tail_unseen");
     if (!longest) {
         gtm_json_add_null(root, "tail");
         return;

@@ -18,6 +18,7 @@
 #include "gtm/coord/store.h"
 #include "gtm/model/operation.h"
 #include "gtm/publish/publish.h"
+#include "gtm/signals/signals.h"
 #include "gtm/state/state.h"
 
 /* scout/<operation>/<node>/<chance>: a node's word; a restart does not overwrite what was seen. */
@@ -34,7 +35,9 @@ struct gtm_scouts_opts {
     struct gtm_store *store;
     const struct gtm_state *state;
     const struct gtm_publisher *publisher;
+    struct gtm_signals *const *signals; /* where they will be by the first second */
     bool in_cluster;
+    double (*ready)(void *ctx, size_t pool, size_t region); /* a fleet's replicas; -1: unknown */
     bool (*takes_part)(void *ctx); /* asked when they are to go out; libcurl is initialised then */
     void *ctx;
 };
@@ -79,6 +82,7 @@ void gtm_scouts_now(struct gtm_scouts *scouts, const struct gtm_operation *op, b
  *      "tail": {"of": "requests_per_s" | "connections" | "load", "before": N, "share": 0..,
  *               "remaining": 0..1,                 towards the end, without the idle level
  *               "for_ms": MS, "goes_on": BOOL},    what the region still got after the TTL
+ *      "tail_unseen": TEXT,     why a source in capacity.load did not show it; else null
  *      "phases": [{"phase": STEP, "vantages": [{"node", "region", "resolver": BOOL, "requests",
  *                  "failed", "outage_ms": {"from", "to"}, "p50_ms", "worst_ms",
  *                  "answered_by": {REGION: N}, "last_error"}]}]} */

@@ -4,7 +4,7 @@
  * node can judge. It holds durations only, never a time of day.
  *
  *     {"v": 1, "node", "region", "phase": STEP, "out", "whole", "names", "ttl_ms", "resolver",
- *      "baseline_answers", "baseline_in_region", "left_after_ms", "tail",
+ *      "baseline_answers", "baseline_in_region", "left_after_ms", "tail", "tail_unseen",
  *      "scouts": [{"name", "region", "resolver", "error", "unanswered", "answers", "in_region",
  *                  "baseline": {"requests", "failed", "p50_us"}, "recent": [[asked_ms,
  * took_us]…]}], "phases": {STEP: [a vantage, as in the findings]}}

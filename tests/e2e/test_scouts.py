@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """What scouts find in a drill: a resolver that keeps answers, users who stay, a server that hangs; and whom they do not ask."""
 import contextlib
+import json
 import subprocess
 import threading
 import time
@@ -11,8 +12,10 @@ import dns.query
 import pytest
 
 from drill_world import ZONES, begin, drill, end, intent, soaking, standalone
-from harness import DNS_PORT, Gtmd, address, wait_for, webs
+from harness import BUILD, DNS_PORT, Gtmd, address, wait_for, webs
 from lengths import long
+from prometheus import prometheus
+from room_world import REGIONS
 from test_resolver import UNBOUND, config
 
 RESOLVER = address(21)
@@ -61,6 +64,42 @@ def test_a_drill_is_judged_by_the_traffic_that_servers_report(rps, outcome, word
         node.webs["eu-west"].report = {"load": 0.2, "rps": rps}
         done = end(node, run, outcome, words)
     assert [(m["target"], m["actual"]) for m in done["measures"] if m["unit"] == "%"] == [(20, percent)]
+
+
+def with_load(signals, **load):
+    item = {key: value for key, value in drill().items() if key != "max_remaining"}
+    return intent(item, extra=f"signals: {json.dumps(signals)}\ncapacity: {json.dumps({'load': {'pool': 'www', **load}})}")
+
+
+@pytest.mark.parametrize("after, max_age, outcome, words", [
+    (12000, "2s", "FAIL", "the traffic stayed: eu-west still had 100 % of its requests"),
+    pytest.param(60, "2s", "PASS", "eu-west was left", marks=long),
+    pytest.param(12000, "1m", "INCONCLUSIVE", "whether the traffic left eu-west: signal rpm lags by 6", marks=long),
+    pytest.param(None, "2s", "INCONCLUSIVE", "whether the traffic left eu-west: signal rpm has no value", marks=long)])
+def test_a_drill_is_judged_by_the_traffic_that_a_signal_shows(after, max_age, outcome, words):
+    def series(eu):
+        return [f'rpm{{region="{region}"}} {value}' for region, value in zip(REGIONS, (12000, eu, 12000)) if value]
+    with prometheus() as prom:
+        prom.show(*series(12000))
+        signal = {"name": "rpm", "prometheus": prom.url, "query": "rpm", "region_label": "region", "interval": "1s", "max_age": max_age}
+        with standalone(with_load([signal], requests_per_minute="rpm").replace(", load: {load: /load, requests_per_s: /rps}", "")) as node:
+            wait_for(lambda: all(site["load"] for site in node.get("/capacity").item["services"][0]["sites"]), "the load is known")
+            run = soaking(node, duration_s=12 if outcome == "PASS" else 7)
+            prom.show(*series(after))
+            end(node, run, outcome, words)
+
+
+@long
+def test_a_region_that_shrinks_has_lost_its_traffic_although_each_replica_is_as_busy():
+    def push(region, pods):
+        subprocess.run([BUILD / "bin/gtmctl", "--socket", node.socket, "signal", "push", f"pods/{region}", str(pods)], check=True)
+    with standalone(with_load([{"name": "pods", "max_age": "10m"}], replicas="pods", per_replica=True)) as node:
+        for region in REGIONS:
+            push(region, 20)
+        run = soaking(node, duration_s=9)
+        push("eu-west", 2)
+        done = end(node, run, "PASS", "eu-west was left")
+    assert [m["actual"] for m in done["measures"] if m["unit"] == "%"] == [10]
 
 
 def test_an_address_that_is_no_endpoint_is_not_asked():
