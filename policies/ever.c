@@ -26,6 +26,34 @@ bool policy_group_has(const struct gtm_group *group, enum gtm_family family)
     return false;
 }
 
+struct giving {
+    const struct gtm_intent *intent;
+    bool four, gives;
+};
+
+static void leaf_gives(void *ctx, const struct gtm_target *leaf)
+{
+    struct giving *g = ctx;
+    const struct gtm_pool *pool = &g->intent->pools[leaf->index];
+    bool one = leaf->kind == GTM_TARGET_ENDPOINT;
+    size_t end = one ? leaf->endpoint + 1 : pool->endpoints_count;
+    for (size_t e = one ? leaf->endpoint : 0; e < end && !g->gives; e++)
+        g->gives = g->four ? pool->endpoints[e].has_v4 : pool->endpoints[e].has_v6;
+}
+
+bool policy_may_give(const struct gtm_intent *intent, bool group, unsigned index, uint16_t type)
+{
+    struct giving g = {intent, type == GTM_TYPE_A, false};
+    if (!group) {
+        policy_leaves(intent, index, leaf_gives, &g);
+        return g.gives;
+    }
+    for (size_t m = 0; m < intent->groups[index].members_count; m++)
+        g.gives |= intent->groups[index].members[m].addresses_count == 0; /* it is learned later */
+    return g.gives ||
+           policy_group_has(&intent->groups[index], g.four ? GTM_FAMILY_V4 : GTM_FAMILY_V6);
+}
+
 static bool group_wavers(const struct gtm_group *group, enum gtm_family family, char why[WHY_BYTES])
 {
     bool any = policy_group_has(group, family), four = family == GTM_FAMILY_V4;

@@ -22,6 +22,9 @@ bool policy_may_wait_for_ipv4(const struct gtm_intent *intent, unsigned policy, 
 /* Has any member an address of the family? */
 bool policy_group_has(const struct gtm_group *group, enum gtm_family family);
 
+/* Can the policy or group of that index ever give an address of the type, A or AAAA? */
+bool policy_may_give(const struct gtm_intent *intent, bool group, unsigned index, uint16_t type);
+
 /* A signed zone lists the types of a name once, for all states. Has each name of such a zone, but
  * for aliases, the same ones at all times? False: errors in diags, one for each policy or group. */
 bool policy_types_stay(const struct gtm_intent *intent, struct gtm_diags *diags);

@@ -179,3 +179,31 @@ bool dns_alias_follow(struct dns_alias_walk *w, const struct dns_alias_world *wo
     return count <= DNS_STEER_RECORDS_MAX ||
            FAIL(w, "%zu addresses, an alias can have %d", count, DNS_STEER_RECORDS_MAX);
 }
+
+bool dns_alias_never_answers(struct dns_alias_walk *w, const struct dns_alias_world *world,
+                             const struct gtm_dynamic_name *name, size_t zone,
+                             dns_alias_has_fn *has, const void *ctx)
+{
+    static const uint16_t both[] = {DNS_TYPE_A, DNS_TYPE_AAAA};
+    const uint16_t *types = name->types_count > 0 ? name->types : both;
+    size_t count = name->types_count > 0 ? name->types_count : 2;
+    char text[DNS_NAME_TEXT_MAX];
+    for (size_t i = 0; i < count; i++) {
+        const struct dns_alias alias = {name, types[i]};
+        bool leads = dns_alias_follow(w, world, &alias, zone);
+        w->alias = NULL;
+        if (!leads || w->found.what == DNS_ZONE_RECORDS ||
+            (w->found.what == DNS_ZONE_DYNAMIC &&
+             has(ctx, (size_t)w->zone, w->found.slot, types[i])))
+            return false;
+    }
+    w->later =
+        w->found.what == DNS_ZONE_NODATA && world->intent->zones[w->zone].primaries_count > 0;
+    snprintf(w->why, sizeof(w->why), "it can never answer: %s has no %saddress; add one%s",
+             text_of(w->name, text),
+             count > 1                ? ""
+             : types[0] == DNS_TYPE_A ? "IPv4 "
+                                      : "IPv6 ",
+             count > 1 ? "" : ", or remove the alias' 'types'");
+    return true;
+}

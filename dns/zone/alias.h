@@ -51,4 +51,11 @@ struct dns_alias_walk {
 bool dns_alias_follow(struct dns_alias_walk *walk, const struct dns_alias_world *world,
                       const struct dns_alias *alias, size_t zone);
 
+/* Can the policy or group of the dynamic name in that slot ever give an address of the type? */
+typedef bool dns_alias_has_fn(const void *ctx, size_t zone, uint32_t slot, uint16_t type);
+/* Does the alias lead to a name that has none of its types? Then `why` says so, and `later`. */
+bool dns_alias_never_answers(struct dns_alias_walk *walk, const struct dns_alias_world *world,
+                             const struct gtm_dynamic_name *name, size_t zone,
+                             dns_alias_has_fn *has, const void *ctx);
+
 #endif

@@ -406,6 +406,9 @@ static int begin_sections(struct apply *a, const struct gtm_intent *intent)
         const char *what = gtm_intent_sync__older(a->sync, level, older)
                                ? gtm_begun_beyond_older(a->opts.now->intent, intent, level)
                                : NULL;
+        if (!what && level == GTM_BEGUN_SIGNALS && a->beyond_older[0] &&
+            gtm_intent_sync__older(a->sync, level, older))
+            what = a->beyond_older;
         if (what)
             return gtm_error_set(&a->err, GTM_EUNSUPPORTED,
                                  "this adds or changes %s, which the older gtmd of node %s "
@@ -458,7 +461,9 @@ static void written(void *arg)
         finish(a);
         return;
     }
-    int rc = path ? gtm_reload_intent(a->opts.reload, path, true, on_checked, a) : GTM_ENOMEM;
+    int rc = !path                 ? GTM_ENOMEM
+             : a->want.rollback_to ? gtm_reload_stored(a->opts.reload, path, on_checked, a)
+                                   : gtm_reload_intent(a->opts.reload, path, true, on_checked, a);
     gtm_free(path);
     if (rc)
         fail(a, rc, gtm_err_text(rc));
@@ -477,6 +482,8 @@ static void fetched(void *arg, int code, const struct gtm_error *err)
         finish(a);
         return;
     }
+    char older[64];
+    a->has_older = a->sync && gtm_intent_sync__older(a->sync, GTM_BEGUN_SIGNALS, older);
     next_work(a, apply__work_write, written);
 }
 

@@ -41,7 +41,9 @@ struct apply {
     struct gtm_json *diff, *mass, *summary, *again, *begins, *trial;
     enum gtm_groups_level base_groups, next_groups; /* which of its groups may begin */
     int64_t base_begun, next_begun;                 /* see gtm_intent_cur_print */
-    bool sections_begin;                            /* some of `begins` do by that */
+    bool has_older;                                 /* than GTM_BEGUN_SIGNALS */
+    char beyond_older[256]; /* what a changed file has that older nodes cannot read; or "" */
+    bool sections_begin;    /* some of `begins` do by that */
     char *manifest_text;
     char sha256[GTM_SHA256_HEX_BYTES]; /* of manifest_text */
     struct gtm_map *known;             /* chunks of manifests in the store */

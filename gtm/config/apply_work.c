@@ -6,6 +6,7 @@
 #include "gtm/base/mem.h"
 #include "gtm/config/apply_int.h"
 #include "gtm/config/disk.h"
+#include "gtm/config/older_files.h"
 #include "gtm/model/revision/claim.h"
 #include "gtm/model/revision/intent_diff.h"
 #include "gtm/model/revision/intent_edit.h"
@@ -203,6 +204,20 @@ static int follow(struct apply *a, const struct gtm_manifest_file *file, bool ma
     return rc;
 }
 
+static int note_beyond_older(struct apply *a, const struct gtm_manifest_file *file, bool zone)
+{
+    const struct gtm_manifest_file *was = a->base ? gtm_manifest_find(a->base, file->name) : NULL;
+    char *text = NULL;
+    if (a->beyond_older[0] || (was && strcmp(was->sha256, file->sha256) == 0))
+        return GTM_OK;
+    int rc = gtm_intent_disk_file(a->data_dir, file, &text, &a->err);
+    const char *what = rc ? NULL : (zone ? gtm_zone_beyond_older : gtm_prices_beyond_older)(text);
+    if (what)
+        snprintf(a->beyond_older, sizeof(a->beyond_older), "%.150s, with %s", file->name, what);
+    gtm_free(text);
+    return rc;
+}
+
 /* cluster.yaml is the first; what nobody names is left out; what is named is there. */
 static int settle_files(struct apply *a)
 {
@@ -220,6 +235,9 @@ static int settle_files(struct apply *a)
                                names.names[i]);
         else if (names.zone[i])
             rc = follow(a, file, false, &names);
+        if (rc == GTM_OK && a->has_older &&
+            (names.zone[i] || (i >= names.prices_from && i < names.prices_to)))
+            rc = note_beyond_older(a, file, names.zone[i]);
     }
     size_t kept = 0;
     for (size_t i = 0; i < m->files_count && rc == GTM_OK; i++) {

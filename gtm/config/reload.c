@@ -162,6 +162,7 @@ static void take_waiters(struct gtm_reload *reload, struct gtm__job *job)
     job->intent_path = reload->waiting->path;
     job->dry = reload->waiting->dry;
     job->canary = reload->waiting->canary;
+    job->stored = reload->waiting->stored;
     job->allow = reload->waiting->allow;
     job->most = reload->waiting->most;
     struct gtm__waiter **at = &reload->waiting, **last = &job->waiters;
@@ -266,6 +267,12 @@ int gtm_reload_intent(struct gtm_reload *reload, const char *path, bool dry, gtm
                       void *arg)
 {
     return wait_with(reload, path, (struct gtm__waiter){.dry = dry, .done = fn, .arg = arg});
+}
+
+int gtm_reload_stored(struct gtm_reload *reload, const char *path, gtm_reload_done_fn fn, void *arg)
+{
+    return wait_with(reload, path,
+                     (struct gtm__waiter){.dry = true, .stored = true, .done = fn, .arg = arg});
 }
 
 int gtm_reload_canary(struct gtm_reload *reload, const char *path, gtm_reload_done_fn fn, void *arg)

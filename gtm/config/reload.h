@@ -185,6 +185,9 @@ int gtm_reload_request(struct gtm_reload *reload, bool dry, gtm_reload_done_fn d
  * from the cluster, or a proposal (dry). */
 int gtm_reload_intent(struct gtm_reload *reload, const char *path, bool dry,
                       gtm_reload_done_fn done, void *arg) GTM_MUST_CHECK;
+/* In dry, for a rollback: what earlier versions let pass is only a warning. */
+int gtm_reload_stored(struct gtm_reload *reload, const char *path, gtm_reload_done_fn done,
+                      void *arg) GTM_MUST_CHECK;
 /* In dry, but with its zones signed: a canary is to answer from it. */
 int gtm_reload_canary(struct gtm_reload *reload, const char *path, gtm_reload_done_fn done,
                       void *arg) GTM_MUST_CHECK;

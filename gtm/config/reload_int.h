@@ -12,7 +12,8 @@
 struct gtm__waiter {
     struct gtm__waiter *next;
     bool dry, canary, again;
-    bool allow; /* a mass delete */
+    bool stored; /* an earlier revision, which was accepted then */
+    bool allow;  /* a mass delete */
     size_t most;
     char *path; /* of the intent; NULL: the usual one */
     gtm_reload_done_fn done;
@@ -33,7 +34,7 @@ enum gtm__job_kind {
  * job replaces: one runs at a time. */
 struct gtm__job {
     struct gtm_reload *reload;
-    bool first, config, again, dry, canary, allow;
+    bool first, config, again, dry, canary, allow, stored;
     size_t most;                  /* of them */
     struct gtm_json *diff, *mass; /* see struct gtm_reload_result */
     bool blocked;                 /* too much would go */

@@ -267,11 +267,11 @@ static void try_good(struct gtm__job *job, const struct gtm_node *node)
     load_settings(job, node);
 }
 
-/* A revision that is not only tried out is in force in the cluster, whoever let it pass. */
+/* A revision that has a number was accepted by the cluster, whoever let it pass. */
 static void load_intent(struct gtm__job *job, const struct gtm_node *node, const char *path)
 {
     const char *taken = job->previous ? gtm_compiled_intent(job->previous)->sha256 : NULL;
-    if (node->has_etcd && !job->dry)
+    if (node->has_etcd && (!job->dry || job->canary || job->stored))
         taken = GTM_INTENT_TAKEN;
     job->intent =
         gtm_intent_source_noted(node, path, taken, job->reload->now->kept, job->dry, &job->diags);

@@ -9,27 +9,30 @@
 #include "dns/zone/zone.h"
 #include "gtm/base/clock.h"
 #include "gtm/base/mem.h"
+#include "policies/ever.h"
 
 #include <string.h>
 
-/* A zone's dynamic names: slot 0 is that of all with a policy or group, each other one an alias'
- * for one type. */
+/* A zone's dynamic names: each with a policy or group has a slot, an alias one for each type. */
 struct names {
     struct dns_zone_dynamic *dynamics;
-    struct dns_alias *aliases; /* by slot */
-    size_t count, slots;
+    struct dns_alias *aliases;              /* by slot */
+    const struct gtm_dynamic_name **owners; /* by slot */
+    size_t count;
 };
 
 static void add_name(struct names *n, const char *file, const struct gtm_dynamic_name *name,
-                     const uint16_t *types, size_t types_count, size_t slot)
+                     const uint16_t *types, size_t types_count)
 {
-    n->dynamics[n->count++] = (struct dns_zone_dynamic){.name = name->name,
-                                                        .types = types,
-                                                        .types_count = types_count,
-                                                        .slot = (uint32_t)slot,
-                                                        .file = file,
-                                                        .line = name->pos.line,
-                                                        .col = name->pos.col};
+    size_t slot = n->count++;
+    n->owners[slot] = name;
+    n->dynamics[slot] = (struct dns_zone_dynamic){.name = name->name,
+                                                  .types = types,
+                                                  .types_count = types_count,
+                                                  .slot = (uint32_t)slot,
+                                                  .file = file,
+                                                  .line = name->pos.line,
+                                                  .col = name->pos.col};
 }
 
 static void add_alias(struct names *n, const char *file, const struct gtm_dynamic_name *name)
@@ -39,8 +42,8 @@ static void add_alias(struct names *n, const char *file, const struct gtm_dynami
     size_t count = name->types_count > 0 ? name->types_count : 2;
 
     for (size_t i = 0; i < count && i < 2; i++) {
-        n->aliases[n->slots] = (struct dns_alias){.name = name, .type = types[i]};
-        add_name(n, file, name, &types[i], 1, n->slots++);
+        n->aliases[n->count] = (struct dns_alias){.name = name, .type = types[i]};
+        add_name(n, file, name, &types[i], 1);
     }
 }
 
@@ -51,15 +54,15 @@ static bool collect_names(const struct gtm_intent *intent, const struct gtm_zone
 
     *ret = (struct names){.dynamics = gtm_calloc(most, sizeof(*ret->dynamics)),
                           .aliases = gtm_calloc(most, sizeof(*ret->aliases)),
-                          .slots = 1};
-    if (ret->dynamics == NULL || ret->aliases == NULL)
+                          .owners = gtm_calloc(most, sizeof(struct gtm_dynamic_name *))};
+    if (ret->dynamics == NULL || ret->aliases == NULL || ret->owners == NULL)
         return false;
     for (size_t i = 0; i < conf->names_count; i++) {
         const struct gtm_dynamic_name *name = &conf->names[i];
         if (name->alias != NULL)
             add_alias(ret, intent->path, name);
         else
-            add_name(ret, intent->path, name, name->types, name->types_count, 0);
+            add_name(ret, intent->path, name, name->types, name->types_count);
     }
     return true;
 }
@@ -83,7 +86,7 @@ static struct dns_zone *load_zone(const struct gtm_zone_conf *conf, const struct
                                  .path = conf->file,
                                  .dynamics = names->dynamics,
                                  .dynamics_count = names->count,
-                                 .slot_count = (uint32_t)names->slots,
+                                 .slot_count = (uint32_t)names->count + 1,
                                  .dynamics_win = conf->file == NULL,
                                  .signing = dns_zone_signing_of(&conf->dnssec)};
     struct dns_zone_info info;
@@ -107,14 +110,30 @@ static struct dns_zone *load_zone(const struct gtm_zone_conf *conf, const struct
     return zone;
 }
 
-static void follow_aliases(struct dns_alias_walk *walk, const struct dns_alias_world *world,
-                           size_t zone, size_t slots, struct gtm_diags *diags)
+struct all_names {
+    const struct gtm_intent *intent;
+    const struct names *by_zone;
+};
+
+static bool slot_has(const void *ctx, size_t zone, uint32_t slot, uint16_t type)
 {
+    const struct all_names *all = ctx;
+    const struct gtm_dynamic_name *name = all->by_zone[zone].owners[slot];
+    return policy_may_give(all->intent, name->has_group,
+                           name->has_group ? name->group : name->policy, type);
+}
+
+static void follow_aliases(struct dns_alias_walk *walk, const struct dns_alias_world *world,
+                           size_t zone, const struct names *names, struct gtm_diags *diags)
+{
+    const struct all_names all = {world->intent, names};
     const struct gtm_dynamic_name *told = NULL;
 
-    for (size_t slot = 1; slot < slots; slot++) {
+    for (size_t slot = 0; slot < names[zone].count; slot++) {
         const struct dns_alias *alias = &world->zones[zone].aliases[slot];
-        if (dns_alias_follow(walk, world, alias, zone) || told == alias->name)
+        if (alias->name == NULL || told == alias->name ||
+            (dns_alias_follow(walk, world, alias, zone) &&
+             !dns_alias_never_answers(walk, world, alias->name, zone, slot_has, &all)))
             continue;
         told = alias->name; /* not for the other family again */
         gtm_diags_add(diags, walk->later ? GTM_SEV_WARNING : GTM_SEV_ERROR, world->intent->path,
@@ -142,11 +161,12 @@ bool ctl_check_zones(const struct gtm_intent *intent, bool allow_signed, struct 
         gtm_diags_add(diags, GTM_SEV_ERROR, intent->path, 0, 0, "out of memory");
     const struct dns_alias_world world = {intent, zones};
     for (size_t z = 0; z < count && whole; z++)
-        follow_aliases(walk, &world, z, names[z].slots, diags);
+        follow_aliases(walk, &world, z, names, diags);
     for (size_t z = 0; z < count && names != NULL && loaded != NULL; z++) {
         dns_zone_unref(loaded[z]);
         gtm_free(names[z].dynamics);
         gtm_free(names[z].aliases);
+        gtm_free(names[z].owners);
     }
     gtm_free(names);
     gtm_free(loaded);

@@ -12,6 +12,7 @@
 struct gtm_intent_later {
     struct gtm_json *kept;                     /* an object with a member for each kept section */
     struct gtm_map *names[GTM_REF_KIND_COUNT]; /* name → index + 1; NULL when there are none */
+    bool taken; /* it was read as one that is in force already: see struct gtm_intent_reading */
 };
 
 /* A kept section: "regions", "health", "monitors", "groups", "rules", "plans", "drills", "signals",

@@ -14,6 +14,7 @@
 #include "dns/zone/alias.h"
 #include "gtm/base/mem.h"
 #include "gtm/publish/publish_int.h"
+#include "policies/ever.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -104,16 +105,38 @@ static void report(struct gtm__work *work, const struct dns_alias_walk *w, struc
         zone->alias_fault = first;
 }
 
+static bool slot_has(const void *ctx, size_t zone, uint32_t slot, uint16_t type)
+{
+    const struct gtm_compiled *c = ctx;
+    const struct gtm__table *table = &c->tables[c->zones[zone].tables[slot]];
+    return policy_may_give(c->intent, table->of == GTM__TABLE_GROUP, table->index, type);
+}
+
+/* Earlier versions accepted such an alias, so it stops only an intent that is proposed. */
+static bool may_answer(struct gtm__work *work, const struct dns_alias_world *world, size_t z,
+                       const struct gtm_dynamic_name *name, struct dns_alias_walk *w)
+{
+    if (!dns_alias_never_answers(w, world, name, z, slot_has, work->out))
+        return true;
+    bool error = work->proposed && !w->later;
+    gtm_diags_add(work->diags, error ? GTM_SEV_ERROR : GTM_SEV_WARNING, work->out->intent->path,
+                  name->pos.line, name->pos.col, "alias '%s' to '%s': %s", name->name, name->alias,
+                  w->why);
+    return !error;
+}
+
 static bool resolve_zone(struct gtm__work *work, const struct dns_alias_world *world, size_t z,
                          struct dns_alias_walk *w)
 {
     struct gtm__zone *zone = &work->out->zones[z];
+    const struct gtm_zone_conf *conf = &world->intent->zones[z];
     const struct gtm_dynamic_name *told = NULL;
-    bool fine = true;
+    bool fine = true, any = false;
     for (size_t slot = 0; slot < zone->slot_count; slot++) {
         const struct gtm_dynamic_name *name = zone->aliases[slot].name;
         if (!name)
             continue;
+        any = true;
         int rc = resolve(work, w, world, z, slot);
         if (rc == GTM_ENOMEM) {
             gtm_diags_add(work->diags, GTM_SEV_ERROR, work->out->intent->path, 0, 0,
@@ -126,6 +149,9 @@ static bool resolve_zone(struct gtm__work *work, const struct dns_alias_world *w
             report(work, w, zone, !w->later);
         }
     }
+    /* By name, since aliases with one target share their slots. */
+    for (size_t n = 0; any && fine && n < conf->names_count; n++)
+        fine = !conf->names[n].alias || may_answer(work, world, z, &conf->names[n], w);
     return fine;
 }
 

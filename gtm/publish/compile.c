@@ -5,6 +5,7 @@
  */
 #include "gtm/base/map.h"
 #include "gtm/base/mem.h"
+#include "gtm/model/intent_later.h"
 #include "gtm/publish/accepted.h"
 #include "gtm/publish/publish_int.h"
 
@@ -364,6 +365,8 @@ struct gtm_compiled *gtm_compile_accepted(const struct gtm_intent *intent,
         gtm_diags_add(diags, GTM_SEV_ERROR, intent->path, 0, 0, "no memory for compiling");
         return NULL;
     }
+    w.proposed = !w.faults_only && !(intent->later && intent->later->taken) &&
+                 !(previous && previous->intent == intent);
     w.out->copies = opts->copies;
     w.out->kept = opts->kept;
     w.out->if_signed = opts->if_signed;

@@ -236,6 +236,7 @@ struct gtm__work {
     uint8_t *checked;                   /* by policy: 1 = fine, 2 = refused */
     bool nomem;
     bool faults_only; /* nothing is in force yet: also aliases that lead nowhere stop nothing */
+    bool proposed;    /* the intent is not in force yet: an alias that can never answer stops it */
 };
 bool gtm__is_signed(const struct gtm__work *w, const struct gtm_zone_conf *zone);
 /* The number of the table, which is added unless one like it is there. Takes table->fixed over in

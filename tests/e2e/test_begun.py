@@ -3,7 +3,7 @@
 import json
 
 from cluster_harness import Cluster, Etcd
-from harness import address, gtmd, wait_for
+from harness import ZONE, address, cluster, gtmd, wait_for
 
 BASE = "regions: [{name: us-east}, {name: eu-west}]\n"
 ALERTS = f'alerts: [{{to: [{{webhook: "http://{address(30)}:8080/hook"}}]}}]\n'
@@ -53,3 +53,26 @@ def test_a_cluster_waits_for_an_apply_and_for_older_nodes():
         assert "section capacity begins" in apply(BOTH, "--dry-run").out and len(waiting(node)) == 2
         assert "section capacity begins" in world.apply(BOTH, zones={}).err and not waiting(node)
         assert "nothing to do" in world.apply(BOTH, zones={}).out
+
+
+def test_files_that_an_older_node_would_misread_wait_for_it():
+    text = cluster(extra="fleets: [{name: www, pool: www, types: [{name: m5.large, units: 10}], prices: {file: prices.csv}}]\n")
+    plain = {"example.com.zone": ZONE, "prices.csv": "region,type,on_demand\nus-east,m5.large,0.1\n"}
+    with Cluster(nodes=1) as world:
+        node = world.nodes[0]
+        world.apply(text, zones=plain)
+        own = json.loads(world.etcd.get("node/" + node.name))
+        world.etcd.ctl("put", "/gtm/v1/node/old-1", json.dumps({**own, "node": "old-1", "can": [c for c in own["can"] if c != "signals"]}))
+        wait_for(lambda: len(node.get("/nodes").items) == len(world.nodes) + 1, "the older node is seen")
+        for name, content, words in [
+                ("example.com.zone", ZONE + "_dsync IN DSYNC CDS NOTIFY 5359 ns1\n", "a DSYNC record"),
+                ("example.com.zone", ZONE + "@ IN CSYNC 1 0 ; none\n", "a CSYNC record"),
+                ("example.com.zone", ZONE + 'dsync TXT "a DSYNC b" ; DSYNC c\nto CNAME dsync\n@ CSYNC 1 0 NS\n', None),
+                ("prices.csv", "region,type,price,unit\nus-east,m5.large,73,month\n", "a price list"),
+                ("prices.csv", "region,type,on_demand\nus-east,m5.large,$73 monthly\n", "a price list"),
+                ("prices.csv", "region,type,on_demand\nus-east,m5.large,0.2\n", None)]:
+            for file, body in {**plain, name: content}.items():
+                (world.files / file).write_text(body)
+            ran = node.ctl("apply", "-f", str(world.files / "cluster.yaml"), "--dry-run")
+            said = " ".join(ran.err.split())
+            assert (ran.code != 0 and f"{name}, with {words}" in said and "node old-1" in said) if words else ran.code == 0, ran.err

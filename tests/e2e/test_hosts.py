@@ -74,3 +74,33 @@ def test_a_name_that_can_never_answer_does_not_validate(name, advice, tmp_path):
     ran = subprocess.run([BUILD / "bin/gtmctl", "validate", tmp_path / "c.yaml"], stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
                          text=True, check=False)
     assert (ran.returncode, "can never answer" in ran.stdout) == ((1, True) if advice else (0, False)) and (advice or "") in ran.stdout, ran.stdout
+
+
+@pytest.mark.parametrize("names, valid", [
+    ("{name: '@', alias: ns1, types: [AAAA]}", False), ("{name: '@', alias: ns1}", True),
+    ("{name: '@', alias: cdn, types: [AAAA]}, {name: cdn, policy: four}", False),
+    ("{name: '@', alias: cdn, types: [A]}, {name: cdn, policy: four}", True),
+    ("{name: '@', alias: b, types: [AAAA]}, {name: b, alias: x.w}, {name: '*.w', policy: four}", False),
+    ("{name: '@', alias: cdn}, {name: cdn, types: [A, HTTPS], policy: lb}", False)])
+def test_an_alias_that_can_never_answer_does_not_validate(names, valid, tmp_path):
+    (tmp_path / "example.com.zone").write_text(ZONE)
+    (tmp_path / "c.yaml").write_text(INTENT.replace("{name: cdn, types: [CNAME], policy: lb}", names))
+    ran = subprocess.run([BUILD / "bin/gtmctl", "validate", tmp_path / "c.yaml"], stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
+                         text=True, check=False)
+    assert (ran.returncode, ran.stdout.count("can never answer")) == ((0, 0) if valid else (1, 1)), ran.stdout
+
+
+def test_a_revision_with_a_name_that_can_never_answer_can_be_restored():
+    text = INTENT.replace("{name: cdn, types: [CNAME], policy: lb}", "{name: '@', alias: ns1, types: [AAAA]}")
+    with Cluster(nodes=1) as world:
+        node = world.nodes[0]
+        world.apply(text, zones={"example.com.zone": ZONE + "ns1 AAAA ::1\n"})
+        ran = world.apply(text)  # the same cluster.yaml is in force already, as after an upgrade
+        assert "can never answer" in ran.out + ran.err
+        world.apply(INTENT, args=["--allow-mass-delete"])
+        (world.files / "cluster.yaml").write_text(text)
+        ran = node.ctl("apply", "-f", str(world.files / "cluster.yaml"), "--yes", "--allow-mass-delete")
+        assert ran.code != 0 and "can never answer" in ran.out + ran.err
+        ran = node.ctl("rollback", "--to", "2", "--yes", "--allow-mass-delete")
+        assert ran.code == 0 and "can never answer" in ran.out + ran.err, ran.out + ran.err
+        world.wait_same_intent()

@@ -136,6 +136,7 @@ static void *build(struct gtm_parse *p, const struct gtm_config_text *text)
         return NULL;
     p->in_force = p->taken && (strcmp(p->taken, GTM_INTENT_TAKEN) == 0 ||
                                strcmp(p->taken, intent->sha256) == 0);
+    intent->later->taken = p->in_force;
     parse_root(p, intent, text->root);
     return intent;
 }
