@@ -25,6 +25,8 @@ struct wish {
 
 struct import {
     struct wish regions, types;
+    struct wish own;             /* REGION of the argument that is being read */
+    size_t own_rows, other_rows; /* that its list has of those regions, and of others */
     struct policy_catalog catalog;
 };
 
@@ -68,8 +70,11 @@ static bool matches(const struct wish *wish, const char *name)
 
 static bool wanted(void *ctx, const char *region, const char *type)
 {
-    const struct import *im = ctx;
-    return (region[0] == 0 || matches(&im->regions, region)) && matches(&im->types, type);
+    struct import *im = ctx;
+    bool own = region[0] == 0 || matches(&im->own, region);
+    im->own_rows += own;
+    im->other_rows += !own;
+    return own && (region[0] == 0 || matches(&im->regions, region)) && matches(&im->types, type);
 }
 
 /* The types of all fleets, and the regions of those that have types. */
@@ -121,18 +126,18 @@ static int read_list(struct import *im, const char *path)
 }
 
 /* FILE or REGION=FILE. A list that names no region is for REGION, or else for the wanted regions.
- */
+ * Of a list that names regions, only REGION is taken. */
 static int read_argument(struct import *im, const char *argument)
 {
-    struct wish own = {0};
     const char *equals = access(argument, F_OK) != 0 ? strchr(argument, '=') : NULL;
     if (equals != NULL && access(equals + 1, F_OK) != 0 && strchr(argument, '/') != NULL &&
         strchr(argument, '/') < equals)
         equals = NULL; /* a mistyped path such as data/year=2026/list.csv */
-    const struct wish *regions = equals != NULL ? &own : &im->regions;
+    const struct wish *regions = equals != NULL ? &im->own : &im->regions;
     char names[256];
     snprintf(names, sizeof(names), "%.*s", equals != NULL ? (int)(equals - argument) : 0, argument);
-    add_patterns(&own, names);
+    add_patterns(&im->own, names);
+    im->own_rows = im->other_rows = 0;
     im->catalog.regions = regions->patterns;
     im->catalog.regions_count = regions->count;
     for (size_t i = 0; i < regions->count; i++)
@@ -140,7 +145,16 @@ static int read_argument(struct import *im, const char *argument)
             im->catalog.regions_count = 0;
     int rc = read_list(im, equals != NULL ? equals + 1 : argument);
     im->catalog.regions_count = 0;
-    wish_fini(&own);
+    if (rc == CTL_OK && im->other_rows > 0 && im->own_rows == 0) {
+        ctl_error("%s: the list names its regions, and %s is not among them", argument, names);
+        ctl_hint("REGION= does not rename a region: give the file alone, and name the provider's "
+                 "region in `cloud`");
+        rc = CTL_FAILED;
+    } else if (rc == CTL_OK && im->other_rows > 0) {
+        ctl_hint("%s: %zu rows of other regions were left out", argument, im->other_rows);
+    }
+    wish_fini(&im->own);
+    im->own = (struct wish){0};
     return rc;
 }
 

@@ -33,6 +33,14 @@ def test_an_import_names_regions_and_survives_an_odd_row(tmp_path):
     assert "all 2 regions get its prices" in ctl("fleet", "catalog", "import", site, "--regions", "a,b")
 
 
+def test_a_region_before_a_list_that_names_its_own_is_not_ignored(tmp_path):
+    both = tmp_path / "both.csv"
+    both.write_text("region,type,on_demand\nus-east-1,m5.large,0.1\neu-west-1,m5.large,0.2\n")
+    said = ctl("fleet", "catalog", "import", f"eu-west-1={both}")
+    assert "\neu-west-1,m5.large" in said and "us-east-1" not in said and "1 rows of other regions" in " ".join(said.split())
+    assert "ap-south-1 is not among them" in " ".join(ctl("fleet", "catalog", "import", f"ap-south-1={both}", code=1).split())
+
+
 def test_a_fleet_counts_in_the_currency_of_its_catalogue(tmp_path):
     euros = LIST.replace("usd_ondemand_per_hour,usd_spot_avg_per_hour", "price (EUR),spot")
     catalogue = run("fleet", "catalog", "import", "-", stdin=euros).out
