@@ -17,18 +17,57 @@
 /* etcd's quota is 2 GiB when nobody says otherwise. */
 #define DB_LARGE_BYTES (INT64_C(1700) << 20)
 
-static void add_unwritable(struct gtm_problem_list *list, const struct gtm_store_etcd_info *info)
+/* The reader's shell is in another folder than gtmd. */
+static void add_file_option(struct gtm_buf *out, const char *option, const char *path)
 {
+    char here[PATH_MAX];
+    char *whole = path ? gtm_fs_join(getcwd(here, sizeof(here)) ? here : ".", path) : NULL;
+    if (whole)
+        gtm_buf_addf(out, strchr(whole, ' ') ? " %s '%s'" : " %s %s", option, whole);
+    gtm_free(whole);
+}
+
+/* The options with which etcdctl gets in, on this node. */
+static void add_connection(struct gtm_buf *out, const struct gtm_cluster *c, const char *user)
+{
+    const struct gtm_node_etcd *etcd = &c->opts.now->node->etcd;
+    for (size_t i = 0; i < c->members.count; i++)
+        gtm_buf_addf(out, "%s%s", i ? "," : " --endpoints ", c->members.members[i].url);
+    add_file_option(out, "--cacert", etcd->ca);
+    add_file_option(out, "--cert", etcd->cert);
+    add_file_option(out, "--key", etcd->key);
+    if (etcd->user)
+        gtm_buf_addf(out, " --user %s", user);
+}
+
+/* Where etcd has users, only root may maintain it. */
+static const char *hint_etcdctl(const struct gtm_cluster *c, const char *hint, struct gtm_buf *out)
+{
+    gtm_buf_addf(out, "%s. On %s, give each command these options:", hint, c->opts.now->node->name);
+    add_connection(out, c, "root");
+    return out->failed ? hint : out->data;
+}
+
+static void add_unwritable(struct gtm_problem_list *list, const struct gtm_cluster *c,
+                           const struct gtm_store_etcd_info *info)
+{
+    struct gtm_buf text = {0};
     bool full = info->unwritable_code == ETCDC_E_NO_SPACE;
-    const char *hint = full ? "etcdctl compaction REVISION, defrag, then alarm disarm; raise "
-                              "--quota-backend-bytes"
-                       : info->unwritable_code == ETCDC_E_DENIED
-                           ? "give the etcd user readwrite on /gtm/v1/"
-                       : info->unwritable_code == ETCDC_E_CORRUPT
-                           ? "etcdctl endpoint hashkv --cluster shows the member that differs: "
-                             "replace it, then etcdctl alarm disarm"
-                           : "see gtmctl status -o json, cluster.store.endpoints; does a proxy "
-                             "stand between?";
+    const char *hint =
+        full                                      ? hint_etcdctl(c,
+                                                                 "raise --quota-backend-bytes; or read the revision with etcdctl "
+                                                                                                      "endpoint status -w fields, "
+                                                                                                      "then etcdctl compaction REVISION, etcdctl defrag --cluster, and "
+                                                                                                      "etcdctl alarm disarm",
+                                                                 &text)
+        : info->unwritable_code == ETCDC_E_DENIED ? "give the etcd user readwrite on /gtm/v1/"
+        : info->unwritable_code == ETCDC_E_CORRUPT
+            ? hint_etcdctl(c,
+                           "etcdctl endpoint hashkv --cluster shows the member that differs: "
+                           "replace it, then etcdctl alarm disarm",
+                           &text)
+            : "see gtmctl status -o json, cluster.store.endpoints; does a proxy "
+              "stand between?";
     gtm_problem_add(list,
                     &(struct gtm_problem){GTM_PROBLEM_CRITICAL,
                                           full ? "StoreFull" : "StoreNotWritable", "etcd", hint,
@@ -36,6 +75,7 @@ static void add_unwritable(struct gtm_problem_list *list, const struct gtm_store
                     "etcd takes no changes, though it can be read: no verdict, order or intent can "
                     "be written; %s",
                     info->unwritable);
+    gtm_buf_fini(&text);
 }
 
 static void check_store(struct gtm_problem_list *list, const struct gtm_cluster *c)
@@ -62,7 +102,7 @@ static void check_store(struct gtm_problem_list *list, const struct gtm_cluster 
             "no quorum of etcd is heard%s%s; the last verdicts stand%s", info.why[0] ? ": " : "",
             info.why, info.saved_copy ? " (from this node's disk)" : "");
     else if (info.unwritable[0])
-        add_unwritable(list, &info);
+        add_unwritable(list, c, &info);
 }
 
 /* This node's copy of it. */
@@ -90,33 +130,15 @@ static void check_copy(struct gtm_problem_list *list, const struct gtm_cluster *
                         (unsigned long long)info.alien, info.alien_key, info.alien_why);
 }
 
-/* The reader's shell is in another folder than gtmd. */
-static void add_file_option(struct gtm_buf *out, const char *option, const char *path)
-{
-    char here[PATH_MAX];
-    char *whole = path ? gtm_fs_join(getcwd(here, sizeof(here)) ? here : ".", path) : NULL;
-    if (whole)
-        gtm_buf_addf(out, strchr(whole, ' ') ? " %s '%s'" : " %s %s", option, whole);
-    gtm_free(whole);
-}
-
-/* Ends with a command that works as it stands, on this node. */
 static const char *hint_member_away(const struct gtm_cluster *c, const char *why,
                                     struct gtm_buf *out)
 {
-    const struct gtm_node *node = c->opts.now->node;
     bool runs = strstr(why, "certificate") || strstr(why, "resolve");
-    gtm_buf_addf(out, "%s; to see all members, run on %s: etcdctl --endpoints ",
+    gtm_buf_addf(out, "%s; to see all members, run on %s: etcdctl",
                  runs ? gtm_path_hint(why)
                       : "start the member again, restore the network to it, or replace it",
-                 node->name);
-    for (size_t i = 0; i < c->members.count; i++)
-        gtm_buf_addf(out, "%s%s", i ? "," : "", c->members.members[i].url);
-    add_file_option(out, "--cacert", node->etcd.ca);
-    add_file_option(out, "--cert", node->etcd.cert);
-    add_file_option(out, "--key", node->etcd.key);
-    if (node->etcd.user)
-        gtm_buf_addf(out, " --user %s", node->etcd.user);
+                 c->opts.now->node->name);
+    add_connection(out, c, c->opts.now->node->etcd.user);
     gtm_buf_adds(out, " endpoint status");
     return out->failed ? "start the member again, or replace it" : out->data;
 }
@@ -192,16 +214,20 @@ static void check_members(struct gtm_problem_list *list, const struct gtm_cluste
                         away, count, has_url ? "" : info[first].url, has_url ? "" : ": ", why);
     gtm_buf_fini(&hint);
     if (db_bytes > DB_LARGE_BYTES)
-        gtm_problem_add(list,
-                        &(struct gtm_problem){GTM_PROBLEM_NOTE, "StoreLarge", "etcd",
-                                              "let it forget old revisions "
-                                              "(--auto-compaction-mode=periodic "
-                                              "--auto-compaction-retention=10m), then etcdctl "
-                                              "defrag; or raise --quota-backend-bytes",
-                                              0},
-                        "its database has %.1f GB; from its quota on, 2.1 GB unless it was told "
-                        "another, it takes no changes",
-                        (double)db_bytes / 1e9);
+        gtm_problem_add(
+            list,
+            &(struct gtm_problem){
+                GTM_PROBLEM_NOTE, "StoreLarge", "etcd",
+                hint_etcdctl(c,
+                             "raise --quota-backend-bytes; or let it forget old revisions "
+                             "(--auto-compaction-mode=periodic --auto-compaction-retention=10m), "
+                             "then etcdctl defrag --cluster",
+                             &hint),
+                0},
+            "its database has %.1f GB; from its quota on, 2.1 GB unless it was told "
+            "another, it takes no changes",
+            (double)db_bytes / 1e9);
+    gtm_buf_fini(&hint);
 }
 
 static void check_leader(struct gtm_problem_list *list, const struct gtm_cluster *c)

@@ -426,20 +426,20 @@ static void check_stored(struct check *c, const struct gtm__group *g)
     struct repl_group group;
     int rc = repl_table_get(c->groups->table, c->name, &group, &err);
     if (rc == GTM_EPARSE)
-        gtm_problem_add(
-            c->list,
-            problem(c, GTM_PROBLEM_CRITICAL, "GroupUnreadable",
-                    "put the key back; or delete own and sync under " GTM_STORE_PREFIX REPL_PREFIX
-                    "%s/ with etcdctl del, and the group is founded anew from its agents",
-                    c->name),
-            "%s: nothing fails over, and its names do not change", err.text);
+        gtm_problem_add(c->list,
+                        problem(c, GTM_PROBLEM_CRITICAL, "GroupUnreadable",
+                                "put the key back; or run etcdctl del " GTM_STORE_PREFIX REPL_PREFIX
+                                "%s/own and etcdctl del " GTM_STORE_PREFIX REPL_PREFIX
+                                "%s/sync, and the group is initialised again from its agents",
+                                c->name, c->name),
+                        "%s: nothing fails over, and its names do not change", err.text);
     if (rc)
         return;
     if (group.unread)
         gtm_problem_add(c->list,
                         problem(c, GTM_PROBLEM_WARNING, "GroupUnreadable",
-                                "delete it under " GTM_STORE_PREFIX
-                                " with etcdctl del: it is written anew"),
+                                "etcdctl del " GTM_STORE_PREFIX
+                                "KEY deletes it, and it is written again"),
                         "%s: it is left out", group.unread);
     if (g->why[0])
         gtm_problem_add(c->list,

@@ -87,10 +87,10 @@ static void find_in_copy(struct findings *f, const struct kv_member *m)
 
 static void find_space(struct findings *f, const struct kv_member *m, bool *told)
 {
-    static const char hint[] =
-        "delete keys, then etcdctl compaction REVISION, defrag and alarm disarm; run "
-        "etcd with --auto-compaction-retention; or raise "
-        "--quota-backend-bytes and kv.quota_mib";
+    static const char hint[] = "delete keys, then etcdctl compaction REVISION, etcdctl defrag "
+                               "--cluster and etcdctl alarm disarm; run "
+                               "etcd with --auto-compaction-retention; or raise "
+                               "--quota-backend-bytes and kv.quota_mib";
     int64_t percent = m->db_bytes / (f->group->quota_bytes / 100);
     if (!kv_usable(m) || (*told && !m->is_copy) || (!m->no_space && percent < QUOTA_PERCENT))
         return;

@@ -21,11 +21,10 @@
 #define POLL_MS        15u
 #define POLLS_MAX      16u
 
-#define NO_SPACE_HINT                                                                             \
-    "the etcd of group %s is out of space, and takes only reads and deletes: delete keys, "       \
-    "then etcdctl compaction REVISION, defrag and alarm disarm; or raise --quota-backend-bytes. " \
-    "Nothing "                                                                                    \
-    "was written"
+#define NO_SPACE_HINT                                                                            \
+    "the etcd of group %s is out of space, and takes only reads and deletes: delete keys, then " \
+    "etcdctl compaction REVISION, etcdctl defrag --cluster and etcdctl alarm disarm; or raise "  \
+    "--quota-backend-bytes. Nothing was written"
 
 static const struct etcdc_buf alone = {NULL, 0};
 

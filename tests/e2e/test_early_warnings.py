@@ -41,11 +41,11 @@ def start(node):
 class World:
     """One member of etcd with TLS, whose certificate expires tomorrow."""
 
-    def __init__(self, stack, folder):
+    def __init__(self, stack, folder, extra=()):
         self.stack, self.certs = stack, Certs(folder)
         self.certs.make("etcd", "member", address(101), "--days", "1")
         cert, key = self.certs.pair("member")
-        self.etcd = stack.enter_context(Etcd(1, tls={"ca": self.certs.ca, "cert": cert, "key": key}))
+        self.etcd = stack.enter_context(Etcd(1, extra=extra, tls={"ca": self.certs.ca, "cert": cert, "key": key}))
 
     def node(self, n, more_urls=(), port=API_PORT, **kw):
         """port: the one that it advertises; None: it has no api.listen."""
@@ -80,6 +80,23 @@ def test_the_certificate_of_etcd_and_the_secret_key(world):
     assert "chmod 0600" in told(node, "SecretFileWrong", "0644")["hint"]
     key.chmod(0o600)
     ends(node, "SecretFileWrong", "CertificateExpiresSoon")
+
+
+@long
+def test_the_commands_in_the_hint_of_a_full_etcd_make_room(tmp_path):
+    with contextlib.ExitStack() as stack:
+        world = World(stack, tmp_path, extra=("--quota-backend-bytes", str(4 << 20)))
+        node, (cert, key) = world.node(1), world.certs.pair("member")
+        wait_for(lambda: "shared secret is in force" in node.log_text(), "it has written")
+        put = ["etcdctl", "--endpoints", world.etcd.urls[0], "--cacert", world.certs.ca, "--cert", cert, "--key", key, "put", "junk"]
+        wait_for(lambda: b"space" in subprocess.run(put, input=b"x" * 300000, capture_output=True, check=False).stderr, "etcd is full", 60)
+        node.ctl("automation", "pause", "--yes", "--reason", "a write")
+        commands, options = told(node, "StoreFull")["hint"].split(" these options:")
+        revision = None
+        for command in re.findall(r"etcdctl [^,.]*", commands):
+            out = subprocess.run(command.replace("REVISION", str(revision)) + options, shell=True, capture_output=True, text=True, check=True).stdout
+            revision = revision or re.search(r'"Revision" : (\d+)', out)[1]
+        ends(node, "StoreFull")
 
 
 def test_a_dead_node_stays_until_it_is_forgotten(world):

@@ -1,14 +1,18 @@
 # SPDX-License-Identifier: Apache-2.0
 """Every gtmctl command that a message in the sources prints is run, against a socket that does not exist. None may be a usage error.
 
-A command ends at punctuation or at the first word of prose. So write its arguments as %s or in CAPITALS, or add the word to LITERALS."""
+A command ends at punctuation or at the first word of prose. So write its arguments as %s or in CAPITALS, or add the word to LITERALS.
+Commands of etcdctl are run against an etcd that demands certificates, as the manual's does."""
 import functools
 import re
+import shlex
 import subprocess
 
 import pytest
 
-from harness import BUILD, ROOT
+from certs import Certs
+from cluster_harness import Etcd
+from harness import BUILD, ROOT, address, wait_for
 
 USAGE = 2
 STRING = r'"((?:\\.|[^"\\])*)"'
@@ -24,18 +28,18 @@ SERVERS = {"ui", "external-dns"}  # they would listen, so they are only parsed
 CONNECTION = {"--server", "--context", "--config", "--socket", "--ca", "--cert", "--key", "--node"}
 
 
-def texts():
+def texts(program="gtmctl"):
     """(file, line, text) of each string; neighbouring literals of C are joined."""
     for folder in ("gtm", "dns", "health", "policies", "replication"):
         for path in sorted((ROOT / folder).rglob("*.[ch]")):
-            source = path.read_text()
-            for found in C_TEXT.finditer(source if "gtmctl" in source and path.name != "cmd_completion.c" else ""):
+            source = path.read_text().replace("GTM_STORE_PREFIX", '"/gtm/v1/"').replace("REPL_PREFIX", '"group/"')
+            for found in C_TEXT.finditer(source if program in source and path.name != "cmd_completion.c" else ""):
                 text = "".join(re.findall(STRING, re.sub(r"PRI[diux]\d+", '"d"', found[1] or "")))
-                if "gtmctl " in text and not re.search(r"strstr\([^,]*, $", source[found.start() - 60:found.start()]):
+                if f"{program} " in text and not re.search(r"strstr\([^,]*, $", source[found.start() - 60:found.start()]):
                     yield path, source.count("\n", 0, found.start()) + 1, text.replace("\\n", "\n").replace('\\"', '"')
     for path in sorted((ROOT / "gtm/ui/src").rglob("*.ts*")):
         for number, line in enumerate(path.read_text().splitlines(), 1):
-            yield from ((path, number, text) for text in re.findall(r"""["'`](gtmctl [^"'`]*)""", line))
+            yield from ((path, number, text) for text in re.findall(rf"""["'`]({program} [^"'`]*)""", line))
 
 
 @functools.cache
@@ -98,3 +102,20 @@ def test_every_command_in_a_message_runs(tmp_path):
 def test_a_wrong_hint_is_found(hint, tmp_path):
     words, = commands(hint)
     assert refusal(words, tmp_path)
+
+
+def test_every_etcdctl_command_in_a_message_runs(tmp_path):
+    certs = Certs(tmp_path)
+    certs.make("etcd", "member", address(101))
+    cert, key = certs.pair("member")
+    found = {re.split(r"[,;:.](?: |$)|[()]| (?:and|deletes|shows) ", rest)[0] for _, _, text in texts("etcdctl")
+             for rest in re.findall(r"etcdctl (?=([a-z].*))", text)}
+    assert len(found) >= 8
+    with Etcd(1, tls={"ca": certs.ca, "cert": cert, "key": key}) as etcd:
+        def run(command):
+            env = {"ETCDCTL_API": "3", "ETCDCTL_ENDPOINTS": etcd.urls[0], "ETCDCTL_CACERT": certs.ca, "ETCDCTL_CERT": cert, "ETCDCTL_KEY": key}
+            return subprocess.run(["/usr/bin/etcdctl", *shlex.split(command)], env=env, capture_output=True, text=True, timeout=30, check=False)
+        wait_for(lambda: run("put a b").returncode == 0, "etcd answers")
+        member = run("member list").stdout.split(",")[0]
+        said = {command: run(command.replace("REVISION", "2").replace(" ID", f" {member}").replace("%s", "orders")) for command in sorted(found)}
+    assert {command: ran.stderr for command, ran in said.items() if ran.returncode and "only promote a learner" not in ran.stderr} == {}
