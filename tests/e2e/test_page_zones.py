@@ -99,9 +99,9 @@ def test_a_parent_with_the_ds_of_another_key(page):
     wrong = parents.com("1 13 2 " + "ab" * 32)
     with parents.nsd(parents.RESOLVER, wrong), parents.nsd(parents.A, wrong), parents.nsd(parents.B, wrong), \
             parents.watching(SIGNED, zones=FILES) as node, opened(page, node, "overview"):
-        page.heading(f"The DS of {NAME} does not fit.*")
+        page.heading(f"Zone {NAME} does not validate here: .*")
         page.look("zones-bogus-overview", ["light"])
-        page.click(f"The DS of {NAME}", ".problems a")
+        page.click(f"Zone {NAME} does not validate here", ".problems a")
         page.sees("is not signed; resolvers that validate refuse it .*To do: .*--import FILE")
         assert page.texts(".cli") == [], "a new key would not help"
         ctl(node, "zone", "sign", NAME)
