@@ -1825,6 +1825,7 @@ components:
               region: {type: [string, "null"], description: "that a shift or capacity is about"}
               room: {enum: [comes, lacks, null], description: "where room is missing: whether fleets can start it"}
               forecast_seconds: {type: [number, "null"]}
+              changes: {type: [string, "null"], description: "what the step changes when it runs; null: nothing, or a parameter has no value"}
               way_back: {type: [string, "null"], description: "null: it changes nothing"}
               left_out: {type: [string, "null"], description: "why a drill only forecasts it"}
     PlanRunStep:
@@ -2001,7 +2002,8 @@ components:
             resolver: {type: [string, "null"]}
             baseline_in_region: {type: [number, "null"], description: "of the baseline's answers, the share that the left region gave"}
             left_after_ms: {type: [number, "null"], description: "from the step leave to the region's last answer; null: some stayed"}
-            tail: {type: [object, "null"], description: "{of, before, share, remaining, for_ms, goes_on}: what the region still got after the TTL, by load reports; remaining is compared with max_remaining"}
+            tail: {type: [object, "null"], description: "{of, before, share, remaining, for_ms, goes_on}: what the region still got after the TTL, by load reports and capacity.load; remaining is compared with max_remaining"}
+            tail_unseen: {type: [string, "null"], description: why a source in capacity.load did not show what the region still got}
             phases: {type: array, description: "{phase, vantages: [{node, region (whose user it played), resolver, requests, failed, outage_ms, p50_ms, worst_ms, answered_by, last_error}]}"}
         not_exercised: {type: array, items: {type: string}}
         last_runs: {type: array, items: {$ref: "#/components/schemas/DrillRun"}}

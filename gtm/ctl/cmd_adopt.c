@@ -157,6 +157,8 @@ static int may_adopt(struct ctl *ctl, const struct ctl_proposal *what)
     int rc = try_files(ctl, what->files, &root);
     const struct gtm_json *item = gtm_json_get(root, "item");
     bool refused = rc == CTL_OK && text_of(item, "primary")[0] == 0;
+    if (rc == CTL_OK && ctl_machine(ctl)) /* the file may change more than the group */
+        gtm_json_add(gtm_json_get(root, "item"), "apply", gtm_json_copy(what->item));
     if (rc == CTL_OK && !what->again && (ctl_machine(ctl) || !refused))
         rc = ctl_machine(ctl) ? ctl_show_machine(ctl, root) : show_plan(item);
     if (refused) {

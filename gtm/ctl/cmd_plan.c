@@ -280,6 +280,21 @@ static int send_word(struct ctl *ctl, const struct gtm_json *seen, struct gtm_js
                     body, ret_root);
 }
 
+static void add_changes(struct gtm_buf *out, const struct gtm_json *evaluation)
+{
+    const char *heading = "It changes:\n";
+
+    for (const struct gtm_json *s = gtm_json_first(gtm_json_get(evaluation, "steps")); s != NULL;
+         s = gtm_json_next(s)) {
+        if (gtm_json_str(s, "changes", NULL) == NULL)
+            continue;
+        gtm_buf_adds(out, heading);
+        heading = "";
+        ctl_line(out, 4, "  - %s: %s", gtm_json_str(s, "name", "?"),
+                 gtm_json_str(s, "changes", ""));
+    }
+}
+
 static int tell_dry(const struct ctl *ctl, const struct gtm_json *dry)
 {
     const struct gtm_json *item = gtm_json_get(dry, "item");
@@ -289,6 +304,7 @@ static int tell_dry(const struct ctl *ctl, const struct gtm_json *dry)
 
     if (evaluation_in(ctl, item) != NULL)
         add_evaluation(ctl, &out, evaluation_in(ctl, item));
+    add_changes(&out, evaluation_in(ctl, item));
     if (!is_run(ctl))
         ctl_line(&out, 2, "%s %s (%s): %s", ctl->command->verb,
                  gtm_json_str(item, "operation", "?"), gtm_json_str(item, "subject", "?"),

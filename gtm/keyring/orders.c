@@ -311,6 +311,11 @@ static void write_or_show(struct keyring__job *job, struct keyring__zone *z,
         const struct keyring__zone would = {
             .name = z->name, .record = next, .got_ms = keyring__now_ms(k)};
         struct gtm_json *item = keyring__show(k, &would);
+        size_t len = strlen(job->said);
+        if (job->fresh_count > order->given_count)
+            snprintf(job->said + len, sizeof(job->said) - len,
+                     ". The new key%s only an example: the real run makes another tag and DS",
+                     job->fresh_count - order->given_count > 1 ? "s are" : " is");
         keyring__record_free(next);
         keyring__finish(job, item, true);
     } else if (!(z = keyring__zone(k, z->name, true))) {

@@ -65,6 +65,31 @@ static const char *way_back(const struct policy_plan_step *step)
     return !policy_plan_is_hook(step) ? own[step->kind] : step->undo ? "undo" : "none";
 }
 
+/* The forecast's text cannot say it: where a rule or a gate objects, it has only the objection. */
+static const char *change_of(const struct policy_plan_step *step, char out[PLANS_TEXT_BYTES])
+{
+    char steps[POLICY_SHIFT_TEXT];
+    if (step->unset)
+        return NULL;
+    if (step->kind == POLICY_PLAN_CAPACITY)
+        policy_plan_say(out,
+                        "raises the minimum replicas of fleets where the users of %s need it, "
+                        "until 5 to 10 minutes after the run",
+                        step->region);
+    else if (step->kind == POLICY_PLAN_SHIFT)
+        policy_plan_say(out, "moves %s %% of the users away from %s, in all pools",
+                        policy_shift_print(&step->shift, steps), step->region);
+    else if (step->kind == POLICY_PLAN_SWITCHOVER)
+        policy_plan_say(out, "moves the writer of %s to %s, unless it is there; writes pause",
+                        step->group, step->to);
+    else if (policy_plan_is_hook(step))
+        policy_plan_say(out, "whatever its hook does%s",
+                        step->undo ? "" : "; an abort does not take that back");
+    else
+        return NULL;
+    return out;
+}
+
 static void add_step(const struct plans__run *r, unsigned i, struct gtm_json *list)
 {
     static const char *const words[] = {"ok", "warned", "unknown", "blocked"};
@@ -72,6 +97,7 @@ static void add_step(const struct plans__run *r, unsigned i, struct gtm_json *li
     const struct policy_plan_forecast *f = &r->forecasts[i];
     const struct gtm_json *after = gtm_json_get(step->item, "after");
     struct gtm_json *one = gtm_json_append_object(list);
+    char change[PLANS_TEXT_BYTES];
     gtm_json_add_str(one, "name", step->name);
     gtm_json_add_str(one, "kind", policy_plan_kind_words[step->kind]);
     gtm_json_add(one, "after", after ? gtm_json_copy(after) : gtm_json_array());
@@ -83,6 +109,7 @@ static void add_step(const struct plans__run *r, unsigned i, struct gtm_json *li
         gtm_json_add_num(one, "forecast_seconds", (double)f->ms / 1000);
     else
         gtm_json_add_null(one, "forecast_seconds");
+    gtm_json_add_str(one, "changes", change_of(step, change));
     gtm_json_add_str(one, "way_back", way_back(step));
     gtm_json_add_str(one, "left_out", policy_plan_left_out(step, r->record.level));
 }

@@ -286,7 +286,7 @@ static int tell_kinds(const struct gtm_content *content, bool etcd_is_empty,
                       struct gtm_json *report)
 {
     size_t *counts = gtm_calloc(gtm_key_kinds_count + 1, sizeof(*counts));
-    struct gtm_buf only_etcd = {0};
+    struct gtm_buf only_etcd = {0}, dropped = {0};
     if (!counts)
         return GTM_ENOMEM;
     for (size_t i = 0; i < content->count; i++) {
@@ -297,6 +297,8 @@ static int tell_kinds(const struct gtm_content *content, bool etcd_is_empty,
         const char *what = k < gtm_key_kinds_count ? gtm_key_kinds[k].what : "keys of a newer gtmd";
         if (what && k < gtm_key_kinds_count && gtm_key_kinds[k].fate == GTM_KEY_NO_COPY)
             gtm_buf_addf(&only_etcd, "%s%s", only_etcd.len ? ", " : "", what);
+        if (what && k < gtm_key_kinds_count && gtm_key_kinds[k].fate == GTM_KEY_PASSING)
+            gtm_buf_addf(&dropped, "%s%s", dropped.len ? ", " : "", what);
         if (!what || !counts[k])
             continue;
         struct gtm_json *one = gtm_json_append_object(gtm_json_get(report, "has"));
@@ -305,6 +307,10 @@ static int tell_kinds(const struct gtm_content *content, bool etcd_is_empty,
     }
     if (etcd_is_empty && only_etcd.data)
         gtm_recover_say(report, "missing", "what no node copies: %s", only_etcd.data);
+    if (dropped.data)
+        gtm_recover_say(report, "missing",
+                        "what is never written back, and must be given again: %s", dropped.data);
+    gtm_buf_fini(&dropped);
     gtm_buf_fini(&only_etcd);
     gtm_free(counts);
     return GTM_OK;

@@ -19,7 +19,7 @@ const struct gtm_key_kind gtm_key_kinds[] = {
     {"blob/", GTM_KEY_NO_COPY, NULL},    /* but in data_dir, for the last revisions */
     {"capacity/", GTM_KEY_KEPT, "floors, mixes and receipts"},
     {"capacity/check/", GTM_KEY_PASSING, NULL},
-    {"consent/", GTM_KEY_PASSING, NULL}, /* it may have been used since */
+    {"consent/", GTM_KEY_PASSING, "a second person's consent"}, /* it may have been used since */
     {"cool/", GTM_KEY_KEPT, NULL},
     {"drill/", GTM_KEY_KEPT, "records of drills"},
     {"emergency/", GTM_KEY_KEPT, NULL},
@@ -57,7 +57,7 @@ const struct gtm_key_kind gtm_key_kinds[] = {
     {"run/", GTM_KEY_KEPT, NULL},
     {"scout/", GTM_KEY_PASSING, NULL},
     {"secret/", GTM_KEY_KEPT, "sealed secrets"},
-    {"signal/", GTM_KEY_PASSING, NULL},
+    {"signal/", GTM_KEY_PASSING, "the pushed values of signals"},
     {"signed/", GTM_KEY_KEPT, NULL}, /* also the list of name servers that keys wait for */
     {"store/", GTM_KEY_KEPT, NULL},
     {"trace/", GTM_KEY_KEPT, NULL},

@@ -98,6 +98,8 @@ static void foresee_primary(const struct pg *pg, const PGresult *facts, struct r
     PG_FORESEE(changes,
                "lays standby.signal beside it and turns restart_after_crash off: only its agent "
                "starts it as a primary");
+    PG_FORESEE(changes, "writes a heartbeat into the schema gtm four times a second, so WAL is "
+                        "written and archived while the database is idle");
     if (*pg_text(facts, 0, "slots"))
         PG_FORESEE(
             changes,
@@ -126,8 +128,10 @@ static void foresee_rules(const struct pg *pg, const char *hba, struct repl_outl
 /* What a failover rests on, so that the owner's values cannot stay. */
 static void foresee_own_settings(const struct pg *pg, bool syncs_slots, struct repl_outlook *ret)
 {
-    PG_FORESEE(changes, "includes its settings at the end of postgresql.auto.conf, from a file "
-                        "that backups leave out");
+    PG_FORESEE(
+        changes,
+        "includes its settings at the end of postgresql.auto.conf, from a file "
+        "that backups leave out, and takes your primary_conninfo and primary_slot_name out of it");
     PG_FORESEE(changes,
                "sets primary_conninfo, primary_slot_name, synchronous_standby_names, hot_standby "
                "and recovery_target_timeline by the member's role, whatever your files say, and "

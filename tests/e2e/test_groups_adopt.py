@@ -110,9 +110,11 @@ def test_a_dry_run_says_what_the_agents_find_and_changes_nothing(group):
         said = " ".join(ran.out.split())
         assert ran.code == 0, ran.out + ran.err
         for text in ("pg-us stays the primary", f"{group.hosts[1].etc}/pg_hba.conf", "wal_keep_size=1GB (now 0)", OWNERS, "as old_eu",
-                     "slot old_ap", "until you drop them", "on pg-us, pg-eu, pg-ap: wal_log_hints=on", "fsync is off"):
+                     "slot old_ap", "until you drop them", "on pg-us, pg-eu, pg-ap: wal_log_hints=on", "fsync is off",
+                     "writes a heartbeat", "takes your primary_conninfo"):
             assert text in said, ran.out
-        assert json.loads(adopt(group, "--dry-run", "-o", "json").out)["item"]["primary"] == "pg-us"
+        item = json.loads(adopt(group, "--dry-run", "-o", "json").out)["item"]
+        assert item["primary"] == "pg-us" and item["apply"]["changed"]
         check(group.world.running()[0].get(f"/groups/{GROUP}/trial"), "GroupTrial")
         asked = adopt(group)
         assert asked.code == 2 and "--yes" in asked.err and "On pg-eu" in asked.out

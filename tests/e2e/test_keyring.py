@@ -103,7 +103,8 @@ def signed_node(*args):
 def test_sign_then_the_ds_and_a_restart():
     with gtmd(UNSIGNED, zones=FILES) as node:
         assert "gtmctl zone sign" in ctl(node, "zone", "ds", NAME, code=4)
-        assert "dry run" in ctl(node, "zone", "sign", NAME, "--dry-run") and not key_file(node).exists()
+        said = " ".join(ctl(node, "zone", "sign", NAME, "--dry-run").split())
+        assert "dry run" in said and "only an example" in said and not key_file(node).exists()
         assert "dnssec: {sign: true}" in ctl(node, "zone", "sign", "Example.COM.")
         first = tags(node)
         assert "already" in ctl(node, "zone", "sign", NAME) and tags(node) == first

@@ -75,7 +75,9 @@ def test_a_run_waits_for_its_approval_and_tells_its_hooks_everything(world):
     check(node.get("/plans/leave"), "Plan")
     check(node.get("/plans/leave/evaluations"), "PlanEvaluationList")
     shown = check(node.post("/plans/leave/run?dryRun=true", {"with": {"region": "us-east"}}), "PlanEvaluation")
-    assert "dry run" in ctl(node, "plan run leave region=us-east --dry-run")
+    said = " ".join(ctl(node, "plan run leave region=us-east --dry-run").split())
+    for text in ("dry run", "room: raises the minimum replicas of fleets", "% of the users away from us-east", "warm: whatever its hook does"):
+        assert text in said
     assert "has changed" in ctl(node, f"plan run leave region=eu-west --yes --plan {shown['plan_hash']}", 5)
     assert (node.get("/operations").items, hooks.calls(), hooks.posts) == ([], [], [])
 

@@ -116,6 +116,7 @@ def test_a_dry_run_says_how_to_start_an_etcd_and_the_old_one_is_refused(world, t
         member.kill()
     code, report = look(node)
     assert (code, report["outcome"]) == (0, "no_etcd") and report["has"], report
+    assert any("consent, the pushed values of signals" in line for line in report["missing"])
     refused(try_recover(node), "start an empty one")
     text = good(node.ctl("store", "recover", "--dry-run")).out
     commands = [shlex.split(line.replace("/var/lib/etcd", str(tmp_path / str(i))))
