@@ -143,6 +143,7 @@ struct scouts__party {
     uint64_t baseline_answers, baseline_in_region;
     uint64_t in_region_ms, answer_ms; /* the last of each that was asked while it was left */
     struct policy_tail tails[GTM_LOAD_COUNT];
+    unsigned tail_scaled[GTM_LOAD_COUNT]; /* pools whose replicas count in the baseline */
     char tail_unseen[GTM_LOAD_COUNT][SCOUTS_ERROR_BYTES]; /* see gtm_scouts_findings */
     size_t names_count, vantages_count, count;
     struct scouts__name names[SCOUTS_NAMES_MAX];

@@ -6,7 +6,6 @@
  */
 #include "gtm/base/num.h"
 #include "gtm/model/capacity.h"
-#include "gtm/model/fleet.h"
 #include "gtm/scouts/scouts_int.h"
 
 #include <math.h>
@@ -30,6 +29,7 @@ struct look {
 
 struct sum {
     unsigned endpoints, count; /* in the region; reports or signals in `value` */
+    unsigned scaled;           /* pools whose figure was multiplied by their replicas */
     bool unknown;              /* a part is missing */
     double value, idle;
     double checks;   /* the idle level of all endpoints, also of those that report nothing */
@@ -125,14 +125,6 @@ static double signalled(const struct look *look, const struct gtm_load_source *s
     return reading.value / units[key];
 }
 
-static bool has_fleet(const struct look *look, size_t pool)
-{
-    for (size_t f = 0; f < look->facts->intent->fleets_count; f++)
-        if (look->facts->intent->fleets[f].pool == pool)
-            return true;
-    return false;
-}
-
 /* Negative: unknown. */
 static double replicas_of(const struct look *look, const struct gtm_load_source *source)
 {
@@ -165,10 +157,10 @@ static void use_source(const struct look *look, const struct gtm_load_source *so
         return;
     double replicas = replicas_of(look, source);
     if (replicas >= 0) {
+        sum->scaled = 1;
         sum->value *= replicas / sum->count;
         sum->idle *= requests ? 1 : replicas / sum->count;
-    } else if (source->per_replica || source->has_signal[GTM_FIGURE_REPLICAS] ||
-               has_fleet(look, source->pool)) {
+    } else if (source->per_replica) {
         sum->unknown = true;
         snprintf(look->unseen, SCOUTS_ERROR_BYTES,
                  "the number of replicas of pool %.64s is not known there",
@@ -187,6 +179,7 @@ static struct sum region_sum(const struct look *look)
         if (source)
             use_source(look, source, &sum);
         all.unknown = sum.unknown;
+        all.scaled += sum.scaled;
         all.count += sum.count;
         all.value += sum.value;
         all.idle += sum.idle;
@@ -213,7 +206,13 @@ void scouts__tail_sample(struct scouts__party *party)
         struct sum sum = region_sum(&look);
         if (sum.unknown || !sum.count)
             continue;
+        if (tail->before_count && sum.scaled != party->tail_scaled[figures[i]]) {
+            snprintf(look.unseen, SCOUTS_ERROR_BYTES,
+                     "its number of replicas was not known all the time");
+            continue;
+        }
         if (before) {
+            party->tail_scaled[figures[i]] = sum.scaled;
             policy_tail_before(tail, sum.value);
             continue;
         }

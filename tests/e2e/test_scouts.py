@@ -11,7 +11,7 @@ import dns.message
 import dns.query
 import pytest
 
-from drill_world import ZONES, begin, drill, end, intent, soaking, standalone
+from drill_world import ZONES, begin, drill, end, intent, report, soaking, standalone
 from harness import BUILD, DNS_PORT, Gtmd, address, wait_for, webs
 from lengths import long
 from prometheus import prometheus
@@ -19,6 +19,7 @@ from room_world import REGIONS
 from test_resolver import UNBOUND, config
 
 RESOLVER = address(21)
+REPORTS = ", load: {load: /load, requests_per_s: /rps}"
 THROUGH = drill(resolver=f"{RESOLVER}:{DNS_PORT}")
 
 
@@ -66,6 +67,10 @@ def test_a_drill_is_judged_by_the_traffic_that_servers_report(rps, outcome, word
     assert [(m["target"], m["actual"]) for m in done["measures"] if m["unit"] == "%"] == [(20, percent)]
 
 
+def push(node, signal, value):
+    subprocess.run([BUILD / "bin/gtmctl", "--socket", node.socket, "signal", "push", signal, str(value)], check=True)
+
+
 def with_load(signals, **load):
     item = {key: value for key, value in drill().items() if key != "max_remaining"}
     return intent(item, extra=f"signals: {json.dumps(signals)}\ncapacity: {json.dumps({'load': {'pool': 'www', **load}})}")
@@ -82,7 +87,7 @@ def test_a_drill_is_judged_by_the_traffic_that_a_signal_shows(after, max_age, ou
     with prometheus() as prom:
         prom.show(*series(12000))
         signal = {"name": "rpm", "prometheus": prom.url, "query": "rpm", "region_label": "region", "interval": "1s", "max_age": max_age}
-        with standalone(with_load([signal], requests_per_minute="rpm").replace(", load: {load: /load, requests_per_s: /rps}", "")) as node:
+        with standalone(with_load([signal], requests_per_minute="rpm").replace(REPORTS, "")) as node:
             wait_for(lambda: all(site["load"] for site in node.get("/capacity").item["services"][0]["sites"]), "the load is known")
             run = soaking(node, duration_s=12 if outcome == "PASS" else 7)
             prom.show(*series(after))
@@ -91,15 +96,23 @@ def test_a_drill_is_judged_by_the_traffic_that_a_signal_shows(after, max_age, ou
 
 @long
 def test_a_region_that_shrinks_has_lost_its_traffic_although_each_replica_is_as_busy():
-    def push(region, pods):
-        subprocess.run([BUILD / "bin/gtmctl", "--socket", node.socket, "signal", "push", f"pods/{region}", str(pods)], check=True)
     with standalone(with_load([{"name": "pods", "max_age": "10m"}], replicas="pods", per_replica=True)) as node:
         for region in REGIONS:
-            push(region, 20)
+            push(node, f"pods/{region}", 20)
         run = soaking(node, duration_s=9)
-        push("eu-west", 2)
+        push(node, "pods/eu-west", 2)
         done = end(node, run, "PASS", "eu-west was left")
     assert [m["actual"] for m in done["measures"] if m["unit"] == "%"] == [10]
+
+
+@long
+def test_a_drill_is_judged_by_pushed_utilisation():
+    with standalone(with_load([{"name": "cpu", "max_age": "10m"}], utilisation_percent="cpu").replace(REPORTS, "")) as node:
+        for region in REGIONS:
+            push(node, f"cpu/{region}", 50)
+        run = soaking(node, duration_s=9)
+        wait_for(lambda: push(node, "cpu/eu-west", 30) or report(node, run)["step"] != "soak", "the soak is over", 30, 0.5)
+        end(node, run, "FAIL", "still had 50 % of its load")
 
 
 def test_an_address_that_is_no_endpoint_is_not_asked():

@@ -157,8 +157,14 @@ static int setup(void **state)
         struct node *n = &w.nodes[i];
         n->conf = (struct gtm_node){.name = names[i], .region = regions[i]};
         n->now = (struct gtm_in_force){.node = &n->conf, .intent = w.intent};
-        n->opts = (struct gtm_scouts_opts){
-            w.loop, gtm_clock_system(), &n->now, w.store, w.state, w.publisher, true, yes, NULL};
+        n->opts = (struct gtm_scouts_opts){.loop = w.loop,
+                                           .clock = gtm_clock_system(),
+                                           .now = &n->now,
+                                           .store = w.store,
+                                           .state = w.state,
+                                           .publisher = w.publisher,
+                                           .in_cluster = true,
+                                           .takes_part = yes};
         n->scouts = gtm_scouts_new(&n->opts);
     }
     w.op = (struct gtm_operation){.id = "20261226-100000-abcdef",
