@@ -123,6 +123,23 @@ def test_the_certificates_of_a_kv_group(tmp_path):
             assert "certificates" in told(node, "MemberUnreachable", "loses m0")["hint"]
 
 
+@long
+def test_the_commands_in_the_hint_of_a_full_etcd_make_room(tmp_path):
+    with contextlib.ExitStack() as stack:
+        world = World(stack, tmp_path, flags=("--quota-backend-bytes", str(4 << 20)))
+        node, (cert, key) = world.node(1), world.certs.pair("member")
+        wait_for(lambda: "shared secret is in force" in node.log_text(), "it has written")
+        put = ["etcdctl", "--endpoints", world.etcd.urls[0], "--cacert", world.certs.ca, "--cert", cert, "--key", key, "put", "junk"]
+        wait_for(lambda: b"space" in subprocess.run(put, input=b"x" * 300000, capture_output=True, check=False).stderr, "etcd is full", 60)
+        node.ctl("automation", "pause", "--yes", "--reason", "a write")
+        commands, options = told(node, "StoreFull")["hint"].split(" these options:")
+        revision = None
+        for command in re.findall(r"etcdctl [^,.]*", commands):
+            out = subprocess.run(command.replace("REVISION", str(revision)) + options, shell=True, capture_output=True, text=True, check=True).stdout
+            revision = revision or re.search(r'"Revision" : (\d+)', out)[1]
+        ends(node, "StoreFull")
+
+
 def test_a_dead_node_stays_until_it_is_forgotten(world):
     node, witness = world.node(1), world.node(2, port=None, roles=["witness"])
     assert told(node, "NodeWithoutApi", "n2")["severity"] == "warning"
