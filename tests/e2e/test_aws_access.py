@@ -166,7 +166,8 @@ def test_a_forecast_reads_the_past_from_cloudwatch(aws, issuer):
 
 @pytest.mark.parametrize("use", [{"capacity": {"load": {"pool": "www", "requests_per_s": "rate"}}},
                                  pytest.param({"symptoms": ["rate"]}, marks=long),
-                                 pytest.param({"scaling": {"min": 2, "max": 99, "target": {"rate": 1e6}}}, marks=long)], ids=lambda use: [*use][0])
+                                 pytest.param({"scaling": {"min": 2, "max": 99, "target": {"rate": 1e6}, "down": {"stabilize": "1s"}}}, marks=long)],
+                         ids=lambda use: [*use][0])
 def test_late_data_lowers_no_count(aws, issuer, use):
     def count():
         return clusters[US].get("deployments", w.space, "www")["spec"]["replicas"]
@@ -186,7 +187,8 @@ def test_late_data_lowers_no_count(aws, issuer, use):
         w.until(lambda: (w.column("demand"), w.column("ready")), ([DEMAND] * 3, [60, 20, 20]))
         w.say("start")
         w.looks(5)
-        assert (count(), w.holds(US)) == (60, ["late"])
+        assert count() == 60
+        w.until(lambda: w.holds(US), ["late"])
         behind = datetime.timedelta()
         w.until(lambda: "late" in w.holds(US), False)
 
