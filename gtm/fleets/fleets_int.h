@@ -201,8 +201,9 @@ struct gtm_wishes {
 void fleets__gather(struct fleets__fleet *fleet, const struct policy_survey *survey,
                     struct gtm_wishes *ret);
 /* standby.c. Sets `woken`, `returns` and `stays`. calm: every other region that has users of its
- * own is healthy, and none is about to be left. */
-void fleets__judge_woken(struct gtm_wishes *w, const struct policy_survey *survey, bool calm);
+ * own is healthy, and none is about to be left. down: none of its own endpoints is healthy. */
+void fleets__judge_woken(struct gtm_wishes *w, const struct policy_survey *survey, bool calm,
+                         bool down);
 /* Raises `while_out` of the standbys that a lost region's users would come to. */
 void fleets__start_standbys(const struct fleets__fleet *fleet, const struct policy_survey *survey,
                             struct gtm_wishes *wishes);

@@ -112,12 +112,12 @@ void fleets__start_standbys(const struct fleets__fleet *fleet, const struct poli
 
 /* NULL: it has no users. */
 static const char *why_needed(const struct gtm_wishes *w, const struct policy_service *service,
-                              const struct policy_figures *figures, int place)
+                              const struct policy_figures *figures, int place, bool down)
 {
     double all = 0, load = figures[place].load;
     if (!service->sites[place].passive)
         return "a policy sends users there whenever it is healthy";
-    if (!service->sites[place].serves)
+    if (down) /* one that is only out of the answers may still have clients */
         return NULL;
     if (load < 0)
         return "its load is unknown";
@@ -128,7 +128,8 @@ static const char *why_needed(const struct gtm_wishes *w, const struct policy_se
                : NULL;
 }
 
-void fleets__judge_woken(struct gtm_wishes *w, const struct policy_survey *survey, bool calm)
+void fleets__judge_woken(struct gtm_wishes *w, const struct policy_survey *survey, bool calm,
+                         bool down)
 {
     struct fleets__site *site = w->site;
     const struct policy_service *service = fleets__service(site->fleet, survey);
@@ -152,17 +153,22 @@ void fleets__judge_woken(struct gtm_wishes *w, const struct policy_survey *surve
     }
     if (!calm || (scale && fleets__count(scale, "min") != 0))
         return;
-    const char *needed = why_needed(
-        w, service, policy_figures_of(survey, (size_t)(service - survey->all->services)), place);
+    const char *needed =
+        why_needed(w, service, policy_figures_of(survey, (size_t)(service - survey->all->services)),
+                   place, down);
     w->returns = !needed;
     if (w->returns) {
         w->not_below = -1;
         fleets__add_reason(w->reasons, "floor", "standby", 0, false,
                            "it is no longer needed, and goes back to zero");
     }
-    if (!needed && !gtm_json_bool(site->share, "held", false))
+    if (!needed && gtm_json_bool(site->share, "held", false))
+        needed = "nothing may be lowered at present";
+    else if (!needed && fleets__count(site->share, "floor") <= 0 && w->ready > 0)
+        needed = "its autoscaler keeps replicas although the minimum is 0";
+    if (!needed)
         return;
     site->memory.stays_ms = since_ms ? since_ms : now_ms;
     if (now_ms - site->memory.stays_ms >= site->fleet->conf->lower_after_ms)
-        w->stays = needed ? needed : "nothing may be lowered at present";
+        w->stays = needed;
 }

@@ -196,18 +196,29 @@ struct outlook {
     const char *lost, *reserved, *doubtful, *saturated, *suspect, *late;
     enum policy_demand_is doubt;
     const char *unwell[GTM_REGIONS_MAX]; /* by region: an endpoint */
+    bool answers[GTM_REGIONS_MAX];       /* by region: an endpoint is not known to be down */
     bool paused;
     bool calm; /* every region that has users of its own serves them with all its endpoints */
 };
 
+static bool is_unwell(const struct gtm_facts *facts, size_t pool, size_t endpoint)
+{
+    return gtm_facts_endpoint_health(facts, pool, endpoint) != GTM_HEALTH_UP &&
+           gtm_facts_unwell(facts, pool, endpoint) && !gtm_facts_order_over(facts, pool, endpoint);
+}
+
 /* A region that was never started stays at zero, even if it is the nearest for some users. */
 static bool is_calm(const struct fleets__fleet *fleet, const struct policy_site *site,
-                    const struct outlook *o)
+                    const struct gtm_facts *facts, const struct outlook *o)
 {
-    if (site->serves)
-        return !site->least_shed && !o->unwell[site->region];
-    return site->pool == fleet->conf->pool &&
-           fleets__is_at_zero(fleets__site_in(fleet, site->region));
+    const struct gtm_pool *pool = &facts->intent->pools[site->pool];
+    bool ours = site->pool == fleet->conf->pool;
+    if (!site->serves)
+        return ours && fleets__is_at_zero(fleets__site_in(fleet, site->region));
+    for (size_t e = 0; !ours && e < pool->endpoints_count; e++)
+        if (pool->endpoints[e].region == site->region && is_unwell(facts, site->pool, e))
+            return false;
+    return !site->least_shed && !o->unwell[site->region];
 }
 
 static void look_out(const struct fleets__fleet *fleet, const struct policy_survey *survey,
@@ -220,10 +231,10 @@ static void look_out(const struct fleets__fleet *fleet, const struct policy_surv
     fleets__operation(room, o->operation);
     o->paused = gtm_facts_paused(facts);
     for (size_t e = 0; facts->intent == room->intent && e < pool->endpoints_count; e++) {
-        enum gtm_health health = gtm_facts_endpoint_health(facts, fleet->conf->pool, e);
-        if (health != GTM_HEALTH_UP && gtm_facts_unwell(facts, fleet->conf->pool, e) &&
-            !gtm_facts_order_over(facts, fleet->conf->pool, e))
+        if (is_unwell(facts, fleet->conf->pool, e))
             o->unwell[pool->endpoints[e].region] = pool->endpoints[e].name;
+        if (gtm_facts_endpoint_health(facts, fleet->conf->pool, e) != GTM_HEALTH_DOWN)
+            o->answers[pool->endpoints[e].region] = true;
     }
     o->calm = service && facts->intent == room->intent && fleets__a_primary_serves(service);
     for (size_t i = 0; service && i < service->sites_count; i++) {
@@ -235,7 +246,7 @@ static void look_out(const struct fleets__fleet *fleet, const struct policy_surv
             o->saturated = name;
         if (site->suspicion != POLICY_PLAUSIBLE)
             o->suspect = name;
-        if (!site->passive && !is_calm(fleet, site, o))
+        if (o->calm && !site->passive && !is_calm(fleet, site, facts, o))
             o->calm = false;
         if (figures->late)
             o->late = name;
@@ -396,7 +407,8 @@ void fleets__gather(struct fleets__fleet *fleet, const struct policy_survey *sur
         by_the_rooms_above(w, &reading);
         by_provider_and_operator(w, &reading);
         by_last_week(w);
-        fleets__judge_woken(w, survey, outlook.calm && !outlook.reserved);
+        fleets__judge_woken(w, survey, outlook.calm && !outlook.reserved,
+                            !outlook.answers[w->site->region]);
         hold(w, &reading, &outlook);
         hold_for_latency(w, survey);
         bool starting = gtm_json_bool(w->site->share, "standby", false) ||

@@ -73,7 +73,11 @@ def test_a_standby_goes_back_to_zero_when_its_last_users_have_left(clusters, sur
         for region in EU, US:
             w.webs[region].set("ok")
         assert "still gets requests" in w.problem("FleetStandbyUp")["detail"] and count(w, EU) >= 3
+        w.ctl("region", "drain", EU, "--yes", "--reason", "its clients do not follow DNS")
+        w.until(lambda: ["its load is unknown" in p["detail"] for p in w.problems("FleetStandbyUp")], [True])
+        assert count(w, EU) >= 3
         w.webs[EU].report = lambda: {"rps": 1}
+        w.ctl("region", "undrain", EU, "--yes")
         w.until(lambda: (count(w, EU), w.problems("FleetStandbyUp")), (0, []))
         w.webs[EU].set("stopped")
         w.until(lambda: w.column("floor"), [5, None, None])
