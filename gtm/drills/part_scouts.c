@@ -175,7 +175,9 @@ static void judge_traffic(struct drills__run *run, const struct gtm_json *own)
     double percent = round(gtm_json_num(tail, "remaining", -1) * 100);
     double allowed = round(100 - moved * (1 - run->conf.max_remaining));
     const char *unseen = gtm_json_as_str(gtm_json_pointer(run->record, "/scouts/tail_unseen"));
-    if (percent < 0 && unseen && allowed < 100 && !stands_by(own))
+    /* When the scouts themselves stayed, that is known, and the run fails for it. */
+    bool left = run->conf.plan || figure(run, "/scouts/left_after_ms") >= 0;
+    if (percent < 0 && unseen && left && allowed < 100 && !stands_by(own))
         drills__stop(run, GTM_DRILL_INCONCLUSIVE, "it is not known whether the traffic left %s: %s",
                      run->op.from, unseen);
     if (percent < 0 || moved <= 0 || stands_by(own)) {
