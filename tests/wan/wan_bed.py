@@ -234,22 +234,20 @@ class Bed:
             return leader == self.etcd_ids[region]
         wait_for(leads, f"etcd's leader is in {NAMES[region]}", PATIENCE_S, every_s=0.5)
 
+    def etcd_term(self, region):
+        return int(wait_for(lambda: self.etcd(region).get("raftTerm"), "etcd answers", every_s=0.2))
+
     def await_election(self, without):
-        """Until a member outside that region leads etcd. Returns when that was seen, and how many terms it has taken. The
-        connections are kept, since a handshake for each look would load the members that are being timed."""
+        """Until a member outside that region leads etcd. Returns when that was seen. The connections are kept, since a handshake
+        for each look would load the members that are being timed."""
         with contextlib.ExitStack() as stack:
             kept = {r: stack.enter_context(contextlib.closing(self.connect_to_etcd(r))) for r in others(without)}
-            terms = []
 
             def leads(region):
                 kept[region].request("POST", "/v3/maintenance/status", "{}")
-                status = json.load(kept[region].getresponse())
-                terms.append(int(status["raftTerm"]))
-                return status.get("leader") == self.etcd_ids[region]
+                return json.load(kept[region].getresponse()).get("leader") == self.etcd_ids[region]
             wait_for(lambda: any(map(leads, kept)), "etcd has a new leader", PATIENCE_S, every_s=0.05)
-            elected = time.time()
-            wait_for(lambda: any(map(leads, kept)) and terms[-1] > terms[0], "it has committed in its term", PATIENCE_S, every_s=0.2)
-        return elected, terms[-1] - terms[0]
+            return time.time()
 
     # --- PostgreSQL
 

@@ -24,7 +24,7 @@ class Round:
 
     def __init__(self, bed, chance, found):
         self.bed, self.chance, self.found = bed, chance, found
-        self.primary, self.began = A, 0.0
+        self.primary, self.began, self.term = A, 0.0, 0
         self.isolated = None  # the region whose clients do not count
         self.returned = None  # when the old primary could begin to come back
 
@@ -65,6 +65,7 @@ class Round:
         bed.wait_whole()
         bed.wait_writes(time.time())
         time.sleep(STEADY_S + self.chance.random())  # the event meets the timers at any phase
+        self.term = bed.etcd_term(A)
 
     def measure(self):
         """What an isolated primary acknowledges to the clients beside it ends no gap, unless it stays the primary."""
@@ -86,9 +87,10 @@ class Round:
 
     def await_successor(self, election=True):
         if election:
-            elected, terms = self.bed.await_election(self.isolated)
-            self.found.update(election_s=elected - self.began, split_votes=terms - 1)
+            self.found["election_s"] = self.bed.await_election(self.isolated) - self.began
         self.bed.wait_writes(time.time(), but=self.isolated)
+        if election:
+            self.found["split_votes"] = self.bed.etcd_term(B) - self.term - 1
         time.sleep(STEADY_S)
 
     def lose(self, region):
