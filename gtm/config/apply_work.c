@@ -235,8 +235,9 @@ static int settle_files(struct apply *a)
                                names.names[i]);
         else if (names.zone[i])
             rc = follow(a, file, false, &names);
-        if (rc == GTM_OK && a->has_older &&
-            (names.zone[i] || (i >= names.prices_from && i < names.prices_to)))
+        /* The check of prices errs on the safe side, which must not stand in a rollback's way. */
+        bool prices = i >= names.prices_from && i < names.prices_to && !a->want.rollback_to;
+        if (rc == GTM_OK && a->has_older && (names.zone[i] || prices))
             rc = note_beyond_older(a, file, names.zone[i]);
     }
     size_t kept = 0;
