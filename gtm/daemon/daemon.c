@@ -305,11 +305,8 @@ static int make_parts(struct gtmd *d)
 {
     d->events = gtm_events_new(d->clock);
     d->publisher = gtm_publisher_new(on_view, d);
-    d->notifier = gtm_notifier_new(&(struct gtm_notifier_opts){.loop = d->loop,
-                                                               .clock = d->clock,
-                                                               .now = &d->now,
-                                                               .publisher = d->publisher,
-                                                               .signer = &d->signer});
+    d->notifier = gtm_notifier_new(&(struct gtm_notifier_opts){
+        .loop = d->loop, .clock = d->clock, .now = &d->now, .publisher = d->publisher});
     d->copies = gtm_copies_new();
     d->secondary = gtm_secondary_new(&(struct gtm_secondary_opts){.loop = d->loop,
                                                                   .clock = d->clock,

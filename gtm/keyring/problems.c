@@ -7,6 +7,9 @@
 #include <stdio.h>
 #include <string.h>
 
+#define WITHOUT_DS \
+    ". If the parent has no DS record, you can also run gtmctl zone unsign ZONE --anyway"
+
 #define MENDED_MS    3600000u  /* so long it is told of */
 #define NODE_SLOW_MS 600000u   /* a node has had its time */
 #define HAND_SLOW_MS 86400000u /* a registrar has had its time */
@@ -69,9 +72,9 @@ static void add_own(const struct gtm_keyring *k, const struct keyring__zone *z,
                 GTM_PROBLEM_CRITICAL, "ZoneKeysUnusable", subject,
                 k->parts.in_cluster
                     ? "give this node the secret_key of the others; if no node has the keys, "
-                      "gtmctl zone sign ZONE --import FILE takes them from a backup"
+                      "gtmctl zone sign ZONE --import FILE takes them from a backup" WITHOUT_DS
                     : "put the file in data_dir/keys back, or give the keys of a backup to gtmctl "
-                      "zone sign ZONE --import FILE",
+                      "zone sign ZONE --import FILE" WITHOUT_DS,
                 0},
             "the keys of %s cannot be used here, so nothing new is signed: %s", z->name, unusable);
     if (z->stored == KEYRING__FOREIGN || z->held)

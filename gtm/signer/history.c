@@ -17,11 +17,9 @@
 
 #define FILE_BYTES_MAX (32u << 20)
 #define CACHED_MAX_S   (7 * 86400) /* RFC 8767 4 */
-#define RAISE_MAX      10000u      /* it is kept as days before now, which must stay after 1970 */
 
 struct entry {
     uint32_t ttl_s, serial_add;
-    bool serial_known;        /* from the file, or from a secondary */
     uint64_t cached_until_ms; /* monotonic: the end of earlier, longer TTLs */
 };
 
@@ -68,18 +66,6 @@ void signer__history_note_serial(struct gtm_signer *signer, const struct signer_
         return;
     entry->serial_add = zone->made.serial_add;
     signer->history_due = true;
-}
-
-bool gtm_signer_raise_serial(struct gtm_signer *signer, const char *name, uint32_t by)
-{
-    const struct signer__zone *zone = signer ? signer__find(&signer->now, name) : NULL;
-    struct entry *entry = zone ? enter(signer, name) : NULL;
-    if (!entry || entry->serial_known || !zone->made.serial_add || by > RAISE_MAX)
-        return false;
-    entry->serial_known = true;
-    entry->serial_add = zone->made.serial_add + by;
-    signer->history_due = true;
-    return true;
 }
 
 void signer__history_note(struct gtm_signer *signer)
@@ -132,7 +118,6 @@ void signer__history_read(struct gtm_signer *signer)
             break;
         entry->ttl_s = read_u32(zone, "ttl");
         entry->serial_add = read_u32(zone, "serial_add");
-        entry->serial_known = entry->serial_add > 0;
         keep_cached(signer, entry, read_u32(zone, "cached") - (passed_s > 0 ? passed_s : 0));
     }
     gtm_json_free(root);

@@ -55,7 +55,6 @@ static bool chain_due(const struct gtm_signer *signer, const struct signer__zone
     if (!today || signer->lent)
         return today != zone->made.serial_add;
     return today > zone->made.serial_add ||
-           signer__history_serial_add(signer, conf->name) > zone->made.serial_add ||
            gtm_trust_judge(&signer->trust, dns_signed_info(zone->made.signed_)->newest_s) ==
                GTM_TRUST_ANEW;
 }

@@ -82,11 +82,6 @@ struct gtm_signer_serves {
 bool gtm_signer_serves(const struct gtm_signer *signer, const char *zone,
                        struct gtm_signer_serves *ret);
 
-/* Signs the zone again with a serial that is so much higher, for a node that has lost its data_dir.
- * Once. False: gtm does not raise this zone's serial, remembers it from before the start, or `by`
- * is more than the days of signing can explain. NULL is fine. */
-bool gtm_signer_raise_serial(struct gtm_signer *signer, const char *zone, uint32_t by);
-
 /* The signatures that are in force, borrowed until the loop goes on. NULL is fine; NULL: none. */
 const struct dns_signed *gtm_signer_signed(const struct gtm_signer *signer, const char *zone);
 void gtm_signer_each(const struct gtm_signer *signer,

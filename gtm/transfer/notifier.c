@@ -10,7 +10,6 @@
 #include "gtm/base/map.h"
 #include "gtm/base/mem.h"
 #include "gtm/publish/publish.h"
-#include "gtm/signer/signer.h"
 
 #include <arpa/inet.h>
 #include <stdio.h>
@@ -104,15 +103,7 @@ static void heard(const struct gtm_notifier *n, const char *zone, const char *pe
     }
     ahead->first_ms = ahead->first_ms ? ahead->first_ms : now_ms;
     bool alone = !now->node->has_etcd && now->intent->zones[z].file;
-    /* In a cluster the keys' record has the raise, and this node's text may be the older one. */
-    bool confirmed = now_ms - ahead->first_ms >= (alone ? ASK_MS : CONFIRM_MS);
-    bool raised = confirmed && !now->node->has_etcd &&
-                  gtm_signer_raise_serial(*n->opts.signer, zone, ahead->serial - told->serial + 1);
-    if (raised)
-        gtm_log(GTM_LOG_WARN, "zone", "the serial is raised above that of a secondary",
-                gtm_kv_str("zone", zone), gtm_kv_str("secondary", ahead->peer),
-                gtm_kv_int("serial", ahead->serial));
-    else if (confirmed && !ahead->since_ms)
+    if (!ahead->since_ms && now_ms - ahead->first_ms >= (alone ? ASK_MS : CONFIRM_MS))
         ahead->since_ms = gtm_wall_ms(n->opts.clock);
     ask_within(n, told, ahead->since_ms || !alone ? STRANDED_MS : ASK_MS);
 }
@@ -272,20 +263,21 @@ void gtm_notifier_zones(struct gtm_notifier *n)
     }
 }
 
-/* A higher serial on a zone that has lost its keys would replace the last copies that validate. */
+/* gtm does not raise the serial itself: this node may have the older zone, or other keys than the
+ * parent names, and would then replace the last good copies. */
 static void add_went_back(const struct gtm_notifier *n, size_t z, const struct told *told,
                           struct gtm_problem_list *list)
 {
     const struct gtm_zone_conf *conf = &n->opts.now->intent->zones[z];
     const struct ahead *ahead = told->ahead.since_ms ? &told->ahead : NULL;
-    bool lacks_keys = conf->dnssec.sign && !gtm_publisher_signed_of(n->opts.publisher, z);
+    bool own_keys = ahead && conf->dnssec.sign && conf->dnssec.mode != GTM_DNSSEC_KEEP;
     uint32_t theirs = ahead ? ahead->serial : told->theirs;
     char subject[300], advice[240];
     snprintf(subject, sizeof(subject), "zone/%s", conf->name);
     snprintf(advice, sizeof(advice), "%sraise the serial %s above %u%s",
-             lacks_keys ? "first have the zone signed again, or secondaries fetch it unsigned; if "
-                          "this problem stays, "
-                        : "",
+             own_keys ? "if this node has lost the zone's keys, import them first, or secondaries "
+                        "fetch a zone that does not validate; then "
+                      : "",
              conf->file ? "in the zone" : "at the primary", theirs,
              conf->dnssec.mode == GTM_DNSSEC_KEEP ? ", and have its signer sign that version" : "");
     const struct gtm_problem problem = {GTM_PROBLEM_WARNING, "ZoneSerialWentBack", subject, advice,

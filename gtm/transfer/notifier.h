@@ -17,7 +17,6 @@
 #include <stddef.h>
 
 struct gtm_notifier;
-struct gtm_signer;
 
 /* All borrowed until gtm_notifier_free. */
 struct gtm_notifier_opts {
@@ -25,7 +24,6 @@ struct gtm_notifier_opts {
     const struct gtm_clock *clock;
     const struct gtm_in_force *now;
     const struct gtm_publisher *publisher;
-    struct gtm_signer *const *signer; /* it is made later */
 };
 struct gtm_notifier *gtm_notifier_new(const struct gtm_notifier_opts *opts); /* NULL: no memory */
 void gtm_notifier_free(struct gtm_notifier *notifier);                       /* NULL is fine */

@@ -140,27 +140,18 @@ def test_a_lone_node_without_its_keys_is_not_ready_and_answers_nothing_unsigned(
 
 
 def test_a_secondary_that_is_ahead_after_a_lost_data_dir():
-    def secondary(serial):
-        return nsd(address(2), {NAME + ".": ZONE.replace("hostmaster 1", f"hostmaster {serial}")})
-
     def went_back():
         return problem(node, "ZoneSerialWentBack")
     intent = SIGNED + f"    secondaries: [{{address: {address(2)}, port: {DNS_PORT}}}]\n"
-    with gtmd(intent, zones=FILES) as node:
-        with secondary(40):
-            found = wait_for(went_back, "it is told")
-            assert "it has serial 40, and this node 1" in found["detail"] and found["hint"].startswith("first have the zone signed again")
-            ctl(node, "zone", "sign", NAME)
-            wait_for(lambda: serial_valid_at(node, 0) > 40 and not went_back(), "the serial is above the secondary's")
-            wait_for(lambda: keys(node)["nodes"][0]["step"] == 2, "the record of the keys has the raise")
-            before = serial_valid_at(node, 0)
-            node.stop()
-        with secondary(90):  # a node that remembers its serial may be the one with the older zone
-            assert before <= serial_valid_at(node.start(), 0) < 50
-            assert wait_for(went_back, "it is told")["hint"] == "raise the serial in the zone above 90"
-            node.write("example.com.zone", ZONE.replace("hostmaster 1", "hostmaster 91"))
-            ctl(node, "reload")
-            wait_for(lambda: not went_back(), "the advice has helped")
+    with nsd(address(2), {NAME + ".": ZONE.replace("hostmaster 1", "hostmaster 40")}), gtmd(intent, zones=FILES) as node:
+        assert "it has serial 40, and this node 1" in wait_for(went_back, "it is told")["detail"]
+        ctl(node, "zone", "sign", NAME)
+        wait_for(lambda: keys(node)["nodes"][0]["step"] >= 1 and "this node 1" not in went_back()["detail"], "it is signed")
+        assert serial_valid_at(node, 0) < 40, "new keys must not replace the secondary's copy"
+        assert "import them first" in went_back()["hint"] and went_back()["hint"].endswith("raise the serial in the zone above 40")
+        node.write("example.com.zone", ZONE.replace("hostmaster 1", "hostmaster 41"))
+        ctl(node, "reload")
+        wait_for(lambda: not went_back(), "the advice has helped")
 
 
 @long
