@@ -74,7 +74,7 @@ const char *gtm_prices_beyond_older(const char *text)
         if (strchr("#\r\n", *line))
             continue;
         if (strspn(line, plain) < strcspn(line, "\n") || (heading && !is_own_heading(line)))
-            return "a price list in another form than gtmctl fleet catalog import writes";
+            return "a price list that gtmctl fleet catalog import LIST has not written";
         heading = false;
     }
     return NULL;
