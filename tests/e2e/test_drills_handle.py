@@ -167,6 +167,7 @@ def test_it_gives_way_to_an_emergency_drain(c):
     assert ran.code == 0 and eu_is_home(c.nodes[0]), ran.err + ran.out
     end(c.nodes[0], run, "ABORTED", "region/us-east")
     home(c.nodes)
+    wait_for(lambda: all(n.ctl("region", "drain", EU, "--dry-run").code == 0 for n in c.nodes), "the rule `settle` lets the next drill begin", 120, 1)
 
 
 @long

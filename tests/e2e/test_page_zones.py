@@ -11,7 +11,7 @@ import test_parents as parents
 import test_signer as signer
 from browser import chromium
 from certs import Certs
-from harness import Gtmd, gtmd
+from harness import Gtmd, address, gtmd
 from lengths import long
 from test_keyring import FILES, NAME, SIGNED, UNSIGNED, ZONE, ctl, signed_node, wait_state
 from test_page_alone import API_PORT
@@ -96,7 +96,7 @@ def test_a_roll_and_the_way_back(page):
 
 @long
 def test_a_parent_with_the_ds_of_another_key(page):
-    wrong = parents.com("1 13 2 " + "ab" * 32)
+    wrong = parents.com("1 13 2 " + "ab" * 32, more=f"example 700 NS ns1.example\nns1.example A {address(1)}\n")  # else it only moves in
     with parents.nsd(parents.RESOLVER, wrong), parents.nsd(parents.A, wrong), parents.nsd(parents.B, wrong), \
             parents.watching(SIGNED, zones=FILES) as node, opened(page, node, "overview"):
         page.heading(f"Zone {NAME} does not validate here: .*")
