@@ -120,13 +120,20 @@ class Job:
                 shutil.rmtree(logs, ignore_errors=True)
 
 
+def next_job(jobs, running, options):
+    """Beside Patroni only one bed is gtm's, whose times are short enough to suffer from a second."""
+    taken = not options.no_peers and any(job.system == GTM for job, _ in running.values())
+    return next((job for job in jobs if job.system != GTM or not taken), None) if len(running) < options.beds else None
+
+
 def play(jobs, options):
     """Yields each result as it comes, from at most --beds beds at a time."""
     running = {}
     try:
         while jobs or running:
-            while jobs and len(running) < options.beds:
-                job, (ours, theirs) = jobs.pop(0), multiprocessing.Pipe(duplex=False)
+            while job := next_job(jobs, running, options):
+                jobs.remove(job)
+                ours, theirs = multiprocessing.Pipe(duplex=False)
                 running[ours] = job, multiprocessing.get_context("fork").Process(target=job.play, args=(options, theirs))
                 running[ours][1].start()
                 theirs.close()
