@@ -211,8 +211,7 @@ struct gtm_json *gtm_api_offer(const struct gtm_api_parts *d, const struct repl_
 {
     struct gtm_operation last;
     struct repl_plan plan;
-    repl_offer(world, gtm_api_last_done(d, world->view->spec->name, &repl_failover, &last),
-                    &plan);
+    repl_offer(world, gtm_api_last_done(d, world->view->spec->name, &repl_failover, &last), &plan);
     return plan_json(world->view, &repl_failover, &plan, NULL);
 }
 

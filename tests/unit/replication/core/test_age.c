@@ -19,6 +19,7 @@ static struct repl_spec spec;
 static struct repl_own own;
 static struct repl_report primary, standby;
 static struct repl_sighting votes[2];
+static const struct repl_sync no_voters;
 static struct repl_view view;
 
 /* The primary was last heard 4 s ago, and two of three regions have had no answer for 3.5 s. */
@@ -35,6 +36,7 @@ static int silent_primary(void **state)
         (struct repl_sighting){.epoch = 1, .down = true, .silent_ms = 3500, .heard_ms = NOW_MS};
     view = (struct repl_view){.spec = &spec,
                               .own = &own,
+                              .sync = &no_voters,
                               .reports = {&primary, &standby},
                               .heard_ms = {NOW_MS - 4000, NOW_MS},
                               .sightings = votes,
