@@ -226,7 +226,10 @@ def run(options, report, _scratch, _net):
         print(f"{common.run_lines(['patroni', '--version'], 60).strip()}, strict synchronous mode: {TIMERS[options.patroni]}", flush=True)
     jobs, results = [], []
     for name in [name for name in options.scenario or SCENARIOS if name in SCENARIOS]:
-        counts = {GTM: options.failover_rounds, PATRONI: options.peer_rounds or options.failover_rounds}
+        counts = dict.fromkeys((GTM, PATRONI), options.failover_rounds)
+        if SCENARIOS[name].bar_s in (LOST_S, SOON_S):
+            counts[GTM] = options.region_rounds or counts[GTM]
+            counts[PATRONI] = options.peer_rounds or counts[GTM]
         for system in [GTM] + [PATRONI] * (SCENARIOS[name].peer and not options.no_peers):
             numbers = range(1, 2 if name == "etcd" else counts[system] + 1)
             jobs.append(Job(name, system, [(number, event) for number in numbers for event in SCENARIOS[name].events]))
